@@ -5,7 +5,7 @@ version: 2.0.0
 readme: README.md
 authors:
   - ClusterVision (https://github.com/clustervision)
-description: Keep a Luna cluster as playbooks say, use its inventory, and work in its images
+description: Manage the heads, the inventory and the images of a Luna cluster
 license:
   - Apache-2.0
 tags:

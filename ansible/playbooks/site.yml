@@ -1,6 +1,6 @@
 ---
-# All machines of the group luna_heads become heads of one mesh, and stay so. Run it again after any
-# change of the inventory: what is as it shall be is left alone.
+# Make all machines of the group luna_heads heads of one cluster. Run the playbook again after each change of the inventory.
+# The role changes only the differences.
 - name: Install and configure the heads
   hosts: luna_heads
   become: true

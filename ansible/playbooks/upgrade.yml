@@ -1,6 +1,6 @@
 ---
-# The newest package of the repository on every head, one head after the other, while nodes boot. With
-# luna_packages, which is a list of files, site.yml does the same.
+# Install the newest packages of the repository on all heads, one head at a time. Nodes can boot during the upgrade. For
+# package files (luna_packages), use site.yml.
 - name: Upgrade the heads
   hosts: luna_heads
   become: true

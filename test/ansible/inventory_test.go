@@ -114,7 +114,7 @@ func inventories(t *testing.T, p *player, h *site.Head) {
 	if err != nil || strings.Join(strings.Fields(out), "") != `{"_meta":{"hostvars":{}}}` || !strings.Contains(errs, "WARNING:") {
 		t.Errorf("the script without a head: %v, %s%s", err, out, errs)
 	}
-	if _, errs, err := alone.run("ansible-inventory", "--list", "-i", source); exitCode(err) == 0 || !strings.Contains(errs, "nobody listens on") {
+	if _, errs, err := alone.run("ansible-inventory", "--list", "-i", source); exitCode(err) == 0 || !strings.Contains(errs, "the agent does not run") {
 		t.Errorf("the plugin without a head: exit code %d, %s", exitCode(err), errs)
 	}
 }

@@ -46,7 +46,7 @@ func steps(tree string) []step {
 		{"network", `{"name":"lab","comment":""}`, makes, `"comment": null`},
 		{"network", `{"name":"lab","ns_ip":"","ns_hostname":"","network":""}`, leaves, ""}, // "" is the same as omitted
 		{"network", `{"name":"lab","network":"10.40.0.0/20"}`, leaves, ""},
-		{"network", `{"name":"lab","network":"10.40.0.0/20","prefix":24}`, "not the same prefix as", ""},
+		{"network", `{"name":"lab","network":"10.40.0.0/20","prefix":24}`, "the prefixes 20 and 24 differ", ""},
 		{"network", `{"name":"cluster","dhcp_range":"10.30.128.1-10.30.140.255"}`, leaves, ""},
 		{"network", `{"name":"cluster","dhcp_range":""}`, would, `"dhcp_range": null`},
 		{"network", `{"name":"cluster","dhcp_range":"10.30.128.1"}`, "is no range of addresses", ""},

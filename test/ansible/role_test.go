@@ -51,7 +51,7 @@ func (s *servers) on(t testing.TB) *servers {
 // checkMode verifies that check mode prints the planned changes of new servers without making changes.
 func (s *servers) checkMode(all []*server) {
 	p := s.play("site", release, "--check", "--diff").must(s)
-	for _, words := range []string{"h1 would begin a mesh", "h2 would join the mesh of h1", "luna_2.7.0_amd64.deb"} {
+	for _, words := range []string{"h1 would create a cluster", "h2 would join the cluster of h1", "luna_2.7.0_amd64.deb"} {
 		if !strings.Contains(p.out, words) {
 			s.Errorf("the output does not contain %q", words)
 		}
@@ -130,7 +130,7 @@ func (s *servers) refuse() {
 	_, err := h2.Run(s.Context(), "sh", "-c", "systemctl stop luna; rm -r /var/lib/luna/*")
 	must(s, err)
 	p := s.play("site", nextRelease, "--limit", h2.name)
-	if !p.failed || !strings.Contains(p.out, "There may be a mesh: h1 is a member whose agent does not answer, h4 is a member whose agent does not answer, h3 cannot be reached") {
+	if !p.failed || !strings.Contains(p.out, "A cluster may exist on these heads: h1 (the agent does not answer), h4 (the agent does not answer), h3 (cannot be reached)") {
 		s.Errorf("the role did not refuse\n%s", p.out)
 	}
 }
@@ -150,7 +150,7 @@ func TestSerial(t *testing.T) {
 	s.play("upgrade", release).must(s) // the playbook with "serial: 1"
 	list := s.list(h1)
 	if len(list) != 3 || list[0].Witness || list[1].Witness || !list[2].Witness {
-		t.Fatalf("the mesh is %+v", list)
+		t.Fatalf("the heads are %+v", list)
 	}
 	if p := s.play("upgrade", release).must(s); p.total() != 0 {
 		t.Errorf("the second run made changes\n%s", p.out)
@@ -163,7 +163,7 @@ func TestSerial(t *testing.T) {
 		t.Fatalf("the upgrade did not stop at the first head\n%s", p.out)
 	}
 	if list := s.list(h2); !list[0].Drained || list[1].Drained || list[0].Version != release {
-		t.Errorf("after a broken upgrade the mesh is %+v", list)
+		t.Errorf("after a failed upgrade, the heads are %+v", list)
 	}
 	_, err = w.Run(t.Context(), "systemctl", "start", "luna")
 	must(t, err)

@@ -196,7 +196,7 @@ func (s *servers) list(asked *server) (heads []api.Head) {
 // heads waits until a server reports exactly the heads in want: alive, voters and not drained.
 func (s *servers) heads(asked *server, want ...*server) {
 	s.Helper()
-	must(s, site.Until(s.Context(), time.Minute, "the mesh is as it shall be", func() error {
+	must(s, site.Until(s.Context(), time.Minute, "the cluster has the expected heads", func() error {
 		out, err := asked.Run(s.Context(), "luna", "head", "list", "-o", "json")
 		if err != nil {
 			return err

@@ -114,7 +114,7 @@ func emptyHead(t *testing.T, p *player) {
 	if !r[0].Failed || r[0].Changed || !strings.Contains(r[0].Msg, "No such user exists") {
 		t.Errorf("a cluster with an unknown user: %s", r[0].words())
 	}
-	if !r[1].Failed || !strings.Contains(r[1].Msg, "there is no cluster yet") {
+	if !r[1].Failed || !strings.Contains(r[1].Msg, "no cluster exists") {
 		t.Errorf("a network in check mode: %s", r[1].words())
 	}
 }
@@ -207,7 +207,7 @@ func clusterIsDeleted(t *testing.T, p *player, h *site.Head) {
 	if must(t, err); out != "[]" {
 		t.Errorf("nodes still exist: %s", out)
 	}
-	if !slices.ContainsFunc(r[2].Warnings, func(w string) bool { return strings.Contains(w, "asked https://") }) {
+	if !slices.ContainsFunc(r[2].Warnings, func(w string) bool { return strings.Contains(w, "used head https://") }) {
 		t.Errorf("the warnings do not contain the head that does not run: %v", r[2].Warnings)
 	}
 }

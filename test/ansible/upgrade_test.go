@@ -60,7 +60,7 @@ func (s *servers) upgrade(all []*server) {
 			s.Errorf("%s runs %s", h.Name, h.Version)
 		}
 	}
-	drained, cautious := strings.Count(p.out, ": Drain it]"), strings.Count(p.out, ": Wait until it may go down]")
+	drained, cautious := strings.Count(p.out, ": Drain the head]"), strings.Count(p.out, ": Wait until the head can be stopped]")
 	if drained != len(all) || cautious != len(all) {
 		s.Errorf("%d heads were drained, and %d heads waited for permission to stop\n%s", drained, cautious, p.out)
 	}

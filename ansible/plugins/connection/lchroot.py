@@ -1,18 +1,18 @@
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Work in the tree of an osimage, by the program lchroot."""
+"""Run tasks in the tree of an osimage with the program lchroot."""
 
 DOCUMENTATION = r"""
 ---
 name: lchroot
-short_description: Work in the tree of an osimage
+short_description: Run tasks in the tree of an osimage
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Runs tasks in the tree of an osimage, by the program C(lchroot). The address of the host is the osimage's name.
-  - It works on the head that has the tree, as root; play it there, or on that machine.
-  - Each command enters the tree by itself, and locks it as C(lchroot) does. What it leaves running ends with it, so
-    tasks cannot go on in the background (C(async)), and services are not started.
-  - Most images have no ssh to be asked for; what is not in the tree cannot be used. Most modules need Python there.
+  - Runs tasks in the tree of an osimage with the program C(lchroot). The address of the host is the name of the osimage.
+  - Run the playbook as root on the head with the tree.
+  - Each command starts C(lchroot), which locks the tree. At the end of the command, C(lchroot) stops all remaining processes.
+    Therefore tasks cannot run in the background (C(async)), and services cannot be started.
+  - Tasks can use only programs in the tree. Most modules need Python in the tree.
 options:
   osimage:
     description: Name of the osimage.
@@ -31,15 +31,15 @@ options:
     vars:
       - name: lchroot_executable
   pipelining:
-    description: Send modules through the pipe to Python, and leave no files in the tree. Each command saved is one time less to enter it.
+    description: Send modules to Python through a pipe, without files in the tree. This is faster, because fewer commands are necessary.
     type: bool
     default: true
     vars:
       - name: ansible_lchroot_pipelining
   server:
     description:
-      - The head that tells where the tree lies, on whose machine this runs, as C(unix:///PATH).
-      - Without it, what C(lchroot) takes by itself, which is the environment variable C(LUNA_SERVER) or the head on this machine.
+      - Address of the local head, as C(unix:///PATH).
+      - The default is the environment variable C(LUNA_SERVER), or else the default socket.
     type: str
     vars:
       - name: lchroot_server
@@ -57,21 +57,21 @@ from ansible.utils.display import Display
 
 display = Display()
 
-# The shell in the tree says first that it is there: all that is not behind this is lchroot's own.
+# The shell in the tree prints a marker first. The output before the marker comes from lchroot.
 ENTER = 'echo %s; exec /bin/sh -c "$1"'
 
 
 class Connection(ConnectionBase):
-    """Each call of lchroot is one command in the tree."""
+    """A connection that starts lchroot for each command."""
 
     transport = "clustervision.luna.lchroot"
     has_pipelining = True
 
     def _connect(self):
-        """Make sure that lchroot can be called; there is no connection to keep."""
+        """Check the user and the program. There is no permanent connection."""
         if not self._connected:
             if os.geteuid() != 0:
-                raise AnsibleConnectionFailure("only root can enter the tree of an osimage: run ansible as root on the head that has it")
+                raise AnsibleConnectionFailure("only root can use the tree of an osimage: run ansible as root on the head with the tree")
             self.program = shutil.which(self.get_option("executable"))
             if not self.program:
                 raise AnsibleConnectionFailure("there is no program %s: run ansible on a head" % self.get_option("executable"))
@@ -80,11 +80,11 @@ class Connection(ConnectionBase):
         return self
 
     def _image(self):
-        """Give the osimage's name. One host of an inventory by 1.2 is IMAGE.osimages.luna, at the address IMAGE."""
+        """Return the name of the osimage. In an inventory of Luna 1.2, the host IMAGE.osimages.luna has the address IMAGE."""
         return self.get_option("osimage")
 
     def exec_command(self, cmd, in_data=None, sudoable=True):
-        """Run a command in the tree; give its status, output and errors."""
+        """Run a command in the tree, and return the exit status, the output and the errors."""
         super().exec_command(cmd, in_data=in_data, sudoable=sudoable)
         display.vvv("EXEC %s" % to_text(cmd), host=self._image())
         with self._start(cmd, stdin=subprocess.PIPE) as process:
@@ -95,7 +95,7 @@ class Connection(ConnectionBase):
         return process.returncode, out, err
 
     def put_file(self, in_path, out_path):
-        """Copy a file of this machine into the tree."""
+        """Copy a local file into the tree."""
         super().put_file(in_path, out_path)
         display.vvv("PUT %s TO %s" % (in_path, out_path), host=self._image())
         if not os.path.exists(to_bytes(in_path)):
@@ -106,7 +106,7 @@ class Connection(ConnectionBase):
         self._check(entered, process.returncode, err, "write %s" % out_path)
 
     def fetch_file(self, in_path, out_path):
-        """Copy a file of the tree to this machine."""
+        """Copy a file from the tree to the local machine."""
         super().fetch_file(in_path, out_path)
         display.vvv("FETCH %s TO %s" % (in_path, out_path), host=self._image())
         read = "test -r %s && echo yes && exec cat < %s" % ((self._shell.quote(in_path),) * 2)
@@ -119,11 +119,11 @@ class Connection(ConnectionBase):
         self._check(entered, process.returncode, err, "read %s" % in_path)
 
     def close(self):
-        """Forget the connection."""
+        """Close the connection."""
         self._connected = False
 
     def _start(self, cmd, stdin):
-        """Start a command in the tree, behind a line that says so."""
+        """Start a command in the tree. The output begins with the marker."""
         self._connect()
         self.marker = "luna-%s" % uuid.uuid4().hex
         argv = [self.program]
@@ -136,12 +136,12 @@ class Connection(ConnectionBase):
             raise AnsibleConnectionFailure("cannot run %s: %s" % (self.program, e))
 
     def _behind_marker(self, out):
-        """Give what the command printed, without what lchroot did, and whether there was a command."""
+        """Return whether the command has started, and the output after the marker."""
         before, marker, behind = out.partition(to_bytes(self.marker) + b"\n")
         return bool(marker), behind
 
     def _skip_to_marker(self, stream):
-        """Read to the marker, and tell whether it was there."""
+        """Read until the marker, and return whether the marker was found."""
         wanted = to_bytes(self.marker) + b"\n"
         for line in stream:
             if line == wanted:
@@ -155,6 +155,6 @@ class Connection(ConnectionBase):
             raise AnsibleError("cannot %s in osimage '%s': %s" % (what, self._image(), to_text(err).strip() or "exit status %d" % code))
 
     def _failure(self, code, err):
-        """Give the exception of an lchroot that did not come to the command. Its words tell why."""
+        """Return the exception for an lchroot that has not started the command, with the messages of lchroot."""
         words = [line.split(":", 2)[-1] for line in to_text(err).splitlines() if line]
-        return AnsibleConnectionFailure("cannot enter osimage '%s': %s" % (self._image(), " ".join(words) or "lchroot ended with %d" % code))
+        return AnsibleConnectionFailure("cannot enter osimage '%s': %s" % (self._image(), " ".join(words) or "lchroot failed with status %d" % code))

@@ -1,25 +1,25 @@
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""The options by which everything finds a head."""
+"""The options for the connection to a head."""
 
 
 class ModuleDocFragment:
-    """The options by which everything finds a head."""
+    """The options for the connection to a head."""
 
     DOCUMENTATION = r"""
 options:
   server:
     description:
-      - The heads to ask, each as C(unix:///PATH) or C(https://HOST[:7051]). Where one does not answer, the next is asked.
-      - Without it, and without the environment variable C(LUNA_SERVER), the head on the machine that the task runs on is asked.
+      - Addresses of heads, each as C(unix:///PATH) or C(https://HOST[:7051]). If a head does not answer, the request goes to the next head.
+      - The default is the environment variable C(LUNA_SERVER), or else the head on the machine where the task runs.
     type: list
     elements: str
   credential:
     description:
-      - File with an admin credential, for https. C(luna cluster credential) makes one.
-      - Without it, and without the environment variable C(LUNA_CREDENTIAL), all of C(~/.luna/*.pem) and C(/etc/luna/admin.pem).
+      - File with an admin credential, for https. C(luna cluster credential) creates a credential.
+      - The default is the environment variable C(LUNA_CREDENTIAL), or else all files C(~/.luna/*.pem) and C(/etc/luna/admin.pem).
     type: path
   timeout:
-    description: How long to wait for each answer, in seconds.
+    description: Timeout for each response, in seconds.
     type: int
     default: 30
 """
@@ -28,17 +28,17 @@ options:
 options:
   state:
     description:
-      - C(present) makes the object be as the other parameters say. What is left out stays as it is, or gets its default
-        where the object is new.
-      - C(absent) deletes it. What others use is not deleted; they are listed.
+      - C(present) adds the object, or changes the given fields. Omitted fields stay unchanged, or get their defaults in a new
+        object.
+      - C(absent) deletes the object. If other objects use the object, the task fails and lists the other objects.
     type: str
     choices: [absent, present]
     default: present
 attributes:
   check_mode:
-    description: Tells what would change and changes nothing.
+    description: Shows the changes without making them.
     support: full
   diff_mode:
-    description: Shows objects before and after, as the head tells them.
+    description: Shows the objects before and after the change.
     support: full
 """

@@ -8,48 +8,48 @@ short_description: Nodes and osimages of a Luna cluster
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Nodes are in the group C(groups.luna), and in C(GROUP.groups.luna) by their group. Each has its C(bmc_ip), or C(false).
-  - Osimages are in the group C(osimages.luna), as C(IMAGE.osimages.luna), to be entered by the connection plugin C(lchroot).
-  - Their C(ansible_connection) is C(lchroot) where Ansible finds the plugin by this name, as the packages install it and as with
-    Luna 1.2; elsewhere it is C(clustervision.luna.lchroot).
-  - Groups and their names are those of Luna 1.2. Ansible calls the dots in them invalid characters, and takes them; the setting
-    C(force_valid_group_names = ignore) of ansible.cfg silences the warning.
-  - The source is a file that ends in C(luna.yml) or C(luna.yaml).
+  - Nodes are in the groups C(groups.luna) and C(GROUP.groups.luna). The variable C(bmc_ip) of a node is the address of the BMC, or C(false).
+  - Osimages are in the group C(osimages.luna), with the names C(IMAGE.osimages.luna). Tasks run in the tree by the connection plugin C(lchroot).
+  - The C(ansible_connection) of osimages is C(lchroot) if Ansible finds the plugin with this name, as with the packages of Luna and in
+    Luna 1.2. Otherwise, it is C(clustervision.luna.lchroot).
+  - The groups have the same names as in Luna 1.2. Ansible prints a warning about the dots in the names. To disable the warning, set
+    C(force_valid_group_names = ignore) in ansible.cfg.
+  - The name of the inventory file must end in C(luna.yml) or C(luna.yaml).
 extends_documentation_fragment:
   - constructed
 options:
   plugin:
-    description: Marks the file as one for this plugin.
+    description: Name of the plugin.
     type: str
     required: true
     choices: [clustervision.luna.luna]
   server:
     description:
-      - The heads to ask, each as C(unix:///PATH) or C(https://HOST[:7051]). Where one does not answer, the next is asked.
-      - Without it, the head on this machine.
+      - Addresses of heads, each as C(unix:///PATH) or C(https://HOST[:7051]). If a head does not answer, the request goes to the next head.
+      - The default is the head on the local machine.
     type: list
     elements: str
     env:
       - name: LUNA_SERVER
   credential:
     description:
-      - File with a credential, for https. The role reader is enough. C(luna cluster credential NAME --role reader) makes one.
-      - Without it, all of C(~/.luna/*.pem) and C(/etc/luna/admin.pem).
+      - File with a credential, for https. The role reader is sufficient. C(luna cluster credential NAME --role reader) creates a credential.
+      - The default is all files C(~/.luna/*.pem) and C(/etc/luna/admin.pem).
     type: path
     env:
       - name: LUNA_CREDENTIAL
   timeout:
-    description: How long to wait for each answer, in seconds.
+    description: Timeout for each response, in seconds.
     type: int
     default: 30
   addresses:
     description:
-      - Set C(ansible_host) of each node to its own address on the interface that it boots from, C(BOOTIF), so that no name server is needed.
-      - IPv4 where it has one.
+      - Set C(ansible_host) of each node to the address on the boot interface C(BOOTIF). Then no name server is necessary.
+      - If the node has an IPv4 and an IPv6 address, the IPv4 address is used.
     type: bool
     default: true
   tags:
-    description: Make a group C(TAG.tags.luna) of the nodes that have a tag.
+    description: Add a group C(TAG.tags.luna) for each tag of nodes.
     type: bool
     default: true
 """
@@ -58,7 +58,7 @@ EXAMPLES = r"""
 # site.luna.yml, on a head
 plugin: clustervision.luna.luna
 
-# Elsewhere; and nodes whose status is known in groups by it
+# On other machines, with groups by the status of the nodes
 ---
 plugin: clustervision.luna.luna
 server: [https://10.30.255.254, https://10.30.255.253, https://10.30.255.252]
@@ -73,19 +73,19 @@ from ansible.plugins.inventory import BaseInventoryPlugin, Constructable
 from ansible.plugins.loader import connection_loader
 from ansible.utils.display import Display
 
-from ansible_collections.clustervision.luna.plugins.module_utils.head import Mesh, Refused
+from ansible_collections.clustervision.luna.plugins.module_utils.head import Client, Refused
 
 try:
     from ansible.template import trust_as_template
 
     def untrusted(text):
-        """Give a text that is no template: which it is not, from ansible-core 2.19 on."""
+        """Return a text that is no template. From ansible-core 2.19 on, texts are no templates by default."""
         return text
 except ImportError:
     from ansible.utils.unsafe_proxy import wrap_var as untrusted
 
     def trust_as_template(text):
-        """Give a text that may be a template: which all are, before ansible-core 2.19."""
+        """Return a text that can be a template. Before ansible-core 2.19, all texts can be templates."""
         return text
 
 IMAGES = "osimages.luna"
@@ -99,16 +99,16 @@ class InventoryModule(BaseInventoryPlugin, Constructable):
     NAME = "clustervision.luna.luna"
 
     def verify_file(self, path):
-        """Tell whether the file may be one for this plugin."""
+        """Return whether the name of the file is valid for this plugin."""
         return super().verify_file(path) and path.endswith(("luna.yml", "luna.yaml"))
 
     def parse(self, inventory, loader, path, cache=True):
-        """Fill the inventory."""
+        """Add the nodes and the osimages to the inventory."""
         super().parse(inventory, loader, path, cache)
         self._read_config_data(path)
         try:
-            mesh = Mesh(self.get_option("server"), self.get_option("credential"), self.get_option("timeout"), Display().warning)
-            groups, nodes, images = (as_data(mesh.get("/v1/" + what)) for what in ("groups?secrets=false", "nodes", "osimages"))
+            client = Client(self.get_option("server"), self.get_option("credential"), self.get_option("timeout"), Display().warning)
+            groups, nodes, images = (as_data(client.get("/v1/" + what)) for what in ("groups?secrets=false", "nodes", "osimages"))
         except Refused as e:
             raise AnsibleParserError("luna: %s" % e)
         self._add_nodes([g["name"] for g in groups], nodes)
@@ -148,19 +148,18 @@ class InventoryModule(BaseInventoryPlugin, Constructable):
 
 
 def lchroot_name():
-    """Return the name by which Ansible finds the connection plugin here.
+    """Return the name of the connection plugin.
 
-    The packages of Luna install it as lchroot too, and conditions in playbooks of Luna 1.2 compare with that name.
+    The packages of Luna also install the plugin with the name lchroot, and playbooks for Luna 1.2 compare with this name.
     """
     return "lchroot" if connection_loader.has_plugin("lchroot") else "clustervision.luna.lchroot"
 
 
 def as_data(value):
-    """Give what a head says as Ansible is to take it: as it is, never as a template.
+    """Return a response of a head in a form that Ansible never uses as a template.
 
-    From ansible-core 2.19 on, text is no template unless it is trusted. But ansible-inventory --list
-    shows what is not as {"__ansible_unsafe": TEXT}, which its readers do not expect. So what cannot be
-    a template is trusted.
+    From ansible-core 2.19 on, only trusted texts are templates. But ansible-inventory --list prints other texts as
+    {"__ansible_unsafe": TEXT}, which scripts do not expect. Therefore as_data trusts texts without template characters.
     """
     if isinstance(value, dict):
         return {k: as_data(v) for k, v in value.items()}

@@ -1,9 +1,8 @@
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""What all of the collection says to a head: its HTTP API, over its socket or TLS.
+"""A client for the HTTP API of the heads, over a local socket or TLS.
 
-Any head takes any request, so a list of heads is one head that is harder to lose: where one
-does not answer, the next is asked. A change is sent to a second head only where it is certain
-that the first never had it.
+Every head accepts every request. If a head does not answer, the request goes to the next head. A change is sent to a second head only
+if the first head has certainly not received the change.
 """
 
 import errno
@@ -20,17 +19,16 @@ from urllib.parse import quote, urlsplit
 
 SOCKET = "unix:///run/luna/luna.sock"
 PORT = 7051
-# How long a head may take to be there, in seconds: one that is off must not hold up every task.
+# Timeout for a connection in seconds. It is short, because a head can be off.
 CONNECT_TIME = 3
-# Silence on a connection that waits for a long job after which the peer is asked if it lives.
+# Interval of TCP keepalive packets in seconds, for connections that wait for a long job.
 KEEPALIVE = 15
 
 
 class Refused(Exception):
-    """A head's answer that is a refusal, or its absence, in an administrator's words.
+    """An error of a head, or a missing response.
 
-    kind is the API's word for its class (Refusal in the API's description): not-found, exists,
-    invalid, in-use, refused, denied, unavailable, unknown, internal.
+    kind is the kind of the error in the API: not-found, exists, invalid, in-use, refused, denied, unavailable, unknown, internal.
     """
 
     def __init__(self, kind, message, object_type="", name="", users=()):
@@ -42,15 +40,15 @@ class Refused(Exception):
 
 
 class _NotReached(Exception):
-    """The request did not get to the head."""
+    """The head has not received the request."""
 
 
 class _NoAnswer(Exception):
-    """The request may have got to the head."""
+    """The head may have received the request, but the response is missing."""
 
 
 class _SocketConnection(http.client.HTTPConnection):
-    """HTTP over a head's own socket."""
+    """HTTP over the local socket of a head."""
 
     def __init__(self, path, timeout):
         super().__init__("localhost", timeout=timeout)
@@ -63,7 +61,7 @@ class _SocketConnection(http.client.HTTPConnection):
 
 
 class _Head:
-    """One head, by its address; contexts gives the TLS contexts to try, one for each credential."""
+    """A head with its address. The function contexts returns a TLS context for each credential."""
 
     def __init__(self, address, contexts):
         self.address = address
@@ -76,28 +74,28 @@ class _Head:
             self.host = None
         if not (url.scheme == "unix" and self.socket and not url.netloc
                 or url.scheme == "https" and self.host and not url.path.strip("/")):
-            raise Refused("invalid", "'%s' is no address of a head: give unix:///PATH or https://HOST[:%d]" % (address, PORT))
+            raise Refused("invalid", "'%s' is no address of a head: use unix:///PATH or https://HOST[:%d]" % (address, PORT))
 
     def send(self, method, path, body, timeout):
-        """Send a request and give the answer, an HTTPResponse, with its connection."""
+        """Send a request, and return the HTTPResponse and the connection."""
         connection = self._connect()
         try:
             connection.sock.settimeout(timeout)
             headers = {} if body is None else {"Content-Type": "application/json"}
             connection.request(method, path, body, headers)
             return connection.getresponse(), connection
-        except ssl.SSLError as e:  # of TLS 1.3 the client hears only now that its certificate was refused
+        except ssl.SSLError as e:  # with TLS 1.3, the client gets the refusal of its certificate only here
             connection.close()
             if "alert" not in str(e).lower():
                 raise _NoAnswer("%s: %s" % (self.address, e))
-            raise Refused("denied", "%s refuses the credential (%s): make one with `luna cluster credential` on a head "
-                          "of its cluster, as root" % (self.address, e.reason))
+            raise Refused("denied", "%s refuses the credential (%s): create a credential with `luna cluster credential` as root on a head "
+                          "of the cluster" % (self.address, e.reason))
         except socket.timeout:
             connection.close()
             raise _NoAnswer("%s: no answer within %s s" % (self.address, timeout))
         except (OSError, http.client.HTTPException) as e:
             connection.close()
-            raise _NoAnswer("%s: the connection broke off: %s" % (self.address, e or type(e).__name__))
+            raise _NoAnswer("%s: the connection was closed: %s" % (self.address, e or type(e).__name__))
 
     def _connect(self):
         if self.socket:
@@ -119,19 +117,19 @@ class _Head:
                     late = isinstance(e, socket.timeout)
                     raise _NotReached("%s: %s" % (self.address, "no answer within %d s" % CONNECT_TIME if late else e.strerror or e))
                 untrusted = e  # a credential of another cluster, or an address that is not in the certificate
-        raise Refused("denied", "the certificate of %s is of no cluster that the credentials are for, or has another name "
-                      "or address (%s)" % (self.address, getattr(untrusted, "verify_message", untrusted)))
+        raise Refused("denied", "the certificate of %s does not match the credentials: the head belongs to a different cluster, or has a "
+                      "different address (%s)" % (self.address, getattr(untrusted, "verify_message", untrusted)))
 
     def _socket_error(self, e):
         if e.errno == errno.EACCES:
-            return "the socket %s is for root alone: use become, or server: https://HEAD with an admin credential" % self.socket
+            return "only root can use the socket %s: use become, or server: https://HEAD with an admin credential" % self.socket
         if e.errno in (errno.ENOENT, errno.ECONNREFUSED):
-            return "nobody listens on %s: is the agent running? try `systemctl status luna`" % self.socket
+            return "the agent does not run (%s): see `systemctl status luna`" % self.socket
         return "%s: %s" % (self.address, e.strerror or e)
 
 
 def keep_alive(sock):
-    """Notice within a minute or so that the other side has lost its power."""
+    """Detect a peer without power within about a minute."""
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for name, value in (("TCP_KEEPIDLE", KEEPALIVE), ("TCP_KEEPINTVL", KEEPALIVE), ("TCP_KEEPCNT", 3)):
         if hasattr(socket, name):
@@ -142,19 +140,19 @@ CERTIFICATE = re.compile("-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE----
 
 
 def context_of(credential):
-    """Give the TLS context of an admin credential: a PEM file of CA, certificate and key."""
+    """Return the TLS context for a credential: a PEM file with the authority, the certificate and the key."""
     with open(credential) as f:
         pem = f.read()
     certificates = CERTIFICATE.findall(pem)
     key = CERTIFICATE.sub("", pem)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata="\n".join(certificates))
-    # Of what was loaded this tells the authorities; who shows himself with one is the rest.
+    # get_ca_certs returns only the authorities. The remaining certificate belongs to the key.
     authorities = {ssl.DER_cert_to_PEM_cert(der).strip() for der in context.get_ca_certs(binary_form=True)}
     own = [c for c in certificates if ssl.DER_cert_to_PEM_cert(ssl.PEM_cert_to_DER_cert(c)).strip() not in authorities]
     if not authorities or not own:
-        raise ValueError("it is not what `luna cluster credential` prints: CA, certificate and key")
-    with tempfile.NamedTemporaryFile("w", prefix="luna-") as f:  # mode 0600; ssl reads files alone
+        raise ValueError("the file is no credential from `luna cluster credential`, with authority, certificate and key")
+    with tempfile.NamedTemporaryFile("w", prefix="luna-") as f:  # mode 0600; the module ssl reads only files
         f.write("\n".join(own) + "\n" + key)
         f.flush()
         context.load_cert_chain(f.name)
@@ -162,7 +160,7 @@ def context_of(credential):
 
 
 def credential_files(asked):
-    """Give the files to look for credentials in: as the luna command does."""
+    """Return the files that may contain credentials, as in the command luna."""
     if asked:
         return [os.path.expanduser(asked)]
     files = sorted(glob.glob(os.path.expanduser("~/.luna/*.pem")))
@@ -170,7 +168,7 @@ def credential_files(asked):
 
 
 def keep_credential(cluster, pem):
-    """Store the credential of the first administrator where the luna command does; give the file."""
+    """Store the first admin credential in the directory of the command luna, and return the path."""
     directory = os.path.expanduser("~/.luna")
     os.makedirs(directory, mode=0o700, exist_ok=True)
     path = os.path.join(directory, cluster + ".pem")
@@ -179,11 +177,10 @@ def keep_credential(cluster, pem):
     return path
 
 
-class Mesh:
-    """The heads of a cluster, asked one after the other until one answers.
+class Client:
+    """A client for the heads of a cluster. Each request goes to the first head that answers.
 
-    warn is called with what the user should know: a head that does not answer, an answer that
-    may be old.
+    The function warn is called if a head does not answer, or if a response may be stale.
     """
 
     def __init__(self, servers=None, credential=None, timeout=30, warn=None):
@@ -191,7 +188,7 @@ class Mesh:
         self.warn = warn or (lambda text: None)
         self.credential = credential
         self._contexts = None
-        named = [s.strip() for s in servers or [] if s.strip()]  # an empty variable is none
+        named = [s.strip() for s in servers or [] if s.strip()]  # an empty environment variable has no effect
         self.heads = [_Head(s, self._tls) for s in named or [SOCKET]]
         self.warned = set()
 
@@ -205,10 +202,10 @@ class Mesh:
                 except (OSError, ValueError) as e:
                     if self.credential:
                         raise Refused("denied", "cannot use the credential %s: %s" % (f, e))
-                    self._warn_once("the credential %s is passed over: %s" % (f, e))
+                    self._warn_once("the credential %s is ignored: %s" % (f, e))
             if not self._contexts:
-                raise Refused("denied", "a credential is needed for https and none is in ~/.luna or at /etc/luna/admin.pem: "
-                              "make one with `luna cluster credential` on a head as root, and name it by the option credential")
+                raise Refused("denied", "https needs a credential, but ~/.luna and /etc/luna/admin.pem have none: create a credential with "
+                              "`luna cluster credential` as root on a head, and set the option credential")
         return self._contexts
 
     def _warn_once(self, text):
@@ -217,19 +214,18 @@ class Mesh:
             self.warn(text)
 
     def get(self, path):
-        """Read."""
+        """Return the response to a GET request."""
         return self._ask("GET", path)
 
     def preview(self, method, path, body=None):
-        """Give what a change would do: the API's Written."""
+        """Return the response to a dry run of a change."""
         return self._ask(method, dry(path), body)
 
     def change(self, method, path, body=None, repeat=None):
-        """Make a change and return the API's Written.
+        """Make a change and return the response of the API.
 
-        If the response is lost, the heads are asked what the same change would do now. If it would change nothing,
-        the change was made, and the Written has the entry -1. repeat is the method, the path and the body for this
-        request, if the change cannot be repeated.
+        If the response is lost, change sends a dry run of the same change. If the dry run changes nothing, the change was made, and the
+        result has the entry -1. repeat contains the method, the path and the body of the dry run, if the request cannot be repeated.
         """
         try:
             return self._ask(method, path, body, changes=True)
@@ -238,11 +234,11 @@ class Mesh:
                 raise
             if not self._made(*(repeat or (method, path, body))):
                 raise
-            self._warn_once("%s; another head says that it was made" % e)
+            self._warn_once("%s; a dry run shows that it was made" % e)
             return {"entry": -1}
 
     def _made(self, method, path, body):
-        """Return whether a change without a response was made. An election takes a second or two."""
+        """Return whether a change without a response was made. The timeout is long enough for an election."""
         end = time.time() + 12
         while time.time() < end:
             try:
@@ -257,7 +253,7 @@ class Mesh:
         return False
 
     def job(self, path, body):
-        """Do what takes long, and give its events as they come. Its last one says done."""
+        """Start a long job, and yield its events. The last event has the phase done."""
         response, connection = self._reach("POST", path, body, None, changes=True)
         with connection_of(connection):
             try:
@@ -270,7 +266,7 @@ class Mesh:
                         return
             except (OSError, ValueError, http.client.HTTPException):
                 pass
-        raise Refused("unknown", "the head stopped answering in the middle of the job: look at its log, and try again")
+        raise Refused("unknown", "the connection to the head was lost during the job: see the log of the head, and run the task again")
 
     def _ask(self, method, path, body=None, changes=False):
         response, connection = self._reach(method, path, body, self.timeout, changes)
@@ -278,12 +274,12 @@ class Mesh:
             try:
                 return json.loads(response.read().decode() or "null")
             except (OSError, ValueError, http.client.HTTPException) as e:
-                raise Refused("unknown" if changes else "unavailable", "the answer of the head broke off: %s" % e)
+                raise Refused("unknown" if changes else "unavailable", "the response of the head is incomplete: %s" % e)
 
     def _reach(self, method, path, body, timeout, changes):
-        """Send a request to the first head that takes it, and give its answer.
+        """Send a request to the first head that accepts the request, and return the response.
 
-        A head that cannot tell whether it knows the newest state is asked last, as one that is away.
+        A stale response is used only if no head has a current response.
         """
         data = None if body is None else json.dumps(body).encode()
         failures, old = [], None
@@ -298,7 +294,7 @@ class Mesh:
                     continue
                 taken = checked(answer)
                 for text in failures:
-                    self._warn_once("asked %s instead: %s" % (head.address, text))
+                    self._warn_once("used head %s: %s" % (head.address, text))
                 if stale:
                     self._warn_once(stale)
                 return taken
@@ -307,8 +303,8 @@ class Mesh:
             except _NoAnswer as e:
                 if changes:
                     self._last(head)
-                    raise Refused("unknown", "the change may have been made or not: %s: look, or run this again, "
-                                  "which changes only what is still missing" % e)
+                    raise Refused("unknown", "the change may have been made or not: %s: run the task again, "
+                                  "which makes only missing changes" % e)
                 failures.append(str(e))
             except Refused as e:
                 if e.kind != "unavailable":
@@ -319,16 +315,16 @@ class Mesh:
             for text in failures:
                 self._warn_once(text)
             return checked(old)
-        raise Refused("unavailable", "no head takes the request: " + "; ".join(failures))
+        raise Refused("unavailable", "no head accepts the request: " + "; ".join(failures))
 
     def _last(self, head):
-        """Ask this one last from now on."""
+        """Move the head to the end of the list."""
         self.heads.remove(head)
         self.heads.append(head)
 
 
 class connection_of:
-    """Closes a connection in the end."""
+    """A context manager that closes a connection."""
 
     def __init__(self, connection):
         self.connection = connection
@@ -341,7 +337,7 @@ class connection_of:
 
 
 def checked(answer):
-    """Give an answer that is one; raise one that is a refusal."""
+    """Return the response, or raise the error in the response."""
     response, connection = answer
     if response.status >= 300:
         with connection_of(connection):
@@ -350,27 +346,27 @@ def checked(answer):
 
 
 def dry(path):
-    """Give the path of a change that is only tried."""
+    """Return the path for a dry run."""
     return path + ("&" if "?" in path else "?") + "dry_run=true"
 
 
 def url(pattern, *names):
-    """Give a path with names in it."""
+    """Return a path with quoted names."""
     return pattern % tuple(quote(n, safe="") for n in names)
 
 
 def refusal(e):
-    """Give the exception of a refusal as the API writes it."""
+    """Return the exception for an error of the API."""
     return Refused(e["kind"], e["message"], e.get("object", ""), e.get("name", ""), e.get("users") or [])
 
 
 def read_refusal(response):
-    """Give the exception of an answer that is none."""
+    """Return the exception for an HTTP response with an error status."""
     text = response.read(1 << 20).decode(errors="replace")
     try:
         return refusal(json.loads(text))
     except (ValueError, KeyError, TypeError):
         pass
     if response.status in (404, 405):
-        return Refused("internal", "the head runs a release of Luna that does not know this: upgrade luna on all heads first")
-    return Refused("internal", "unexpected answer %d %s: %s" % (response.status, response.reason, text.strip()[:200]))
+        return Refused("internal", "the release of Luna on the head does not support this request: upgrade luna on all heads")
+    return Refused("internal", "unexpected response %d %s: %s" % (response.status, response.reason, text.strip()[:200]))

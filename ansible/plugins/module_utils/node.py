@@ -18,14 +18,14 @@ def node_document(task, node):
 
 
 def addresses(task, node):
-    """Return the addresses of a node as a document has them: by interface and family."""
+    """Return the addresses of a node for a document, by interface and IP version."""
     result = {}
     for one in node["interfaces"]:
         entry = result.setdefault(one["name"], {})
         for ip in one["ip"] or []:
             family = task.address(ip.rstrip("+"))
             if family in entry:
-                task.refuse("interface '%s' of node '%s' has two IPv%s addresses, %s and %s: one is all it can have"
+                task.refuse("interface '%s' of node '%s' has two IPv%s addresses, %s and %s: only one is possible"
                             % (one["name"], node["name"], family, entry[family], ip))
             entry[family] = ip
     return result

@@ -1,9 +1,8 @@
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""How every module makes an object present or absent.
+"""The common part of all modules.
 
-What a playbook says of an object becomes a document of that one object, in the form of `luna
-export`, and a head makes it true: it validates, finds the difference, and tells it. So a module
-knows names of parameters and little else, and check mode and diff are the head's dry run.
+A module converts its parameters to a document with one object, in the form of `luna export`, and sends the document to a head. The
+head validates the document, and computes the differences. Check mode and diff mode are a dry run of the head.
 """
 
 import ipaddress
@@ -12,9 +11,9 @@ import re
 from ansible.module_utils.basic import AnsibleModule, env_fallback
 
 from ansible_collections.clustervision.luna.plugins.module_utils.fields import FIELDS
-from ansible_collections.clustervision.luna.plugins.module_utils.head import Mesh, Refused, url
+from ansible_collections.clustervision.luna.plugins.module_utils.head import Client, Refused, url
 
-# In the order and with the spelling of the API's paths and the document's sections.
+# The names of the paths in the API, and of the sections in a document.
 PLURALS = {
     "network": "networks", "osimage": "osimages", "bmcsetup": "bmcsetups", "group": "groups",
     "switch": "switches", "otherdev": "otherdevs", "node": "nodes",
@@ -22,7 +21,7 @@ PLURALS = {
 
 NAME = re.compile(r"^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")
 
-# Parameters whose empty text means "none". Of all others an empty text is ignored, as in Luna 1.2.
+# Parameters that an empty text unsets. For all other parameters, an empty text has no effect, as in Luna 1.2.
 CLEARABLE = frozenset(name for fields in FIELDS.values() for name, (_, unset, _) in fields.items() if unset and name != "switch") | {"kernopts"} | set(FIELDS["interface"])
 
 
@@ -45,16 +44,16 @@ def fields_of(noun, params):
 
 
 def stated(params):
-    """Return the parameters with None for those that a playbook leaves empty and that cannot be cleared.
+    """Return the parameters. An empty text becomes None, unless the empty text unsets the parameter.
 
-    A template such as "{{ item.ns_ip | default(None) }}" gives an empty text where the variable is
-    missing. As with Luna 1.2, this is the same as a parameter that is omitted.
+    A template such as "{{ item.ns_ip | default(None) }}" returns an empty text if the variable is missing. As in Luna 1.2, the
+    parameter is then omitted.
     """
     return {name: value if name in CLEARABLE or name == "name" else stated_value(value) for name, value in params.items()}
 
 
 def stated_value(value):
-    """Return one value for stated: an empty text is None, and a list has no empty texts."""
+    """Return a value for stated. An empty text becomes None, and a list loses its empty texts."""
     if isinstance(value, dict):
         return stated(value)
     if isinstance(value, list):
@@ -63,7 +62,7 @@ def stated_value(value):
 
 
 def head_options():
-    """Give the options by which a module finds a head (doc fragment clustervision.luna.head)."""
+    """Return the options for the connection to a head: see the doc fragment clustervision.luna.head."""
     return dict(
         server=dict(type="list", elements="str", fallback=(env_fallback, ["LUNA_SERVER"])),
         credential=dict(type="path", fallback=(env_fallback, ["LUNA_CREDENTIAL"])),
@@ -72,12 +71,12 @@ def head_options():
 
 
 class Task:
-    """A run of a module about one object.
+    """A run of a module for one object.
 
-    noun is the type of the object. The options are the fields of the object, and the module's own ones; rules are AnsibleModule's.
+    noun is the type of the object. options are further options besides the fields of the object. rules are arguments of AnsibleModule.
     """
 
-    shows_object = True  # returns the object as it is after the task
+    shows_object = True  # the result contains the object after the task
 
     def __init__(self, noun, options, **rules):
         spec = dict(state=dict(choices=["absent", "present"], default="present"))
@@ -94,13 +93,13 @@ class Task:
         self.name = self.params.get("name", "general")
         self.changed = False
         self.diffs = []
-        self.said = []
-        self.mesh = None
+        self.messages = []
+        self.client = None
 
     def run(self, present, absent=None):
-        """Do what the state asks for, by the function for it, and end the module."""
+        """Call the function for the state, and end the module."""
         try:
-            self.mesh = Mesh(self.params["server"], self.params["credential"], self.params["timeout"], self.module.warn)
+            self.client = Client(self.params["server"], self.params["credential"], self.params["timeout"], self.module.warn)
             if not NAME.match(self.name):
                 many = "; for many nodes in one task use luna_document" if self.noun == "node" and re.search(r"[\[,]", self.name) else ""
                 self.refuse("'%s' cannot name a %s: use up to 63 letters, digits, '.', '_' and '-', and begin with a letter or "
@@ -114,91 +113,91 @@ class Task:
             self.fail(e)
 
     def result(self):
-        """Give what the module returns."""
+        """Return the result of the module."""
         about = "%s %s" % (self.noun, self.name) if "name" in self.params else self.noun
         verb = ("would be " if self.check else "") + ("changed" if self.params["state"] == "present" else "deleted")
-        said = self.said or ["%s %s" % (about, verb if self.changed else "is as it should be")]
+        said = self.messages or ["%s %s" % (about, verb if self.changed else "is unchanged")]
         r = dict(changed=self.changed, msg="\n".join(said), meta=self.name)
         if self.diffs and self.module._diff:
             r["diff"] = self.diffs
         if self.shows_object and self.params["state"] == "present" and not self.check:
             try:
                 r["object"] = self.get()
-            except Refused as e:  # what was to be done is done
+            except Refused as e:  # the change itself has succeeded
                 self.module.warn("the object cannot be shown: %s" % e)
         return r
 
     def fail(self, e):
-        """End the module with a refusal."""
+        """End the module with an error."""
         reason = str(e)
         if e.kind == "not-found" and e.object_type == "cluster":
-            reason += ": there is no cluster yet, make one with luna_cluster"
+            reason += ": no cluster exists: create the cluster with luna_cluster"
             if self.check:
-                reason += " (in check mode an earlier task of this play does not make it)"
+                reason += " (in check mode, earlier tasks create no cluster)"
         self.module.fail_json(msg=reason, meta=reason, changed=self.changed, kind=e.kind, users=e.users)
 
     def refuse(self, text):
-        """Refuse what is wrong with the parameters."""
+        """Raise the error for invalid parameters."""
         raise Refused("invalid", text, self.noun, self.name)
 
     def given(self, *names):
-        """Give the parameters of these names that the playbook gives."""
+        """Return the parameters with these names that the playbook sets."""
         return {n: self.params[n] for n in names if self.params[n] is not None}
 
     def get(self):
-        """Give the object as the API shows it; None where there is none."""
+        """Return the object from the API, or None if the object does not exist."""
         path = "/v1/cluster" if self.noun == "cluster" else url("/v1/" + PLURALS[self.noun] + "/%s", self.name)
         try:
-            return self.mesh.get(path)
+            return self.client.get(path)
         except Refused as e:
             if e.kind == "not-found":
                 return None
             raise
 
     def address(self, text):
-        """Give the family of an IP address, "4" or "6"."""
+        """Return the version of an IP address, "4" or "6"."""
         try:
             return str(ipaddress.ip_address(text).version)
         except ValueError:
             self.refuse("'%s' is no IP address" % text)
 
     def fields(self):
-        """Return the fields of the object that the playbook gives."""
+        """Return the fields of the object that the playbook sets."""
         return fields_of(self.noun, self.params)
 
     def apply(self, fields):
-        """Make the object be as the fields say, those of its entry in a document.
+        """Add the object, or replace the given fields.
 
-        Interfaces of a group and connections of an otherdev that the fields leave out are deleted.
+        Interfaces of a group and connections of an otherdev are deleted if the fields do not contain them.
         """
         document = ("POST", "/v1/document?mode=replace", {"luna": 1, PLURALS[self.noun]: {self.name: fields}})
-        if self.get() is None:  # the asked head completes a new object, for example with the kernel of its tree
+        if self.get() is None:  # the head completes a new object, for example with the kernel of the tree
             self.write("POST", url("/v1/" + PLURALS[self.noun] + "/%s", self.name), fields, repeat=document)
         else:
             self.write(*document)
 
     def delete(self):
-        """Delete the object, if it is there."""
+        """Delete the object, if the object exists."""
         try:
             self.write("DELETE", url("/v1/" + PLURALS[self.noun] + "/%s", self.name))
         except Refused as e:
             if e.kind != "not-found" or e.object_type not in ("", self.noun):
                 raise
-            self.said.append("there is no %s %s" % (self.noun, self.name))
+            self.messages.append("there is no %s %s" % (self.noun, self.name))
 
     def write(self, method, path, body=None, repeat=None):
-        """Make a change, or find out what it would do, and return the API's Written.
+        """Make a change, or a dry run in check mode, and return the response of the API.
 
-        The head decides whether anything is changed. repeat: see Mesh.change.
+        The head decides whether the request changes an object. repeat: see Client.change.
         """
         written = {}
         if self.check or self.module._diff:
-            written = self.mesh.preview(method, path, body)
+            written = self.client.preview(method, path, body)
             changes = written.get("changes") or []
             self.diffs += [diff_of(c) for c in changes]
             self.changed = self.changed or self.check and bool(changes)
         if not self.check:
-            written = self.mesh.change(method, path, body, repeat)
+            written = self.client.change(method, path, body, repeat)
             self.changed = self.changed or written["entry"] != 0
         for text in (written.get("warnings") or []) + (written.get("notice") or "").splitlines():
             self.module.warn(text)
@@ -206,10 +205,10 @@ class Task:
 
 
 def diff_of(change):
-    """Give a change of the API as Ansible shows differences."""
+    """Return a change from the API in the form of diff mode."""
     title = "%s/%s" % (change["object"], change["name"])
     before, after = change["before"], change["after"]
-    if isinstance(before, dict) and isinstance(after, dict):  # what stays the same is left out
+    if isinstance(before, dict) and isinstance(after, dict):  # without the unchanged fields
         same = [k for k in before if k in after and before[k] == after[k]]
         before = {k: v for k, v in before.items() if k not in same}
         after = {k: v for k, v in after.items() if k not in same}

@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep how management controllers of nodes are set up"""
+"""Manage the settings for the BMCs of nodes"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_bmcsetup
-short_description: Keep how management controllers of nodes are set up
+short_description: Manage the settings for the BMCs of nodes
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes a bmcsetup, the user, password and channels that the BMCs of a group get.
+  - Adds, changes and deletes a bmcsetup. A bmcsetup has the user, the password and the channels for the BMCs of a group.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.bmcsetup
@@ -22,11 +22,11 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Set BMCs up, each with a password of its own
+- name: Add a bmcsetup with a different password for each BMC
   clustervision.luna.luna_bmcsetup:
     name: base
 
-- name: Set BMCs up with one password
+- name: Add a bmcsetup with one password for all BMCs
   clustervision.luna.luna_bmcsetup:
     name: fixed
     user: admin
@@ -36,17 +36,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "bmcsetup base changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: base
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -71,15 +71,15 @@ object:
       type: int
       sample: 1
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str

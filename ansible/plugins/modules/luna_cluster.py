@@ -1,36 +1,36 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep the cluster, what stands for all of it"""
+"""Manage the settings of the cluster"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_cluster
-short_description: Keep the cluster, what stands for all of it
+short_description: Manage the settings of the cluster
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Makes a cluster of a head, changes its settings, has it serve DHCP, and deletes it.
-  - Making one is for root on a head, over its socket. The credential of its first administrator is stored in C(~/.luna).
+  - Creates the cluster, changes the settings of the cluster, starts DHCP, and deletes the cluster.
+  - Only root on a head can create a cluster. The module stores the first admin credential in C(~/.luna).
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.cluster
 options:
   state:
     description:
-      - C(present) makes the cluster be as the other parameters say. What is left out stays as it is, or gets its default
-        where the cluster is new.
-      - C(absent) deletes the cluster. The heads stay a mesh, in which a cluster can be made anew; trees of osimages stay.
+      - C(present) creates the cluster, or changes the given settings. Omitted settings stay unchanged, or get their defaults in a
+        new cluster.
+      - C(absent) deletes all objects and settings of the cluster. The heads stay connected, and can create a new cluster. The trees of osimages stay.
     type: str
     choices: [absent, present]
     default: present
   force:
-    description: With state C(absent), delete all that is in the cluster too, and also where the mesh has several heads.
+    description: With state C(absent), also delete a cluster that has objects or several heads.
     type: bool
     default: false
   makedhcp:
     description:
-      - Serve DHCP on the network I(dhcp_net), with the range for unknown machines.
-      - With none of the three given there is nothing to do where a network has a range, for nothing is generated any more.
+      - Answer DHCP requests on the network I(dhcp_net), with a range for unknown machines.
+      - Without I(dhcp_net), the task only checks that a network has DHCP.
     type: bool
     default: false
   dhcp_net:
@@ -43,31 +43,31 @@ options:
     description: Last address of the range.
     type: str
   native_dhcp_ha:
-    description: Of Luna 1.2. It has no effect. If a head fails, another one answers DHCP.
+    description: No effect, kept for compatibility with Luna 1.2. If a head fails, a different head answers DHCP.
     type: bool
     default: false
   makedns:
     description:
-      - Write the DNS zones as files for BIND, on the asked head, where it has the directory I(named_zone_dir).
-      - The task has changed something where a file says something else than before, but for the serial of its zone.
+      - Write the DNS zones as files for BIND, to the directory I(named_zone_dir) of the head that receives the request.
+      - The task reports a change if the content of a file has changed, apart from the serial number.
     type: bool
     default: false
 attributes:
 """
 
 EXAMPLES = r"""
-- name: Have a cluster with DHCP
+- name: Create a cluster
   clustervision.luna.luna_cluster:
     frontend_address: 10.30.255.254
 
-- name: Serve DHCP
+- name: Answer DHCP requests
   clustervision.luna.luna_cluster:
     makedhcp: true
     dhcp_net: cluster
     dhcp_range_start: 10.30.128.1
     dhcp_range_end: 10.30.140.255
 
-- name: Delete it with all that is in it
+- name: Delete the cluster with all objects
   clustervision.luna.luna_cluster:
     state: absent
     force: true
@@ -75,50 +75,50 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "cluster changed"
 meta:
-  description: Always C(general), the name of every cluster; the reason where the task failed.
+  description: Always C(general). If the task failed, the reason.
   returned: always
   type: str
   sample: general
 object:
-  description: The cluster as the API shows it.
+  description: The cluster as in the API.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
     frontend_address:
-      description: The address that administrators call the site by.
+      description: Address for administrators.
       type: str
       sample: 10.30.255.254
     path:
-      description: The cluster's directory on every head.
+      description: Directory of the cluster on every head.
       type: str
       sample: /opt/luna
     nodeprefix:
-      description: How the names of nodes begin.
+      description: Beginning of automatic node names.
       type: str
       sample: node
     nodedigits:
-      description: How many digits the names of nodes have.
+      description: Number of digits in automatic node names.
       type: int
       sample: 3
     dhcp:
-      description: The networks on which the heads answer DHCP, each with its range for unknown machines.
+      description: Networks with DHCP, and their ranges for unknown machines.
       type: list
       sample: [{dhcp_net: cluster, dhcp_range_start: 10.30.128.1, dhcp_range_end: 10.30.140.255}]
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What is in the cluster, where it was therefore not deleted.
+  description: Objects of the cluster. Without I(force), a cluster with objects is not deleted.
   returned: failure
   type: list
   elements: str
@@ -132,7 +132,7 @@ RANGE = ("dhcp_net", "dhcp_range_start", "dhcp_range_end")
 
 
 class Cluster(Task):
-    """The task about the cluster, which is the one object without a name."""
+    """The task for the cluster."""
 
     def __init__(self):
         options = dict(
@@ -145,79 +145,79 @@ class Cluster(Task):
         super().__init__("cluster", options)
 
     def present(self):
-        """Make the cluster, change it, and do what is asked for beside."""
+        """Create or change the cluster, and handle makedhcp and makedns."""
         fields = self.fields()
         there = self.get() is not None
         if not there:
             self.init(fields)
         elif fields:
             self.write("PATCH", "/v1/cluster", fields)
-        if there or not self.check:  # what is not made cannot be asked what would change
+        if there or not self.check:  # check mode needs an existing cluster
             self.makedhcp()
             if self.params["makedns"]:
                 self.makedns()
 
     def init(self, fields):
-        """Make a cluster of the head behind the socket."""
+        """Create a cluster on the local head."""
         if not fields.get("frontend_address"):
-            self.refuse("there is no cluster yet: give its frontend_address")
+            self.refuse("no cluster exists: set frontend_address to create a cluster")
         if self.check:
             self.changed = True
-            self.said.append("a cluster would be made")
+            self.messages.append("a cluster would be created")
             return
-        made = self.mesh.change("POST", "/v1/cluster", fields)
+        made = self.client.change("POST", "/v1/cluster", fields)
         self.changed = True
         if "credential" in made:
             path = keep_credential(made["uuid"], made["credential"])
-            self.said.append("head %s is now the first of cluster %s; the admin credential is in %s" % (made["head"], made["uuid"], path))
+            self.messages.append("cluster %s created on head %s; the admin credential is in %s" % (made["uuid"], made["head"], path))
 
     def makedhcp(self):
-        """Serve DHCP."""
+        """Set the DHCP range of a network."""
         given = self.given(*RANGE)
         for name in RANGE[1:]:
             if name in given:
                 self.address(given[name])
         if not self.params["makedhcp"]:
             if given:
-                self.module.warn("%s: nothing is done for this without makedhcp" % ", ".join(sorted(given)))
+                self.module.warn("%s: no effect without makedhcp" % ", ".join(sorted(given)))
             return
         if not given:
             if not (self.get() or {}).get("dhcp"):
-                self.refuse("Network range should be specified: no network has DHCP yet; give dhcp_net, dhcp_range_start and dhcp_range_end")
+                self.refuse("Network range should be specified: no network has DHCP: set dhcp_net, dhcp_range_start and dhcp_range_end")
             return
         if len(given) < len(RANGE):
-            self.refuse("Network range should be specified: give dhcp_net, dhcp_range_start and dhcp_range_end together")
+            self.refuse("Network range should be specified: set dhcp_net, dhcp_range_start and dhcp_range_end together")
         self.write("PATCH", url("/v1/networks/%s", given["dhcp_net"]), {"dhcp_range": "%s-%s" % (given["dhcp_range_start"], given["dhcp_range_end"])})
 
     def makedns(self):
         """Write the zones for BIND."""
-        zones = self.mesh.get("/v1/zones")
+        zones = self.client.get("/v1/zones")
         changes = [f for f in zones["files"] if f.get("changed")]
-        self.said += zones.get("notices") or []
+        self.messages += zones.get("notices") or []
         if not changes:
             return
         if not self.check:
-            zones = self.mesh.change("POST", "/v1/zones")
-            self.said += zones["notices"]
-        self.said += [f["path"] for f in zones["files"]]
+            zones = self.client.change("POST", "/v1/zones")
+            self.messages += zones["notices"]
+        self.messages += [f["path"] for f in zones["files"]]
         self.changed = self.changed or bool(zones["files"])
 
     def absent(self):
         """Delete the cluster."""
         if self.get() is None:
-            self.said.append("there is no cluster")
+            self.messages.append("there is no cluster")
             return
-        heads = [h["name"] for h in self.mesh.get("/v1/heads")]
+        heads = [h["name"] for h in self.client.get("/v1/heads")]
         force = self.params["force"]
         if len(heads) > 1 and not force:
-            self.refuse("the mesh has %d heads (%s), and on all of them everything would be deleted: say force: true if this is meant"
+            self.refuse("the cluster has %d heads (%s), and the task would delete the data of all heads: set force: true to continue"
                         % (len(heads), ", ".join(heads)))
         try:
             self.write("DELETE", "/v1/cluster?force=%s" % ("true" if force else "false"))
         except Refused as e:
             if e.kind != "in-use":
                 raise
-            raise Refused(e.kind, "only with force: true is a cluster deleted with all that is in it; general is a dependency for the objects:",
+            raise Refused(e.kind, "the cluster has objects: set force: true to delete the cluster with all objects. The objects are:",
                           e.object_type, e.name, e.users)
 
 

@@ -1,62 +1,62 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep many objects with one change"""
+"""Change many objects in one task"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_document
-short_description: Keep many objects with one change
+short_description: Change many objects in one task
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
   - Adds, changes and deletes any number of nodes and other objects in one task. 500 nodes take about two seconds.
-  - All of it is one change. Either everything is done or nothing, and one C(luna undo) reverts it.
+  - The task makes one change, completely or not at all. C(luna undo) reverts the change.
 extends_documentation_fragment:
   - clustervision.luna.head
 options:
   state:
     description:
-      - C(present) makes all objects be as the other parameters say. What is left out stays as it is, or gets its default
-        where the object is new.
-      - C(absent) deletes all objects that I(nodes) and I(document) name, whatever else they say. What others use is not deleted.
+      - C(present) adds the objects, or changes the given fields. Omitted fields stay unchanged, or get their defaults in new
+        objects.
+      - C(absent) deletes all objects in I(nodes) and I(document). If other objects use these objects, the task fails.
     type: str
     choices: [absent, present]
     default: present
   nodes:
     description:
-      - The nodes. The fields of each are the parameters of C(luna_node).
-      - The name may be a hostlist such as C(node[001-500]) or C(node[001-003],login1). With a C(+) at the end of an address, as in
-        C(10.30.1.1+), the first node of a hostlist gets this address, and each further node the next one.
+      - Nodes, with the parameters of C(luna_node) as fields.
+      - The name can be a hostlist such as C(node[001-500]) or C(node[001-003],login1). With a C(+) at the end of an address, as in
+        C(10.30.1.1+), the first node of a hostlist gets this address, and each further node gets the next address.
     type: list
     elements: dict
   document:
     description:
-      - Objects of any type, in the form that C(luna export) writes and C(luna apply) reads. C(null) clears a field.
-      - The names of nodes may be hostlists, and their addresses may end in C(+), as in I(nodes).
+      - Objects of any type, in the format of C(luna export) and C(luna apply). C(null) unsets a field.
+      - The names of nodes can be hostlists, and addresses can end in C(+), as in I(nodes).
     type: dict
   prune:
     description:
-      - Delete all objects that neither I(nodes) nor I(document) names, as C(luna apply --prune) does. This is about objects of
-        every type, so it needs a document of the whole cluster.
+      - Delete all objects that are missing in I(nodes) and I(document), as C(luna apply --prune). This applies to all types of
+        objects, so the task needs a document of the whole cluster.
     type: bool
     default: false
 attributes:
   check_mode:
-    description: Tells what would change and changes nothing.
+    description: Shows the changes without making them.
     support: full
   diff_mode:
-    description: Shows objects before and after, as the head tells them.
+    description: Shows the objects before and after the change.
     support: full
 """
 
 EXAMPLES = r"""
-- name: Have 500 nodes, at the next free addresses
+- name: Add 500 nodes with the next free addresses
   clustervision.luna.luna_document:
     nodes:
       - name: node[001-500]
         group: compute
 
-- name: Have the nodes of a list, each with its own MAC address and port
+- name: Add the nodes of a list with MAC addresses and switch ports
   clustervision.luna.luna_document:
     nodes: "{{ nodes | map('combine', {'group': 'compute', 'switch': 'switch01'}) }}"
   vars:
@@ -64,7 +64,7 @@ EXAMPLES = r"""
       - {name: node001, mac: "52:54:00:00:00:01", port: 1}
       - {name: node002, mac: "52:54:00:00:00:02", port: 2}
 
-- name: Have the nodes of a rack at addresses of their own
+- name: Add the nodes of a rack with fixed addresses
   clustervision.luna.luna_document:
     nodes:
       - name: rack2n[01-40]
@@ -73,7 +73,7 @@ EXAMPLES = r"""
           - {name: BOOTIF, ip: 10.30.2.1+}
           - {name: BMC, ip: 10.31.2.1+}
 
-- name: Have the cluster as a file says that luna export has written
+- name: Apply a file from luna export, and delete all other objects
   clustervision.luna.luna_document:
     document: "{{ lookup('file', 'inventory.yaml') | from_yaml }}"
     prune: true
@@ -86,12 +86,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done; the reason where the task failed.
+  description: The changes. If the task failed, the reason.
   returned: always
   type: str
   sample: "created 500 nodes: node[001-500]; `luna undo 17` reverts it"
 meta:
-  description: Always C(document); the reason where the task failed.
+  description: Always C(document). If the task failed, the reason.
   returned: always
   type: str
   sample: document
@@ -101,12 +101,12 @@ entry:
   type: int
   sample: 17
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: invalid
 users:
-  description: What uses an object, where it was therefore not deleted.
+  description: Objects that use an object of the document. A used object is not deleted.
   returned: failure
   type: list
   elements: str
@@ -121,12 +121,12 @@ from ansible_collections.clustervision.luna.plugins.module_utils.head import Ref
 from ansible_collections.clustervision.luna.plugins.module_utils.node import INTERFACES, node_document
 from ansible_collections.clustervision.luna.plugins.module_utils.task import PLURALS, Task, options_of
 
-# The fields of a document that are no texts. A template may give their values as texts, and numbers for texts.
+# The fields of a document with numbers, and with yes or no. A template can return texts for these fields, and numbers for texts.
 NUMBERS = frozenset(["luna"] + [name for fields in FIELDS.values() for name, (kind, _, _) in fields.items() if kind == "int"])
 FLAGS = frozenset(["implicit"] + [name for fields in FIELDS.values() for name, (kind, _, _) in fields.items() if kind == "bool"])
 WORDS = {"true": True, "yes": True, "y": True, "false": False, "no": False, "n": False}
 
-MOST_NODES = 100000  # that a hostlist may stand for, as everywhere in Luna
+MOST_NODES = 100000  # in a hostlist, as in the command luna
 
 
 def leaves(value):
@@ -136,7 +136,7 @@ def leaves(value):
 
 
 def typed(field, value):
-    """Return a value of a document with the type that its field has. The head refuses what has no such type."""
+    """Return a value of a document with the type of the field. The head refuses values that have no such type."""
     if isinstance(value, dict):
         return {str(k): typed(str(k), v) for k, v in value.items()}
     if isinstance(value, (list, tuple)):
@@ -152,7 +152,7 @@ def typed(field, value):
 
 
 class Document(Task):
-    """The task about any number of objects."""
+    """The task for many objects."""
 
     shows_object = False
 
@@ -161,7 +161,7 @@ class Document(Task):
             nodes=dict(type="list", elements="dict", options=dict(options_of("node"), name=dict(required=True), interfaces=INTERFACES)),
             document=dict(type="dict"),
             prune=dict(type="bool", default=False),
-        ), required_one_of=[("nodes", "document")], no_log=True)  # the system log would have the passwords of the document
+        ), required_one_of=[("nodes", "document")], no_log=True)  # without no_log, the system log would contain the passwords of the document
         bmcsetups = (self.module.params["document"] or {}).get("bmcsetups")
         for setup in bmcsetups.values() if isinstance(bmcsetups, dict) else ():
             if isinstance(setup, dict) and setup.get("password"):
@@ -171,7 +171,7 @@ class Document(Task):
         self.sent = {}
 
     def hostlist(self, text):
-        """Return the names that a hostlist stands for."""
+        """Return the names in a hostlist."""
         names = []
         for element in re.findall(r"(?:\[[^\]]*\]|[^,\[])+|.", text):
             if element == ",":
@@ -186,7 +186,7 @@ class Document(Task):
         return list(dict.fromkeys(names))
 
     def numbers(self, text, ranges):
-        """Return the numbers of a bracket such as 001-010,012, with their zeros."""
+        """Return the numbers in a range such as 001-010,012, with leading zeros."""
         result = []
         for one in ranges.split(","):
             first, dash, last = one.partition("-")
@@ -199,7 +199,7 @@ class Document(Task):
         return result
 
     def numbered(self, name, interfaces, index):
-        """Return the addresses of the node at that place of a hostlist: those with a + are counted up."""
+        """Return the addresses of the node with the index in a hostlist. The index is added to addresses with a +."""
         result = {}
         for interface, entry in interfaces.items():
             result[interface] = dict(entry)
@@ -209,16 +209,16 @@ class Document(Task):
                     try:
                         result[interface][family] = str(ipaddress.ip_address(ip[:-1]) + index)
                     except ipaddress.AddressValueError:
-                        self.refuse("node '%s': there is no address %d after %s" % (name, index, ip[:-1]))
+                        self.refuse("node '%s': %s + %d is no address" % (name, ip[:-1], index))
         return result
 
     def expand(self, entries):
-        """Return the nodes by their names, from pairs of a hostlist and the fields of its nodes."""
+        """Return the nodes by name, from pairs of a hostlist and the fields of the nodes."""
         nodes = {}
         for hostlist, fields in entries:
             names = self.hostlist(hostlist)
             if not names:
-                self.refuse("a node without a name is in the list: %s" % fields)
+                self.refuse("the list contains a node without a name: %s" % fields)
             for index, name in enumerate(names):
                 if name in nodes:
                     self.refuse("node '%s' is there twice" % name)
@@ -229,7 +229,7 @@ class Document(Task):
 
     def body(self):
         """Return the document for the head."""
-        document = typed("", self.module.params["document"] or {})  # in a document an empty text has a meaning of its own
+        document = typed("", self.module.params["document"] or {})  # module.params, because an empty text has an effect in a document
         document.setdefault("luna", 1)
         entries = [(node["name"], node_document(self, node)) for node in self.params["nodes"] or []]
         if isinstance(document.get("nodes") or {}, dict):
@@ -242,32 +242,32 @@ class Document(Task):
         written = self.write("POST", "/v1/document" + query, self.sent)
         self.entry = max(written.get("entry", 0), 0)
         if not self.changed:
-            self.said.append("everything is as it should be")
+            self.messages.append("nothing has changed")
         elif self.check:
-            self.said.append("%d objects would be %s" % (len(self.diffs), "changed" if self.params["state"] == "present" else "deleted"))
+            self.messages.append("%d objects would be %s" % (len(self.diffs), "changed" if self.params["state"] == "present" else "deleted"))
         else:
-            self.said.append("%s; `luna undo %d` reverts it" % (written.get("summary") or "changed", self.entry))
+            self.messages.append("%s; `luna undo %d` reverts it" % (written.get("summary") or "changed", self.entry))
 
     def present(self):
-        """Make the objects be as the document says."""
+        """Add and change the objects of the document."""
         if not self.params["prune"]:
             return self.write_document("")
         if not any(self.params["nodes"] or []) and not any((self.module.params["document"] or {}).get(p) for p in PLURALS.values()):
-            self.refuse("prune with no object in the document would delete everything: luna_cluster with state: absent and force: true does that")
+            self.refuse("prune without objects would delete everything: to delete the cluster, use luna_cluster with state: absent and force: true")
         return self.write_document("?mode=prune")
 
     def absent(self):
-        """Delete the objects that the document names."""
+        """Delete the objects of the document."""
         if self.params["prune"]:
             self.refuse("state: absent and prune: true exclude each other")
         self.write_document("?mode=absent")
 
     def fail(self, e):
-        """End the module with a refusal that names the object, and the field where it is known."""
+        """End the module with an error that names the object, and the field if known."""
         place = ""
         if e.kind == "not-found":
             place = self.place(e.name)
-        elif re.match(r"^[0-9a-f]+[.:]\S+ ", str(e)):  # about an address
+        elif re.match(r"^[0-9a-f]+[.:]\S+ ", str(e)):  # the message begins with an address
             place = self.place(str(e).partition(" ")[0])
         if not place and e.name and e.name not in str(e):
             place = "%s '%s'" % (e.object_type, e.name)
@@ -276,7 +276,7 @@ class Document(Task):
         super().fail(e)
 
     def place(self, value):
-        """Return the first object and field of the document that have a value, such as a missing group or a taken address."""
+        """Return the first object and field with the value, such as a missing group or a used address."""
         for noun, section in PLURALS.items():
             objects = self.sent.get(section)
             for name, fields in objects.items() if isinstance(objects, dict) else ():
@@ -286,7 +286,7 @@ class Document(Task):
         return ""
 
     def result(self):
-        """Return what the module returns."""
+        """Return the result of the module."""
         return dict(super().result(), entry=self.entry)
 
 

@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep groups of nodes"""
+"""Manage groups of nodes"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_group
-short_description: Keep groups of nodes
+short_description: Manage groups of nodes
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes a group, what its nodes boot, their interfaces and the scripts that install them.
+  - Adds, changes and deletes a group. The nodes of a group share the osimage, the interfaces and the installation scripts.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.group
@@ -21,8 +21,8 @@ options:
     required: true
   interfaces:
     description:
-      - Its interfaces. Given, they are all that it has; left out, they stay as they are.
-      - C(BOOTIF) is the interface that a node boots from, C(BMC) its management controller. A node gets an address for each network.
+      - All interfaces of the group. Interfaces that are not in the list are removed. If the list is omitted, the interfaces stay unchanged.
+      - C(BOOTIF) is the boot interface of the nodes, and C(BMC) is the management controller. Each node gets an address in each network.
       - An existing interface keeps the settings that are omitted.
     type: list
     elements: dict
@@ -32,7 +32,7 @@ options:
         type: str
         required: true
       networks:
-        description: Its networks, one of IPv4 and one of IPv6 at most. Left out, an interface that is there keeps its own.
+        description: At most one IPv4 network and one IPv6 network. If omitted, an existing interface keeps its networks.
         type: list
         elements: str
       type:
@@ -64,7 +64,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Have a group
+- name: Add a group
   clustervision.luna.luna_group:
     name: compute
     osimage: compute
@@ -76,7 +76,7 @@ EXAMPLES = r"""
       - name: BMC
         networks: [ipmi]
 
-- name: Have nodes with a bond, and a VLAN on the bond
+- name: Add a group with a bond, and a VLAN on the bond
   clustervision.luna.luna_group:
     name: storage
     osimage: compute
@@ -93,17 +93,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "group compute changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: compute
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -112,35 +112,35 @@ object:
       type: str
       sample: compute
     osimage:
-      description: The osimage that its nodes boot.
+      description: Osimage of the nodes.
       type: str
       sample: compute
     bmcsetup:
-      description: The bmcsetup of its nodes.
+      description: Bmcsetup of the nodes.
       type: str
       sample: base
     domain:
-      description: The network by whose name host names end.
+      description: Network whose name is the domain of the nodes.
       type: str
       sample: cluster
     interfaces:
-      description: Its interfaces by name, each with its networks by family, C(4) and C(6), and its settings.
+      description: Interfaces by name, with the networks by IP version (C(4) and C(6)) and the settings.
       type: dict
       sample: {BOOTIF: {"4": cluster, prefix4: 10.30.0.0/16}, BMC: {"4": ipmi, prefix4: 10.31.0.0/16}}
     nodes:
-      description: How many nodes are in it.
+      description: Number of nodes.
       type: int
       sample: 500
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str
@@ -161,8 +161,8 @@ def main():
     ))
 
     def interfaces(given):
-        """Give the interfaces as a document has them: with a network for each family."""
-        families = {n["name"]: str(n["version"]) for n in task.mesh.get("/v1/networks")}
+        """Return the interfaces for a document, with the networks by IP version."""
+        families = {n["name"]: str(n["version"]) for n in task.client.get("/v1/networks")}
         have = (task.get() or {}).get("interfaces") or {}
         result = {}
         for one in given:
@@ -171,10 +171,10 @@ def main():
                 task.refuse("interface '%s' of group '%s' is there twice" % (name, task.name))
             for network in one["networks"] or []:
                 if network not in families:
-                    task.refuse("Object '%s' of type 'network' does not exist: interface '%s' of group '%s' is to have it" % (network, name, task.name))
+                    task.refuse("Object '%s' of type 'network' does not exist: interface '%s' of group '%s' needs the network" % (network, name, task.name))
                 family = families[network]
                 if family in entry:
-                    task.refuse("interface '%s' of group '%s' has two IPv%s networks, '%s' and '%s': one is all it can have"
+                    task.refuse("interface '%s' of group '%s' has two IPv%s networks, '%s' and '%s': only one is possible"
                                 % (name, task.name, family, entry[family], network))
                 entry[family] = network
             if one["networks"] is None:

@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep networks"""
+"""Manage networks"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_network
-short_description: Keep networks
+short_description: Manage networks
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes a network. One that moves takes every address in it along.
+  - Adds, changes and deletes a network. If the address of the network changes, all addresses in the network change too.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.network
@@ -20,15 +20,15 @@ options:
     type: str
     required: true
   network:
-    description: Any address of the network, or the network with its prefix, as in C(10.30.0.0/16). A new network needs it.
+    description: Any address of the network, or the network with its prefix, as in C(10.30.0.0/16). Required for a new network.
     type: str
   prefix:
-    description: Length of the prefix, 1 to 30, or to 126 for IPv6. A new network needs it here or in I(network).
+    description: Length of the prefix, 1 to 30, or to 126 for IPv6. A new network needs the prefix here or in I(network).
     type: int
 """
 
 EXAMPLES = r"""
-- name: Have the network that nodes boot from
+- name: Add the boot network of the nodes
   clustervision.luna.luna_network:
     name: cluster
     network: 10.30.0.0/16
@@ -38,17 +38,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "network cluster changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: cluster
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -65,35 +65,35 @@ object:
       type: int
       sample: 16
     version:
-      description: Family, 4 or 6.
+      description: IP version, 4 or 6.
       type: int
       sample: 4
     ns_hostname:
-      description: Name of its name server.
+      description: Name of the name server.
       type: str
       sample: head1
     ns_ip:
-      description: Address of its name server.
+      description: Address of the name server.
       type: str
       sample: 10.30.255.254
     dhcp_range:
-      description: First and last address for unknown machines. Null where DHCP is not served.
+      description: DHCP ranges for unknown machines. Null if there is none.
       type: str
       sample: 10.30.128.1-10.30.140.255
     reservedips:
-      description: Addresses that nobody gets.
+      description: Reserved addresses.
       type: list
       sample: []
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str
@@ -112,7 +112,7 @@ def main():
         base, slash, length = (fields.get("network") or "").partition("/")
         prefix = task.params["prefix"]
         if slash and prefix is not None and length != str(prefix):
-            task.refuse("network '%s': '%s' is not the same prefix as %d" % (task.name, length, prefix))
+            task.refuse("network '%s': the prefixes %s and %d differ" % (task.name, length, prefix))
         if prefix is not None:
             fields["network"] = "%s/%d" % (base or (task.get() or {}).get("NETWORK"), prefix)
         elif base and not slash:

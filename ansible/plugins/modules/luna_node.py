@@ -1,16 +1,16 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep nodes"""
+"""Manage a node"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_node
-short_description: Keep nodes
+short_description: Manage a node
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes a node. An interface for which no address is given gets the lowest free one.
-  - Each task costs half a second or more. Use C(luna_document) for many nodes.
+  - Adds, changes and deletes a node. An interface without a given address gets the lowest free address.
+  - Each task takes half a second or more. For many nodes, use C(luna_document).
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.node
@@ -21,23 +21,23 @@ options:
     type: str
     required: true
   interfaces:
-    description: Addresses that the node is to have. Interfaces that are not listed keep theirs.
+    description: Addresses of the node. Omitted interfaces keep their addresses.
     type: list
     elements: dict
     suboptions:
       name:
-        description: Name of the interface, as the group has it.
+        description: Name of the interface in the group.
         type: str
         required: true
       ip:
-        description: Its addresses, one of IPv4 and one of IPv6 at most.
+        description: At most one IPv4 address and one IPv6 address.
         type: list
         elements: str
         default: []
 """
 
 EXAMPLES = r"""
-- name: Have a node at an address of its own
+- name: Add a node with a fixed address
   clustervision.luna.luna_node:
     name: node001
     group: compute
@@ -46,7 +46,7 @@ EXAMPLES = r"""
       - name: BOOTIF
         ip: [10.30.0.1]
 
-- name: Stop a node with a shell at its next installation
+- name: Open a shell on the node instead of the next installation
   clustervision.luna.luna_node:
     name: node001
     service: true
@@ -54,17 +54,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "node node001 changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: node001
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -73,51 +73,51 @@ object:
       type: str
       sample: node001
     group:
-      description: Its group.
+      description: Group of the node.
       type: str
       sample: compute
     hostname:
-      description: Its host name.
+      description: Host name of the node.
       type: str
       sample: node001.cluster
     mac:
-      description: Its MAC address. Empty for none.
+      description: MAC address. Empty if there is none.
       type: str
       sample: "52:54:00:00:00:01"
     interfaces:
-      description: Its addresses by interface and family, as in C(result.object.interfaces.BOOTIF['4']).
+      description: Addresses by interface and IP version, as in C(result.object.interfaces.BOOTIF['4']).
       type: dict
       sample: {BOOTIF: {"4": 10.30.0.1}, BMC: {"4": 10.31.0.1}}
     switch:
-      description: The switch that it hangs on.
+      description: Switch that the node is connected to.
       type: str
       sample: switch01
     port:
-      description: The port of that switch.
+      description: Port of the switch.
       type: str
       sample: "1"
     tags:
-      description: Its tags.
+      description: Tags.
       type: list
       sample: [gpu]
     osimage:
-      description: The osimage that it boots.
+      description: Osimage of the node.
       type: str
       sample: compute
     status:
-      description: What the node last reported, with C(stage), C(percent), C(time) and C(failed). Null if it never did.
+      description: Last report of the node, with C(stage), C(percent), C(time) and C(failed). Null if the node has sent no report.
       type: dict
       sample: {stage: installed, failed: false}
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str

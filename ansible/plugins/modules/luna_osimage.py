@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep operating systems that nodes boot, and pack them"""
+"""Manage and pack osimages"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_osimage
-short_description: Keep operating systems that nodes boot, and pack them
+short_description: Manage and pack osimages
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes, packs and deletes an osimage. Its tree must lie on the head that is asked, and is never deleted.
+  - Adds, changes, packs and deletes an osimage. The tree of the osimage must be on the head that receives the request. The module never deletes the tree.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.osimage
@@ -21,19 +21,19 @@ options:
     required: true
   pack:
     description:
-      - Pack the tree, on the asked head. The task has changed something where that made a version that there was not before.
-      - Packing takes as long for a tree that is the same. The second example packs only after a change.
-      - What packing would make cannot be known before. In check mode the task would change something if the osimage was never packed.
+      - Pack the tree on the head that receives the request. The task reports a change if the result is a new version.
+      - Packing an unchanged tree takes the same time. The third example packs only after a change.
+      - In check mode, the task reports a change only if the osimage was never packed.
     type: bool
     default: false
   copy_boot:
-    description: Pack the initrd that lies in the tree instead of building one.
+    description: Pack the initrd in the tree instead of building an initrd.
     type: bool
     default: false
 """
 
 EXAMPLES = r"""
-- name: Have an osimage, packed
+- name: Add and pack an osimage
   clustervision.luna.luna_osimage:
     name: compute
     path: /opt/luna/os/compute
@@ -54,17 +54,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "osimage compute changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: compute
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -73,7 +73,7 @@ object:
       type: str
       sample: compute
     path:
-      description: Where the tree lies.
+      description: Directory of the tree.
       type: str
       sample: /opt/luna/os/compute
     kernver:
@@ -85,19 +85,19 @@ object:
       type: str
       sample: "console=ttyS0,115200"
     versions:
-      description: Its packed versions, the newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
+      description: Packed versions, newest first, each with C(id), C(created), C(kernver), C(state) and C(heads).
       type: list
       sample: [{id: 5f0c2a9be1d37a64, state: boots, heads: [head1, head2]}]
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str
@@ -120,15 +120,15 @@ def main():
         if task.check:
             if not (before and before["versions"]):
                 task.changed = True
-            task.said.append("osimage %s would be packed" % task.name)
+            task.messages.append("osimage %s would be packed" % task.name)
             return
-        for event in task.mesh.job(url("/v1/osimages/%s/pack", task.name), dict(copy_boot=task.params["copy_boot"])):
+        for event in task.client.job(url("/v1/osimages/%s/pack", task.name), dict(copy_boot=task.params["copy_boot"])):
             if event.get("message"):
-                task.said.append(event["message"])
+                task.messages.append(event["message"])
             made = event.get("version")
         if made not in [v["id"] for v in before["versions"]]:
             task.changed = True
-        task.said.append("osimage %s is packed: version %s" % (task.name, made))
+        task.messages.append("osimage %s is packed: version %s" % (task.name, made))
 
     def present():
         task.apply(task.fields())

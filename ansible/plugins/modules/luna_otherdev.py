@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep other devices that have addresses"""
+"""Manage other devices with addresses"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_otherdev
-short_description: Keep other devices that have addresses
+short_description: Manage other devices with addresses
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes what is no node and no switch and has addresses, such as a PDU, a file server.
+  - Adds, changes and deletes a device that is neither a node nor a switch, such as a PDU or a file server.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.otherdev
@@ -21,8 +21,8 @@ options:
     required: true
   connected:
     description:
-      - The networks that the device is in, with its address in each. Given, they are all that it has.
-      - A new device needs one at least.
+      - All networks of the device, with one address in each network. Networks that are not in the list are removed from the device.
+      - A new device needs at least one network.
     type: list
     elements: dict
     suboptions:
@@ -31,13 +31,13 @@ options:
         type: str
         required: true
       ip:
-        description: The device's address in it.
+        description: Address of the device in the network.
         type: str
         required: true
 """
 
 EXAMPLES = r"""
-- name: Name a PDU that is in two networks
+- name: Add a PDU with addresses in two networks
   clustervision.luna.luna_otherdev:
     name: pdu01
     connected:
@@ -47,17 +47,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "otherdev pdu01 changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: pdu01
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -66,19 +66,19 @@ object:
       type: str
       sample: pdu01
     connected:
-      description: Its address in each network.
+      description: Address in each network.
       type: dict
       sample: {cluster: 10.30.1.1, ipmi: 10.31.1.1}
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str
@@ -103,7 +103,7 @@ def main():
         if connected is not None:
             for c in connected:
                 if not c["network"] or not c["ip"]:
-                    task.refuse("otherdev '%s': an entry of connected lacks its network or its ip" % task.name)
+                    task.refuse("otherdev '%s': each entry of connected needs a network and an ip" % task.name)
                 task.address(c["ip"])
             fields["connected"] = {c["network"]: c["ip"] for c in connected}
             if len(fields["connected"]) < len(connected):

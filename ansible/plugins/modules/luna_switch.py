@@ -1,15 +1,15 @@
 #!/usr/bin/python
 # Copyright: ClusterVision. Apache License 2.0 (see LICENSE at the root of Luna's repository).
-"""Keep switches, by which nodes are found"""
+"""Manage switches"""
 
 DOCUMENTATION = r"""
 ---
 module: luna_switch
-short_description: Keep switches, by which nodes are found
+short_description: Manage switches
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes and deletes a switch. Luna reads its table of ports and MAC addresses by SNMP.
+  - Adds, changes and deletes a switch. The heads read the MAC addresses on the ports of the switch by SNMP.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.switch
@@ -22,7 +22,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Name a switch
+- name: Add a switch
   clustervision.luna.luna_switch:
     name: switch01
     network: ipmi
@@ -31,17 +31,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 msg:
-  description: What was done, and what the head had to say; the reason where the task failed.
+  description: The changes and the messages of the head. If the task failed, the reason.
   returned: always
   type: str
   sample: "switch switch01 changed"
 meta:
-  description: Name of the object; the reason where the task failed.
+  description: Name of the object. If the task failed, the reason.
   returned: always
   type: str
   sample: switch01
 object:
-  description: The object as the API shows it, with no password in it.
+  description: The object as in the API, without passwords.
   returned: if the state is present, and not in check mode
   type: dict
   contains:
@@ -50,35 +50,35 @@ object:
       type: str
       sample: switch01
     network:
-      description: The network that it is in.
+      description: Network of the switch.
       type: str
       sample: ipmi
     ip:
-      description: Its address.
+      description: Address of the switch.
       type: str
       sample: 10.31.253.21
     read:
-      description: SNMP community to read with.
+      description: SNMP community for reading.
       type: str
       sample: ""
     rw:
-      description: SNMP community to write with.
+      description: SNMP community for writing.
       type: str
       sample: ""
     oid:
-      description: OID of the bridge's table.
+      description: OID of the bridge table.
       type: str
       sample: .1.3.6.1.2.1.17.7.1.2.2.1.2
     comment:
-      description: Its comment. Null for none.
+      description: Comment. Null if there is none.
       type: str
 kind:
-  description: Why the task failed, as one word of the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
+  description: Kind of the error in the API (not-found, invalid, in-use, refused, denied, unavailable, unknown, internal).
   returned: failure
   type: str
   sample: in-use
 users:
-  description: What uses the object, where it was therefore not deleted.
+  description: Objects that use the object. A used object is not deleted.
   returned: failure
   type: list
   elements: str

@@ -1,5 +1,5 @@
 ---
-# README.md tells what each of these is for; meta/argument_specs.yml what it may be.
+# README.md and meta/argument_specs.yml describe the variables.
 luna_state: present
 luna_packages: []
 luna_version: ""

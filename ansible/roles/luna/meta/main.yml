@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: ClusterVision
-  description: Make machines heads of a Luna mesh, upgrade them one at a time, and take them away
+  description: Install the heads of a Luna cluster, upgrade the heads one at a time, and remove heads
   company: ClusterVision
   license: Apache-2.0
   min_ansible_version: "2.14"

@@ -3,8 +3,9 @@
   ansible.builtin.assert:
     that: luna_answers or not luna_member
     fail_msg: >-
-      {{ inventory_hostname }} is a member of a mesh, and its agent does not answer. Start it, so that it can leave;
-      or name it in luna_removed_heads on the others if it is gone for good, and empty {{ luna_data_dir }} here.
+      {{ inventory_hostname }} belongs to a cluster, but its agent does not answer. Start the agent, and run the playbook again.
+      If the agent cannot start, add the name of the head to luna_removed_heads of the remaining heads, and delete the content
+      of {{ luna_data_dir }} on {{ inventory_hostname }}.
     quiet: true
 
 - name: Leave the cluster
@@ -36,12 +37,12 @@
   ansible.builtin.command:
     argv: [find, "{{ luna_data_dir }}", -mindepth, "1", -delete, -printf, "."]
     removes: "{{ luna_data_dir }}"
-  register: luna_emptied
-  changed_when: luna_emptied.stdout != ''
+  register: luna_deleted_files
+  changed_when: luna_deleted_files.stdout != ''
   when: luna_wipe | bool
 
 - name: Show the planned removal
   ansible.builtin.debug:
-    msg: "{{ inventory_hostname }} would leave the mesh"
+    msg: "{{ inventory_hostname }} would leave the cluster"
   changed_when: true
   when: ansible_check_mode and luna_answers

@@ -1,5 +1,5 @@
 ---
-# ansible.posix has a module for this; the role is to work with ansible-core alone.
+# The role uses only ansible-core, so the module ansible.posix.firewalld is not available.
 - name: Check whether firewalld runs
   ansible.builtin.command: firewall-cmd --state
   register: luna_firewalld
@@ -25,7 +25,7 @@
 
 - name: Show the services to open
   ansible.builtin.debug:
-    msg: "firewalld would let {{ item }} through"
+    msg: "the firewalld service {{ item }} would be opened"
   loop: "{{ ['luna-head'] if luna_witness | bool else ['luna-head', 'luna'] }}"
   changed_when: true
   when: ansible_check_mode and luna_firewalld.rc | default(1) == 0 and item not in luna_open.stdout.split()

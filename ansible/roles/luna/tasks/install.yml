@@ -1,9 +1,9 @@
 ---
-# Package, configuration, service: of a head that nobody misses, for it is drained, or does not work.
+# Install the package, write the configuration, and start the service. The head is drained, or does not work.
 - name: Install the package
   ansible.builtin.include_tasks: "{{ 'packages.yml' if luna_files | length > 0 else 'repository.yml' }}"
   vars:
-    luna_only_look: false
+    luna_simulate: false
   when: not (ansible_check_mode and (luna_copied is changed or luna_source is changed))
 
 - name: Show the packages to install
@@ -35,8 +35,8 @@
   check_mode: false
   failed_when: luna_binary.rc != 0 and not ansible_check_mode
 
-# A package restarts the agent that it replaces; one that goes on as it was is restarted here. It is
-# "started" when it serves, or waits to be made a member: see luna.service.
+# A new package restarts the agent. This task restarts the agent after other changes. systemd reports the service as
+# started when the agent serves nodes, or waits for a cluster: see luna.service.
 - name: Start or restart the agent
   ansible.builtin.systemd:
     name: luna.service

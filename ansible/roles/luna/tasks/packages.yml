@@ -1,10 +1,10 @@
 ---
-# luna and luna-client depend on each other's version, so both go in one step; the module apt takes
-# one file at a time.
+# luna and luna-client require the same version, so both packages are installed in one step. The module apt accepts only
+# one file.
 - name: Install package files with apt
   ansible.builtin.command:  # noqa: command-instead-of-module
     argv: "{{ ['apt-get', '--quiet', '--yes', '-o', 'Dpkg::Options::=--force-confold', '-o', 'DPkg::Lock::Timeout=120']
-      + (['--simulate'] if luna_only_look else []) + ['install'] + luna_paths }}"
+      + (['--simulate'] if luna_simulate else []) + ['install'] + luna_paths }}"
   environment:
     DEBIAN_FRONTEND: noninteractive
     LC_ALL: C.UTF-8
@@ -12,16 +12,16 @@
     luna_paths: "{{ luna_files | map('basename') | map('regex_replace', '^', luna_package_dir ~ '/') }}"
   register: luna_apt
   changed_when: luna_apt.stdout is search('(?m)^(Inst|Setting up) ')
-  check_mode: false  # with --simulate, it is a look
+  check_mode: false  # with --simulate, apt-get changes nothing
   when: ansible_facts.os_family == 'Debian'
 
 - name: Install package files with dnf
   ansible.builtin.dnf:
     name: "{{ luna_files | map('basename') | map('regex_replace', '^', luna_package_dir ~ '/') }}"
     state: present
-    disable_gpg_check: true  # they were copied by who runs this
+    disable_gpg_check: true  # the role has copied the files from the control machine
   register: luna_dnf
-  check_mode: "{{ luna_only_look or ansible_check_mode }}"
+  check_mode: "{{ luna_simulate or ansible_check_mode }}"
   when: ansible_facts.os_family != 'Debian'
 
 - name: Store whether packages changed

@@ -9,7 +9,7 @@
     luna_names: "{{ ['luna=' ~ luna_version, 'luna-client=' ~ luna_version] if luna_version not in ['', 'latest'] else ['luna', 'luna-client'] }}"
     luna_package_state: "{{ 'latest' if luna_version == 'latest' else 'present' }}"
   register: luna_apt
-  check_mode: "{{ luna_only_look or ansible_check_mode }}"
+  check_mode: "{{ luna_simulate or ansible_check_mode }}"
   when: ansible_facts.os_family == 'Debian'
 
 - name: Install packages with dnf
@@ -21,7 +21,7 @@
     luna_names: "{{ ['luna-' ~ luna_version, 'luna-client-' ~ luna_version] if luna_version not in ['', 'latest'] else ['luna', 'luna-client'] }}"
     luna_package_state: "{{ 'latest' if luna_version == 'latest' else 'present' }}"
   register: luna_dnf
-  check_mode: "{{ luna_only_look or ansible_check_mode }}"
+  check_mode: "{{ luna_simulate or ansible_check_mode }}"
   when: ansible_facts.os_family != 'Debian'
 
 - name: Store whether packages changed

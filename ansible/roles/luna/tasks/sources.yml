@@ -1,5 +1,5 @@
 ---
-# What can be done before anything of the agent changes, and a look at what would change.
+# Prepare the packages without a change of the agent, and determine whether the head needs a change.
 - name: Copy the key of the repository
   ansible.builtin.copy:
     src: "{{ luna_repository_key }}"
@@ -44,7 +44,7 @@
 - name: Check for package changes on a working head
   ansible.builtin.include_tasks: "{{ 'packages.yml' if luna_files | length > 0 else 'repository.yml' }}"
   vars:
-    luna_only_look: true
+    luna_simulate: true
   when: luna_answers and not (ansible_check_mode and (luna_copied is changed or luna_source is changed))
 
 - name: Check for configuration changes on a working head
@@ -61,15 +61,15 @@
     path: "{{ luna_marker }}"
     get_checksum: false
   when: luna_answers
-  register: luna_broken_off
+  register: luna_drain_marker
 
 - name: Determine whether the head needs a change
   ansible.builtin.set_fact:
-    luna_pending: >-
+    luna_needs_change: >-
       {{ luna_answers and (luna_installed | default(true) or luna_configured.changed
-         or luna_broken_off.stat.exists | default(false)) }}
+         or luna_drain_marker.stat.exists | default(false)) }}
 
 - name: Show the planned change
   ansible.builtin.debug:
-    msg: "{{ inventory_hostname }} would be drained and changed when it is its turn"
-  when: ansible_check_mode and luna_pending
+    msg: "{{ inventory_hostname }} would be drained and changed after the previous heads"
+  when: ansible_check_mode and luna_needs_change

@@ -1,9 +1,9 @@
 ---
 - name: Read the cluster status
   ansible.builtin.command: luna cluster status --output json
-  register: luna_look
+  register: luna_status_output
   changed_when: false
-  failed_when: false  # nothing is installed, the agent does not run, or it is no member
+  failed_when: false  # Luna is not installed, the agent does not run, or the machine belongs to no cluster
   check_mode: false
 
 - name: Check for an identity if the agent does not answer
@@ -24,6 +24,6 @@
 - name: Warn about a clock that is not synchronized
   ansible.builtin.debug:
     msg: >-
-      WARNING: the clock of {{ inventory_hostname }} is not synchronised, and a head whose clock is a minute off cannot join.
-      Let chrony or systemd-timesyncd set it.
+      WARNING: the clock of {{ inventory_hostname }} is not synchronized. A head whose clock is wrong by more than a minute cannot
+      join. Configure chrony or systemd-timesyncd.
   when: luna_wanted and luna_clock.stdout | default('') == 'no'

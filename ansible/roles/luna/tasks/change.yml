@@ -1,37 +1,37 @@
 ---
-# One head that works is changed, while all others wait for it: its duties go to the others first, and
-# nothing else begins before it is back. A failure ends the play, for all.
+# Change one working head. First, the remaining heads take over its duties. The next head is changed after this head works
+# again. An error ends the play for all heads.
 - name: Change one head
-  when: inventory_hostname == luna_turn
+  when: inventory_hostname == luna_head_to_change
   any_errors_fatal: true
   vars:
-    luna_alone: "{{ luna_status.heads | length == 1 }}"
+    luna_single_head: "{{ luna_status.heads | length == 1 }}"
     luna_voters: "{{ luna_status.heads | selectattr('role', 'eq', 'voter') | length }}"
   block:
     - name: Read the current cluster status
       ansible.builtin.command: luna cluster status --output json
-      register: luna_again
+      register: luna_new_status
       changed_when: false
 
     - name: Store the cluster status
       ansible.builtin.set_fact:
-        luna_look: "{{ luna_again }}"
+        luna_status_output: "{{ luna_new_status }}"
 
     - name: Record that the role drains the head
       ansible.builtin.copy:
-        content: "Drained for an upgrade, to be undrained after it.\n"
+        content: "The Ansible role has drained this head, and undrains the head after the change.\n"
         dest: "{{ luna_marker }}"
         mode: "0600"
-      when: not luna_self.drained and not luna_alone
+      when: not luna_self.drained and not luna_single_head
 
-    - name: Drain it
+    - name: Drain the head
       ansible.builtin.command:
         argv: [luna, head, drain, "{{ luna_status.asked }}", --wait, "{{ luna_drain_wait }}"]
       changed_when: true
-      when: not luna_alone
+      when: not luna_single_head
 
-    # Of two heads neither may ever go, as far as deciding is concerned: then changes wait for it.
-    - name: Wait until it may go down
+    # With two voters, luna cluster safe never succeeds. The cluster then accepts no changes while the head restarts.
+    - name: Wait until the head can be stopped
       ansible.builtin.command: luna cluster safe
       register: luna_safe
       changed_when: false
@@ -45,11 +45,11 @@
 
     - name: Wait until the head has caught up
       ansible.builtin.command: luna cluster status --output json
-      register: luna_after
+      register: luna_final_status
       changed_when: false
       until: >-
-        luna_after.rc == 0 and (luna_after.stdout | from_json).leader != '' and
-        ((luna_after.stdout | from_json).heads | selectattr('name', 'eq', luna_status.asked) | first).applied_index
+        luna_final_status.rc == 0 and (luna_final_status.stdout | from_json).leader != '' and
+        ((luna_final_status.stdout | from_json).heads | selectattr('name', 'eq', luna_status.asked) | first).applied_index
         >= luna_status.heads | map(attribute='applied_index') | max
       retries: 60
       delay: 1
@@ -58,13 +58,13 @@
       ansible.builtin.stat:
         path: "{{ luna_marker }}"
         get_checksum: false
-      register: luna_broken_off
+      register: luna_drain_marker
 
     - name: Undrain the head
       ansible.builtin.command:
         argv: [luna, head, undrain, "{{ luna_status.asked }}"]
       changed_when: true
-      when: luna_broken_off.stat.exists
+      when: luna_drain_marker.stat.exists
 
     - name: Delete the record of the drain
       ansible.builtin.file:
