@@ -42,6 +42,9 @@ func (f *forwarder) complete(ctx context.Context, m, q *miekg.Msg, rest remainde
 		return
 	}
 	defer f.waiting.Remove(c.addr)
+	if c.waits != nil {
+		c.waits()
+	}
 	query := new(miekg.Msg).SetQuestion(rest.name, q.Question[0].Qtype)
 	query.RecursionDesired, query.CheckingDisabled = rest.recursive, q.CheckingDisabled
 	opt := q.IsEdns0()

@@ -149,7 +149,7 @@ func (b *builder) check(d *draft) {
 		}
 		kept = append(kept, r)
 		if by := b.hides(d, k.name); by != "" && r.from.line == 0 {
-			b.notices = append(b.notices, Notice{Network: r.from.network, Text: fmt.Sprintf("%s is not found as %s, for that name belongs to zone %s: rename one", r.from, r.rr.Header().Name, by)})
+			b.notices = append(b.notices, Notice{Network: r.from.network, Text: fmt.Sprintf("%s cannot be resolved as %s, because this name belongs to zone %s: rename one of them", r.from, r.rr.Header().Name, by)})
 		}
 	}
 	d.records = kept

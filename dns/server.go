@@ -122,11 +122,12 @@ func portError(err error) error {
 // Run answers queries until ctx ends, and then closes the ports.
 func (l *Listener) Run(ctx context.Context) (err error) {
 	handler := miekg.HandlerFunc(func(w miekg.ResponseWriter, q *miekg.Msg) { l.server.answer(ctx, w, q) })
-	servers := []*miekg.Server{{PacketConn: l.udp, Handler: handler}, {Listener: l.tcp, Handler: handler}}
-	ended := make(chan error, len(servers))
-	for _, s := range servers {
-		go func() { ended <- s.ActivateAndServe() }()
-	}
+	tcp := &miekg.Server{Listener: l.tcp, Handler: handler}
+	ended := make(chan error, 2)
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { ended <- tcp.ActivateAndServe() })
+	running.Go(func() { ended <- serveUDP(l.udp, handler) })
 	select {
 	case err = <-ended:
 		err = fmt.Errorf("serve DNS on %s: %w", l.udp.LocalAddr(), err)
@@ -134,10 +135,9 @@ func (l *Listener) Run(ctx context.Context) (err error) {
 	}
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	for _, s := range servers {
-		_ = s.ShutdownContext(stopping) // fails for a server that has not started or has failed
-	}
-	_, _ = l.udp.Close(), l.tcp.Close() // ends a server that starts only now
+	_ = l.udp.Close()
+	_ = tcp.ShutdownContext(stopping) // fails for a server that has not started or has failed
+	_ = l.tcp.Close()                 // ends a server that starts only now
 	return err
 }
 
@@ -169,15 +169,7 @@ func (s *Server) answer(ctx context.Context, w miekg.ResponseWriter, q *miekg.Ms
 		}
 		m.Rcode = miekg.RcodeRefused
 	default:
-		rest := t.resolve(m)
-		limitTTL(m, ttl)
-		switch {
-		case rest.name == "":
-		case known && q.RecursionDesired && len(rest.servers) > 0:
-			s.forward.complete(ctx, m, q, rest, c)
-		case len(m.Answer)+len(m.Ns) == 0:
-			m.Rcode = miekg.RcodeRefused
-		}
+		s.resolve(ctx, t, m, q, c, ttl)
 	}
 	if c.network == "udp" && !known && m.Len() > maxAmplification*q.Len() {
 		// The source address may be forged. A client with this address repeats the query over TCP.
@@ -199,18 +191,67 @@ func (s *Server) answer(ctx context.Context, w miekg.ResponseWriter, q *miekg.Ms
 	}
 }
 
+// resolve adds the answer to m: from the zones, and for known clients also from other name servers. The name server of a
+// delegated zone does not resolve aliases to names outside of its zone. Then resolve continues with the target of the alias.
+func (s *Server) resolve(ctx context.Context, t *table, m, q *miekg.Msg, c client, ttl uint32) {
+	name := q.Question[0].Name
+	for range maxAliases {
+		rest := t.resolve(m, name)
+		limitTTL(m, ttl)
+		switch {
+		case rest.name == "":
+			return
+		case !m.RecursionAvailable || !q.RecursionDesired || len(rest.servers) == 0:
+			if len(m.Answer)+len(m.Ns) == 0 {
+				m.Rcode = miekg.RcodeRefused
+			}
+			return
+		}
+		s.forward.complete(ctx, m, q, rest, c)
+		name = missingTarget(m)
+		if rest.recursive || name == "" || name == rest.name || m.Rcode != miekg.RcodeSuccess || m.Truncated {
+			return
+		}
+		m.AuthenticatedData, m.Ns, m.Extra = false, nil, nil
+	}
+}
+
+// missingTarget returns the canonical target of the alias without records for the target, or "".
+func missingTarget(m *miekg.Msg) string {
+	if t := m.Question[0].Qtype; t == miekg.TypeCNAME || t == miekg.TypeANY {
+		return "" // the alias is the answer
+	}
+	for _, rr := range m.Answer {
+		alias, ok := rr.(*miekg.CNAME)
+		if !ok {
+			continue
+		}
+		target := miekg.CanonicalName(alias.Target)
+		if !slices.ContainsFunc(m.Answer, func(rr miekg.RR) bool { return miekg.CanonicalName(rr.Header().Name) == target }) {
+			return target
+		}
+	}
+	return ""
+}
+
 // client is the sender of a query.
 type client struct {
 	addr    netip.Addr
 	network string // "udp" or "tcp"
+	// waits is called before the server waits for another name server. Nil for TCP.
+	waits func()
 }
 
 func clientOf(w miekg.ResponseWriter) client {
 	if a, ok := w.RemoteAddr().(*net.UDPAddr); ok {
-		return client{a.AddrPort().Addr().Unmap(), "udp"}
+		c := client{addr: a.AddrPort().Addr().Unmap(), network: "udp"}
+		if u, ok := w.(*udpWriter); ok {
+			c.waits = u.release
+		}
+		return c
 	}
 	a, _ := w.RemoteAddr().(*net.TCPAddr)
-	return client{a.AddrPort().Addr().Unmap(), "tcp"}
+	return client{addr: a.AddrPort().Addr().Unmap(), network: "tcp"}
 }
 
 // limitTTL lowers the TTL of the records in m. The records of the table are copied first.

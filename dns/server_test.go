@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -254,8 +255,8 @@ func TestUnknownClients(t *testing.T) {
 	}
 }
 
-// upstream runs a name server with one record for each name, and returns the number of queries. A silent server never
-// answers.
+// upstream runs a name server with one record for each name, and returns the number of queries. The names with the first
+// label out, in and none are aliases, and the server has no records of the targets. A silent server never answers.
 func upstream(t *testing.T, address string, silent bool) (queries *atomic.Int32) {
 	t.Helper()
 	queries = new(atomic.Int32)
@@ -266,6 +267,10 @@ func upstream(t *testing.T, address string, silent bool) (queries *atomic.Int32)
 		}
 		m := new(miekg.Msg).SetReply(q)
 		m.Answer = []miekg.RR{&miekg.A{Hdr: miekg.RR_Header{Name: q.Question[0].Name, Rrtype: miekg.TypeA, Class: miekg.ClassINET, Ttl: 3600}, A: net.IP{192, 0, 2, 1}}}
+		label, _, _ := strings.Cut(q.Question[0].Name, ".")
+		if target := map[string]string{"out": "www.example.org.", "in": "DEV.cluster.", "none": "none.cluster."}[label]; target != "" {
+			m.Answer = []miekg.RR{&miekg.CNAME{Hdr: miekg.RR_Header{Name: q.Question[0].Name, Rrtype: miekg.TypeCNAME, Class: miekg.ClassINET, Ttl: 3600}, Target: target}}
+		}
 		_ = w.WriteMsg(m)
 	})
 	udp, err := net.ListenPacket("udp", address)
@@ -314,6 +319,16 @@ func TestForward(t *testing.T) {
 	if silent.Load() != 1 || working.Load() != 6 || lab.Load() != 2 {
 		t.Errorf("queries to the silent server: %d, want 1; to the working server: %d, want 6; to the delegated server: %d, want 2", silent.Load(), working.Load(), lab.Load())
 	}
+	for name, want := range map[string]string{ // aliases in the delegated zone
+		"out.lab.cluster.":  "out.lab.cluster. www.example.org.; www.example.org. 192.0.2.1",
+		"in.lab.cluster.":   "dev.cluster. 10.30.0.1; in.lab.cluster. DEV.cluster.",
+		"none.lab.cluster.": "none.lab.cluster. none.cluster.",
+	} {
+		m := exchange(t, "udp", server, query(name, miekg.TypeA))
+		if texts(m.Answer) != want || m.Authoritative || (m.Rcode == miekg.RcodeNameError) != (name == "none.lab.cluster.") {
+			t.Errorf("want %s, got %s", want, m)
+		}
+	}
 	q := query("www.example.org.", miekg.TypeA)
 	q.RecursionDesired = false
 	if m := exchange(t, "udp", server, q); m.Rcode != miekg.RcodeRefused {
@@ -332,6 +347,40 @@ func TestPortInUse(t *testing.T) {
 	s.Port = first.udp.LocalAddr().(*net.UDPAddr).Port
 	if _, err := s.Listen(ip("127.0.0.1")); !errors.Is(err, syscall.EADDRINUSE) || !strings.Contains(err.Error(), "another program uses the port: stop") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestFlood verifies that a flood of queries starts few goroutines. Some of the queries are incomplete.
+func TestFlood(t *testing.T) {
+	const maxGoroutines = 100
+	s, _ := newServer(nodes(10), inventory.ClusterSettings{})
+	address := start(t, s)
+	conn, err := net.Dial("udp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	q := query("node001.cluster.", miekg.TypeA)
+	packet, err := q.Pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := runtime.NumGoroutine()
+	for i := range 20_000 {
+		if _, err := conn.Write(packet[:len(packet)/(1+i%4)]); err != nil {
+			t.Fatal(err)
+		}
+		if n := runtime.NumGoroutine() - before; n > maxGoroutines {
+			t.Fatalf("%d additional goroutines after %d queries", n, i+1)
+		}
+	}
+	client := miekg.Client{Timeout: time.Second}
+	for try := 0; ; try++ { // the buffer of the socket may be full
+		if _, _, err := client.Exchange(q, address); err == nil {
+			return
+		} else if try == 10 {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -140,9 +140,9 @@ type remainder struct {
 	recursive bool // the servers resolve every name
 }
 
-// resolve adds the answer of the zones to m (RFC 1034 §4.3.2).
-func (t *table) resolve(m *miekg.Msg) remainder {
-	name, rrtype := m.Question[0].Name, m.Question[0].Qtype
+// resolve adds the answer of the zones for the name to m (RFC 1034 §4.3.2).
+func (t *table) resolve(m *miekg.Msg, name string) remainder {
+	rrtype := m.Question[0].Qtype
 	for range maxAliases {
 		name = miekg.CanonicalName(name)
 		z := t.zoneOf(name)
@@ -158,7 +158,7 @@ func (t *table) resolve(m *miekg.Msg) remainder {
 			}
 			return remainder{name, servers, false}
 		}
-		m.Authoritative = true
+		m.Authoritative = m.Authoritative || len(m.Answer) == 0 // the flag refers to the first name
 		records, exists := z.find(name)
 		if rrtype == miekg.TypeANY && len(records) > 0 { // the records of one type are enough (RFC 8482 §4.1)
 			rrtype = records[0].Header().Rrtype

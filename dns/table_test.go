@@ -14,7 +14,7 @@ import (
 // ask returns the answer of the zones, without the records of other name servers.
 func (t *table) ask(name string, rrtype uint16) *miekg.Msg {
 	m := query(name, rrtype)
-	t.resolve(m)
+	t.resolve(m, name)
 	return m
 }
 

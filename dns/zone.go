@@ -214,7 +214,7 @@ func (b *builder) add(d *draft, rr miekg.RR, from source) {
 		case miekg.TypeA, miekg.TypeAAAA, miekg.TypePTR:
 			b.notices = append(b.notices, Notice{
 				Network: from.network,
-				Text:    fmt.Sprintf("%s has %s records of %s and of %s: it stands for both", rr.Header().Name, miekg.TypeToString[k.rrtype], had, from),
+				Text:    fmt.Sprintf("%s has %s records of %s and of %s: the name has both values", rr.Header().Name, miekg.TypeToString[k.rrtype], had, from),
 			})
 		}
 	}
@@ -229,7 +229,7 @@ func (b *builder) notice(n *inventory.Network, format string, args ...any) {
 func (b *builder) forward(s served) {
 	d, isNew := b.open(s.zone, s)
 	if !isNew {
-		b.notice(s.Network, "networks '%s' and '%s' share a zone, for DNS does not tell upper case from lower: rename one with luna network rename", d.network, s.Name)
+		b.notice(s.Network, "networks '%s' and '%s' share a zone, because DNS ignores the case of letters: rename one with luna network rename", d.network, s.Name)
 	}
 	b.add(d, address(s.zone, s.ns.addr), source{network: s.Name, what: s.ns.what})
 	for _, h := range append([]host{s.ns}, s.hosts...) {
