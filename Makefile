@@ -10,7 +10,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build install install-client install-head packages generate check test race lint bench demo vagrant-test soak clean
+.PHONY: help deps build install install-client install-head packages generate check test race lint bench bench-boot bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,6 +56,7 @@ install-head:
 	install -D -m 644 packaging/systemd/sysusers.conf $(LIB)/sysusers.d/luna.conf
 	install -D -m 644 -t $(LIB)/firewalld/services packaging/firewalld/*.xml
 	install -D -m 644 -t $(SHARE)/selinux/packages/luna packaging/selinux/luna.*
+	install -D -m 644 -t $(SHARE)/luna/prometheus packaging/prometheus/*
 	ansible/install.sh $(SHARE)
 	install -D -m 644 LICENSE $(SHARE)/doc/luna/copyright
 	@# An existing configuration file is kept.
@@ -66,8 +67,8 @@ DIST ?= dist
 packages: ## build the packages in dist; ARCH=amd64 FORMAT=deb selects packages
 	@ARCHES='$(ARCH)' FORMATS='$(FORMAT)' GO='$(GO)' packaging/build.sh '$(VERSION)' '$(DIST)'
 
-generate: ## write the generated files: manual, API description, options of the Ansible modules
-	$(GO) test ./cmd/luna ./api -run 'TestManual|TestTheFile' -update
+generate: ## write the generated files: manual, API description, list of metrics, options of the Ansible modules
+	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis -run 'TestManual|TestTheFile' -update
 
 # The packages without the lab.
 UNIT = $$($(GO) list ./... | grep -v /test)
@@ -90,6 +91,22 @@ lint: ## run golangci-lint (installs it)
 
 bench: deps build ## run the benchmarks, with competitors in the same run
 	$(GO) test -run '^$$' -bench . -benchtime 3x ./...
+
+METHODS ?= http aria2 libtorrent relay luna
+FAULTS  ?= head-killed node-killed node-paused slow-node late-nodes
+NODES   ?= 36
+HEADS   ?= 3
+RUNS    ?= 3
+
+bench-swarm: ## compare the delivery of images with other programs; METHODS="luna relay" FAULTS= NODES=12 HEADS=1 RUNS=1 select (root)
+	@test/lab/deps.sh --bench
+	$(GO) build -o bin/swarmbench ./test/swarmbench
+	@# The priority reduces the influence of other programs.
+	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS)
+
+bench-boot: deps build ## measure the stages of a boot, and the boot of 12 nodes over slow links (root)
+	$(GO) run ./test/demo -timeline
+	$(GO) run ./test/demo -storm
 
 demo: deps build ## boot a machine from three heads while one head fails (root)
 	$(GO) run ./test/demo

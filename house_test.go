@@ -36,29 +36,37 @@ var mayImport = map[string][]string{
 	"dns":              {"inventory", "netguard"},
 	"discovery":        {"inventory"},
 	"api":              {"inventory"},
-	"boot":             {"inventory"},
+	"smallinitrd":      {},
+	"boot":             {"inventory", "smallinitrd"},
 	"boot/dhcp":        {"inventory", "boot"},
 	"installer":        {"inventory", "boot", "image", "swarm"},
-	"cli":              {"api", "bmc", "image", "inventory", "legacy"},
+	"cli":              {"api", "bmc", "image", "inventory", "legacy", "netguard"},
 	"agent/config":     {"consensus", "inventory", "netguard"},
 	"agent/disk":       {"api"},
 	"agent/identity":   {"agent/disk", "consensus", "inventory", "pki"},
-	"agent/mesh":       {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "pki"},
+	"agent/mesh":       {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
 	"agent/checks":     {"dns", "fsm", "image", "inventory"},
 	"agent/exports":    {"agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":     {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "image", "inventory", "swarm"},
+	"agent/images":     {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "image", "inventory", "smallinitrd", "swarm"},
 	"agent/power":      {"agent/mesh", "api", "bmc", "inventory"},
+	"agent/console":    {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":   {"agent/mesh", "api", "discovery", "inventory"},
-	"agent/nodes":      {"agent/config", "agent/images", "agent/mesh", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "inventory", "netguard"},
+	"agent/web":        {"api", "inventory", "pki"},
+	"agent/observe":    {"agent/mesh", "api", "boot", "inventory"},
+	"agent/metrics":    {"agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
+	"agent/nodes":      {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "inventory", "netguard"},
+	"diagnosis":        {"api", "boot", "inventory"},
+	"agent/doctor":     {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "inventory"},
+	"agent/why":        {"api", "diagnosis", "inventory"},
 	"agent/status":     {"agent/mesh", "api", "boot", "consensus", "dns", "fsm", "inventory"},
 	"agent/leader":     {"agent/mesh", "agent/status", "consensus", "inventory"},
 	"agent/membership": {"agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "inventory", "pki"},
 	"agent": {
-		"agent/checks", "agent/config", "agent/exports", "agent/identity", "agent/images", "agent/leader", "agent/membership", "agent/mesh",
-		"agent/nodes", "agent/power", "agent/status", "agent/switches", "api", "consensus", "fsm", "inventory", "netguard",
+		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
+		"agent/nodes", "agent/observe", "agent/power", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "inventory", "netguard",
 	},
 	"cmd/luna":         {"agent", "cli", "consensus", "image"},
-	"cmd/luna-install": {"installer"},
+	"cmd/luna-install": {"installer", "smallinitrd"},
 }
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
@@ -74,6 +82,7 @@ var fences = map[string][]string{
 	"github.com/gosnmp/gosnmp":         {"discovery"},
 	"github.com/danielgtaylor/huma":    {"api"},
 	"github.com/miekg/dns":             {"dns"},
+	"github.com/prometheus/":           {"agent/metrics"},
 	"go.mongodb.org/":                  {"legacy"},
 	"github.com/spf13/cobra":           {"cli", "cmd/luna"},
 }
@@ -110,8 +119,11 @@ func sources(t *testing.T) []source {
 		}
 		p = filepath.ToSlash(p)
 		if d.IsDir() {
-			if p != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || d.Name() == "bin") {
+			if p != "." && (strings.HasPrefix(d.Name(), ".") || slices.Contains([]string{"testdata", "bin", "nowebrtc"}, d.Name())) {
 				return filepath.SkipDir
+			}
+			if _, err := os.Stat(filepath.Join(p, "go.mod")); err == nil && p != "." {
+				return filepath.SkipDir // a separate module, which replaces a library
 			}
 			return nil
 		}

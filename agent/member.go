@@ -3,25 +3,33 @@ package agent
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/console"
+	"github.com/clustervision/luna/agent/doctor"
 	"github.com/clustervision/luna/agent/exports"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/images"
 	"github.com/clustervision/luna/agent/leader"
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/metrics"
 	"github.com/clustervision/luna/agent/nodes"
+	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/agent/switches"
+	"github.com/clustervision/luna/agent/web"
+	"github.com/clustervision/luna/agent/why"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/netguard"
@@ -36,8 +44,11 @@ type member struct {
 	mesh     *mesh.Mesh
 	images   *images.Images
 	switches *switches.Switches
+	events   *observe.Observer
+	console  *console.Console
 	nodes    *nodes.Server // nil on a witness
 	logins   *power.Logins
+	page     *web.Page
 	handler  http.Handler // of the API
 
 	stop        chan struct{} // closed when replacement is set
@@ -56,6 +67,12 @@ type backend struct {
 	*power.Controller
 	*exports.Exporter
 	*switches.Switches
+	*observe.Observer
+	*metrics.Registry
+	*console.Console
+	*why.Explainer
+	*doctor.Doctor
+	*web.Page
 }
 
 var _ api.Backend = backend{}
@@ -92,19 +109,34 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	}
 	m.logins = power.NewLogins(m.mesh)
 	m.switches = switches.New(m.mesh)
-	if !cfg.Witness {
-		m.nodes = nodes.New(m.mesh, m.images, m.logins, m.switches.Assign, m.serveNodes)
+	m.events = observe.New(m.mesh)
+	if m.console, err = console.New(m.mesh); err != nil {
+		return nil, err
 	}
+	m.page = web.New(web.Options{
+		View: m.machine.View, Now: cfg.Now, Leaf: func() *x509.Certificate { return m.mesh.Keys.Trust().Leaf },
+		Address: netip.AddrPortFrom(m.mesh.Describe().Address, uint16(config.Port(m.api))).String(),
+		Cert:    cfg.WebCert, Key: cfg.WebKey, Warn: func(err error) { m.mesh.Warnings.Set("web-cert", err) },
+	})
 	reporter := status.New(m.mesh)
+	registry := metrics.New(m.mesh, reporter, m.events, m.images.Sent)
+	if !cfg.Witness {
+		m.nodes = nodes.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
+	}
 	leader.Register(m.mesh, reporter)
 	authority := membership.NewAuthority(m.mesh, reporter)
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
-		m.images, power.New(m.mesh, m.logins), exports.New(m.mesh), m.switches,
+		m.images, power.New(m.mesh, m.logins), exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
 	}
+	b.Explainer = why.New(b, m.mesh.Clocks.Now)
+	b.Doctor = doctor.New(m.mesh, b)
 	m.handler = api.Handler(b, cfg.Version, cfg.Logger, func(r *http.Request) api.Caller {
 		if user, ok := localUser(r.Context()); ok {
 			return api.Caller{Name: user, From: cfg.Name, Role: api.RoleLocal}
+		}
+		if c, ok := m.page.Caller(r); ok {
+			return c
 		}
 		return m.mesh.Caller(r)
 	})
@@ -161,9 +193,11 @@ func (m *member) runServices(ctx context.Context) error {
 	services.Go(func() error { return m.mesh.Run(ctx) })
 	services.Go(func() error { return m.logins.Run(ctx) })
 	services.Go(func() error { return m.switches.Run(ctx) })
+	services.Go(func() error { return m.events.Run(ctx) })
+	services.Go(func() error { return m.console.Run(ctx) })
 	services.Go(func() error {
-		l := tls.NewListener(m.api, m.mesh.Keys.Server(func(t *identity.Trust) *tls.Config { return t.API }))
-		return serve(ctx, l, m.handler, m.mesh.Log)
+		l := tls.NewListener(m.api, m.page.TLS(m.mesh.Keys.Server(func(t *identity.Trust) *tls.Config { return t.API })))
+		return serve(ctx, l, m.page.Handler(m.handler), m.mesh.Log)
 	})
 	if m.nodes != nil {
 		services.Go(func() error { return m.nodes.Run(ctx, m.http) })

@@ -131,6 +131,16 @@ func TestPowerWithPasswords(t *testing.T) {
 	h.Do(t, kit.ChangeBMCSetup{Name: "own", Password: &third})
 	check("after a report", "node001 off")
 
+	for _, c := range [][2]string{{"off", api.NodeOff}, {"on", api.NodeBooting}} { // both states are no problem
+		do, want := c[0], c[1]
+		power(t, olga, "node001", api.PowerRequest{Do: do})
+		states, err := olga.States(t.Context(), "node001")
+		noError(t, err)
+		if states[0].State != want {
+			t.Errorf("after power %s, the state is %q, want %q", do, states[0].State, want)
+		}
+	}
+
 	for what, ask := range map[string]func() error{
 		"bmcsetups": func() error { _, err := olga.BMCSetups(t.Context(), true); return err },
 		"BMC":       func() error { _, err := olga.BMCs(t.Context(), "node001", true); return err },

@@ -60,7 +60,7 @@ func TestAVoterThatCannotWrite(t *testing.T) {
 	status, err := h2.Client.Status(t.Context())
 	noError(t, err)
 	if status.Alive != 2 || status.Voters != 3 {
-		t.Errorf("%d of %d voters are there", status.Alive, status.Voters)
+		t.Errorf("%d of %d voters are alive", status.Alive, status.Voters)
 	}
 	refused(t, "recover where two can decide", h1.Client.Recover(t.Context()), "nothing needs to be recovered")
 

@@ -81,11 +81,21 @@ func TestStatusListsProblems(t *testing.T) {
 	if len(s.Problems) != 1 || s.Problems[0].Reason != "no disk" || s.Problems[0].Nodes[0] != "node002" {
 		t.Errorf("problems: %+v", s.Problems)
 	}
+	states, err := h.Client.States(t.Context(), "node002")
+	noError(t, err)
+	if len(states) != 1 || states[0].State != api.NodeFailed || states[0].Reason != "no disk" {
+		t.Errorf("states: %+v", states)
+	}
+	n, err := h.Client.Node(t.Context(), "node002")
+	noError(t, err)
+	if len(n.Boots) != 1 || !n.Boots[0].Failed {
+		t.Errorf("boots: %+v", n.Boots)
+	}
 
 	if len(s.Advice) != 1 || !strings.Contains(s.Advice[0], "dns_forwarders=") {
 		t.Errorf("without dns_forwarders: %q", s.Advice)
 	}
-	_, err := h.Client.Apply(t.Context(), json.RawMessage(`{"luna":1,"cluster":{"dns_forwarders":["192.0.2.1"]}}`), "")
+	_, err = h.Client.Apply(t.Context(), json.RawMessage(`{"luna":1,"cluster":{"dns_forwarders":["192.0.2.1"]}}`), "")
 	noError(t, err)
 	if s := status(); len(s.Advice) > 0 {
 		t.Errorf("with dns_forwarders: %q", s.Advice)

@@ -18,8 +18,20 @@ type Backend interface {
 	HeadBackend
 	ImageBackend
 	PowerBackend
+	ConsoleBackend
 	ExportBackend
 	SwitchBackend
+	EventBackend
+	DiagnosisBackend
+	DoctorBackend
+	WebBackend
+	MetricsBackend
+}
+
+// MetricsBackend provides metrics for monitoring.
+type MetricsBackend interface {
+	// Metrics returns the metrics of the local head in the text format of Prometheus.
+	Metrics(ctx context.Context) ([]byte, error)
 }
 
 // SwitchBackend reads the bridge tables of the switches.
@@ -39,6 +51,7 @@ type PortMAC struct {
 	ConfPort bool          `json:"confport" doc:"the node with the MAC address is configured for the port"`
 	Node     string        `json:"node" doc:"name of the node with the MAC address; empty for other machines"`
 	Uplink   string        `json:"uplink,omitempty" doc:"reason why the port leads to another switch: the port of the machine is unknown then"`
+	Edge     *bool         `json:"edge,omitempty" doc:"whether the port is an edge port of the spanning tree (portfast); missing if the switch does not report it"`
 }
 
 // KnownHosts are the SSH host keys of nodes.
@@ -162,18 +175,14 @@ type ClusterStatus struct {
 
 // NodeProblem is a problem of one or more nodes.
 type NodeProblem struct {
-	Kind   string   `json:"kind" enum:"failed,stalled,incomplete" doc:"failed: a stage of the boot failed; stalled: no report for longer than the timeout of the stage; incomplete: the boot continued after an error"`
-	Stage  string   `json:"stage" doc:"last reported stage"`
+	Kind   string   `json:"kind" enum:"failed,looping,stalled,down,incomplete" doc:"state of the nodes; incomplete: the boot continued after an error"`
+	Stage  string   `json:"stage" doc:"last reported stage; empty for looping and down"`
 	Reason string   `json:"reason" doc:"description in one line; if the descriptions of the nodes differ only in numbers, the description of the first node"`
 	Nodes  []string `json:"nodes" doc:"names of the nodes"`
 }
 
-// Kinds of a NodeProblem.
-const (
-	ProblemFailed     = "failed"
-	ProblemStalled    = "stalled"
-	ProblemIncomplete = "incomplete"
-)
+// ProblemIncomplete is the kind of a NodeProblem that did not stop the boot. The remaining kinds are states of nodes.
+const ProblemIncomplete = "incomplete"
 
 // DutyStatus is a duty of exactly one head.
 type DutyStatus struct {
@@ -192,16 +201,48 @@ type ImageStatus struct {
 	Replicas int      `json:"replicas" doc:"required number of copies"`
 }
 
-// NodeCounts has the number of nodes in each state, by the last report of each node.
+// NodeCounts has the number of nodes in each state: see NodeState.
 type NodeCounts struct {
 	Total   int `json:"total" doc:"number of all nodes"`
-	Booted  int `json:"booted" doc:"installed nodes; Luna does not know whether they still run"`
+	Up      int `json:"up" doc:"nodes whose operating system answers pings"`
+	Booted  int `json:"booted" doc:"nodes that were installed or sent to their own disk, and have not answered a ping yet: Luna does not know whether they run"`
 	Booting int `json:"booting" doc:"nodes booting at this moment"`
+	Queued  int `json:"queued" doc:"booting nodes in the queue for the kernel: a head sends the kernel and the initrd to a few nodes at a time"`
+	Wait    int `json:"wait" doc:"longest time in the queue in seconds"`
 	Failed  int `json:"failed" doc:"nodes with a failed boot"`
+	Looping int `json:"looping" doc:"nodes that boot again and again"`
 	Stalled int `json:"stalled" doc:"nodes without a report for longer than the timeout of the stage"`
-	Local   int `json:"local" doc:"nodes told to boot from the local disk; they send no further reports"`
+	Down    int `json:"down" doc:"nodes that were up, and no longer answer pings"`
+	Off     int `json:"off" doc:"nodes that an administrator has switched off with Luna"`
 	Service int `json:"service" doc:"nodes in service mode"`
 	Silent  int `json:"silent" doc:"nodes without any report"`
+}
+
+// Counter returns the counter of a state, or nil for an unknown state.
+func (c *NodeCounts) Counter(state string) *int {
+	switch state {
+	case NodeUp:
+		return &c.Up
+	case NodeBooted:
+		return &c.Booted
+	case NodeBooting:
+		return &c.Booting
+	case NodeFailed:
+		return &c.Failed
+	case NodeLooping:
+		return &c.Looping
+	case NodeStalled:
+		return &c.Stalled
+	case NodeDown:
+		return &c.Down
+	case NodeOff:
+		return &c.Off
+	case NodeService:
+		return &c.Service
+	case NodeNew:
+		return &c.Silent
+	}
+	return nil
 }
 
 // RestoreReply is the result of a restore.
@@ -219,6 +260,7 @@ type RestoreReply struct {
 type Progress struct {
 	Percent float64 `json:"percent" doc:"downloaded part in percent, 0 to 100"`
 	Age     float64 `json:"age" doc:"seconds since the last report of the node"`
+	Queued  float64 `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd: a head sends them to a few nodes at a time"`
 }
 
 // InitReply is the result of luna cluster init.

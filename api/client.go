@@ -58,6 +58,15 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 }
 
 func (c *Client) send(ctx context.Context, method, path string, in any) (*http.Response, error) {
+	req, err := c.request(ctx, method, path, in)
+	if err != nil {
+		return nil, err
+	}
+	return c.exchange(req)
+}
+
+// request returns a request with in as JSON.
+func (c *Client) request(ctx context.Context, method, path string, in any) (*http.Request, error) {
 	var content io.Reader
 	kind := "application/json"
 	if b, ok := in.([]byte); ok {
@@ -86,9 +95,14 @@ func (c *Client) send(ctx context.Context, method, path string, in any) (*http.R
 	if c.Local {
 		req.Header.Set(ReadHeader, ReadLocal)
 	}
+	return req, nil
+}
+
+// exchange sends a request, and returns the answer or the error of the head.
+func (c *Client) exchange(req *http.Request) (*http.Response, error) {
 	kindOfFailure := inventory.KindUnavailable
-	req = req.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
-		if method != http.MethodGet {
+	req = req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		if req.Method != http.MethodGet {
 			kindOfFailure = inventory.KindUnknown // the request may reach the head from now on
 		}
 	}}))
@@ -127,7 +141,7 @@ func readError(resp *http.Response) error {
 	}
 	if resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusMethodNotAllowed {
 		// The head has no route for the request: an error of the handler has a kind.
-		return inventory.Errorf(inventory.KindNotFound, "", "", "the head runs a release of luna that does not know this: upgrade luna on all heads first")
+		return inventory.Errorf(inventory.KindNotFound, "", "", "the release of Luna on the head does not support this request: upgrade luna on all heads")
 	}
 	return inventory.Errorf(inventory.KindInternal, "", "", "unexpected answer %s: %s", resp.Status, bytes.TrimSpace(b))
 }
@@ -305,6 +319,16 @@ func (c *Client) Nodes(ctx context.Context, group string) ([]Node, error) {
 // NodesNamed lists the nodes of a selection: a hostlist, @tag or %group.
 func (c *Client) NodesNamed(ctx context.Context, names string) ([]Node, error) {
 	return fetch[[]Node](ctx, c, "GET", "/v1/nodes?names="+url.QueryEscape(names), nil)
+}
+
+// Node returns a node with the history of its boots.
+func (c *Client) Node(ctx context.Context, name string) (Node, error) {
+	return fetch[Node](ctx, c, "GET", p("/v1/nodes/%s", name), nil)
+}
+
+// States returns the present states of the nodes in a selection. An empty selection means all nodes.
+func (c *Client) States(ctx context.Context, names string) ([]NodeState, error) {
+	return fetch[[]NodeState](ctx, c, "GET", "/v1/states?names="+url.QueryEscape(names), nil)
 }
 
 // KnownHosts returns the SSH host keys of the nodes in both the group and the selection. An empty group or

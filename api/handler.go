@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -115,7 +116,27 @@ type server struct {
 	b   Backend
 	api huma.API
 	mux *routes
+
+	identify func(*http.Request) Caller // see Handler
+
+	followers atomic.Int64 // clients that follow events
 }
+
+// whileAllowed calls end when the caller of a long request no longer has the role, for example because the credential was revoked.
+// whileAllowed returns when ctx ends.
+func (s *server) whileAllowed(ctx context.Context, r *http.Request, min Role, end func()) {
+	for s.identify(r).Role >= min {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(roleInterval):
+		}
+	}
+	end()
+}
+
+// roleInterval is the time between two checks of the role during a long request.
+const roleInterval = 10 * time.Second
 
 func newServer(b Backend, version string) (*server, *routes) {
 	setErrorFormat()
@@ -126,12 +147,17 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.credentials()
 	s.objects()
 	s.heads()
+	s.events()
 	s.switches()
 	s.history()
 	s.exports()
 	s.jobs()
 	s.power()
+	s.consoles()
 	s.headJobs()
+	s.why()
+	s.doctor()
+	s.web()
 	return s, mux
 }
 
@@ -139,6 +165,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 // the connection and the present inventory of the head.
 func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Request) Caller) http.Handler {
 	s, mux := newServer(b, version)
+	s.identify = identify
 	audit := newAuditor(log)
 	origin := http.NewCrossOriginProtection() // a browser sends the client certificate with requests of every web page
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -283,12 +310,14 @@ const (
 	admissions = "/v1/admissions"
 	restore    = "/v1/restore"
 	commands   = "/v1/commands" // only for heads
+	events     = "/v1/events"
 
 	switchTables = commands + "/switch-tables"
+	networkTests = commands + "/network-tests"
 )
 
 func operation(method, path, summary string) huma.Operation {
-	noun, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/")
+	noun, _, _ := strings.Cut(strings.TrimLeft(strings.TrimPrefix(path, "/v1"), "/"), "/")
 	maxBytes, readTimeout := int64(maxRequest), time.Duration(-1)
 	if path == admissions {
 		maxBytes, readTimeout = 64<<10, 5*time.Second

@@ -130,6 +130,8 @@ type Node struct {
 	OSImage        string  `json:"osimage"`
 	OSImageVersion string  `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot"`
 	Status         *Status `json:"status"`
+	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.
+	Boots []inventory.Boot `json:"boots,omitempty" doc:"last ten boots, the newest last; only in the answer for a single node"`
 }
 
 // Status is the last reported boot stage of a node.
@@ -208,7 +210,10 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 	for v := range inv.VersionsOf(o.ID) {
 		w := Version{
 			ID: v.ID, Created: v.Created, KernVer: v.KernVer, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
-			Size: v.Root.Size + v.Kernel.Size + v.Initrd.Size, State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd,
+			State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd,
+		}
+		for _, a := range v.Artifacts() {
+			w.Size += a.Size
 		}
 		switch {
 		case boots != nil && boots.ID == v.ID:
@@ -330,7 +335,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	for _, i := range g.interfaces {
 		out.Interfaces[i.Name] = n.Interfaces[i.ID]
 	}
-	if s, ok := r.inv.Status(n.ID); ok {
+	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
 		if s.Version != "" {
 			out.OSImageVersion = s.Version

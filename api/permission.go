@@ -45,7 +45,7 @@ type Permission struct {
 }
 
 // usedByHeads lists the operations for both persons and heads.
-var usedByHeads = []string{"GET /v1/head", "GET /v1/heads"}
+var usedByHeads = []string{"GET /v1/head", "GET /v1/heads", "GET " + events}
 
 func (p Permission) pattern() string { return p.Method + " " + p.Path }
 

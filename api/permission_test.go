@@ -27,6 +27,9 @@ import (
 // secret is the value of every secret field of the inventory.
 const secret = "Secret4711"
 
+// scriptOutput is the output of a failed script.
+const scriptOutput = "+ curl -u luna:Word0815"
+
 // fullHead has the real state machine with an object of each type. The methods for other parts of a head return
 // secret.
 type fullHead struct {
@@ -99,6 +102,20 @@ func (*fullHead) Tables(context.Context) (json.RawMessage, error) {
 	return json.RawMessage("[]"), nil
 }
 
+func (*fullHead) Events(context.Context, EventQuery) []Event { return nil }
+
+func (*fullHead) Why(context.Context, []string) []Finding {
+	return []Finding{{Output: []string{scriptOutput}}}
+}
+func (*fullHead) CheckNetworks(context.Context) Checkup { return Checkup{} }
+func (*fullHead) TestNetworks(context.Context) (json.RawMessage, error) {
+	return json.RawMessage("[]"), nil
+}
+
+func (*fullHead) WebLink(context.Context, Caller) (WebLink, error) {
+	return WebLink{}, nil
+}
+
 func (*fullHead) Fresh(context.Context) error { return nil }
 func (*fullHead) Prepare(_ context.Context, c inventory.Command) (inventory.Command, error) {
 	return c, nil
@@ -110,12 +127,16 @@ func (*fullHead) Status(context.Context) (ClusterStatus, error)  { return Cluste
 func (*fullHead) Safe(context.Context, string) (Safety, error)   { return Safety{}, nil }
 func (*fullHead) Rotation(context.Context) (Rotation, error)     { return Rotation{}, nil }
 func (*fullHead) Machines(context.Context) []Machine             { return nil }
+func (*fullHead) States(context.Context, []string) []NodeState   { return nil }
 func (*fullHead) Kernels(string) ([]string, error)               { return nil, nil }
 func (*fullHead) KnownHosts([]*inventory.Node) KnownHosts        { return KnownHosts{} }
 func (*fullHead) Zones(context.Context, bool) (Exported, error)  { return Exported{}, nil }
 func (*fullHead) Backup(context.Context) ([]byte, error)         { return []byte(secret), nil }
 func (*fullHead) Script(*inventory.Node, string) (string, error) { return secret, nil }
 func (*fullHead) ReadIndex(context.Context) (uint64, error)      { return 0, nil }
+func (*fullHead) Metrics(context.Context) ([]byte, error)        { return nil, nil }
+func (*fullHead) Lines(context.Context, string) []string         { return []string{secret} }
+func (*fullHead) ConsoleOutput(string) (ConsoleOutput, error)    { return ConsoleOutput{}, nil }
 func (*fullHead) DHCPConfig(bool) (Exported, error) {
 	return Exported{Notices: []string{secret}}, nil
 }
@@ -147,7 +168,7 @@ func pathOf(p Permission) string {
 	name := map[string]string{
 		"credentials": "bob", "networks": "cluster", "osimages": "compute", "groups": "compute", "bmcsetups": "base",
 		"switches": "sw1", "nodes": "node001", "heads": "h1",
-	}[strings.Split(p.Path, "/")[2]]
+	}[strings.Split(p.Path+"/", "/")[2]]
 	return strings.NewReplacer("{name}", cmp.Or(name, "x"), "{id}", "6", "{step}", "install").Replace(p.Path)
 }
 
@@ -206,11 +227,35 @@ func TestSecretsAreForAdmins(t *testing.T) {
 	}
 	want := []string{
 		"/v1/backup", "/v1/bmcsetups/{name}?secrets=true", "/v1/bmcsetups?secrets=true", "/v1/dhcpd", "/v1/document", "/v1/groups/{name}?secrets=true", "/v1/groups?secrets=true",
-		"/v1/log/{id}", "/v1/nodes/{name}/bmc?secrets=true", "/v1/nodes/{name}/script/{step}", "/v1/switches/{name}?secrets=true", "/v1/switches?secrets=true",
+		"/v1/log/{id}", "/v1/nodes/{name}/bmc?secrets=true", "/v1/nodes/{name}/console", "/v1/nodes/{name}/script/{step}", "/v1/switches/{name}?secrets=true", "/v1/switches?secrets=true",
 	}
 	slices.Sort(shown)
 	if !slices.Equal(shown, want) { // a difference means that the test misses a secret
 		t.Errorf("root gets secrets by %q", shown)
+	}
+}
+
+// TestReadersSeeNoOutputOfScripts reads every route as a reader, and verifies that operators see the output of a failed script.
+func TestReadersSeeNoOutputOfScripts(t *testing.T) {
+	h := newFullHead(t)
+	status := inventory.Status{Stage: "install.postscript", Time: time.Unix(1, 0), Failed: true, Message: scriptOutput + "\nthe postscript failed: exit status 6"}
+	if _, err := h.Propose(t.Context(), inventory.Asker{}, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: status}}}); err != nil {
+		t.Fatal(err)
+	}
+	var shown []string
+	for _, p := range permissions() {
+		if p.Method != http.MethodGet {
+			continue
+		}
+		if _, answer, _ := h.ask(RoleReader, p.Method, pathOf(p), ""); strings.Contains(answer, scriptOutput) {
+			t.Errorf("%s shows the output of a script to a reader", p.Path)
+		}
+		if _, answer, _ := h.ask(RoleOperator, p.Method, pathOf(p), ""); strings.Contains(answer, scriptOutput) {
+			shown = append(shown, p.Path)
+		}
+	}
+	if want := []string{"/v1/nodes", "/v1/nodes/{name}", "/v1/why"}; !slices.Equal(shown, want) {
+		t.Errorf("an operator sees the output by %q, want %q", shown, want)
 	}
 }
 

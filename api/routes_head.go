@@ -15,6 +15,8 @@ type StatusBackend interface {
 	Heads(ctx context.Context) ([]Head, error)
 	// Status returns the state of the whole cluster.
 	Status(ctx context.Context) (ClusterStatus, error)
+	// States returns the present states of the nodes. Without names, States returns the states of all nodes.
+	States(ctx context.Context, names []string) []NodeState
 	// Machines returns the unknown machines that have sent DHCP requests to any head.
 	Machines(ctx context.Context) []Machine
 	// Progress returns the running downloads of nodes.
@@ -88,6 +90,10 @@ func (s *server) heads() {
 	on(s, RoleReader, "GET", "/v1/head", "Show the state of the answering head", func(ctx context.Context, _ *none) (*body[HeadStatus], error) {
 		h, err := s.b.Self(ctx)
 		return &body[HeadStatus]{h}, err
+	})
+	on(s, RoleReader, "GET", "/metrics", "Show the metrics of the answering head for Prometheus", func(ctx context.Context, _ *none) (*raw, error) {
+		b, err := s.b.Metrics(ctx)
+		return &raw{"text/plain; version=0.0.4; charset=utf-8", b}, err
 	})
 	on(s, RoleAdmin, "POST", "/v1/heads/invite", "Create a join token", func(ctx context.Context, in *body[InviteRequest]) (*body[InviteReply], error) {
 		r, err := s.b.Invite(ctx, caller(ctx).asker(), in.Body)

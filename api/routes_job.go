@@ -88,8 +88,7 @@ func job[R any](s *server, min Role, path, summary string, do func(context.Conte
 	s.api.OpenAPI().AddOperation(&op)
 	s.mux.permit("POST", path, summary, min)
 	s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
-		if dry, _ := r.Context().Value(dryRunKey{}).(bool); dry {
-			writeError(w, inventory.Errorf(inventory.KindInvalid, "", "", "this cannot be tried dry: nothing was done"))
+		if refuseDry(w, r) {
 			return
 		}
 		var request R
@@ -119,4 +118,13 @@ func job[R any](s *server, min Role, path, summary string, do func(context.Conte
 			writeError(w, inventory.AsError(err))
 		}
 	})
+}
+
+// refuseDry refuses a dry run of an operation that cannot be simulated.
+func refuseDry(w http.ResponseWriter, r *http.Request) bool {
+	dry, _ := r.Context().Value(dryRunKey{}).(bool)
+	if dry {
+		writeError(w, inventory.Errorf(inventory.KindInvalid, "", "", "this cannot be tried dry: nothing was done"))
+	}
+	return dry
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -24,6 +25,7 @@ func (s *server) nodes() {
 			out.Body = append(out.Body, render.node(n))
 		}
 		s.fillProgress(ctx, out.Body)
+		hideOutput(ctx, out.Body)
 		return out, nil
 	})
 	on(s, RoleReader, "GET", "/v1/known-hosts", "Show the SSH host keys of nodes", func(_ context.Context, in *struct {
@@ -47,7 +49,11 @@ func (s *server) nodes() {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		one := []Node{newNodeRenderer(inv).node(n)}
+		if status, ok := inv.Status(n.ID); ok {
+			one[0].Boots = status.Boots
+		}
 		s.fillProgress(ctx, one)
+		hideOutput(ctx, one)
 		return &body[Node]{one[0]}, nil
 	})
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/script/{step}", "Show the boot script or the installation script of a node", func(ctx context.Context, in *struct {
@@ -74,6 +80,43 @@ func (s *server) nodes() {
 		return apply(ctx, s, []string{""}, p, EditQuery{}, inventory.ModeAdd)
 	})
 	describeBody[inventory.NodeSpec](s, "/v1/nodes")
+}
+
+// hideOutput removes the output of scripts from the nodes if the caller is a reader, because the output may contain passwords.
+func hideOutput(ctx context.Context, nodes []Node) {
+	if caller(ctx).Role >= RoleOperator {
+		return
+	}
+	for i := range nodes {
+		n := &nodes[i]
+		if n.Status != nil {
+			n.Status.Message = inventory.LastLine(n.Status.Message)
+		}
+		n.Boots = slices.Clone(n.Boots) // the inventory has the original
+		for j := range n.Boots {
+			n.Boots[j].Message = inventory.LastLine(n.Boots[j].Message)
+		}
+	}
+}
+
+func (s *server) states() {
+	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *struct {
+		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
+	},
+	) (*body[[]NodeState], error) {
+		if in.Names == "" {
+			return &body[[]NodeState]{s.b.States(ctx, nil)}, nil
+		}
+		nodes, err := selectNodes(s.b.View(), "", in.Names)
+		if err != nil {
+			return nil, err
+		}
+		names := make([]string, 0, len(nodes))
+		for _, n := range nodes {
+			names = append(names, n.Name)
+		}
+		return &body[[]NodeState]{s.b.States(ctx, names)}, nil
+	})
 }
 
 // selectNodes returns the nodes in both the group and the selection. An empty group or selection means all nodes.

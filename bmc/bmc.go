@@ -1,4 +1,5 @@
-// Package bmc controls the power and the identification lamp of machines through their management controllers (BMCs).
+// Package bmc controls the power and the identification lamp of machines through their management controllers (BMCs),
+// and connects to their serial consoles.
 // The protocol is IPMI 2.0 over the network (RMCP+, called lanplus in ipmitool).
 //
 // Luna 1.2 started ipmitool for each machine, with the password on the command line, and always printed success. This
@@ -106,13 +107,25 @@ var (
 	ErrCipher = errors.New("the BMC takes neither cipher suite 17 nor 3")
 )
 
+// connect logs in, with the second login of the target if the BMC refuses the first. other reports that the BMC has
+// accepted the second login.
+func connect(ctx context.Context, t Target, op Op) (s *session, other bool, err error) {
+	if err := t.validate(); err != nil {
+		return nil, false, err
+	}
+	s, err = dial(ctx, t, op)
+	if errors.Is(err, ErrLogin) && t.Other != nil {
+		t.User, t.Password = t.Other.User, t.Other.Password
+		s, err = dial(ctx, t, op)
+		other = err == nil
+	}
+	return s, other, err
+}
+
 // Do executes an operation on a BMC, and waits until the power state shows the effect: see [Result]. It stops when
 // the context ends, or after [DefaultTimeout] if the context has no deadline. The error has the address of the BMC,
 // and advice.
 func Do(ctx context.Context, t Target, op Op) (result Result, _ error) {
-	if err := t.validate(); err != nil {
-		return Result{}, err
-	}
 	if _, err := ParseOp(string(op)); err != nil {
 		return Result{}, err
 	}
@@ -121,15 +134,11 @@ func Do(ctx context.Context, t Target, op Op) (result Result, _ error) {
 		ctx, cancel = context.WithTimeout(ctx, DefaultTimeout)
 		defer cancel()
 	}
-	s, err := dial(ctx, t, op)
-	if errors.Is(err, ErrLogin) && t.Other != nil {
-		t.User, t.Password = t.Other.User, t.Other.Password
-		s, err = dial(ctx, t, op)
-		defer func() { result.Other = s != nil }()
-	}
+	s, other, err := connect(ctx, t, op)
 	if err != nil {
 		return Result{}, err
 	}
+	defer func() { result.Other = other }()
 	defer s.close()
 	switch op {
 	case Status:

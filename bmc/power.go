@@ -80,12 +80,15 @@ func (s *session) try(ctx context.Context, send func() error) error {
 		case types.CodeInsufficientPrivilege:
 			return s.forbidden()
 		}
-		return &refusal{fmt.Sprintf("%s refuses %q: %s (completion code 0x%02x)", s.addr(), s.op, code.String(), uint8(code))}
+		return &refusal{fmt.Sprintf("%s refuses %q: %s (completion code 0x%02x)", s.addr(), s.op, code.String(), uint8(code)), code}
 	}
 }
 
 // refusal is the error for a command that the BMC has answered with an error code.
-type refusal struct{ text string }
+type refusal struct {
+	text string
+	code types.CompletionCode
+}
 
 func (r *refusal) Error() string { return r.text }
 

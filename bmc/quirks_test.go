@@ -1,8 +1,11 @@
 package bmc_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"os/exec"
 	"strings"
@@ -34,6 +37,7 @@ type quirky struct {
 	// control answers Chassis Control, and status what the machine is.
 	control func(m *machine, what byte) types.CompletionCode
 	lost    func(packet []byte, in bool) bool // of packets
+	forged  func(packet []byte) []byte        // returns a packet that arrives before each packet of the BMC, many times
 }
 
 // machine is the machine of a quirky BMC.
@@ -92,7 +96,7 @@ func (q quirky) start(t *testing.T) (bmc.Target, *machine) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv := server.NewServer(b, &lossy{udp.Wrap(conn), q.lost}, server.WithHandlerRegistry(reg))
+	srv := server.NewServer(b, &lossy{udp.Wrap(conn), q.lost, q.forged}, server.WithHandlerRegistry(reg))
 	var serving sync.WaitGroup
 	ctx, cancel := context.WithCancel(context.Background())
 	serving.Go(func() { _ = srv.Serve(ctx) })
@@ -104,10 +108,11 @@ func (q quirky) start(t *testing.T) (bmc.Target, *machine) {
 	return bmc.Target{Addr: conn.LocalAddr().(*net.UDPAddr).AddrPort(), User: user, Password: longPassword}, m
 }
 
-// lossy is a connection that loses packets.
+// lossy is a connection that loses packets, and sends forged packets.
 type lossy struct {
 	*udp.Conn
-	lost func(packet []byte, in bool) bool
+	lost   func(packet []byte, in bool) bool
+	forged func(packet []byte) []byte
 }
 
 func (l *lossy) ReadFrom(p []byte) (int, net.Addr, error) {
@@ -123,6 +128,11 @@ func (l *lossy) WriteTo(p []byte, addr net.Addr) (int, error) {
 	if l.lost != nil && l.lost(p, false) {
 		return len(p), nil
 	}
+	for i := 0; l.forged != nil && i < 50; i++ {
+		if n, err := l.Conn.WriteTo(l.forged(bytes.Clone(p)), addr); err != nil {
+			return n, err
+		}
+	}
 	return l.Conn.WriteTo(p, addr)
 }
 
@@ -133,6 +143,16 @@ func execute(m *machine, what byte) types.CompletionCode {
 }
 
 var both = []types.CipherSuiteID{17, 3}
+
+// failing returns a BMC that accepts a command, and then answers no longer.
+func failing() quirky {
+	var dead atomic.Bool
+	return quirky{
+		suites:  both,
+		control: func(*machine, byte) types.CompletionCode { dead.Store(true); return types.CodeOK },
+		lost:    func([]byte, bool) bool { return dead.Load() },
+	}
+}
 
 // TestQuirks checks the results with BMCs that violate the specification or fail.
 func TestQuirks(t *testing.T) {
@@ -162,6 +182,18 @@ func TestQuirks(t *testing.T) {
 			bmc: func() quirky {
 				return quirky{suites: both[1:], control: execute, lost: func(p []byte, in bool) bool {
 					return in && len(p) > 28 && p[5] == 0x10 && p[28] == 3 // Open Session, RAKP-HMAC-SHA256
+				}}
+			},
+			op: bmc.On, want: bmc.Result{Power: "on", Verified: true},
+		},
+		{
+			name: "selects suite 3 instead of suite 17",
+			bmc: func() quirky {
+				return quirky{suites: both, control: execute, lost: func(p []byte, in bool) bool {
+					if !in && p[5] == 0x11 && p[32] == 3 { // Open Session Response, RAKP-HMAC-SHA256
+						p[32], p[40] = 1, 1
+					}
+					return false
 				}}
 			},
 			op: bmc.On, want: bmc.Result{Power: "on", Verified: true},
@@ -283,33 +315,37 @@ func TestQuirks(t *testing.T) {
 		},
 		{
 			name: "fails after the command",
-			bmc: func() quirky {
-				var dead atomic.Bool
-				return quirky{
-					suites:  both,
-					control: func(*machine, byte) types.CompletionCode { dead.Store(true); return types.CodeOK },
-					lost:    func([]byte, bool) bool { return dead.Load() },
-				}
-			},
-			op: bmc.On, time: 6 * time.Second, is: bmc.ErrNoAnswer, text: `it is not known whether "on" was executed`, once: true,
+			bmc:  failing,
+			op:   bmc.On, time: 6 * time.Second, is: bmc.ErrNoAnswer, text: `it is not known whether "on" was executed`, once: true,
 		},
 		{
 			name: "fails after a reset",
-			bmc: func() quirky {
-				var dead atomic.Bool
-				return quirky{
-					suites:  both,
-					control: func(*machine, byte) types.CompletionCode { dead.Store(true); return types.CodeOK },
-					lost:    func([]byte, bool) bool { return dead.Load() },
-				}
-			},
-			op: bmc.Reset, time: 6 * time.Second, is: bmc.ErrNoAnswer, text: `it is not known whether "reset" was executed`, once: true,
+			bmc:  failing,
+			op:   bmc.Reset, time: 6 * time.Second, is: bmc.ErrNoAnswer, text: `it is not known whether "reset" was executed`, once: true,
 		},
 		{
 			name: "loses every seventh packet",
 			bmc: func() quirky {
 				var packets atomic.Int32
 				return quirky{suites: both, control: execute, lost: func([]byte, bool) bool { return packets.Add(1)%7 == 0 }}
+			},
+			op: bmc.On, want: bmc.Result{Power: "on", Verified: true}, once: true,
+		},
+		{
+			name: "sends damaged packets",
+			bmc: func() quirky {
+				return quirky{suites: both, control: execute, forged: func(p []byte) []byte {
+					if p[5]&0xc0 == 0 { // a message of the login has no authentication code
+						p[5] |= 0x80
+						return p[:16+rand.IntN(len(p)-16)]
+					}
+					p[rand.IntN(len(p)-4)+4] ^= byte(1 + rand.IntN(255))
+					if length := 16 + rand.IntN(len(p)-16); rand.IntN(2) == 0 {
+						binary.LittleEndian.PutUint16(p[14:], uint16(length-16))
+						return p[:length]
+					}
+					return p
+				}}
 			},
 			op: bmc.On, want: bmc.Result{Power: "on", Verified: true}, once: true,
 		},

@@ -37,7 +37,7 @@ type session struct {
 	target Target
 	op     Op
 	client *client.Client
-	conn   net.Conn
+	conn   *socket
 	id     uint32 // session ID of the BMC; 0 before the login
 }
 
@@ -97,8 +97,11 @@ func (s *session) addr() netip.AddrPort {
 
 // level returns the lowest privilege level that allows the operation (appendix G).
 func (s *session) level() types.PrivilegeLevel {
-	if s.op == Status {
+	switch s.op {
+	case Status:
 		return types.PrivilegeLevelUser
+	case openConsole: // the default of most BMCs; only an administrator can end the session of another client
+		return types.PrivilegeLevelAdministrator
 	}
 	return types.PrivilegeLevelOperator
 }
@@ -116,21 +119,28 @@ func (s *session) login(ctx context.Context, suite types.CipherSuiteID, timeout 
 	if ctx.Err() != nil {
 		return errAgain // dial returns the reason
 	}
-	var err error
-	if s.conn, err = (&net.Dialer{}).DialContext(ctx, "udp", s.addr().String()); err != nil {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "udp", s.addr().String())
+	if err != nil {
 		return s.noAnswer(ctx, err)
 	}
+	s.conn = &socket{UDPConn: conn.(*net.UDPConn), suite: suite}
 	if s.client, err = client.NewClient("", 0, s.target.User, s.target.Password); err != nil {
 		return err
 	}
-	s.client.WithUDPProxy(socket{s.conn}).WithCipherSuiteID(suite).WithMaxPrivilegeLevel(s.level()).
+	s.client.WithUDPProxy(s.conn).WithCipherSuiteID(suite).WithMaxPrivilegeLevel(s.level()).
 		WithTimeout(timeout).WithRetry(0)
 
 	opened, err := s.client.OpenSession(ctx)
 	if err != nil {
 		return s.notOpened(ctx, err)
 	}
-	if _, err := s.client.RAKPMessage1(ctx); err != nil {
+	// The library derives its keys from the algorithms in the answer. Different keys would make the check of packets useless.
+	auth, integrity, crypt, _ := types.GetCipherSuiteAlgorithms(suite)
+	if opened.AuthAlg != uint8(auth) || opened.IntegrityAlg != uint8(integrity) || opened.CryptAlg != uint8(crypt) {
+		return fmt.Errorf("%w: %s has selected a different suite", ErrCipher, s.addr())
+	}
+	answer, err := s.client.RAKPMessage1(ctx)
+	if err != nil {
 		return s.notLoggedIn(ctx, err)
 	}
 	if _, err := s.client.RAKPMessage3(ctx); err != nil {
@@ -138,6 +148,9 @@ func (s *session) login(ctx context.Context, suite types.CipherSuiteID, timeout 
 			return fmt.Errorf("%w: %s has a BMC key (K_G) beside the password: remove it", ErrLogin, s.addr())
 		}
 		return s.notLoggedIn(ctx, err)
+	}
+	if err := s.conn.loggedIn(s.target.User, s.target.Password, answer.ManagedSystemRandomNumber); err != nil {
+		return err
 	}
 	s.id = opened.ManagedSystemSessionID
 	s.client.WithTimeout(commandTimeout).WithRetry(commandRetries)
@@ -235,9 +248,3 @@ func (s *session) close() {
 		s.conn.Close()
 	}
 }
-
-// socket makes the library use an existing connection, which also supports IPv6.
-type socket struct{ net.Conn }
-
-// Dial implements the library's proxy.Dialer.
-func (s socket) Dial(string, string) (net.Conn, error) { return s.Conn, nil }

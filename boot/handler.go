@@ -29,6 +29,8 @@ type HandlerConfig struct {
 	// Files returns the path of an artifact by its SHA-256 in lower-case hex. ok is false if the head does not hold
 	// the artifact.
 	Files func(sha256 string) (path string, ok bool)
+	// Queue limits the downloads of kernels and initrds.
+	Queue *Queue
 	// Loaders returns the installed loaders. They are served by TFTP, and under /boot for UEFI HTTP boot.
 	Loaders func() Loaders
 	// Tracker answers /announce and /scrape.

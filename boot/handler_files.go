@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/smallinitrd"
 )
 
 var sha256RE = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -22,13 +23,13 @@ func isSHA256(s string) bool { return sha256RE.MatchString(s) }
 
 func (h *Handler) kernel(w http.ResponseWriter, r *http.Request) {
 	if v, ok := h.version(w, r); ok {
-		h.serve(w, r, v.Kernel)
+		h.serve(h.Queue.Response(w, r, h.View()), r, v.Kernel)
 	}
 }
 
 func (h *Handler) initrd(w http.ResponseWriter, r *http.Request) {
 	if v, ok := h.version(w, r); ok {
-		h.serve(w, r, v.Initrd)
+		h.serve(h.Queue.Response(w, r, h.View()), r, v.Initrd)
 	}
 }
 
@@ -41,8 +42,11 @@ func (h *Handler) version(w http.ResponseWriter, r *http.Request) (*inventory.Im
 	return v, ok
 }
 
-// initrdWithToken answers with the initrd of a version. Before the initrd comes an archive with the boot token for
+// initrdWithToken answers with an initrd of a version. Before the initrd comes an archive with the boot token for
 // the machine's node. Ordinary users of the node cannot read the initrd, but they can read the kernel command line.
+//
+// With card=, the bus ID of a network card, the answer is the small initrd for this card. For an unknown card, the answer is
+// the complete initrd.
 func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	mac, err := h.machine(r.PathValue("ticket"))
 	if err != nil {
@@ -59,20 +63,42 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	f, ok := h.open(w, v.Initrd)
+	initrd, ok := openInitrd(h, w, v, r.URL.Query().Get("card"))
 	if !ok {
 		return
 	}
-	defer f.Close()
+	defer initrd.Close()
 	archive := tokenArchive(newToken(inv, n, NodeToken))
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(int64(len(archive))+v.Initrd.Size, 10))
+	w.Header().Set("Content-Length", strconv.FormatInt(int64(len(archive))+initrd.Size, 10))
 	if r.Method == http.MethodHead {
 		return
 	}
 	if _, err := w.Write(archive); err == nil {
-		io.Copy(w, f) //nolint:errcheck // the machine has closed the connection, and asks again
+		io.Copy(h.Queue.Response(w, r, inv), initrd.Reader) //nolint:errcheck // the machine has closed the connection, and asks again
 	}
+}
+
+// openInitrd opens the small initrd for a network card, or the complete initrd if the card is unknown. If the file is missing
+// on this head, openInitrd refuses the request.
+func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, card string) (*smallinitrd.Initrd, bool) {
+	if card != "" && v.SmallInitrd.SHA256 != "" {
+		f, ok := h.open(w, v.SmallInitrd)
+		if !ok {
+			return nil, false
+		}
+		initrd, err := smallinitrd.Open(f, card)
+		if err == nil {
+			return initrd, true
+		}
+		f.Close()
+		h.Logger.Info("sending the complete initrd", "image", v.ID, "err", err)
+	}
+	f, ok := h.open(w, v.Initrd)
+	if !ok {
+		return nil, false
+	}
+	return &smallinitrd.Initrd{Reader: f, Closer: f, Size: v.Initrd.Size}, true
 }
 
 // bootFile serves loaders. It also serves kernels and initrds under their file names in Luna 1.2.
@@ -87,10 +113,10 @@ func (h *Handler) bootFile(w http.ResponseWriter, r *http.Request) {
 		if v, ok := inv.BootVersion(image.ID); ok {
 			switch name {
 			case image.Name + "-vmlinuz-" + v.KernVer:
-				h.serve(w, r, v.Kernel)
+				h.serve(h.Queue.Response(w, r, inv), r, v.Kernel)
 				return
 			case image.Name + "-initramfs-" + v.KernVer:
-				h.serve(w, r, v.Initrd)
+				h.serve(h.Queue.Response(w, r, inv), r, v.Initrd)
 				return
 			}
 		}

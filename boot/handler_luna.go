@@ -16,8 +16,8 @@ import (
 
 // The stages before the installer runs, with the names of Luna 1.2.
 const (
-	StageMACAssigned = "boot.mac_assigned" // a user has selected the name of this node in the boot menu
-	StageBootRequest = "boot.request"      // the machine has received its boot script
+	StageMACAssigned = "boot.mac_assigned"    // a user has selected the name of this node in the boot menu
+	StageBootRequest = inventory.StageRequest // the machine has received its boot script
 )
 
 const (
@@ -61,6 +61,9 @@ func (h *Handler) menu(w http.ResponseWriter, r *http.Request) {
 		if mac, err = h.machine(ticket); err != nil {
 			refuse(w, http.StatusForbidden, "%v", err)
 			return
+		}
+		if _, known := h.View().NodeByMAC(mac); !known && r.Method != http.MethodHead && !q.Has("list") {
+			h.AssignByPort(r.Context(), mac) // the menu of a node has a shorter timeout
 		}
 	}
 	send(w, plain, []byte(h.site(remote(r)).Menu(mac, ticket, q.Get("list") != "")))
@@ -139,10 +142,12 @@ func (s Site) bootRequest(n *inventory.Node) Report {
 	r := Report{Stage: StageBootRequest}
 	if n.LocalBoot {
 		r.Message = MessageLocalBoot
-	} else if _, err := s.kernel(n, masked); err != nil {
+	} else if data, err := s.kernel(n, masked); err != nil {
 		r.Failed, r.Message = true, err.Error()
 	} else if n.Service {
 		r.Message = MessageService
+	} else if s.bootFailed(n) {
+		r.CompleteInitrd = data.Version
 	}
 	return r
 }

@@ -47,6 +47,7 @@ func newServer(t *testing.T) *server {
 			return path, err == nil
 		},
 		Current: func() bool { return true },
+		Queue:   new(Queue),
 		Loaders: func() Loaders { return Loaders{"undionly.kpxe": dir + "/undionly.kpxe"} },
 		Tracker: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "tracker ", r.URL.Path) }),
 		Torrent: func(sha string, heads []string) ([]byte, error) {
@@ -264,8 +265,16 @@ func TestBind(t *testing.T) {
 	}
 }
 
-// TestAssignByPort: a machine with a boot ticket becomes the node of its switch port, and gets the boot script of the node.
+// TestAssignByPort: a machine with a boot ticket becomes the node of its switch port when the machine requests the menu or the
+// boot script.
 func TestAssignByPort(t *testing.T) {
+	for request, want := range map[string]string{"step=boot": "Luna: node003. Hold m", "step=discovery&hwdata=" + string(macNew): "luna.node=node003"} {
+		testAssignByPort(t, "/luna?"+request, want)
+	}
+}
+
+func testAssignByPort(t *testing.T, request, want string) {
+	t.Helper()
 	s := newServer(t)
 	asked := 0
 	s.AssignByPort = func(ctx context.Context, mac inventory.MAC) bool {
@@ -274,15 +283,17 @@ func TestAssignByPort(t *testing.T) {
 	}
 	target := "/luna?step=discovery&hwdata=" + string(macNew)
 	for name, request := range map[string][2]string{
-		"no ticket": {"GET", target}, "HEAD": {"HEAD", target + "&ticket=" + ticketOf(macNew)},
+		"menu without a ticket": {"GET", "/luna?step=boot&mac=" + string(macNew)}, "menu of a node": {"GET", "/luna?step=boot&ticket=" + ticketOf(macOne)},
+		"list of nodes": {"GET", "/luna?step=boot&list=1&ticket=" + ticketOf(macNew)},
+		"no ticket":     {"GET", target}, "HEAD": {"HEAD", target + "&ticket=" + ticketOf(macNew)},
 		"a node": {"GET", target + "&ticket=" + ticketOf(macOne)}, "another NIC of a node": {"GET", target + "|" + string(macOne) + "&ticket=" + ticketOf(macNew)},
 	} {
 		if s.ask(request[0], request[1], fromPool, "", ""); asked != 0 {
 			t.Fatalf("%s: the machine was assigned", name)
 		}
 	}
-	if text := read(t, s.ask("GET", target+"&ticket="+ticketOf(macNew), fromPool, "", "")); asked != 1 || !strings.Contains(text, "node003") {
-		t.Errorf("%d assignments, and the script %q", asked, text)
+	if text := read(t, s.ask("GET", request+"&ticket="+ticketOf(macNew), fromPool, "", "")); asked != 1 || !strings.Contains(text, want) {
+		t.Errorf("%s: %d assignments, and the script %q", request, asked, text)
 	}
 }
 

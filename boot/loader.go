@@ -48,7 +48,7 @@ type Platform struct {
 // loader is a build of iPXE.
 type loader struct {
 	name  string   // under which heads serve the loader
-	files []string // file names in the distributions, relative to LoaderDirs
+	files []string // file names in the distributions, relative to the directories of FindLoaders
 }
 
 // Platforms lists the platforms with their loaders.
@@ -134,9 +134,6 @@ func (a Arch) InstallHint() string {
 	}
 	return fmt.Sprintf("install the package %s, or %s", p.packages, own)
 }
-
-// LoaderDirs returns the directories in which distributions install iPXE.
-func LoaderDirs() []string { return []string{"/usr/lib/ipxe", "/usr/share/ipxe", "/boot"} }
 
 // Loaders maps the names of the loaders that are installed on this head to the paths of their files.
 type Loaders map[string]string

@@ -56,11 +56,10 @@ func (s Site) nameServers(n *inventory.Network, mac inventory.MAC) (servers []ne
 	return servers[:min(len(servers), maxNameServers)]
 }
 
-// planInterfaces returns the network interfaces of the installed system. The default route uses the boot interface, or
-// else the first interface whose network has a gateway.
+// planInterfaces returns the network interfaces of the installed system. The default route of each address family uses the
+// boot interface, or else the first interface whose network has a gateway.
 func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterface {
 	interfaces := []PlanInterface{}
-	router := -1 // the index of the interface with the default route
 	boot, _ := g.Interface(inventory.BootIF)
 	bonded := boot.Network4+boot.Network6 == 0 // the bond of the boot interface has the network
 	for _, i := range g.Interfaces {
@@ -80,29 +79,42 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 				p.add(s.NetworkConfig(network, n.MAC), i.Name == inventory.BootIF || bonded || len(network.DNS) > 0)
 			}
 		}
-		if slices.ContainsFunc(p.Addresses, func(own netip.Prefix) bool { return own.Addr() == p.Gateway }) {
-			p.Gateway = netip.Addr{} // the node is the router
-		}
 		if i.MTU > 0 {
 			p.MTU = i.MTU
 		}
-		if p.Gateway.IsValid() && (router < 0 || i.Name == inventory.BootIF) {
-			router = len(interfaces)
-		}
 		interfaces = append(interfaces, p)
+	}
+	keepOneGateway(interfaces, func(p *PlanInterface) *netip.Addr { return &p.Gateway })
+	keepOneGateway(interfaces, func(p *PlanInterface) *netip.Addr { return &p.Gateway6 })
+	return interfaces
+}
+
+// keepOneGateway keeps the gateway of the boot interface, or else the first gateway, and deletes the others. The function
+// field returns the field for an address family.
+func keepOneGateway(interfaces []PlanInterface, field func(*PlanInterface) *netip.Addr) {
+	router := -1
+	for i := range interfaces {
+		if field(&interfaces[i]).IsValid() && (router < 0 || interfaces[i].Name == inventory.BootIF) {
+			router = i
+		}
 	}
 	for i := range interfaces {
 		if i != router {
-			interfaces[i].Gateway = netip.Addr{}
+			*field(&interfaces[i]) = netip.Addr{}
 		}
 	}
-	return interfaces
 }
 
 // add adds the settings of a network. An interface can have an IPv4 and an IPv6 network.
 func (p *PlanInterface) add(c NetworkConfig, withDNS bool) {
-	if !p.Gateway.IsValid() {
+	// A node without an address in the network cannot use the gateway, and the gateway needs no default route to itself.
+	usable := func(own netip.Prefix) bool { return own.Contains(c.Gateway) && own.Addr() != c.Gateway }
+	switch {
+	case !slices.ContainsFunc(p.Addresses, usable):
+	case c.Gateway.Is4():
 		p.Gateway = c.Gateway
+	default:
+		p.Gateway6 = c.Gateway
 	}
 	if p.MTU == 0 || c.MTU > 0 && c.MTU < p.MTU {
 		p.MTU = c.MTU

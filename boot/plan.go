@@ -25,20 +25,21 @@ type Plan struct {
 	HTTPS        bool            `json:"https,omitempty"` // the heads use TLS
 	Interfaces   []PlanInterface `json:"interfaces"`
 	BMC          *PlanBMC        `json:"bmc,omitempty"` // nil: do not change the node's BMC
+	// Initrd is the complete initrd, for nodes that have booted the small initrd. Nil: the image has no small initrd.
+	Initrd *PlanArtifact `json:"initrd,omitempty"`
 	// Identity contains private keys. Nil: the node uses the keys in the image.
-	Identity    *inventory.Identity `json:"identity,omitempty"`
-	PreScript   string              `json:"prescript"`
-	PartScript  string              `json:"partscript"`
-	PostScript  string              `json:"postscript"`
-	SeedSeconds int                 `json:"seed_seconds"` // time for uploads to other nodes after the image is unpacked
+	Identity   *inventory.Identity `json:"identity,omitempty"`
+	PreScript  string              `json:"prescript"`
+	PartScript string              `json:"partscript"`
+	PostScript string              `json:"postscript"`
 }
 
-// PlanArtifact is the root file system to fetch. Each head offers the file at http://HEAD/artifacts/SHA256 and
+// PlanArtifact is a file to fetch. Each head offers the file at http://HEAD/artifacts/SHA256 and
 // a tracker for its swarm at http://HEAD/announce (with https if Plan.HTTPS is set).
 type PlanArtifact struct {
 	SHA256       string          `json:"sha256"`        // hex
 	Size         int64           `json:"size"`          // bytes
-	UnpackedSize int64           `json:"unpacked_size"` // bytes
+	UnpackedSize int64           `json:"unpacked_size"` // bytes; 0: unknown
 	Descriptor   json.RawMessage `json:"descriptor"`    // a swarm.Descriptor
 }
 
@@ -47,7 +48,8 @@ type PlanInterface struct {
 	Name      string         `json:"name"`          // "BOOTIF" is the NIC with the address MAC
 	MAC       string         `json:"mac,omitempty"` // only of BOOTIF
 	Addresses []netip.Prefix `json:"addresses"`
-	Gateway   netip.Addr     `json:"gateway,omitzero"`
+	Gateway   netip.Addr     `json:"gateway,omitzero"`  // IPv4 router for the default route
+	Gateway6  netip.Addr     `json:"gateway6,omitzero"` // IPv6 router for the default route
 	DNS       []netip.Addr   `json:"dns,omitempty"`
 	Search    []string       `json:"search,omitempty"` // search domains of the resolver
 	MTU       int            `json:"mtu,omitempty"`    // in bytes; 0: the default of the driver
@@ -100,14 +102,15 @@ type Report struct {
 	Run    string `json:"run,omitempty"`
 	Number int    `json:"number,omitempty"`
 
-	// FinishedBoots is set by the head that receives the report: see inventory.Status.
-	FinishedBoots uint64 `json:"-"`
+	// FinishedBoots and CompleteInitrd are set by the head that receives the report: see inventory.Status.
+	FinishedBoots  uint64 `json:"-"`
+	CompleteInitrd string `json:"-"`
 }
 
 // Messages of StageBootRequest for nodes that send no further reports. They record the settings for the boot, because
 // the settings may change later.
 const (
-	MessageLocalBoot = "boots from its own disk"
+	MessageLocalBoot = inventory.MessageLocalBoot
 	MessageService   = "starts a shell instead of an installation"
 )
 
@@ -121,5 +124,5 @@ const (
 	StageUnpack     = "install.unpack"
 	StageSetNet     = "install.setnet"
 	StagePostScript = "install.postscript"
-	StageSuccess    = "install.success"
+	StageSuccess    = inventory.StageSuccess
 )

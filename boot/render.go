@@ -38,14 +38,16 @@ func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 			UnpackedSize: version.UnpackedSize,
 			Descriptor:   version.Root.Descriptor,
 		},
-		Heads:       heads,
-		HTTPS:       c.FrontendHTTPS,
-		Interfaces:  s.planInterfaces(n, g),
-		BMC:         s.planBMC(n, g),
-		PreScript:   text(g.PreScript),
-		PartScript:  text(g.PartScript),
-		PostScript:  text(g.PostScript),
-		SeedSeconds: c.SeedSeconds,
+		Heads:      heads,
+		HTTPS:      c.FrontendHTTPS,
+		Interfaces: s.planInterfaces(n, g),
+		BMC:        s.planBMC(n, g),
+		PreScript:  text(g.PreScript),
+		PartScript: text(g.PartScript),
+		PostScript: text(g.PostScript),
+	}
+	if version.SmallInitrd.SHA256 != "" {
+		plan.Initrd = &PlanArtifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
 	if identity, ok := s.Inventory.Identity(n); ok {
 		plan.Identity = &identity

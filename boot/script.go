@@ -63,6 +63,8 @@ type script struct {
 	Image, Version string // what the node boots
 	Args           string // kernel command line
 	Reason         string // why the node cannot boot
+	SmallInitrd    bool   // the head may send the small initrd
+	Failed         bool   // the last boot of the node did not finish
 
 	ShowList, HasList bool   // the menu opens with the list of nodes, or contains the list
 	Items             string // the list of nodes
@@ -88,7 +90,7 @@ func (s Site) FirstScript(mac inventory.MAC, ticket string) string {
 }
 
 // Menu returns the iPXE boot menu for the machine. The default item requests the boot script of the machine. A known
-// node does this at once, unless somebody presses a key. An unknown machine repeats the request every 13 s.
+// node requests the script at once, unless a user holds the key m. An unknown machine repeats the request every 13 s.
 //
 // With list, the menu contains the names of the nodes. Unknown machines fetch their menu again and again, so the list
 // is left out unless the user wants to see the list, or the request has no MAC address.
@@ -99,6 +101,10 @@ func (s Site) Menu(mac inventory.MAC, ticket string, list bool) string {
 	data.ShowList, data.HasList = list, list || mac == ""
 	if n, ok := s.Inventory.NodeByMAC(mac); ok && mac != "" {
 		data.Node = n.Name
+		if status, ok := s.Inventory.Status(n.ID); ok {
+			last := status.Reported()
+			data.Failed = last.Stage != "" && (last.Failed || last.Stage != StageSuccess && last.Message == "") // a local boot has a message
+		}
 	}
 	if data.HasList {
 		var b strings.Builder // a loop in the template takes 0.1 s for 10,000 nodes
@@ -157,8 +163,24 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	}
 	data.Heads, _ = s.heads(n.MAC, at, version)
 	data.Image, data.Version = image.Name, version.ID
+	status, ok := s.Inventory.Status(n.ID)
+	needsComplete := n.Service || s.bootFailed(n) || ok && status.CompleteInitrd == version.ID ||
+		strings.Contains(" "+image.KernOpts, " rd.") || // for dracut
+		strings.Contains(image.KernOpts, "net.ifnames=0") // with a single driver, the names of the interfaces would change
+	data.SmallInitrd = version.SmallInitrd.SHA256 != "" && !needsComplete
 	data.Args, err = s.kernelArgs(n, image, version, ticket)
 	return data, err
+}
+
+// bootFailed reports whether the installer did not start after the last boot script. The small initrd may have no working
+// driver for the node, so the node gets the complete initrd.
+func (s Site) bootFailed(n *inventory.Node) bool {
+	status, ok := s.Inventory.Status(n.ID)
+	if !ok {
+		return false
+	}
+	last := status.Reported()
+	return last.Stage == StageBootRequest && !last.Failed && last.Message == ""
 }
 
 // Withheld returns the reason why the node must not use its address yet: a head may still give the address to the

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -106,7 +107,7 @@ func fixtureObjects() []any {
 		}
 	}
 	objects := []any{
-		&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{FrontendAddress: addr("10.30.255.254"), FrontendPort: 7050, Replicas: 2, SeedSeconds: 30}, Secrets: secrets},
+		&inventory.Cluster{ClusterSettings: inventory.ClusterSettings{FrontendAddress: addr("10.30.255.254"), FrontendPort: 7050, Replicas: 2}, Secrets: secrets},
 		&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/16"), Gateway: ptr(addr("10.30.255.254")), NSIP: addr("10.30.0.250"), Range: inventory.AddrRanges{{Start: addr("10.30.128.1"), End: addr("10.30.128.254")}}}},
 		&inventory.Network{ID: 11, Name: "ipmi", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.31.0.0/16"), NSIP: addr("10.31.255.254")}},
 		&inventory.Network{ID: 12, Name: "six", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("fd00:30::/64"), NSIP: addr("fd00:30::250")}},
@@ -180,6 +181,23 @@ func TestScripts(t *testing.T) {
 	}
 	if _, err := site.Syslinux(mustNode(t, inv, "node004"), ""); err == nil {
 		t.Error("a pxelinux configuration without a packed osimage")
+	}
+}
+
+// TestPromptAfterFailure verifies that a user has time to open the menu only after an unfinished boot.
+func TestPromptAfterFailure(t *testing.T) {
+	for timeout, statuses := range map[string][]inventory.Status{
+		"200":  {{Stage: StageSuccess}, {Stage: StageBootRequest, Message: MessageLocalBoot}},
+		"1500": {{Stage: StageBootRequest}, {Stage: StageDownload}, {Stage: StagePostScript, Failed: true, Message: "exit status 1"}},
+	} {
+		for _, status := range statuses {
+			tx := fixture().Begin()
+			status.Node = mustNode(t, &tx.Inventory, "node001").ID
+			tx.Put(&status)
+			if menu := (Site{Inventory: tx.Commit(2)}).Menu(macOne, testTicket, false); !strings.Contains(menu, "--timeout "+timeout+" Luna") {
+				t.Errorf("after %+v, the prompt has not the timeout %s", status, timeout)
+			}
+		}
 	}
 }
 
@@ -346,14 +364,28 @@ func TestNetworkConfig(t *testing.T) {
 	}
 }
 
-// TestDefaultRoute verifies that a node has one default route: through the boot interface, or else through the first
-// interface whose network has a gateway.
+// TestDefaultRoute verifies that a node has one default route of each address family: through the boot interface, or else
+// through the first interface whose network has a gateway.
 func TestDefaultRoute(t *testing.T) {
-	for _, test := range []struct{ cluster, ipmi, want string }{
-		{"10.30.255.254", "10.31.0.254", "BOOTIF"}, {"", "10.31.0.254", "ib0"}, {"", "", ""},
+	for _, test := range []struct{ cluster, ipmi, six, want string }{
+		{"10.30.255.254", "10.31.0.254", "", "BOOTIF 10.30.255.254"},
+		{"10.30.255.254", "10.31.0.254", "fd00:30::254", "BOOTIF 10.30.255.254, BOOTIF fd00:30::254"},
+		{"", "10.31.0.254", "fd00:30::254", "BOOTIF fd00:30::254, ib0 10.31.0.254"},
+		{"10.30.0.1", "10.31.0.254", "fd00:30::1", "ib0 10.31.0.254"}, // the node is the router
+		{"", "", "", ""},
 	} {
 		tx := fixture().Begin()
-		for name, gateway := range map[string]string{"cluster": test.cluster, "ipmi": test.ipmi} {
+		group, _ := tx.Group("compute")
+		g := *group
+		g.Interfaces = slices.Clone(group.Interfaces)
+		g.Interfaces[1].Network6 = 12
+		tx.Put(&g)
+		old, _ := tx.Node("node001")
+		n := *old
+		n.Interfaces = maps.Clone(old.Interfaces)
+		n.Interfaces[2] = inventory.Addresses{V4: old.Interfaces[2].V4, V6: netip.MustParseAddr("fd00:30::1")}
+		tx.Put(&n)
+		for name, gateway := range map[string]string{"cluster": test.cluster, "ipmi": test.ipmi, "six": test.six} {
 			old, _ := tx.Network(name)
 			n := *old
 			if n.Gateway = nil; gateway != "" {
@@ -368,12 +400,14 @@ func TestDefaultRoute(t *testing.T) {
 		}
 		var routed []string
 		for _, i := range plan.Interfaces {
-			if i.Gateway.IsValid() {
-				routed = append(routed, i.Name)
+			for _, gateway := range []netip.Addr{i.Gateway, i.Gateway6} {
+				if gateway.IsValid() {
+					routed = append(routed, i.Name+" "+gateway.String())
+				}
 			}
 		}
-		if got := strings.Join(routed, ","); got != test.want {
-			t.Errorf("gateways %q and %q: default routes through %q, want %q", test.cluster, test.ipmi, got, test.want)
+		if got := strings.Join(routed, ", "); got != test.want {
+			t.Errorf("%+v: default routes %s", test, got)
 		}
 	}
 }

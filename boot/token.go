@@ -1,11 +1,13 @@
 package boot
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
-	"fmt"
+
+	"github.com/cavaliergopher/cpio"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -97,21 +99,11 @@ const TokenFile = "/luna.token"
 // several archives; the kernel unpacks them in order (Documentation/driver-api/early-userspace/buffer-format.rst).
 func tokenArchive(token string) []byte {
 	const align = 512
-	var b []byte
-	entry := func(name string, mode, links int, content string) {
-		// Format "newc": magic, inode, mode, uid, gid, links, mtime, size, 4 device numbers, length of the name,
-		// checksum.
-		b = fmt.Appendf(b, "070701%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%s\x00",
-			0, mode, 0, 0, links, 0, len(content), 0, 0, 0, 0, len(name)+1, 0, name)
-		b = append(pad(b, 4), content...)
-		b = pad(b, 4)
-	}
-	entry(TokenFile[1:], 0o100600, 1, token)
-	entry("TRAILER!!!", 0, 1, "")
-	return pad(b, align)
-}
-
-// pad appends zeros up to a multiple of n bytes.
-func pad(b []byte, n int) []byte {
-	return append(b, make([]byte, (n-len(b)%n)%n)...)
+	var b bytes.Buffer
+	w := cpio.NewWriter(&b)
+	// Errors are impossible: the archive is in memory, and the header has the size of the content.
+	_ = w.WriteHeader(&cpio.Header{Name: TokenFile[1:], Mode: cpio.TypeReg | 0o600, Links: 1, Size: int64(len(token))})
+	_, _ = w.Write([]byte(token))
+	_ = w.Close()
+	return append(b.Bytes(), make([]byte, (align-b.Len()%align)%align)...)
 }

@@ -38,9 +38,10 @@ func nodeAssign(a *app) *cobra.Command {
 		Short: "Assign unknown machines to nodes",
 		Long: `Assign the machine with the hardware address MAC to a node, or assign all listed
 machines of luna node list --unknown to the nodes in NAME, one machine to each node.
-The nodes must exist. Machines without boot firmware, such as BMCs, are left out. The order of the machines is the order of their first requests,
-or the order of the switch ports. A whole rack gets its names in one step: switch the
-machines on one after the other, or use the ports of the switch.
+The nodes must exist. Machines without boot firmware, such as BMCs, are left out. The
+order of the machines is the order in which they were switched on, or the order of the
+switch ports. So a whole rack gets its names in one step. "Similar nodes" are nodes with
+a similar MAC address: the machine can be a further network card of such a node.
 
 The command prints the assignment and asks for a confirmation.
 ` + aboutSelections,
@@ -113,9 +114,9 @@ type pair struct {
 }
 
 func pairsTable(pairs []pair) *table {
-	t := &table{header: []string{"Node", "MAC", "Port", "First seen"}}
+	t := &table{header: []string{"Node", "MAC", "Port", "First seen", "Similar nodes"}}
 	for _, p := range pairs {
-		t.add(p.Node, string(p.Machine.MAC), strings.TrimSpace(p.Machine.Switch+" "+p.Machine.Port), p.Machine.First.Local().Format(time.DateTime))
+		t.add(p.Node, string(p.Machine.MAC), strings.TrimSpace(p.Machine.Switch+" "+p.Machine.Port), p.Machine.First.Local().Format(time.DateTime), inventory.CompressHostlist(p.Machine.Similar))
 	}
 	return t
 }

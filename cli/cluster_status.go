@@ -23,14 +23,13 @@ func clusterStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of the cluster and all known problems",
 		Long: `Show the state of the cluster on one screen: the heads and their quorum, the DHCP
-server of each network, the images and the heads with a copy, and the last reports of
-the nodes.
+server of each network, the images and the heads with a copy, and the states of the
+nodes: see luna node list --help.
 
 The section "Wrong" lists all known problems: of heads (not reachable, a disk that is
 more than 90 % full, a clock that differs by more than 2 s), of images and networks,
-and of nodes (a failed stage, no report for longer than the timeout of the stage,
-errors of scripts and BMCs). Nodes without any report, and nodes that reported
-success, are not examined further.
+and of nodes (the states failed, looping, stalled and down, and errors of scripts and
+BMCs).
 
 The exit status is 0 if a head answers. With --check, the exit status is 1 if there is
 a problem. Use --check for monitoring.`,

@@ -13,7 +13,7 @@ import (
 // syncPoll is the polling interval of luna cluster sync and luna osimage sync.
 const syncPoll = 200 * time.Millisecond
 
-// headAlive is the state of a head that the mesh can reach.
+// headAlive is the state of a head that answers the gossip of the remaining heads.
 const headAlive = "alive"
 
 // headSync is the replication state of a head.

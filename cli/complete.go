@@ -111,11 +111,15 @@ func argumentTakes(c *cobra.Command, args []string) string {
 		if len(args) == 0 {
 			return takesSelection
 		}
+	case c.Name() == "why":
+		return takesSelection
 	case c.Name() == "completion" && len(args) < 2:
 		return strings.Trim(strings.Fields(use)[len(args)], "[]")
 	case len(args) > 0 || c.Flags().Changed("name"):
 	case c.Name() == "lchroot":
 		return "osimage"
+	case c.Name() == "boot":
+		return takesSelection
 	case c.Name() == "log":
 		return takesLogSubject
 	case strings.Contains(use, "FILE"):
@@ -123,7 +127,7 @@ func argumentTakes(c *cobra.Command, args []string) string {
 	case strings.HasPrefix(use, "[HEAD]"):
 		return "head"
 	case c.Name() == "add": // a new name
-	case strings.HasPrefix(strings.Trim(use, "["), "NAME"):
+	case strings.Contains(use, "NAME"):
 		return objectTakes(nounOf(c))
 	}
 	return takesNothing

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/netguard"
 )
 
 // apiPort is the default TCP port of the API of a head.
@@ -82,7 +83,7 @@ const dialTimeout = 3 * time.Second
 // dialFirst returns a dial function that tries the hosts in order and prints a warning for each
 // host that does not answer.
 func dialFirst(hosts []string, config *tls.Config, stderr io.Writer) func(context.Context, string, string) (net.Conn, error) {
-	dialer := tls.Dialer{Config: config}
+	dialer := tls.Dialer{NetDialer: netguard.Dialer(0), Config: config}
 	return func(ctx context.Context, network, _ string) (net.Conn, error) {
 		for i, host := range hosts[:len(hosts)-1] {
 			bounded, cancel := context.WithTimeout(ctx, dialTimeout)
@@ -180,6 +181,15 @@ type boundBody struct {
 	cancel context.CancelFunc
 }
 
+// Write sends data after a change of the protocol: see [api.Client.OpenConsole].
+func (b *boundBody) Write(data []byte) (int, error) {
+	w, ok := b.ReadCloser.(io.Writer)
+	if !ok {
+		return 0, errors.ErrUnsupported
+	}
+	return w.Write(data)
+}
+
 func (b *boundBody) Close() error {
 	defer b.cancel()
 	return b.ReadCloser.Close()
@@ -199,17 +209,17 @@ func (t *transport) explain(r *http.Request, err error) error {
 	case errors.Is(err, context.DeadlineExceeded) && r.Method != http.MethodGet:
 		return fmt.Errorf("%w within %v: the change may have been made or not, so look before trying again", errNoAnswer, t.timeout)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("no answer within %v: is the agent well? try `systemctl status luna` %s, or --timeout", t.timeout, where)
+		return fmt.Errorf("no answer within %v: does the agent have a problem? try `systemctl status luna` %s, or --timeout", t.timeout, where)
 	case local && errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("the socket %s is for root alone: use sudo, or --server https://HEAD with a credential", path)
+		return fmt.Errorf("the socket %s is accessible only for root: use sudo, or --server https://HEAD with a credential", path)
 	case local && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)):
-		return fmt.Errorf("nobody listens on %s: is the agent running? try `systemctl status luna`", path)
+		return fmt.Errorf("no process listens on %s: is the agent running? try `systemctl status luna`", path)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w: is the agent running %s? try `systemctl status luna` there", err, where)
 	case errors.As(err, &name):
-		return fmt.Errorf("%w: call the head by an address or name that its certificate has", err)
+		return fmt.Errorf("%w: use an address or a name that the certificate of the head contains", err)
 	case errors.As(err, &untrusted):
-		return fmt.Errorf("the head's certificate is of no cluster that the credentials are for (%w): get one with `luna cluster credential NAME --role ROLE` on a head of its cluster, as root", err)
+		return fmt.Errorf("the certificate of the head belongs to a cluster without a credential on this machine (%w): create a credential with `luna cluster credential NAME --role ROLE` on a head of the cluster, as root", err)
 	case errors.As(err, &alert):
 		return fmt.Errorf("the head refuses the credential (%w): get one with `luna cluster credential NAME --role ROLE` on a head of its cluster, as root", err)
 	}

@@ -175,9 +175,9 @@ func TestCredentials(t *testing.T) {
 
 	// The only credential belongs to a different cluster.
 	only := store(t, t.TempDir()+"/only.pem", stranger.credential(t, "eve"))
-	expect(1, "of no cluster that the credentials are for", "--credential", only, "--server", "https://"+first, "network", "list")
+	expect(1, "belongs to a cluster without a credential on this machine", "--credential", only, "--server", "https://"+first, "network", "list")
 	t.Setenv("LUNA_CREDENTIAL", only)
-	expect(1, "of no cluster that the credentials are for", "network", "list")
+	expect(1, "belongs to a cluster without a credential on this machine", "network", "list")
 	// The user trusts the cluster, but a different authority signed the user's certificate.
 	cert, key := stranger.sign(t, &x509.Certificate{Subject: pkix.Name{CommonName: "eve"}})
 	store(t, only, pemOf(t, one.cert, nil)+pemOf(t, cert, key))
@@ -232,7 +232,7 @@ func TestSocketPermissionDenied(t *testing.T) {
 	tr := &transport{server: "unix:///run/luna/luna.sock", timeout: time.Second}
 	// The kernel returns EACCES to users other than root.
 	err := tr.explain(httptest.NewRequest("GET", "/v1/networks", nil), &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.EACCES)})
-	if !strings.Contains(err.Error(), "/run/luna/luna.sock is for root alone: use sudo") {
+	if !strings.Contains(err.Error(), "/run/luna/luna.sock is accessible only for root: use sudo") {
 		t.Error(err)
 	}
 }
@@ -271,7 +271,7 @@ func TestRequestsEnd(t *testing.T) {
 	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))
 	t.Cleanup(func() { close(h.hang) }) // before serve's own cleanup
 	code, _, errs := runLuna(t, "network", "list", "--timeout", "50ms")
-	if code != exitRefused || !strings.Contains(errs, "no answer within 50ms: is the agent well?") {
+	if code != exitRefused || !strings.Contains(errs, "no answer within 50ms: does the agent have a problem?") {
 		t.Errorf("a read: exit code %d\n%s", code, errs)
 	}
 

@@ -54,7 +54,7 @@ func render(name string, data any) []byte {
 	t := template.Must(template.New(name).Funcs(template.FuncMap{
 		"roff": roff, "markdown": markdownText, "columns": columns, "passages": passages, "usage": usageOf, "options": options,
 		"examples": exampleLines, "variables": variables, "files": files, "upper": strings.ToUpper, "hosts": someNodes,
-		"printable": printable, "line": func(s string) string { return strings.ReplaceAll(printable(s), "\n", " ") },
+		"printable": printable, "line": singleLine, "counts": countsText,
 	}).ParseFS(templateFiles, "templates/"+name))
 	var b bytes.Buffer
 	if err := t.Execute(&b, data); err != nil {

@@ -59,7 +59,7 @@ func withoutShell(line string) string {
 // TestPagesHaveValidCommands verifies the syntax of the commands in the documentation.
 func TestPagesHaveValidCommands(t *testing.T) {
 	inline := regexp.MustCompile("`(l(?:una|power|chroot) [^`]+)`")
-	for _, page := range []string{"../docs/operating.md", "../docs/from-1.2.md", "../README.md"} {
+	for _, page := range []string{"../docs/operating.md", "../docs/web.md", "../docs/from-1.2.md", "../README.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

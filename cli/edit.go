@@ -146,17 +146,17 @@ func isTerminal(stream any) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// terminalWidth returns the number of columns of a terminal, or 0 if the width is unknown.
-func terminalWidth(stream any) int {
+// terminalSize returns the number of columns and lines of a terminal, or 0 if the size is unknown.
+func terminalSize(stream any) (columns, lines int) {
 	f, ok := stream.(*os.File)
 	if !ok {
-		return 0
+		return 0, 0
 	}
 	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
 	if err != nil {
-		return 0
+		return 0, 0
 	}
-	return int(size.Col)
+	return int(size.Col), int(size.Row)
 }
 
 func deref(s *string) string {

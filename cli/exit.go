@@ -22,6 +22,14 @@ const (
 	exitInterrupted = 130
 )
 
+// noAnswer gives the failure of a request the exit code of a wrong usage, for commands with the exit code 1 for problems of nodes.
+func noAnswer(ctx context.Context, err error) error {
+	if ctx.Err() == nil && exitCode(inventory.AsError(err).Kind) == exitRefused {
+		return &exitError{exitUsage, err}
+	}
+	return err
+}
+
 // failure is an error during the execution of a command, in contrast to a usage error.
 type failure struct{ err error }
 
@@ -76,7 +84,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string) int {
 	}
 	var failed *failure
 	if _, usage := errors.AsType[usageError](err); usage || !errors.As(err, &failed) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "usage: %s\n%s: error: %s\n%s -h tells more\n", cmd.UseLine(), cmd.CommandPath(), usageText(cmd, err), cmd.CommandPath())
+		fmt.Fprintf(cmd.ErrOrStderr(), "usage: %s\n%s: error: %s\nhelp: %s -h\n", cmd.UseLine(), cmd.CommandPath(), usageText(cmd, err), cmd.CommandPath())
 		return exitUsage
 	}
 	return report(cmd, failed.err)

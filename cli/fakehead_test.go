@@ -23,7 +23,7 @@ import (
 	"github.com/clustervision/luna/test/kit"
 )
 
-// testHead is a head for tests: the real state machine and the real API, without raft and a mesh.
+// testHead is a head for tests: the real state machine and the real API, without Raft and without remote heads.
 type testHead struct {
 	api.Backend // methods that the tests do not call
 
@@ -157,6 +157,28 @@ func (h *testHead) Progress(_ context.Context, nodes []string) map[string]api.Pr
 		p[n] = api.Progress{Percent: 66.666, Age: 3}
 	}
 	return p
+}
+
+// States returns the states of nodes, by their last report.
+func (h *testHead) States(_ context.Context, names []string) []api.NodeState {
+	all := []api.NodeState{}
+	for n := range h.View().Nodes() {
+		if names != nil && !slices.Contains(names, n.Name) {
+			continue
+		}
+		s := api.NodeState{Name: n.Name, State: api.NodeNew}
+		if status, ok := h.View().Status(n.ID); ok {
+			s = api.NodeState{
+				Name: n.Name, State: api.NodeBooting, Stage: status.Stage, Since: status.Time, Reported: status.Time, Boot: status.Boots[0].Start,
+				Up: status.Up, Percent: 66.666,
+			}
+			if s.Up {
+				s.State, s.Since, s.Percent = api.NodeUp, status.UpSince, 0
+			}
+		}
+		all = append(all, s)
+	}
+	return all
 }
 
 // Machines returns two unknown machines. The machine with the second request has the first switch port.
@@ -367,6 +389,11 @@ func (h *testHead) Pack(ctx context.Context, by inventory.Asker, image string, r
 	}
 	progress(api.JobEvent{Phase: api.JobDone, Version: v.ID})
 	return nil
+}
+
+// WebLink returns a link with a constant key.
+func (h *testHead) WebLink(context.Context, api.Caller) (api.WebLink, error) {
+	return api.WebLink{URL: "https://10.30.255.254:7051/#key=KEY", Expires: created, Fingerprint: "AB:CD"}, nil
 }
 
 // MACs returns a machine on the first port of each switch with a community.

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// joinTimeout is the default limit for admission to the mesh and the transfer of the inventory.
+	// joinTimeout is the default limit for admission to the cluster and the transfer of the inventory.
 	joinTimeout = time.Minute
 	joinPoll    = 500 * time.Millisecond
 )
@@ -56,7 +56,7 @@ has the newest inventory. The command waits for one minute, or for the time in
 	return c
 }
 
-// join requests admission to the mesh and prints the progress of the joining head.
+// join requests admission to the cluster and prints the progress of the joining head.
 func join(ctx context.Context, s *session, r api.JoinRequest, limit time.Duration) error {
 	if limit > 0 {
 		var cancel context.CancelFunc
@@ -103,14 +103,13 @@ func join(ctx context.Context, s *session, r api.JoinRequest, limit time.Duratio
 	}
 }
 
-// joinProgress describes how far a head is on the way into the mesh, and reports whether the head
-// is ready.
+// joinProgress describes the progress of a joining head, and reports whether the head is ready.
 func joinProgress(h api.HeadStatus) (state string, ready bool) {
 	switch {
 	case !h.Member:
 		return "is not a member yet", false
 	case h.Leader == "":
-		return "is a member and looks for the others", false
+		return "is a member and waits for a leader", false
 	case h.AppliedIndex < h.CommitIndex:
 		return "is a member and catches up", false
 	}

@@ -55,7 +55,7 @@ The exit status is the status of the command, or:
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			args := s.cmd.Flags().Args()
 			if len(args) == 0 {
-				return &exitError{exitNoImage, errors.New("an osimage must be named: luna osimage list lists them, lchroot -h tells more")}
+				return &exitError{exitNoImage, errors.New("the name of an osimage is missing. `luna osimage list` lists the osimages, and `lchroot -h` the options")}
 			}
 			return enter(ctx, s, args[0], args[1:])
 		}),

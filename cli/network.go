@@ -52,7 +52,7 @@ func networkShow(a *app) *cobra.Command {
 	})
 	out.showObject(c)
 	f := c.Flags()
-	f.BoolVarP(&all, "all", "a", false, "also show the DHCP range, the head that answers DHCP, and the number of leases")
+	f.BoolVarP(&all, "all", "a", false, "also show the DHCP range, the head that answers DHCP, the number of leases, and the settings for nodes")
 	modern(c, "all")
 	f.BoolVarP(&reserved, "reservedips", "r", false, "print the used addresses as IP:NAME; reserved addresses have no name")
 	c.MarkFlagsMutuallyExclusive("output", "raw", "reservedips", "comment")
@@ -70,6 +70,11 @@ func networkTable(n api.Network, all bool) *table {
 		if !n.Range.IsZero() {
 			fields["dhcp_range"] = n.Range
 		}
+		if len(n.DNS) > 0 {
+			fields["nameservers"] = strings.Trim(fmt.Sprint(n.DNS), "[]")
+		}
+		fields = withModern("network", fields, n)
+		delete(fields, "network") // the rows NETWORK and PREFIX have the value
 	}
 	return showTable(n.Name, fields, n.Comment)
 }

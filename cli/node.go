@@ -19,7 +19,7 @@ import (
 
 func nodeCommand(a *app) *cobra.Command {
 	return objectCommand(a, "node", "Manage nodes, the machines that Luna provisions", "  luna node list",
-		nodeList(a), nodeShow(a), nodeAdd(a), nodeChange(a), nodeAssign(a))
+		nodeList(a), nodeShow(a), nodeAdd(a), nodeChange(a), nodeAssign(a), nodeConsole(a))
 }
 
 // aboutSelections explains inventory.SelectNodes in the help of every command for existing nodes.
@@ -39,61 +39,120 @@ For example, %compute,-node007 selects the group compute without node007, and
 func isPlainName(selection string) bool { return !strings.ContainsAny(selection, "[,%@!&") }
 
 func nodeList(a *app) *cobra.Command {
-	var out output
-	var group string
-	var oneLine, knownHosts, unknown bool
+	var l nodeListing
+	var unknown bool
 	c := &cobra.Command{
-		Use:   "list [NAME]",
+		Use:   "list [STATES] [NAME]",
 		Short: "List the nodes, sorted by group and name",
 		Long: `List all nodes, or the nodes in NAME, sorted by group and name. With --known-hosts,
 print the SSH host keys with the names and addresses of each node, for
 /etc/ssh/ssh_known_hosts.
 
+On a terminal, the list shows the states of the nodes, the most urgent state first.
+Nodes with the same state and reason share a row. With --long, each node has a row with
+its image version, switch port and tags. With -1 or -o table, and in a pipe, the list
+shows the groups, MAC addresses and IP addresses.
+
+STATES selects nodes by state, for example failed,stalled. These are the states:
+  failed    a stage of the boot failed
+  looping   at least three boots within an hour, and never up for ten minutes
+  stalled   no report for longer than the timeout of the stage
+  down      the node was up, and no longer answers pings
+  booting   the node boots at the moment
+  service   the node has started a shell instead of an installation
+  new       no head has seen the node
+  off       an administrator has switched the node off with lpower
+  booted    installed, or started from its own disk, but no answer to pings yet
+  up        the operating system answers pings
+
 With --unknown, list the machines that have sent DHCP requests in the last 24 hours, and
 are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 ` + aboutSelections,
-		Example: `  luna node list -g compute
-  luna node list @gpu,-node007
+		Example: `  luna node list failed,stalled
+  luna node list -g compute
+  luna node list up @gpu,-node007 --long
   luna node list --unknown
   luna node list --known-hosts >/etc/ssh/ssh_known_hosts`,
-		Args: func(cmd *cobra.Command, args []string) error { return noArgs(cmd, args[min(1, len(args)):]) },
+		Args: func(cmd *cobra.Command, args []string) error {
+			_, names := stateFilter(args)
+			return noArgs(cmd, names[min(1, len(names)):])
+		},
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			if knownHosts {
-				return printKnownHosts(ctx, s, group)
+			if !unknown {
+				return l.run(ctx, s)
 			}
-			if unknown {
-				machines, err := s.Machines(ctx)
-				if err != nil {
-					return err
-				}
-				return out.print(s.stdout(), machines, func() *table { return machinesTable(machines) })
-			}
-			all, err := listNodes(ctx, s, group)
+			machines, err := s.Machines(ctx)
 			if err != nil {
 				return err
 			}
-			slices.SortStableFunc(all, func(a, b api.Node) int {
-				return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Name, b.Name))
-			})
-			return out.print(s.stdout(), nonNil(all), func() *table {
-				terminal := isTerminal(s.stdout())
-				t := nodesTable(all, oneLine || terminal, noAddress(s))
-				t.tight = terminal
-				return t
-			})
+			return l.out.print(s.stdout(), machines, func() *table { return machinesTable(machines) })
 		}),
 	}
-	out.list(c)
+	l.out.list(c)
 	f := c.Flags()
-	f.StringVarP(&group, "group", "g", "", "only the nodes of this group")
-	f.BoolVarP(&oneLine, "one-line", "1", false, "print one line for each node, as on a terminal")
-	f.BoolVar(&knownHosts, "known-hosts", false, "print the SSH host keys of the nodes in the format of known_hosts")
+	f.StringVarP(&l.group, "group", "g", "", "only the nodes of this group")
+	f.BoolVarP(&l.oneLine, "one-line", "1", false, "print one line for each node, with its addresses")
+	f.BoolVarP(&l.long, "long", "l", false, "print one line for each node, with its state")
+	f.BoolVar(&l.knownHosts, "known-hosts", false, "print the SSH host keys of the nodes in the format of known_hosts")
 	f.BoolVar(&unknown, "unknown", false, "list the unknown machines instead of the nodes")
-	modern(c, "known-hosts", "unknown")
-	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "one-line")
-	c.MarkFlagsMutuallyExclusive("known-hosts", "one-line")
+	modern(c, "known-hosts", "unknown", "long")
+	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "one-line", "long")
+	c.MarkFlagsMutuallyExclusive("unknown", "group")
 	c.MarkFlagsMutuallyExclusive("known-hosts", "output")
 	return c
+}
+
+// nodeListing has the options of luna node list.
+type nodeListing struct {
+	out                       output
+	group                     string
+	oneLine, long, knownHosts bool
+}
+
+func (l *nodeListing) run(ctx context.Context, s *session) error {
+	filter, names := stateFilter(s.cmd.Flags().Args())
+	s.name = strings.Join(names, "")
+	if l.knownHosts {
+		return printKnownHosts(ctx, s, l.group)
+	}
+	all, err := listNodes(ctx, s, l.group)
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(a, b api.Node) int {
+		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Name, b.Name))
+	})
+	terminal := isTerminal(s.stdout())
+	grouped := terminal && !l.oneLine && !l.long && !s.given("output")
+	states := map[string]api.NodeState{}
+	if grouped || l.long || filter != nil {
+		list, err := s.States(ctx, s.name)
+		if err != nil {
+			return err
+		}
+		for _, state := range list {
+			states[state.Name] = state
+		}
+		all = slices.DeleteFunc(all, func(n api.Node) bool { return filter != nil && !slices.Contains(filter, states[n.Name].State) })
+	}
+	if grouped {
+		var selected []api.NodeState
+		for _, n := range all {
+			selected = append(selected, states[n.Name])
+		}
+		text := newScreen(s.stdout())
+		text.nodeStates(selected, time.Now())
+		_, err = io.WriteString(s.stdout(), text.String())
+		return err
+	}
+	return l.out.print(s.stdout(), nonNil(all), func() *table {
+		if l.long {
+			return statesTable(all, states, time.Now())
+		}
+		t := nodesTable(all, l.oneLine || terminal, noAddress(s))
+		t.tight = terminal
+		return t
+	})
 }
 
 // printKnownHosts prints the SSH host keys, and on stderr the nodes without a listed key.
@@ -203,12 +262,16 @@ func oneLineCells(nodes []api.Node, none string) (cells []string, bars []int) {
 func nodeShow(a *app) *cobra.Command {
 	var out output
 	var script string
-	var comment, origin, bmc bool
+	var comment, origin, bmc, all bool
 	c := named(&cobra.Command{
 		Use:   "show NAME",
 		Short: "Show nodes or their boot scripts",
-		Long: `Show nodes. With -o json, a single name returns an object, and any other selection
-returns an array. With --origin, also show the values that a node gets from its group,
+		Long: `Show nodes. On a terminal, a single name shows the state of the node, and the stages of
+its last two boots. With --all or -o table, for several nodes, and in a pipe, show a
+table with all settings.
+
+With -o json, a single name returns an object, and any other selection returns an
+array. With --origin, also show the values that a node gets from its group,
 osimage, bmcsetup, networks and the cluster, and the source of each value. With --bmc,
 show the user and the password of the BMC of each node in plain text. --bmc needs a
 credential with the role admin.
@@ -231,6 +294,8 @@ credential with the role admin.
 				return printNodeOrigins(ctx, s, &out, nodes)
 			case comment:
 				return printComments(s, nodes, func(n api.Node) *string { return n.Comment })
+			case isTerminal(s.stdout()) && !all && !out.raw && !s.given("output") && len(nodes) == 1:
+				return printNodeScreen(ctx, s, nodes[0].Name)
 			}
 			return printSelected(s, &out, nodes, func(n api.Node) *table { return nodeTable(n, time.Now(), noAddress(s)) })
 		}),
@@ -241,7 +306,8 @@ credential with the role admin.
 	f.BoolVarP(&comment, "comment", "C", false, "print the comment")
 	f.BoolVar(&origin, "origin", false, "show the source of each value")
 	f.BoolVar(&bmc, "bmc", false, "show user and password of the BMC")
-	modern(c, "origin", "bmc")
+	f.BoolVarP(&all, "all", "a", false, "show the table with all settings, as in a pipe")
+	modern(c, "origin", "bmc", "all")
 	c.MarkFlagsMutuallyExclusive("raw", "script", "comment")
 	c.MarkFlagsMutuallyExclusive("origin", "script", "comment", "bmc")
 	return c

@@ -37,7 +37,7 @@ Ctrl-C only ends the wait.`,
   luna osimage pack compute --boot`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
 			if r.CopyBoot {
-				s.warn("the initrd is taken as the tree has it: without luna's installer in it nodes do not install")
+				s.warn("the initrd is copied from the tree: nodes can install only if the initrd contains the installer of Luna")
 			}
 			p := newProgress(s.cmd.ErrOrStderr(), "pack "+s.name)
 			version, err := s.within(0).Pack(ctx, s.name, r, p.show)

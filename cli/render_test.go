@@ -187,6 +187,7 @@ func TestWrapLine(t *testing.T) {
 		{"short", []string{"short"}},
 		{"", []string{""}},
 		{"a line of several words", []string{"a line of", "several", "words"}},
+		{"n001,n002,n003", []string{"n001,n002,", "n003"}},
 		{"0123456789abcdef", []string{"0123456789", "abcdef"}},
 		{"ääääääääää ö", []string{"ääääääääää", "ö"}},
 	} {

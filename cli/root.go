@@ -44,7 +44,7 @@ func Root(extra ...*cobra.Command) *cobra.Command {
 
 To install a node, switch the node on. The node boots from the network:
   lpower node001 on
-  luna node show node001    progress of the installation
+  luna boot node001         progress of the boot
   luna status               state of the whole cluster
 
 Luna has no central server: every head runs the same agent and accepts all commands.
@@ -65,12 +65,12 @@ Exit status: 0 success, 1 refused or failed, 2 wrong usage, 130 interrupted, 255
 object does not exist, an object exists already, or a value is invalid.`,
 		Example: `  luna cluster init --frontend_address 10.30.255.254
   luna node list -o json`,
-		RunE: chooseCommand,
+		RunE: overviewOrHelp(a),
 	}
 	root.PersistentFlags().Var(choice{&a.format, formats}, "output", "output format of --dry-run")
 	root.AddCommand(clusterCommand(a), networkCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
-		switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
-		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a))
+		bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
+		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a))
 	root.AddCommand(hidden(powerCommand(a)), hidden(chrootCommand(a)), completionCommand(), docsCommand())
 	root.AddCommand(extra...)
 	groupByTask(root)
@@ -80,10 +80,10 @@ object does not exist, an object exists already, or a value is invalid.`,
 // tasks are the sections of luna --help. Commands without a section are listed under "Other
 // commands".
 var tasks = []struct{ title, commands string }{
-	{"Nodes", "node lpower group import"},
+	{"Nodes", "node why doctor boot lpower group import"},
 	{"Images", "osimage lchroot"},
 	{"Networks and devices", "network bmcsetup switch otherdev"},
-	{"Heads and cluster", "cluster head join leave agent"},
+	{"Heads and cluster", "cluster head join leave web agent"},
 	{"Changes and files", "log undo diff export apply inventory"},
 }
 

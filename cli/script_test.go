@@ -49,6 +49,7 @@ func TestMain(m *testing.M) {
 //	head holds              h2 gets the version at the second request for the heads
 //	head drops              h2 loses the version
 //	head status NODE        the node reports a download
+//	head up NODE            the node answers pings
 //	head duty NET           h1 answers DHCP on the network
 //	head failing            the next pack fails
 //	head behind N           h2 is N entries behind, and applies an entry at each request
@@ -107,6 +108,11 @@ func (h *testHead) arrange(args ...string) error {
 		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: args[1], Status: inventory.Status{
 			Stage: "install.download", Time: time.Now().Add(-70 * time.Second), Head: "h1",
 		}}}})
+	case "up":
+		return h.propose(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
+			{Name: args[1], Status: inventory.Status{Stage: inventory.StageSuccess, Time: time.Now(), Head: "h1"}},
+			{Name: args[1], Status: inventory.Status{Up: true, UpSince: time.Now()}},
+		}})
 	case "duty":
 		return h.propose(inventory.AssignDuties{DHCP: map[string]string{args[1]: "h1"}})
 	case "behind":

@@ -90,8 +90,8 @@ func (t *table) write(w io.Writer) error {
 		padding = 1
 	}
 	widths := columnWidths(rows, padding)
-	if terminal && len(t.bars) == 0 {
-		wrapLast(rows, widths, padding, terminalWidth(w))
+	if columns, _ := terminalSize(w); terminal && len(t.bars) == 0 {
+		wrapLast(rows, widths, padding, columns)
 	}
 	border := t.border(widths)
 	var b strings.Builder
@@ -143,7 +143,7 @@ func wrapLast(rows [][][]string, widths []int, padding, terminal int) {
 	widths[last] = room + padding
 }
 
-// wrapLine splits a line at blanks into lines of at most room columns. A longer word is cut.
+// wrapLine splits a line at blanks and after commas into lines of at most room columns. A longer word is cut.
 func wrapLine(line string, room int) []string {
 	var lines []string
 	for width(line) > room {
@@ -154,8 +154,8 @@ func wrapLine(line string, room int) []string {
 			}
 			cut = i
 		}
-		if blank := strings.LastIndexByte(line[:cut+1], ' '); blank > cut/2 {
-			cut = blank
+		if end := max(strings.LastIndexByte(line[:cut+1], ' '), strings.LastIndexByte(line[:cut], ',')+1); end > cut/2 {
+			cut = end
 		}
 		lines = append(lines, strings.TrimRight(line[:cut], " "))
 		line = strings.TrimLeft(line[cut:], " ")
@@ -226,6 +226,11 @@ func printable(s string) string {
 		}
 		return r
 	}, s)
+}
+
+// singleLine replaces control characters and line breaks.
+func singleLine(s string) string {
+	return strings.NewReplacer("\n", " ", "\t", " ").Replace(printable(s))
 }
 
 // isDeceptive reports whether a character moves the cursor, changes colours or turns the

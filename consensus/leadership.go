@@ -38,6 +38,9 @@ func (r *core) Leader() (name string, ok bool) {
 // IsLeader reports whether the local head is the leader, as known to raft. ReadIndex asks the remote heads.
 func (r *core) IsLeader() bool { return r.raft.State() == raft.Leader }
 
+// Term returns the present term of raft, as known to the local head.
+func (r *core) Term() uint64 { return r.raft.CurrentTerm() }
+
 // LeaderChanged returns a channel that is closed when the result of Leader or IsLeader may have
 // changed. Get the channel before calling them, or a change between the calls is missed.
 func (r *core) LeaderChanged() <-chan struct{} { return r.leaderChanged.wait() }

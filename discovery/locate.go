@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,64 +16,65 @@ type Place struct {
 	*Port
 	// Uplink is the reason why the port leads to another switch. Uplink is empty for a port that can have a machine.
 	Uplink string
-
-	used int // number of ports of the switch that show addresses
 }
 
-// Locate returns the port of each MAC address. Every switch between two machines shows the addresses of both machines,
-// so Locate selects a port by these rules, in this order:
+// Locate returns the ports that show each MAC address. Every switch between two machines shows the addresses of both machines,
+// so most ports of an address are uplinks. A port is an uplink if
 //
-//  1. A port whose LLDP neighbour is another switch of the tables is an uplink.
-//  2. A port that shows an address of another switch of the tables is an uplink.
-//  3. The port with the fewest addresses has the machine. The port of a machine shows the machine and its BMC. A port
-//     that leads to the switch of the machine also shows the other machines of the switch.
+//  1. the LLDP neighbour of the port is another switch of the tables,
+//  2. the port shows an address of another switch of the tables, or
+//  3. the port shows machines of two ports of another switch. These ports have at most as many addresses as the uplink.
 //
-// Several ports of an address can be equal by these rules, such as the ports of a bond to two switches. Then the result has
-// all of them. The first port belongs to the switch with the fewest ports in use: a switch without further machines sees
-// the rest of the network on one port. An address that only uplinks show has the uplink with the fewest addresses.
+// The ports that can have the machine come first, and then the uplinks with the fewest addresses. Several ports can have the
+// machine if a bond leads to two switches, if the tables have too few machines for the third rule, or if a switch is faulty.
 //
 // The keys of tables are the names of the switches. A switch that does not answer has an empty Table.
 func Locate(tables map[string]Table) map[inventory.MAC][]Place {
+	switches := slices.Sorted(maps.Keys(tables))
 	names, owners := map[string]string{}, map[inventory.MAC]string{}
-	for name, t := range tables {
-		names[strings.ToLower(t.SysName)] = name
-		for _, mac := range t.Own {
+	for _, name := range switches {
+		names[strings.ToLower(tables[name].SysName)] = name
+		for _, mac := range tables[name].Own {
 			owners[mac] = name
 		}
 	}
-	for name := range tables {
+	all, ports := map[inventory.MAC][]Place{}, []Place{}
+	for _, name := range switches {
 		names[strings.ToLower(name)] = name
+		for i := range tables[name].Ports {
+			p := Place{Switch: name, Port: &tables[name].Ports[i]}
+			ports = append(ports, p)
+			for _, mac := range p.MACs {
+				all[mac] = append(all[mac], p)
+			}
+		}
 	}
 	delete(names, "")
-	all := map[inventory.MAC][]Place{}
-	for name, t := range tables {
-		for i := range t.Ports {
-			p := Place{Switch: name, Port: &t.Ports[i], used: len(t.Ports)}
-			p.Uplink = p.uplink(names, owners)
-			for _, mac := range p.MACs {
-				if owners[mac] == "" {
-					all[mac] = append(all[mac], p)
-				}
-			}
-		}
+	uplinks := make(map[*Port]string, len(ports))
+	for _, p := range ports {
+		uplinks[p.Port] = p.uplink(names, owners, all)
 	}
-	for mac, places := range all {
-		slices.SortFunc(places, func(a, b Place) int {
-			return cmp.Or(a.compare(b), cmp.Compare(a.used, b.used), cmp.Compare(a.Switch, b.Switch), cmp.Compare(a.Number, b.Number))
-		})
+	for _, places := range all {
 		for i, p := range places {
-			if places[0].compare(p) != 0 {
-				places = places[:i]
-				break
-			}
+			places[i].Uplink = uplinks[p.Port]
 		}
-		all[mac] = places
+		slices.SortStableFunc(places, func(a, b Place) int {
+			return cmp.Or(cmp.Compare(min(len(a.Uplink), 1), min(len(b.Uplink), 1)), cmp.Compare(a.Count, b.Count))
+		})
 	}
 	return all
 }
 
+// WithoutUplinks returns the ports that can have the machine, from a result of Locate.
+func WithoutUplinks(places []Place) []Place {
+	if i := slices.IndexFunc(places, func(p Place) bool { return p.Uplink != "" }); i >= 0 {
+		return places[:i]
+	}
+	return places
+}
+
 // uplink returns the reason why the port is an uplink, or "".
-func (p Place) uplink(names map[string]string, owners map[inventory.MAC]string) string {
+func (p Place) uplink(names map[string]string, owners map[inventory.MAC]string, all map[inventory.MAC][]Place) string {
 	if to := names[strings.ToLower(p.Neighbor)]; to != "" && to != p.Switch {
 		return "the LLDP neighbour is switch '" + to + "'"
 	}
@@ -81,13 +83,19 @@ func (p Place) uplink(names map[string]string, owners map[inventory.MAC]string) 
 			return "the port shows the address " + string(mac) + " of switch '" + to + "'"
 		}
 	}
+	first := map[string]*Port{} // the first port of each other switch with an address of p
+	for _, mac := range p.MACs {
+		for _, other := range all[mac] {
+			switch at := first[other.Switch]; {
+			case other.Switch == p.Switch || other.Count > p.Count:
+			case at == nil:
+				first[other.Switch] = other.Port
+			case at != other.Port:
+				return "the port shows machines of two ports of switch '" + other.Switch + "'"
+			}
+		}
+	}
 	return ""
-}
-
-// compare returns a negative number if the port is more likely to have the machine than the port of b, and 0 if both ports
-// are equally likely.
-func (p Place) compare(b Place) int {
-	return cmp.Or(cmp.Compare(min(len(p.Uplink), 1), min(len(b.Uplink), 1)), cmp.Compare(p.Count, b.Count))
 }
 
 // Is reports whether the port has the name or the number.

@@ -16,7 +16,7 @@ func port(number int, neighbor string, macs ...inventory.MAC) Port {
 
 // TestLocate verifies each rule with a machine m on port 1 of switch leaf. The switch spine shows m on port 9.
 func TestLocate(t *testing.T) {
-	const m, bmc, other, leafMAC = inventory.MAC("52:54:00:00:00:01"), "52:54:00:00:00:02", "52:54:00:00:00:03", "02:00:00:00:00:01"
+	const m, bmc, other, another, leafMAC = inventory.MAC("52:54:00:00:00:01"), "52:54:00:00:00:02", "52:54:00:00:00:03", "52:54:00:00:00:04", "02:00:00:00:00:01"
 	for name, test := range map[string]struct {
 		leaf, spine Table
 		want        string // places, with the reason for an uplink
@@ -25,10 +25,15 @@ func TestLocate(t *testing.T) {
 		"LLDP":          {Table{SysName: "leaf.example.org", Ports: []Port{port(1, "", m, bmc)}}, Table{Ports: []Port{port(9, "Leaf.example.org", m)}}, "leaf 1"},
 		"LLDP, by name": {Table{Ports: []Port{port(1, "", m, bmc)}}, Table{Ports: []Port{port(9, "leaf", m)}}, "leaf 1"},
 		"the machine has LLDP": {
-			Table{Ports: []Port{port(1, "node001", m)}}, Table{Ports: []Port{port(9, "", m, other)}}, "leaf 1",
+			Table{Ports: []Port{port(1, "node001", m)}}, Table{Ports: []Port{port(9, "leaf", m, other)}}, "leaf 1",
 		},
 		"address of the switch": {Table{Own: []inventory.MAC{leafMAC}, Ports: []Port{port(1, "", m, bmc, other)}}, Table{Ports: []Port{port(9, "", m, leafMAC)}}, "leaf 1"},
-		"fewest addresses":      {Table{Ports: []Port{port(1, "", m, bmc)}}, Table{Ports: []Port{port(9, "", m, bmc, other)}}, "leaf 1"},
+		"two ports of the leaf": {Table{Ports: []Port{port(1, "", m, bmc), port(2, "", other)}}, Table{Ports: []Port{port(9, "", m, other)}}, "leaf 1"},
+		"one port of the leaf":  {Table{Ports: []Port{port(1, "", m, bmc)}}, Table{Ports: []Port{port(9, "", m, bmc)}}, "leaf 1, spine 9"},
+		"spine lists m wrongly": {Table{Ports: []Port{port(1, "", m, bmc), port(2, "", other)}}, Table{Ports: []Port{port(9, "", m)}}, "spine 9, leaf 1"},
+		"two links to the leaf": { // each link has a part of the addresses
+			Table{Ports: []Port{port(1, "", m, bmc), port(2, "", other, another)}}, Table{Ports: []Port{port(8, "", bmc, another, "52:54:00:00:00:05"), port(9, "", m, other, "52:54:00:00:00:06")}}, "leaf 1",
+		},
 		"a bond to two switches": {
 			Table{Ports: []Port{port(1, "", m), port(2, "", other)}}, Table{Ports: []Port{port(9, "", m), port(10, "", other)}}, "leaf 1, spine 9",
 		},
@@ -41,12 +46,12 @@ func TestLocate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, p := range Locate(map[string]Table{"leaf": test.leaf, "spine": test.spine})[m] {
-				place := fmt.Sprint(p.Switch, " ", p.Number)
-				if p.Uplink != "" {
-					place += " (" + p.Uplink + ")"
-				}
-				got = append(got, place)
+			places := Locate(map[string]Table{"leaf": test.leaf, "spine": test.spine})[m]
+			for _, p := range WithoutUplinks(places) {
+				got = append(got, fmt.Sprint(p.Switch, " ", p.Number))
+			}
+			if len(got) == 0 {
+				got = append(got, fmt.Sprint(places[0].Switch, " ", places[0].Number, " (", places[0].Uplink, ")"))
 			}
 			if text := strings.Join(got, ", "); text != test.want {
 				t.Errorf("got %s, want %s", text, test.want)
@@ -119,11 +124,8 @@ func TestLocateInTrees(t *testing.T) {
 			named[name(i)] = table
 		}
 		places := Locate(named)
-		if len(places) != len(want) {
-			t.Fatalf("%d addresses, want %d", len(places), len(want))
-		}
 		for mac, at := range want {
-			if p := places[mac]; len(p) != 1 || p[0].Uplink != "" || fmt.Sprint(p[0].Switch, " ", p[0].Number) != at {
+			if p := WithoutUplinks(places[mac]); len(p) != 1 || fmt.Sprint(p[0].Switch, " ", p[0].Number) != at {
 				t.Fatalf("%s is at %s, but Locate returns %+v", mac, at, p)
 			}
 		}

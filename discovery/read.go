@@ -36,16 +36,17 @@ const (
 	macLength = 6
 )
 
-// The standard objects of the SNMPv2-MIB, IF-MIB, BRIDGE-MIB, Q-BRIDGE-MIB and LLDP-MIB.
+// The standard objects of the SNMPv2-MIB, IF-MIB, BRIDGE-MIB, RSTP-MIB, Q-BRIDGE-MIB and LLDP-MIB.
 const (
-	sysName              = ".1.3.6.1.2.1.1.5.0"
-	ifPhysAddress        = ".1.3.6.1.2.1.2.2.1.6"
-	ifName               = ".1.3.6.1.2.1.31.1.1.1.1"
-	dot1dBasePortIfIndex = ".1.3.6.1.2.1.17.1.4.1.2"
-	dot1dTpFdbPort       = ".1.3.6.1.2.1.17.4.3.1.2"
-	dot1qTpFdbPort       = inventory.DefaultSwitchOID
-	lldpLocPortID        = ".1.0.8802.1.1.2.1.3.7.1.3"
-	lldpRemSysName       = ".1.0.8802.1.1.2.1.4.1.1.9"
+	sysName                  = ".1.3.6.1.2.1.1.5.0"
+	ifPhysAddress            = ".1.3.6.1.2.1.2.2.1.6"
+	ifName                   = ".1.3.6.1.2.1.31.1.1.1.1"
+	dot1dBasePortIfIndex     = ".1.3.6.1.2.1.17.1.4.1.2"
+	dot1dStpPortOperEdgePort = ".1.3.6.1.2.1.17.2.19.1.3"
+	dot1dTpFdbPort           = ".1.3.6.1.2.1.17.4.3.1.2"
+	dot1qTpFdbPort           = inventory.DefaultSwitchOID
+	lldpLocPortID            = ".1.0.8802.1.1.2.1.3.7.1.3"
+	lldpRemSysName           = ".1.0.8802.1.1.2.1.4.1.1.9"
 )
 
 // Switch has the address and the login of a switch.
@@ -66,6 +67,8 @@ type Port struct {
 	Number   int    `json:"number"` // of the bridge port
 	Name     string `json:"name"`   // name of the interface, or the number
 	Neighbor string `json:"neighbor,omitempty"`
+	// Edge reports whether the port is an edge port of the spanning tree. Nil: the switch does not report edge ports.
+	Edge *bool `json:"edge,omitempty"`
 	// Count is the number of addresses on the port. MACs has the addresses, sorted, if there are at most maxAddresses.
 	Count int             `json:"count"`
 	MACs  []inventory.MAC `json:"macs,omitempty"`
@@ -223,6 +226,12 @@ func (r *reader) interfaces() []inventory.MAC {
 			if p, ok := r.ports[index[0]]; ok {
 				p.Name = name
 			}
+		}
+	})
+	_ = r.walk(dot1dStpPortOperEdgePort, func(index []int, v gosnmp.SnmpPDU) {
+		if p, ok := r.ports[index[0]]; ok {
+			edge := number(v) == 1 // 2 is false (SNMPv2-TC, TruthValue)
+			p.Edge = &edge
 		}
 	})
 	r.neighbors(byName)

@@ -45,11 +45,12 @@ func TestRead(t *testing.T) {
 	const own, a, b = "02:00:00:00:00:01", "52:54:00:00:00:0a", "52:54:00:00:00:0b"
 	v2 := snmpsim.Switch{
 		Name: "leaf", Community: "secret", MAC: own,
-		Ports: []snmpsim.Port{{Name: "eth1", MACs: []string{b, a, own}}, {Name: "eth2"}, {Name: "eth3", Neighbor: "spine", MACs: []string{"52:54:00:00:00:0c"}}},
+		Ports: []snmpsim.Port{{Name: "eth1", MACs: []string{b, a, own}, Edge: 1}, {Name: "eth2"}, {Name: "eth3", Neighbor: "spine", MACs: []string{"52:54:00:00:00:0c"}, Edge: 2}},
 	}
+	yes, no := true, false
 	want := Table{SysName: "leaf", Own: []inventory.MAC{own}, Ports: []Port{
-		{Number: 1, Name: "eth1", Count: 2, MACs: []inventory.MAC{a, b}},
-		{Number: 3, Name: "eth3", Neighbor: "spine", Count: 1, MACs: []inventory.MAC{"52:54:00:00:00:0c"}},
+		{Number: 1, Name: "eth1", Edge: &yes, Count: 2, MACs: []inventory.MAC{a, b}},
+		{Number: 3, Name: "eth3", Neighbor: "spine", Edge: &no, Count: 1, MACs: []inventory.MAC{"52:54:00:00:00:0c"}},
 	}}
 	v3 := v2
 	v3.Community, v3.User, v3.Auth, v3.Priv = "", "luna", "authentication", "encryption"

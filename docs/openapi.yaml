@@ -229,6 +229,42 @@ components:
         - mgmtchannel
         - comment
       type: object
+    Boot:
+      additionalProperties: false
+      properties:
+        failed:
+          type: boolean
+        message:
+          type: string
+        stages:
+          items:
+            $ref: "#/components/schemas/BootStage"
+          type:
+            - array
+            - "null"
+        start:
+          format: date-time
+          type: string
+        version:
+          type: string
+      required:
+        - start
+        - stages
+      type: object
+    BootStage:
+      additionalProperties: false
+      properties:
+        after:
+          format: double
+          type: number
+        head:
+          type: string
+        stage:
+          type: string
+      required:
+        - stage
+        - after
+      type: object
     Change:
       additionalProperties: false
       properties:
@@ -249,6 +285,35 @@ components:
         - name
         - before
         - after
+      type: object
+    Checkup:
+      additionalProperties: false
+      properties:
+        passed:
+          description: checks that found no problem
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        problems:
+          description: problems with their causes and the commands against them
+          items:
+            $ref: "#/components/schemas/Finding"
+          type:
+            - array
+            - "null"
+        unknown:
+          description: checks without a result, with the reason
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - problems
+        - unknown
+        - passed
       type: object
     Cluster:
       additionalProperties: false
@@ -344,12 +409,6 @@ components:
           maximum: 99
           minimum: 1
           type: integer
-        seed_seconds:
-          description: seconds for which a node continues to upload the image after its installation
-          format: int64
-          maximum: 3600
-          minimum: 0
-          type: integer
         server_port:
           description: "no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"
           format: int64
@@ -407,7 +466,6 @@ components:
         - frontend_port
         - frontend_https
         - replicas
-        - seed_seconds
         - server_port
         - tracker_interval
         - tracker_min_interval
@@ -513,12 +571,6 @@ components:
           maximum: 99
           minimum: 1
           type: integer
-        seed_seconds:
-          description: seconds for which a node continues to upload the image after its installation
-          format: int64
-          maximum: 3600
-          minimum: 0
-          type: integer
         server_port:
           description: "no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"
           format: int64
@@ -572,7 +624,6 @@ components:
         - frontend_port
         - frontend_https
         - replicas
-        - seed_seconds
         - server_port
         - tracker_interval
         - tracker_min_interval
@@ -688,6 +739,21 @@ components:
         - advice
         - node_problems
         - service
+      type: object
+    ConsoleOutput:
+      additionalProperties: false
+      properties:
+        last:
+          description: time of the last output
+          format: date-time
+          type: string
+        text:
+          contentEncoding: base64
+          description: bytes from the serial port
+          type: string
+      required:
+        - last
+        - text
       type: object
     Credential:
       additionalProperties: false
@@ -931,6 +997,80 @@ components:
         - path
         - content
       type: object
+    Finding:
+      additionalProperties: false
+      properties:
+        cause:
+          description: the probable cause in one sentence
+          type: string
+        change:
+          $ref: "#/components/schemas/RelatedChange"
+          description: last change of a related object before the problem began
+        evidence:
+          description: observations, one text for each
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        machines:
+          description: unknown machines with the problem
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        nodes:
+          description: nodes with the problem; with a selection, only selected nodes
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        others:
+          description: nodes with the same problem outside of the selection
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        output:
+          description: last lines of the failed script or of the console. The lines may contain passwords, so readers do not receive the field
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        problem:
+          description: the problem in one sentence
+          type: string
+        remedies:
+          description: commands to type, the best first
+          items:
+            $ref: "#/components/schemas/Remedy"
+          type:
+            - array
+            - "null"
+        rule:
+          description: name of the rule that found the cause
+          type: string
+        since:
+          description: start of the problem
+          format: date-time
+          type: string
+        state:
+          description: state of the nodes; no leader, cluster or unknown for a problem of heads or unknown machines
+          type: string
+      required:
+        - rule
+        - nodes
+        - others
+        - state
+        - problem
+        - cause
+        - evidence
+        - remedies
+      type: object
     Fresh:
       additionalProperties: false
       properties:
@@ -951,6 +1091,9 @@ components:
           type:
             - string
             - "null"
+        console:
+          description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
+          type: boolean
         domain:
           type: string
         interfaces:
@@ -997,6 +1140,7 @@ components:
         - partscript
         - postscript
         - comment
+        - console
       type: object
     GroupInterface:
       additionalProperties: false
@@ -1063,6 +1207,9 @@ components:
           type:
             - string
             - "null"
+        console:
+          description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
+          type: boolean
         domain:
           description: network whose name is the domain of the nodes; the network of BOOTIF by default
           type:
@@ -1106,6 +1253,7 @@ components:
         - partscript
         - postscript
         - comment
+        - console
       type: object
     Head:
       additionalProperties: false
@@ -1734,6 +1882,13 @@ components:
           type:
             - string
             - "null"
+        boots:
+          description: last ten boots, the newest last; only in the answer for a single node
+          items:
+            $ref: "#/components/schemas/Boot"
+          type:
+            - array
+            - "null"
         comment:
           description: comment
           type:
@@ -1804,19 +1959,31 @@ components:
       additionalProperties: false
       properties:
         booted:
-          description: installed nodes; Luna does not know whether they still run
+          description: "nodes that were installed or sent to their own disk, and have not answered a ping yet: Luna does not know whether they run"
           format: int64
           type: integer
         booting:
           description: nodes booting at this moment
           format: int64
           type: integer
+        down:
+          description: nodes that were up, and no longer answer pings
+          format: int64
+          type: integer
         failed:
           description: nodes with a failed boot
           format: int64
           type: integer
-        local:
-          description: nodes told to boot from the local disk; they send no further reports
+        looping:
+          description: nodes that boot again and again
+          format: int64
+          type: integer
+        "off":
+          description: nodes that an administrator has switched off with Luna
+          format: int64
+          type: integer
+        queued:
+          description: "booting nodes in the queue for the kernel: a head sends the kernel and the initrd to a few nodes at a time"
           format: int64
           type: integer
         service:
@@ -1835,13 +2002,26 @@ components:
           description: number of all nodes
           format: int64
           type: integer
+        up:
+          description: nodes whose operating system answers pings
+          format: int64
+          type: integer
+        wait:
+          description: longest time in the queue in seconds
+          format: int64
+          type: integer
       required:
         - total
+        - up
         - booted
         - booting
+        - queued
+        - wait
         - failed
+        - looping
         - stalled
-        - local
+        - down
+        - "off"
         - service
         - silent
       type: object
@@ -1849,10 +2029,12 @@ components:
       additionalProperties: false
       properties:
         kind:
-          description: "failed: a stage of the boot failed; stalled: no report for longer than the timeout of the stage; incomplete: the boot continued after an error"
+          description: "state of the nodes; incomplete: the boot continued after an error"
           enum:
             - failed
+            - looping
             - stalled
+            - down
             - incomplete
           type: string
         nodes:
@@ -1866,7 +2048,7 @@ components:
           description: description in one line; if the descriptions of the nodes differ only in numbers, the description of the first node
           type: string
         stage:
-          description: last reported stage
+          description: last reported stage; empty for looping and down
           type: string
       required:
         - kind
@@ -1939,6 +2121,71 @@ components:
         - tags
         - bmc_mac
         - comment
+      type: object
+    NodeState:
+      additionalProperties: false
+      properties:
+        boot:
+          description: start of the last boot
+          format: date-time
+          type: string
+        boots:
+          description: "looping: number of boots since the start of the state"
+          format: int64
+          type: integer
+        name:
+          type: string
+        outdated:
+          description: the node runs an image version that is not the newest
+          type: boolean
+        percent:
+          description: progress of the download in percent, 0 to 100
+          format: double
+          type: number
+        queued:
+          description: seconds in the queue for the kernel or the initrd
+          format: double
+          type: number
+        reason:
+          description: reason for the state in one line
+          type: string
+        reported:
+          description: time of the last reported stage
+          format: date-time
+          type: string
+        since:
+          description: start of the state
+          format: date-time
+          type: string
+        slower:
+          description: "slow download: the median speed of the nodes divided by the speed of the node"
+          format: double
+          type: number
+        stage:
+          description: last reported stage of the boot
+          type: string
+        state:
+          enum:
+            - failed
+            - looping
+            - stalled
+            - down
+            - booting
+            - service
+            - new
+            - "off"
+            - booted
+            - up
+          type: string
+        up:
+          description: the operating system answers pings; a looping node can be up for some minutes
+          type: boolean
+        version:
+          description: image version of the last boot
+          type: string
+      required:
+        - name
+        - state
       type: object
     OSImage:
       additionalProperties: false
@@ -2106,11 +2353,87 @@ components:
         - mac
         - comment
       type: object
+    Overview:
+      additionalProperties: false
+      properties:
+        booting:
+          description: nodes that boot, have a problem, or have finished their boot in the last 15 minutes
+          format: int64
+          type: integer
+        counts:
+          additionalProperties:
+            format: int64
+            type: integer
+          description: number of nodes in each state
+          type: object
+        head:
+          description: name of the answering head
+          type: string
+        rows:
+          items:
+            $ref: "#/components/schemas/OverviewRow"
+          type:
+            - array
+            - "null"
+        slowest:
+          description: booting nodes that have been booting for the longest time, at most 20
+          items:
+            $ref: "#/components/schemas/NodeState"
+          type:
+            - array
+            - "null"
+        stages:
+          additionalProperties:
+            format: int64
+            type: integer
+          description: number of these nodes by their last stage; node.up for a finished boot
+          type: object
+        time:
+          description: clock of the answering head
+          format: date-time
+          type: string
+        total:
+          description: number of nodes
+          format: int64
+          type: integer
+      required:
+        - head
+        - time
+        - total
+        - counts
+        - rows
+        - booting
+        - stages
+        - slowest
+      type: object
+    OverviewRow:
+      additionalProperties: false
+      properties:
+        name:
+          description: name of the group, the tag or the switch; empty for nodes without a tag or a switch
+          type: string
+        nodes:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        states:
+          description: "a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, n new, o off, i booted, u up"
+          type: string
+      required:
+        - name
+        - nodes
+        - states
+      type: object
     PortMAC:
       additionalProperties: false
       properties:
         confport:
           description: the node with the MAC address is configured for the port
+          type: boolean
+        edge:
+          description: whether the port is an edge port of the spanning tree (portfast); missing if the switch does not report it
           type: boolean
         mac:
           type: string
@@ -2201,6 +2524,10 @@ components:
           description: downloaded part in percent, 0 to 100
           format: double
           type: number
+        queued:
+          description: "seconds in the queue for the kernel or the initrd: a head sends them to a few nodes at a time"
+          format: double
+          type: number
       required:
         - percent
         - age
@@ -2225,6 +2552,53 @@ components:
       required:
         - kind
         - message
+      type: object
+    RelatedChange:
+      additionalProperties: false
+      properties:
+        by:
+          description: name of the administrator
+          type: string
+        fields:
+          description: changed fields of the objects
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        id:
+          description: number of the change in luna log
+          format: int64
+          minimum: 0
+          type: integer
+        objects:
+          description: changed objects on which the nodes depend
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        time:
+          format: date-time
+          type: string
+      required:
+        - id
+        - time
+        - by
+        - objects
+        - fields
+      type: object
+    Remedy:
+      additionalProperties: false
+      properties:
+        command:
+          type: string
+        effect:
+          description: the effect of the command in a few words
+          type: string
+      required:
+        - command
+        - effect
       type: object
     Rename:
       additionalProperties: false
@@ -2577,6 +2951,22 @@ components:
         - heads
         - sha256
       type: object
+    WebLink:
+      additionalProperties: false
+      properties:
+        expires:
+          format: date-time
+          type: string
+        fingerprint:
+          description: SHA-256 of the head's certificate, if browsers cannot verify the certificate
+          type: string
+        url:
+          description: address of the page with the key; every head accepts the key
+          type: string
+      required:
+        - url
+        - expires
+      type: object
     Written:
       additionalProperties: false
       properties:
@@ -2649,6 +3039,31 @@ info:
   version: "1"
 openapi: 3.1.0
 paths:
+  /metrics:
+    get:
+      description: "Role: reader"
+      operationId: get-metrics
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                contentEncoding: base64
+                type: string
+          description: OK
+          headers:
+            Content-Type:
+              schema:
+                type: string
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the metrics of the answering head for Prometheus
+      tags:
+        - metrics
   /v1/backup:
     get:
       description: "Role: root"
@@ -2981,6 +3396,27 @@ paths:
       summary: Create a cluster with this head as the first member
       tags:
         - cluster
+  /v1/commands/console/{name}:
+    post:
+      description: "Role: head"
+      operationId: post-commands-console-name
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: end the session of another client of the BMC
+          in: query
+          name: take
+          schema:
+            type: boolean
+      responses:
+        "101":
+          description: the connection carries the bytes of the serial port
+      summary: Connect to a serial console that this head holds
+      tags:
+        - commands
   /v1/commands/power/{name}:
     post:
       description: "Role: head"
@@ -3201,6 +3637,26 @@ paths:
       summary: Export the inventory as a configuration for ISC dhcpd
       tags:
         - dhcpd
+  /v1/doctor:
+    get:
+      description: "Role: operator"
+      operationId: get-doctor
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Checkup"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Check the networks of the heads with test packets
+      tags:
+        - doctor
   /v1/document:
     get:
       description: "Role: admin"
@@ -3289,6 +3745,126 @@ paths:
       summary: Apply a document; if one change is refused, nothing is changed
       tags:
         - document
+  /v1/events:
+    get:
+      description: "Role: reader"
+      operationId: get-events
+      parameters:
+        - description: "selection of nodes: a hostlist, @tag or %group; all machines by default"
+          in: query
+          name: node
+          schema:
+            type: string
+        - description: MAC address of a machine
+          in: query
+          name: mac
+          schema:
+            type: string
+        - description: time of the oldest event, for example 2026-06-01T12:00:00Z; by default, all events of the selected machines, or the last hour of all machines
+          in: query
+          name: since
+          schema:
+            type: string
+        - description: continue with new events until the client closes the connection; a changed event is sent again
+          in: query
+          name: follow
+          schema:
+            type: boolean
+        - description: only the DHCP requests to the answering head, and the files that the head has sent
+          in: query
+          name: local
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  accepted:
+                    description: "dhcp: the machine has accepted the address"
+                    type: boolean
+                  address:
+                    description: "dhcp: address in the answer, or empty if the head did not answer; file: address of the machine"
+                    format: ip
+                    type: string
+                  change:
+                    description: "change: number of the change in luna log"
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  count:
+                    description: number of equal events, if more than one
+                    format: int64
+                    type: integer
+                  failed:
+                    description: "report: the stage failed; file: the machine has not read the whole file; dhcp: the head refused the request"
+                    type: boolean
+                  file:
+                    description: "dhcp: boot file in the answer; file: path of the file. TICKET replaces the boot ticket"
+                    type: string
+                  firmware:
+                    description: "dhcp: firmware of the machine, for example PXE, x86-64 with UEFI (7); empty for an operating system"
+                    type: string
+                  head:
+                    description: name of the head with the observation
+                    type: string
+                  last:
+                    description: "file: end of the transfer, missing while the transfer runs; other types: time of the last of several equal events"
+                    format: date-time
+                    type: string
+                  mac:
+                    description: MAC address of the machine, if known
+                    type: string
+                  message:
+                    description: reason in one line
+                    type: string
+                  network:
+                    description: network of the machine
+                    type: string
+                  node:
+                    description: name of the node; empty for an unknown machine
+                    type: string
+                  sent:
+                    description: "file: sent bytes"
+                    format: int64
+                    type: integer
+                  server:
+                    description: "foreign: address of the DHCP server"
+                    format: ip
+                    type: string
+                  size:
+                    description: "file: size in bytes"
+                    format: int64
+                    type: integer
+                  stage:
+                    description: "report: stage of the boot, for example install.download"
+                    type: string
+                  time:
+                    description: start of the event
+                    format: date-time
+                    type: string
+                  type:
+                    description: "dhcp: DHCP request of a machine; foreign: the machine accepted the offer of a foreign DHCP server; file: the machine reads a file from a head; report: a stage of a boot began or failed; up, down: the operating system answers pings, or no longer; change: an administrator changed the inventory"
+                    enum:
+                      - dhcp
+                      - foreign
+                      - file
+                      - report
+                      - up
+                      - down
+                      - change
+                    type: string
+                required:
+                  - time
+                  - type
+                  - head
+                type: object
+          description: one Event on each line, the newest last
+      summary: List what the heads have observed of nodes and unknown machines
+      tags:
+        - events
   /v1/groups:
     get:
       description: "Role: reader"
@@ -4528,6 +5104,56 @@ paths:
       summary: Show user and password of the BMCs of nodes
       tags:
         - nodes
+  /v1/nodes/{name}/console:
+    get:
+      description: "Role: admin"
+      operationId: get-nodes-name-console
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  type: string
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the last lines of the serial console of a node
+      tags:
+        - nodes
+    post:
+      description: "Role: admin"
+      operationId: post-nodes-name-console
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: end the session of another client of the BMC
+          in: query
+          name: take
+          schema:
+            type: boolean
+      responses:
+        "101":
+          description: the connection carries the bytes of the serial port
+      summary: "Connect to the serial console of a node: the connection changes to the protocol luna-console"
+      tags:
+        - nodes
   /v1/nodes/{name}/power:
     post:
       description: "Role: operator"
@@ -5302,6 +5928,39 @@ paths:
       summary: Add otherdevs
       tags:
         - otherdevs
+  /v1/overview:
+    get:
+      description: "Role: reader"
+      operationId: get-overview
+      parameters:
+        - description: a row for each group, tag or switch
+          explode: false
+          in: query
+          name: by
+          schema:
+            default: group
+            description: a row for each group, tag or switch
+            enum:
+              - group
+              - tag
+              - switch
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Overview"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the states of all nodes in a compact form
+      tags:
+        - overview
   /v1/recover:
     post:
       description: "Role: root"
@@ -5417,6 +6076,38 @@ paths:
       summary: Replace the keys of the cluster
       tags:
         - rotation
+  /v1/states:
+    get:
+      description: "Role: reader"
+      operationId: get-states
+      parameters:
+        - description: "selection of nodes: a hostlist, @tag or %group; all nodes by default"
+          explode: false
+          in: query
+          name: names
+          schema:
+            description: "selection of nodes: a hostlist, @tag or %group; all nodes by default"
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/NodeState"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List the present states of nodes
+      tags:
+        - states
   /v1/status:
     get:
       description: "Role: reader"
@@ -5667,6 +6358,58 @@ paths:
       summary: Delete a version of an osimage, unless nodes boot the version
       tags:
         - versions
+  /v1/web-links:
+    post:
+      description: "Role: reader"
+      operationId: post-web-links
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/WebLink"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Create a link to the web page
+      tags:
+        - web-links
+  /v1/why:
+    get:
+      description: "Role: reader"
+      operationId: get-why
+      parameters:
+        - description: "selection of nodes: a hostlist, @tag or %group; the whole cluster by default"
+          explode: false
+          in: query
+          name: names
+          schema:
+            description: "selection of nodes: a hostlist, @tag or %group; the whole cluster by default"
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/Finding"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Explain the problems of nodes, unknown machines and heads
+      tags:
+        - why
   /v1/zones:
     get:
       description: "Role: admin"

@@ -71,6 +71,21 @@ func TestAddressOwners(t *testing.T) {
 	}
 }
 
+// TestRemovedNameServer verifies that a remaining head becomes the name server after the name server was removed.
+func TestRemovedNameServer(t *testing.T) {
+	s := fullSite(t)
+	s.must(t,
+		inventory.CreateInvite{Invite: inventory.Invite{ID: "i", Hash: strings.Repeat("ab", 32), Created: epoch, Expires: epoch.Add(time.Hour)}},
+		inventory.AdmitHead{Invite: "i", Secret: strings.Repeat("ab", 32), Head: inventory.Head{Name: "h2", Key: "k", Address: addr("10.30.255.253")}},
+		kit.ChangeNetwork{Name: "cluster", NSIP: ptr(addr("10.30.255.253"))},
+		inventory.RemoveHead{Name: "h2"},
+	)
+	if n, _ := s.View().Network("cluster"); n.NSIP != addr("10.30.255.254") {
+		t.Errorf("the name server is %s, want h1", n.NSIP)
+	}
+	s.checkState(t)
+}
+
 // TestShrinkNetwork verifies that a network can shrink only if the name server is inside the new prefix.
 func TestShrinkNetwork(t *testing.T) {
 	s := fullSite(t)

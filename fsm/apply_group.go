@@ -9,12 +9,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Default scripts of groups, as in Luna 1.2: a node without a disk.
-const (
-	defaultPartScript = "mount -t tmpfs tmpfs /sysroot"
-	defaultPostScript = "cat << EOF >> /sysroot/etc/fstab\ntmpfs   /       tmpfs    defaults        0 0\nEOF"
-)
-
 func cloneMap[K comparable, V any](m map[K]V) map[K]V {
 	if m == nil {
 		return map[K]V{}
@@ -34,7 +28,7 @@ func (d *document) setGroups() error {
 				return err
 			}
 			old = &inventory.Group{ID: id, Name: name, Interfaces: []inventory.Interface{}, GroupSettings: inventory.GroupSettings{
-				PartScript: new(defaultPartScript), PostScript: new(defaultPostScript),
+				PartScript: new(inventory.DefaultPartScript), PostScript: new(inventory.DefaultPostScript),
 			}}
 		}
 		g := *old

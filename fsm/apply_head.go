@@ -128,6 +128,24 @@ func updateNameServers(tx *inventory.Tx) {
 	}
 }
 
+// moveNameServers sets the name server of a network to a remaining head if the name server was a removed head. A network
+// without a remaining head keeps the address.
+func moveNameServers(tx *inventory.Tx, removed *inventory.Head) {
+	for _, old := range slices.Collect(tx.Networks()) {
+		if !removed.Has(old.NSIP) || isHeadAddress(&tx.Inventory, old.NSIP) {
+			continue
+		}
+		for h := range tx.Heads() {
+			if a, ok := h.AddressIn(old.Prefix); ok && !h.Witness {
+				n := *old
+				n.NSIP = a
+				tx.Put(&n)
+				break
+			}
+		}
+	}
+}
+
 func changeHead(tx *inventory.Tx, c inventory.ChangeHead) error {
 	old, ok := tx.Head(c.Name)
 	if !ok {
@@ -203,6 +221,7 @@ func removeHead(tx *inventory.Tx, c inventory.RemoveHead) error {
 	tx.KeepHolders("", func(id inventory.ID) bool { return id != h.ID })
 	revokeKeys(tx, h, "")
 	tx.Delete(h)
+	moveNameServers(tx, h)
 	updateReady(tx)
 	updateNameServers(tx)
 	return nil

@@ -238,13 +238,15 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		if !ok {
 			continue
 		}
-		status := s.Status
+		status, earlier := s.Status, inventory.Status{}
 		if known, ok := tx.Status(n.ID); ok {
 			if status.Before(*known) {
 				continue // a late report: the head was suspended or had no leader
 			}
-			status = status.Replacing(*known)
+			earlier = *known
 		}
+		status = status.Replacing(earlier)
+		status.Boots = status.AddBoot(earlier)
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 	}

@@ -37,6 +37,9 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		if err := checkUnchanged(tx, change, after, e); err != nil {
 			return err
 		}
+		if err := checkGatewayUnchanged(tx, before, after, e); err != nil {
+			return refuse("entry %d cannot be undone: %v", c.Entry, err)
+		}
 		if n, ok := before.(*inventory.Node); ok && after == nil {
 			deletedNodes = append(deletedNodes, n)
 		}
@@ -89,14 +92,41 @@ func checkUnchanged(tx *inventory.Tx, change inventory.Change, after any, e *inv
 		return nil
 	}
 	by := ""
-	for later := range tx.Entries() {
-		if later.ID > e.ID && slices.ContainsFunc(later.Changes, func(c inventory.Change) bool { return c.Object == change.Object && c.ID == change.ID }) {
-			by = fmt.Sprintf(" by entry %d (%s, %s)", later.ID, later.By, later.At.UTC().Format(time.DateTime))
-			break
-		}
+	if later := changedSince(tx, e, change.Object, change.ID); later != nil {
+		by = fmt.Sprintf(" by entry %d (%s, %s)", later.ID, later.By, later.At.UTC().Format(time.DateTime))
 	}
 	return inventory.Errorf(inventory.KindRefused, "log", strconv.FormatUint(e.ID, 10),
 		"entry %d cannot be undone: %s '%s' was changed since%s: undo that first, or change it by hand", e.ID, change.Object, change.Name, by)
+}
+
+// changedSince returns the newest log entry after e that changed the object, or nil.
+func changedSince(tx *inventory.Tx, e *inventory.Entry, object string, id inventory.ID) *inventory.Entry {
+	for later := range tx.Entries() {
+		switch {
+		case later.ID <= e.ID:
+			return nil
+		case slices.ContainsFunc(later.Changes, func(c inventory.Change) bool { return c.Object == object && c.ID == id }):
+			return later
+		}
+	}
+	return nil
+}
+
+// checkGatewayUnchanged returns an error if the undo restores the gateway of a network, and a node may have got the
+// address of the gateway since the log entry. If the node has not changed since, the node was the router before.
+func checkGatewayUnchanged(tx *inventory.Tx, before, after any, e *inventory.Entry) error {
+	n, ok := before.(*inventory.Network)
+	if !ok || n.Gateway == nil {
+		return nil
+	}
+	if now, ok := after.(*inventory.Network); ok && now.Gateway != nil && *now.Gateway == *n.Gateway {
+		return nil
+	}
+	o, ok := tx.Owner(*n.Gateway)
+	if !ok || o.Type != inventory.OwnerNode || changedSince(tx, e, "node", o.ID) == nil {
+		return nil
+	}
+	return fmt.Errorf("%s, the gateway of network '%s', is the address of %s now", *n.Gateway, n.Name, ownerName(&tx.Inventory, o))
 }
 
 // deleteObject deletes an object, so the name and the MAC address are free. If withData is true, the data of the object

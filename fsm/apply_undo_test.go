@@ -166,6 +166,30 @@ func TestUndoIsRefused(t *testing.T) {
 	}
 }
 
+// TestUndoOfAGateway verifies that an undo cannot make a node the router, unless the node was the router before.
+func TestUndoOfAGateway(t *testing.T) {
+	apply := func(document string) inventory.Command { return inventory.Apply{Document: kit.Document(document)} }
+	addNode := apply(`{"nodes": {"login": {"group": "compute", "interfaces": {"BOOTIF": {"4": "10.30.0.99"}}}}}`)
+	for _, wasRouter := range []bool{true, false} {
+		s := fullSite(t)
+		s.must(t, apply(`{"networks": {"cluster": {"gateway": "10.30.0.99"}}}`))
+		if wasRouter {
+			s.must(t, addNode)
+		}
+		r := s.do(apply(`{"networks": {"cluster": {"gateway": null}}}`))
+		if r.Error != nil {
+			t.Fatal(r.Error)
+		}
+		if !wasRouter {
+			s.must(t, addNode)
+		}
+		err := s.do(inventory.UndoChange{Entry: r.Entry}).Error
+		if wasRouter && err != nil || !wasRouter && (err == nil || !strings.Contains(err.Error(), "the gateway of network 'cluster', is the address of node 'login' now")) {
+			t.Errorf("the node was the router: %t, undo returns %v", wasRouter, err)
+		}
+	}
+}
+
 func TestUndoEndsLeases(t *testing.T) {
 	s := fullSite(t)
 	r := s.do(makedhcp("cluster", "10.30.129.0", "10.30.130.254"))

@@ -261,7 +261,7 @@ func findTools(tree string, kernel Kernel) (dracut, compress string, err error) 
 		return "", "", errors.New(strings.Join(missing, "; "))
 	}
 	compress = "gzip -n -6"
-	if commandIn(tree, buildPath, "zstd") != "" && readsZstd(tree, kernel) {
+	if commandIn(tree, buildPath, "zstd") != "" && ReadsZstd(tree, kernel) {
 		compress = "zstd -q -9 -T2" // the output is the same for any number of threads above one
 	}
 	return commandIn(tree, buildPath, "dracut"), compress, nil
@@ -278,8 +278,8 @@ func commandIn(tree, dirs, command string) string {
 	return ""
 }
 
-// readsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
-func readsZstd(tree string, kernel Kernel) bool {
+// ReadsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
+func ReadsZstd(tree string, kernel Kernel) bool {
 	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config"} {
 		if file, ok := fileIn(tree, config); ok {
 			text, err := os.ReadFile(file)

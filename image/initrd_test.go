@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/image"
@@ -79,6 +80,16 @@ func TestInitrdOfDebian(t *testing.T) {
 	}
 	if mounts, err := os.ReadFile("/proc/self/mounts"); err != nil || bytes.Contains(mounts, []byte(spec.WorkDir)) {
 		t.Errorf("left mounted, %v:\n%s", err, mounts)
+	}
+
+	unpacked, expected := t.TempDir(), t.TempDir()
+	must(t, image.UnpackInitrd(bytes.NewReader(first), unpacked))
+	run(t, "sh", "-c", "cd "+expected+" && zstd -dcq "+spec.Out+" | cpio -id --quiet && chmod -R ug-s .")
+	listing := func(dir string) string {
+		return run(t, "sh", "-c", "cd "+dir+" && find . -path ./dev -prune -o ! -type d -printf '%p %y %m %n %s %l\n' -o -printf '%p %y\n' | sort")
+	}
+	if diff := cmp.Diff(listing(expected), listing(unpacked)); diff != "" {
+		t.Errorf("UnpackInitrd and cpio have different results (-cpio +UnpackInitrd):\n%s", diff)
 	}
 
 	copied := overlay(t, tree)

@@ -32,6 +32,7 @@ const (
 // BMC is unavailable for a minute.
 type bmcSetup struct {
 	modprobe, ipmitool string        // programs
+	root               string        // directory of a system with the programs; "": this system
 	devices            []string      // possible names of the driver's device
 	timeout            time.Duration // of one call of a program
 	pause              time.Duration // time for the device to appear, and between two attempts of a call
@@ -237,7 +238,7 @@ func (b bmcSetup) execute(ctx context.Context, input, program string, args ...st
 	defer cancel()
 	var out bytes.Buffer
 	said := &lastLines{}
-	cmd := exec.CommandContext(ctx, program, args...)
+	cmd := commandIn(ctx, b.root, program, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, said
 	cmd.WaitDelay = outputTimeout
 	err := cmd.Run()

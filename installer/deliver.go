@@ -28,8 +28,6 @@ const (
 	reportInterval = 2 * time.Second
 	// stallTimeout ends a download without new data. The next attempt gets a new plan with the current heads.
 	stallTimeout = 5 * time.Minute
-	// idleTimeout ends the seeding if no node requests data.
-	idleTimeout = 5 * time.Second
 )
 
 // delivery downloads the artifact and serves the artifact to other nodes.
@@ -41,8 +39,8 @@ type delivery struct {
 	running sync.WaitGroup // the swarm
 }
 
-// deliver starts the download of the artifact.
-func deliver(ctx context.Context, a boot.PlanArtifact, workDir string, from *heads, log *slog.Logger) (*delivery, error) {
+// deliver starts the download of the artifact. window is the maximum size of the file in bytes, or 0.
+func deliver(ctx context.Context, a boot.PlanArtifact, workDir string, window int64, from *heads, log *slog.Logger) (*delivery, error) {
 	var desc swarm.Descriptor
 	if err := json.Unmarshal(a.Descriptor, &desc); err != nil {
 		return nil, fmt.Errorf("the descriptor in the plan is damaged: %w", err)
@@ -57,7 +55,7 @@ func deliver(ctx context.Context, a boot.PlanArtifact, workDir string, from *hea
 		TLSClientConfig:    tlsConfig(),
 	}}
 	cfg := swarm.Config{
-		PortMin: portMin, PortMax: portMax, Logger: log,
+		PortMin: portMin, PortMax: portMax, Logger: log, Window: window,
 		HTTP: d.http, Authorization: func() string { return "Bearer " + from.token },
 	}
 	if os.Geteuid() != 0 {
@@ -102,12 +100,12 @@ func (in *Installer) discard() {
 // fetch downloads the artifact and unpacks it during the download.
 func (in *Installer) fetch(ctx context.Context) error {
 	root := in.plan.Root
-	workDir, err := in.target.prepare(root.Size, root.UnpackedSize)
+	workDir, window, err := in.target.prepare(root.Size, root.UnpackedSize)
 	if err != nil {
 		// The partscript succeeded, but did not mount a suitable file system.
 		return &stageError{stage: boot.StagePartScript, err: err}
 	}
-	in.artifact, err = deliver(ctx, root, workDir, in.heads, in.log)
+	in.artifact, err = deliver(ctx, root, workDir, window, in.heads, in.log)
 	if err != nil {
 		return err
 	}
@@ -191,24 +189,6 @@ func (in *Installer) watch(ctx context.Context, cancel context.CancelCauseFunc) 
 			if p := in.artifact.Progress(); p.Done < p.Total {
 				return
 			}
-		}
-	}
-}
-
-// seed serves the artifact to other nodes until the deadline. It ends earlier if no peer needs data. Heads serve nodes that
-// boot later.
-func (d *delivery) seed(ctx context.Context, deadline time.Time, log *slog.Logger) {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	sent, changed := d.Progress().Uploaded, time.Now()
-	for {
-		p := d.Progress()
-		if p.Uploaded != sent {
-			sent, changed = p.Uploaded, time.Now()
-		}
-		if p.Incomplete == 0 || time.Since(changed) > idleTimeout || sleep(ctx, time.Second/2) != nil {
-			log.Info("seeding has ended", "mib", p.Uploaded/mib)
-			return
 		}
 	}
 }

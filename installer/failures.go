@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +30,18 @@ type failure struct {
 	command string
 }
 
-func (f failure) String() string { return f.place + ": " + f.command + ": exit " + f.status }
+// program matches the first word of a command: the name of a program, or a variable with the character '='.
+var program = regexp.MustCompile(`^[\w./+-]+=?`)
+
+// String returns a description without the arguments of the command, because the arguments may contain passwords, and all readers
+// can see the description.
+func (f failure) String() string {
+	text := f.place + ": "
+	if name := program.FindString(f.command); name != "" {
+		text += name + ": "
+	}
+	return text + "exit " + f.status
+}
 
 // repeats reports whether f has the same cause as an earlier failure. bash reports a command in a loop several
 // times, and repeats a failed command for each function that ends with the command.

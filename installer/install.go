@@ -30,13 +30,12 @@ type Config struct {
 	// Simulated installs to any directory of a running system, for tests. The network, the kernel and all files outside
 	// of Root stay unchanged.
 	Simulated bool
+	// Small selects an installation from the small initrd: see small.go.
+	Small bool
 	// NoScripts does not run the scripts of the group.
 	NoScripts bool
 	// Once returns the first error instead of trying again.
 	Once bool
-	// Seed limits the time for which the node serves the artifact after the installation. Default: the value in the
-	// plan. Negative: no seeding.
-	Seed time.Duration
 	// PlanTimeout is how long an attempt waits for a plan. The next attempt starts with the network. Default: 10
 	// minutes, and with Once 70 seconds, which is enough for a switch with spanning tree.
 	PlanTimeout time.Duration
@@ -73,9 +72,12 @@ type Installer struct {
 	plan     boot.Plan
 	planned  bool // plan is valid: the next attempt continues with its steps
 	begun    history
-	artifact *delivery     // nil before the download
-	unpacked time.Time     // when the tree was complete; zero before
-	bmc      *boot.PlanBMC // the user and the password of the BMC are as in this setup; nil: not configured
+	artifact *delivery // nil before the download
+	unpacked time.Time // when the tree was complete; zero before
+	// linkFailures counts the attempts without a network.
+	linkFailures int
+	hasFailed    bool          // a stage has failed for another reason than the network
+	bmc          *boot.PlanBMC // the user and the password of the BMC are as in this setup; nil: not configured
 }
 
 // New prepares an installation.
@@ -117,7 +119,9 @@ func New(cfg Config) (*Installer, error) {
 		network: newNetwork(cfg.Boot, cfg.Logger),
 	}
 	in.reporter = newReporter(in.heads.report, cfg.Logger)
-	if !cfg.Simulated {
+	if cfg.Small {
+		in.makeBMC = bmcSetupInTree(in.target.path, cfg.Logger)
+	} else if !cfg.Simulated {
 		in.order = &bootOrder{workDir: workDir, log: cfg.Logger}
 		in.makeBMC = newBMCSetup(cfg.Logger).run
 		in.shell = func(ctx context.Context, env []string) error { return serviceShell(ctx, cfg.Boot.Console, env) }
@@ -151,6 +155,7 @@ func (in *Installer) Run(ctx context.Context) error {
 		}
 		if ctx.Err() == nil {
 			retry.count(err)
+			in.hasFailed = in.hasFailed || !retry.transient()
 			in.failed(err, retry.stopped())
 		}
 		if ctx.Err() != nil || in.cfg.Once {
@@ -161,7 +166,7 @@ func (in *Installer) Run(ctx context.Context) error {
 			in.flush(ctx)
 			return err
 		}
-		if errors.Is(err, errStale) && in.cfg.Restart != nil {
+		if errors.Is(err, errRestart) && in.cfg.Restart != nil {
 			in.log.Error("the machine restarts")
 			in.flush(ctx)
 			if err := in.cfg.Restart(); err != nil {
@@ -241,18 +246,21 @@ type step struct {
 func (in *Installer) steps() []step {
 	partScript := in.scriptStep(boot.StagePartScript, "partscript", func(p boot.Plan) string { return p.PartScript })
 	partScript.undo = in.target.forgetMounts
-	return []step{
-		in.scriptStep(boot.StagePreScript, "prescript", func(p boot.Plan) string { return p.PreScript }),
-		{run: in.setupBMC, input: func(p boot.Plan) any { return p.BMC }},
-		partScript,
-		// The image must be unpacked to an empty file system.
-		{stage: boot.StageDownload, run: in.fetch, input: func(p boot.Plan) any { return p.Root.SHA256 }, repeatFrom: boot.StagePartScript, undo: in.discard},
+	preScript := in.scriptStep(boot.StagePreScript, "prescript", func(p boot.Plan) string { return p.PreScript })
+	bmc := step{run: in.setupBMC, input: func(p boot.Plan) any { return p.BMC }}
+	// The image must be unpacked to an empty file system.
+	fetch := step{stage: boot.StageDownload, run: in.fetch, input: func(p boot.Plan) any { return p.Root.SHA256 }, repeatFrom: boot.StagePartScript, undo: in.discard}
+	first := []step{preScript, bmc, partScript, fetch}
+	if in.cfg.Small {
+		first = []step{preScript, partScript, fetch, bmc} // only the image has ipmitool
+	}
+	return append(first, []step{
 		{stage: boot.StageSetNet, run: in.setNet, input: func(p boot.Plan) any { return []any{p.Hostname, p.Interfaces} }},
 		in.scriptStep(boot.StagePostScript, "postscript", func(p boot.Plan) string { return p.PostScript }),
 		{run: in.target.completeFstab},
 		// The kernel reports lost data only once, so the data must be written again.
 		{run: func(context.Context) error { return in.target.settle() }, repeatFrom: boot.StagePartScript},
-	}
+	}...)
 }
 
 // scriptStep returns the step that runs a script of the group. The input is the text of the script and its environment.
@@ -273,6 +281,12 @@ func (in *Installer) scriptStep(stage, name string, text func(boot.Plan) string)
 func (in *Installer) attempt(ctx context.Context) error {
 	if !in.planned {
 		if err := in.bringUp(ctx); err != nil { // cannot be reported
+			in.linkFailures++
+			// After a failed boot, the heads send the complete initrd, which has all drivers. But a switch may also need some
+			// minutes to start.
+			if in.cfg.Small && (in.linkFailures == maxLinkFailures || !in.network.isUsable()) {
+				err = fmt.Errorf("%w: %w", errRestart, err)
+			}
 			return &stageError{stage: boot.StageRequest, err: err}
 		}
 		in.stage(boot.StageRequest)
@@ -283,6 +297,12 @@ func (in *Installer) attempt(ctx context.Context) error {
 	}
 	if err := checkKernel(in.plan, in.cfg.Boot, kernel()); err != nil && !in.cfg.Simulated {
 		return &stageError{stage: boot.StageRequest, err: err}
+	}
+	if in.cfg.Small && (in.hasFailed || needsTools(in.plan)) {
+		if err := mountInitrd(ctx, in); err != nil {
+			return &stageError{stage: boot.StageRequest, err: err}
+		}
+		return nil
 	}
 	steps := in.steps()
 	stage := boot.StageRequest
@@ -360,7 +380,7 @@ func (in *Installer) request(ctx context.Context) error {
 		if time.Now().Add(pause).After(deadline) {
 			err = fmt.Errorf("no head has a plan: %w", err)
 			if refused {
-				err = fmt.Errorf("%w: %w", errStale, err)
+				err = fmt.Errorf("%w: %w", errRestart, err)
 			}
 			return err
 		}
@@ -371,8 +391,11 @@ func (in *Installer) request(ctx context.Context) error {
 	}
 }
 
-// errStale means outdated boot parameters. The machine must restart.
-var errStale = errors.New("this boot is out of date")
+// maxLinkFailures is the number of attempts without a network until the small initrd restarts the machine.
+const maxLinkFailures = 5
+
+// errRestart means that the installation is only possible after a new boot, for example with other boot parameters.
+var errRestart = errors.New("the machine must restart")
 
 // checkKernel returns an error if the image has no modules for the running kernel, because the image was changed after the
 // boot.
@@ -380,7 +403,7 @@ func checkKernel(plan boot.Plan, running Boot, release string) error {
 	if running.Version == "" || running.Version == plan.ImageVersion || plan.KernVer == "" || plan.KernVer == release {
 		return nil
 	}
-	return fmt.Errorf("%w: the kernel is %s of version %s, but version %s of '%s' has modules for %s", errStale, release, running.Version, plan.ImageVersion, plan.OSImage, plan.KernVer)
+	return fmt.Errorf("%w: the kernel is %s of version %s, but version %s of '%s' has modules for %s", errRestart, release, running.Version, plan.ImageVersion, plan.OSImage, plan.KernVer)
 }
 
 // kernel returns the release of the running kernel.
@@ -420,6 +443,9 @@ func (in *Installer) script(ctx context.Context, stage, name, text string) error
 	if in.cfg.NoScripts {
 		return nil
 	}
+	if in.cfg.Small {
+		return builtinScript(text, in.target.path)()
+	}
 	if in.order != nil {
 		in.order.remember()
 		defer in.order.restore() // a failed script may have installed a boot loader, too
@@ -458,7 +484,12 @@ func (in *Installer) environ() []string {
 }
 
 // setNet writes the identity and the network of the node into the tree.
-func (in *Installer) setNet(context.Context) error {
+func (in *Installer) setNet(ctx context.Context) error {
+	if in.cfg.Small {
+		if err := adoptName(ctx, in); err != nil {
+			return err
+		}
+	}
 	t, err := openTree(in.target.path)
 	if err != nil {
 		return err
@@ -474,14 +505,9 @@ func (in *Installer) setNet(context.Context) error {
 	return in.target.writeFstab(t)
 }
 
-// handOver serves the artifact to other nodes for a while, and then removes the installer's files and addresses. Errors are
-// only logged, because the node is installed.
+// handOver removes the installer's files and addresses. Nodes that receive the artifact from this node continue with a
+// different node or a head. Errors are only logged, because the node is installed.
 func (in *Installer) handOver(ctx context.Context) {
-	grace := time.Duration(in.plan.SeedSeconds) * time.Second
-	if in.cfg.Seed != 0 {
-		grace = in.cfg.Seed
-	}
-	in.artifact.seed(ctx, in.unpacked.Add(grace), in.log)
 	in.flush(ctx)
 	in.artifact.close()
 	if in.cfg.TokenFile != "" {

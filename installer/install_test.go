@@ -172,7 +172,7 @@ func TestCheckKernel(t *testing.T) {
 		{"old", "6.1", false}, // it was loaded before the image was changed
 		{"", "6.1", true},     // without the parameter luna.version
 	} {
-		if err := checkKernel(plan, Boot{Version: tc.running}, tc.release); (err == nil) != tc.good || err != nil && !errors.Is(err, errStale) {
+		if err := checkKernel(plan, Boot{Version: tc.running}, tc.release); (err == nil) != tc.good || err != nil && !errors.Is(err, errRestart) {
 			t.Errorf("version %q, kernel %s: %v", tc.running, tc.release, err)
 		}
 	}
@@ -389,7 +389,6 @@ func TestSwarm(t *testing.T) {
 	tracker := swarm.NewTracker(swarm.TrackerConfig{Swarm: seeder})
 	s.heads[0].set("announce", tracker.ServeHTTP)
 	s.heads[0].set("artifacts", serving(500, nil)) // there is no other way
-	s.plan.SeedSeconds = 2
 
 	var nodes sync.WaitGroup
 	for range 3 {

@@ -83,7 +83,7 @@ func TestIfupdown(t *testing.T) {
 	p.Interfaces = []boot.PlanInterface{
 		{
 			Name: "BOOTIF", MAC: bootMAC.String(), Addresses: []netip.Prefix{netip.MustParsePrefix("10.141.0.1/16"), netip.MustParsePrefix("fd00:141::1/64")},
-			Gateway: netip.MustParseAddr("10.141.255.253"), MTU: 1400,
+			Gateway: netip.MustParseAddr("10.141.255.253"), Gateway6: netip.MustParseAddr("fd00:141::fffe"), MTU: 1400,
 		},
 		{Name: "br0", Type: inventory.TypeBridge, Members: []string{"BOOTIF"}, Routes: []string{"10.50.0.0/16=10.141.255.252"}},
 	}
@@ -113,8 +113,8 @@ func TestIfupdown(t *testing.T) {
 	if a := br0.Attrs(); a.MTU != 1400 || a.HardwareAddr.String() != bootMAC.String() {
 		t.Errorf("br0 has the MTU %d and the address %s", a.MTU, a.HardwareAddr)
 	}
-	routes := command(t, "ip", "route")
-	for _, want := range []string{"default via 10.141.255.253 dev br0", "10.50.0.0/16 via 10.141.255.252 dev br0"} {
+	routes := command(t, "ip", "route") + command(t, "ip", "-6", "route")
+	for _, want := range []string{"default via 10.141.255.253 dev br0", "default via fd00:141::fffe dev br0", "10.50.0.0/16 via 10.141.255.252 dev br0"} {
 		if !strings.Contains(routes, want) {
 			t.Errorf("the route %q is missing:\n%s", want, routes)
 		}

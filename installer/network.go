@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -34,6 +35,9 @@ type network struct {
 	dhcp    time.Duration // timeout for DHCP: spanning tree blocks packets for 30 s to 50 s
 	poll    time.Duration
 
+	// newName is the name that down gives to the boot interface; "": no change.
+	newName string
+	index   int            // of the boot interface
 	used    map[int]bool   // indexes of interfaces with our addresses
 	route   *netlink.Route // the default route; nil: none
 	release func()         // ends the renewal of a lease; nil: no lease
@@ -42,7 +46,7 @@ type network struct {
 func newNetwork(b Boot, log *slog.Logger) *network {
 	return &network{
 		boot: b, log: log,
-		appear: 60 * time.Second, carrier: 70 * time.Second, dhcp: 70 * time.Second, poll: 200 * time.Millisecond,
+		appear: 60 * time.Second, carrier: 70 * time.Second, dhcp: 70 * time.Second, poll: 50 * time.Millisecond,
 		used: map[int]bool{},
 	}
 }
@@ -179,7 +183,8 @@ func (n *network) assign(link netlink.Link, addr netip.Prefix, gateway netip.Add
 	if err := netlink.AddrReplace(link, a); err != nil {
 		return nic{}, fmt.Errorf("%s: set address %s: %w", name, addr, err)
 	}
-	n.used[link.Attrs().Index] = true
+	n.index = link.Attrs().Index
+	n.used[n.index] = true
 	if gateway.IsValid() {
 		route := &netlink.Route{LinkIndex: link.Attrs().Index, Gw: gateway.AsSlice()}
 		if err := netlink.RouteReplace(route); err != nil {
@@ -311,7 +316,7 @@ func (n *network) linksUp(ctx context.Context) (found []netlink.Link, err error)
 		if len(found) > 0 {
 			settled++
 		}
-		return settled == 5, err
+		return settled == 20, err
 	})
 	if err == nil && len(found) == 0 {
 		err = fmt.Errorf("no network interface has a link after %s: check the drivers in the initrd and the cable", n.carrier)
@@ -319,9 +324,9 @@ func (n *network) linksUp(ctx context.Context) (found []netlink.Link, err error)
 	return found, err
 }
 
-// down removes the addresses and the default route, and leaves the links up, because spanning tree would delay a new link for up to a
-// minute. The operating system must find interfaces without addresses: ifupdown fails if an address exists, and
-// NetworkManager does not manage an interface with addresses.
+// down removes the addresses and the default route, and renames the boot interface to newName. The links stay up if the kernel
+// permits this, because spanning tree would delay a new link for up to a minute. The operating system must find interfaces
+// without addresses: ifupdown fails if an address exists, and NetworkManager does not manage an interface with addresses.
 func (n *network) down() error {
 	if n.release != nil {
 		n.release()
@@ -352,8 +357,37 @@ func (n *network) down() error {
 				errs = append(errs, fmt.Errorf("%s: remove %s: %w", link.Attrs().Name, a.IPNet, err))
 			}
 		}
+		if index == n.index && n.newName != "" && n.newName != link.Attrs().Name {
+			if err := rename(link, n.newName); err != nil {
+				errs = append(errs, fmt.Errorf("rename %s to %s: %w", link.Attrs().Name, n.newName, err))
+			}
+		}
 	}
 	return errors.Join(errs...)
+}
+
+// rename renames an interface. Linux before 6.2 renames only inactive interfaces, so the link is interrupted. After an
+// error the interface stays inactive, so that the operating system can rename the interface.
+func rename(link netlink.Link, name string) error {
+	_ = netlink.LinkDelAltName(link, name) // udev may have added the name as an alternative name
+	if netlink.LinkSetName(link, name) == nil {
+		return nil
+	}
+	if err := netlink.LinkSetDown(link); err != nil {
+		return err
+	}
+	if err := netlink.LinkSetName(link, name); err != nil {
+		return err
+	}
+	return netlink.LinkSetUp(link)
+}
+
+// isUsable reports whether the machine has a network interface.
+func (n *network) isUsable() bool {
+	links, err := listLinks()
+	return err != nil || slices.ContainsFunc(links, func(l netlink.Link) bool {
+		return l.Attrs().Flags&net.FlagLoopback == 0 && len(l.Attrs().HardwareAddr) == 6
+	})
 }
 
 // waitFor calls ready at each interval until ready returns true. After the timeout waitFor returns false.

@@ -198,6 +198,6 @@ func (in *Installer) awaitChange(ctx context.Context) bool {
 
 // sameWork reports whether two plans result in the same installation.
 func sameWork(p, q boot.Plan) bool {
-	p.Heads, p.SeedSeconds = q.Heads, q.SeedSeconds
+	p.Heads = q.Heads
 	return reflect.DeepEqual(p, q)
 }

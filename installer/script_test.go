@@ -153,28 +153,29 @@ func TestFailedCommands(t *testing.T) {
 		name, text string
 		want       []string
 	}{
-		{"plain", "true\nfalse\nnonsense --x 2>/dev/null\ntrue", []string{"line 2: false: exit 1", "line 3: nonsense --x 2> /dev/null: exit 127"}},
+		{"plain", "true\nfalse\nnonsense --x 2>/dev/null\ntrue", []string{"line 2: false: exit 1", "line 3: nonsense: exit 127"}},
 		{"conditions", "if false; then :; fi\nfalse || true\nwhile false; do :; done\n! true\nfalse && true\nif x=$(false; true); then :; fi\nf() { false; true; }\nif f; then :; fi", nil},
 		{"answers of tests", "[ -e /nonexistent ]\n[[ a == b ]]\nn=0\n((n++))\ntest a = b\nread -d '' x <<<x\ntrue", nil},
-		{"function", "f() {\n  false\n  true\n}\nf\ng() { (exit 3); }\ng\ntrue", []string{"line 2: false: exit 1", "line 6: ( exit 3 ): exit 3"}},
-		{"subshell", "(false; true)\nx=$(cat /nonexistent 2>/dev/null)\ntrue", []string{"line 1: false: exit 1", "line 2: cat /nonexistent 2> /dev/null: exit 1", "line 2: x=$(cat /nonexistent 2> /dev/null): exit 1"}},
+		{"function", "f() {\n  false\n  true\n}\nf\ng() { (exit 3); }\ng\ntrue", []string{"line 2: false: exit 1", "line 6: exit 3"}},
+		{"subshell", "(false; true)\nx=$(cat /nonexistent 2>/dev/null)\ntrue", []string{"line 1: false: exit 1", "line 2: cat: exit 1", "line 2: x=: exit 1"}},
 		{"loop", "for i in 1 2 3; do false; done\ntrue", []string{"line 1: false: exit 1"}},
-		{"pipeline", "cat /etc/passwd | grep -q nobodyhere\nset -o pipefail\nfalse | cat\ntrue", []string{"line 1: grep -q nobodyhere: exit 1", "line 3: cat: exit 1"}},
-		{"here document", "cat >/nonexistent/file <<EOF\ntext\nEOF\ntrue", []string{"line 1: cat > /nonexistent/file <<EOF: exit 1"}},
+		{"pipeline", "cat /etc/passwd | grep -q nobodyhere\nset -o pipefail\nfalse | cat\ntrue", []string{"line 1: grep: exit 1", "line 3: cat: exit 1"}},
+		{"here document", "cat >/nonexistent/file <<EOF\ntext\nEOF\ntrue", []string{"line 1: cat: exit 1"}},
 		{"chroot with a here document", "chroot / /bin/bash <<EOF\nfalse\nnonsense\nEOF\ntrue", []string{
-			"/bin/bash: line 1: false: exit 1", "/bin/bash: line 2: nonsense: exit 127", "line 1: chroot / /bin/bash <<EOF: exit 127",
+			"/bin/bash: line 1: false: exit 1", "/bin/bash: line 2: nonsense: exit 127", "line 1: chroot: exit 127",
 		}},
 		{"chroot with a command", "\nchroot / /bin/bash -c 'nonsense1; true'\nchroot / /bin/sh -c 'exit 5'\ntrue", []string{
-			"/bin/bash: line 1: nonsense1: exit 127", "line 3: chroot / /bin/sh -c 'exit 5': exit 5",
+			"/bin/bash: line 1: nonsense1: exit 127", "line 3: chroot: exit 5",
 		}},
 		{"condition in another shell", "if chroot / /bin/bash -c 'false'; then :; fi\nbash -c 'false' || nonsense\nuntil bash -c 'exit 0'; do :; done\nfalse\ntrue", []string{
 			"line 2: nonsense: exit 127", "line 4: false: exit 1",
 		}},
+		{"password", "curl -s -u luna:S3cretPass https://127.0.0.1:1\nPASS=S3cretPass false\ntrue", []string{"line 1: curl: exit 7", "line 2: PASS=: exit 1"}},
 		{"set -e", "set -e\ntrue\nfalse\necho never", []string{"line 3: false: exit 1"}},
 		{"set +e", "set -e\nset +e\nfalse\necho here", []string{"line 3: false: exit 1"}},
 		{"own trap", "trap 'echo \"own $? at $LINENO: $BASH_COMMAND\"' ERR\nf() { false; true; }\nf\nfalse\ntrue", []string{"line 4: false: exit 1"}},
 		{"own trap in functions", "set -Eeuo pipefail\ntrap 'echo \"own $? at $LINENO\"; exit 9' ERR\nf() { false; true; }\nf\necho never", []string{"line 3: false: exit 1"}},
-		{"own trap that exits", "false\ntrap 'echo own; exit 3' ERR\nnonsense 2>/dev/null\necho never", []string{"line 1: false: exit 1", "line 3: nonsense 2> /dev/null: exit 127"}},
+		{"own trap that exits", "false\ntrap 'echo own; exit 3' ERR\nnonsense 2>/dev/null\necho never", []string{"line 1: false: exit 1", "line 3: nonsense: exit 127"}},
 		{"trap removed", "trap - ERR\ntrap 'echo bye' EXIT\nfalse\ntrue", []string{"line 3: false: exit 1"}},
 		{"trace", "set -x\nfalse\nset +x\necho end >&2", []string{"line 2: false: exit 1"}},
 		{"descriptors", "exec 3>&1 >/dev/null 2>&1\nfalse\necho out >&3\ntrue", []string{"line 2: false: exit 1"}},
@@ -252,9 +253,9 @@ umount /sysroot/dev
 umount /sysroot/proc`, "/sysroot", tree)
 	_, failed, err := s.run(t.Context(), "postscript", script)
 	want := []string{
-		"postscript: /bin/bash: line 1: /usr/sbin/grub2-mkconfig -o /boot/grub2/grub.cfg: exit 127",
-		"postscript: /bin/bash: line 1: /usr/sbin/grub2-install /dev/sda: exit 127",
-		`postscript: line 3: chroot /mnt/tree /bin/bash -c "/usr/sbin/grub2-mkconfig -o /boot/grub2/grub.cfg; /usr/sbin/grub2-install /dev/sda": exit 127`,
+		"postscript: /bin/bash: line 1: /usr/sbin/grub2-mkconfig: exit 127",
+		"postscript: /bin/bash: line 1: /usr/sbin/grub2-install: exit 127",
+		"postscript: line 3: chroot: exit 127",
 	}
 	if diff := cmp.Diff(want, problems("postscript", failed)); err != nil || diff != "" {
 		t.Errorf("%v; problems (-want +got):\n%s", err, diff)

@@ -163,8 +163,8 @@ func renderWicked(t tree, p boot.Plan, booted nic) (files []file) {
 		}
 		files = append(files, file{dir + "ifcfg-" + s.Device, header(p) + render("wicked", s), 0o644})
 		routes := ""
-		if s.Gateway.IsValid() {
-			routes = fmt.Sprintf("default %s - -\n", s.Gateway)
+		for _, gateway := range s.Gateways() {
+			routes += fmt.Sprintf("default %s - -\n", gateway)
 		}
 		for _, r := range s.Static {
 			routes += fmt.Sprintf("%s %s - -\n", r.To, r.Via)

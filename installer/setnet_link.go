@@ -36,7 +36,7 @@ type settings struct {
 type family struct {
 	Name      string
 	Addresses []netip.Prefix
-	Gateway   netip.Addr // the zero value if there is none
+	Gateways  []netip.Addr // at most one
 	DNS       []netip.Addr
 	Static    []route
 }
@@ -183,13 +183,17 @@ func (s *settings) takeFrom(member *settings) {
 	s.Search = slices.Concat(s.Search, member.Search)
 	s.MTU = cmp.Or(s.MTU, member.MTU)
 	s.DHCP = s.DHCP || member.DHCP
-	if member.Gateway.IsValid() {
-		s.Gateway = member.Gateway
-	}
+	s.Gateway, s.Gateway6 = cmp.Or(member.Gateway, s.Gateway), cmp.Or(member.Gateway6, s.Gateway6)
 	if member.ByMAC {
 		s.HWAddr = member.MAC
 	}
-	member.Addresses, member.Routes, member.DNS, member.Search, member.Gateway, member.DHCP = nil, nil, nil, nil, netip.Addr{}, false
+	member.Addresses, member.Routes, member.DNS, member.Search, member.DHCP = nil, nil, nil, nil, false
+	member.Gateway, member.Gateway6 = netip.Addr{}, netip.Addr{}
+}
+
+// Gateways returns the routers for the default routes: at most one router of each address family.
+func (s *settings) Gateways() []netip.Addr {
+	return slices.DeleteFunc([]netip.Addr{s.Gateway, s.Gateway6}, func(a netip.Addr) bool { return !a.IsValid() })
 }
 
 // family returns the IPv4 or IPv6 settings of the interface. The function other selects the addresses to leave out.
@@ -197,9 +201,7 @@ func (s *settings) family(name string, other func(netip.Addr) bool) family {
 	f := family{Name: name, DNS: slices.DeleteFunc(slices.Clone(s.DNS), other)}
 	f.Addresses = slices.DeleteFunc(slices.Clone(s.Addresses), func(a netip.Prefix) bool { return other(a.Addr()) })
 	f.Static = slices.DeleteFunc(slices.Clone(s.Static), func(r route) bool { return other(r.Via) })
-	if !other(s.Gateway) {
-		f.Gateway = s.Gateway
-	}
+	f.Gateways = slices.DeleteFunc(s.Gateways(), other)
 	return f
 }
 

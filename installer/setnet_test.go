@@ -36,7 +36,7 @@ func netPlan(params string) boot.Plan {
 				netip.MustParsePrefix("10.142.0.1/24"), netip.MustParsePrefix("10.143.0.1/24"),
 				netip.MustParsePrefix("fd00:142::1/64"), netip.MustParsePrefix("fd00:143::1/64"),
 			},
-			DNS: []netip.Addr{netip.MustParseAddr("fd00:142::fffe")},
+			DNS: []netip.Addr{netip.MustParseAddr("fd00:142::fffe")}, Gateway6: netip.MustParseAddr("fd00:142::fffe"),
 		},
 		{Name: "eth2", Params: "# only here for this line"},
 		{Name: "ib0", Addresses: []netip.Prefix{netip.MustParsePrefix("10.149.0.1/16")}},
@@ -46,11 +46,13 @@ func netPlan(params string) boot.Plan {
 }
 
 // linkedPlan has a bond with the boot interface and a VLAN, a bridge with a VLAN of a network card that has no entry, and
-// a partition of InfiniBand. The bond has its own settings and the address of the boot interface.
+// a partition of InfiniBand. The bond has its own settings, and the addresses and both gateways of the boot interface.
 func linkedPlan(params string) boot.Plan {
 	p := netPlan("")
 	bootIF, ib := p.Interfaces[0], p.Interfaces[3]
 	bootIF.MTU, bootIF.Search = 9000, []string{"cluster", "example.org"}
+	bootIF.Addresses = append(bootIF.Addresses, netip.MustParsePrefix("fd00:141::1/64"))
+	bootIF.Gateway6 = netip.MustParseAddr("fd00:141::fffe")
 	address := func(s string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(s)} }
 	p.Interfaces = []boot.PlanInterface{
 		bootIF,

@@ -133,9 +133,26 @@ func (t *target) restore(want []mount) (complete bool, err error) {
 	return !missing, errors.Join(errs...)
 }
 
-// prepare checks that the target has enough space, and returns a directory for the artifact. A tmpfs that is
-// too small is enlarged if the machine has enough memory: by default a tmpfs has half of the memory.
-func (t *target) prepare(artifact, tree int64) (workDir string, err error) {
+// prepare returns a directory for the artifact. If the space is too small for the artifact and the tree, prepare returns the
+// maximum size of the artifact's file in bytes. Otherwise window is 0.
+func (t *target) prepare(artifact, tree int64) (workDir string, window int64, err error) {
+	if workDir, err = t.reserve(artifact, tree); err == nil {
+		return workDir, 0, nil
+	}
+	if window = max(artifact*15/100, 16*mib); window < artifact {
+		reason := err
+		if workDir, err = t.reserve(window, tree); err == nil {
+			t.log.Info("deleting the artifact during the installation, because there is little space", "reason", reason)
+			return workDir, window, nil
+		}
+	}
+	return "", 0, err
+}
+
+// reserve checks that the target has enough space for the file of the artifact and for the tree, and returns a directory for
+// the artifact. A tmpfs that is too small is enlarged if the machine has enough memory: by default a tmpfs has half of the
+// memory.
+func (t *target) reserve(artifact, tree int64) (workDir string, err error) {
 	fstype, err := t.mounted()
 	if err != nil {
 		return "", err

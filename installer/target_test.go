@@ -29,12 +29,12 @@ func testTarget(t *testing.T, path string, mibFree int64) *target {
 
 func TestTargetNotMounted(t *testing.T) {
 	tg := testTarget(t, t.TempDir(), 1000)
-	_, err := tg.prepare(1, 1)
+	_, err := tg.reserve(1, 1)
 	if err == nil || !strings.Contains(err.Error(), "nothing is mounted on "+tg.path+": the partscript must mount") {
 		t.Errorf("got error %v", err)
 	}
 	tg.simulated = true
-	if _, err := tg.prepare(1, 1); err != nil {
+	if _, err := tg.reserve(1, 1); err != nil {
 		t.Errorf("a simulated node takes any folder: %v", err)
 	}
 }
@@ -52,7 +52,7 @@ func TestTargetTmpfs(t *testing.T) {
 		}
 	}
 	mount()
-	work, err := tg.prepare(10*mib, 20*mib)
+	work, err := tg.reserve(10*mib, 20*mib)
 	if err != nil || work != path+"/.luna-install" {
 		t.Errorf("an image that fits: got %q, %v", work, err)
 	}
@@ -60,7 +60,7 @@ func TestTargetTmpfs(t *testing.T) {
 		t.Errorf("the tmpfs grew to %d MiB for an image that fits", free/mib)
 	}
 
-	if _, err := tg.prepare(100*mib, 300*mib); err != nil {
+	if _, err := tg.reserve(100*mib, 300*mib); err != nil {
 		t.Errorf("an image for which there is memory: %v", err)
 	}
 	if free, _ := room(path); free < 400*mib {
@@ -71,9 +71,14 @@ func TestTargetTmpfs(t *testing.T) {
 		t.Errorf("growing took nodev away (%v)", err)
 	}
 
-	_, err = tg.prepare(100*mib, 960*mib)
+	_, err = tg.reserve(100*mib, 960*mib)
 	if want := "the installation needs 1260 MiB of memory, but only 1000 of 4096 MiB are free"; err == nil || err.Error() != want {
 		t.Errorf("an image for which there is no memory: got %v, want %s", err, want)
+	}
+
+	tg.memory = func() (int64, int64, error) { return 4096 * mib, 450 * mib, nil }
+	if work, window, err := tg.prepare(100*mib, 300*mib); err != nil || window != 16*mib {
+		t.Errorf("memory for a part of the artifact: got %q, window %d, %v", work, window, err)
 	}
 
 	// Nested and busy file systems are unmounted, too.
@@ -135,17 +140,17 @@ func TestTargetDisk(t *testing.T) {
 	const path = "/mnt/disk"
 	tg := testTarget(t, path, 1000)
 	ext4(t, path, "128M")
-	if work, err := tg.prepare(10*mib, 60*mib); err != nil || work != path+"/.luna-install" {
+	if work, err := tg.reserve(10*mib, 60*mib); err != nil || work != path+"/.luna-install" {
 		t.Errorf("a disk with room for both: got %q, %v", work, err)
 	}
-	if work, err := tg.prepare(60*mib, 70*mib); err != nil || work != "/run/luna" {
+	if work, err := tg.reserve(60*mib, 70*mib); err != nil || work != "/run/luna" {
 		t.Errorf("a disk with room for the tree: got %q, %v", work, err)
 	}
-	if _, err := tg.prepare(10*mib, 200*mib); err == nil || !strings.Contains(err.Error(), "MiB free, but the tree and the artifact need 251 MiB") {
+	if _, err := tg.reserve(10*mib, 200*mib); err == nil || !strings.Contains(err.Error(), "MiB free, but the tree and the artifact need 251 MiB") {
 		t.Errorf("a small disk: got %v", err)
 	}
 	tg.memory = func() (int64, int64, error) { return 128 * mib, 100 * mib, nil }
-	if _, err := tg.prepare(60*mib, 70*mib); err == nil {
+	if _, err := tg.reserve(60*mib, 70*mib); err == nil {
 		t.Error("a disk with room for the tree, no memory for the artifact: no error")
 	}
 }

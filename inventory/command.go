@@ -112,7 +112,7 @@ func (e Envelope) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode command: %T is not in the set of commands", e.Command)
 	}
 	if need := Since(e.Command); need > e.Version {
-		return nil, Errorf(KindUnavailable, "", "", "not all heads of the mesh are there with a release of luna that knows this: upgrade luna on all heads first, and remove those that are lost (`luna cluster status` shows their versions)")
+		return nil, Errorf(KindUnavailable, "", "", "this change needs a newer release of Luna on all heads: upgrade all heads, and remove lost heads (`luna cluster status` shows the versions)")
 	}
 	body, err := json.Marshal(e.Command)
 	if err != nil {

@@ -11,7 +11,7 @@ func (c PublishVersion) Validate() error {
 	if len(c.Version.ID) != 16 {
 		return invalid("osimage", c.OSImage, "'%s' is no version ID", c.Version.ID)
 	}
-	for _, a := range []Artifact{c.Version.Root, c.Version.Kernel, c.Version.Initrd} {
+	for _, a := range c.Version.Artifacts() {
 		if len(a.SHA256) != 64 || a.Size <= 0 || len(a.Descriptor) == 0 {
 			return invalid("osimage", c.OSImage, "version %s has an incomplete artifact", c.Version.ID)
 		}

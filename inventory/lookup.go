@@ -224,10 +224,11 @@ func (inv *Inventory) NodesOf(group ID) iter.Seq[*Node] {
 	return each[Node](inv, tNode, "group", idKey(group))
 }
 
-// Status returns the last reported stage of a node.
+// Status returns the last reported stage of a node. The stage is "" if the node has not booted from a head, but answers
+// pings.
 func (inv *Inventory) Status(node ID) (*Status, bool) {
 	s, ok := get[Status](inv, tStatus, "id", idKey(node))
-	if !ok || s.Stage == "" { // see SkipBoots
+	if !ok || s.Stage == "" && s.UpSince.IsZero() { // see SkipBoots
 		return nil, false
 	}
 	return s, true
@@ -485,8 +486,14 @@ func (inv *Inventory) Replicas() int {
 	return max(1, min(want, heads))
 }
 
-// Artifacts returns the three files of the version.
-func (v *ImageVersion) Artifacts() []Artifact { return []Artifact{v.Kernel, v.Initrd, v.Root} }
+// Artifacts returns the files of the version.
+func (v *ImageVersion) Artifacts() []Artifact {
+	all := []Artifact{v.Kernel, v.Initrd, v.Root}
+	if v.SmallInitrd.SHA256 != "" {
+		all = append(all, v.SmallInitrd)
+	}
+	return all
+}
 
 // BootFiles returns the file names under which nodes download the kernel and the initrd. image is the name of the
 // osimage.

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -36,7 +37,6 @@ type ClusterSettings struct {
 	FrontendPort         int        `json:"frontend_port" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see http-port in agent.yaml"`
 	FrontendHTTPS        bool       `json:"frontend_https" doc:"nodes use HTTPS to fetch scripts and images"`
 	Replicas             int        `json:"replicas" minimum:"1" maximum:"99" doc:"number of heads that must have an image version before nodes boot it"`
-	SeedSeconds          int        `json:"seed_seconds" minimum:"0" maximum:"3600" doc:"seconds for which a node continues to upload the image after its installation"`
 	ServerPort           int        `json:"server_port" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"`
 	TrackerInterval      int        `json:"tracker_interval" minimum:"1" maximum:"86400" doc:"seconds between two requests of a node to the tracker"`
 	TrackerMinInterval   int        `json:"tracker_min_interval" minimum:"1" maximum:"86400" doc:"shortest time between two requests to the tracker, in seconds"`
@@ -61,7 +61,7 @@ type ClusterSettings struct {
 // DefaultClusterSettings are the settings of a new cluster, as in Luna 1.2.
 func DefaultClusterSettings() ClusterSettings {
 	return ClusterSettings{
-		NodePrefix: "node", NodeDigits: 3, User: "luna", Path: "/opt/luna", FrontendPort: 7050, Replicas: 2, SeedSeconds: 10,
+		NodePrefix: "node", NodeDigits: 3, User: "luna", Path: "/opt/luna", FrontendPort: 7050, Replicas: 2,
 		ServerPort: 7051, TrackerInterval: 10, TrackerMinInterval: 5, TrackerMaxPeers: 200,
 		TorrentListenPortMin: 7052, TorrentListenPortMax: 7200,
 		TorrentPidfile: new("/run/luna/ltorrent.pid"), LwebPidfile: new("/run/luna/lweb.pid"),
@@ -252,20 +252,23 @@ type OSImageSettings struct {
 // ImageVersion is a packed, immutable version of an osimage: the root file system, the kernel and the initrd. A
 // hash identifies each artifact.
 type ImageVersion struct {
-	ID      string    `json:"id"` // 16 hex digits of the hash of the three artifacts and the kernel version
+	ID      string    `json:"id"` // 16 hex digits of the hash of the artifacts and the kernel version
 	Image   ID        `json:"image"`
 	Created time.Time `json:"created"`
 	KernVer string    `json:"kernver"`
 	Root    Artifact  `json:"root"`
 	Kernel  Artifact  `json:"kernel"`
 	Initrd  Artifact  `json:"initrd"`
+	// SmallInitrd contains the installer and the drivers of network cards: see package smallinitrd. Nodes boot
+	// SmallInitrd if it exists and has the driver of their card, and else Initrd.
+	SmallInitrd Artifact `json:"small_initrd,omitzero"`
 	// TokenInInitrd reports whether the installer in the initrd reads the boot token from a file and connects to
 	// heads from a port below 1024. An older installer reads the token from the kernel command line and uses any
 	// port.
 	TokenInInitrd bool `json:"token_in_initrd,omitempty"`
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
-	// Holders are the heads with verified copies of all three artifacts, sorted by ID.
+	// Holders are the heads with verified copies of all artifacts, sorted by ID.
 	Holders []ID `json:"holders"`
 	// Ready is set when enough heads hold the version, and remains set.
 	Ready bool `json:"ready"`
@@ -321,7 +324,15 @@ type GroupSettings struct {
 	PartScript *string `json:"partscript" text:"long" doc:"bash script that partitions the disk and mounts the root at /sysroot"`
 	PostScript *string `json:"postscript" text:"long" doc:"bash script that runs after the installation"`
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
+	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
 }
+
+// Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.
+const (
+	DefaultPartScript = "mount -t tmpfs tmpfs /sysroot"
+	DefaultPostScript = "cat << EOF >> /sysroot/etc/fstab\n" + DefaultFstab + "EOF"
+	DefaultFstab      = "tmpfs   /       tmpfs    defaults        0 0\n"
+)
 
 // BootIF is the name of the interface with the MAC address of the node.
 const BootIF = "BOOTIF"
@@ -434,6 +445,9 @@ type Status struct {
 	// FinishedBoots counts the successful installations of the node. A boot token contains the count, and becomes
 	// invalid when the count rises.
 	FinishedBoots uint64 `json:"finished_boots,omitempty"`
+	// CompleteInitrd is the ID of an image version whose small initrd did not start the installer on this node. The node
+	// gets the complete initrd of this version.
+	CompleteInitrd string `json:"complete_initrd,omitempty"`
 	// Problems are faults of the present boot that did not stop the boot, with one sentence each.
 	Problems []string `json:"problems,omitempty"`
 
@@ -441,16 +455,57 @@ type Status struct {
 	// run.
 	Run    string `json:"run,omitempty"`
 	Number int    `json:"number,omitempty"`
+
+	// Up reports whether the operating system of the node answers pings, and UpSince has the time of the last change. Off
+	// reports that an administrator has switched the node off. SwitchedOn is the time at which an administrator has switched the
+	// node on, or has restarted the node. A status without Stage only changes these fields.
+	Up         bool      `json:"up,omitempty"`
+	Off        bool      `json:"off,omitempty"`
+	UpSince    time.Time `json:"up_since,omitzero"`
+	SwitchedOn time.Time `json:"switched_on,omitzero"`
+	// Boots has the last boots, the newest last. Only the state machine sets this field.
+	Boots []Boot `json:"boots,omitempty"`
 }
 
-// Before reports whether s is an earlier report than t of the same installer run.
-func (s Status) Before(t Status) bool { return s.Run != "" && s.Run == t.Run && s.Number < t.Number }
+// Before reports whether s is an earlier report than t of the same boot. Reports through different heads can arrive in the wrong
+// order. Reports of an installer run have numbers. The stages before the installer have only a time.
+func (s Status) Before(t Status) bool {
+	if s.Run != "" {
+		return s.Run == t.Run && s.Number < t.Number
+	}
+	return s.Stage != "" && bootOrder(s.Stage) < bootOrder(t.Stage) && s.Time.Before(t.Time)
+}
+
+// bootOrder returns the position of a stage before the installer, or 2 for later stages.
+func bootOrder(stage string) int {
+	switch {
+	case stage == StageAddress:
+		return 0
+	case strings.HasPrefix(stage, "boot."):
+		return 1
+	}
+	return 2
+}
 
 // Replacing returns the status to store in place of an earlier status. Reports of an installer contain all problems
 // of the boot. Reports from different sources contain no problems: the earlier problems remain until a new boot
-// begins. The count of finished boots never decreases.
+// begins. The count of finished boots never decreases. A machine that boots again is not up.
 func (s Status) Replacing(earlier Status) Status {
+	if s.Stage == "" {
+		if !earlier.MayRun() && !s.Off && !earlier.Off && s.SwitchedOn.IsZero() {
+			return earlier // the answer came from iPXE or the installer, or the node is booting again
+		}
+		earlier.Up, earlier.Off, earlier.UpSince = s.Up, s.Off, s.UpSince
+		if s.Up || s.Off || !s.SwitchedOn.IsZero() { // a node without answers to pings may still be starting
+			earlier.SwitchedOn = s.SwitchedOn
+		}
+		return earlier
+	}
+	if s.MayRun() && !strings.HasPrefix(s.Stage, "boot.") && s.UpSince.IsZero() {
+		s.Up, s.UpSince = earlier.Up, earlier.UpSince
+	}
 	s.FinishedBoots = max(s.FinishedBoots, earlier.FinishedBoots)
+	s.CompleteInitrd = cmp.Or(s.CompleteInitrd, earlier.CompleteInitrd)
 	if s.Run == "" && !strings.HasPrefix(s.Stage, "boot.") {
 		s.Problems = earlier.Problems
 	}

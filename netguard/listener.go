@@ -9,6 +9,7 @@ package netguard
 
 import (
 	"context"
+	"errors"
 	"math"
 	"net"
 	"net/netip"
@@ -22,6 +23,9 @@ import (
 const (
 	// writeTimeout is the time after which the kernel closes a connection if the client accepts no data.
 	writeTimeout = 30 * time.Second
+	// maxUnsent limits the data that the kernel accepts before it can send the data. So a server can measure the rate of a
+	// connection, and thousands of downloads do not need gigabytes of buffers.
+	maxUnsent = 256 << 10
 	// samples is the number of connections that closeIdle compares.
 	samples = 16
 )
@@ -36,12 +40,29 @@ type Listener struct {
 	open map[*Conn]struct{} // the connections that count
 }
 
+// Dialer returns a dialer whose connections fail if the receiver does not confirm data for 30 seconds. Otherwise, the kernel repeats
+// data for about 15 minutes after a power failure of the receiver.
+func Dialer(timeout time.Duration) *net.Dialer {
+	return &net.Dialer{
+		Timeout: timeout, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3},
+		Control: func(_, _ string, c syscall.RawConn) (err error) {
+			controlErr := c.Control(func(fd uintptr) {
+				err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(writeTimeout.Milliseconds()))
+			})
+			return errors.Join(controlErr, err)
+		},
+	}
+}
+
 // Listen opens a TCP port with up to limit connections, a quarter of them from one source. The
 // limit does not apply to addresses for which exempt returns true. Exempt may be nil.
 func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener, error) {
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
-		controlErr := c.Control(func(fd uintptr) { // accepted connections inherit the option
-			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(writeTimeout.Milliseconds()))
+		controlErr := c.Control(func(fd uintptr) { // accepted connections inherit the options
+			err = errors.Join(
+				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(writeTimeout.Milliseconds())),
+				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent),
+			)
 		})
 		if controlErr != nil {
 			return controlErr

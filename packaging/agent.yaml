@@ -44,6 +44,11 @@
 # DNS (UDP and TCP). Clients use only port 53. -1 disables the service.
 #dns-port: 53
 
+# Certificate and private key of the site for browsers that open the web page (luna web), in PEM. The agent reads renewed
+# files without a restart. Default: the certificate of the cluster, which browsers do not trust.
+#web-cert: /etc/luna/web.crt
+#web-key: /etc/luna/web.key
+
 # Directory or list of directories with the iPXE loaders. Default: the directories of Debian and the RHEL family.
 #ipxe-dir: [/usr/lib/ipxe, /usr/share/ipxe, /boot]
 

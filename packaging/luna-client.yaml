@@ -11,8 +11,8 @@ section: admin
 priority: optional
 description: |
   Luna boots and images the nodes of a cluster: the command line
-  The programs luna, lpower and lchroot, with manual and completion. They talk
-  to the agent of this machine, or to any head with a credential.
+  The programs luna, lpower and lchroot, with manual and completion. The
+  programs connect to the local agent, or to any head with a credential.
 
 contents:
   - {src: "${STAGE}/usr", dst: /usr, type: tree, expand: true}

@@ -13,8 +13,8 @@ priority: optional
 description: |
   Luna boots and images the nodes of a cluster: the agent for heads
   A head runs one agent, which serves DHCP, TFTP, HTTP and a swarm to nodes.
-  Heads join in a mesh without a centre: any of them takes any command, and
-  any of them may die.
+  Several heads form a cluster: every head accepts every command, and the
+  cluster continues to work if a head fails.
 
 contents:
   - {src: "${STAGE}/usr", dst: /usr, type: tree, expand: true}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
@@ -20,6 +21,8 @@ import (
 
 const (
 	announceTimeout = 3 * time.Second
+	// reportTimeout is short, because a failed head does not answer and the next head can take over.
+	reportTimeout = time.Second
 	// minInterval is the time between two announces while the download needs more peers, and after a failure.
 	minInterval = 1500 * time.Millisecond
 	// maxInterval limits the interval that a tracker requests.
@@ -32,10 +35,15 @@ type announceReply struct {
 	Interval int64  `bencode:"interval,omitempty"`
 	Peers    []byte `bencode:"peers,omitempty"`
 	Peers6   []byte `bencode:"peers6,omitempty"`
+	// Predecessors are the addresses for the relay, the best first. Only heads of Luna send this key, in the answer to
+	// a request with the parameter position.
+	Predecessors []string `bencode:"predecessors,omitempty"`
+	// Wait is 1 if the head has more urgent transfers at the moment. See [Tracker.SetBusy].
+	Wait int `bencode:"wait,omitempty"`
 }
 
-// announce sends the state of the download to a tracker. event is "", "started" or "stopped".
-func (d *Download) announce(ctx context.Context, tracker, event string) (r announceReply, err error) {
+// announce sends the state of the download to a tracker, with additional parameters.
+func (d *Download) announce(ctx context.Context, tracker string, parameters url.Values) (r announceReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	hash, err := hex.DecodeString(d.desc.InfoHash)
@@ -53,9 +61,7 @@ func (d *Download) announce(ctx context.Context, tracker, event string) (r annou
 		"compact":    {"1"},
 		"numwant":    {strconv.Itoa(wantPeers)},
 	}
-	if event != "" {
-		q.Set("event", event)
-	}
+	maps.Copy(q, parameters)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, tracker+"?"+q.Encode(), nil)
 	if err != nil {
 		return r, err
@@ -91,7 +97,7 @@ func withoutURL(err error) error {
 
 // announceLoop announces the download to one tracker until ctx ends.
 func (d *Download) announceLoop(ctx context.Context, tracker string) {
-	event, failures := "started", 0
+	event, failures := url.Values{"event": {"started"}}, 0
 	for {
 		r, err := d.announce(ctx, tracker, event)
 		if ctx.Err() != nil {
@@ -103,11 +109,11 @@ func (d *Download) announceLoop(ctx context.Context, tracker string) {
 			pause = min(minInterval*time.Duration(failures), maxInterval)
 			d.setError(fmt.Errorf("announce to %s: %w", tracker, err))
 		} else {
-			event, failures = "", 0
+			event, failures = nil, 0
 			pause = min(max(time.Duration(r.Interval)*time.Second, minInterval), maxInterval)
 			d.known.add(r.addresses())
 			d.connectPeers()
-			if d.content.left() > 0 && d.transfer.traffic().peers < wantPeers {
+			if d.relay.isStalled() && d.content.left() > 0 && d.transfer.traffic().peers < wantPeers {
 				pause = minInterval
 			}
 		}
@@ -119,13 +125,65 @@ func (d *Download) announceLoop(ctx context.Context, tracker string) {
 	}
 }
 
+// reportLoop reports the progress to a head, and receives the predecessors for the relay, until the artifact is complete.
+// After a failure it continues with the next head.
+func (d *Download) reportLoop() {
+	for head, failures := 0, 0; d.isIncomplete(); {
+		d.mu.Lock()
+		trackers := d.heads
+		d.mu.Unlock()
+		pause := reportInterval
+		if len(trackers) > 0 && !d.reportTo(trackers[head%len(trackers)]) {
+			head, failures = head+1, failures+1
+			if failures < len(trackers) {
+				continue
+			}
+			pause = minInterval // no head can assign a predecessor at the moment
+		} else {
+			failures = 0
+		}
+		select {
+		case <-time.After(pause):
+		case <-d.ctx.Done():
+			return
+		}
+	}
+}
+
+// reportTo sends a report to a head, and returns true if the head has returned a usable predecessor, or asks the node to wait.
+func (d *Download) reportTo(tracker string) bool {
+	ctx, cancel := context.WithTimeout(d.ctx, reportTimeout)
+	defer cancel()
+	from, failed := d.relay.report()
+	r, err := d.announce(ctx, tracker, url.Values{
+		"numwant": {"0"}, "position": {strconv.Itoa(d.content.position())},
+		"oldest": {strconv.Itoa(d.content.oldest())},
+		"from":   {from.String()}, "failed": {failed.String()},
+	})
+	if err != nil {
+		d.setError(fmt.Errorf("report to %s: %w", tracker, err))
+		return false
+	}
+	if r.Wait > 0 {
+		d.relay.wait()
+		return true
+	}
+	var predecessors []netip.AddrPort
+	for _, p := range r.Predecessors {
+		if addr, err := netip.ParseAddrPort(p); err == nil {
+			predecessors = append(predecessors, addr)
+		}
+	}
+	return len(predecessors) > 0 && d.relay.set(predecessors)
+}
+
 // announceStopped sends the event "stopped" to the trackers and waits at most one second.
 func (d *Download) announceStopped(trackers map[string]context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	var wg sync.WaitGroup
-	for url := range trackers {
-		wg.Go(func() { _, _ = d.announce(ctx, url, "stopped") })
+	for tracker := range trackers {
+		wg.Go(func() { _, _ = d.announce(ctx, tracker, url.Values{"event": {"stopped"}}) })
 	}
 	wg.Wait()
 }
@@ -169,6 +227,18 @@ func (k *knownPeers) add(addrs []netip.AddrPort) {
 			k.peers[addr] = p
 		}
 	}
+}
+
+// head returns a head that is not excluded, or the zero value.
+func (k *knownPeers) head(isExcluded func(netip.AddrPort) bool) netip.AddrPort {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for addr, p := range k.peers { // in random order
+		if p.head && !isExcluded(addr) {
+			return addr
+		}
+	}
+	return netip.AddrPort{}
 }
 
 // choose returns up to n peers to connect to, at random, and those first that were not tried for the longest time.

@@ -27,18 +27,23 @@ const (
 	// idleTimeout is the time without received data, or for a blocked write, after which a connection is closed. The
 	// engine alone would wait for minutes. Active peers send a message every second.
 	idleTimeout = 20 * time.Second
+	// handshakeTimeout is the time in which a new peer must send its first byte.
+	handshakeTimeout = 10 * time.Second
 	// maxConnections is the number of connections that peers may have open to this machine.
 	maxConnections = 4096
 )
 
-// listener opens all connections of the engine, incoming and outgoing, and limits the concurrent uploads.
+// listener opens all connections of a swarm, incoming and outgoing. It passes connections of relay successors to the
+// function serve, and all remaining connections to the engine. It also limits the concurrent uploads of the engine.
 type listener struct {
 	net.Listener
-	dialer net.Dialer
-	slots  chan struct{} // has one element for each used upload slot
+	dialer   net.Dialer
+	slots    chan struct{} // has one element for each used upload slot
+	torrents chan net.Conn // accepted connections for the engine
 
-	ctx    context.Context // ends dials
-	cancel context.CancelFunc
+	ctx     context.Context // ends dials and handshakes
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 }
 
 // listen opens the first free port of the range.
@@ -54,7 +59,8 @@ func listen(cfg Config) (*listener, error) {
 			continue
 		}
 		l := &listener{
-			Listener: nl, dialer: net.Dialer{LocalAddr: localAddr(cfg.Listen)}, slots: make(chan struct{}, uploadSlots),
+			Listener: nl, dialer: net.Dialer{LocalAddr: localAddr(cfg.Listen)},
+			slots: make(chan struct{}, uploadSlots), torrents: make(chan net.Conn),
 		}
 		l.ctx, l.cancel = context.WithCancel(context.Background())
 		return l, nil
@@ -76,21 +82,61 @@ func (l *listener) port() int { return l.Addr().(*net.TCPAddr).Port }
 func (l *listener) close() {
 	l.cancel()
 	_ = l.Listener.Close()
+	l.running.Wait()
 }
 
-// Accept returns the next connection. Accept retries after temporary errors, such as too many open
-// files, because the engine would retry without a pause.
-func (l *listener) Accept() (net.Conn, error) {
+// run accepts connections until close is called. serve answers and closes the connections of relay successors.
+func (l *listener) run(serve func(net.Conn)) {
 	for {
 		c, err := l.Listener.Accept()
-		if err == nil {
-			return l.wrap(c), nil
+		switch {
+		case err == nil:
+			l.running.Go(func() { l.route(c, serve) })
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			time.Sleep(100 * time.Millisecond) // for example, if there are too many open files
 		}
-		if errors.Is(err, net.ErrClosed) {
-			return nil, err
-		}
-		time.Sleep(100 * time.Millisecond) // for example, if there are too many open files
 	}
+}
+
+// route reads the first byte of a connection, which differs between the protocols.
+func (l *listener) route(c net.Conn, serve func(net.Conn)) {
+	defer context.AfterFunc(l.ctx, func() { c.Close() })()
+	first := make([]byte, 1)
+	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout))
+	if _, err := c.Read(first); err != nil {
+		c.Close()
+		return
+	}
+	if first[0] == relayGreeting[0] {
+		serve(l.limitBuffer(c))
+		return
+	}
+	peer := l.wrap(c)
+	peer.first = first
+	select {
+	case l.torrents <- peer:
+	case <-l.ctx.Done():
+		c.Close()
+	}
+}
+
+// Accept returns the next connection for the engine.
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.torrents:
+		return c, nil
+	case <-l.ctx.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+// dialRelay connects to a relay predecessor.
+func (l *listener) dialRelay(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, relayDialTimeout)
+	defer cancel()
+	return l.dialer.DialContext(ctx, "tcp", to.String())
 }
 
 // Dial connects to a peer. Dial and DialerNetwork implement [torrent.Dialer].
@@ -108,19 +154,35 @@ func (l *listener) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // DialerNetwork returns the network of Dial.
 func (l *listener) DialerNetwork() string { return "tcp" }
 
-func (l *listener) wrap(c net.Conn) net.Conn {
+func (l *listener) wrap(c net.Conn) *conn {
+	return &conn{Conn: l.limitBuffer(c), slots: l.slots, done: make(chan struct{})}
+}
+
+// limitBuffer sets the size of the send buffer and returns c.
+func (l *listener) limitBuffer(c net.Conn) net.Conn {
 	if tcp, ok := c.(interface{ SetWriteBuffer(int) error }); ok {
 		_ = tcp.SetWriteBuffer(sendBuffer)
 	}
-	return &conn{Conn: c, slots: l.slots, done: make(chan struct{})}
+	return c
 }
 
 // conn is a connection to a peer. A write of piece data waits for an upload slot.
 type conn struct {
 	net.Conn
+	first []byte // received, but not yet read by the engine
 	slots chan struct{}
 	done  chan struct{} // closed by Close
 	once  sync.Once
+}
+
+// Read returns the first byte, and then the data of the connection.
+func (c *conn) Read(b []byte) (int, error) {
+	if len(c.first) > 0 {
+		n := copy(b, c.first)
+		c.first = c.first[n:]
+		return n, nil
+	}
+	return c.Conn.Read(b)
 }
 
 // Close also ends a write that waits for a slot.

@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 	"sync"
+
+	"golang.org/x/sys/unix"
 )
 
 // errWrongHash is returned by [content.put] if the data does not have the hash in the descriptor.
@@ -26,6 +28,11 @@ type content struct {
 
 	mu       sync.Mutex
 	have     []bool        // verified pieces
+	first    int           // the lowest missing piece, or the number of pieces
+	window   int           // pieces to keep before and behind the reader. 0 means all
+	read     int           // the next piece of the reader
+	hashed   int           // the next piece of verify
+	deleted  int           // the pieces before this piece are deleted from the file
 	missing  int64         // bytes in all other pieces
 	verified bool          // the whole file has the right SHA-256
 	err      error         // the first fatal error, such as a full disk
@@ -55,7 +62,7 @@ func openContent(d Descriptor, path string, complete bool) (*content, error) {
 		for i := range c.have {
 			c.have[i] = true
 		}
-		c.missing, c.verified = 0, true
+		c.first, c.missing, c.verified = len(c.have), 0, true
 	}
 	if err != nil {
 		f.Close()
@@ -101,7 +108,66 @@ func (c *content) add(i int) {
 	if !c.have[i] {
 		c.have[i] = true
 		c.missing -= c.desc.pieceSize(i)
+		for c.first < len(c.have) && c.have[c.first] {
+			c.first++
+		}
 		c.notify()
+	}
+}
+
+// position returns the index of the lowest missing piece, or the number of pieces.
+func (c *content) position() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.first
+}
+
+// state reports whether piece i is verified, and whether it was deleted. It returns a channel that is closed at the next
+// change.
+func (c *content) state(i int) (verified, deleted bool, changed <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.have[i], i < c.deleted, c.changed
+}
+
+// oldest returns the index of the first piece that is not deleted.
+func (c *content) oldest() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.deleted
+}
+
+// hasRoom reports whether piece i may be stored.
+func (c *content) hasRoom(i int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.isInWindow(i)
+}
+
+// waitRoom returns when piece i may be stored.
+func (c *content) waitRoom(ctx context.Context, i int) error {
+	return c.wait(ctx, func() bool { return c.isInWindow(i) })
+}
+
+func (c *content) isInWindow(i int) bool { return c.window == 0 || i < min(c.read, c.hashed)+c.window }
+
+// advance calls record, which changes read or hashed, and deletes the pieces before the window from the file.
+func (c *content) advance(record func()) {
+	c.mu.Lock()
+	record()
+	first, last := c.deleted, min(c.read, c.hashed)-c.window
+	if c.window == 0 || last <= first {
+		last = first
+	}
+	c.deleted = last
+	if c.window > 0 {
+		c.notify()
+	}
+	c.mu.Unlock()
+	if last > first { // a disk first writes the pieces, so the lock is not held
+		from, to := c.desc.offset(first), c.desc.offset(last)
+		// If the file system does not support holes, the file keeps its size.
+		_ = unix.Fallocate(int(c.file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, from, to-from)
 	}
 }
 
@@ -201,6 +267,7 @@ func (c *content) verify(ctx context.Context) {
 			_ = c.fail(fmt.Errorf("read piece %d: %w", i, err))
 			return
 		}
+		c.advance(func() { c.hashed = i + 1 })
 	}
 	if got := hex.EncodeToString(h.Sum(nil)); got != c.desc.SHA256 {
 		_ = c.fail(fmt.Errorf("the sha256 of the file is %s, not %s, although all pieces are right: the descriptor is wrong: pack the image again",

@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	minPiece     = 64 << 10 // with smaller pieces the protocol overhead is too large
+	minPiece     = 32 << 10 // with smaller pieces the protocol overhead is too large
 	maxPiece     = 4 << 20  // with larger pieces a node waits too long for its first complete piece
-	targetPieces = 320      // the fastest in measurements
-	maxPieces    = 1024     // limits the descriptor of a large artifact to about 20 KB
+	targetPieces = 1024     // each node delays its successors by one piece
+	maxPieces    = 2048     // limits the descriptor of a large artifact to about 40 KB
 	hashLen      = sha1.Size
 
 	// Limits for descriptors from other heads.

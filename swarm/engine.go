@@ -116,7 +116,7 @@ func (e *engine) close() {
 	e.listener.close()
 }
 
-// add starts to serve an artifact, and to request its missing pieces from peers.
+// add starts to serve an artifact.
 func (e *engine) add(c *content) (*transfer, error) {
 	info, err := c.desc.info()
 	if err != nil {
@@ -141,8 +141,7 @@ func (e *engine) add(c *content) (*transfer, error) {
 		return nil, fmt.Errorf("the torrent engine refused artifact %s", c.desc.InfoHash)
 	}
 	// The content has recorded the error. By default the engine would log it and hang.
-	t.SetOnWriteChunkError(func(error) { t.DisallowDataDownload() })
-	t.DownloadAll()
+	t.SetOnWriteChunkError(func(error) { t.CancelPieces(0, t.NumPieces()) })
 	return &transfer{engine: e, torrent: t}, nil
 }
 
@@ -173,6 +172,18 @@ func (t *transfer) stop() {
 	}
 }
 
+// request starts or ends the requests for missing pieces. Uploads always continue.
+func (t *transfer) request(on bool) {
+	t.use(func(t *torrent.Torrent) {
+		if on {
+			t.DownloadAll()
+		} else {
+			// DisallowDataDownload of the engine (1.61) causes a panic later.
+			t.CancelPieces(0, t.NumPieces())
+		}
+	})
+}
+
 // connect starts to connect to peers and returns at once.
 func (t *transfer) connect(peers []netip.AddrPort) {
 	infos := make([]torrent.PeerInfo, len(peers))
@@ -193,16 +204,15 @@ func (t *transfer) connected(addr netip.AddrPort) (found bool) {
 
 // traffic has the statistics of a transfer.
 type traffic struct {
-	received   int64 // bytes of new piece data
-	sent       int64 // bytes of piece data
-	peers      int   // connections
-	incomplete int   // connections to peers that miss pieces
+	received int64 // bytes of new piece data
+	sent     int64 // bytes of piece data
+	peers    int   // connections
 }
 
 func (t *transfer) traffic() (out traffic) {
 	t.use(func(t *torrent.Torrent) {
 		s := t.Stats()
-		out = traffic{s.BytesReadUsefulData.Int64(), s.BytesWrittenData.Int64(), s.ActivePeers, s.ActivePeers - s.ConnectedSeeders}
+		out = traffic{s.BytesReadUsefulData.Int64(), s.BytesWrittenData.Int64(), s.ActivePeers}
 	})
 	return out
 }

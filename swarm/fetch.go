@@ -14,10 +14,11 @@ import (
 const (
 	// wantPeers is the number of connections up to which a download opens new connections. Peers may open more.
 	wantPeers = 8
-	// A download uses HTTP after noPeerTimeout without any peer, or after stallTimeout without data from peers.
-	// Both are extended by a random factor of up to 1.5, so the nodes do not send requests to the heads at the
-	// same moment.
-	noPeerTimeout = 2 * time.Second
+	// A download uses BitTorrent after relayTimeout without data from a predecessor.
+	relayTimeout = 1500 * time.Millisecond
+	// A download uses HTTP after noPeerTimeout without any peer, or after stallTimeout without data. Both are
+	// extended by a random factor of up to 1.5, so the nodes do not send requests to the heads at the same moment.
+	noPeerTimeout = 3 * time.Second
 	stallTimeout  = 4 * time.Second
 	// The pieces after the reader's position, 1/windowShare of the artifact, are requested first, the rarest
 	// piece first. DESIGN.md has measurements of different values.
@@ -26,7 +27,8 @@ const (
 
 // Source lists the addresses from which an artifact can be fetched. Both fields may be empty.
 type Source struct {
-	// Trackers are announce URLs. All trackers are used at the same time.
+	// Trackers are announce URLs. All trackers are used at the same time. The first tracker that works assigns the
+	// predecessors for the relay, so different nodes should have a different order.
 	Trackers []string
 	// HTTP are URLs of the whole artifact in order of preference. The servers must support range requests.
 	HTTP []string
@@ -40,7 +42,6 @@ type Progress struct {
 	FromPeers, FromHTTP int64
 	Uploaded            int64 // bytes sent to peers
 	Peers               int   // connections to peers
-	Incomplete          int   // connections to peers that still miss pieces
 	// LastError is the last temporary error, such as a tracker without an answer. After the download is
 	// complete, LastError is "".
 	LastError string
@@ -54,6 +55,7 @@ type Download struct {
 	transfer *transfer
 	known    knownPeers
 	http     httpSources
+	relay    relay
 
 	ctx    context.Context // of all goroutines of the download
 	cancel context.CancelCauseFunc
@@ -62,9 +64,9 @@ type Download struct {
 
 	mu       sync.Mutex
 	trackers map[string]context.CancelFunc // ends the announces, by tracker URL
+	heads    []string                      // tracker URLs in order of preference
 	fromHTTP int64
 	lastErr  error
-	window   int // the first piece behind the reader's window
 }
 
 var errClosed = errors.New("the download was closed")
@@ -80,13 +82,18 @@ func (s *Swarm) Fetch(ctx context.Context, desc Descriptor, path string, src Sou
 	if err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", desc.Name, err)
 	}
+	if s.window > 0 {
+		c.window = int(max(s.window/desc.PieceLength/2, 1)) // before and behind the reader
+	}
 	d, err := s.start(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", desc.Name, err)
 	}
 	d.wg.Go(func() { c.verify(d.ctx) })
 	d.wg.Go(d.run)
+	d.wg.Go(d.follow)
 	d.SetSource(src)
+	d.wg.Go(d.reportLoop)
 	context.AfterFunc(d.ctx, d.Close)
 	return d, nil
 }
@@ -99,6 +106,7 @@ func (d *Download) SetSource(src Source) {
 	if d.ctx.Err() != nil {
 		return
 	}
+	d.heads = slices.Clone(src.Trackers)
 	for url, stop := range d.trackers {
 		if !slices.Contains(src.Trackers, url) {
 			stop()
@@ -122,16 +130,13 @@ func (d *Download) Reader() io.ReadCloser {
 	return &reader{c: d.content, ctx: ctx, cancel: cancel, moved: d.moveWindow, explain: d.explain}
 }
 
-// moveWindow requests the pieces from the reader's position to the end of its window first.
+// moveWindow records the reader's position. While the download uses BitTorrent, moveWindow requests the pieces from this
+// position to the end of a window first.
 func (d *Download) moveWindow(piece int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.content.left() == 0 {
-		return
+	d.content.advance(func() { d.content.read = piece })
+	if d.content.left() > 0 && d.relay.isStalled() {
+		d.transfer.prioritize(piece, piece+max(d.desc.count()/windowShare, 1))
 	}
-	end := piece + max(d.desc.count()/windowShare, 1)
-	d.transfer.prioritize(max(piece, d.window), end)
-	d.window = end
 }
 
 // Wait returns nil when the artifact is complete and its SHA-256 is verified. Wait returns an error after a
@@ -159,11 +164,17 @@ func (d *Download) explain(err error) error {
 // Progress returns the state of the download.
 func (d *Download) Progress() Progress {
 	tr, left := d.transfer.traffic(), d.content.left()
+	d.relay.mu.Lock()
+	received, sent := d.relay.received, d.relay.sent
+	if d.relay.from.IsValid() {
+		tr.peers++
+	}
+	d.relay.mu.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	p := Progress{
 		Done: d.desc.Size - left, Total: d.desc.Size,
-		FromPeers: tr.received, FromHTTP: d.fromHTTP, Uploaded: tr.sent, Peers: tr.peers, Incomplete: tr.incomplete,
+		FromPeers: tr.received + received, FromHTTP: d.fromHTTP, Uploaded: tr.sent + sent, Peers: tr.peers,
 	}
 	if left > 0 && d.lastErr != nil {
 		p.LastError = d.lastErr.Error()
@@ -175,7 +186,9 @@ func (d *Download) Progress() Progress {
 // Close takes at most one second.
 func (d *Download) Close() {
 	d.closed.Do(func() {
+		d.swarm.mu.Lock() // begin starts no more goroutines
 		d.cancel(errClosed)
+		d.swarm.mu.Unlock()
 		d.mu.Lock() // a concurrent SetSource has started its goroutines
 		trackers := d.trackers
 		d.mu.Unlock()
@@ -189,6 +202,23 @@ func (d *Download) Close() {
 	})
 }
 
+// isIncomplete reports whether pieces are missing and the download can continue.
+func (d *Download) isIncomplete() bool {
+	return d.content.left() > 0 && d.content.failed() == nil && d.ctx.Err() == nil
+}
+
+// begin counts a goroutine that ends before Close returns. It returns false if the download is closed. The caller calls
+// wg.Done at the end.
+func (d *Download) begin() bool {
+	d.swarm.mu.Lock()
+	defer d.swarm.mu.Unlock()
+	if d.ctx.Err() != nil {
+		return false
+	}
+	d.wg.Add(1)
+	return true
+}
+
 // setError records a temporary error for Progress.
 func (d *Download) setError(err error) {
 	d.mu.Lock()
@@ -196,31 +226,56 @@ func (d *Download) setError(err error) {
 	d.lastErr = err
 }
 
-// connectPeers opens connections to known peers until the download has wantPeers connections.
+// connectPeers opens connections to known peers until the download has wantPeers connections. It does nothing while the
+// relay works.
 func (d *Download) connectPeers() {
+	if !d.relay.isStalled() {
+		return
+	}
 	if n := wantPeers - d.transfer.traffic().peers; n > 0 && d.content.left() > 0 {
 		d.transfer.connect(d.known.choose(n, d.transfer.connected))
 	}
 }
 
-// run connects to peers, and fetches pieces by HTTP while peers deliver no data. It returns when the download is
-// complete.
+// run uses BitTorrent while the relay delivers no data, and HTTP while peers deliver no data either. It returns when the
+// download is complete.
 func (d *Download) run() {
 	const interval, connectEvery = 200 * time.Millisecond, 5
 	jitter := 1 + rand.Float64()/2
-	received, last := int64(0), time.Now()
+	received, last, requesting, marked := int64(0), time.Now(), false, 0
+	mark := func() { // informs the engine about pieces from the relay
+		for end := d.content.position(); marked < end; marked++ {
+			d.transfer.markComplete(marked)
+		}
+	}
+	defer mark()
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for n := 0; d.content.left() > 0 && d.content.failed() == nil; n++ {
+	for n := 0; d.isIncomplete(); n++ {
+		p, stalled := d.Progress(), d.relay.isStalled()
+		if stalled || d.transfer.traffic().peers > 0 { // without a BitTorrent peer, the engine needs no information
+			mark()
+		}
+		if stalled != requesting {
+			requesting = stalled
+			d.transfer.request(stalled)
+			n = 0
+		}
 		if n%connectEvery == 0 {
+			if !stalled {
+				d.transfer.request(false) // moveWindow may have requested pieces at the same time
+			}
 			d.connectPeers()
 		}
-		tr, timeout := d.transfer.traffic(), stallTimeout
-		if tr.peers == 0 && received == 0 {
+		timeout := stallTimeout
+		if p.Peers == 0 && p.FromPeers == 0 {
 			timeout = noPeerTimeout
 		}
-		if tr.received > received {
-			received, last = tr.received, time.Now()
+		if p.FromPeers > received {
+			received, last = p.FromPeers, time.Now()
+		}
+		if active := d.relay.active(); active.After(last) {
+			last = active
 		}
 		if time.Since(last) >= time.Duration(float64(timeout)*jitter) && d.fetchNext() {
 			continue
@@ -236,7 +291,7 @@ func (d *Download) run() {
 // fetchNext fetches a missing piece by HTTP. It returns false if no HTTP source is available at the moment.
 func (d *Download) fetchNext() bool {
 	url, missing := d.http.next(), d.content.missingPieces()
-	if url == "" || len(missing) == 0 {
+	if url == "" || len(missing) == 0 || !d.content.hasRoom(missing[0]) {
 		return false
 	}
 	// The reader needs the lowest piece first. Pieces that a peer is sending come last.

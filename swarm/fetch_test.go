@@ -36,6 +36,9 @@ func TestSeedAndFetch(t *testing.T) {
 	if p.Done != d.Size || p.FromPeers < d.Size || p.FromHTTP != 0 || p.LastError != "" {
 		t.Errorf("progress at the end: %+v", p)
 	}
+	if h.Sent() < d.Size {
+		t.Errorf("the head has sent %d of %d bytes", h.Sent(), d.Size)
+	}
 }
 
 // The sizes are below, equal to, and above the size of a piece.
@@ -76,8 +79,8 @@ func TestManyReadWhileFetching(t *testing.T) {
 		up += dl.Progress().Uploaded
 	}
 	t.Logf("took %s; the nodes sent %.1f copies; http requests: %d", time.Since(start), float64(up)/float64(d.Size), h.ranges.Load())
-	if up == 0 {
-		t.Error("no node uploaded data")
+	if up < 3*d.Size {
+		t.Error("the head sent more than three of six copies")
 	}
 	eventually(t, "the tracker counts six complete nodes", func() bool {
 		h.tracker.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,9 @@ type Config struct {
 	// MaxPeers is the maximum number of connections per artifact. Default: 12. Heads need about 64, because
 	// at first every node connects to a head.
 	MaxPeers int
+	// Window, if not 0, limits the size in bytes of a file during [Swarm.Fetch]: pieces are deleted soon after a
+	// [Download.Reader] has read them. Such a download does not use BitTorrent. Default: keep the whole file.
+	Window int64
 	// HTTP sends the requests to trackers and HTTP sources. Default: a transport without a proxy.
 	HTTP http.RoundTripper
 	// Authorization, if not nil, returns the Authorization header of requests to HTTP sources.
@@ -39,7 +43,9 @@ type Swarm struct {
 	http          *http.Client
 	authorization func() string
 	log           *slog.Logger
-	id            string // peer ID, 20 bytes
+	id            string       // peer ID, 20 bytes
+	window        int64        // of downloads, in bytes
+	relayed       atomic.Int64 // bytes sent to relay successors
 
 	mu     sync.Mutex
 	active map[string]*Download // seeded and fetched artifacts by info hash
@@ -64,7 +70,7 @@ func New(cfg Config) (*Swarm, error) {
 	_, _ = rand.Read(id) // never fails
 	s := &Swarm{
 		http: &http.Client{Transport: cfg.HTTP}, authorization: cfg.Authorization, log: cfg.Logger,
-		id: fmt.Sprintf("-LU2000-%x", id), active: map[string]*Download{},
+		id: fmt.Sprintf("-LU2000-%x", id), window: cfg.Window, active: map[string]*Download{},
 	}
 	l, err := listen(cfg)
 	if err != nil {
@@ -74,6 +80,7 @@ func New(cfg Config) (*Swarm, error) {
 		l.close()
 		return nil, err
 	}
+	l.running.Go(func() { l.run(s.serveRelay) })
 	return s, nil
 }
 
@@ -92,6 +99,12 @@ func (s *Swarm) Run(ctx context.Context) error {
 	s.engine.close()
 	s.http.CloseIdleConnections()
 	return nil
+}
+
+// Sent returns the number of bytes sent to peers since the start, without protocol overhead.
+func (s *Swarm) Sent() int64 {
+	stats := s.engine.client.ConnStats()
+	return s.relayed.Load() + stats.BytesWrittenData.Int64()
 }
 
 // Port returns the TCP port of the swarm.
@@ -116,24 +129,25 @@ func (s *Swarm) Seed(d Descriptor, path string) error {
 
 // Drop ends the seeding or fetching of an artifact and closes its file.
 func (s *Swarm) Drop(infoHash string) {
-	s.mu.Lock()
-	d := s.active[infoHash]
-	s.mu.Unlock()
-	if d != nil {
+	if d := s.find(infoHash); d != nil {
 		d.Close()
 	}
 }
 
 // start adds an artifact to the engine. After an error the file is closed.
 func (s *Swarm) start(ctx context.Context, c *content) (*Download, error) {
-	t, err := s.engine.add(c)
-	if err != nil {
-		c.file.Close()
-		return nil, err
+	t := &transfer{engine: s.engine, stopped: true}
+	if c.window == 0 {
+		var err error
+		if t, err = s.engine.add(c); err != nil {
+			c.file.Close()
+			return nil, err
+		}
 	}
 	d := &Download{
 		swarm: s, desc: c.desc, content: c, transfer: t,
 		known: knownPeers{peers: map[netip.AddrPort]knownPeer{}}, trackers: map[string]context.CancelFunc{},
+		relay: relay{retry: map[netip.AddrPort]time.Time{}, changed: make(chan struct{}, 1), last: time.Now()},
 	}
 	d.ctx, d.cancel = context.WithCancelCause(ctx)
 	s.mu.Lock()
@@ -148,8 +162,11 @@ func (s *Swarm) start(ctx context.Context, c *content) (*Download, error) {
 }
 
 // has reports whether an artifact is seeded or fetched here.
-func (s *Swarm) has(infoHash string) bool {
+func (s *Swarm) has(infoHash string) bool { return s.find(infoHash) != nil }
+
+// find returns an artifact that is seeded or fetched here, or nil.
+func (s *Swarm) find(infoHash string) *Download {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.active[infoHash] != nil
+	return s.active[infoHash]
 }

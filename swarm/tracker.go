@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -38,6 +39,9 @@ type TrackerConfig struct {
 	// Settings, if not nil, returns the interval of announces and the maximum of peers in an answer. 0 stands for
 	// the defaults, 8 s and 10 peers. An answer never has more than 10 peers.
 	Settings func() (interval time.Duration, peers int)
+	// Location, if not nil, returns the network of a node, and the location, for example its switch. Both can be "". The
+	// relay transfers the data from node to node within a location if possible.
+	Location func(netip.Addr) (network, location string)
 }
 
 // Tracker is an [http.Handler] that returns the addresses of peers to peers (BEP 3, 7, 23 and 48), for paths
@@ -49,6 +53,7 @@ type Tracker struct {
 
 	mu       sync.Mutex
 	torrents map[string]*torrentPeers // by info hash in hex
+	busy     func(netip.Addr) bool    // see SetBusy
 }
 
 // torrentPeers are the peers of one artifact.
@@ -57,6 +62,7 @@ type torrentPeers struct {
 	perAddress map[netip.Addr]int // number of peers
 	completed  int64              // downloads that were completed
 	expired    time.Time          // of the last call of expire
+	relay      *order             // nil before the first report
 }
 
 type peer struct {
@@ -71,7 +77,15 @@ func NewTracker(cfg TrackerConfig) *Tracker {
 	if cfg.Settings == nil {
 		cfg.Settings = func() (time.Duration, int) { return 0, 0 }
 	}
-	return &Tracker{cfg: cfg, now: time.Now, torrents: map[string]*torrentPeers{}}
+	return &Tracker{cfg: cfg, now: time.Now, torrents: map[string]*torrentPeers{}, busy: func(netip.Addr) bool { return false }}
+}
+
+// SetBusy sets a function that reports whether the link of the head is busy with more urgent transfers than the download of a peer.
+// While the link is busy, the tracker starts no chain of nodes: new downloads wait.
+func (t *Tracker) SetBusy(busy func(peer netip.Addr) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.busy = busy
 }
 
 // ServeHTTP answers announce and scrape requests. As BEP 3 demands, the answer to a wrong request is a bencoded
@@ -113,6 +127,7 @@ type announcement struct {
 	stopped bool
 	want    int // maximum of peers in the answer
 	compact bool
+	report  *report // nil if the peer does not use the relay
 }
 
 func (t *Tracker) parseAnnounce(r *http.Request, maxWant int) (a announcement, err error) {
@@ -140,7 +155,23 @@ func (t *Tracker) parseAnnounce(r *http.Request, maxWant int) (a announcement, e
 		return a, errors.New("the address of the peer is unknown")
 	}
 	a.addr = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), uint16(port))
-	return a, nil
+	if q.Has("position") {
+		a.report, err = parseReport(q)
+	}
+	return a, err
+}
+
+// parseReport returns the state of a relay download, from the parameters of [Download.reportTo].
+func parseReport(q url.Values) (r *report, err error) {
+	r = &report{}
+	for name, to := range map[string]*int{"position": &r.position, "oldest": &r.oldest} {
+		if *to, err = strconv.Atoi(q.Get(name)); err != nil || *to < 0 || *to > maxValidPieces {
+			return nil, fmt.Errorf("%s %q is not the index of a piece", name, q.Get(name))
+		}
+	}
+	r.from, _ = netip.ParseAddrPort(q.Get("from"))
+	r.failed, _ = netip.ParseAddrPort(q.Get("failed"))
+	return r, nil
 }
 
 // hexHash returns an info hash of a request in hex.
@@ -178,30 +209,86 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 	var found []peer
 	if a.stopped {
 		s.remove(a.addr)
+		if s.relay != nil {
+			delete(s.relay.members, a.addr)
+		}
 	} else {
 		a.seen = now
 		s.put(a.peer)
 		found = append(t.self(r, a), s.choose(a)...)
 	}
-	return answer(a, interval, found), nil
+	out := answer(a, interval, found)
+	switch {
+	case a.report == nil:
+	case t.postpones(a, s):
+		out["wait"] = 1
+	default:
+		out["predecessors"] = t.predecessors(r, a, s)
+	}
+	return out, nil
 }
 
-// self returns this head as a peer if its swarm has the artifact. The IP address is the address on which the
-// request arrived, because the peer can certainly reach this address.
-func (t *Tracker) self(r *http.Request, a announcement) []peer {
-	if t.cfg.Swarm == nil || a.want == 0 || !t.cfg.Swarm.has(a.hash) {
+// postpones reports whether a node waits, because the link of the head is busy. A node that can join a chain does not wait.
+func (t *Tracker) postpones(a announcement, s *torrentPeers) bool {
+	isNew := a.report.position == 0 && !a.report.from.IsValid() && !a.report.failed.IsValid()
+	if !isNew || s.relay != nil && len(s.relay.members) > 0 || !t.busy(a.addr.Addr()) {
+		return false
+	}
+	d := t.cfg.Swarm.find(a.hash)
+	return d != nil && d.content.left() == 0 // without the artifact, the node must ask a different head
+}
+
+// predecessors returns the addresses from which a node receives the artifact by relay. Only a head with the complete
+// artifact assigns predecessors.
+func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers) []string {
+	own := t.own(r)
+	if _, isListed := s.peers[a.addr]; !isListed || !own.IsValid() {
 		return nil
 	}
-	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-	if !ok {
+	d := t.cfg.Swarm.find(a.hash)
+	if d == nil || d.content.left() > 0 {
 		return nil
+	}
+	if s.relay == nil {
+		s.relay = &order{pieces: d.desc.count(), members: map[netip.AddrPort]*member{}}
+	}
+	a.report.addr, a.report.id = a.addr, a.id
+	if t.cfg.Location != nil {
+		a.report.network, a.report.location = t.cfg.Location(a.addr.Addr())
+	}
+	for _, addr := range []*netip.AddrPort{&a.report.from, &a.report.failed} {
+		if *addr == own {
+			*addr = localHead
+		}
+	}
+	var out []string
+	for _, p := range s.relay.update(t.now(), *a.report) {
+		if p == localHead {
+			p = own
+		}
+		out = append(out, p.String())
+	}
+	return out
+}
+
+// own returns the address of the swarm of this head. The IP address is the address on which the request arrived, because
+// the peer can certainly reach this address.
+func (t *Tracker) own(r *http.Request) netip.AddrPort {
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	if t.cfg.Swarm == nil || !ok {
+		return netip.AddrPort{}
 	}
 	at, err := netip.ParseAddrPort(local.String())
 	if err != nil {
-		return nil
+		return netip.AddrPort{}
 	}
-	own := netip.AddrPortFrom(at.Addr().Unmap().WithZone(""), uint16(t.cfg.Swarm.Port()))
-	if own == a.addr {
+	return netip.AddrPortFrom(at.Addr().Unmap().WithZone(""), uint16(t.cfg.Swarm.Port()))
+}
+
+// self returns the local head as a peer if the swarm of the head has the artifact.
+func (t *Tracker) self(r *http.Request, a announcement) []peer {
+	own := t.own(r)
+	if !own.IsValid() || a.want == 0 || !t.cfg.Swarm.has(a.hash) || own == a.addr {
 		return nil
 	}
 	return []peer{{addr: own, id: t.cfg.Swarm.id}}

@@ -252,5 +252,5 @@ func credentials(t *testing.T, s, other *site.Site, host *lab.Host) {
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(foreign, ".luna", "other.pem"), text, 0o600))
 	_, err = h1.LunaFrom(ctx, host, foreign, "network", "list")
-	refused(t, err, 1, "of no cluster that the credentials are for")
+	refused(t, err, 1, "belongs to a cluster without a credential on this machine")
 }

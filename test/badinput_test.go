@@ -135,7 +135,7 @@ func TestInvalidInput(t *testing.T) {
 		{"join 10.30.255.254 --token hello", 1, "already a member"},
 		{"join 10.30.255.254", 2, "token"},
 		{"--server http://10.30.255.254 node list", 2, "is no address"},
-		{"--server unix:///nowhere node list", 1, "nobody listens on /nowhere"},
+		{"--server unix:///nowhere node list", 1, "no process listens on /nowhere"},
 		{"agent --name h9 --data-dir relative/../.. --bind nowhere", 78, "'nowhere' is no IP address"},
 		{"agent --config /nowhere", 78, "/nowhere"},
 	} {

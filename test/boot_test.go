@@ -140,7 +140,7 @@ func checkStages(t *testing.T, seen []stageRecord) {
 	t.Helper()
 	t.Logf("stages in luna node show: %v", seen)
 	order := []string{
-		"", "boot.request", "install.request", "install.prescript", "install.partscript", "install.download", "install.unpack",
+		"", "boot.address", "boot.request", "install.request", "install.prescript", "install.partscript", "install.download", "install.unpack",
 		"install.setnet", "install.postscript", "install.success",
 	}
 	at, between := -1, 0

@@ -132,8 +132,8 @@ func versionReplicates(t *testing.T, s *site.Site, version string, start time.Ti
 		t.Logf("%s: %d MiB on every head %.1f s after the start of packing", h.Name, o.Versions[0].Size>>20, time.Since(start).Seconds())
 	}
 	want := checksums(t, s.Heads[0])
-	if strings.Count(want, "\n") != 3 {
-		t.Errorf("want the artifacts kernel, initrd and root on h1, got\n%s", want)
+	if strings.Count(want, "\n") != 4 {
+		t.Errorf("want the artifacts kernel, initrd, small initrd and root on h1, got\n%s", want)
 	}
 	for _, h := range s.Heads[1:] {
 		if got := checksums(t, h); got != want {
@@ -178,7 +178,7 @@ func installOn(ctx context.Context, s *site.Site, n *lab.Node) (root string, err
 	if err := os.Mkdir(root, 0o755); err != nil {
 		return "", err
 	}
-	p, err := n.Install(booted, filepath.Join(s.Bin, "luna-install"), root, "--once", "--seed", "0")
+	p, err := n.Install(booted, filepath.Join(s.Bin, "luna-install"), root, "--once")
 	if err != nil {
 		return "", err
 	}

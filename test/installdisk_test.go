@@ -80,7 +80,7 @@ type installation struct {
 
 // failedCommand is the problem report for a command of biosPartscript. The command always fails
 // because the new partition table has no partitions to remove.
-const failedCommand = "partscript: line 2: parted /dev/sda -s 'rm 1; rm 2': exit 1"
+const failedCommand = "partscript: line 2: parted: exit 1"
 
 // TestInstallToDisk installs machines to disk and switches the power off right after the success.
 // The node must report the failed commands of the scripts. After a successful installation, the
@@ -104,9 +104,9 @@ func TestInstallToDisk(t *testing.T) {
 		1: {lab.BIOS, biosPartscript, []installation{
 			{readmePostscript, []string{
 				failedCommand,
-				"postscript: /bin/bash: line 1: /usr/sbin/grub2-mkconfig -o /boot/grub2/grub.cfg: exit 127",
-				"postscript: /bin/bash: line 1: /usr/sbin/grub2-install /dev/sda: exit 127",
-				`postscript: line 3: chroot /sysroot /bin/bash -c "/usr/sbin/grub2-mkconfig -o /boot/grub2/grub.cfg; /usr/sbin/grub2-install /dev/sda": exit 127`,
+				"postscript: /bin/bash: line 1: /usr/sbin/grub2-mkconfig: exit 127",
+				"postscript: /bin/bash: line 1: /usr/sbin/grub2-install: exit 127",
+				"postscript: line 3: chroot: exit 127",
 			}},
 			{biosPostscript, []string{failedCommand}},
 		}, []string{"/boot ext2 rw"}},

@@ -59,7 +59,7 @@ func TestFailingPostScript(t *testing.T) {
 				return err
 			}
 			root := filepath.Join(s.Lab.Dir(), n.Name()+"-root")
-			installers[i], err = n.Install(booted, filepath.Join(s.Bin, "luna-install"), root, "--scripts", "--seed", "0")
+			installers[i], err = n.Install(booted, filepath.Join(s.Bin, "luna-install"), root, "--scripts")
 			return err
 		})
 	}
@@ -96,7 +96,7 @@ func TestFailingPostScript(t *testing.T) {
 	}
 	waitForNodes(2*time.Minute, "every node waits after three failures", func(s status) bool {
 		return s.Stage == "install.postscript" && s.Failed && strings.Contains(s.Message, "waits after 3 failures") &&
-			len(s.Problems) == 2 && s.Problems[0] == "postscript: line 1: nonsense --now: exit 127"
+			len(s.Problems) == 2 && s.Problems[0] == "postscript: line 1: nonsense: exit 127"
 	})
 	script("--postscript", "true\n")
 	corrected := time.Now()

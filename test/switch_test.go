@@ -1,12 +1,9 @@
 package test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -18,15 +15,12 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestSwitchPorts boots unknown machines behind two switches with real forwarding tables. Each machine becomes the node of its
+// testSwitchPorts boots unknown machines behind two switches with real forwarding tables. Each machine becomes the node of its
 // port. The switch of the heads shows the machines on an uplink. The head that polls the switch of the machines fails. Later,
-// a machine moves to another port, and a new machine appears on the port of a node.
-func TestSwitchPorts(t *testing.T) {
-	s := newMesh(t, "ports", 3)
+// a machine moves to another port, and a new machine replaces the machine of a node.
+func testSwitchPorts(t *testing.T, s *site.Site) {
 	ctx := labtest.Context(t, 5*time.Minute)
-	_, err := s.ServeDHCP(ctx)
-	must(t, err)
-	_, err = s.Lab.Trunk(ctx, "lan", "rack")
+	_, err := s.Lab.Trunk(ctx, "lan", "rack")
 	must(t, err)
 	const user = "createUser luna SHA authentication AES encryption\nrouser luna priv\n"
 	for network, access := range map[string]string{"lan": "rocommunity secret\n", "rack": user} {
@@ -37,10 +31,6 @@ func TestSwitchPorts(t *testing.T) {
 	h := s.Heads[0]
 	luna(t, h, "switch", "add", "lan", "-N", "cluster", "-i", "10.30.254.1", "--read", "secret")
 	luna(t, h, "switch", "add", "rack", "-N", "cluster", "-i", "10.30.254.2", "--snmp_user", "luna", "--snmp_auth", "authentication", "--snmp_priv", "encryption")
-	tree := kernelTree(t, s.Lab)
-	must(t, os.WriteFile(filepath.Join(tree, "boot/initramfs-6.1.0.img"), []byte("an initrd\n"), 0o644))
-	addGroup(t, h, tree)
-	luna(t, h, "osimage", "pack", "compute", "--copy_boot")
 	const nodes = 4
 	luna(t, h, "node", "add", "-g", "compute", "-n", fmt.Sprintf("node[001-%03d]", nodes))
 	for i := range nodes {
@@ -79,33 +69,33 @@ func TestSwitchPorts(t *testing.T) {
 		t.Errorf("%d nodes are on their ports, want %d", n, nodes)
 	}
 
+	testForeignDHCP(ctx, t, h, first, nodeName(1), "m1.0")
+
 	// A machine on another port stays its node.
 	must(t, first.Cut(ctx))
 	_, err = boot(lab.NodeConfig{Name: "moved", MAC: first.MAC()}, 1)
 	must(t, err)
 
-	// A new machine on the port of a node is reported. The machine boots again and again until the end of the test.
-	luna(t, h, "node", "change", nodeName(2), "--port", "new.0")
-	waiting, stop := context.WithCancel(ctx)
-	var refused errgroup.Group
-	refused.Go(func() error {
-		n, err := s.Lab.Node(ctx, lab.NodeConfig{Name: "new", Network: "rack"})
-		if err == nil {
-			if _, err := n.Boot(waiting); err == nil {
-				return errors.New("the new machine has booted")
-			}
-		}
+	// The mainboard of a node was replaced. The new machine is reported, and boots after the administrator has allowed the
+	// replacement. All heads must run, because a stopped head could give the address to the old mainboard.
+	must(t, holder.Start(ctx))
+	must(t, s.Settle(ctx))
+	const replaced = nodes + 1
+	luna(t, h, "node", "add", "-g", "compute", "-n", nodeName(replaced))
+	luna(t, h, "node", "change", nodeName(replaced), "--mac", nodeMAC(replaced).String(), "--switch", "rack", "--port", "new.0")
+	booting.Go(func() error {
+		_, err := boot(lab.NodeConfig{Name: "new"}, replaced)
 		return err
 	})
 	must(t, site.Until(ctx, time.Minute, "the status contains the new machine", func() error {
 		out, err := h.Luna(ctx, "cluster", "status")
-		if err == nil && !strings.Contains(out, "port new.0: this is the port of node "+nodeName(2)) {
+		if err == nil && !strings.Contains(out, "port new.0: this is the port of node "+nodeName(replaced)) {
 			err = errors.New(out)
 		}
 		return err
 	}))
-	stop()
-	must(t, refused.Wait())
+	luna(t, h, "cluster", "change", "--replace_mac", "y")
+	must(t, booting.Wait())
 }
 
 // pollingHead returns the head that reads the tables of a switch.

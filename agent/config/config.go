@@ -30,16 +30,11 @@ type Config struct {
 	// source address of the join.
 	Bind netip.Addr
 
-	// APIPort serves people and heads (TLS), HTTPPort serves nodes. 0 means any free port.
-	APIPort, HTTPPort int
-	// RaftPort and GossipPort serve the remote heads. 0 means any free port.
-	RaftPort, GossipPort int
-	// TFTPPort and DHCPPort must be 69 and 67 for real firmware. -1 disables the service.
-	TFTPPort, DHCPPort int
-	// DNSPort is the UDP and TCP port of DNS. Clients use only port 53. -1 disables the service.
-	DNSPort int
-	// SwarmPortMin and SwarmPortMax are the range of the swarm's ports. 0 means any free port.
-	SwarmPortMin, SwarmPortMax int
+	PortSettings
+
+	// WebCert and WebKey are the files with a certificate of the site and its private key, in PEM. Browsers receive
+	// this certificate if they connect to a name in the certificate. Empty means the certificate of the cluster.
+	WebCert, WebKey string
 
 	// IPXEDirs are the directories with iPXE loaders. Empty means the directories of the distributions.
 	IPXEDirs []string
@@ -59,6 +54,20 @@ type Config struct {
 	TestSettings
 }
 
+// PortSettings are the ports of the local head.
+type PortSettings struct {
+	// APIPort serves people and heads (TLS), HTTPPort serves nodes. 0 means any free port.
+	APIPort, HTTPPort int
+	// RaftPort and GossipPort serve the remote heads. 0 means any free port.
+	RaftPort, GossipPort int
+	// TFTPPort and DHCPPort must be 69 and 67 for real firmware. -1 disables the service.
+	TFTPPort, DHCPPort int
+	// DNSPort is the UDP and TCP port of DNS. Clients use only port 53. -1 disables the service.
+	DNSPort int
+	// SwarmPortMin and SwarmPortMax are the range of the swarm's ports. 0 means any free port.
+	SwarmPortMin, SwarmPortMax int
+}
+
 // TestSettings are settings that only tests change.
 type TestSettings struct {
 	// Now is the clock of the machine. Nil means time.Now.
@@ -71,8 +80,10 @@ type TestSettings struct {
 func Defaults() Config {
 	return Config{
 		DataDir: "/var/lib/luna", Socket: "/run/luna/luna.sock",
-		APIPort: 7051, HTTPPort: 7050, RaftPort: 8300, GossipPort: 7946,
-		TFTPPort: 69, DHCPPort: 67, DNSPort: 53, SwarmPortMin: 7052, SwarmPortMax: 7200,
+		PortSettings: PortSettings{
+			APIPort: 7051, HTTPPort: 7050, RaftPort: 8300, GossipPort: 7946,
+			TFTPPort: 69, DHCPPort: 67, DNSPort: 53, SwarmPortMin: 7052, SwarmPortMax: 7200,
+		},
 		Installer: "/usr/lib/luna/luna-install",
 	}
 }
@@ -87,6 +98,9 @@ func (c *Config) Complete() error {
 	}
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if len(c.IPXEDirs) == 0 {
+		c.IPXEDirs = []string{"/usr/lib/ipxe", "/usr/share/ipxe", "/boot"}
 	}
 	return c.Validate()
 }
@@ -150,6 +164,9 @@ func (c *Config) Check() (all []Wrong) {
 	}
 	if len(c.Socket) > 107 {
 		wrong("socket", "'%s' is longer than the 107 bytes that the kernel allows", c.Socket)
+	}
+	if (c.WebCert == "") != (c.WebKey == "") {
+		conflict("web-cert", "web-key", "web-cert and web-key must be set together")
 	}
 	taken := map[int]string{}
 	for _, p := range []struct {

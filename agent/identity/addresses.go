@@ -35,6 +35,24 @@ func LocalAddresses(self netip.Addr) []netip.Prefix {
 	return slices.Compact(found)
 }
 
+// Interfaces returns the network interface of each address of the machine. Interfaces that are down are left out.
+func Interfaces() map[netip.Addr]net.Interface {
+	found := map[netip.Addr]net.Interface{}
+	interfaces, _ := net.Interfaces() // empty after an error
+	for _, i := range interfaces {
+		addrs, err := i.Addrs()
+		if err != nil || i.Flags&net.FlagUp == 0 {
+			continue
+		}
+		for _, a := range addrs {
+			if p, err := netip.ParsePrefix(a.String()); err == nil {
+				found[p.Addr().Unmap()] = i
+			}
+		}
+	}
+	return found
+}
+
 // FirstAddress returns the address of the machine for the remote heads: the frontend address if local, else an
 // address in the same network, else the first IPv4 address.
 func FirstAddress(frontend netip.Addr) netip.Addr {

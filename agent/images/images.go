@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,15 +49,18 @@ func New(m *mesh.Mesh, checker *checks.Checker) (*Images, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the swarm: %w", err)
 	}
-	i.tracker = swarm.NewTracker(swarm.TrackerConfig{Known: i.isTracked, Swarm: i.swarm, Settings: i.trackerSettings})
+	i.tracker = swarm.NewTracker(swarm.TrackerConfig{Known: i.isTracked, Swarm: i.swarm, Settings: i.trackerSettings, Location: i.location})
 	return i, nil
 }
 
 // RunSwarm runs the swarm until ctx ends.
 func (i *Images) RunSwarm(ctx context.Context) error { return i.swarm.Run(ctx) }
 
+// Sent returns the number of bytes that the swarm has sent since the start.
+func (i *Images) Sent() int64 { return i.swarm.Sent() }
+
 // Tracker returns the tracker for nodes.
-func (i *Images) Tracker() http.Handler { return i.tracker }
+func (i *Images) Tracker() *swarm.Tracker { return i.tracker }
 
 // Path returns the file of an artifact, and whether the local head has the artifact.
 func (i *Images) Path(sha256 string) (string, bool) { return i.store.Path(sha256), i.store.Has(sha256) }
@@ -133,6 +136,30 @@ func (i *Images) authorization() string {
 func (i *Images) isTracked(infoHash string) bool {
 	_, ok := i.tracked.Load(infoHash)
 	return ok
+}
+
+// location returns the network and the switch of the node with this address. For a node without a switch, the place is the
+// first tag that begins with "rack", or "".
+func (i *Images) location(a netip.Addr) (network, place string) {
+	inv := i.mesh.View()
+	if n, ok := inv.NetworkOf(a); ok {
+		network = n.Name
+	}
+	owner, ok := inv.Owner(a)
+	if !ok || owner.Type != inventory.OwnerNode {
+		return network, ""
+	}
+	node, ok := inv.NodeByID(owner.ID)
+	if !ok {
+		return network, ""
+	}
+	if s, ok := inv.SwitchByID(node.Switch); ok {
+		return network, s.Name
+	}
+	if i := slices.IndexFunc(node.Tags, func(tag string) bool { return strings.HasPrefix(tag, "rack") }); i >= 0 {
+		place = node.Tags[i]
+	}
+	return network, place
 }
 
 // trackerSettings returns the settings of the tracker. The default interval of Luna 1.2 means the default of

@@ -256,7 +256,7 @@ func (k *keeper) findLost(ctx context.Context, v *inventory.ImageVersion) error 
 	if len(lost) == 0 || !here {
 		return nil
 	}
-	k.warn(v, fmt.Errorf("%s: being fetched anew", strings.Join(reasons, ", ")))
+	k.warn(v, fmt.Errorf("%s: the head downloads the files again", strings.Join(reasons, ", ")))
 	if err := k.recordHolder(ctx, v.ID, false); err != nil {
 		k.mesh.Log.Warn("loss of an image version not recorded yet", "image", v.ID, "err", err)
 		return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/swarm"
 )
 
@@ -141,7 +142,7 @@ func (p *packer) reuse(r api.PackRequest) error {
 func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	v := inventory.ImageVersion{Created: time.Now().UTC(), KernVer: p.kernel.Version}
 	if old := p.oldBoot; old != nil {
-		v.Kernel, v.Initrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.TokenInInitrd
+		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
 	} else if err := p.packBoot(ctx, &v); err != nil {
 		return v, err
 	}
@@ -150,7 +151,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	} else if err := p.packTree(ctx, &v); err != nil {
 		return v, err
 	}
-	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256}, "\n")))
+	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n")))
 	v.ID = hex.EncodeToString(id[:8])
 	return v, nil
 }
@@ -166,7 +167,17 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 	}
 	v.TokenInInitrd = true
 	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
-	v.Initrd, err = p.buildInitrd(ctx, initrd)
+	if v.Initrd, err = p.buildInitrd(ctx, initrd); err != nil {
+		return err
+	}
+	added, _ := split(p.osimage.DracutModules)
+	if slices.ContainsFunc(added, func(module string) bool { return module != "luna" }) {
+		return nil // the hooks of these modules run only in the complete initrd
+	}
+	if v.SmallInitrd, err = p.buildSmallInitrd(ctx, initrd+"-small"); err != nil && ctx.Err() == nil && !errors.Is(err, unix.ENOSPC) {
+		p.warn("nodes download the complete initrd, because the small initrd cannot be built: " + err.Error())
+		return nil
+	}
 	return err
 }
 
@@ -216,6 +227,17 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 	return p.file(ctx, out, name)
 }
 
+// buildSmallInitrd builds the small initrd in the store.
+func (p *packer) buildSmallInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
+	_, omitDrivers := split(p.osimage.KernModules)
+	return p.add(ctx, name, func(w io.Writer) error {
+		return smallinitrd.Build(smallinitrd.Spec{
+			Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.mesh.Config.Installer, CA: p.mesh.Keys.File.Get().CA,
+			Zstd: image.ReadsZstd(p.osimage.Path, p.kernel), OmitDrivers: omitDrivers,
+		}, w)
+	})
+}
+
 // treeInitrd copies the initrd of the tree into the store.
 func (p *packer) treeInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
 	path, err := image.OwnInitrd(p.osimage.Path, p.kernel.Version)
@@ -252,13 +274,21 @@ func (p *packer) file(ctx context.Context, path, name string) (inventory.Artifac
 		return inventory.Artifact{}, err
 	}
 	defer from.Close()
+	return p.add(ctx, name, func(w io.Writer) error {
+		_, err := io.Copy(w, from)
+		return err
+	})
+}
+
+// add stores the data that write writes, and describes the new artifact.
+func (p *packer) add(ctx context.Context, name string, write func(io.Writer) error) (inventory.Artifact, error) {
 	draft, err := p.store.Create()
 	if err != nil {
 		return inventory.Artifact{}, err
 	}
 	defer p.store.Discard(draft) //nolint:errcheck // does nothing after Commit; before it, the first error counts
 	sum := ""
-	if _, err = io.Copy(draft, from); err == nil {
+	if err = write(draft); err == nil {
 		sum, err = p.store.Commit(ctx, draft)
 	}
 	if err != nil {

@@ -145,7 +145,7 @@ func ends(inv *inventory.Inventory) (list []time.Time) {
 // appliedByAll returns the highest log index applied by every head, except witnesses. A head reports only log
 // entries safe against a power cut. For a silent head, the last report counts.
 func (c *clock) appliedByAll(ctx context.Context, inv *inventory.Inventory) uint64 {
-	answers := c.mesh.AskOthers(ctx)
+	answers := c.mesh.AskAll(ctx)
 	lowest := min(c.mesh.Peer.SyncApplied(), inv.Index) // inv may lack heads that have joined later
 	for h := range inv.Heads() {
 		if h.Name == c.mesh.Name || h.Witness {

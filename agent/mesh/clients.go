@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"net"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -10,6 +9,7 @@ import (
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/netguard"
 )
 
 // clients has an API client for each remote head.
@@ -33,7 +33,7 @@ func (c *clients) of(h *inventory.Head) *api.Client {
 	t.ServerName = h.Name
 	client := &api.Client{Base: base, HTTP: &http.Client{Transport: &http.Transport{
 		TLSClientConfig: t, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
-		DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
+		DialContext:         netguard.Dialer(time.Second).DialContext,
 		TLSHandshakeTimeout: 2 * time.Second, ResponseHeaderTimeout: 15 * time.Second,
 	}}}
 	if c.open == nil {

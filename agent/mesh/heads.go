@@ -60,39 +60,54 @@ func (m *Mesh) StatusOf(ctx context.Context, h *inventory.Head) (api.HeadStatus,
 	return m.ClientOf(h).Self(ctx)
 }
 
-// AskAll returns the status of each responsive head, including the local head.
-func (m *Mesh) AskAll(ctx context.Context) map[string]api.HeadStatus {
-	answers := m.AskOthers(ctx)
-	answers[m.Name] = m.Status()
-	return answers
-}
-
-// AskOthers asks the remote live heads for their status, concurrently. Heads without an answer in time are
-// missing in the result.
-func (m *Mesh) AskOthers(ctx context.Context) map[string]api.HeadStatus {
-	alive := m.Alive()
+// AskHeads calls ask for each live head, including the local head, concurrently. AskHeads returns the answers by the name of the
+// head. Heads with an error are missing in the result.
+func AskHeads[T any](m *Mesh, ask func(*inventory.Head) (T, error)) map[string]T {
 	var (
 		mu      sync.Mutex
 		wg      sync.WaitGroup
-		answers = map[string]api.HeadStatus{}
+		alive   = m.Alive()
+		answers = map[string]T{}
 	)
 	for h := range m.View().Heads() {
-		if h.Name == m.Name || !alive[h.Name] {
+		if !alive[h.Name] {
 			continue
 		}
 		wg.Go(func() {
-			asked := m.Config.Now()
-			s, err := m.StatusOf(ctx, h)
+			answer, err := ask(h)
 			if err != nil {
+				m.Log.Debug("no answer from a head", "head", h.Name, "err", err)
 				return
 			}
-			m.Clocks.measure(h.Name, asked, m.Config.Now(), s.Time)
 			mu.Lock()
-			answers[h.Name] = s
-			mu.Unlock()
+			defer mu.Unlock()
+			answers[h.Name] = answer
 		})
 	}
 	wg.Wait()
+	return answers
+}
+
+// AskAll returns the status of each responsive head, including the local head, and measures the clocks of the remote heads.
+func (m *Mesh) AskAll(ctx context.Context) map[string]api.HeadStatus {
+	return AskHeads(m, func(h *inventory.Head) (api.HeadStatus, error) {
+		asked := m.Config.Now()
+		s, err := m.StatusOf(ctx, h)
+		if err == nil && h.Name != m.Name {
+			m.Clocks.measure(h.Name, asked, m.Config.Now(), s.Time)
+		}
+		return s, err
+	})
+}
+
+// LastAnswers returns the status of each responsive head without a request to remote heads. The status of a remote head is up
+// to clockInterval old.
+func (m *Mesh) LastAnswers() map[string]api.HeadStatus {
+	answers := map[string]api.HeadStatus{}
+	if last := m.answers.Load(); last != nil {
+		maps.Copy(answers, *last)
+	}
+	answers[m.Name] = m.Status()
 	return answers
 }
 

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clustervision/luna/agent/config"
@@ -40,6 +41,7 @@ type Mesh struct {
 	clients *clients
 	head    inventory.Head          // the part of this head's entry that does not change
 	status  []func(*api.HeadStatus) // see ReportStatus
+	answers atomic.Pointer[map[string]api.HeadStatus]
 }
 
 // Options are the arguments of New.
@@ -140,7 +142,8 @@ func (m *Mesh) Run(ctx context.Context) error {
 	parts.Go(func() { m.watchDisk(ctx) })
 	parts.Go(func() {
 		for ok := true; ok; ok = Sleep(ctx, clockInterval) {
-			m.AskOthers(ctx) // measures the clocks
+			answers := m.AskAll(ctx) // also measures the clocks
+			m.answers.Store(&answers)
 		}
 	})
 	parts.Wait()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
@@ -16,8 +17,30 @@ func (s *Server) openDHCP(device string, addr netip.Addr) (runner, error) {
 	return dhcp.New(dhcp.Config{
 		Device: device, Address: addr, Self: s.mesh.Name, View: s.mesh.View, Live: s.mesh.Serves,
 		Answers: s.dhcpDuty, Lease: s.leases.commit, LeaseTime: mesh.LeaseTime, Loaders: s.loaders.installed, Logger: s.mesh.Log,
-		FirstScript: s.firstScriptByTFTP(), Unbootable: s.loaders.report, Unknown: s.unknown.add,
+		FirstScript: s.firstScriptByTFTP(), Unbootable: s.loaders.report, Observe: s.observeDHCP, Count: s.metrics.CountDHCP,
 	})
+}
+
+// observeDHCP records a DHCP request. The first accepted address of a firmware begins the boot of a node, also if a foreign DHCP
+// server has offered the address. The requests of running nodes are recorded only if there is a problem.
+func (s *Server) observeDHCP(o dhcp.Observation) {
+	e := api.Event{
+		Type: api.EventDHCP, MAC: o.Machine.MAC, Network: o.Network, Address: o.Address, Accepted: o.Accepted,
+		Firmware: o.Machine.Describe(), File: o.File, Failed: o.Problem != "", Message: o.Problem,
+	}
+	note := ""
+	if o.Foreign.IsValid() {
+		e.Type, e.Server = api.EventForeign, o.Foreign
+		note = "the machine has accepted the address of a foreign DHCP server: " + o.Foreign.String()
+		s.foreign.add(o.Foreign, o.Network, o.Machine.MAC)
+	}
+	if o.Node != nil && e.Firmware == "" && !e.Failed && e.Type == api.EventDHCP {
+		return
+	}
+	awake := s.events.Add(e)
+	if o.Node != nil && (o.Accepted || o.Foreign.IsValid()) && e.Firmware != "" {
+		s.reports.address(o.Node, o.Machine.Firmware, awake, note)
+	}
 }
 
 // dhcpDuty returns the machines to answer on a network now.

@@ -4,9 +4,9 @@ package nodes
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,8 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/images"
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/metrics"
+	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
@@ -32,12 +35,15 @@ type Server struct {
 	mesh    *mesh.Mesh
 	images  *images.Images
 	http    ServeFunc
-	assign  AssignFunc
+	ports   SwitchPorts
 	loaders loaders
 	reports *reports
 	leases  leases
-	unknown machines
+	foreign *foreignServers
+	events  *observe.Observer
 	dns     *dns.Server
+	queue   boot.Queue
+	metrics *metrics.Registry
 
 	starting  atomic.Int64 // services that have not tried to open their port yet
 	transfers atomic.Int64 // requests for files that are being answered
@@ -46,18 +52,31 @@ type Server struct {
 // ServeFunc serves HTTP on a listener until ctx ends.
 type ServeFunc func(context.Context, *netguard.Listener, http.Handler) error
 
-// AssignFunc assigns the MAC address of an unknown machine to the node of its switch port, if there is one.
-type AssignFunc func(context.Context, inventory.MAC) bool
+// SwitchPorts finds the switch ports of machines.
+type SwitchPorts interface {
+	// Assign assigns the MAC address of an unknown machine to the node of its switch port, and reports whether there is a
+	// node.
+	Assign(ctx context.Context, mac inventory.MAC) bool
+	// Locate sets the switch ports of the machines.
+	Locate(ctx context.Context, machines []api.Machine)
+}
 
 // New returns a Server. The Server calls serve for each HTTP port.
-func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, assign AssignFunc, serve ServeFunc) *Server {
+func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts, events *observe.Observer, counters *metrics.Registry, serve ServeFunc) *Server {
 	s := &Server{
-		mesh: m, images: i, http: serve, assign: assign, loaders: loaders{log: m.Log}, reports: newReports(m, logins),
-		leases: leases{mesh: m, pending: map[inventory.ID]int{}}, dns: newDNS(m),
+		mesh: m, images: i, http: serve, ports: ports, loaders: loaders{log: m.Log}, reports: newReports(m, logins, counters), metrics: counters,
+		leases: leases{mesh: m, pending: map[inventory.ID]int{}}, dns: newDNS(m), foreign: newForeignServers(), events: events,
 	}
+	isHead := mesh.IsHead(m.View)
+	i.Tracker().SetBusy(func(peer netip.Addr) bool { return !isHead(peer) && s.queue.Busy() }) // kernels before images
 	m.ReportStatus(func(h *api.HeadStatus) {
-		h.Transfers, h.Progress, h.Machines = int(s.transfers.Load()), s.reports.progress(), s.unknown.list()
-		h.Warnings = append(h.Warnings, s.loaders.warnings()...)
+		h.Transfers, h.Progress = int(s.transfers.Load()), s.reports.progress()
+		for node, waiting := range s.queue.Waiting() {
+			h.Progress[node] = api.Progress{Queued: waiting.Seconds()}
+		}
+		foreign := s.foreign.warnings(m.View())
+		s.metrics.ForeignServers.Store(int64(len(foreign)))
+		h.Warnings = slices.Concat(h.Warnings, s.loaders.warnings(), foreign)
 	})
 	return s
 }
@@ -72,21 +91,24 @@ func (s *Server) Busy() bool { return len(s.reports.progress()) >= 4 }
 func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	h := boot.NewHandler(boot.HandlerConfig{
 		View: s.mesh.View, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
-		Files: s.images.Path, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
-		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.assign, Report: s.reports.handle, Logger: s.mesh.Log,
+		Files: s.images.Path, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
+		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, Report: s.reports.handle, Logger: s.mesh.Log,
 	})
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
+	all.Go(func() error { return observe.Ping(ctx, s.mesh, s.reports.up) })
 	all.Go(func() error { return s.reports.stages.Run(ctx, s.mesh.Log, s.reports.store) })
 	all.Go(func() error { return s.followNetworks(ctx, h) })
+	all.Go(func() error { return s.foreign.run(ctx, s.mesh, s.ports) })
 	if s.mesh.Config.DNSPort >= 0 {
 		all.Go(func() error { return s.dns.Run(ctx) })
 	}
 	return all.Wait()
 }
 
-// counted counts the open requests for files, because a drain waits for the requests.
+// counted counts the open requests for files, because a drain waits for the requests. counted also records the requests.
 func (s *Server) counted(h http.Handler) http.Handler {
+	h = s.events.WatchHTTP(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/artifacts/") || strings.HasPrefix(r.URL.Path, "/boot/") {
 			s.transfers.Add(1)
@@ -105,11 +127,7 @@ func (s *Server) bindMAC(ctx context.Context, node string, mac inventory.MAC, fr
 
 // findLoaders looks for the installed iPXE loaders.
 func (s *Server) findLoaders() {
-	dirs := s.mesh.Config.IPXEDirs
-	if len(dirs) == 0 {
-		dirs = boot.LoaderDirs()
-	}
-	err := s.loaders.search(dirs)
+	err := s.loaders.search(s.mesh.Config.IPXEDirs)
 	if s.mesh.Warnings.Set("loaders", err) && err != nil {
 		s.mesh.Log.Warn("no iPXE loader: only machines with iPXE in their firmware can boot", "err", err)
 	}
@@ -229,7 +247,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 	served := map[device]bool{}
 	self := s.mesh.Describe()
 	s.addDNS(wanted, self.Addresses)
-	devices := devicesByAddress()
+	interfaces := identity.Interfaces()
 	for n := range s.mesh.View().Networks() {
 		addr, on := self.AddressIn(n.Prefix)
 		if !on && n.ServesDHCP() && n.IsRouted(s.mesh.View()) {
@@ -258,7 +276,8 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 				})
 			}
 		}
-		d, ok := devices[addr]
+		i, ok := interfaces[addr]
+		d := device{i.Name, i.Index}
 		if cfg.DHCPPort < 0 || !ok || served[d] {
 			continue
 		}
@@ -270,28 +289,10 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 
 func (s *Server) openTFTP(h *boot.Handler, addr netip.Addr, answers func() bool) (runner, error) {
 	return tftp.New(tftp.Config{
-		Addr: netip.AddrPortFrom(addr, uint16(s.mesh.Config.TFTPPort)).String(), Open: h.OpenTFTP, Answers: answers, Logger: s.mesh.Log,
+		Addr: netip.AddrPortFrom(addr, uint16(s.mesh.Config.TFTPPort)).String(), Open: s.events.WatchTFTP(h.OpenTFTP), Answers: answers, Logger: s.mesh.Log,
 	})
 }
 
 // firstScriptByTFTP reports whether iPXE gets the first script by a TFTP broadcast. iPXE supports broadcasts
 // only on the standard port.
 func (s *Server) firstScriptByTFTP() bool { return s.mesh.Config.TFTPPort == 69 }
-
-// devicesByAddress returns the network device of each address of the machine.
-func devicesByAddress() map[netip.Addr]device {
-	devices := map[netip.Addr]device{}
-	interfaces, _ := net.Interfaces() // empty after an error
-	for _, i := range interfaces {
-		addrs, err := i.Addrs()
-		if err != nil || i.Flags&net.FlagUp == 0 {
-			continue
-		}
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				devices[p.Addr().Unmap()] = device{i.Name, i.Index}
-			}
-		}
-	}
-	return devices
-}

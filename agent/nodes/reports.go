@@ -1,12 +1,14 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/metrics"
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
@@ -21,6 +23,14 @@ const (
 	storeTimeout = 3 * time.Second
 	// progressTimeout is the lifetime of the last percentage of a download.
 	progressTimeout = 30 * time.Second
+	// reportTimeout is the time in which a report must reach the inventory. After a longer time without a leader, the node may have
+	// booted again from a different head.
+	reportTimeout = 10 * time.Minute
+	// stageDelay is the time to collect stages for a command. StageAddress has the shorter delay mesh.Urgent, so that the inventory
+	// receives StageAddress before the next stages, which other heads may report.
+	stageDelay = time.Second
+	// maxStages is the number of stages of a node in a command.
+	maxStages = 20
 )
 
 // reports handles the reports of nodes. Stages of the boot go into the inventory. The progress of downloads
@@ -28,7 +38,8 @@ const (
 type reports struct {
 	mesh   *mesh.Mesh
 	logins *power.Logins
-	stages *mesh.Batch[inventory.Status]
+	boots  *metrics.Registry               // counts the boots
+	stages *mesh.Batch[[]inventory.Status] // in the order of their arrival
 
 	mu      sync.Mutex
 	percent map[string]percent // by node
@@ -39,16 +50,28 @@ type percent struct {
 	at    time.Time
 }
 
-func newReports(m *mesh.Mesh, logins *power.Logins) *reports {
-	return &reports{mesh: m, logins: logins, stages: mesh.NewBatch("reports", merge), percent: map[string]percent{}}
+func newReports(m *mesh.Mesh, logins *power.Logins, boots *metrics.Registry) *reports {
+	return &reports{mesh: m, logins: logins, boots: boots, stages: mesh.NewBatch("reports", merge), percent: map[string]percent{}}
 }
 
-// merge combines two reports of the same node.
-func merge(older, newer inventory.Status) inventory.Status {
-	if newer.Before(older) {
-		return older
+// merge appends the newer stages of a node. A repeated stage keeps the time of its first report.
+func merge(older, newer []inventory.Status) []inventory.Status {
+	all := slices.Clone(older)
+	for _, s := range newer {
+		last := &all[len(all)-1]
+		switch {
+		case s.Before(*last):
+		case s.Stage == last.Stage && s.Failed == last.Failed, len(all) == maxStages:
+			began := last.Time
+			*last = s.Replacing(*last)
+			if !began.IsZero() { // of a report, not of a ping
+				last.Time = began
+			}
+		default:
+			all = append(all, s)
+		}
 	}
-	return newer.Replacing(older)
+	return all
 }
 
 // handle takes the report of a node. At the end of an installation, handle returns after the inventory of
@@ -70,13 +93,13 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 	now := time.Now().UTC()
 	s := inventory.Status{
 		Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
-		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots,
+		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots, CompleteInitrd: report.CompleteInitrd,
 	}
 	if report.BMC != nil {
 		r.logins.Add(n, *report.BMC)
 	}
 	if known, ok := r.mesh.View().Status(n.ID); ok {
-		s = s.Replacing(*known)
+		problems := s.Replacing(*known).Problems
 		same := s.Stage == known.Stage && s.Failed == known.Failed && s.Version == known.Version
 		switch {
 		case same && s.Stage == boot.StageDownload && !s.Failed:
@@ -84,7 +107,9 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 			return
 		case s.Run != "" && s.Run == known.Run && s.Number == known.Number:
 			return // a waiting node repeats its last report
-		case same && s.Run == known.Run && s.Message == known.Message && slices.Equal(s.Problems, known.Problems) && r.mesh.Clocks.Now().Sub(known.Time).Abs() < repeatTimeout:
+		case same && s.Failed && s.Run == "" && s.Message == known.Message:
+			return // the boot menu asks again until the node can boot
+		case same && s.Run == known.Run && s.Message == known.Message && slices.Equal(problems, known.Problems) && r.mesh.Clocks.Now().Sub(known.Time).Abs() < repeatTimeout:
 			return
 		}
 	}
@@ -98,7 +123,38 @@ func (r *reports) add(node string, s inventory.Status, percent float64) {
 	if s.Stage == boot.StageDownload {
 		r.setPercent(node, percent, s.Time)
 	}
-	r.stages.Add(node, s)
+	delay := stageDelay
+	if s.FinishedBoots > 0 {
+		delay = mesh.Urgent // the node waits
+	}
+	r.stages.Add(node, []inventory.Status{s}, delay)
+}
+
+// address records that the firmware of a node has received its address. awake is the time of the first DHCP request of
+// the machine after a long pause. The note describes a problem, or is empty.
+func (r *reports) address(n *inventory.Node, firmware boot.Firmware, awake time.Time, note string) {
+	known, ok := r.mesh.View().Status(n.ID)
+	if !ok || beginsBoot(known, firmware, awake) {
+		s := inventory.Status{Stage: inventory.StageAddress, Time: time.Now().UTC(), Head: r.mesh.Name, Message: note}
+		r.stages.Add(n.Name, []inventory.Status{s}, mesh.Urgent)
+	}
+}
+
+// beginsBoot reports whether a DHCP request belongs to a new boot. A machine sends further requests in the same boot if its
+// firmware loads iPXE, if iPXE loads a different iPXE, and if the firmware or the boot menu repeats its attempts.
+func beginsBoot(known *inventory.Status, firmware boot.Firmware, awake time.Time) bool {
+	switch {
+	case known.Stage == inventory.StageAddress:
+		return awake.After(known.Time)
+	case firmware == boot.IPXE && known.Stage == boot.StageBootRequest && known.Failed:
+		return false // the boot menu asks again until the node can boot
+	}
+	return true
+}
+
+// up records that the operating system of a node answers pings, or no longer.
+func (r *reports) up(node string, up bool) {
+	r.stages.Add(node, []inventory.Status{{Up: up, UpSince: time.Now().UTC()}}, stageDelay)
 }
 
 func (r *reports) setPercent(node string, p float64, at time.Time) {
@@ -124,16 +180,35 @@ func (r *reports) progress() map[string]api.Progress {
 }
 
 // store records a batch of stages in the inventory.
-func (r *reports) store(ctx context.Context, stages map[string]inventory.Status) error {
+func (r *reports) store(ctx context.Context, stages map[string][]inventory.Status) error {
 	c := inventory.RecordStatus{}
-	for node, s := range stages {
-		// After a pause of the agent, the observations from before are old. The reports of an installer have
-		// numbers, and the inventory sorts them.
-		if s.Run != "" || !s.Time.Before(r.mesh.Monitor.Started()) {
-			s.Time = r.mesh.Clocks.Now().Add(-time.Since(s.Time)).UTC()
+	clusterTime := func(t time.Time) time.Time { return r.mesh.Clocks.Now().Add(-time.Since(t)).UTC() }
+	for node, list := range stages {
+		for _, s := range list {
+			// After a pause of the agent, the observations from before are old. The reports of an installer have
+			// numbers, and the inventory sorts them.
+			observed := cmp.Or(s.Time, s.UpSince)
+			if s.Run == "" && observed.Before(r.mesh.Monitor.Started()) {
+				continue
+			}
+			if s.Run != "" && s.FinishedBoots == 0 && time.Since(observed) > reportTimeout {
+				continue
+			}
+			if s.Stage == "" {
+				s.UpSince = clusterTime(s.UpSince)
+			} else {
+				s.Time = clusterTime(s.Time)
+			}
 			c.Statuses = append(c.Statuses, inventory.NodeStatus{Name: node, Status: s})
 		}
 	}
-	_, err := r.mesh.Propose(ctx, r.mesh.Self(), c)
-	return err
+	if len(c.Statuses) == 0 {
+		return nil
+	}
+	before := r.mesh.View()
+	if _, err := r.mesh.Propose(ctx, r.mesh.Self(), c); err != nil {
+		return err
+	}
+	r.boots.CountBoots(before, r.mesh.View(), c.Statuses)
+	return nil
 }

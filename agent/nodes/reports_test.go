@@ -1,31 +1,90 @@
 package nodes
 
 import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
 )
 
-// TestMergeReports: a report without problems keeps the problems of the same boot, and a new boot starts without problems.
+// TestMergeReports: a batch keeps all stages of a node in their order, each with the time of its first report.
 func TestMergeReports(t *testing.T) {
-	failed := inventory.Status{Stage: boot.StageSuccess, Run: "first", Number: 9, Problems: []string{"BMC: no answer"}}
-	if s := merge(failed, inventory.Status{Stage: "job.ready"}); s.Stage != "job.ready" || len(s.Problems) != 1 {
-		t.Errorf("a later report of the same boot: %+v", s)
+	at := func(second int) time.Time { return time.Unix(int64(second), 0) }
+	var all []inventory.Status
+	for i, s := range []inventory.Status{
+		{Stage: inventory.StageAddress},
+		{Stage: inventory.StageAddress}, // the request of iPXE
+		{Stage: boot.StageBootRequest},
+		{Stage: boot.StageRequest, Run: "first", Number: 1, Problems: []string{"BMC: no answer"}},
+		{Stage: boot.StageSuccess, Run: "first", Number: 9, FinishedBoots: 3},
+		{Stage: boot.StageUnpack, Run: "first", Number: 5}, // late
+		{Up: true, UpSince: at(6)},
+		{Up: false, UpSince: at(7)},
+	} {
+		if s.Time = at(i); s.Stage == "" {
+			s.Time = time.Time{}
+		}
+		if all == nil {
+			all = []inventory.Status{s}
+			continue
+		}
+		all = merge(all, []inventory.Status{s})
 	}
-	if s := merge(failed, inventory.Status{Stage: boot.StageUnpack, Run: "first", Number: 5}); s.Stage != boot.StageSuccess {
-		t.Errorf("an old report that arrives late: %+v", s)
+	want := []string{"boot.address 0", "boot.request 2", "install.request 3", "install.success 4", " 7"}
+	var got []string
+	for _, s := range all {
+		got = append(got, fmt.Sprint(s.Stage, " ", cmp.Or(s.Time, s.UpSince).Unix()))
 	}
-	if s := merge(failed, inventory.Status{Stage: boot.StageBootRequest}); len(s.Problems) != 0 {
-		t.Errorf("the first report of the next boot: %+v", s)
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for i := range 3 * maxStages {
+		all = merge(all, []inventory.Status{{Stage: fmt.Sprint("job.", i), Time: at(i)}})
+	}
+	if last := all[len(all)-1]; len(all) != maxStages || last.Stage != fmt.Sprint("job.", 3*maxStages-1) {
+		t.Errorf("%d stages, the last is %s", len(all), last.Stage)
+	}
+}
+
+// TestBeginsBoot: a firmware that repeats its requests, and iPXE after the firmware, stay in the same boot.
+func TestBeginsBoot(t *testing.T) {
+	now := time.Now()
+	for name, test := range map[string]struct {
+		known    inventory.Status
+		firmware boot.Firmware
+		awake    time.Duration // since the last report
+		want     bool
+	}{
+		"after an installation":               {inventory.Status{Stage: boot.StageSuccess}, boot.PXE, time.Hour, true},
+		"the firmware repeats its request":    {inventory.Status{Stage: inventory.StageAddress}, boot.PXE, -time.Minute, false},
+		"iPXE after the firmware":             {inventory.Status{Stage: inventory.StageAddress}, boot.IPXE, -time.Second, false},
+		"switched on a day later":             {inventory.Status{Stage: inventory.StageAddress}, boot.PXE, 24 * time.Hour, true},
+		"the kernel has crashed":              {inventory.Status{Stage: boot.StageBootRequest}, boot.PXE, -time.Minute, true},
+		"the kernel has crashed, iPXE in ROM": {inventory.Status{Stage: boot.StageBootRequest}, boot.IPXE, -time.Minute, true},
+		"the boot menu asks again":            {inventory.Status{Stage: boot.StageBootRequest, Failed: true}, boot.IPXE, -time.Minute, false},
+	} {
+		test.known.Time = now
+		if got := beginsBoot(&test.known, test.firmware, now.Add(test.awake)); got != test.want {
+			t.Errorf("%s: %t", name, got)
+		}
 	}
 }
 
 // TestPercentAfterTheDownload: people see the end of the download until the next stage is in the inventory.
 func TestPercentAfterTheDownload(t *testing.T) {
 	at := func(stage string) inventory.Status { return inventory.Status{Stage: stage, Time: time.Now()} }
-	r := newReports(nil, nil)
+	r := newReports(nil, nil, nil)
 	r.add("node001", at(boot.StageDownload), 0)
 	r.setPercent("node001", 98, time.Now())
 	r.add("node001", at(boot.StageUnpack), 0)
@@ -36,4 +95,61 @@ func TestPercentAfterTheDownload(t *testing.T) {
 	if got := r.progress()["node001"].Percent; got != 0 {
 		t.Errorf("%v percent at the beginning of the next download, want 0", got)
 	}
+}
+
+// TestStoredReports: in a storm of 500 nodes, three heads store at most one command for each boot. A node sends the report of its
+// success to two heads, and waits for an answer.
+func TestStoredReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const nodes = 500
+		ctx, cancel := context.WithCancel(t.Context())
+		var commands, stages atomic.Int64
+		var heads []*reports
+		for range 3 {
+			r := newReports(nil, nil, nil)
+			heads = append(heads, r)
+			go func() {
+				_ = r.stages.Run(ctx, slog.New(slog.DiscardHandler), func(_ context.Context, values map[string][]inventory.Status) error {
+					commands.Add(1)
+					for _, list := range values {
+						stages.Add(int64(len(list)))
+					}
+					return nil
+				})
+			}()
+		}
+		order := []string{
+			inventory.StageAddress, boot.StageBootRequest, boot.StageRequest, boot.StagePreScript, boot.StagePartScript, boot.StageDownload,
+			boot.StageUnpack, boot.StageSetNet, boot.StagePostScript, boot.StageSuccess,
+		}
+		random := rand.New(rand.NewPCG(1, 1))
+		var storm sync.WaitGroup
+		for i := range nodes {
+			pause := time.Duration(random.Int64N(int64(10 * time.Second))) // between two stages, 5 s on average
+			storm.Go(func() {
+				for _, stage := range order {
+					time.Sleep(pause) // of the test's clock
+					s := inventory.Status{Stage: stage, Time: time.Now()}
+					if stage == inventory.StageAddress { // from the DHCP holder
+						heads[0].stages.Add(fmt.Sprint(i), []inventory.Status{s}, mesh.Urgent)
+						continue
+					}
+					if stage == boot.StageSuccess {
+						s.FinishedBoots = 1
+						heads[(i+1)%3].add(fmt.Sprint(i), s, 0)
+					}
+					heads[i%3].add(fmt.Sprint(i), s, 0)
+				}
+			})
+		}
+		storm.Wait()
+		time.Sleep(time.Minute)
+		cancel()
+		if got := stages.Load(); got != nodes*int64(len(order)+1) {
+			t.Errorf("%d stages stored, want %d", got, nodes*(len(order)+1))
+		}
+		if got := commands.Load(); got > nodes {
+			t.Errorf("%d commands for %d boots", got, nodes)
+		}
+	})
 }

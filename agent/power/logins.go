@@ -2,10 +2,14 @@ package power
 
 import (
 	"context"
+	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/inventory"
 )
+
+// loginDelay is the time to collect the logins of several nodes for a command.
+const loginDelay = time.Second
 
 // Logins records the present logins of BMCs in the inventory.
 type Logins struct {
@@ -22,7 +26,7 @@ func NewLogins(m *mesh.Mesh) *Logins {
 // Add records the login of a node's BMC, unless the inventory has the same login.
 func (l *Logins) Add(n *inventory.Node, login inventory.BMCLogin) {
 	if recorded, ok := l.mesh.View().RecordedLogin(n); !ok || recorded != login {
-		l.batch.Add(n.Name, login)
+		l.batch.Add(n.Name, login, loginDelay)
 	}
 }
 

@@ -9,12 +9,16 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/inventory"
 )
+
+// storeTimeout bounds the time to record which nodes are off.
+const storeTimeout = 3 * time.Second
 
 // Controller controls BMCs.
 type Controller struct {
@@ -75,6 +79,12 @@ func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest
 	}
 	progress(api.JobEvent{Phase: api.JobDone})
 	return nil
+}
+
+// BMC returns the BMC of a node with the possible logins.
+func BMC(inv *inventory.Inventory, n *inventory.Node) (bmc.Target, error) {
+	t := targetOf(inv, n, inventory.BMC)
+	return t.Target, t.refusal
 }
 
 // targetOf returns the BMC of a node with the possible logins.
@@ -163,16 +173,50 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 	for i, t := range targets {
 		list[i] = t.Target
 	}
+	var changes inventory.RecordStatus
 	for i, o := range bmc.Each(ctx, list, op, bmc.Options{Parallel: r.Parallel, Timeout: r.Timeout}) {
 		t := targets[i]
 		progress(event(t, o, p.mesh.Name))
 		if o.Err == nil {
+			known, ok := p.mesh.View().Status(t.node.ID)
+			if !ok {
+				known = &inventory.Status{}
+			}
+			if s, ok := switched(known, op, p.mesh.Clocks.Now().UTC()); ok {
+				changes.Statuses = append(changes.Statuses, inventory.NodeStatus{Name: t.node.Name, Status: s})
+			}
 			login := inventory.BMCLogin{User: t.User, Password: t.Password}
 			if o.Other {
 				login = inventory.BMCLogin(*t.Other)
 			}
 			p.logins.Add(t.node, login)
 		}
+	}
+	p.store(ctx, changes)
+}
+
+// switched returns the status of a node after an operation. Ok is false if the operation has no effect on the status.
+func switched(known *inventory.Status, op bmc.Op, now time.Time) (s inventory.Status, ok bool) {
+	switch {
+	case op == bmc.Off:
+		return inventory.Status{Off: true, UpSince: now}, true
+	case op != bmc.On && op != bmc.Cycle && op != bmc.Reset, op == bmc.On && known.Up:
+		return s, false
+	case len(known.Boots) == 0: // the node was never up
+		return s, known.Off
+	}
+	return inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: now}, true
+}
+
+// store records which nodes an administrator has switched off or on. Without a leader, the operation succeeds without the record.
+func (p *Controller) store(ctx context.Context, switched inventory.RecordStatus) {
+	if len(switched.Statuses) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
+	defer cancel()
+	if err := p.mesh.Do(ctx, p.mesh.Self(), switched); err != nil {
+		p.mesh.Log.Warn("power state of nodes not stored", "nodes", len(switched.Statuses), "err", err)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,118 +14,322 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+const (
+	// A node with at least loopBoots boots within loopTime is looping, unless the node was up for stableTime after a boot.
+	loopBoots  = 3
+	loopTime   = time.Hour
+	stableTime = 10 * time.Minute
+	// firmwareTimeout is the longest time between lpower on and the first DHCP request: the self-test of some machines takes minutes.
+	firmwareTimeout = 10 * time.Minute
+	// A download is slow if the median speed for the same image version is slowFactor times higher. The median needs minSpeeds
+	// nodes.
+	slowFactor = 4
+	minSpeeds  = 3
+)
+
 // stageTimeout returns the longest time without a report in a stage. After a longer time, the node has
 // stopped, or has lost the network or the power.
 func stageTimeout(stage string) time.Duration {
 	switch stage {
+	case inventory.StageAddress: // the firmware loads iPXE, and iPXE requests the boot script
+		return time.Minute
 	case boot.StageDownload: // nodes report their progress every few seconds
 		return 2 * time.Minute
-	case boot.StageMACAssigned, boot.StageBootRequest, boot.StageRequest, boot.StageSetNet:
+	case boot.StageMACAssigned, boot.StageBootRequest, boot.StageRequest, boot.StageSetNet, boot.StageSuccess:
 		return 5 * time.Minute
 	}
 	return 15 * time.Minute // scripts, disks and BMCs
 }
 
+// States returns the present states of the nodes. Without names, States returns the states of all nodes.
+func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
+	all := reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)).states
+	if names == nil {
+		return all
+	}
+	selected := make(map[string]bool, len(names))
+	for _, n := range names {
+		selected[n] = true
+	}
+	return slices.DeleteFunc(all, func(s api.NodeState) bool { return !selected[s.Name] })
+}
+
 // Booting returns the names of the booting nodes.
 func (r *Reporter) Booting(ctx context.Context) []string {
-	inv := r.mesh.View()
-	review := reviewNodes(inv, r.mesh.Clocks.Now(), r.Progress(ctx, nil))
 	names := []string{}
-	for n := range inv.Nodes() {
-		if s, ok := inv.Status(n.ID); ok && review.isBooting(n, s) {
-			names = append(names, n.Name)
+	for _, s := range r.States(ctx, nil) {
+		isInstalled := s.Up || s.Stage == boot.StageSuccess // a looping node is up between its boots
+		if s.State == api.NodeBooting || s.State == api.NodeLooping && !isInstalled {
+			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
-// nodeReview sorts the nodes into states and problems, by their last reports.
+// LastNodes returns the number of nodes in each state and the problems of nodes. LastNodes sends no request to remote heads, so
+// the progress of downloads may be some seconds old.
+func (r *Reporter) LastNodes() (api.NodeCounts, []api.NodeProblem) {
+	review := reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), progressIn(r.mesh.LastAnswers()))
+	return review.counts, review.list()
+}
+
+// nodeReview has the states and the problems of all nodes.
 type nodeReview struct {
 	now      time.Time
 	progress map[string]api.Progress // of running downloads
+	groups   map[inventory.ID]groupReview
+	speeds   map[string]float64 // median speed of the downloads of the last hour, by image version
+	states   []api.NodeState
 	counts   api.NodeCounts
 	service  []string
 	problems map[problemKey]*api.NodeProblem
+}
+
+// groupReview has the common data of the nodes of a group.
+type groupReview struct {
+	version string // image version for the next boot
+	pings   bool   // a node of the group has answered a ping in one of its last boots
 }
 
 // problemKey is the same for nodes with the same problem.
 type problemKey struct{ kind, stage, pattern string }
 
 func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress) *nodeReview {
-	r := &nodeReview{now: now, progress: progress, service: []string{}, problems: map[problemKey]*api.NodeProblem{}}
+	r := &nodeReview{
+		now: now, progress: progress, groups: map[inventory.ID]groupReview{}, states: []api.NodeState{}, service: []string{},
+		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{},
+	}
+	for g := range inv.Groups() {
+		if v, ok := inv.BootVersion(g.OSImage); ok {
+			r.groups[g.ID] = groupReview{version: v.ID}
+		}
+	}
+	speeds := map[string][]float64{}
 	for n := range inv.Nodes() {
-		r.counts.Total++
-		if n.Service {
-			r.service = append(r.service, n.Name)
+		s := statusOf(inv, n)
+		if v := r.speedOf(n, s); v > 0 {
+			speeds[s.Version] = append(speeds[s.Version], v)
 		}
-		s, ok := inv.Status(n.ID)
-		if !ok {
-			r.counts.Silent++
-			continue
+		if g := r.groups[n.Group]; !g.pings && slices.ContainsFunc(s.Boots, wasUp) {
+			g.pings = true
+			r.groups[n.Group] = g
 		}
-		r.count(n, s)
-		if s.Failed {
-			continue // the problems of this boot are part of the failure
+	}
+	for version, list := range speeds {
+		if slices.Sort(list); len(list) >= minSpeeds {
+			r.speeds[version] = list[len(list)/2]
 		}
-		for _, p := range s.Problems {
-			r.add(n, api.ProblemIncomplete, s.Stage, p)
-		}
+	}
+	for n := range inv.Nodes() {
+		r.review(n, statusOf(inv, n))
 	}
 	return r
 }
 
-// count increments the counter for the state of a node, and lists a failed or stalled node.
-func (r *nodeReview) count(n *inventory.Node, s *inventory.Status) {
-	stalled := r.stalled(n, s)
-	switch {
-	case s.Failed:
-		r.counts.Failed++
-		r.add(n, api.ProblemFailed, s.Stage, lastLines(s.Message))
-	case s.Stage == boot.StageSuccess:
-		r.counts.Booted++
-	case bootsWithoutReports(s) && s.Message == boot.MessageLocalBoot:
-		r.counts.Local++
-	case bootsWithoutReports(s):
-		r.counts.Service++
-	case stalled != "":
-		r.counts.Stalled++
-		r.add(n, api.ProblemStalled, s.Stage, stalled)
-	default:
-		r.counts.Booting++
+// statusOf returns the status of a node, or an empty status.
+func statusOf(inv *inventory.Inventory, n *inventory.Node) *inventory.Status {
+	if s, ok := inv.Status(n.ID); ok {
+		return s
+	}
+	return &inventory.Status{}
+}
+
+// review adds a node to the states, the counters and the problems.
+func (r *nodeReview) review(n *inventory.Node, s *inventory.Status) {
+	state := r.state(n, s)
+	r.states = append(r.states, state)
+	r.counts.Total++
+	*r.counts.Counter(state.State)++
+	if n.Service {
+		r.service = append(r.service, n.Name)
+	}
+	switch state.State {
+	case api.NodeFailed: // the problems of this boot are part of the failure
+		r.add(n, state.State, state.Stage, state.Reason)
+		return
+	case api.NodeOff:
+		return
+	case api.NodeStalled:
+		r.add(n, state.State, state.Stage, state.Reason)
+	case api.NodeLooping, api.NodeDown:
+		r.add(n, state.State, "", state.Reason)
+	case api.NodeBooting:
+		if state.Queued > 0 {
+			r.counts.Queued++
+			r.counts.Wait = max(r.counts.Wait, int(state.Queued))
+		}
+	}
+	for _, p := range s.Problems {
+		r.add(n, api.ProblemIncomplete, s.Stage, p)
 	}
 }
 
-// isBooting reports whether count counts the node as booting.
-func (r *nodeReview) isBooting(n *inventory.Node, s *inventory.Status) bool {
-	return !s.Failed && s.Stage != boot.StageSuccess && !bootsWithoutReports(s) && r.stalled(n, s) == ""
+// state returns the state of a node.
+func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState {
+	progress, newest := r.progress[n.Name], r.groups[n.Group].version
+	state := api.NodeState{
+		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
+		Version: s.Version, Outdated: s.Version != "" && newest != "" && s.Version != newest,
+	}
+	if s.Stage == boot.StageDownload {
+		state.Percent = progress.Percent
+	}
+	if len(s.Boots) > 0 {
+		state.Boot = s.Boots[len(s.Boots)-1].Start
+	}
+	set := func(name string, since time.Time, reason string) {
+		state.State, state.Since, state.Reason = name, since, oneLine(reason)
+	}
+	boots, stalled := loopOf(s.Boots, r.now), r.stalled(n, s)
+	switch {
+	case s.Off:
+		set(api.NodeOff, s.UpSince, "")
+	case r.now.Sub(s.SwitchedOn) < firmwareTimeout:
+		set(api.NodeBooting, s.SwitchedOn, "")
+		state.Stage, state.Up = "", false
+	case s.Failed:
+		set(api.NodeFailed, s.Time, cmp.Or(inventory.LastLine(s.Message), "no reason was given"))
+	case len(boots) >= loopBoots:
+		set(api.NodeLooping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), lastStage(boots[len(boots)-2])))
+		state.Boots = len(boots)
+	case s.Up:
+		set(api.NodeUp, s.UpSince, "")
+	case !s.UpSince.IsZero():
+		set(api.NodeDown, s.UpSince, "no answer to pings")
+	case s.Stage == "" && n.MAC == "":
+		set(api.NodeNew, time.Time{}, "the node has no MAC address")
+	case s.Stage == "":
+		set(api.NodeNew, time.Time{}, "")
+	case s.Stage == boot.StageBootRequest && s.Message == boot.MessageService:
+		set(api.NodeService, s.Time, s.Message)
+	case stalled != "":
+		set(api.NodeStalled, stageStart(s), stalled)
+	case s.Stage == boot.StageSuccess || bootsLocally(s):
+		set(api.NodeBooted, s.Time, cmp.Or(s.Message, "installed, no answer to pings yet"))
+	default:
+		set(api.NodeBooting, cmp.Or(state.Boot, s.Time), "")
+		if state.Slower = r.slower(n, s); state.Slower > 0 {
+			state.Reason = fmt.Sprintf("the download is %.0f times slower than the median of the nodes", state.Slower)
+		}
+	}
+	return state
 }
 
-// bootsWithoutReports reports whether the boot script of a node causes no reports.
-func bootsWithoutReports(s *inventory.Status) bool {
-	return s.Stage == boot.StageBootRequest && (s.Message == boot.MessageLocalBoot || s.Message == boot.MessageService)
+// bootsLocally reports whether the node was sent to its own disk. Such a node sends no further reports.
+func bootsLocally(s *inventory.Status) bool {
+	return s.Stage == boot.StageBootRequest && s.Message == boot.MessageLocalBoot
+}
+
+// loopOf returns the boots of a node without a stable operating system between them. Two consecutive boots are at most
+// loopTime apart. The result is empty if the last loopBoots boots took longer than loopTime.
+func loopOf(boots []inventory.Boot, now time.Time) []inventory.Boot {
+	first, end := len(boots), now
+	for first > 0 && end.Sub(boots[first-1].Start) <= loopTime && upTime(boots[first-1], end) < stableTime {
+		first--
+		end = boots[first].Start
+	}
+	loop := boots[first:]
+	if len(loop) < loopBoots || now.Sub(loop[len(loop)-loopBoots].Start) > loopTime {
+		return nil
+	}
+	return loop
+}
+
+// lastStage returns the last stage of a boot without the answers to pings: some nodes restart before the first ping.
+func lastStage(b inventory.Boot) string {
+	for _, s := range slices.Backward(b.Stages) {
+		if s.Stage != inventory.StageUp && s.Stage != inventory.StageDown {
+			return s.Stage
+		}
+	}
+	return b.Last()
+}
+
+// wasUp reports whether the node answered pings after a boot.
+func wasUp(b inventory.Boot) bool {
+	_, ok := b.At(inventory.StageUp)
+	return ok
+}
+
+// upTime returns the time for which a node answered pings after a boot. The argument end is the start of the next boot.
+func upTime(b inventory.Boot, end time.Time) time.Duration {
+	up, ok := b.At(inventory.StageUp)
+	if !ok {
+		return 0
+	}
+	if down, ok := b.At(inventory.StageDown); ok {
+		end = down
+	}
+	return end.Sub(up)
+}
+
+// stageStart returns the start of the last stage of a node.
+func stageStart(s *inventory.Status) time.Time {
+	if s.Stage == inventory.StageAddress && len(s.Boots) > 0 { // the firmware repeats its DHCP requests
+		return s.Boots[len(s.Boots)-1].Start
+	}
+	return s.Time
 }
 
 // stalled describes the time without a report of a node, or returns "" if the node is in time.
 func (r *nodeReview) stalled(n *inventory.Node, s *inventory.Status) string {
-	silent := r.now.Sub(s.Time)
+	silent := r.now.Sub(stageStart(s))
 	if p, ok := r.progress[n.Name]; ok {
 		silent = min(silent, time.Duration(p.Age*float64(time.Second)))
 	}
+	late := silent > stageTimeout(s.Stage)
+	minutes := fmt.Sprintf("%.0f min", silent.Minutes())
+	if silent >= 2*time.Hour {
+		minutes = fmt.Sprintf("%.0f hours", silent.Hours())
+	}
 	switch {
-	case silent < -time.Minute: // both times are by the clocks of most heads: see mesh.Clocks
+	case bootsLocally(s), s.Stage == boot.StageSuccess && !r.groups[n.Group].pings: // a firewall may block the pings
+		return ""
+	case late && s.Stage == boot.StageSuccess:
+		return fmt.Sprintf("installed, but no answer to pings for %s", minutes)
+	case silent < -time.Minute && s.Stage != boot.StageSuccess: // both times are by the clocks of most heads: see mesh.Clocks
 		return fmt.Sprintf("the time of the last report is unknown: the clocks of the heads differed (head '%s' took the report)", s.Head)
-	case silent > stageTimeout(s.Stage):
-		return fmt.Sprintf("no report for %s", silent.Round(time.Minute))
+	case late && s.Stage == inventory.StageAddress:
+		return cmp.Or(s.Message, fmt.Sprintf("the machine has an address, but no boot script for %s", minutes))
+	case late:
+		return fmt.Sprintf("no report for %s", minutes)
 	}
 	return ""
 }
 
-// numbers may differ between equal reasons.
-var numbers = regexp.MustCompile(`[0-9]+`)
+// slower returns how many times slower than the median a slow download is, or 0.
+func (r *nodeReview) slower(n *inventory.Node, s *inventory.Status) float64 {
+	v := r.speedOf(n, s)
+	if s.Stage != boot.StageDownload || v == 0 || v*slowFactor > r.speeds[s.Version] {
+		return 0
+	}
+	return r.speeds[s.Version] / v
+}
+
+// speedOf returns the speed of the last download of a node in percent per second. The result is 0 if the speed is
+// unknown, or if the boot began before the last hour.
+func (r *nodeReview) speedOf(n *inventory.Node, s *inventory.Status) float64 {
+	if s.Stage == boot.StageDownload {
+		seconds := r.now.Sub(s.Time).Seconds()
+		if seconds < 10 { // the first reports are inaccurate
+			return 0
+		}
+		return r.progress[n.Name].Percent / seconds
+	}
+	if len(s.Boots) == 0 || r.now.Sub(s.Boots[len(s.Boots)-1].Start) > time.Hour {
+		return 0
+	}
+	stages := s.Boots[len(s.Boots)-1].Stages
+	i := slices.IndexFunc(stages, func(s inventory.BootStage) bool { return s.Stage == boot.StageDownload })
+	if i < 0 || i+1 == len(stages) {
+		return 0
+	}
+	return 100 / max(1, stages[i+1].After-stages[i].After)
+}
 
 func (r *nodeReview) add(n *inventory.Node, kind, stage, reason string) {
 	reason = oneLine(reason)
-	key := problemKey{kind, stage, numbers.ReplaceAllString(reason, "0")}
+	key := problemKey{kind, stage, api.Pattern(reason)}
 	p, ok := r.problems[key]
 	if !ok {
 		p = &api.NodeProblem{Kind: kind, Stage: stage, Reason: reason}
@@ -137,9 +340,9 @@ func (r *nodeReview) add(n *inventory.Node, kind, stage, reason string) {
 	}
 }
 
-// list returns the problems: failed nodes first, and the problems of most nodes first.
+// list returns the problems in the order of their kinds, and the problems of most nodes first.
 func (r *nodeReview) list() []api.NodeProblem {
-	kinds := []string{api.ProblemFailed, api.ProblemStalled, api.ProblemIncomplete}
+	kinds := append(slices.Clone(api.NodeStates), api.ProblemIncomplete)
 	list := []api.NodeProblem{}
 	for _, p := range r.problems {
 		list = append(list, *p)
@@ -151,16 +354,6 @@ func (r *nodeReview) list() []api.NodeProblem {
 		)
 	})
 	return list
-}
-
-// lastLines returns the last two lines of the output of a failed stage: the error, and the line before.
-// Scripts name the cause before the error.
-func lastLines(message string) string {
-	lines := slices.DeleteFunc(strings.Split(message, "\n"), func(l string) bool { return strings.TrimSpace(l) == "" })
-	if len(lines) == 0 {
-		return "no reason was given"
-	}
-	return strings.Join(lines[max(0, len(lines)-2):], "; ")
 }
 
 // maxReason is the longest reason, in characters.

@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,68 +24,72 @@ func TestReviewNodes(t *testing.T) {
 		node     inventory.Node
 		status   *status
 		progress map[string]api.Progress
-		count    func(api.NodeCounts) int
+		state    string
 		want     string // "": no problem
 	}{
-		"never reported": {count: func(c api.NodeCounts) int { return c.Silent }},
+		"never reported": {state: api.NodeNew},
 		"installed long ago": {
 			status: &status{Stage: boot.StageSuccess, Time: reviewed.Add(-1e6 * time.Second)},
-			count:  func(c api.NodeCounts) int { return c.Booted },
+			state:  api.NodeBooted,
 		},
 		"installed with faults": {
 			status: &status{Stage: boot.StageSuccess, Problems: []string{"BMC: no answer"}},
-			count:  func(c api.NodeCounts) int { return c.Booted },
+			state:  api.NodeBooted,
 			want:   "incomplete install.success: BMC: no answer",
 		},
 		"a script failed": {
 			status: &status{Stage: boot.StagePartScript, Failed: true, Message: "+ wipefs -a /dev/nvme0n1\nwipefs: no such file\n\nexit status 1\n", Time: reviewed.Add(200 * time.Hour)},
-			count:  func(c api.NodeCounts) int { return c.Failed },
-			want:   "failed install.partscript: wipefs: no such file; exit status 1",
+			state:  api.NodeFailed,
+			want:   "failed install.partscript: exit status 1",
 		},
 		"no image": {
 			status: &status{Stage: boot.StageBootRequest, Failed: true, Message: "osimage 'compute' is not packed"},
-			count:  func(c api.NodeCounts) int { return c.Failed },
+			state:  api.NodeFailed,
 			want:   "failed boot.request: osimage 'compute' is not packed",
 		},
 		"a stage that has just begun": {
 			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(4 * ago)},
-			count:  func(c api.NodeCounts) int { return c.Booting },
+			state:  api.NodeBooting,
 		},
 		"no report after the kernel": {
 			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)},
-			count:  func(c api.NodeCounts) int { return c.Stalled },
-			want:   "stalled boot.request: no report for 7m0s",
+			state:  api.NodeStalled,
+			want:   "stalled boot.request: no report for 7 min",
+		},
+		"a long time in the queue for the kernel": {
+			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(7 * ago)}, progress: map[string]api.Progress{"node001": {Queued: 419}},
+			state: api.NodeBooting,
 		},
 		"a long script": {
 			status: &status{Stage: boot.StagePostScript, Time: reviewed.Add(14 * ago)},
-			count:  func(c api.NodeCounts) int { return c.Booting },
+			state:  api.NodeBooting,
 		},
 		"a hanging script": {
 			status: &status{Stage: boot.StagePostScript, Time: reviewed.Add(16 * ago)},
-			count:  func(c api.NodeCounts) int { return c.Stalled },
-			want:   "stalled install.postscript: no report for 16m0s",
+			state:  api.NodeStalled,
+			want:   "stalled install.postscript: no report for 16 min",
 		},
 		"a long download": {
 			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(60 * ago)}, progress: map[string]api.Progress{"node001": {Age: 3}},
-			count: func(c api.NodeCounts) int { return c.Booting },
+			state: api.NodeBooting,
 		},
 		"switched off while it downloads": {
 			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(3 * ago)},
-			count:  func(c api.NodeCounts) int { return c.Stalled },
-			want:   "stalled install.download: no report for 3m0s",
+			state:  api.NodeStalled,
+			want:   "stalled install.download: no report for 3 min",
 		},
 		"a time in the future": {
 			status: &status{Stage: boot.StageDownload, Time: reviewed.Add(84 * time.Hour), Head: "h3"},
-			count:  func(c api.NodeCounts) int { return c.Stalled },
+			state:  api.NodeStalled,
 			want:   "stalled install.download: the time of the last report is unknown: the clocks of the heads differed (head 'h3' took the report)",
 		},
 		"local boot": {
 			node: inventory.Node{NodeSettings: inventory.NodeSettings{LocalBoot: true}}, status: &status{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot, Time: reviewed.Add(99 * ago)},
-			count: func(c api.NodeCounts) int { return c.Local },
+			state: api.NodeBooted,
 		},
 		"service mode": {
 			node: inventory.Node{NodeSettings: inventory.NodeSettings{Service: true}}, status: &status{Stage: boot.StageBootRequest, Message: boot.MessageService, Time: reviewed.Add(99 * ago)},
-			count: func(c api.NodeCounts) int { return c.Service },
+			state: api.NodeService,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,8 +102,11 @@ func TestReviewNodes(t *testing.T) {
 				tx.Put(tt.status)
 			}
 			r := reviewNodes(tx.Commit(1), reviewed, tt.progress)
-			if r.counts.Total != 1 || tt.count(r.counts) != 1 {
-				t.Errorf("counts: %+v", r.counts)
+			if got := r.states[0].State; got != tt.state || r.counts.Total != 1 || *r.counts.Counter(got) != 1 {
+				t.Errorf("state %s, want %s; counts: %+v", got, tt.state, r.counts)
+			}
+			if queued := r.states[0].Queued; r.counts.Wait != int(queued) || r.counts.Queued > 0 != (queued > 0) {
+				t.Errorf("queued for %f s; counts: %+v", queued, r.counts)
 			}
 			got := ""
 			for _, p := range r.list() {
@@ -111,6 +119,99 @@ func TestReviewNodes(t *testing.T) {
 				t.Errorf("in service mode: %q", r.service)
 			}
 		})
+	}
+}
+
+// historyOf returns the status of a node after a list of reports. A report is MINUTES:STAGE, in minutes before reviewed.
+// The stages up and down are reports about the answers to pings. With off, an administrator switches the node off.
+func historyOf(t testing.TB, reports string) *inventory.Status {
+	t.Helper()
+	status := inventory.Status{}
+	for r := range strings.FieldsSeq(reports) {
+		minutes, stage, _ := strings.Cut(r, ":")
+		ago, err := time.ParseDuration(minutes + "m")
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := inventory.Status{Stage: stage, Time: reviewed.Add(-ago)}
+		if stage == "up" || stage == "down" || stage == "off" {
+			next = inventory.Status{Up: stage == "up", Off: stage == "off", UpSince: reviewed.Add(-ago)}
+		}
+		next = next.Replacing(status)
+		next.Boots = next.AddBoot(status)
+		status = next
+	}
+	return &status
+}
+
+// TestStatesByHistory verifies the state of node001 after a list of reports. A second node of the group answers pings.
+func TestStatesByHistory(t *testing.T) {
+	for name, tt := range map[string]struct {
+		reports, state string
+		since          int // minutes
+		reason         string
+	}{
+		"up":                           {"50:boot.address 49:boot.request 48:install.success 47:up", api.NodeUp, 47, ""},
+		"up before the first report":   {"5:up", api.NodeUp, 5, ""},
+		"down":                         {"50:boot.address 48:install.success 47:up 9:down", api.NodeDown, 9, "no answer to pings"},
+		"switched off":                 {"50:boot.address 48:install.success 47:up 9:off", api.NodeOff, 9, ""},
+		"switched off during the boot": {"50:boot.address 48:install.download 9:off", api.NodeOff, 9, ""},
+		"switched on":                  {"50:boot.address 48:install.success 47:up 9:off 0.5:boot.address", api.NodeBooting, 0, ""},
+		"boots again":                  {"500:boot.address 480:install.success 470:up 9:down 0.5:boot.address", api.NodeBooting, 0, ""},
+		"no boot script":               {"4:boot.address 2:boot.address", api.NodeStalled, 4, "the machine has an address, but no boot script for 4 min"},
+		"the operating system starts":  {"6:boot.address 4:install.success", api.NodeBooted, 4, "installed, no answer to pings yet"},
+		"the operating system fails":   {"9:boot.address 7:install.success", api.NodeStalled, 7, "installed, but no answer to pings for 7 min"},
+		"crashes after each boot":      {"40:boot.address 38:install.success 37:up 35:boot.address 33:install.success 32:up 30:boot.address 28:install.success 27:up 26:down", api.NodeLooping, 40, "3 boots, the previous boot ended at install.success"},
+		"crashes during the boot":      {"30:boot.address 29:boot.request 20:boot.address 19:boot.request 10:boot.address 9:boot.request 1:boot.address", api.NodeLooping, 30, "4 boots, the previous boot ended at boot.request"},
+		"up in the meantime":           {"50:boot.address 49:install.success 48:up 35:boot.address 30:install.success 3:boot.address 1:boot.request", api.NodeBooting, 3, ""},
+		"stable after three boots":     {"50:boot.address 48:install.success 40:boot.address 38:install.success 30:boot.address 28:install.success 27:up", api.NodeUp, 27, ""},
+		"off after three boots":        {"150:boot.address 148:install.success 140:boot.address 138:install.success 130:boot.address 128:install.success 127:up 126:down", api.NodeDown, 126, "no answer to pings"},
+		"three boots in more than 1 h": {"90:boot.address 88:boot.request 50:boot.address 48:boot.request 4:boot.address 3:boot.request", api.NodeBooting, 4, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tx := inventory.Empty().Begin()
+			for i, s := range []*inventory.Status{historyOf(t, tt.reports), historyOf(t, "99:up 98:boot.address")} {
+				s.Node = inventory.ID(i + 1)
+				tx.Put(s)
+				tx.Put(&inventory.Node{ID: s.Node, Name: fmt.Sprintf("node%03d", i+1)})
+			}
+			review := reviewNodes(tx.Commit(1), reviewed, nil)
+			got := review.states[0]
+			for _, p := range review.list() {
+				if got.State == api.NodeOff && slices.Contains(p.Nodes, got.Name) {
+					t.Errorf("problem %+v", p)
+				}
+			}
+			since := int(reviewed.Sub(got.Since).Minutes())
+			if got.State != tt.state || since != tt.since || got.Reason != tt.reason {
+				t.Errorf("%s for %d minutes: %q", got.State, since, got.Reason)
+			}
+		})
+	}
+}
+
+// TestSlowDownloads verifies that the speed of a node is compared with the speed of the nodes of the last hour.
+func TestSlowDownloads(t *testing.T) {
+	tx := inventory.Empty().Begin()
+	progress := map[string]api.Progress{"node000": {Percent: 10}, "node001": {Percent: 60}}
+	for i := range 10 {
+		s := historyOf(t, "2:boot.request 1:install.download")
+		if i > 1 { // 100 % in 2 minutes
+			s = historyOf(t, "20:boot.request 19:install.download 17:install.setnet 16:install.success")
+		}
+		s.Node = inventory.ID(i + 1)
+		tx.Put(s)
+		tx.Put(&inventory.Node{ID: s.Node, Name: fmt.Sprintf("node%03d", i)})
+	}
+	var got []string
+	for _, s := range reviewNodes(tx.Commit(1), reviewed, progress).states {
+		if s.State == api.NodeBooting && s.Reason != "" {
+			got = append(got, s.Name+": "+s.Reason)
+		}
+	}
+	want := []string{"node000: the download is 5 times slower than the median of the nodes"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
 	}
 }
 

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
@@ -29,8 +29,13 @@ func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh
 
 // Progress returns the running downloads of the nodes, from every head.
 func (r *Reporter) Progress(ctx context.Context, _ []string) map[string]api.Progress {
+	return progressIn(r.mesh.AskAll(ctx))
+}
+
+// progressIn returns the running downloads in the answers of the heads.
+func progressIn(answers map[string]api.HeadStatus) map[string]api.Progress {
 	all := map[string]api.Progress{}
-	for _, s := range r.mesh.AskAll(ctx) {
+	for _, s := range answers {
 		for node, p := range s.Progress {
 			if known, ok := all[node]; !ok || p.Age < known.Age {
 				all[node] = p
@@ -132,7 +137,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	}
 	for _, d := range s.Duties {
 		if d.Holder == "" {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("no head answers DHCP on network '%s': no live head has an address there", d.On))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("no head answers DHCP on network '%s': each head with an address there is off or drained", d.On))
 		}
 	}
 	s.Warnings = append(s.Warnings, fullPools(inv)...)
@@ -210,8 +215,10 @@ func bootNetworks(inv *inventory.Inventory) []string {
 	works, nodes := map[inventory.ID]bool{}, map[inventory.ID]int{}
 	for n := range inv.Nodes() {
 		nodes[n.Group]++
-		s, ok := inv.Status(n.ID)
-		works[n.Group] = works[n.Group] || ok && s.Stage != boot.StageMACAssigned && s.Stage != boot.StageBootRequest
+		if s, ok := inv.Status(n.ID); ok {
+			last := s.Reported().Stage
+			works[n.Group] = works[n.Group] || last != "" && !strings.HasPrefix(last, "boot.")
+		}
 	}
 	var wrong []string
 	for g := range inv.Groups() {

@@ -66,25 +66,28 @@ type decision struct {
 	refusal string // the reason why the machine does not become the node of its port
 }
 
-// decide selects the node for the MAC address of an unknown machine.
+// decide selects the node for the MAC address of an unknown machine. If a faulty or hostile switch shows the address too, decide
+// selects no node. Therefore the uplinks count here: the table of a switch can cause that the port of the machine looks like an
+// uplink.
 func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.Time) (d decision) {
-	places := slices.DeleteFunc(slices.Clone(t.places[mac]), func(p discovery.Place) bool {
-		return p.Uplink != "" || t.at.Sub(t.read[p.Switch]) > freshTimeout
-	})
+	places := t.places[mac]
 	if len(places) == 0 {
 		return d
 	}
-	var nodes []*inventory.Node
-	var names []string
-	for n := range inv.Nodes() {
-		if i := slices.IndexFunc(places, func(p discovery.Place) bool { return isPortOf(inv, n, p) }); i >= 0 {
-			nodes, names, d.place = append(nodes, n), append(names, n.Name), places[i]
+	var n *inventory.Node
+	var nodes []string
+	for configured := range inv.Nodes() {
+		if i := slices.IndexFunc(places, func(p discovery.Place) bool { return isPortOf(inv, configured, p) }); i >= 0 {
+			n, d.place = configured, places[i]
+			nodes = append(nodes, fmt.Sprintf("%s (switch %s, port %s)", n.Name, d.place.Switch, d.place.Name))
 		}
 	}
-	if len(nodes) == 0 {
+	if len(nodes) > 1 {
+		return decision{refusal: fmt.Sprintf("machine %s boots, but the ports of several nodes show its address: %s. Set the port of each node, and check the tables of the switches", mac, strings.Join(nodes, ", "))}
+	}
+	if len(nodes) == 0 || t.at.Sub(t.read[d.place.Switch]) > freshTimeout {
 		return d
 	}
-	n := nodes[0]
 	refuse := func(format string, args ...any) decision {
 		at := fmt.Sprintf("machine %s boots at switch %s, port %s: ", mac, d.place.Switch, d.place.Name)
 		return decision{refusal: at + fmt.Sprintf(format, args...)}
@@ -92,8 +95,8 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 	cluster, _ := inv.Cluster()
 	status, reported := inv.Status(n.ID)
 	switch {
-	case len(nodes) > 1:
-		return refuse("nodes %s are configured for this port: set the port of each node", strings.Join(names, ", "))
+	case d.place.Uplink != "":
+		return refuse("this is the port of node %s, but not the port of a machine: %s", n.Name, d.place.Uplink)
 	case n.MAC == "":
 	case len(t.places[n.MAC]) > 0 || reported && now.Sub(status.Time) < activeTimeout:
 		return refuse("this is the port of node %s, but the machine of the node is still running (%s)", n.Name, n.MAC)

@@ -21,15 +21,21 @@ func TestDecide(t *testing.T) {
 		report  time.Duration // age of the last report of node n1; 0: none
 		table   time.Duration // age of the table
 		uplink  bool          // the port leads to another switch
+		claimed string        // port of switch spine that shows the new machine
+		own     bool          // the switch spine lists the address of the new machine as its own
 		node    string
 		refusal string
 	}{
 		"port by name":               {ports: []string{"ETH1"}, node: "n1"},
 		"port by number":             {ports: []string{"2", "1"}, node: "n2"},
 		"no node on this port":       {ports: []string{"eth2"}},
-		"uplink":                     {ports: []string{"eth1"}, uplink: true},
+		"uplink":                     {ports: []string{"eth1"}, uplink: true, refusal: "the LLDP neighbour is switch 'spine'"},
+		"also at the port of a node": {ports: []string{"eth1", "spine"}, claimed: "spine", refusal: "show its address: n1 (switch leaf, port eth1), n2 (switch spine, port spine)"},
+		"also at another port":       {ports: []string{"eth1"}, claimed: "spine", node: "n1"},
+		"address of a switch":        {ports: []string{"eth1"}, own: true, refusal: "the port shows the address " + string(new) + " of switch 'spine'"},
+		"both are claimed":           {ports: []string{"eth1", "spine"}, claimed: "spine", own: true, refusal: "the ports of several nodes"},
 		"old table":                  {ports: []string{"eth1"}, table: time.Minute},
-		"two nodes on this port":     {ports: []string{"eth1", "1"}, refusal: "nodes n1, n2 are configured for this port"},
+		"two nodes on this port":     {ports: []string{"eth1", "1"}, refusal: "show its address: n1 (switch leaf, port eth1), n2 (switch leaf, port eth1)"},
 		"new mainboard":              {ports: []string{"eth1"}, mac: old, replace: true, node: "n1"},
 		"new mainboard, not allowed": {ports: []string{"eth1"}, mac: old, refusal: "luna node change n1 --mac " + string(new)},
 		"the old machine is visible": {ports: []string{"eth1"}, mac: old, replace: true, running: true, refusal: "still running"},
@@ -43,6 +49,9 @@ func TestDecide(t *testing.T) {
 			tx.Put(&inventory.Switch{ID: 2, Name: "spine"})
 			for i, port := range test.ports {
 				n := &inventory.Node{ID: inventory.ID(10 + i), Name: "n" + string(rune('1'+i)), Switch: 1, NodeSettings: inventory.NodeSettings{Port: &port}}
+				if port == "spine" {
+					n.Switch = 2
+				}
 				if i == 0 {
 					n.MAC = test.mac
 				}
@@ -59,7 +68,14 @@ func TestDecide(t *testing.T) {
 			if test.uplink {
 				leaf.Ports[0].Neighbor = "spine"
 			}
-			d := newSnapshot(inv, []reading{{Switch: 1, Age: time.Hour}, {1, test.table, leaf}}, now).decide(inv, new, now)
+			spine := discovery.Table{}
+			if test.claimed != "" {
+				spine.Ports = []discovery.Port{{Number: 7, Name: test.claimed, Count: 1, MACs: []inventory.MAC{new}}}
+			}
+			if test.own {
+				spine.Own = []inventory.MAC{new}
+			}
+			d := newSnapshot(inv, []reading{{Switch: 1, Age: time.Hour}, {1, test.table, leaf}, {2, 0, spine}}, now).decide(inv, new, now)
 			if d.Node != test.node || d.Node != "" && (d.MAC != new || d.Replaces != test.mac) {
 				t.Errorf("got %+v, want node %q", d.ClaimNode, test.node)
 			}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/discovery"
 	"github.com/clustervision/luna/inventory"
@@ -19,10 +21,11 @@ const (
 	// pollInterval is the time between two reads of a switch. After a failure, the time doubles up to maxPollInterval.
 	pollInterval    = 30 * time.Second
 	maxPollInterval = 5 * time.Minute
-	// minPollInterval is the age of a table after which a request for the table causes a new read. An unknown machine
-	// requests its boot script about 13 s after its first packet, so the table contains the machine. Unknown machines
-	// repeat the request for ever, and must not cause much load on the switches.
+	// A request for the table of a switch causes a new read, because the table must contain a machine that was switched on a
+	// few seconds ago. Unknown machines repeat their requests for ever, and must not cause much load on the switches. So after
+	// extraReads requests, only one request in minPollInterval causes a read. An unknown machine repeats its request after 10 s.
 	minPollInterval = 10 * time.Second
+	extraReads      = 3
 	// refreshTimeout bounds the wait for new tables.
 	refreshTimeout = 2 * time.Second
 	// tableTimeout is the lifetime of the last table of a switch that does not answer. A switch also deletes an address
@@ -37,8 +40,9 @@ var errNoAddresses = errors.New("the switch answers, but shows no MAC address: c
 // poll reads a switch regularly.
 type poll struct {
 	inventory.Switch
-	stop context.CancelFunc
-	wake chan struct{} // requests a read
+	stop  context.CancelFunc
+	wake  chan struct{} // requests a read
+	extra *rate.Limiter // for requested reads
 
 	mu     sync.Mutex
 	table  discovery.Table
@@ -73,7 +77,7 @@ func (s *Switches) Run(ctx context.Context) error {
 				continue
 			}
 			own, stop := context.WithCancel(ctx)
-			p := &poll{Switch: w, stop: stop, wake: make(chan struct{}, 1), done: make(chan struct{})}
+			p := &poll{Switch: w, stop: stop, wake: make(chan struct{}, 1), done: make(chan struct{}), extra: rate.NewLimiter(rate.Every(minPollInterval), extraReads)}
 			s.polls[id] = p
 			running.Go(func() { s.poll(own, p) })
 		}
@@ -125,12 +129,12 @@ func (p *poll) store(t discovery.Table, err error) {
 	p.done = make(chan struct{})
 }
 
-// refresh requests a read if the table is older than minPollInterval. The result is closed at the end of the read. The result is
-// nil if no read is necessary, or if the switch does not answer.
+// refresh requests a read. The result is closed at the end of the read. The result is nil after too many requests, or if the
+// switch does not answer.
 func (p *poll) refresh() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.failed || time.Since(p.at) < minPollInterval {
+	if p.failed || !p.extra.Allow() {
 		return nil
 	}
 	select {
@@ -147,8 +151,8 @@ type reading struct {
 	Table  discovery.Table `json:"table"`
 }
 
-// readings returns the tables of the switches of the local head. If tables are older than minPollInterval, readings waits for
-// new tables, up to refreshTimeout.
+// readings returns the tables of the switches of the local head. If the limit allows a new read, readings waits for the new
+// tables, up to refreshTimeout.
 func (s *Switches) readings(ctx context.Context) []reading {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()

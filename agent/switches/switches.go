@@ -66,29 +66,13 @@ func (s *Switches) collect(ctx context.Context) *snapshot {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), collectTimeout) // concurrent requests use the result too
 	defer cancel()
-	var (
-		mu    sync.Mutex
-		wg    sync.WaitGroup
-		all   []reading
-		inv   = s.mesh.View()
-		alive = s.mesh.Alive()
-	)
-	for h := range inv.Heads() {
-		if !alive[h.Name] || h.Witness {
-			continue
+	answers := mesh.AskHeads(s.mesh, func(h *inventory.Head) ([]reading, error) {
+		if h.Witness {
+			return nil, nil
 		}
-		wg.Go(func() {
-			list, err := s.readingsOf(ctx, h)
-			if err != nil {
-				s.mesh.Log.Warn("cannot get the bridge tables of a head", "head", h.Name, "err", err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all = append(all, list...)
-		})
-	}
-	wg.Wait()
-	s.last = newSnapshot(inv, all, time.Now())
+		return s.readingsOf(ctx, h)
+	})
+	s.last = newSnapshot(s.mesh.View(), slices.Concat(slices.Collect(maps.Values(answers))...), time.Now())
 	return s.last
 }
 
@@ -115,6 +99,7 @@ func newSnapshot(inv *inventory.Inventory, all []reading, now time.Time) *snapsh
 	slices.SortFunc(all, func(a, b reading) int { return cmp.Compare(b.Age, a.Age) }) // the newest last
 	for _, r := range all {
 		if w, ok := inv.SwitchByID(r.Switch); ok {
+			r.Table.Own = slices.DeleteFunc(slices.Clone(r.Table.Own), func(mac inventory.MAC) bool { return isMachine(inv, mac) })
 			tables[w.Name], n.read[w.Name] = r.Table, now.Add(-r.Age)
 		}
 	}
@@ -122,20 +107,33 @@ func newSnapshot(inv *inventory.Inventory, all []reading, now time.Time) *snapsh
 	return n
 }
 
-// MACs lists the MAC addresses on the ports of the switches. Each address has one port.
+// isMachine reports whether a node, a BMC or another device has the MAC address.
+func isMachine(inv *inventory.Inventory, mac inventory.MAC) bool {
+	_, known := inv.NodeByMAC(mac)
+	for range inv.DevicesByMAC(mac, 0) {
+		known = true
+	}
+	return known
+}
+
+// MACs lists the MAC addresses on the ports of the switches, without uplinks. An address that only uplinks show has the uplink
+// with the fewest addresses.
 func (s *Switches) MACs(ctx context.Context) ([]api.PortMAC, error) {
 	inv, list := s.mesh.View(), []api.PortMAC{}
 	places := s.collect(ctx).places
 	for _, mac := range slices.Sorted(maps.Keys(places)) {
-		p, r := places[mac][0], api.PortMAC{MAC: mac}
-		if n, ok := inv.NodeByMAC(mac); ok {
-			r.Node = n.Name
-			if i := slices.IndexFunc(places[mac], func(p discovery.Place) bool { return isPortOf(inv, n, p) }); i >= 0 {
-				p, r.ConfPort = places[mac][i], true
-			}
+		at := discovery.WithoutUplinks(places[mac])
+		if len(at) == 0 {
+			at = places[mac][:1]
 		}
-		r.Switch, r.Port, r.PortName, r.Uplink = p.Switch, p.Number, p.Name, p.Uplink
-		list = append(list, r)
+		n, isNode := inv.NodeByMAC(mac)
+		for _, p := range at {
+			r := api.PortMAC{MAC: mac, Switch: p.Switch, Port: p.Number, PortName: p.Name, Uplink: p.Uplink, Edge: p.Edge}
+			if isNode {
+				r.Node, r.ConfPort = n.Name, isPortOf(inv, n, p)
+			}
+			list = append(list, r)
+		}
 	}
 	slices.SortStableFunc(list, func(a, b api.PortMAC) int {
 		return cmp.Or(strings.Compare(a.Switch, b.Switch), cmp.Compare(a.Port, b.Port), strings.Compare(a.PortName, b.PortName))
@@ -143,11 +141,11 @@ func (s *Switches) MACs(ctx context.Context) ([]api.PortMAC, error) {
 	return list, nil
 }
 
-// Locate sets the switch port of unknown machines.
+// Locate sets the switch port of each machine, if exactly one port can have the machine.
 func (s *Switches) Locate(ctx context.Context, machines []api.Machine) {
 	places := s.collect(ctx).places
 	for i, m := range machines {
-		if at := places[m.MAC]; len(at) > 0 && at[0].Uplink == "" {
+		if at := discovery.WithoutUplinks(places[m.MAC]); len(at) == 1 {
 			machines[i].Switch, machines[i].Port = at[0].Switch, at[0].Name
 		}
 	}

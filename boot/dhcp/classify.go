@@ -30,7 +30,10 @@ type request struct {
 	unicast   bool         // the packet was sent to the address of this head
 }
 
-var errNoRequest = errors.New("not a DHCP request from an Ethernet address")
+var (
+	errNoRequest = errors.New("not a DHCP request from an Ethernet address")
+	errProbe     = errors.New("a head looks for foreign DHCP servers")
+)
 
 // classify reads a packet. unicast reports whether the packet was sent to the address of this head.
 func classify(p *dhcpv4.DHCPv4, unicast bool) (request, error) {
@@ -39,6 +42,9 @@ func classify(p *dhcpv4.DHCPv4, unicast bool) (request, error) {
 	mac, err := inventory.ParseMAC(p.ClientHWAddr.String())
 	if p.OpCode != dhcpv4.OpcodeBootRequest || p.HWType != iana.HWTypeEthernet || err != nil {
 		return r, errNoRequest
+	}
+	if mac == probeMAC {
+		return r, errProbe
 	}
 	r.machine.MAC = mac
 	r.machine.Firmware, r.machine.Arch = firmware(p)

@@ -1,6 +1,7 @@
 package dhcp
 
 import (
+	"fmt"
 	"net/netip"
 	"time"
 
@@ -69,6 +70,7 @@ type response struct {
 	// commit requests a lease on the network. Call respond again with the committed lease.
 	commit  bool
 	renewal bool   // the machine already has the lease that is to be committed
+	foreign bool   // the machine has accepted the offer of a foreign DHCP server
 	problem string // message for the operator; "": none
 }
 
@@ -85,6 +87,9 @@ type destination struct {
 func (s state) respond(r request, committed lease) response {
 	network, ok := s.networkOf(r)
 	if !ok {
+		if _, known := s.inv.NetworkOf(r.link); r.relay.IsValid() && !known {
+			return response{exchange: exchange{request: r}, problem: fmt.Sprintf("the DHCP relay %s is in no network of Luna", r.link)}
+		}
 		return response{}
 	}
 	duty := s.dutyOn(network.ID)
@@ -95,7 +100,7 @@ func (s state) respond(r request, committed lease) response {
 	r.machine.Ticket = s.ticket(r)
 	x := exchange{state: s, request: r, network: network, duty: duty, spec: boot.Decide(s.inv, s.self, s.loaders, r.machine)}
 	if !x.spec.Server.Is4() {
-		return response{problem: "this head has no IPv4 address that the network can reach"}
+		return response{exchange: x, problem: "this head has no IPv4 address that the network can reach"}
 	}
 	switch {
 	case !x.spec.Address.IsValid() && duty != Everyone:
@@ -105,7 +110,7 @@ func (s state) respond(r request, committed lease) response {
 	}
 	if x.spec.Node != nil {
 		if why := boot.Withheld(s.inv, x.spec.Node, x.spec.Address); why != "" {
-			return response{problem: why}
+			return response{exchange: x, problem: why}
 		}
 	}
 	switch r.kind {
@@ -160,7 +165,8 @@ func (s state) networkOf(r request) (n *inventory.Network, ok bool) {
 func (x exchange) assign(l lease) response {
 	discover := x.kind == dhcpv4.MessageTypeDiscover
 	if !discover && !x.forHeads() {
-		return response{}
+		// Without contact to the quorum, the inventory may lack new heads.
+		return response{exchange: x, foreign: x.duty == Everyone}
 	}
 	if x.spec.Address.IsValid() {
 		l = lease{x.spec.Address, nodeLease}

@@ -149,6 +149,8 @@ func outcome(v response) string {
 	switch {
 	case v.commit:
 		return "lease in " + v.network.Name
+	case v.foreign:
+		return "foreign server " + v.serverID.String() + " in " + v.network.Name
 	case v.reply == nil && v.problem != "":
 		return "silent: " + v.problem
 	case v.reply == nil:
@@ -183,7 +185,10 @@ func TestRespond(t *testing.T) {
 
 		"accepts our offer":                      {macKnown, Everyone, []with{ask(request), server("10.30.0.252"), wants("10.30.0.1")}, false, "ACK 10.30.0.1 frame 10.30.0.1:68"},
 		"accepts the offer of another head":      {macKnown, Everyone, []with{ask(request), server("10.30.0.253"), wants("10.30.0.1")}, false, "ACK 10.30.0.1 frame 10.30.0.1:68"},
-		"accepts the offer of a foreign server":  {macKnown, Everyone, []with{ask(request), server("10.30.0.7"), wants("10.30.0.1")}, false, "silent"},
+		"accepts the offer of a foreign server":  {macKnown, Everyone, []with{ask(request), server("10.30.0.7"), wants("10.30.0.1")}, false, "foreign server 10.30.0.7 in cluster"},
+		"foreign server behind a relay":          {macUnknown, Everyone, []with{ask(request), server("10.30.0.7"), relay("10.40.0.254")}, false, "foreign server 10.30.0.7 in edge"},
+		"foreign server, this head is cut off":   {macKnown, KnownNodes, []with{ask(request), server("10.30.0.7"), wants("10.30.0.1")}, false, "silent"},
+		"foreign server, DHCP is off":            {macKnown, Everyone, []with{ask(request), server("10.30.0.7"), relay("10.50.0.254")}, false, "silent"},
 		"accepts an address that is not its own": {macKnown, Everyone, []with{ask(request), server("10.30.0.252"), wants("10.30.0.9")}, false, "NAK 0.0.0.0 frame 255.255.255.255:68"},
 		"reboots with its address":               {macKnown, Everyone, []with{ask(request), wants("10.30.0.1")}, false, "ACK 10.30.0.1 frame 10.30.0.1:68"},
 		"reboots with an old address":            {macKnown, Everyone, []with{ask(request), wants("10.30.128.3")}, false, "NAK 0.0.0.0 frame 255.255.255.255:68"},
@@ -207,7 +212,7 @@ func TestRespond(t *testing.T) {
 		"known through a relay":              {macKnown, Everyone, []with{ask(discover), relay("10.40.0.254")}, false, "OFFER 10.40.0.1 udp 10.40.0.254:67"},
 		"refused through a relay":            {macKnown, Everyone, []with{ask(request), wants("10.40.0.9"), relay("10.40.0.254")}, false, "NAK 0.0.0.0 udp 10.40.0.254:67"},
 		"a relay with another link":          {macKnown, Everyone, []with{ask(discover), relay("192.0.2.9"), option(82, 5, 4, 10, 40, 0, 0)}, false, "OFFER 10.40.0.1 udp 192.0.2.9:67"},
-		"a relay of an unknown network":      {macKnown, Everyone, []with{ask(discover), relay("192.0.2.9")}, false, "silent"},
+		"a relay of an unknown network":      {macKnown, Everyone, []with{ask(discover), relay("192.0.2.9")}, false, "silent: the DHCP relay 192.0.2.9 is in no network of Luna"},
 		"a relay of a network without range": {macKnown, Everyone, []with{ask(discover), relay("10.50.0.254")}, false, "silent"},
 
 		"device with a fixed address":         {macDevice, Everyone, []with{ask(discover)}, false, "OFFER 10.30.7.1 frame 10.30.7.1:68"},

@@ -32,7 +32,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Config connects a Server to its head. Only FirstScript is optional.
+// Config connects a Server to its head. Only Live, Observe, Count and FirstScript are optional.
 type Config struct {
 	// Device is the network device to listen on. Run one Server for each device.
 	Device string
@@ -58,8 +58,10 @@ type Config struct {
 	// Unbootable is called for machines that cannot boot with the loaders of the head: see NoLoader and Missing of
 	// boot.Spec. Unbootable must not block.
 	Unbootable func(m boot.Machine, s boot.Spec)
-	// Unknown is called for each request of an unknown machine. The address is zero if the machine has none yet.
-	Unknown func(m boot.Machine, network string, address netip.Addr)
+	// Observe is called for each request to which this head responds or should respond. Observe must not block.
+	Observe func(o Observation)
+	// Count is called for each valid request, with false, and for each sent reply, with true. Count must not block.
+	Count func(reply bool)
 	// FirstScript reports that this head answers TFTP requests to the broadcast address: see boot.Site.FirstScript.
 	FirstScript bool
 	Logger      *slog.Logger
@@ -100,6 +102,7 @@ func newServer(c Config, l link, hardware net.HardwareAddr) *Server {
 	s.leases.commit = c.Lease
 	s.leases.answer = s.handle
 	s.leases.failed = func(c claim, err error) {
+		s.observe(Observation{Machine: boot.Machine{MAC: c.mac}, Network: c.network, Problem: err.Error()})
 		s.limited().Warn("no pool address for an unknown machine", "network", c.network, "mac", c.mac, "err", err)
 	}
 	return s
@@ -155,6 +158,9 @@ func (s *Server) loop(ctx context.Context) error {
 			s.Logger.Debug("packet dropped", "device", s.Device, "mac", packet.ClientHWAddr, "err", err)
 			continue
 		}
+		if s.Count != nil {
+			s.Count(false)
+		}
 		s.handle(r, lease{})
 	}
 }
@@ -171,8 +177,8 @@ func (s *Server) handle(r request, committed lease) {
 	v := state{
 		inv: inv, self: self, address: s.Address, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
 	}.respond(r, committed)
-	if v.network != nil && !v.spec.Address.IsValid() && s.Unknown != nil {
-		s.Unknown(r.machine, v.network.Name, committed.addr)
+	if o, ok := v.observation(); ok {
+		s.observe(o)
 	}
 	if v.problem != "" {
 		s.limited().Warn("DHCP request not granted", "mac", r.machine.MAC, "addr", r.requested, "reason", v.problem)
@@ -188,7 +194,11 @@ func (s *Server) handle(r request, committed lease) {
 // answer sends the reply.
 func (s *Server) answer(v response) {
 	s.countReload(v)
-	switch err := s.send(v); {
+	err := s.send(v)
+	if err == nil && s.Count != nil {
+		s.Count(true)
+	}
+	switch {
 	case errors.Is(err, errNoDuty):
 		s.Logger.Debug("DHCP reply dropped", "device", s.Device, "mac", v.machine.MAC, "err", err)
 	case err != nil:

@@ -308,6 +308,19 @@ func TestDecline(t *testing.T) {
 	}
 }
 
+// TestForeign checks the observation of a machine that has accepted the offer of a foreign DHCP server.
+func TestForeign(t *testing.T) {
+	w := newWire()
+	c := testConfig(fixture())
+	reported := make(chan string, 1)
+	c.Observe = func(o Observation) { reported <- fmt.Sprint(o.Foreign, " ", o.Network, " ", o.Machine.MAC) }
+	start(t, w, c)
+	w.broadcast(testPacket(macUnknown, ask(dhcpv4.MessageTypeRequest), server("10.30.0.7"), wants("10.30.0.99")).ToBytes())
+	if got := <-reported; got != "10.30.0.7 cluster "+macUnknown {
+		t.Errorf("reported %s", got)
+	}
+}
+
 // TestHolderChangesBetweenOfferAndRequest checks that the new holder accepts a REQUEST for the offer of the old one.
 func TestHolderChangesBetweenOfferAndRequest(t *testing.T) {
 	w := newWire()

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/dhcpv4/nclient4"
+	"github.com/insomniacslk/dhcp/dhcpv4/server4"
 	"github.com/insomniacslk/dhcp/iana"
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
@@ -250,5 +252,42 @@ func burst(t *testing.T, known bool) {
 	t.Logf("%d of %d machines got a reply; requests sent within %s, last reply after %s", len(answered), machines, sent, time.Since(begin))
 	if len(answered) < machines*99/100 {
 		t.Errorf("%d of %d machines got a reply", len(answered), machines)
+	}
+}
+
+// TestProbe verifies that Probe finds a foreign DHCP server, and that heads neither answer nor record the request.
+func TestProbe(t *testing.T) {
+	segment(t)
+	c := testConfig(fixture())
+	c.Observe = func(o Observation) { t.Errorf("the head has recorded %+v", o) }
+	startReal(t, c)
+	address(t, "machine", "10.30.9.9/16")
+	device, err := net.InterfaceByName("machine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found, err := Probe(device, 300*time.Millisecond); err != nil || len(found) != 0 {
+		t.Errorf("with a head: got %v, %v", found, err)
+	}
+	foreign, err := server4.NewServer("machine", nil, func(conn net.PacketConn, _ net.Addr, request *dhcpv4.DHCPv4) {
+		offer, err := dhcpv4.NewReplyFromRequest(request, dhcpv4.WithMessageType(dhcpv4.MessageTypeOffer), dhcpv4.WithOption(dhcpv4.OptServerIdentifier(net.IPv4(10, 30, 9, 9))))
+		if err == nil {
+			_, err = conn.WriteTo(offer.ToBytes(), &net.UDPAddr{IP: net.IPv4bcast, Port: clientPort})
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer foreign.Close()
+	go foreign.Serve()
+	if device, err = net.InterfaceByName("head"); err != nil {
+		t.Fatal(err)
+	}
+	want := []Responder{{ip("10.30.9.9"), inventory.MAC(named(t, "machine").Attrs().HardwareAddr.String())}}
+	if found, err := Probe(device, 300*time.Millisecond); err != nil || !slices.Equal(found, want) {
+		t.Errorf("with a foreign server: got %v, %v, want %v", found, err, want)
 	}
 }

@@ -57,4 +57,4 @@ echo {{quote .Hostname}} >/sysroot/etc/hostname
 # --- install.postscript
 {{.PostScript}}
 
-# --- install.success, then upload to other nodes for {{.SeedSeconds}} s and start the system
+# --- install.success, then start the system

@@ -34,4 +34,4 @@ echo 'node001.cluster' >/sysroot/etc/hostname
 # --- install.postscript
 # masked
 
-# --- install.success, then upload to other nodes for 30 s and start the system
+# --- install.success, then start the system

@@ -37,4 +37,4 @@ echo 'node001.cluster' >/sysroot/etc/hostname
 echo 'root:secret' | chpasswd -R /sysroot
 
 
-# --- install.success, then upload to other nodes for 30 s and start the system
+# --- install.success, then start the system

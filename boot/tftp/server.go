@@ -29,7 +29,8 @@ type Config struct {
 	Addr string
 	// Open returns the file with the name, without leading slashes, for the machine with the address. The error is
 	// fs.ErrNotExist if the file does not exist. The name comes from the network, so Open must not use the name as a
-	// path. Open is called concurrently.
+	// path. Open is called concurrently. If the file has a method Abort(error), the server calls the method before Close
+	// when the machine does not read the whole file.
 	Open func(name string, from netip.Addr) (io.ReadSeekCloser, error)
 	// Answers reports whether the server may answer at the moment. It is for servers on a broadcast address, where
 	// only one server may answer. Otherwise requests are dropped, because a client accepts an error as the answer.
@@ -167,8 +168,12 @@ func (s *Server) transfer(stop <-chan struct{}, name string, rf io.ReaderFrom) e
 	defer file.Close()
 	n, err := rf.ReadFrom(stoppable{file, stop})
 	if err != nil {
-		// Not a fault: UEFI requests the size of the file first, and then aborts the transfer.
 		s.Logger.Debug("TFTP transfer aborted", "name", name, "addr", from, "bytes", n, "err", err)
+		// UEFI requests the size of the file first, and then aborts the transfer with an error packet.
+		_, isNetwork := errors.AsType[net.Error](err)
+		if f, ok := file.(interface{ Abort(err error) }); ok && (n > 0 || isNetwork) {
+			f.Abort(err)
+		}
 		return err
 	}
 	s.Logger.Debug("TFTP transfer finished", "name", name, "addr", from, "bytes", n)

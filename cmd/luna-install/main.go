@@ -1,4 +1,5 @@
-// Command luna-install installs a node. dracut runs luna-install in the initrd of the node. Exit status 0 means: the
+// Command luna-install installs a node. dracut runs luna-install in the initrd of the node. In the small initrd,
+// luna-install is also process 1 and modprobe: see package smallinitrd. Exit status 0 means: the
 // operating system is installed and can start. After an error luna-install tries again until a signal ends the process.
 // Package installer does the work.
 package main
@@ -13,13 +14,13 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"strconv"
+	"path/filepath"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer"
+	"github.com/clustervision/luna/smallinitrd"
 )
 
 const usage = `usage: luna-install [flags]
@@ -32,6 +33,12 @@ flags:
 `
 
 func main() {
+	if os.Getpid() == 1 && os.Args[0] == "/init" {
+		smallinitrd.Run("--small")
+	}
+	if filepath.Base(os.Args[0]) == "modprobe" {
+		os.Exit(smallinitrd.Modprobe(os.Args))
+	}
 	os.Exit(run(os.Args[1:], os.Stderr))
 }
 
@@ -50,16 +57,8 @@ func run(args []string, stderr io.Writer) int {
 		simulated = flags.Bool("no-network", false, "simulate a node: do not configure the network, allow any DIR as root, change no files outside of DIR, run no scripts")
 		runAll    = flags.Bool("scripts", false, "run the scripts of the group even with --no-network; $SYSROOT is DIR")
 		once      = flags.Bool("once", false, "exit after the first error instead of trying again")
-		seed      = new(time.Duration)
+		small     = flags.Bool("small", false, "this is the small initrd: start the complete initrd if the installation needs more tools or drivers")
 	)
-	flags.Func("seed", "serve the image to other nodes for at most `SECONDS` after the installation instead of the time in the plan", func(s string) error {
-		n, err := strconv.ParseUint(s, 10, 31)
-		*seed = time.Duration(n) * time.Second
-		if n == 0 {
-			*seed = -1 // no seeding; 0 would mean the value in the plan
-		}
-		return err
-	})
 	switch err := flags.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -95,8 +94,8 @@ func run(args []string, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	in, err := installer.New(installer.Config{
-		Boot: b, TokenFile: *tokenFile, Root: *root, Simulated: *simulated, NoScripts: *simulated && !*runAll, Once: *once,
-		Seed: *seed, Console: stderr, Logger: logger(stderr),
+		Boot: b, TokenFile: *tokenFile, Root: *root, Simulated: *simulated, Small: *small, NoScripts: *simulated && !*runAll, Once: *once,
+		Console: stderr, Logger: logger(stderr),
 	})
 	if err == nil {
 		err = in.Run(ctx)

@@ -58,6 +58,8 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.IntVar(&c.SwarmPortMax, "swarm-port-max", c.SwarmPortMax, "last TCP port for the exchange of images")
 	f.StringSliceVar(&c.IPXEDirs, "ipxe-dir", nil, "directories with the iPXE boot loaders (default: directories of the distributions)")
 	f.StringVar(&c.Installer, "installer", "", "static luna-install for the initrds (default: luna-install in the directory of this program, or "+c.Installer+")")
+	f.StringVar(&c.WebCert, "web-cert", "", "certificate of the site for browsers, in PEM (default: the certificate of the cluster)")
+	f.StringVar(&c.WebKey, "web-key", "", "private key of web-cert, in PEM")
 	f.BoolVar(&c.Witness, "witness", false, "only vote, without images and nodes: the third voter for a site with two heads")
 	f.StringVar(&s.level, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&s.format, "log-format", "text", "text or json")

@@ -46,10 +46,9 @@ func TestNotify(t *testing.T) {
 	next := fakeServiceManager(t)
 	t.Setenv("WATCHDOG_USEC", "60000000")
 	dir := t.TempDir()
-	a, err := agent.New(agent.Config{
-		Name: "h1", DataDir: dir, Socket: filepath.Join(dir, "s"), TFTPPort: -1, DHCPPort: -1, DNSPort: -1,
-		Logger: slog.New(slog.DiscardHandler),
-	})
+	c := agent.Config{Name: "h1", DataDir: dir, Socket: filepath.Join(dir, "s"), Logger: slog.New(slog.DiscardHandler)}
+	c.TFTPPort, c.DHCPPort, c.DNSPort = -1, -1, -1
+	a, err := agent.New(c)
 	if err != nil {
 		t.Fatal(err)
 	}

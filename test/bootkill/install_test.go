@@ -76,7 +76,7 @@ func install(t *testing.T, s *site.Site, w *wire, node int, tree string, at step
 	start := time.Now()
 	root := filepath.Join(s.Lab.Dir(), n.Name()+"-root")
 	must(t, os.Mkdir(root, 0o755))
-	p, err := n.Install(booted, filepath.Join(s.Bin, "luna-install"), root, "--seed", "0")
+	p, err := n.Install(booted, filepath.Join(s.Bin, "luna-install"), root)
 	must(t, err)
 	must(t, p.Wait(ctx))
 	took := time.Since(start)

@@ -20,23 +20,7 @@ import (
 func testRelay(t *testing.T, s *site.Site) {
 	ctx := labtest.Context(t, machineTimeout)
 	rack := netip.MustParsePrefix("10.40.255.254/16") // of the router
-	router, err := s.Lab.HostWith(ctx, "router",
-		lab.NIC{Addresses: []netip.Prefix{netip.MustParsePrefix("10.30.250.1/16")}}, lab.NIC{Network: "rack", Addresses: []netip.Prefix{rack}})
-	must(t, err)
-	out, err := router.Command(ctx, "sysctl", "-w", "net.ipv4.ip_forward=1").CombinedOutput()
-	if err != nil {
-		t.Fatalf("sysctl: %v %s", err, out)
-	}
-	relay := []string{"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--log-facility=-", "--log-dhcp", "--port=0"}
-	for _, h := range s.Heads {
-		relay = append(relay, fmt.Sprintf("--dhcp-relay=%s,%s", rack.Addr(), h.Addr))
-		out, err := h.Command(ctx, "ip", "route", "add", rack.Masked().String(), "via", "10.30.250.1").CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: ip route: %v %s", h.Name, err, out)
-		}
-	}
-	_, err = router.Start("relay", relay...)
-	must(t, err)
+	must(t, s.Relay(ctx, "rack", rack))
 	for _, args := range [][]string{
 		{"network", "add", "rack", "network=" + rack.Masked().String(), "gateway=" + rack.Addr().String(), "dhcp_range=10.40.128.1-10.40.140.255"},
 		{"group", "add", "-n", "rack", "-o", "compute", "-N", "rack"},
@@ -48,7 +32,7 @@ func testRelay(t *testing.T, s *site.Site) {
 		must(t, err)
 	}
 	var holder *site.Head
-	must(t, site.Until(ctx, 20*time.Second, "a head answers DHCP for the network behind the router", func() error {
+	must(t, site.Until(ctx, 20*time.Second, "a head answers DHCP for the network behind the router", func() (err error) {
 		holder, err = s.HolderOf(ctx, s.Heads[0], "rack")
 		return err
 	}))

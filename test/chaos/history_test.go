@@ -123,6 +123,16 @@ func newHistory() *history {
 // now returns the monotonic time since the start of the run, in nanoseconds.
 func (h *history) now() int64 { return int64(time.Since(h.start)) }
 
+// sufficient returns an error while the history has too few calls or faults for a result.
+func (h *history) sufficient() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if faults, reads, writes := len(h.faults), h.count["read done"], h.count["comment done"]; faults < 3 || reads < 200 || writes < 50 {
+		return fmt.Errorf("%d of 3 faults, %d of 200 reads, %d of 50 changes", faults, reads, writes)
+	}
+	return nil
+}
+
 // record adds a call with the start time began and the current time as end. Calls without
 // information about the state are only counted.
 func (h *history) record(client int, began int64, c call, o outcome) {

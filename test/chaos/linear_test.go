@@ -152,25 +152,30 @@ func (l *load) readAll(s *site.Site) {
 }
 
 // TestLinearizable verifies that the history of the clients is linearizable during random faults of
-// heads and links. Answers with the Luna-Stale header are excluded.
+// heads and links. Answers with the Luna-Stale header are excluded. The run continues until the
+// history has enough calls and faults for a result, because a long fault can fill a short run.
 func TestLinearizable(t *testing.T) {
 	s := newMesh(t, "linear")
 	h := newHistory()
 	l := &load{T: t, history: h}
 	long := soak(20*time.Second, 20*time.Minute)
-	ctx, stop := context.WithTimeout(t.Context(), long)
+	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer stop()
+	clients.Go(func() {
+		defer stop()
+		pause(ctx, long)
+		if err := site.Until(ctx, 2*time.Minute, "the history is sufficient", h.sufficient); err != nil && t.Context().Err() == nil {
+			t.Error(err)
+		}
+	})
 	l.begin(ctx, s, &clients)
 	tr := &faultInjector{T: t, site: s, endpoints: sockets(s), history: h}
 	tr.run(ctx)
 	clients.Wait()
 	must(t, settle(t.Context(), s))
 	l.readAll(s)
-	t.Logf("%d calls on %d nodes in %s: %s", h.total(), len(l.allNames()), long, h.summary())
-	if n := len(h.faults); n < 3 || h.count["read done"] < 200 || h.count["comment done"] < 50 {
-		t.Errorf("the run has too few calls or faults for a result: %d faults", n)
-	}
+	t.Logf("%d calls on %d nodes: %s", h.total(), len(l.allNames()), h.summary())
 	h.mustBeLinearizable(t)
 }

@@ -93,6 +93,10 @@ func (p *page) open(h *site.Head) {
 	p.replace = strings.NewReplacer(
 		"/run/luna/luna.sock", h.Socket(), "HEAD", h.Addr.String(), "/root/luna.secret", "luna.secret", "/var/backups", "backups", "/etc/ssh/", "",
 		"luna-1.backup", "luna-$(date +%u).backup",
+		"luna         ", "script -qec luna /dev/null ", // the overview appears only on a terminal
+		"lpower %compute reset", "! lpower %compute reset", // the nodes have no BMC
+		"luna boot %compute --since 1m --timeout 30m", "! luna boot %compute --timeout 1s", // the nodes of this test never boot
+		"luna boot %compute", "! luna boot %compute --timeout 1s",
 	)
 }
 

@@ -3,11 +3,15 @@
 // simulated nodes. During the downloads, the demo kills the head holding DHCP. The exit status is 0
 // only if the five nodes have the image and the machine reaches the login prompt with the correct
 // name and address.
+//
+// With -timeline, the demo boots only the emulated machine, and prints the duration of each stage. With -storm, it boots 12
+// simulated nodes from one head, and prints the time until the last node has the kernel, and the image.
 package main
 
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -32,9 +36,12 @@ const (
 )
 
 func main() {
+	timeline := flag.Bool("timeline", false, "boot a single machine and print the duration of each stage")
+	storm := flag.Bool("storm", false, "boot 12 simulated nodes from a single head over slow links")
+	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx); err != nil {
+	if err := run(ctx, *timeline, *storm); err != nil {
 		fmt.Fprintln(os.Stderr, "demo:", err)
 		os.Exit(1)
 	}
@@ -46,17 +53,21 @@ type demo struct {
 	start   time.Time
 	tree    string
 	machine *lab.Machine
+	nodes   int // number of nodes in the inventory
 }
+
+// head returns one of the heads, for any number of heads.
+func (d *demo) head(i int) *site.Head { return d.Heads[i%len(d.Heads)] }
 
 // say prints a message with the time since the start.
 func (d *demo) say(format string, args ...any) {
 	fmt.Printf("%6.1f s  %s\n", time.Since(d.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-func run(ctx context.Context) (err error) {
+func run(ctx context.Context, timeline, storm bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
-	d := &demo{start: time.Now()}
+	d := &demo{start: time.Now(), nodes: simulated + 1}
 	bin, err := site.Bin()
 	if err != nil {
 		return err
@@ -87,15 +98,21 @@ func run(ctx context.Context) (err error) {
 		}
 		os.RemoveAll(dir)
 	}()
-	if d.Site, err = site.New(ctx, l, bin, 3); err != nil {
+	heads, boot := 3, d.boot
+	switch {
+	case storm:
+		heads, boot, d.nodes = 1, d.storm, stormNodes
+	case timeline:
+		boot = d.timeline
+	}
+	if d.Site, err = site.New(ctx, l, bin, heads); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{d.mesh, d.image, d.inventory, d.boot} {
+	for _, step := range []func(context.Context) error{d.mesh, d.image, d.inventory, boot} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	d.say("done: five nodes have the image, and a head died on the way")
 	return nil
 }
 
@@ -109,7 +126,7 @@ func (d *demo) mesh(ctx context.Context) error {
 		return err
 	}
 	d.say("the mesh is one; %s answers DHCP on network cluster", holder.Name)
-	return d.show(ctx, d.Heads[2], "head", "list")
+	return d.show(ctx, d.head(2), "head", "list")
 }
 
 // show runs a luna command and prints the output.
@@ -143,7 +160,7 @@ func (d *demo) image(ctx context.Context) error {
 		} `json:"versions"`
 	}
 	err = site.Until(ctx, time.Minute, "all heads hold the image", func() error {
-		if err := d.Heads[1].JSON(ctx, &o, "osimage", "show", "compute"); err != nil {
+		if err := d.head(1).JSON(ctx, &o, "osimage", "show", "compute"); err != nil {
 			return err
 		}
 		if len(o.Versions) != 1 || len(o.Versions[0].Heads) != len(d.Heads) {
@@ -159,14 +176,14 @@ func (d *demo) image(ctx context.Context) error {
 }
 
 func (d *demo) inventory(ctx context.Context) error {
-	if _, err := d.Heads[1].Luna(ctx, "group", "add", "-n", "compute", "-o", "compute", "-N", "cluster"); err != nil {
+	if _, err := d.head(1).Luna(ctx, "group", "add", "-n", "compute", "-o", "compute", "-N", "cluster"); err != nil {
 		return err
 	}
-	if _, err := d.Heads[2].Luna(ctx, "node", "add", "-g", "compute", "-n", fmt.Sprintf("node[001-%03d]", simulated+1)); err != nil {
+	if _, err := d.head(2).Luna(ctx, "node", "add", "-g", "compute", "-n", fmt.Sprintf("node[001-%03d]", d.nodes)); err != nil {
 		return err
 	}
-	for i := range simulated + 1 {
-		if _, err := d.Heads[i%3].Luna(ctx, "node", "change", nodeName(i), "--mac", nodeMAC(i).String()); err != nil {
+	for i := range d.nodes {
+		if _, err := d.head(i).Luna(ctx, "node", "change", nodeName(i), "--mac", nodeMAC(i).String()); err != nil {
 			return err
 		}
 	}
@@ -208,7 +225,11 @@ func (d *demo) boot(ctx context.Context) error {
 	if !reachable.Agent.Running() {
 		reachable = d.Other(reachable)
 	}
-	return d.show(ctx, reachable, "head", "list")
+	if err := d.show(ctx, reachable, "head", "list"); err != nil {
+		return err
+	}
+	d.say("done: five nodes have the image, although a head failed")
+	return nil
 }
 
 // watchMachine follows the console of the machine until the login prompt.

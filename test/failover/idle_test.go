@@ -1,10 +1,15 @@
 package failover
 
 import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/site"
+	"github.com/clustervision/luna/test/snmpsim"
 )
 
 // Limits for a head of an idle cluster. The target is 1 % of a core and 40 MiB. On a virtual machine with two cores, the
@@ -15,14 +20,42 @@ const (
 	idleMemory = 48 << 20 // bytes
 )
 
-// TestIdle measures the CPU time and the memory of three idle heads. The lowest of three intervals
-// counts, because other processes only increase the CPU time.
+// Limits for the additional load of a head in a cluster with many switches.
+const (
+	pollingCPU    = 1.0      // percent of a core
+	pollingMemory = 50 << 20 // bytes
+)
+
+// TestIdle measures the CPU time and the memory of three idle heads. In a soak, the test then adds 256 switches.
 func TestIdle(t *testing.T) {
 	m := newMesh(t, "idle", false)
 	must(t, m.Settle(t.Context()))
-	const intervals = 3
-	least := map[*site.Head]float64{} // percent
-	for i := range intervals {
+	idle := m.measureUsage(t, lasting(10*time.Second, time.Minute))
+	for h, u := range idle {
+		if u.cpu > idleCPU {
+			t.Errorf("%s uses %.2f %% of a core, want at most %.2f", h.Name, u.cpu, idleCPU)
+		}
+		if u.memory > idleMemory {
+			t.Errorf("%s uses %d MiB, want at most %d", h.Name, u.memory>>20, idleMemory>>20)
+		}
+	}
+	if full, _ := soak(); full {
+		t.Run("Polling", func(t *testing.T) { testPolling(t, m, idle) })
+	}
+}
+
+// usage is the CPU time of a process in percent of a core, and the resident memory in bytes.
+type usage struct {
+	cpu    float64
+	memory int64
+}
+
+// measureUsage measures each head in three intervals. The lowest CPU time counts, because other processes only increase the CPU
+// time.
+func (m *mesh) measureUsage(t *testing.T, interval time.Duration) map[*site.Head]usage {
+	t.Helper()
+	all := map[*site.Head]usage{}
+	for i := range 3 {
 		before := map[*site.Head]time.Duration{}
 		begin := time.Now()
 		for _, h := range m.Heads {
@@ -30,25 +63,69 @@ func TestIdle(t *testing.T) {
 			must(t, err)
 			before[h] = cpu
 		}
-		<-time.After(lasting(10*time.Second, time.Minute))
+		<-time.After(interval)
 		for _, h := range m.Heads {
 			cpu, err := cpuTime(h.Agent.Pid())
 			must(t, err)
+			memory, err := resident(h.Agent.Pid())
+			must(t, err)
 			used := 100 * float64(cpu-before[h]) / float64(time.Since(begin))
-			if i == 0 || used < least[h] {
-				least[h] = used
+			if i > 0 {
+				used = min(used, all[h].cpu)
 			}
+			all[h] = usage{used, memory}
 		}
 	}
 	for _, h := range m.Heads {
-		memory, err := resident(h.Agent.Pid())
-		must(t, err)
-		t.Logf("%s uses %.2f %% of a core and %d MiB", h.Name, least[h], memory>>20)
-		if least[h] > idleCPU {
-			t.Errorf("%s uses %.2f %% of a core, want at most %.2f", h.Name, least[h], idleCPU)
+		t.Logf("%s uses %.2f %% of a core and %d MiB", h.Name, all[h].cpu, all[h].memory>>20)
+	}
+	return all
+}
+
+// testPolling adds 256 simulated switches with 48 ports. Two switches are silent, and one sends garbage. The heads must read all
+// other tables within 30 s, and polling must not use much CPU time and memory.
+func testPolling(t *testing.T, m *mesh, idle map[*site.Head]usage) {
+	const switches, ports = 256, 48
+	faults := map[int]snmpsim.Fault{3: snmpsim.Silent, 4: snmpsim.Silent, 5: snmpsim.Garbage}
+	var addresses []netip.Prefix
+	document := map[string]any{}
+	for i := range switches {
+		a := netip.AddrFrom4([4]byte{10, 30, byte(200 + i/128), byte(1 + i%128)})
+		addresses = append(addresses, netip.PrefixFrom(a, 16))
+		document[fmt.Sprintf("sw%03d", i)] = map[string]any{"network": "cluster", "ip": a, "read": "secret"}
+	}
+	host, err := m.Lab.Host(t.Context(), "switches", addresses...)
+	must(t, err)
+	for i, a := range addresses {
+		sw := snmpsim.Switch{Name: fmt.Sprintf("sw%03d", i), Community: "secret", Fault: faults[i]}
+		for port := range ports {
+			mac := fmt.Sprintf("52:54:00:%02x:%02x:01", i, port)
+			sw.Ports = append(sw.Ports, snmpsim.Port{Name: fmt.Sprintf("eth%d", port+1), MACs: []string{mac}})
 		}
-		if memory > idleMemory {
-			t.Errorf("%s uses %d MiB, want at most %d", h.Name, memory>>20, idleMemory>>20)
+		must(t, host.Do(func() error {
+			snmpsim.Start(t, netip.AddrPortFrom(a.Addr(), 161), sw)
+			return nil
+		}))
+	}
+	text, err := json.Marshal(map[string]any{"luna": inventory.DocumentVersion, "switches": document})
+	must(t, err)
+	_, err = m.Heads[0].LunaIn(t.Context(), string(text), "apply", "-f", "-", "--yes")
+	must(t, err)
+	added := time.Now()
+	must(t, site.Until(t.Context(), 30*time.Second, "all tables are read", func() error {
+		var list []struct{ MAC string }
+		err := m.Heads[0].JSON(t.Context(), &list, "cluster", "listmacs")
+		if want := (switches - len(faults)) * ports; err == nil && len(list) != want {
+			err = fmt.Errorf("%d addresses, want %d", len(list), want)
+		}
+		return err
+	}))
+	t.Logf("all tables are read after %.1f s", time.Since(added).Seconds())
+	for h, u := range m.measureUsage(t, time.Minute) {
+		cpu, memory := u.cpu-idle[h].cpu, u.memory-idle[h].memory
+		t.Logf("%s: polling uses %.2f %% of a core and %d MiB", h.Name, cpu, memory>>20)
+		if cpu > pollingCPU || memory > pollingMemory {
+			t.Errorf("%s: want at most %.2f %% and %d MiB", h.Name, pollingCPU, pollingMemory>>20)
 		}
 	}
 }

@@ -20,11 +20,13 @@ const (
 	stormNodes    = 900
 	stormUnknown  = 100
 	stormTime     = 10 * time.Second
+	stormQueries  = 20_000          // DNS queries per second to the leader
+	maxStormWrite = 2 * time.Second // 99th percentile of the writes, verified in a soak
 	firmwareRetry = 4 * time.Second // retry time of a PXE ROM (PXE 2.1 §2.2.4)
 )
 
-// TestBootStorm switches on a thousand machines within ten seconds. Each machine must get the
-// correct address, writes must continue, and the leader must stay the same.
+// TestBootStorm switches on a thousand machines within ten seconds, while the leader answers many DNS queries. Each machine must
+// get the correct address, writes must continue, and the leader must stay the same.
 func TestBootStorm(t *testing.T) {
 	m := newMesh(t, "storm", false)
 	var csv strings.Builder
@@ -44,6 +46,9 @@ func TestBootStorm(t *testing.T) {
 	defer cancel()
 	checkStable := m.watchStability(t)
 	stop := m.startWrites(t)
+	leader, err := m.leader(t.Context(), m.Heads[0])
+	must(t, err)
+	stopQueries := m.startQueries(t, leader, "storm0001", stormQueries)
 
 	var mu sync.Mutex
 	var took sample
@@ -72,10 +77,15 @@ func TestBootStorm(t *testing.T) {
 		})
 	}
 	must(t, machines.Wait())
+	queries, answers := stopQueries()
 	writes := stop()
 	checkStable(t)
 	for _, duplicate := range m.offerLog.duplicates() {
 		t.Error(duplicate)
+	}
+	t.Logf("%.0f DNS queries/s, %.0f answers/s", queries, answers)
+	if full, _ := soak(); full && writes.at(0.99) > maxStormWrite {
+		t.Errorf("99 %% of the writes take up to %s, want at most %s", writes.at(0.99), maxStormWrite)
 	}
 	t.Logf("\n%s", durationTable(map[string]sample{"machine has an address": took, "write is done": writes}))
 }

@@ -101,7 +101,7 @@ func (c deletion) translate(*inventory.Inventory) (inventory.Command, error) {
 type ChangeCluster struct {
 	alwaysValid
 	NodePrefix, Path, TorrentPidfile, LwebPidfile, NamedIncludeFile, NamedZoneDir, ClusterIPs, Comment *string
-	Replicas, TrackerInterval, SeedSeconds                                                             *int
+	Replicas, TrackerInterval                                                                          *int
 	FrontendAddress                                                                                    *netip.Addr
 }
 
@@ -109,7 +109,7 @@ func (c ChangeCluster) translate(*inventory.Inventory) (inventory.Command, error
 	p, err := patch[inventory.ClusterSettings](fields{
 		"nodeprefix": c.NodePrefix, "path": c.Path, "torrent_pidfile": c.TorrentPidfile, "lweb_pidfile": c.LwebPidfile,
 		"named_include_file": c.NamedIncludeFile, "named_zone_dir": c.NamedZoneDir, "cluster_ips": c.ClusterIPs, "comment": c.Comment,
-		"replicas": c.Replicas, "tracker_interval": c.TrackerInterval, "seed_seconds": c.SeedSeconds,
+		"replicas": c.Replicas, "tracker_interval": c.TrackerInterval,
 		"frontend_address": c.FrontendAddress,
 	})
 	return inventory.Apply{Document: inventory.Document{Luna: inventory.DocumentVersion, Cluster: &p}}, err

@@ -2,7 +2,7 @@
 # Install the packages that the lab and the tests need. This is the only list of these packages.
 #
 # If no package is missing, the script prints nothing and ends in about 10 ms. The Makefile runs the script before tests
-# and demos. `deps.sh --list` prints the list.
+# and demos. `deps.sh --list` prints the list. `deps.sh --bench` installs the competitors of `make bench-swarm` as well.
 set -eu
 
 # qemu-system-x86, ovmf         machines and their UEFI firmware (SeaBIOS is part of QEMU)
@@ -19,6 +19,7 @@ set -eu
 # snmpd                         SNMP server of simulated switches
 # bind9, bind9-utils
 # isc-dhcp-server               servers that load the exported configuration
+# bind9-dnsutils                dig
 # rsync, openssh-server         for luna osimage grab
 # xfsprogs                      file system with shared blocks, for clones
 # lz4, xz-utils, bzip2          compression formats of initrds
@@ -36,14 +37,20 @@ set -eu
 # ifupdown, network-manager,
 # netplan.io                    check the network configuration of nodes
 # ansible-core, ansible-lint    run and check the Ansible collection
+# chromium                      shows the web page (test/browser)
+# prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 packages="qemu-system-x86 ovmf ipxe-qemu ipxe dnsmasq-base mmdebstrap iproute2 util-linux
 zstd acl attr libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base
-bind9 bind9-utils isc-dhcp-server snmpd
+bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd
 rsync openssh-server xfsprogs lz4 xz-utils bzip2 busybox
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
 ifupdown network-manager netplan.io
-systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core ansible-lint"
+systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core ansible-lint chromium
+prometheus"
 
+if [ "${1:-}" = --bench ]; then
+	packages="$packages nginx-light python3-libtorrent"
+fi
 if [ "${1:-}" = --list ]; then
 	printf '%s\n' $packages
 	exit 0
@@ -82,6 +89,8 @@ case "$missing " in *" isc-dhcp-server "*) mask isc-dhcp-server ;; esac
 case "$missing " in *" ifupdown "*) mask networking ;; esac
 case "$missing " in *" network-manager "*) mask NetworkManager ;; esac
 case "$missing " in *" snmpd "*) mask snmpd ;; esac
+case "$missing " in *" nginx-light "*) mask nginx ;; esac
+case "$missing " in *" prometheus "*) mask prometheus ;; esac
 
 # Wait for the lock if a different apt process runs.
 apt="apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3"

@@ -80,6 +80,14 @@ func (h *Host) Namespace() string { return h.namespace }
 // MAC returns the address of the first card.
 func (h *Host) MAC() net.HardwareAddr { return h.links[0].mac }
 
+// Limit sets the rate of all cards in both directions, in Mbit/s.
+func (h *Host) Limit(ctx context.Context, rateMbit int) error {
+	return h.each(ctx, "limit", func(k *link, ctx context.Context) error {
+		k.rate = rateMbit
+		return k.restore(ctx)
+	})
+}
+
 // Cut disconnects the cables of the host. The cards lose their link.
 func (h *Host) Cut(ctx context.Context) error { return h.each(ctx, "cut", (*link).cut) }
 

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -19,6 +20,9 @@ type NIC struct {
 	Addresses []netip.Prefix
 	// RateMbit limits the rate in each direction, in Mbit/s (10^6 bit/s). 0 is unlimited.
 	RateMbit int
+	// BurstKB is the amount of data in kB that exceeds the rate after a pause. The default is 128. A small burst simulates
+	// a slow link exactly, but needs more CPU time.
+	BurstKB int
 }
 
 // link is a card of a host, or the tap of a machine, with the port of the bridge.
@@ -29,6 +33,7 @@ type link struct {
 	port      string // name of the interface at the bridge
 	mac       net.HardwareAddr
 	rate      int
+	burst     int
 }
 
 // connect creates a card of a host and the port on the bridge, and sets the rate.
@@ -40,17 +45,22 @@ func (l *Lab) connect(ctx context.Context, h *Host, index int, nic NIC) (*link, 
 	k := &link{
 		lab: l, namespace: h.namespace, card: fmt.Sprintf("eth%d", index),
 		port: fmt.Sprintf("%s.%d", h.name, index), mac: nic.MAC, rate: nic.RateMbit,
+		burst: cmp.Or(nic.BurstKB, 128),
 	}
 	if k.mac == nil {
 		k.mac = generateMAC(k.port)
 	}
+	maxPacket := 1 << 16 // of the TCP stack, before segmentation
+	if nic.BurstKB > 0 {
+		maxPacket = min(maxPacket, 800*nic.BurstKB) // the queue would split larger packets, which takes CPU time
+	}
 	err = ip(ctx, l.bridges(),
 		fmt.Sprintf("link add %s type veth peer name %s address %s netns %s", k.port, k.card, k.mac, k.namespace),
-		fmt.Sprintf("link set %s master %s up", k.port, bridge))
+		fmt.Sprintf("link set %s gso_max_size %d master %s up", k.port, maxPacket, bridge))
 	if err != nil {
 		return nil, err
 	}
-	lines := []string{fmt.Sprintf("link set %s up", k.card)}
+	lines := []string{fmt.Sprintf("link set %s gso_max_size %d up", k.card, maxPacket)}
 	for _, address := range nic.Addresses {
 		line := fmt.Sprintf("address add %s dev %s", address, k.card)
 		if address.Addr().Is6() {
@@ -93,7 +103,7 @@ func (k *link) queue(ctx context.Context, namespace, device string, open bool) e
 	case !open:
 		lines = append(lines, "qdisc add dev "+device+" root blackhole")
 	case k.rate > 0:
-		lines = append(lines, fmt.Sprintf("qdisc add dev %s root tbf rate %dmbit burst 128kb latency 30ms", device, k.rate))
+		lines = append(lines, fmt.Sprintf("qdisc add dev %s root tbf rate %dmbit burst %dkb latency 30ms", device, k.rate, k.burst))
 	}
 	return tc(ctx, namespace, lines...)
 }

@@ -89,7 +89,7 @@ func (l *Lab) Node(ctx context.Context, config NodeConfig) (*Node, error) {
 // file returns the path of a file of the node, in the directory NAME of the lab.
 func (n *Node) file(name string) string { return filepath.Join(n.lab.dir, n.name, name) }
 
-// Console returns the log of the node. The file NAME.console has the same text.
+// Console returns the log of the node, with the DHCP answers and the boot scripts. The file NAME.console has the same text.
 func (n *Node) Console() string { return n.console.String() }
 
 // Boot boots the node until the kernel would start. After an error, the node restarts. When the context ends, Boot
@@ -144,7 +144,7 @@ func (n *Node) attempt(ctx context.Context) (booted Booted, err error) {
 	}
 	fmt.Fprintf(n.console, "kernel starts: %s\n", booted.CommandLine)
 	if len(booted.Initrds) > 0 {
-		booted.Token, err = readToken(booted.Initrds[0])
+		booted.Token, err = tokenOf(booted.Initrds[0])
 	}
 	return booted, err
 }
@@ -165,6 +165,7 @@ func (n *Node) settings(lease Lease, before map[string]string) map[string]string
 		settings[scope+"ip"] = lease.Address.Addr().String()
 		settings[scope+"netmask"] = mask
 		settings[scope+"filename"] = lease.File
+		settings[scope+"busid"] = "01:1a:f4:10:00" // the PCI device of virtio-net
 		if lease.Router.IsValid() {
 			settings[scope+"gateway"] = lease.Router.String()
 		}
@@ -193,7 +194,7 @@ func (n *Node) DHCP(ctx context.Context, asIPXE bool) (Lease, error) {
 		return Lease{}, fmt.Errorf("DHCP: %w", err)
 	}
 	defer client.Close()
-	answer, err := client.Request(ctx, n.dhcpOptions(asIPXE)...)
+	answer, err := client.Request(ctx, dhcpOptions(n.MAC(), n.config.Firmware, asIPXE)...)
 	if err != nil {
 		return Lease{}, fmt.Errorf("DHCP: %w", err)
 	}
@@ -208,25 +209,25 @@ func (n *Node) DHCP(ctx context.Context, asIPXE bool) (Lease, error) {
 	if lease.Router.IsValid() {
 		lines = append(lines, fmt.Sprintf("route replace default via %s dev %s", lease.Router, card))
 	}
-	fmt.Fprintf(n.console, "DHCP: %s from %s, to load %s\n", lease.Address, lease.Server, lease.File)
+	fmt.Fprintf(n.console, "DHCP: %s from %s, to load %s\n%s\n", lease.Address, lease.Server, lease.File, answer.ACK.Summary())
 	return lease, ip(ctx, n.namespace, lines...)
 }
 
 // dhcpOptions returns the options that identify the client: PXE 2.1, UEFI 2.10 §24.7, and the user class of iPXE.
-func (n *Node) dhcpOptions(asIPXE bool) []dhcpv4.Modifier {
+func dhcpOptions(mac net.HardwareAddr, firmware Firmware, asIPXE bool) []dhcpv4.Modifier {
 	arch, class, undi := iana.INTEL_X86PC, "PXEClient:Arch:00000:UNDI:002001", []byte{1, 2, 1}
-	switch n.config.Firmware {
+	switch firmware {
 	case UEFI:
 		arch, class, undi = iana.EFI_X86_64, "PXEClient:Arch:00007:UNDI:003016", []byte{1, 3, 16}
 	case UEFIHTTP:
 		arch, class, undi = iana.EFI_X86_64_HTTP, "HTTPClient:Arch:00016:UNDI:003001", []byte{1, 3, 1}
 	case BIOS:
 	}
-	if asIPXE && n.config.Firmware == UEFIHTTP { // iPXE sends the same options after PXE and after HTTP Boot
+	if asIPXE && firmware == UEFIHTTP { // iPXE sends the same options after PXE and after HTTP Boot
 		arch, class, undi = iana.EFI_X86_64, "PXEClient:Arch:00007:UNDI:003010", []byte{1, 3, 16}
 	}
 	uuid := append([]byte{0}, make([]byte, 16)...) // type 0 and a UUID, derived from the MAC address
-	copy(uuid[11:], n.MAC())
+	copy(uuid[11:], mac)
 	modifiers := []dhcpv4.Modifier{
 		dhcpv4.WithOption(dhcpv4.OptClientArch(arch)),
 		dhcpv4.WithOption(dhcpv4.OptClassIdentifier(class)),
@@ -294,7 +295,7 @@ func (n *Node) loader(ctx context.Context, lease Lease) (size int64, err error) 
 }
 
 // TFTP reads a file from a server like a PXE ROM: mode octet with the options blksize and tsize.
-func (n *Node) TFTP(ctx context.Context, server netip.Addr, file string, to io.Writer) (size int64, err error) {
+func (h *Host) TFTP(ctx context.Context, server netip.Addr, file string, to io.Writer) (size int64, err error) {
 	client, err := tftp.NewClient(netip.AddrPortFrom(server, 69).String())
 	if err != nil {
 		return 0, fmt.Errorf("TFTP: %w", err)
@@ -303,7 +304,7 @@ func (n *Node) TFTP(ctx context.Context, server netip.Addr, file string, to io.W
 	client.RequestTSize(true)
 	client.SetTimeout(2 * time.Second)
 	var from io.WriterTo
-	err = n.Do(func() (err error) {
+	err = h.Do(func() (err error) {
 		from, err = client.Receive(file, "octet")
 		return err
 	})
@@ -340,6 +341,7 @@ func (n *Node) fetch(ctx context.Context, address, as string, stall time.Duratio
 	var text bytes.Buffer
 	if as == "" && strings.HasPrefix(address, "tftp://") {
 		err := n.readTFTP(ctx, address, &text)
+		fmt.Fprint(n.console, text.String())
 		return image{script: text.String()}, err
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
@@ -367,6 +369,7 @@ func (n *Node) fetch(ctx context.Context, address, as string, stall time.Duratio
 	}
 	_, err = io.Copy(to, &timedReader{response.Body, timer, stall})
 	img.script = text.String()
+	fmt.Fprint(n.console, img.script)
 	return img, withCause(ctx, err)
 }
 
@@ -413,16 +416,21 @@ func (n *Node) Install(booted Booted, installer, root string, flags ...string) (
 	return n.Start("install", argv...)
 }
 
-// readToken reads the boot token from the first file of an initrd.
-func readToken(initrd string) (string, error) {
-	const header, name = 110, "luna.token\x00" // header of the cpio format "newc": 6 bytes, then fields of 8 hex digits
+// tokenOf reads the boot token from the file of an initrd.
+func tokenOf(initrd string) (string, error) {
 	f, err := os.Open(initrd)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
+	return readToken(f)
+}
+
+// readToken reads the boot token from the first file in an initrd.
+func readToken(initrd io.Reader) (string, error) {
+	const header, name = 110, "luna.token\x00" // header of the cpio format "newc": 6 bytes, then fields of 8 hex digits
 	b := make([]byte, 4<<10)
-	k, err := io.ReadFull(f, b)
+	k, err := io.ReadFull(initrd, b)
 	if b = b[:k]; err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return "", err
 	}

@@ -124,7 +124,7 @@ func (c *cluster) boot(t *testing.T, n *lab.Node) (cmdline string, err error) {
 	if err := os.Mkdir(root, 0o755); err != nil {
 		return "", err
 	}
-	p, err := n.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once", "--seed", "0")
+	p, err := n.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once")
 	if err == nil {
 		err = p.Wait(ctx)
 	}

@@ -27,7 +27,7 @@ func BootOnce(ctx context.Context, l *lab.Lab, bin string, n *lab.Node) error {
 	if err := os.Mkdir(root, 0o755); err != nil {
 		return err
 	}
-	p, err := n.Install(booted, filepath.Join(bin, "luna-install"), root, "--seed", "0", "--once")
+	p, err := n.Install(booted, filepath.Join(bin, "luna-install"), root, "--once")
 	if err != nil {
 		return err
 	}

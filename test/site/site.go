@@ -227,6 +227,30 @@ func (s *Site) ServeDHCP(ctx context.Context) (holder *Head, err error) {
 	return holder, err
 }
 
+// Relay creates a router between the network of the heads and a new network of the lab, and routes on the heads. The router
+// forwards DHCP requests to all heads. gateway is the address of the router in the new network.
+func (s *Site) Relay(ctx context.Context, network string, gateway netip.Prefix) error {
+	inside := netip.MustParsePrefix("10.30.250.1/16")
+	router, err := s.Lab.HostWith(ctx, "router", lab.NIC{Addresses: []netip.Prefix{inside}}, lab.NIC{Network: network, Addresses: []netip.Prefix{gateway}})
+	if err != nil {
+		return err
+	}
+	forwarding := router.Command(ctx, "sysctl", "-w", "net.ipv4.ip_forward=1")
+	if out, err := forwarding.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", forwarding, err, out)
+	}
+	relay := []string{"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--log-facility=-", "--log-dhcp", "--port=0"}
+	for _, h := range s.Heads {
+		relay = append(relay, fmt.Sprintf("--dhcp-relay=%s,%s", gateway.Addr(), h.Addr))
+		route := h.Command(ctx, "ip", "route", "add", gateway.Masked().String(), "via", inside.Addr().String())
+		if out, err := route.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w: %s", route, err, out)
+		}
+	}
+	_, err = router.Start("relay", relay...)
+	return err
+}
+
 // Holder returns the head that serves DHCP in the network "cluster", according to the head asked.
 func (s *Site) Holder(ctx context.Context, asked *Head) (*Head, error) {
 	return s.HolderOf(ctx, asked, "cluster")

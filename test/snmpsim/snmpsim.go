@@ -32,6 +32,7 @@ type Port struct {
 	Name     string
 	Neighbor string   // system name of the LLDP neighbour
 	MACs     []string // learned addresses
+	Edge     int      // edge port of the spanning tree: 1 yes, 2 no, 0 the switch does not report edge ports
 }
 
 // Switch describes a switch. The number of a port is its index plus one, and the index of its interface is 100 higher.
@@ -219,6 +220,9 @@ func (sw Switch) rows() (list []row) {
 		number, index := i+1, i+101
 		add(p.Name, ".1.3.6.1.2.1.31.1.1.1.1.%d", index)
 		add(index, ".1.3.6.1.2.1.17.1.4.1.2.%d", number)
+		if p.Edge != 0 {
+			add(p.Edge, ".1.3.6.1.2.1.17.2.19.1.3.%d", number)
+		}
 		if p.Neighbor != "" {
 			add(p.Name, ".1.0.8802.1.1.2.1.3.7.1.3.%d", index)
 			add(p.Neighbor, ".1.0.8802.1.1.2.1.4.1.1.9.0.%d.1", index)

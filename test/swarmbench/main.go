@@ -1,223 +1,230 @@
-// Swarmbench runs package swarm as a head or as a node, to compare the speed with different distribution methods over
-// links with limited rates. The benchmark calls the shell functions in swarmbench.sh.
+// Swarmbench compares package swarm with different programs that distribute an image: an HTTP server, aria2, libtorrent and
+// the prototype of the relay transfer. `make bench-swarm` builds and runs the benchmark.
+//
+// Heads and nodes are network namespaces on one bridge. The rate of each link is limited. The image and the rate are
+// scaled by 1/100: 20 MiB at 10 Mbit/s take as long as 2 GiB at 1 Gbit/s. So timeouts have the correct proportion to the
+// transfer, and a measured second is a second of a real cluster, as long as the CPU is not the limit.
+//
+// The results of a run depend on the load of the machine. A run is discarded and repeated if the hypervisor withheld more
+// than 10 % of the CPU time, or if the machine stalled for more than half a second. The methods alternate, so a change of
+// the load affects all methods.
 package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"log/slog"
-	"net"
-	"net/http"
-	"net/netip"
+	"maps"
+	"math"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
+	"text/tabwriter"
 	"time"
-
-	"github.com/clustervision/luna/swarm"
 )
 
-type options struct {
-	listen, file, desc string
-	trackers, http     string
-	ready, start, done string
-	read, verbose      bool
-	peers              int
-}
+const (
+	rateMbit = 10 // rate of each link and direction
+
+	maxSteal = 0.10                   // share of the CPU time
+	maxStall = 500 * time.Millisecond // time without a running benchmark
+	maxTries = 5                      // runs for one valid result
+)
+
+// Faults of a run.
+const (
+	headKilled = "head-killed" // a head loses power at half time
+	nodeKilled = "node-killed" // a node loses power at half time
+	nodePaused = "node-paused" // the programs of a node stop at half time, and its connections stay open
+	slowNode   = "slow-node"   // a node has a fifth of the link rate
+	lateNodes  = "late-nodes"  // nodes arrive over 20 s. A node that has the image leaves
+)
+
+var faults = []string{headKilled, nodeKilled, nodePaused, slowNode, lateNodes}
 
 func main() {
-	var o options
-	fs := flag.NewFlagSet("swarmbench describe|head|node", flag.ExitOnError)
-	fs.StringVar(&o.listen, "listen", "", "own address")
-	fs.StringVar(&o.file, "file", "", "the artifact, or where to put it")
-	fs.StringVar(&o.desc, "desc", "", "file of the descriptor")
-	fs.StringVar(&o.trackers, "trackers", "", "announce URLs, with commas")
-	fs.StringVar(&o.http, "http", "", "URLs of the artifact, with commas")
-	fs.StringVar(&o.ready, "ready", "", "file to create when ready")
-	fs.StringVar(&o.start, "start", "", "file whose lock is awaited before the fetch")
-	fs.StringVar(&o.done, "done", "", "file to write the time of completion to")
-	fs.BoolVar(&o.read, "read", true, "read the artifact while it arrives")
-	fs.BoolVar(&o.verbose, "v", false, "log the engine")
-	fs.IntVar(&o.peers, "peers", 0, "most connections")
-	if len(os.Args) < 2 {
-		fs.Usage()
-		os.Exit(2)
+	if len(os.Args) > 1 && programs[os.Args[1]] != nil {
+		exit(runProgram(os.Args[1], os.Args[2:]))
 	}
-	_ = fs.Parse(os.Args[2:])
+	b := bench{imageSize: 20 << 20}
+	methodNames := flag.String("methods", "luna", "methods: "+methodList())
+	faultNames := flag.String("faults", "", "faults: "+strings.Join(faults, ", "))
+	flag.IntVar(&b.nodeCount, "nodes", 36, "number of nodes")
+	flag.IntVar(&b.headCount, "heads", 3, "number of heads")
+	flag.IntVar(&b.runs, "runs", 3, "valid runs of each measurement")
+	flag.StringVar(&b.dir, "dir", "", "directory for the logs of all programs (default: the logs are deleted)")
+	flag.Parse()
+	b.methods, b.faults = strings.Fields(*methodNames), strings.Fields(*faultNames)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	run := map[string]func(context.Context, options) error{"describe": describe, "head": head, "node": node}[os.Args[1]]
-	if run == nil {
-		fs.Usage()
-		os.Exit(2)
-	}
-	if err := run(ctx, o); err != nil {
+	exit(b.compare(ctx))
+}
+
+func methodList() string { return strings.Join(slices.Sorted(maps.Keys(methods)), ", ") }
+
+func exit(err error) {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "swarmbench:", err)
 		os.Exit(1)
 	}
+	os.Exit(0)
 }
 
-// describe writes the descriptor of a file.
-func describe(ctx context.Context, o options) error {
-	d, err := swarm.Describe(ctx, o.file, filepath.Base(o.file))
-	if err != nil {
-		return err
-	}
-	b, err := json.Marshal(d)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(o.desc, b, 0o644)
+// bench is a comparison of methods.
+type bench struct {
+	methods, faults            []string
+	nodeCount, headCount, runs int
+	imageSize                  int // bytes
+	dir                        string
+
+	results map[[2]string][]result // valid runs by method and fault
 }
 
-// begin starts a swarm. The function end stops the swarm and waits.
-func begin(o options) (s *swarm.Swarm, d swarm.Descriptor, end func(), err error) {
-	b, err := os.ReadFile(o.desc)
-	if err != nil {
-		return nil, d, nil, err
-	}
-	if err := json.Unmarshal(b, &d); err != nil {
-		return nil, d, nil, err
-	}
-	addr, err := netip.ParseAddr(o.listen)
-	if err != nil {
-		return nil, d, nil, err
-	}
-	cfg := swarm.Config{Listen: addr, PortMin: 7052, PortMax: 7200, MaxPeers: o.peers}
-	if o.verbose {
-		cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	}
-	if s, err = swarm.New(cfg); err != nil {
-		return nil, d, nil, err
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = s.Run(ctx)
-	}()
-	return s, d, func() { cancel(); <-ended }, nil
+// limit returns the time of one transfer at the full rate of a link, without protocol headers: the L in the results.
+func (b *bench) limit() time.Duration {
+	return time.Duration(b.imageSize) * 8 * time.Second / (rateMbit * 1e6)
 }
 
-// head seeds the file, runs a tracker, and serves the file by HTTP on port 7050.
-func head(ctx context.Context, o options) error {
-	s, d, end, err := begin(o)
-	if err != nil {
+// compare runs all measurements and prints a table.
+func (b *bench) compare(ctx context.Context) error {
+	if err := b.check(); err != nil {
 		return err
 	}
-	defer end()
-	if err := s.Seed(d, o.file); err != nil {
-		return err
-	}
-	mux := http.NewServeMux()
-	mux.Handle("/announce", swarm.NewTracker(swarm.TrackerConfig{Swarm: s}))
-	mux.HandleFunc("/image", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, o.file) })
-	l, err := net.Listen("tcp", net.JoinHostPort(o.listen, "7050"))
-	if err != nil {
-		return err
-	}
-	srv := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
-	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
-	if err := touch(o.ready); err != nil {
-		return err
-	}
-	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
-}
-
-// node downloads the file, and seeds the file until the process is stopped.
-func node(ctx context.Context, o options) error {
-	s, d, end, err := begin(o)
-	if err != nil {
-		return err
-	}
-	defer end()
-	if err := touch(o.ready); err != nil {
-		return err
-	}
-	if err := awaitLock(o.start); err != nil {
-		return err
-	}
-	began := time.Now()
-	dl, err := s.Fetch(ctx, d, o.file, swarm.Source{Trackers: split(o.trackers), HTTP: split(o.http)})
-	if err != nil {
-		return err
-	}
-	defer dl.Close()
-	go func() {
-		for range time.Tick(time.Second) {
-			fmt.Fprintf(os.Stderr, "%.1f %+v\n", time.Since(began).Seconds(), dl.Progress())
-		}
-	}()
-	if o.read {
-		r := dl.Reader()
-		if err := consume(r, d.Size, began); err != nil {
-			return err
-		}
-		r.Close()
-	}
-	if err := dl.Wait(ctx); err != nil {
-		return err
-	}
-	now := time.Now()
-	if o.done != "" {
-		if err := os.WriteFile(o.done+".tmp", fmt.Appendf(nil, "%d.%06d\n", now.Unix(), now.Nanosecond()/1000), 0o644); err != nil {
-			return err
-		}
-		if err := os.Rename(o.done+".tmp", o.done); err != nil {
-			return err
-		}
-	}
-	fmt.Fprintf(os.Stderr, "done in %.2f s %+v\n", now.Sub(began).Seconds(), dl.Progress())
-	<-ctx.Done()
-	return nil
-}
-
-// consume reads the file while the download runs, and prints the time of each quarter. An installer can unpack the file
-// at the same speed.
-func consume(r io.Reader, size int64, began time.Time) error {
-	for q := range int64(4) {
-		n, err := io.CopyN(io.Discard, r, size*(q+1)/4-size*q/4)
+	if b.dir == "" {
+		dir, err := os.MkdirTemp("/dev/shm", "swarmbench") // a disk would limit the rate
 		if err != nil {
-			return fmt.Errorf("read after %d bytes of a quarter: %w", n, err)
+			return err
 		}
-		fmt.Fprintf(os.Stderr, "read %d/4 at %.2f s\n", q+1, time.Since(began).Seconds())
+		defer os.RemoveAll(dir)
+		b.dir = dir
 	}
-	_, err := io.Copy(io.Discard, r)
-	return err
-}
-
-// awaitLock waits until no process has an exclusive lock on the file.
-func awaitLock(path string) error {
-	if path == "" {
-		return nil
-	}
-	f, err := os.Open(path)
-	if err != nil {
+	var err error
+	if b.dir, err = filepath.Abs(b.dir); err != nil { // each program has its own working directory
 		return err
 	}
-	defer f.Close()
-	return syscall.Flock(int(f.Fd()), syscall.LOCK_SH)
+	if err := b.prepare(ctx); err != nil {
+		return err
+	}
+	b.results = map[[2]string][]result{}
+	for range b.runs {
+		for _, m := range b.methods {
+			for _, fault := range b.cases(m) {
+				if err := b.measure(ctx, m, fault); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return b.print()
 }
 
-func touch(path string) error {
-	if path == "" {
-		return nil
+func (b *bench) check() error {
+	for _, m := range b.methods {
+		if _, known := methods[m]; !known {
+			return fmt.Errorf("unknown method %q: use %s", m, methodList())
+		}
 	}
-	return os.WriteFile(path, nil, 0o644)
+	for _, f := range b.faults {
+		if !slices.Contains(faults, f) {
+			return fmt.Errorf("unknown fault %q: use %s", f, strings.Join(faults, ", "))
+		}
+	}
+	if b.nodeCount < 2 || b.nodeCount > 250 || b.headCount < 1 || b.headCount > 250 || b.runs < 1 {
+		return errors.New("2 to 250 nodes, 1 to 250 heads and at least one run are necessary")
+	}
+	return nil
 }
 
-func split(s string) []string {
-	if s == "" {
-		return nil
+// cases returns the faults to measure with a method. The first case is "", a run without a fault.
+func (b *bench) cases(methodName string) []string {
+	if methods[methodName].unicast {
+		return []string{""} // each run takes minutes
 	}
-	return strings.Split(s, ",")
+	return append([]string{""}, b.faults...)
+}
+
+// measure repeats a run until the run is valid.
+func (b *bench) measure(ctx context.Context, methodName, fault string) error {
+	for range maxTries {
+		r, err := b.run(ctx, methodName, fault)
+		if err != nil {
+			return fmt.Errorf("%s %s: %w", methodName, fault, err)
+		}
+		verdict := ""
+		if !r.valid() {
+			verdict = "  discarded: the machine is overloaded"
+		}
+		fmt.Printf("%-10s %-11s %6.2f s  copies %5.2f  CPU %5.1f s  steal %4.1f %%  stall %4.2f s%s%s\n", methodName, fault,
+			r.last.Seconds(), r.copies, r.cpu.Seconds(), 100*r.steal, r.stall.Seconds(), r.note, verdict)
+		if r.valid() {
+			key := [2]string{methodName, fault}
+			b.results[key] = append(b.results[key], r)
+			return nil
+		}
+	}
+	return nil
+}
+
+// print prints the medians of the valid runs. An error reports measurements with too few valid runs.
+func (b *bench) print() error {
+	fmt.Printf("\n%d nodes, %d heads, medians of %d valid runs, L = %.1f s\n", b.nodeCount, b.headCount, b.runs, b.limit().Seconds())
+	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintf(w, "method\ttime s\tL/time\tluna/method\tcopies\tCPU s\t%s\t\n", strings.Join(b.faults, "\t"))
+	missing := 0
+	for _, m := range b.methods {
+		row := func(fault string, value func(result) float64) float64 {
+			return median(b.results[[2]string{m, fault}], value)
+		}
+		seconds := row("", result.seconds)
+		luna := median(b.results[[2]string{"luna", ""}], result.seconds)
+		cells := []string{
+			m, cell("%.1f", seconds), cell("%.2f", b.limit().Seconds()/seconds), cell("%.2f", luna/seconds),
+			cell("%.1f", row("", func(r result) float64 { return r.copies })),
+			cell("%.0f", row("", func(r result) float64 { return r.cpu.Seconds() })),
+		}
+		for _, fault := range b.faults {
+			t := row(fault, result.seconds)
+			if fault == lateNodes {
+				cells = append(cells, cell("%.2f L", t/b.limit().Seconds()))
+			} else {
+				cells = append(cells, cell("%+.0f %%", 100*(t/seconds-1)))
+			}
+		}
+		fmt.Fprintln(w, strings.Join(cells, "\t")+"\t")
+		for _, fault := range b.cases(m) {
+			missing += b.runs - len(b.results[[2]string{m, fault}])
+		}
+	}
+	w.Flush()
+	fmt.Println("time: until the last node has the image. Faults: slowdown of the remaining nodes; late-nodes: time since the arrival of a node")
+	if missing > 0 {
+		return fmt.Errorf("%d valid runs are missing: repeat the benchmark on an idle machine", missing)
+	}
+	return nil
+}
+
+// cell formats a median. Measurements without valid runs have the value NaN.
+func cell(format string, value float64) string {
+	if math.IsNaN(value) {
+		return "-"
+	}
+	return fmt.Sprintf(format, value)
+}
+
+// median returns the median of a value, or NaN without results.
+func median(results []result, value func(result) float64) float64 {
+	values := make([]float64, 0, len(results))
+	for _, r := range results {
+		values = append(values, value(r))
+	}
+	slices.Sort(values)
+	n := len(values)
+	if n == 0 {
+		return math.NaN()
+	}
+	return (values[(n-1)/2] + values[n/2]) / 2
 }

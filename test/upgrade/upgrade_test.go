@@ -90,7 +90,7 @@ func (m *mesh) checkRefusals(ctx context.Context, t *testing.T, upgraded *site.H
 	before := m.waitForSameInventory(ctx, t)
 	for _, args := range []string{"head drain h3", "head undrain h3", "head change h3 --weight 2"} {
 		_, err := upgraded.Luna(ctx, strings.Fields(args)...)
-		refused(t, err, "upgrade luna on all heads first")
+		refused(t, err, "needs a newer release of Luna on all heads")
 	}
 	must(t, difference(before, m.waitForSameInventory(ctx, t)))
 }

@@ -31,9 +31,6 @@ options:
   replicas:
     description: "Number of heads that must have an image version before nodes boot it."
     type: int
-  seed_seconds:
-    description: "Seconds for which a node continues to upload the image after its installation."
-    type: int
   server_port:
     description: "No effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml."
     type: int
@@ -213,6 +210,9 @@ options:
   comment:
     description: "Comment. An empty text unsets it."
     type: str
+  console:
+    description: "The heads keep a connection to the serial console of each node over the BMC, and the last 500 lines."
+    type: bool
 """
 
     SWITCH = r"""

@@ -12,7 +12,6 @@ FIELDS = {
         "frontend_port": ("int", False, False),
         "frontend_https": ("bool", False, False),
         "replicas": ("int", False, False),
-        "seed_seconds": ("int", False, False),
         "server_port": ("int", False, False),
         "tracker_interval": ("int", False, False),
         "tracker_min_interval": ("int", False, False),
@@ -84,6 +83,7 @@ FIELDS = {
         "partscript": ("str", True, False),
         "postscript": ("str", True, False),
         "comment": ("str", True, False),
+        "console": ("bool", False, False),
     },
     "switch": {
         "network": ("str", False, False),

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -47,11 +48,23 @@ type Commander interface {
 // start.
 func Start(tb testing.TB, addr netip.AddrPort, user, password string) *Sim {
 	tb.Helper()
-	return StartOn(tb, local{}, addr, user, password)
+	return StartOn(tb, Local, addr, user, password)
 }
 
 // StartOn is like Start, for a host of a lab.
 func StartOn(tb testing.TB, host Commander, addr netip.AddrPort, user, password string) *Sim {
+	tb.Helper()
+	return start(tb, host, addr, user, password, "")
+}
+
+// StartConsole is like StartOn, for a machine with a serial port. The BMC connects to the serial port over TCP. A server
+// must already listen at the address, because the BMC waits for ten seconds before a second attempt.
+func StartConsole(tb testing.TB, host Commander, addr netip.AddrPort, user, password, serial string) *Sim {
+	tb.Helper()
+	return start(tb, host, addr, user, password, fmt.Sprintf("sol \"tcp:%s\" 115200\n", serial))
+}
+
+func start(tb testing.TB, host Commander, addr netip.AddrPort, user, password, more string) *Sim {
 	tb.Helper()
 	if _, err := exec.LookPath("ipmi_sim"); err != nil {
 		tb.Fatal("ipmi_sim is missing: run make deps")
@@ -64,7 +77,7 @@ func StartOn(tb testing.TB, host Commander, addr netip.AddrPort, user, password 
 	}
 	s := &Sim{tb: tb, addr: addr, dir: tb.TempDir(), done: make(chan struct{})}
 	for name, text := range map[string]string{
-		"lan.conf": fmt.Sprintf(lanConf, addr.Addr(), addr.Port(), filepath.Join(s.dir, "chassis"), UserID, user, password),
+		"lan.conf": fmt.Sprintf(lanConf, addr.Addr(), addr.Port(), filepath.Join(s.dir, "chassis"), UserID, user, password) + more,
 		"sim.emu":  simEmu,
 		"chassis":  fmt.Sprintf(chassis, s.dir),
 		"power":    "0\n",
@@ -81,7 +94,9 @@ func StartOn(tb testing.TB, host Commander, addr netip.AddrPort, user, password 
 	return s
 }
 
-// local runs programs in the network of the test.
+// Local runs programs in the network of the test.
+var Local Commander = local{}
+
 type local struct{}
 
 func (local) Command(ctx context.Context, argv ...string) *exec.Cmd {
@@ -130,15 +145,20 @@ func (s *Sim) listens() bool {
 	return err == nil && strings.Contains(string(text), fmt.Sprintf(" %s:%04X ", name, s.addr.Port()))
 }
 
-// freePort returns an unused UDP port.
+// freePort returns an unused UDP port below the range from which the kernel selects the ports of clients.
 func freePort(tb testing.TB, addr netip.Addr) netip.AddrPort {
 	tb.Helper()
-	c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, 0)))
-	if err != nil {
-		tb.Fatalf("bmcsim: %v", err)
+	var err error
+	for range 100 {
+		free := netip.AddrPortFrom(addr, uint16(20_000+rand.N(12_000)))
+		var c *net.UDPConn
+		if c, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(free)); err == nil {
+			c.Close()
+			return free
+		}
 	}
-	defer c.Close()
-	return c.LocalAddr().(*net.UDPAddr).AddrPort()
+	tb.Fatalf("bmcsim: no free port: %v", err)
+	return netip.AddrPort{}
 }
 
 // Addr returns the address of the BMC.

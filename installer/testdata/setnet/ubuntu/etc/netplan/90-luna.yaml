@@ -21,6 +21,8 @@ network:
         - "10.143.0.1/24"
         - "fd00:142::1/64"
         - "fd00:143::1/64"
+      routes:
+        - {to: "::/0", via: "fd00:142::fffe"}
       nameservers:
         addresses: ["fd00:142::fffe"]
         search: [storage]

@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// This file has the methods of testHead for the mesh. The replies are simulated.
+// This file has the methods of testHead for the cluster. The replies are simulated.
 
 // Fresh returns the error in h.stale, if any.
 func (h *testHead) Fresh(context.Context) error {
@@ -112,7 +112,7 @@ func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
 			{Name: "compute", Version: "0123456789abcdef", Heads: []string{"h1", "h2"}, Missing: []string{}, Replicas: 2},
 			{Name: "login", Version: "fedcba9876543210", Heads: []string{"h1", "h2"}, Missing: []string{}, Replicas: 2},
 		},
-		Nodes: api.NodeCounts{Total: 12, Booted: 7, Booting: 4, Silent: 1}, Warnings: []string{}, Advice: []string{"set name servers"}, Problems: []api.NodeProblem{}, Service: []string{},
+		Nodes: api.NodeCounts{Total: 12, Up: 7, Booting: 4, Queued: 3, Wait: 12, Silent: 1}, Warnings: []string{}, Advice: []string{"set name servers"}, Problems: []api.NodeProblem{}, Service: []string{},
 	}
 	if heads[len(heads)-1].State == "failed" {
 		s.Alive, s.Leader, s.Waiting = 1, "", 2
@@ -121,9 +121,9 @@ func (h *testHead) Status(ctx context.Context) (api.ClusterStatus, error) {
 		s.Images[0].Heads, s.Images[0].Missing = []string{"h1"}, []string{"h2"}
 		s.Images[1].Version, s.Images[1].Heads = "", []string{}
 		s.Warnings = []string{"h2: does not answer since 2026-01-02 15:04:05", "h1: the disk \x1b[31mis full"}
-		s.Nodes = api.NodeCounts{Total: 512, Booted: 8, Booting: 1, Failed: 499, Stalled: 1, Local: 1, Service: 1, Silent: 1}
+		s.Nodes = api.NodeCounts{Total: 512, Booting: 1, Failed: 499, Stalled: 1, Booted: 9, Service: 1, Silent: 1}
 		s.Service = []string{"node012", "node011"}
-		s.Problems = []api.NodeProblem{{Kind: api.ProblemFailed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: api.ProblemStalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}
+		s.Problems = []api.NodeProblem{{Kind: api.NodeFailed, Stage: "install.partscript", Reason: "no /dev/nvme0n1\x1b[2J\u202e"}, {Kind: api.NodeStalled, Stage: "boot.request", Reason: "no report for 7m0s", Nodes: []string{"node003"}}}
 		for i := range 499 { // every third node, so that the hostlist is long
 			s.Problems[0].Nodes = append(s.Problems[0].Nodes, fmt.Sprintf("node%04d", 3*i))
 		}

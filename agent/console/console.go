@@ -1,0 +1,255 @@
+// Package console connects users with the serial consoles of nodes, and keeps the last lines of each console.
+//
+// One head has the connection to a BMC, because a BMC accepts a single console session: see [Console.holder]. All users
+// share this connection. DESIGN.md explains the decisions.
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/power"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// updateInterval is the time between two comparisons of the connections with the inventory and the live heads.
+	updateInterval = time.Second
+	// connectTimeout bounds a connection attempt. Heads wait 15 s for the answer of another head.
+	connectTimeout = 10 * time.Second
+	// maxConnecting limits the concurrent connection attempts.
+	maxConnecting = 128
+	// firstRetry and maxRetry bound the time between two connection attempts.
+	firstRetry = 2 * time.Second
+	maxRetry   = 2 * time.Minute
+	// keepTime is how long the lines of a console without a connection stay in memory.
+	keepTime = 24 * time.Hour
+)
+
+// Console provides the serial consoles of the nodes.
+type Console struct {
+	mesh *mesh.Mesh
+	bmcs *bmc.Consoles
+
+	mu      sync.Mutex
+	ports   map[inventory.ID]*port // by node
+	streams map[io.Closer]struct{} // of users; nil after the end of Run
+}
+
+// New returns a Console. The caller must call Run.
+func New(m *mesh.Mesh) (*Console, error) {
+	bmcs, err := bmc.NewConsoles()
+	return &Console{mesh: m, bmcs: bmcs, ports: map[inventory.ID]*port{}, streams: map[io.Closer]struct{}{}}, err
+}
+
+// Run keeps the connections to the BMCs until ctx ends.
+func (c *Console) Run(ctx context.Context) error {
+	tasks, ctx := errgroup.WithContext(ctx)
+	tasks.Go(func() error { return c.bmcs.Run(ctx) })
+	tasks.Go(func() error {
+		var connecting errgroup.Group
+		connecting.SetLimit(maxConnecting)
+		for mesh.Sleep(ctx, updateInterval) {
+			c.update(ctx, &connecting)
+		}
+		return connecting.Wait()
+	})
+	err := tasks.Wait()
+	c.mu.Lock()
+	streams := c.streams
+	c.streams = nil
+	c.mu.Unlock()
+	for s := range streams {
+		s.Close()
+	}
+	return err
+}
+
+// update opens the missing connections of the local head, and closes the connections that the local head does not need.
+func (c *Console) update(ctx context.Context, connecting *errgroup.Group) {
+	inv, now := c.mesh.View(), time.Now()
+	recorded := map[inventory.ID][]string{} // possible holders, by group
+	for g := range inv.Groups() {
+		if !g.Console || !c.mesh.State().Rights().Member {
+			continue
+		}
+		recorded[g.ID] = c.candidates(inv, g)
+		for n := range inv.NodesOf(g.ID) {
+			if holder(n.ID, recorded[g.ID]) == c.mesh.Name {
+				c.port(n.ID)
+			}
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, p := range c.ports {
+		held, needed := false, false
+		n, exists := inv.NodeByID(id)
+		if exists {
+			heads, ok := recorded[n.Group]
+			held = ok && holder(id, heads) == c.mesh.Name
+			needed = held || !ok && p.used()
+		}
+		switch {
+		case !needed:
+			if p.release(now) || !exists {
+				delete(c.ports, id)
+			}
+		case p.due(now):
+			connecting.TryGo(func() error {
+				// A new holder takes the console from another client, because the client is probably a head that has failed. If a
+				// client takes the console later, the holder waits until the client ends its session.
+				_ = c.connect(ctx, inv, n, p, held && p.first()) // the port has the error, and update tries again
+				return nil
+			})
+		}
+	}
+}
+
+// port returns the port of a node.
+func (c *Console) port(node inventory.ID) *port {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.ports[node]
+	if p == nil {
+		p = newPort()
+		c.ports[node] = p
+	}
+	return p
+}
+
+// connect connects a port with the BMC, unless the port has a connection.
+func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inventory.Node, p *port, take bool) error {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	select {
+	case p.connecting <- struct{}{}:
+		defer func() { <-p.connecting }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if p.connected() {
+		return nil
+	}
+	target, err := power.BMC(inv, n)
+	if err != nil { // not in the log: all nodes of a group have the same problem
+		p.failed(err)
+		return err
+	}
+	session, err := c.bmcs.Open(ctx, target, take, p.receive, func(err error) {
+		c.mesh.Log.Info("console disconnected", "node", n.Name, "err", err)
+		p.failed(err)
+	})
+	if err != nil {
+		if p.failed(err) {
+			c.mesh.Log.Warn("console not connected", "node", n.Name, "err", err)
+		}
+		return err
+	}
+	p.start(session)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ports[n.ID] != p { // update has removed the port during the attempt
+		p.release(time.Now())
+	}
+	return nil
+}
+
+// OpenConsole connects a user with the serial console of a node. With take, OpenConsole ends the session of a program
+// that is not Luna. With forward, the head that holds the console answers.
+func (c *Console) OpenConsole(ctx context.Context, node string, take, forward bool) (io.ReadWriteCloser, error) {
+	inv := c.mesh.View()
+	n, ok := inv.Node(node)
+	if !ok {
+		return nil, inventory.NotFound("node", node)
+	}
+	g, _ := inv.GroupByID(n.Group)
+	if head, ok := inv.Head(holder(n.ID, c.candidates(inv, g))); ok && forward && head.Name != c.mesh.Name {
+		remote, err := c.mesh.ClientOf(head).OpenConsoleThere(ctx, node, take)
+		if err != nil {
+			return nil, err
+		}
+		return c.track(remote)
+	}
+	p := c.port(n.ID)
+	u := p.attach()
+	if err := c.connect(ctx, inv, n, p, take); err != nil {
+		u.Close()
+		kind, advice := inventory.KindUnavailable, ""
+		if errors.Is(err, bmc.ErrConsoleInUse) {
+			kind, advice = inventory.KindInUse, fmt.Sprintf(": `luna node console %s --take` ends the session of the client", node)
+		}
+		return nil, inventory.Errorf(kind, "node", node, "no console of node '%s': %v%s", node, err, advice)
+	}
+	return c.track(u)
+}
+
+// track registers the stream of a user, so that the end of Run closes the stream.
+func (c *Console) track(s io.ReadWriteCloser) (io.ReadWriteCloser, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.streams == nil {
+		s.Close()
+		return nil, inventory.Errorf(inventory.KindUnavailable, "", "", "head '%s' is stopping: use a different head", c.mesh.Name)
+	}
+	t := &tracked{s, c}
+	c.streams[t] = struct{}{}
+	return t, nil
+}
+
+type tracked struct {
+	io.ReadWriteCloser
+	console *Console
+}
+
+func (t *tracked) Close() error {
+	t.console.mu.Lock()
+	delete(t.console.streams, t)
+	t.console.mu.Unlock()
+	return t.ReadWriteCloser.Close()
+}
+
+// ConsoleOutput returns the recorded output of a node on the local head.
+func (c *Console) ConsoleOutput(node string) (api.ConsoleOutput, error) {
+	n, ok := c.mesh.View().Node(node)
+	if !ok {
+		return api.ConsoleOutput{}, inventory.NotFound("node", node)
+	}
+	c.mu.Lock()
+	p := c.ports[n.ID]
+	c.mu.Unlock()
+	if p == nil {
+		return api.ConsoleOutput{}, nil
+	}
+	return p.output(), nil
+}
+
+// Lines returns the last lines of a node's console, from all live heads: after a failure, two heads have a part of the
+// lines.
+func (c *Console) Lines(ctx context.Context, node string) []string {
+	ctx, cancel := context.WithTimeout(ctx, mesh.StatusTimeout)
+	defer cancel()
+	answers := mesh.AskHeads(c.mesh, func(h *inventory.Head) (api.ConsoleOutput, error) {
+		if h.Name == c.mesh.Name {
+			return c.ConsoleOutput(node)
+		}
+		return c.mesh.ClientOf(h).ConsoleOutput(ctx, node)
+	})
+	all := slices.SortedFunc(maps.Values(answers), func(a, b api.ConsoleOutput) int { return a.Last.Compare(b.Last) })
+	var text []byte
+	for _, o := range all {
+		text = append(text, o.Text...)
+	}
+	return lastLines(text, maxLines)
+}

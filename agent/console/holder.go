@@ -1,0 +1,46 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// candidates returns the heads that can hold the consoles of a group: the live heads with an address in the network of
+// the BMCs, or all live heads if there is none.
+func (c *Console) candidates(inv *inventory.Inventory, g *inventory.Group) []string {
+	i, _ := g.Interface(inventory.BMC)
+	network, known := inv.NetworkByID(cmp.Or(i.Network4, i.Network6))
+	alive := c.mesh.Alive()
+	var near, all []string
+	for h := range inv.Heads() {
+		if !alive[h.Name] || h.Drained || h.Witness {
+			continue
+		}
+		all = append(all, h.Name)
+		if known {
+			if _, ok := h.AddressIn(network.Prefix); ok {
+				near = append(near, h.Name)
+			}
+		}
+	}
+	if len(near) > 0 {
+		return near
+	}
+	return all
+}
+
+// holder returns the head that holds the console of a node, by a rendezvous hash: each head computes the same holder
+// without messages, and only the consoles of a failed head move.
+func holder(node inventory.ID, heads []string) (name string) {
+	var highest [sha256.Size]byte
+	for _, h := range heads {
+		if sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%d", h, node)); bytes.Compare(sum[:], highest[:]) > 0 {
+			name, highest = h, sum
+		}
+	}
+	return name
+}

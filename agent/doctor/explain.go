@@ -1,0 +1,159 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+const noPartner = "the check needs two heads with addresses in the same network"
+
+// checks lists the checks in the order of the output. missing is the reason for a check without results.
+var checks = []struct{ test, title, missing string }{
+	{testHeads, "answers of the heads", ""},
+	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: luna cluster makedhcp"},
+	{testTFTP, "TFTP between heads", noPartner},
+	{testHTTP, "HTTP between heads", noPartner},
+	{testMTU, "MTU", noPartner},
+	{testSTP, "spanning tree", "no head has an address in a network of the inventory: luna network add"},
+	{testClocks, "clocks", "the check needs two heads that answer"},
+}
+
+// explain explains the results of the tests of all heads. ports are the switch ports of the machines.
+func explain(all []result, ports []api.PortMAC) api.Checkup {
+	slices.SortStableFunc(all, func(a, b result) int {
+		return cmp.Or(inventory.Natural(a.Network, b.Network), inventory.Natural(a.To, b.To), inventory.Natural(a.Head, b.Head))
+	})
+	all = slices.Concat(all, differentMTU(all), slowPorts(all, ports))
+	c := api.Checkup{Problems: []api.Finding{}, Unknown: []string{}, Passed: []string{}}
+	for _, check := range checks {
+		results, before := 0, len(c.Problems)+len(c.Unknown)
+		for _, r := range all {
+			if r.Test != check.test {
+				continue
+			}
+			results++
+			if r.Problem != "" {
+				addProblem(&c, r)
+			}
+			if r.Error != "" {
+				c.Unknown = append(c.Unknown, fmt.Sprintf("%s: head %s: %s", check.title, r.Head, r.Error))
+			}
+		}
+		if results == 0 {
+			c.Unknown = append(c.Unknown, check.title+": "+check.missing)
+		}
+		if len(c.Problems)+len(c.Unknown) == before {
+			c.Passed = append(c.Passed, check.title)
+		}
+	}
+	return c
+}
+
+// addProblem adds the problem of a result. Results with the same description have a common finding.
+func addProblem(c *api.Checkup, r result) {
+	f := describe(r)
+	i := slices.IndexFunc(c.Problems, func(p api.Finding) bool { return p.Problem == f.Problem })
+	if i < 0 {
+		i = len(c.Problems)
+		f.Rule, f.State, f.Nodes, f.Others, f.Evidence = r.Test, "cluster", []string{}, []string{}, []string{}
+		c.Problems = append(c.Problems, f)
+	}
+	p := &c.Problems[i]
+	if seen := fmt.Sprintf("head %s: %s", r.Head, r.Problem); !slices.Contains(p.Evidence, seen) {
+		p.Evidence = append(p.Evidence, seen)
+	}
+	if r.Node != "" {
+		p.Nodes = append(p.Nodes, r.Node)
+	}
+}
+
+// describe returns the problem of a result with its cause and the commands against it.
+func describe(r result) api.Finding {
+	finding := func(problem, cause string, remedies ...api.Remedy) api.Finding {
+		return api.Finding{Problem: problem, Cause: cause, Remedies: remedies}
+	}
+	show := api.Remedy{Command: "luna head show " + r.To, Effect: "show the problems of the head"}
+	switch r.Test {
+	case testHeads:
+		return finding(fmt.Sprintf("head %s has made no tests", r.Head), "the head is off, or has a problem",
+			api.Remedy{Command: "luna cluster status", Effect: "show the problems of the heads"})
+	case testDHCP:
+		return finding(fmt.Sprintf("a foreign DHCP server answers in network %s: %s", r.Network, r.Addr),
+			"the address of the server belongs to no head. Machines that accept its offers do not boot from the heads",
+			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch port of the server, and stop the server"},
+			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes dhcp_range=", Effect: "only if the server must run: answer only nodes, and configure the server to ignore the nodes"})
+	case testTFTP, testHTTP:
+		problem := fmt.Sprintf("%s to head %s fails in network %s", strings.ToUpper(r.Test), r.To, r.Network)
+		if r.Answered {
+			return finding(problem, "the head answers, but cannot serve nodes", show)
+		}
+		blocked := fmt.Sprintf("TCP port %d", r.Port)
+		if r.Test == testTFTP {
+			blocked = fmt.Sprintf("UDP port %d, or the answers from UDP ports above 1023", r.Port)
+		}
+		return finding(problem, fmt.Sprintf("a firewall on head %s or between the heads blocks %s", r.To, blocked),
+			api.Remedy{Command: "firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", Effect: "open the ports for nodes, on head " + r.To}, show)
+	case testMTU:
+		return finding("the MTU is not the same everywhere in network "+r.Network, "an interface or a switch with a smaller MTU drops large packets",
+			api.Remedy{Command: "ip link set dev " + r.Device + " mtu 1500", Effect: "on each machine of the network; or set a larger MTU on all machines and switches"})
+	case testSTP:
+		return finding("the switch ports are no edge ports of the spanning tree",
+			fmt.Sprintf("the switch drops all packets of such a port for %.0f s after link up, so the first DHCP requests of the firmware are lost", r.wait()),
+			api.Remedy{Command: "spanning-tree portfast", Effect: "on the switch, for each port of a node. On many switches, the setting is called edge port"})
+	}
+	return finding("the clocks of the heads differ", "a clock is not synchronized",
+		api.Remedy{Command: "systemctl enable --now chronyd", Effect: "synchronize the clock with NTP, on each head"},
+		api.Remedy{Command: "chronyc makestep", Effect: "correct the clock at once"})
+}
+
+// wait returns the time in seconds after link up in which a switch with the spanning tree protocol drops packets: the forward delay
+// in each of the states listening and learning.
+func (r result) wait() float64 { return 2 * r.Delay.Seconds() }
+
+// differentMTU returns a problem for each interface whose MTU differs from the MTU of the first head in the network.
+func differentMTU(all []result) (list []result) {
+	first := map[string]result{}
+	for _, r := range all {
+		if r.Test != testInterface {
+			continue
+		}
+		f, ok := first[r.Network]
+		if !ok {
+			first[r.Network] = r
+		} else if r.MTU != f.MTU {
+			r.Test, r.Problem = testMTU, fmt.Sprintf("the MTU of %s is %d, but %d on head %s", r.Device, r.MTU, f.MTU, f.Head)
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// slowPorts returns a problem for each node whose switch port is no edge port, if a head has received packets of the spanning tree
+// protocol.
+func slowPorts(all []result, ports []api.PortMAC) (list []result) {
+	i := slices.IndexFunc(all, func(r result) bool { return r.Delay > 0 })
+	if i < 0 {
+		return nil
+	}
+	r, reported := all[i], false
+	for _, p := range ports {
+		if p.Node == "" || p.Uplink != "" || p.Edge == nil {
+			continue
+		}
+		if reported = true; !*p.Edge {
+			r.Node, r.Problem = p.Node, fmt.Sprintf("switch %s reports ports of nodes that are no edge ports", p.Switch)
+			list = append(list, r)
+		}
+	}
+	if !reported {
+		r.Error = fmt.Sprintf("the switch uses the spanning tree protocol. Set the ports of all nodes to edge ports (portfast): "+
+			"otherwise a node waits %.0f s after link up. The heads can read the ports by SNMP: luna switch add --help", r.wait())
+		list = append(list, r)
+	}
+	return list
+}

@@ -1,0 +1,184 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/boot/dhcp"
+	"github.com/clustervision/luna/boot/tftp"
+)
+
+const (
+	// listenTime is the time for answers of DHCP servers, and for packets of the spanning tree. dnsmasq pings an address for
+	// three seconds before the offer. A switch sends a BPDU every two seconds.
+	listenTime = 5 * time.Second
+	// fileTimeout bounds a download.
+	fileTimeout = 5 * time.Second
+	// foreignPeriod is the age of accepted offers of a foreign DHCP server that are reported.
+	foreignPeriod = time.Hour
+)
+
+// Names of the tests.
+const (
+	testHeads  = "heads"
+	testDHCP   = "dhcp"
+	testTFTP   = "tftp"
+	testHTTP   = "http"
+	testMTU    = "mtu"
+	testSTP    = "stp"
+	testClocks = "clocks"
+
+	testInterface = "interface" // has no problem of its own: see differentMTU
+)
+
+// result is the result of a test.
+type result struct {
+	Test    string `json:"test"`
+	Head    string `json:"head"`              // head that made the test
+	Network string `json:"network,omitempty"` // tested network
+	Device  string `json:"device,omitempty"`  // network interface of Head
+	MTU     int    `json:"mtu,omitempty"`     // of Device
+
+	To   string     `json:"to,omitempty"`  // tested head
+	Addr netip.Addr `json:"addr,omitzero"` // of the tested head, or of a foreign DHCP server
+	Port int        `json:"port,omitempty"`
+
+	Delay time.Duration `json:"delay,omitempty"` // forward delay of the spanning tree; 0: no spanning tree
+	Node  string        `json:"node,omitempty"`  // node with the problem
+
+	Problem  string `json:"problem,omitempty"`  // empty if the test has passed
+	Answered bool   `json:"answered,omitempty"` // the tested head has answered with an error
+	Error    string `json:"error,omitempty"`    // reason why the test has no result
+}
+
+// maxForeign limits the foreign DHCP servers from events, because a hostile machine can invent servers.
+const maxForeign = 10
+
+// test makes the tests of the local head in each network with an address of the head.
+func (d *Doctor) test(ctx context.Context) []result {
+	m := d.mesh
+	var (
+		all        results
+		wg         sync.WaitGroup
+		inv, alive = m.View(), m.Alive()
+		self       = m.Describe()
+		interfaces = identity.Interfaces()
+	)
+	files, cancel := context.WithTimeout(ctx, fileTimeout)
+	defer cancel()
+	run := func(r result, name string, test func(*result) error) {
+		r.Test = name
+		wg.Go(func() {
+			if err := test(&r); err != nil {
+				r.Error = err.Error()
+			}
+			all.add(r)
+		})
+	}
+	accepted := map[result]bool{}
+	for _, e := range d.sources.Events(ctx, api.EventQuery{Since: m.Clocks.Now().Add(-foreignPeriod), Local: true}) {
+		if _, isHead := inv.HeadAt(e.Server); e.Type == api.EventForeign && !isHead && len(accepted) < maxForeign {
+			accepted[result{Test: testDHCP, Head: m.Name, Network: e.Network, Addr: e.Server, Problem: "machines have accepted offers of the server in the last hour"}] = true
+		}
+	}
+	all.add(slices.Collect(maps.Keys(accepted))...)
+	for n := range inv.Networks() {
+		addr, on := self.AddressIn(n.Prefix)
+		device, up := interfaces[addr]
+		if !on || !up || !addr.Is4() {
+			continue
+		}
+		r := result{Head: m.Name, Network: n.Name, Device: device.Name, MTU: device.MTU}
+		all.add(result{Test: testInterface, Head: r.Head, Network: r.Network, Device: r.Device, MTU: r.MTU})
+		run(r, testSTP, func(r *result) error { return forwardDelay(&device, r) })
+		servesDHCP := n.ServesDHCP() && m.Config.DHCPPort >= 0
+		if servesDHCP {
+			run(r, testDHCP, func(r *result) error {
+				servers, err := dhcp.Probe(&device, listenTime)
+				for _, s := range servers {
+					if _, isHead := inv.HeadAt(s.Addr); !isHead { // heads with an earlier release answer
+						found := *r
+						found.Addr, found.Problem = s.Addr, "the server answers a test request from its MAC address "+string(s.MAC)
+						all.add(found)
+					}
+				}
+				return err
+			})
+		}
+		for h := range inv.Heads() {
+			to, on := h.AddressIn(n.Prefix)
+			if h.Name == m.Name || h.Witness || !alive[h.Name] || !on {
+				continue
+			}
+			r.To, r.Addr, r.Port = h.Name, to, h.HTTPPort
+			run(r, testHTTP, func(r *result) error { return readScript(files, r) })
+			run(r, testMTU, func(r *result) error { return pingLarge(addr, r) })
+			if r.Port = m.Config.TFTPPort; servesDHCP && r.Port > 0 {
+				run(r, testTFTP, func(r *result) error { return d.readLoader(files, r) })
+			}
+		}
+	}
+	wg.Wait()
+	return all.list
+}
+
+// readLoader reads a boot loader from a head by TFTP, like the firmware of a node.
+func (d *Doctor) readLoader(ctx context.Context, r *result) error {
+	installed, name := boot.FindLoaders(d.mesh.Config.IPXEDirs...), ""
+	for _, p := range boot.Platforms {
+		if _, ok := installed.For(p.Arches[0]); ok {
+			name = cmp.Or(name, p.Loader)
+		}
+	}
+	if name == "" {
+		return errors.New("no boot loader is installed on the head: " + boot.ArchX64.InstallHint())
+	}
+	r.setProblem(tftp.Fetch(ctx, netip.AddrPortFrom(r.Addr, uint16(r.Port)), name))
+	return nil
+}
+
+// readScript reads the boot menu from a head by HTTP, like iPXE on a node.
+func readScript(ctx context.Context, r *result) error {
+	url := "http://" + netip.AddrPortFrom(r.Addr, uint16(r.Port)).String() + "/luna?step=boot"
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	if err == nil {
+		defer answer.Body.Close()
+		var text []byte
+		if text, err = io.ReadAll(io.LimitReader(answer.Body, 1<<20)); err == nil && answer.StatusCode != http.StatusOK {
+			err = errors.New(strings.TrimSpace(string(text)))
+		}
+	}
+	r.setProblem(err)
+	return nil
+}
+
+// setProblem stores the error of a download. An error that is no network error is an answer of the tested head.
+func (r *result) setProblem(err error) {
+	if err == nil {
+		return
+	}
+	failed, isNetwork := errors.AsType[net.Error](err)
+	text := err.Error()
+	if isNetwork && failed.Timeout() {
+		text = "no answer"
+	}
+	r.Problem, r.Answered = fmt.Sprintf("%s, port %d: %s", r.Addr, r.Port, text), !isNetwork
+}

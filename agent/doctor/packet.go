@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/mdlayher/packet"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/net/icmp"
+	"golang.org/x/net/ipv4"
+	"golang.org/x/sys/unix"
+)
+
+const (
+	pingTimeout = 2 * time.Second
+	pings       = 3 // a single packet can be lost
+
+	ipHeader, icmpHeader = 20, 8 // bytes
+	maxPacket            = 1<<16 - 1
+)
+
+// pingLarge pings a head from an address with packets that have the full MTU of the interface.
+func pingLarge(from netip.Addr, r *result) error {
+	size := min(r.MTU, maxPacket)
+	answered, err := ping(from, r.Addr, size)
+	if answered || err != nil {
+		return err
+	}
+	if answered, err = ping(from, r.Addr, ipHeader+icmpHeader); !answered && err == nil {
+		return fmt.Errorf("head %s does not answer pings", r.To)
+	}
+	r.Problem = fmt.Sprintf("packets of %d bytes to head %s are lost", size, r.To)
+	return err
+}
+
+// ping sends ICMP packets with the given size and "don't fragment", and reports whether an answer arrives.
+func ping(from, to netip.Addr, size int) (answered bool, err error) {
+	conn, err := net.ListenIP("ip4:icmp", &net.IPAddr{IP: from.AsSlice()})
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	id := rand.N(1 << 16)
+	echo := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: id, Data: make([]byte, size-ipHeader-icmpHeader)}}
+	request, err := echo.Marshal(nil)
+	if err != nil {
+		return false, err
+	}
+	err = errors.Join(conn.SetReadDeadline(time.Now().Add(pingTimeout)), control(conn, func(fd int) error {
+		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE)
+	}))
+	for range pings {
+		if err == nil {
+			_, err = conn.WriteTo(request, &net.IPAddr{IP: to.AsSlice()})
+		}
+	}
+	for buf := make([]byte, maxPacket); err == nil && !answered; {
+		var n int
+		n, _, err = conn.ReadFrom(buf)
+		answered = n >= icmpHeader && buf[0] == byte(ipv4.ICMPTypeEchoReply) && int(binary.BigEndian.Uint16(buf[4:])) == id
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		err = nil
+	}
+	return answered, err
+}
+
+// control calls f with the file descriptor of a connection.
+func control(conn syscall.Conn, f func(fd int) error) error {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failed error
+	return errors.Join(raw.Control(func(fd uintptr) { failed = f(int(fd)) }), failed)
+}
+
+// forwardDelay waits for a BPDU, a packet of the spanning tree protocol, and stores the forward delay of the spanning tree.
+func forwardDelay(device *net.Interface, r *result) error {
+	device = untagged(device)
+	conn, err := packet.Listen(device, packet.Datagram, unix.ETH_P_802_2, nil)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	group := unix.PacketMreq{Ifindex: int32(device.Index), Type: unix.PACKET_MR_MULTICAST, Alen: 6, Address: [8]byte{0x01, 0x80, 0xc2}}
+	err = errors.Join(conn.SetReadDeadline(time.Now().Add(listenTime)), control(conn, func(fd int) error {
+		return unix.SetsockoptPacketMreq(fd, unix.SOL_PACKET, unix.PACKET_ADD_MEMBERSHIP, &group)
+	}))
+	for buf := make([]byte, 1500); err == nil && r.Delay == 0; {
+		var n int
+		n, _, err = conn.ReadFrom(buf)
+		r.Delay = delayIn(buf[:n])
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	return err
+}
+
+// untagged returns the interface that receives the untagged packets: for a VLAN, the interface below the VLAN. Switches send BPDUs
+// without a tag.
+func untagged(device *net.Interface) *net.Interface {
+	link, err := netlink.LinkByIndex(device.Index)
+	if err != nil || link.Type() != "vlan" {
+		return device
+	}
+	below, err := net.InterfaceByIndex(link.Attrs().ParentIndex)
+	if err != nil {
+		return device
+	}
+	return below
+}
+
+// delayIn returns the forward delay in a packet of the spanning tree protocol (IEEE 802.1D, 9.3), or 0 for other packets. The LLC
+// header has three bytes. The unit of times is 1/256 s.
+func delayIn(b []byte) time.Duration {
+	const end = 38
+	isConfiguration := len(b) >= end && b[0] == 0x42 && b[1] == 0x42 && (b[6] == 0 || b[6] == 2)
+	if !isConfiguration {
+		return 0
+	}
+	return time.Duration(binary.BigEndian.Uint16(b[end-2:])) * time.Second / 256
+}

@@ -1,0 +1,161 @@
+package nodes
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// foreignTimeout is the time after the last accepted offer for which the status contains a foreign DHCP server.
+	foreignTimeout = time.Hour
+	// maxForeign and maxForeignClients limit the memory, because any machine can send forged DHCP requests.
+	maxForeign, maxForeignClients = 10, 1000
+	// arpTimeout is the time in which a machine on the local network answers an ARP request.
+	arpTimeout = time.Second
+)
+
+// arpTable is the neighbour table of the kernel for IPv4.
+const arpTable = "/proc/net/arp"
+
+// foreignServer is a DHCP server on a network of the cluster whose address belongs to no head.
+type foreignServer struct {
+	addr    netip.Addr
+	network string
+}
+
+// foreignServers has the foreign DHCP servers whose offers were accepted by machines.
+type foreignServers struct {
+	found chan foreignServer // new entries without a place
+
+	mu  sync.Mutex
+	all map[foreignServer]*foreignUse
+}
+
+// foreignUse records the use of a foreign DHCP server.
+type foreignUse struct {
+	clients map[inventory.MAC]bool
+	last    time.Time
+	place   string // MAC address and switch port of the server, if known
+}
+
+func newForeignServers() *foreignServers {
+	return &foreignServers{found: make(chan foreignServer, maxForeign), all: map[foreignServer]*foreignUse{}}
+}
+
+// add records that a machine accepted the offer of a foreign DHCP server.
+func (f *foreignServers) add(server netip.Addr, network string, client inventory.MAC) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	key := foreignServer{server, network}
+	use, known := f.all[key]
+	if !known {
+		if len(f.all) >= maxForeign {
+			return
+		}
+		use = &foreignUse{clients: map[inventory.MAC]bool{}}
+		f.all[key] = use
+		select {
+		case f.found <- key:
+		default: // the status shows the server without its place
+		}
+	}
+	use.last = time.Now()
+	if len(use.clients) < maxForeignClients {
+		use.clients[client] = true
+	}
+}
+
+// warnings describes the recorded servers. A server is deleted after foreignTimeout, if a new head has the address, and if
+// DHCP is off on the network.
+func (f *foreignServers) warnings(inv *inventory.Inventory) []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var list []string
+	for s, use := range f.all {
+		_, isHead := inv.HeadAt(s.addr)
+		n, ok := inv.Network(s.network)
+		if isHead || !ok || !n.ServesDHCP() || time.Since(use.last) > foreignTimeout {
+			delete(f.all, s)
+			continue
+		}
+		list = append(list, fmt.Sprintf("a foreign DHCP server answers on network '%s': %s%s. Machines that accepted its offers, and so do not boot from the heads: %d. "+
+			"Stop the server, or configure it to ignore the nodes. If the server is for unknown machines, remove the DHCP range of the network: luna network set %s dhcp=y dhcp_range=",
+			s.network, s.addr, use.place, len(use.clients), s.network))
+	}
+	slices.Sort(list)
+	return list
+}
+
+// run finds the MAC addresses and the switch ports of new foreign servers until ctx ends.
+func (f *foreignServers) run(ctx context.Context, m *mesh.Mesh, ports SwitchPorts) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case s := <-f.found:
+			mac := resolve(ctx, s.addr)
+			at := []api.Machine{{MAC: mac}}
+			if mac != "" {
+				ports.Locate(ctx, at)
+			}
+			m.Log.Warn("machines accept the offers of a foreign DHCP server", "addr", s.addr, "network", s.network, "mac", mac, "switch", at[0].Switch, "port", at[0].Port)
+			f.setPlace(s, at[0])
+		}
+	}
+}
+
+func (f *foreignServers) setPlace(s foreignServer, at api.Machine) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	use, ok := f.all[s]
+	if !ok || at.MAC == "" {
+		return
+	}
+	use.place = fmt.Sprintf(" (%s)", at.MAC)
+	if at.Switch != "" {
+		use.place = fmt.Sprintf(" (%s, at switch %s, port %s)", at.MAC, at.Switch, at.Port)
+	}
+}
+
+// resolve returns the MAC address of a machine on the local network, or "". The kernel sends an ARP request before the
+// first packet to an address. Therefore resolve sends a packet to port 9 (discard).
+func resolve(ctx context.Context, a netip.Addr) inventory.MAC {
+	conn, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, 9)))
+	if err != nil {
+		return "" // no route
+	}
+	defer conn.Close()
+	if _, err := conn.Write([]byte{0}); err != nil || !mesh.Sleep(ctx, arpTimeout) {
+		return ""
+	}
+	table, _ := os.ReadFile(arpTable) // empty after an error
+	return macIn(table, a)
+}
+
+// macIn returns the MAC address of an IPv4 address in the format of arpTable, or "". The columns are the IP address, the
+// hardware type, flags, the MAC address, a mask and the device. Without an answer to ARP, the MAC address is 00:00:00:00:00:00.
+func macIn(table []byte, a netip.Addr) inventory.MAC {
+	for lines := bufio.NewScanner(bytes.NewReader(table)); lines.Scan(); {
+		columns := strings.Fields(lines.Text())
+		if len(columns) < 4 || columns[0] != a.String() {
+			continue
+		}
+		if mac, err := inventory.ParseMAC(columns[3]); err == nil {
+			return mac
+		}
+	}
+	return ""
+}

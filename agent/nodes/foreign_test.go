@@ -1,0 +1,69 @@
+package nodes
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// TestForeignServers verifies the text, the limits and the end of the warnings about foreign DHCP servers.
+func TestForeignServers(t *testing.T) {
+	address := netip.MustParseAddr
+	view := func(dhcp bool, head netip.Addr) *inventory.Inventory {
+		tx := inventory.Empty().Begin()
+		tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16"), DHCP: &dhcp}})
+		tx.Put(&inventory.Head{ID: 2, Name: "h1", Address: head})
+		return tx.Commit(1)
+	}
+	inv := view(true, address("10.30.0.251"))
+	synctest.Test(t, func(t *testing.T) {
+		f := newForeignServers()
+		for i := range 2 * maxForeignClients {
+			f.add(address("10.30.0.7"), "cluster", inventory.MAC(fmt.Sprint(i)))
+		}
+		for i := range byte(2 * maxForeign) {
+			f.add(netip.AddrFrom4([4]byte{10, 30, 1, i}), "cluster", "52:54:00:00:00:01")
+		}
+		f.setPlace(<-f.found, api.Machine{MAC: "52:54:00:00:00:07", Switch: "leaf", Port: "eth7"})
+		list := f.warnings(inv)
+		if len(list) != maxForeign || len(f.found) != maxForeign-1 {
+			t.Fatalf("%d warnings, %d servers without a place", len(list), len(f.found))
+		}
+		for _, want := range []string{"network 'cluster': 10.30.0.7 (52:54:00:00:00:07, at switch leaf, port eth7)", fmt.Sprintf("from the heads: %d.", maxForeignClients)} {
+			if !strings.Contains(list[0], want) {
+				t.Errorf("got %s, want %s", list[0], want)
+			}
+		}
+		if n := len(f.warnings(view(true, address("10.30.0.7")))); n != maxForeign-1 {
+			t.Errorf("%d warnings after a head got the address of a server, want %d", n, maxForeign-1)
+		}
+		time.Sleep(foreignTimeout) // of the test's clock
+		f.add(address("10.30.1.1"), "cluster", "52:54:00:00:00:02")
+		time.Sleep(time.Second)
+		if n := len(f.warnings(inv)); n != 1 {
+			t.Errorf("%d warnings after %s, want 1", n, foreignTimeout)
+		}
+		if n := len(f.warnings(view(false, address("10.30.0.251")))); n != 0 {
+			t.Errorf("%d warnings about a network without DHCP", n)
+		}
+	})
+}
+
+// TestMACIn reads a neighbour table with an incomplete entry.
+func TestMACIn(t *testing.T) {
+	table := []byte(`IP address       HW type     Flags       HW address            Mask     Device
+10.30.0.7        0x1         0x2         52:54:00:00:00:07     *        eth0
+10.30.0.8        0x1         0x0         00:00:00:00:00:00     *        eth0
+`)
+	for address, want := range map[string]inventory.MAC{"10.30.0.7": "52:54:00:00:00:07", "10.30.0.8": "", "10.30.0.9": ""} {
+		if got := macIn(table, netip.MustParseAddr(address)); got != want {
+			t.Errorf("%s has the MAC address %q, want %q", address, got, want)
+		}
+	}
+}

@@ -1,0 +1,266 @@
+package observe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"golang.org/x/net/icmp"
+	"golang.org/x/net/ipv4"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// pingInterval is the time between two pings of a node.
+	pingInterval = 30 * time.Second
+	// retryInterval is the time between two pings of a node without an answer, until the node counts as down.
+	retryInterval = 5 * time.Second
+	// installedInterval is the time between two pings of a node that was installed within installedPeriod, and has not answered
+	// yet.
+	installedInterval, installedPeriod = 3 * time.Second, 10 * time.Minute
+	// maxMissed is the number of consecutive missing answers after which a node is down.
+	maxMissed = 3
+
+	// sendInterval is the time between two groups of pings. With 10,000 nodes, a group has about 30 pings.
+	sendInterval = 100 * time.Millisecond
+	// refreshInterval is the time between two comparisons of the targets with the inventory.
+	refreshInterval = 5 * time.Second
+	// storeTimeout is the time in which the inventory receives a reported change.
+	storeTimeout = 10 * time.Second
+	// openInterval is the time between two attempts to open the socket.
+	openInterval = time.Minute
+)
+
+// Ping pings the nodes of the networks for which the local head is responsible, until ctx ends. Ping calls report when a node
+// answers again, and when a node no longer answers. A node that never answers causes no report, because a firewall may block
+// pings.
+func Ping(ctx context.Context, m *mesh.Mesh, report func(node string, up bool)) error {
+	p := &pinger{view: m.View, report: report, responsible: func(n *inventory.Network) bool { return isResponsible(m, n) }}
+	for {
+		err := p.run(ctx, m.Clocks.Now)
+		if ctx.Err() != nil {
+			return nil
+		}
+		m.Log.Warn("cannot ping nodes", "err", err)
+		if !mesh.Sleep(ctx, openInterval) {
+			return nil
+		}
+	}
+}
+
+// isResponsible reports whether the local head pings the nodes of a network: the DHCP holder, or the first head for a network
+// without a holder.
+func isResponsible(m *mesh.Mesh, n *inventory.Network) bool {
+	if !m.State().Rights().UnknownMachines {
+		return false
+	}
+	inv := m.View()
+	if holder, ok := inv.HeadByID(n.Duty.Holder); ok && n.ServesDHCP() {
+		return holder.Name == m.Name
+	}
+	for _, isLocal := range []bool{true, false} { // heads with an address in the network come first
+		for h := range inv.Heads() {
+			if _, ok := h.AddressIn(n.Prefix); ok == isLocal && m.Serves(h.Name) {
+				return h.Name == m.Name
+			}
+		}
+	}
+	return false
+}
+
+// pinger has the state of the pinged nodes.
+type pinger struct {
+	view        func() *inventory.Inventory
+	responsible func(*inventory.Network) bool
+	report      func(node string, up bool)
+	send        func(netip.Addr) error
+
+	mu      sync.Mutex
+	targets map[netip.Addr]*target
+}
+
+// target is a node that may run its operating system.
+type target struct {
+	node      string
+	up        bool
+	changed   time.Time // last report
+	installed time.Time
+	next      time.Time // time of the next ping
+	waiting   bool      // the last ping has no answer yet
+	missed    int       // consecutive pings without an answer
+}
+
+// run sends pings and receives the answers until ctx ends, or until the socket fails.
+func (p *pinger) run(ctx context.Context, now func() time.Time) error {
+	conn, raw, err := openICMP()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	p.send = func(to netip.Addr) error { return sendPing(conn, raw, to) }
+	received := make(chan error, 1)
+	go func() { received <- p.receive(conn, now) }()
+	var refreshed time.Time
+	for mesh.Sleep(ctx, sendInterval) {
+		select {
+		case err := <-received:
+			return err
+		default:
+		}
+		if at := now(); at.Sub(refreshed).Abs() > refreshInterval {
+			p.refresh(at)
+			refreshed = at
+		}
+		p.ping(now())
+	}
+	conn.Close()
+	<-received
+	return nil
+}
+
+// openICMP opens a socket for pings. A raw socket needs CAP_NET_RAW. Without CAP_NET_RAW, the kernel may permit a datagram socket
+// (net.ipv4.ping_group_range).
+func openICMP() (conn *icmp.PacketConn, raw bool, err error) {
+	if conn, err = icmp.ListenPacket("ip4:icmp", "0.0.0.0"); err == nil {
+		return conn, true, nil
+	}
+	conn, errDatagram := icmp.ListenPacket("udp4", "0.0.0.0")
+	if errDatagram != nil {
+		return nil, false, fmt.Errorf("open a socket for ICMP: %w", errors.Join(err, errDatagram))
+	}
+	return conn, false, nil
+}
+
+func sendPing(conn *icmp.PacketConn, raw bool, to netip.Addr) error {
+	message := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: 7051, Seq: 1, Data: []byte("luna")}}
+	b, err := message.Marshal(nil)
+	if err != nil {
+		return err
+	}
+	var address net.Addr = &net.UDPAddr{IP: to.AsSlice()}
+	if raw {
+		address = &net.IPAddr{IP: to.AsSlice()}
+	}
+	_, err = conn.WriteTo(b, address)
+	return err
+}
+
+// receive handles the answers until the socket is closed. The answer to a ping of a different program is valid too.
+func (p *pinger) receive(conn *icmp.PacketConn, now func() time.Time) error {
+	b := make([]byte, 1500)
+	for {
+		n, from, err := conn.ReadFrom(b)
+		if err != nil {
+			return err
+		}
+		if n == 0 || b[0] != byte(ipv4.ICMPTypeEchoReply) {
+			continue
+		}
+		var ip net.IP
+		switch from := from.(type) {
+		case *net.IPAddr:
+			ip = from.IP
+		case *net.UDPAddr:
+			ip = from.IP
+		}
+		if a, ok := netip.AddrFromSlice(ip); ok {
+			p.answered(a.Unmap(), now())
+		}
+	}
+}
+
+// refresh updates the targets from the inventory.
+func (p *pinger) refresh(now time.Time) {
+	inv := p.view()
+	responsible := map[inventory.ID]bool{}
+	for n := range inv.Networks() {
+		responsible[n.ID] = p.responsible(n)
+	}
+	targets := map[netip.Addr]*target{}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for n := range inv.Nodes() {
+		g, ok := inv.GroupByID(n.Group)
+		if !ok {
+			continue
+		}
+		i, _ := g.Interface(inventory.BootIF)
+		address := n.Interfaces[i.ID].V4
+		status, ok := inv.Status(n.ID)
+		if !ok {
+			status = &inventory.Status{}
+		}
+		if !responsible[i.Network4] || !address.IsValid() || !status.MayRun() {
+			continue
+		}
+		t := p.targets[address]
+		if t == nil || t.node != n.Name {
+			t = &target{node: n.Name, up: status.Up, next: now.Add(rand.N(pingInterval))}
+		}
+		if t.installed = status.Time; t.isNew(now) && t.next.Sub(now) > installedInterval {
+			t.next = now.Add(rand.N(installedInterval))
+		}
+		if now.Sub(t.changed) > storeTimeout {
+			t.up = status.Up
+		}
+		targets[address] = t
+	}
+	p.targets = targets
+}
+
+// isNew reports whether the node was installed a short time ago, and has not answered yet.
+func (t *target) isNew(now time.Time) bool { return !t.up && now.Sub(t.installed) < installedPeriod }
+
+// ping sends the pings that are due, and reports the nodes that are down.
+func (p *pinger) ping(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for address, t := range p.targets {
+		if now.Before(t.next) {
+			continue
+		}
+		if t.waiting {
+			t.missed++
+		}
+		if t.up && t.missed >= maxMissed {
+			t.change(p, now, false)
+		}
+		if t.waiting = p.send(address) == nil; !t.waiting {
+			t.missed = 0 // the head has no connection to the network
+		}
+		switch {
+		case t.isNew(now):
+			t.next = now.Add(installedInterval)
+		case t.up && t.missed > 0:
+			t.next = now.Add(retryInterval)
+		default:
+			t.next = now.Add(pingInterval)
+		}
+	}
+}
+
+// answered handles the answer of an address.
+func (p *pinger) answered(from netip.Addr, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t, ok := p.targets[from]
+	if !ok {
+		return
+	}
+	t.waiting, t.missed = false, 0
+	if !t.up {
+		t.change(p, now, true)
+	}
+}
+
+func (t *target) change(p *pinger, now time.Time, up bool) {
+	t.up, t.changed = up, now
+	p.report(t.node, up)
+}

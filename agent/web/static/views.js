@@ -1,0 +1,165 @@
+// The views of the page. A view is a list of panels. A panel has a path of the API, and a function that shows the answer.
+
+import {bytes, command, duration, el, nodeLink, nodeLinks, replace, table, time} from "./dom.js";
+import {newGrid, states} from "./grid.js";
+
+const none = text => el("p", {class: "soft"}, text);
+
+// panel returns a panel that shows the answer again whenever the answer has changed. show returns elements.
+function panel(title, path, show, size = "") {
+	const body = el("div");
+	let last = "";
+	return {
+		path: () => path,
+		section: el("section", {class: size}, el("h2", {}, title), body),
+		update(data) {
+			const now = JSON.stringify(data);
+			if (now !== last) replace(body, show(data));
+			last = now;
+		},
+	};
+}
+
+const badge = state => {
+	const letter = Object.keys(states).find(s => states[s] === state) ?? "n";
+	return el("span", {class: "cell " + letter, "aria-hidden": "true"}, letter.toUpperCase());
+};
+
+// nodesPanel shows a square for each node.
+function nodesPanel(page) {
+	const grid = newGrid(page.open);
+	const by = el("select", {id: "by"}, ["group", "tag", "switch"].map(name => el("option", {}, name)));
+	by.value = localStorage.by ?? "group";
+	by.onchange = () => {
+		localStorage.by = by.value;
+		page.refresh();
+	};
+	const counts = el("ul", {class: "counts"});
+	return {
+		path: () => "/v1/overview?by=" + by.value,
+		section: el("section", {class: "wide"}, el("h2", {}, "Nodes"), counts,
+			el("p", {}, el("label", {for: "by"}, "A row for each "), by), grid.elements),
+		update(o) {
+			counts.replaceChildren(...Object.values(states).filter(s => o.counts[s]).map(s =>
+				el("li", {}, badge(s), " ", el("b", {}, o.counts[s].toLocaleString()), " " + s)));
+			if (o.total === 0) counts.replaceChildren(el("li", {}, "There are no nodes yet."));
+			grid.update(o.rows);
+		},
+	};
+}
+
+const problemsPanel = names => panel("Problems", "/v1/why" + (names ? "?names=" + encodeURIComponent(names) : ""), findings =>
+	findings.length === 0 ? none("No node has a problem.") : findings.map(f => el("div", {class: "card"},
+		el("h3", {}, f.problem),
+		el("p", {}, f.nodes?.length > 0 && [badge(f.state), " ", ...nodeLinks(f.nodes)], (f.machines ?? []).join(", "), f.since && ` since ${time(f.since)}`),
+		f.cause !== f.problem && el("p", {}, f.cause),
+		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.problem}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
+		f.change && el("p", {}, `Change ${f.change.id} by ${f.change.by} at ${time(f.change.time)}: ${f.change.objects.join(", ")}`),
+		(f.remedies ?? []).map(r => command(r.command, r.effect)))));
+
+const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?limit=" + limit, entries =>
+	entries.length === 0 ? none("There are no changes.") : table(["Number", "Time", "User", "Change", "Objects", "Command"], entries.map(e => [
+		e.id, time(e.at), e.by, e.verb.replaceAll("-", " ") + (e.undone_by ? ` (reverted by ${e.undone_by})` : ""), e.objects.join(", "),
+		e.undone_by ? "" : command(`luna undo ${e.id}`),
+	])), size);
+
+// milestones are the stages that the boot view shows. order lists all stages of a boot.
+const order = ["boot.address", "boot.mac_assigned", "boot.request", "install.request", "install.prescript", "install.setupbmc",
+	"install.partscript", "install.download", "install.unpack", "install.setnet", "install.postscript", "install.success", "node.up"];
+const milestones = {
+	"boot.address": "Address", "boot.request": "Boot script", "install.request": "Installer", "install.download": "Image",
+	"install.success": "Installed", "node.up": "Up",
+};
+
+const bootPanel = () => panel("Boot", "/v1/overview", o => {
+	const reached = stage => Object.entries(o.stages).reduce((sum, [s, n]) => order.indexOf(s) >= order.indexOf(stage) ? sum + n : sum, 0);
+	const rows = o.rows.map(r => {
+		const count = letters => Array.from(r.states).filter(s => letters.includes(s)).length;
+		return [r.name || "none", count("u"), count("b"), count("flsd")];
+	}).filter(r => r[2] + r[3] > 0);
+	return [
+		el("p", {}, o.booting ? `${o.booting.toLocaleString()} nodes boot, or have booted in the last 15 minutes.` : "No node boots."),
+		o.booting > 0 && table(["Reached stage", "Nodes", "Share"], Object.entries(milestones).map(([stage, name]) => [
+			name, reached(stage), el("progress", {max: o.booting, value: reached(stage), "aria-label": name}),
+		])),
+		o.slowest.length > 0 && [el("h3", {}, "Longest boots"), table(["Node", "Since", "Stage", "Image"], o.slowest.map(n => [
+			nodeLink(n.name), time(n.since), n.stage ?? "", n.queued ? `waits for ${duration(n.queued)}` : n.percent ? Math.round(n.percent) + " %" : "",
+		]))],
+		rows.length > 0 && [el("h3", {}, "Groups"), table(["Group", "Up", "Booting", "Problems"], rows)],
+	].flat().filter(Boolean);
+}, "wide");
+
+function boots(list) {
+	return list.toReversed().map(b => {
+		const stages = b.stages ?? [], end = Math.max(...stages.map(s => s.after), 1);
+		return el("div", {}, el("h3", {}, `Boot of ${time(b.start)} `, b.failed && badge("failed")),
+			b.message && el("p", {}, b.message),
+			table(["Stage", "After", "Duration", "Head"], stages.map((s, i) => {
+				const took = (stages[i + 1]?.after ?? s.after) - s.after;
+				const bar = took > 0 && el("span", {class: "bar"});
+				if (bar) bar.style.width = 100 * took / end + "%";
+				return [s.stage, duration(s.after), [took > 0 && duration(took), bar], s.head ?? ""];
+			})));
+	});
+}
+
+const nodePanel = name => panel(name, "/v1/nodes/" + encodeURIComponent(name), n => {
+	const addresses = Object.entries(n.interfaces).map(([i, a]) => `${i} ${Object.values(a).filter(Boolean).join(" ")}`);
+	const fields = {
+		"State": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "no report yet",
+		"Message": n.status?.message, "Group": n.group, "MAC": n.mac, "Addresses": addresses.join(", "), "Image": `${n.osimage} ${n.osimage_version}`,
+		"Switch": [n.switch, n.port].filter(Boolean).join(" "), "Tags": n.tags.join(", "), "Comment": n.comment,
+	};
+	return [
+		el("dl", {}, Object.entries(fields).filter(([, value]) => value).flatMap(([key, value]) => [el("dt", {}, key), el("dd", {}, value)])),
+		...boots(n.boots ?? []),
+	];
+}, "wide");
+
+const eventsPanel = name => panel("Events", "/v1/events?node=" + encodeURIComponent(name), events =>
+	events.length === 0 ? none("No head has seen the node since the start of its agent.") : table(["Time", "Event", "Head"], events.slice(-100).toReversed().map(e => [
+		time(e.time), [e.type, e.firmware, e.stage, e.file, e.address, e.server, e.failed && "failed", e.message].filter(Boolean).join(" "), e.head,
+	])), "full");
+
+const quorum = s =>
+	el("p", {}, s.leader ? `${s.leader} is the leader. ` : "There is no leader. ", `${s.alive} of ${s.voters} voters are alive, and changes need ${s.quorum}.`);
+
+const quorumPanel = () => panel("Heads", "/v1/status", s => [quorum(s)]);
+
+const headsPanel = () => panel("Heads", "/v1/status", s => [
+	quorum(s),
+	s.warnings.length > 0 && el("ul", {class: "card"}, s.warnings.map(w => el("li", {}, w))),
+	table(["Head", "State", "Address", "DHCP on", "Disks", "Version"], s.heads.map(h => [
+		h.name, h.state + (h.drained ? ", drained" : "") + (h.witness ? ", witness" : ""), h.address, h.networks.join(", "),
+		h.disks.map(d => `${d.path} ${Math.round(d.used)} % used`).join(", "), h.version,
+	])),
+], "full");
+
+const imagesPanel = () => panel("Images", "/v1/osimages", images =>
+	images.length === 0 ? none("There are no images.") : images.map(i => el("div", {}, el("h3", {}, i.name),
+		i.versions.length === 0 ? command("luna osimage pack " + i.name, "packs the first version") :
+			table(["Version", "Packed", "Size", "Kernel", "State", "Heads"], i.versions.map(v => [
+				v.id.slice(0, 12), time(v.created), bytes(v.size), v.kernver,
+				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet"}[v.state], v.heads.join(", "),
+			])))), "full");
+
+const machinesPanel = () => panel("Unknown machines", "/v1/machines", machines =>
+	machines.length === 0 ? none("No unknown machine has sent a DHCP request.") :
+		table(["MAC", "Network", "Address", "Port", "Firmware", "Last request", "Similar nodes", "Command"], machines.map(m => [
+			[m.mac, m.vendor].filter(Boolean).join(" "), m.network, m.address ?? "", [m.switch, m.port].filter(Boolean).join(" "), m.firmware ?? "",
+			time(m.last), nodeLinks(m.similar ?? []), command(`luna node assign ${m.similar?.[0] ?? "NAME"} ${m.mac}`),
+		])), "full");
+
+// panelsOf returns the title and the panels of a view. path is the address after #/. page.open shows a node, and page.refresh loads
+// the data of the panels at once.
+export function panelsOf(path, page) {
+	const node = path.startsWith("node/") && decodeURIComponent(path.slice(5));
+	if (node) return [node, [nodePanel(node), problemsPanel(node), eventsPanel(node)]];
+	return {
+		boot: ["Boot", [bootPanel(), problemsPanel()]],
+		heads: ["Heads", [headsPanel()]],
+		images: ["Images", [imagesPanel()]],
+		machines: ["Unknown machines", [machinesPanel()]],
+		changes: ["Changes", [changesPanel(100, "full")]],
+	}[path] ?? ["Nodes", [nodesPanel(page), problemsPanel(), quorumPanel(), changesPanel(5, "wide")]];
+}

@@ -1,0 +1,164 @@
+// Package why collects the facts about nodes from all parts of the agent and from all heads, and explains the problems with
+// package diagnosis.
+package why
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// eventsAge limits the age of the events for Explain.
+	eventsAge = 2 * time.Hour
+	// maxAsked limits the number of BMCs and consoles for a request. Nodes with the same problem usually have the same cause.
+	maxAsked = 64
+	// The answers of BMCs and consoles are used again for selectedAge, and for clusterAge in requests without selected nodes: an open
+	// web page sends such a request every few seconds, and a BMC has only a few sessions.
+	selectedAge, clusterAge = 5 * time.Second, time.Minute
+	// bmcTimeout is the timeout for the power state of a machine.
+	bmcTimeout = 3 * time.Second
+)
+
+// Sources are the parts of the agent that observe nodes and heads.
+type Sources interface {
+	View() *inventory.Inventory
+	Status(ctx context.Context) (api.ClusterStatus, error)
+	States(ctx context.Context, names []string) []api.NodeState
+	Events(ctx context.Context, q api.EventQuery) []api.Event
+	Machines(ctx context.Context) []api.Machine
+	MACs(ctx context.Context) ([]api.PortMAC, error)
+	Power(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error
+	Lines(ctx context.Context, node string) []string
+}
+
+// Explainer answers the requests of luna why.
+type Explainer struct {
+	sources Sources
+	now     func() time.Time
+
+	mu    sync.Mutex // held while BMCs and consoles are asked, so concurrent requests share the answers
+	known map[string]machine
+}
+
+// machine has the answers of the BMC and the console of a node.
+type machine struct {
+	at    time.Time
+	power api.PowerResult // zero for a node without a BMC
+	lines []string
+}
+
+// New returns an Explainer. The function now returns the time by the clocks of most heads.
+func New(s Sources, now func() time.Time) *Explainer {
+	return &Explainer{sources: s, now: now, known: map[string]machine{}}
+}
+
+// Why explains the problems of the named nodes, or of the whole cluster if names is nil.
+func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
+	f := diagnosis.Facts{Now: e.now(), Inventory: e.sources.View(), Selected: names}
+	var parts sync.WaitGroup
+	parts.Go(func() { f.Cluster, _ = e.sources.Status(ctx) }) // after an error, the findings have no heads
+	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
+	parts.Go(func() { f.Ports, _ = e.sources.MACs(ctx) }) // after an error, the findings have no switch ports
+	parts.Go(func() {
+		f.States = e.sources.States(ctx, nil)
+		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
+		asked, maxAge := names, selectedAge
+		if names == nil {
+			asked, maxAge = withProblem(f.States), clusterAge
+		}
+		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
+	})
+	parts.Wait()
+	return diagnosis.Explain(f)
+}
+
+// events returns the events of the nodes for which package diagnosis looks for a cause. A running node has no cause, and an installed
+// node has a cause only in requests with selected nodes. The events of 10,000 nodes would have a size of 30 MB for each head.
+func (e *Explainer) events(ctx context.Context, states []api.NodeState, selected bool, since time.Time) []api.Event {
+	var nodes []string
+	for _, s := range states {
+		if s.State != api.NodeUp && (selected || s.State != api.NodeBooted) {
+			nodes = append(nodes, s.Name)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return e.sources.Events(ctx, api.EventQuery{Node: inventory.CompressHostlist(nodes), Since: since})
+}
+
+// withProblem returns the nodes whose state is a problem.
+func withProblem(states []api.NodeState) (nodes []string) {
+	for _, s := range states {
+		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService}, s.State) {
+			nodes = append(nodes, s.Name)
+		}
+	}
+	return nodes
+}
+
+// machines returns the power state and the last console lines of nodes. Answers that are younger than maxAge are used again.
+func (e *Explainer) machines(ctx context.Context, nodes []string, maxAge time.Duration) (map[string]api.PowerResult, map[string][]string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(e.known, func(_ string, m machine) bool { return now.Sub(m.at) > clusterAge })
+	missing := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return now.Sub(e.known[n].at) <= maxAge })
+	var consoles map[string][]string
+	var parts sync.WaitGroup
+	parts.Go(func() { consoles = e.consoles(ctx, missing) })
+	power := e.power(ctx, missing)
+	parts.Wait()
+	for _, n := range missing {
+		e.known[n] = machine{now, power[n], consoles[n]}
+	}
+	allPower, allLines := map[string]api.PowerResult{}, map[string][]string{}
+	for _, n := range nodes {
+		if allLines[n] = e.known[n].lines; e.known[n].power.Node != "" {
+			allPower[n] = e.known[n].power
+		}
+	}
+	return allPower, allLines
+}
+
+// consoles returns the last lines of the consoles that the heads record.
+func (e *Explainer) consoles(ctx context.Context, nodes []string) map[string][]string {
+	var (
+		mu    sync.Mutex
+		parts sync.WaitGroup
+		all   = map[string][]string{}
+	)
+	for _, name := range nodes {
+		parts.Go(func() {
+			lines := e.sources.Lines(ctx, name)
+			mu.Lock()
+			defer mu.Unlock()
+			all[name] = lines
+		})
+	}
+	parts.Wait()
+	return all
+}
+
+// power asks the BMCs of the nodes for the power state.
+func (e *Explainer) power(ctx context.Context, nodes []string) map[string]api.PowerResult {
+	results := map[string]api.PowerResult{}
+	if len(nodes) == 0 {
+		return results
+	}
+	r := api.PowerRequest{Do: "status", Timeout: bmcTimeout, Parallel: maxAsked}
+	// An error concerns the whole request. The findings then have no power states.
+	_ = e.sources.Power(ctx, inventory.CompressHostlist(nodes), r, true, func(event api.JobEvent) {
+		if event.Power != nil && event.Power.Head != "" { // without a head, the node has no BMC
+			results[event.Power.Node] = *event.Power
+		}
+	})
+	return results
+}

@@ -1,0 +1,152 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"reflect"
+	"strconv"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// EventBackend returns the observations of the heads.
+type EventBackend interface {
+	// Events returns the selected events of all live heads, the newest last.
+	Events(ctx context.Context, q EventQuery) []Event
+	// Follow passes the selected events to emit, and then new and changed events. Follow returns when ctx ends, when the
+	// head stops, or after an error of emit.
+	Follow(ctx context.Context, q EventQuery, emit func([]Event) error)
+}
+
+// EventQuery selects events. The zero value selects the events of the last hour.
+type EventQuery struct {
+	Node  string        // hostlist, @tag or %group; empty: all machines
+	MAC   inventory.MAC // empty: all machines
+	Since time.Time     // zero: all events of the selected machines, or the last hour of all machines
+	// Local selects only the events that the answering head has in memory: DHCP requests and files. Heads set Local when
+	// they ask each other.
+	Local bool
+}
+
+func (q EventQuery) values() url.Values {
+	v := url.Values{"node": {q.Node}, "mac": {string(q.MAC)}, "local": {strconv.FormatBool(q.Local)}}
+	if !q.Since.IsZero() {
+		v.Set("since", q.Since.Format(time.RFC3339Nano))
+	}
+	return v
+}
+
+// eventQuery reads the query of a request.
+func (s *server) eventQuery(v url.Values) (q EventQuery, err error) {
+	q.Node = v.Get("node")
+	q.Local, _ = strconv.ParseBool(v.Get("local"))
+	if mac := v.Get("mac"); mac != "" {
+		if q.MAC, err = inventory.ParseMAC(mac); err != nil {
+			return q, err
+		}
+	}
+	if since := v.Get("since"); since != "" {
+		if q.Since, err = time.Parse(time.RFC3339, since); err != nil {
+			return q, inventory.Errorf(inventory.KindInvalid, "", "", "since='%s' is no time in the format 2006-01-02T15:04:05Z", since)
+		}
+	}
+	if q.Node != "" && !q.Local { // a remote head may not have new nodes yet
+		_, err = selectNodes(s.b.View(), "", q.Node)
+	}
+	return q, err
+}
+
+// maxFollowers limits the clients that follow events. A head asks all heads for the events of each of these clients every second.
+const maxFollowers = 20
+
+// events registers the list of events. The answer has one Event in JSON on each line.
+func (s *server) events() {
+	const summary = "List what the heads have observed of nodes and unknown machines"
+	op := operation("GET", events, summary)
+	op.Description = "Role: " + RoleReader.String()
+	parameter := func(name, kind, doc string) *huma.Param {
+		return &huma.Param{Name: name, In: "query", Description: doc, Schema: &huma.Schema{Type: kind}}
+	}
+	op.Parameters = []*huma.Param{
+		parameter("node", huma.TypeString, "selection of nodes: a hostlist, @tag or %group; all machines by default"),
+		parameter("mac", huma.TypeString, "MAC address of a machine"),
+		parameter("since", huma.TypeString, "time of the oldest event, for example 2026-06-01T12:00:00Z; by default, all events of the selected machines, or the last hour of all machines"),
+		parameter("follow", huma.TypeBoolean, "continue with new events until the client closes the connection; a changed event is sent again"),
+		parameter("local", huma.TypeBoolean, "only the DHCP requests to the answering head, and the files that the head has sent"),
+	}
+	schema := huma.SchemaFromType(s.api.OpenAPI().Components.Schemas, reflect.TypeFor[Event]())
+	op.Responses = map[string]*huma.Response{"200": {
+		Description: "one Event on each line, the newest last", Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: schema}},
+	}}
+	s.api.OpenAPI().AddOperation(&op)
+	s.mux.permit("GET", events, summary, RoleReader)
+	s.mux.HandleFunc("GET "+events, func(w http.ResponseWriter, r *http.Request) {
+		q, err := s.eventQuery(r.URL.Query())
+		if err != nil {
+			writeError(w, inventory.AsError(err))
+			return
+		}
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		out := json.NewEncoder(w)
+		emit := func(list []Event) error {
+			for _, e := range list {
+				if err := out.Encode(e); err != nil {
+					return err
+				}
+			}
+			return http.NewResponseController(w).Flush()
+		}
+		if follow, _ := strconv.ParseBool(r.URL.Query().Get("follow")); follow {
+			defer s.followers.Add(-1)
+			if s.followers.Add(1) > maxFollowers {
+				writeError(w, inventory.Errorf(inventory.KindRefused, "", "", "%d clients already follow the events on this head: use a different head", maxFollowers))
+				return
+			}
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			go s.whileAllowed(ctx, r, RoleReader, cancel)
+			s.b.Follow(ctx, q, emit)
+			return
+		}
+		_ = emit(s.b.Events(r.Context(), q)) // an error means a closed connection
+	})
+}
+
+// Events returns the selected events of all heads, the newest last.
+func (c *Client) Events(ctx context.Context, q EventQuery) ([]Event, error) {
+	list := []Event{}
+	err := c.readEvents(ctx, q.values(), limitAnswer, func(e Event) { list = append(list, e) })
+	return list, err
+}
+
+// FollowEvents calls do for each selected event, and for each new or changed event until ctx ends.
+func (c *Client) FollowEvents(ctx context.Context, q EventQuery, do func(Event)) error {
+	v := q.values()
+	v.Set("follow", "true")
+	return c.readEvents(ctx, v, func(r io.Reader) io.Reader { return r }, do)
+}
+
+func (c *Client) readEvents(ctx context.Context, v url.Values, limit func(io.Reader) io.Reader, do func(Event)) error {
+	resp, err := c.send(ctx, "GET", events+"?"+v.Encode(), nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	for in := json.NewDecoder(limit(resp.Body)); ; {
+		var e Event
+		switch err := in.Decode(&e); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return inventory.Errorf(inventory.KindUnavailable, "", "", "the list of events from %s is incomplete: %v", c.Base, err)
+		}
+		do(e)
+	}
+}

@@ -1,0 +1,46 @@
+package api
+
+import (
+	"testing"
+	"time"
+
+	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// TestOverview verifies the rows and the counters of an overview.
+func TestOverview(t *testing.T) {
+	h, now := newFullHead(t), time.Unix(1800000000, 0)
+	for _, c := range []inventory.Command{
+		kit.AddNodes{Group: "compute", Names: []string{"node002", "node003"}, Tags: []string{"rack10"}},
+		kit.AddNodes{Group: "compute", Names: []string{"node004"}, Tags: []string{"gpu", "rack2"}},
+	} {
+		if r, err := h.Propose(t.Context(), inventory.Asker{}, c); err != nil || r.Error != nil {
+			t.Fatal(err, r.Error)
+		}
+	}
+	slow := NodeState{Name: "node003", State: NodeBooting, Stage: "install.download", Since: now.Add(-time.Hour)}
+	states := []NodeState{
+		{Name: "node001", State: NodeUp, Since: now.Add(-time.Minute)},
+		{Name: "node002", State: NodeFailed, Stage: "install.partscript"},
+		slow,
+		{Name: "node004", State: NodeUp, Since: now.Add(-time.Hour)},
+		{Name: "deleted", State: NodeUp},
+	}
+	want := Overview{
+		Time: now, Total: 4, Counts: map[string]int{NodeUp: 2, NodeFailed: 1, NodeBooting: 1}, Slowest: []NodeState{slow},
+		Booting: 3, Stages: map[string]int{"node.up": 1, "install.partscript": 1, "install.download": 1},
+	}
+	for by, rows := range map[string][]OverviewRow{
+		"group":  {{"compute", []string{"node001", "node002", "node003", "node004"}, "ufbu"}},
+		"switch": {{"", []string{"node001", "node002", "node003", "node004"}, "ufbu"}},
+		"tag":    {{"", []string{"node001"}, "u"}, {"gpu", []string{"node004"}, "u"}, {"rack2", []string{"node004"}, "u"}, {"rack10", []string{"node002", "node003"}, "fb"}},
+	} {
+		want.Rows = rows
+		if diff := gocmp.Diff(want, overviewOf(h.View(), states, by, now)); diff != "" {
+			t.Errorf("by %s:\n%s", by, diff)
+		}
+	}
+}

@@ -1,0 +1,141 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// WebBackend provides the data of the web page.
+type WebBackend interface {
+	// WebLink returns a link to the web page. The link has the role reader, and a limited lifetime.
+	WebLink(ctx context.Context, by Caller) (WebLink, error)
+}
+
+// WebLink is a link to the web page of a head.
+type WebLink struct {
+	URL         string    `json:"url" doc:"address of the page with the key; every head accepts the key"`
+	Expires     time.Time `json:"expires"`
+	Fingerprint string    `json:"fingerprint,omitempty" doc:"SHA-256 of the head's certificate, if browsers cannot verify the certificate"`
+}
+
+// Overview has the states of all nodes in a compact form, because the web page loads the states every two seconds.
+type Overview struct {
+	Head    string         `json:"head" doc:"name of the answering head"`
+	Time    time.Time      `json:"time" doc:"clock of the answering head"`
+	Total   int            `json:"total" doc:"number of nodes"`
+	Counts  map[string]int `json:"counts" doc:"number of nodes in each state"`
+	Rows    []OverviewRow  `json:"rows"`
+	Booting int            `json:"booting" doc:"nodes that boot, have a problem, or have finished their boot in the last 15 minutes"`
+	Stages  map[string]int `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
+	Slowest []NodeState    `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
+}
+
+// OverviewRow has the nodes of a group, a tag or a switch.
+type OverviewRow struct {
+	Name   string   `json:"name" doc:"name of the group, the tag or the switch; empty for nodes without a tag or a switch"`
+	Nodes  []string `json:"nodes"`
+	States string   `json:"states" doc:"a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, n new, o off, i booted, u up"`
+}
+
+// stateLetters are the letters of OverviewRow.States.
+var stateLetters = map[string]byte{
+	NodeFailed: 'f', NodeLooping: 'l', NodeStalled: 's', NodeDown: 'd', NodeBooting: 'b', NodeService: 'v', NodeNew: 'n',
+	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u',
+}
+
+const (
+	recentBoot = 15 * time.Minute // Overview.Booting contains finished boots of this age
+	maxSlowest = 20
+)
+
+func (s *server) web() {
+	on(s, RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (*body[WebLink], error) {
+		l, err := s.b.WebLink(ctx, caller(ctx))
+		return &body[WebLink]{l}, err
+	})
+	on(s, RoleReader, "GET", "/v1/overview", "Show the states of all nodes in a compact form", func(ctx context.Context, in *struct {
+		By string `query:"by" enum:"group,tag,switch" default:"group" doc:"a row for each group, tag or switch"`
+	},
+	) (*body[Overview], error) {
+		self, err := s.b.Self(ctx)
+		if err != nil {
+			return nil, err
+		}
+		o := overviewOf(s.b.View(), s.b.States(ctx, nil), in.By, self.Time)
+		o.Head = self.Name
+		return &body[Overview]{o}, nil
+	})
+}
+
+// overviewOf returns the overview of all nodes, with a row for each group, tag or switch.
+func overviewOf(inv *inventory.Inventory, states []NodeState, by string, now time.Time) Overview {
+	o := Overview{Time: now, Counts: map[string]int{}, Stages: map[string]int{}, Rows: []OverviewRow{}, Slowest: []NodeState{}}
+	rows := map[string]*OverviewRow{}
+	letters := map[string]*strings.Builder{}
+	for _, s := range states {
+		n, ok := inv.Node(s.Name)
+		if !ok {
+			continue // deleted a moment ago
+		}
+		o.Total++
+		o.Counts[s.State]++
+		o.countBoot(s)
+		for _, name := range rowsOf(inv, n, by) {
+			if rows[name] == nil {
+				rows[name], letters[name] = &OverviewRow{Name: name}, &strings.Builder{}
+			}
+			rows[name].Nodes = append(rows[name].Nodes, s.Name)
+			letters[name].WriteByte(cmp.Or(stateLetters[s.State], '?'))
+		}
+	}
+	for name, r := range rows {
+		r.States = letters[name].String()
+		o.Rows = append(o.Rows, *r)
+	}
+	slices.SortFunc(o.Rows, func(a, b OverviewRow) int { return inventory.Natural(a.Name, b.Name) })
+	slices.SortStableFunc(o.Slowest, func(a, b NodeState) int { return a.Since.Compare(b.Since) })
+	o.Slowest = o.Slowest[:min(len(o.Slowest), maxSlowest)]
+	return o
+}
+
+// countBoot counts the node if the node boots, or has finished a boot recently.
+func (o *Overview) countBoot(s NodeState) {
+	stage := s.Stage
+	switch s.State {
+	case NodeBooting:
+		o.Slowest = append(o.Slowest, s)
+	case NodeFailed, NodeLooping, NodeStalled:
+	case NodeUp:
+		if o.Time.Sub(s.Since) > recentBoot {
+			return
+		}
+		stage = inventory.StageUp
+	default:
+		return
+	}
+	o.Booting++
+	o.Stages[stage]++
+}
+
+// rowsOf returns the names of the rows with the node.
+func rowsOf(inv *inventory.Inventory, n *inventory.Node, by string) []string {
+	switch {
+	case by == "switch":
+		return []string{nameOf(inv.SwitchByID(n.Switch))}
+	case by == "tag" && len(n.Tags) > 0:
+		return n.Tags
+	case by == "tag":
+		return []string{""}
+	}
+	return []string{nameOf(inv.GroupByID(n.Group))}
+}
+
+// WebLink creates a link to the web page.
+func (c *Client) WebLink(ctx context.Context) (WebLink, error) {
+	return fetch[WebLink](ctx, c, "POST", "/v1/web-links", nil)
+}

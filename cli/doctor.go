@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/api"
+)
+
+func doctorCommand(a *app) *cobra.Command {
+	var out output
+	c := &cobra.Command{
+		Use:   "doctor",
+		Short: "Check the networks between the heads and the nodes",
+		Long: `Check the networks between the heads and the nodes with test packets: before the first
+node boots, and when no node boots. The command prints the problems with their causes
+and the commands against them. It needs the role operator, and takes a few seconds.
+
+Each live head tests each network of the inventory in which the head has an address:
+  foreign DHCP servers  answers to a DHCP request of a firmware
+  TFTP, HTTP            downloads from each other head, like a node
+  MTU                   packets with the full MTU to each other head
+  spanning tree         switch ports that drop the packets of a node after link up
+  clocks                differences between the clocks of the heads
+
+luna why explains the problems of single nodes.
+
+Exit status: 0 no check found a problem, 1 there are problems, 2 wrong usage or no
+answer of a head. Checks without a result do not change the exit status.`,
+		Example: `  luna doctor
+  luna doctor -o json`,
+		Args: noArgs,
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			r, err := s.CheckNetworks(ctx)
+			if err != nil {
+				return noAnswer(ctx, err)
+			}
+			err = out.text(s.stdout(), r, doctorText(r))
+			if err == nil && len(r.Problems) > 0 {
+				return &exitError{code: exitRefused}
+			}
+			return err
+		}),
+	}
+	out.list(c)
+	return c
+}
+
+// doctorIndent is the indentation of the texts behind the labels of the checks without a problem.
+const doctorIndent = "           "
+
+// doctorText returns the result of a check for people, the problems first.
+func doctorText(r api.Checkup) string {
+	var b strings.Builder
+	for _, f := range r.Problems {
+		writeFinding(&b, f)
+		b.WriteString("\n")
+	}
+	row := func(label, text string) {
+		paragraph(&b, fmt.Sprintf("%-*s", len(doctorIndent), label), doctorIndent, text)
+	}
+	for i, reason := range r.Unknown {
+		row(labelAt(i, "No result"), reason)
+	}
+	if len(r.Passed) > 0 {
+		row("Passed", strings.Join(r.Passed, ", "))
+	}
+	return b.String()
+}

@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// bootStages are the stages in the history of a node, in their order.
+var bootStages = []string{
+	inventory.StageAddress, "boot.mac_assigned", "boot.request",
+	"install.request", "install.prescript", "install.setupbmc", "install.partscript", "install.download", "install.unpack",
+	"install.setnet", "install.postscript", "install.success",
+	inventory.StageUp, inventory.StageDown,
+}
+
+// printNodeScreen prints the state and the last two boots of a node.
+func printNodeScreen(ctx context.Context, s *session, name string) error {
+	n, err := s.Node(ctx, name)
+	if err != nil {
+		return err
+	}
+	states, err := s.States(ctx, name)
+	if err != nil {
+		return err
+	}
+	text := newScreen(s.stdout())
+	text.node(n, states[0], time.Now())
+	_, err = io.WriteString(s.stdout(), text.String())
+	return err
+}
+
+func (s *screen) node(n api.Node, state api.NodeState, now time.Time) {
+	title := n.Name + ": " + state.State
+	if !state.Since.IsZero() {
+		title += " for " + duration(now.Sub(state.Since))
+	}
+	if state.Reason != "" {
+		title += ": " + state.Reason
+	}
+	s.line("%s", title)
+	s.line("")
+	field := func(name, text string) {
+		if text != "" {
+			s.row([]int{10}, name, text)
+		}
+	}
+	if n.Status != nil && n.Status.Stage != "" {
+		stage := n.Status.Stage
+		if state.Percent > 0 {
+			stage += fmt.Sprintf(" %.0f %%", state.Percent)
+		}
+		field("Stage", fmt.Sprintf("%s, since %s, reported to head %s", stage, duration(now.Sub(n.Status.Time)), n.Status.Head))
+	}
+	field("Node", settingsText(n))
+	field("Addresses", interfacesText(n))
+	image := n.OSImage
+	if n.OSImageVersion != "" {
+		image += " " + versionText(n.OSImageVersion, state.Outdated)
+	}
+	field("Image", image)
+	field("Comment", deref(n.Comment))
+	s.boots(n.Boots)
+	section := func(name string, lines []string) {
+		for i, l := range lines {
+			if i == 0 {
+				s.line("")
+			}
+			field(name, strings.TrimSpace(l))
+			name = " "
+		}
+	}
+	if n.Status != nil {
+		section("Problems", n.Status.Problems)
+		if n.Status.Failed {
+			section("Output", strings.Split(strings.TrimSpace(n.Status.Message), "\n"))
+		}
+	}
+	section("Commands", commandsFor(n, state))
+}
+
+// settingsText returns the group, the tags, the MAC address and the switch port of a node, and settings for the boot.
+func settingsText(n api.Node) string {
+	list := []string{"group " + n.Group}
+	add := func(name, value string) {
+		if value != "" {
+			list = append(list, strings.TrimSpace(name+" "+value))
+		}
+	}
+	add("tags", strings.Join(n.Tags, ","))
+	add("MAC", string(n.MAC))
+	add("switch", strings.TrimSpace(n.Switch+" "+deref(n.Port)))
+	if n.LocalBoot {
+		add("", "localboot")
+	}
+	if n.Service {
+		add("", "service")
+	}
+	return strings.Join(list, ", ")
+}
+
+// interfacesText returns the addresses of the interfaces of a node.
+func interfacesText(n api.Node) string {
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
+		list = append(list, name+" "+strings.Join(addresses(n.Interfaces[name], unset), " "))
+	}
+	return strings.Join(list, ", ")
+}
+
+// commandsFor returns commands for a node in a state.
+func commandsFor(n api.Node, state api.NodeState) []string {
+	all := fmt.Sprintf("luna node show %s --all", n.Name)
+	switch state.State {
+	case api.NodeUp, api.NodeBooting, api.NodeBooted:
+		return []string{all}
+	case api.NodeNew:
+		return []string{"luna node list --unknown", fmt.Sprintf("lpower %s status", n.Name), all}
+	case api.NodeOff:
+		return []string{fmt.Sprintf("lpower %s on", n.Name), all}
+	case api.NodeDown, api.NodeService:
+		return []string{fmt.Sprintf("lpower %s status", n.Name), all}
+	}
+	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), fmt.Sprintf("lpower %s reset", n.Name), all}
+}
+
+// boots prints the stages of the last two boots side by side.
+func (s *screen) boots(boots []inventory.Boot) {
+	if len(boots) == 0 {
+		return
+	}
+	shown := slices.Clone(boots[max(0, len(boots)-2):])
+	slices.Reverse(shown)
+	widths := []int{22, 28}
+	start, versions := []string{"start"}, []string{"image version"}
+	for _, b := range shown {
+		start = append(start, b.Start.Local().Format(time.DateTime))
+		versions = append(versions, versionText(b.Version, false))
+	}
+	s.line("")
+	s.row(widths, []string{"", "last boot", "previous boot"}[:len(shown)+1]...)
+	s.row(widths, start...)
+	for _, stage := range bootStages {
+		cells, reached := []string{stage}, false
+		for _, b := range shown {
+			cell := stageCell(b, stage)
+			cells, reached = append(cells, cell), reached || cell != ""
+		}
+		if reached {
+			s.row(widths, cells...)
+		}
+	}
+	s.row(widths, versions...)
+}
+
+// stageCell returns the time between the start of the boot and the stage, and the head that received the report.
+func stageCell(b inventory.Boot, stage string) string {
+	i := slices.IndexFunc(b.Stages, func(s inventory.BootStage) bool { return s.Stage == stage })
+	if i < 0 {
+		return ""
+	}
+	cell := "+" + duration(time.Duration(b.Stages[i].After*float64(time.Second)))
+	if h := b.Stages[i].Head; h != "" {
+		cell += "  " + h
+	}
+	if b.Failed && stage == b.Last() {
+		cell += "  failed"
+	}
+	return cell
+}

@@ -1,0 +1,256 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/clustervision/luna/api"
+)
+
+// This file prints the states of nodes on terminals: in columns without borders, which fit into 80 characters.
+
+// screen is a text for a terminal.
+type screen struct {
+	strings.Builder
+	width int  // of a line, in characters
+	short bool // print a line for each group, and cut long reasons
+}
+
+func newScreen(stream any) *screen {
+	columns, _ := terminalSize(stream)
+	return &screen{width: max(60, cmp.Or(columns, 80))}
+}
+
+// line prints a line. Control characters are replaced.
+func (s *screen) line(format string, args ...any) {
+	s.row(nil, fmt.Sprintf(format, args...))
+}
+
+// row prints a line with columns. The last column has the remaining width. A long cell is wrapped.
+func (s *screen) row(widths []int, cells ...string) {
+	columns, height, room := make([][]string, len(cells)), 0, s.width
+	for i, cell := range cells {
+		w := room
+		if i < len(widths) {
+			w = widths[i] - 1
+			room -= widths[i]
+		}
+		columns[i] = wrapLine(singleLine(cell), w)
+		height = max(height, len(columns[i]))
+	}
+	for y := range height {
+		line := ""
+		for i, c := range columns {
+			cell := ""
+			if y < len(c) {
+				cell = c[y]
+			}
+			if i < len(widths) {
+				cell += strings.Repeat(" ", widths[i]-width(cell))
+			}
+			line += cell
+		}
+		s.WriteString(strings.TrimRight(line, " ") + "\n")
+	}
+}
+
+// duration returns a time span in its largest unit.
+func duration(d time.Duration) string {
+	switch {
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%.0f s", max(0, d.Seconds()))
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%.0f min", d.Minutes())
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%.0f h", d.Hours())
+	}
+	return fmt.Sprintf("%.0f days", d.Hours()/24)
+}
+
+// countsText returns the number of nodes in each state.
+func countsText(c api.NodeCounts) string {
+	var list []string
+	for _, state := range api.NodeStates {
+		if n := *c.Counter(state); n > 0 {
+			list = append(list, fmt.Sprintf("%d %s", n, state))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// totalText returns the number of nodes, and the number of nodes in each state.
+func totalText(c api.NodeCounts) string {
+	return strings.TrimSuffix(nodesText(c.Total)+": "+countsText(c), ": ")
+}
+
+func nodesText(n int) string {
+	if n == 1 {
+		return "1 node"
+	}
+	return fmt.Sprintf("%d nodes", n)
+}
+
+func countStates(states []api.NodeState) api.NodeCounts {
+	c := api.NodeCounts{Total: len(states)}
+	for _, s := range states {
+		if n := c.Counter(s.State); n != nil { // nil: a newer head
+			*n++
+		}
+	}
+	return c
+}
+
+// stateGroup has the nodes with the same state and the same reason.
+type stateGroup struct {
+	api.NodeState // of the first node, with the earliest Since
+	names         []string
+	least, most   float64 // progress of the downloads in percent
+}
+
+// groupStates returns the groups in the order of api.NodeStates. Within a state, the largest group is the first.
+func groupStates(states []api.NodeState) []*stateGroup {
+	var groups []*stateGroup
+	byKey := map[[4]string]*stateGroup{}
+	for _, s := range states {
+		key := [4]string{s.State, api.Pattern(s.Reason)}
+		switch s.State {
+		case api.NodeUp, api.NodeBooted:
+			key[2] = s.Version
+		case api.NodeFailed, api.NodeStalled, api.NodeBooting:
+			key[3] = s.Stage
+		}
+		g := byKey[key]
+		if g == nil {
+			g = &stateGroup{NodeState: s, least: s.Percent}
+			byKey[key], groups = g, append(groups, g)
+		}
+		g.names = append(g.names, s.Name)
+		g.least, g.most = min(g.least, s.Percent), max(g.most, s.Percent)
+		if s.Since.Before(g.Since) {
+			g.Since = s.Since
+		}
+	}
+	slices.SortStableFunc(groups, func(a, b *stateGroup) int {
+		return cmp.Or(compareStates(a.State, b.State), cmp.Compare(len(b.names), len(a.names)))
+	})
+	return groups
+}
+
+func compareStates(a, b string) int {
+	return cmp.Compare(slices.Index(api.NodeStates, a), slices.Index(api.NodeStates, b))
+}
+
+// text returns the stage or the image version of the nodes, and the reason of the state.
+func (g *stateGroup) text() string {
+	var list []string
+	switch g.State {
+	case api.NodeUp, api.NodeBooted:
+		if g.Version != "" {
+			list = append(list, "image version "+versionText(g.Version, g.Outdated))
+		}
+	case api.NodeFailed, api.NodeStalled, api.NodeBooting:
+		stage := g.Stage
+		switch least, most := fmt.Sprintf("%.0f", g.least), fmt.Sprintf("%.0f", g.most); {
+		case g.most == 0:
+		case least == most:
+			stage += " " + most + " %"
+		default:
+			stage += " " + least + "-" + most + " %"
+		}
+		if g.Queued > 0 {
+			stage += ", waits for the kernel"
+		}
+		list = append(list, stage)
+	}
+	if g.Reason != "" {
+		list = append(list, g.Reason)
+	}
+	return strings.Join(list, ": ")
+}
+
+// versionText returns the first characters of the ID of an image version.
+func versionText(id string, outdated bool) string {
+	id = id[:min(8, len(id))]
+	if outdated {
+		id += ", not the newest"
+	}
+	return id
+}
+
+var groupWidths = []int{9, 6, 22, 9}
+
+// groups prints a row for each group.
+func (s *screen) groups(groups []*stateGroup, now time.Time) {
+	s.row(groupWidths, "State", "Count", "Nodes", "Since", "Reason")
+	for _, g := range groups {
+		since := ""
+		if !g.Since.IsZero() {
+			since = duration(now.Sub(g.Since))
+		}
+		text, names := g.text(), someNodes(g.names)
+		if s.short {
+			text, names = shorten(text, s.width-46), shorten(names, groupWidths[2]-1) // 46: width of the columns before the text
+		}
+		s.row(groupWidths, g.State, fmt.Sprint(len(g.names)), names, since, text)
+	}
+}
+
+// shorten cuts a text that begins with a stage.
+func shorten(text string, room int) string {
+	text = strings.TrimPrefix(strings.TrimPrefix(singleLine(text), "install."), "boot.")
+	if width(text) <= room {
+		return text
+	}
+	for width(text) >= room {
+		_, last := utf8.DecodeLastRuneInString(text)
+		text = text[:len(text)-last]
+	}
+	return text + "…"
+}
+
+// nodeStates prints the screen of luna node list.
+func (s *screen) nodeStates(states []api.NodeState, now time.Time) {
+	groups := groupStates(states)
+	s.line("%s", totalText(countStates(states)))
+	if len(groups) == 0 {
+		return
+	}
+	s.line("")
+	s.groups(groups, now)
+	s.line("")
+	s.line("Only some states: luna node list failed,stalled     A line for each node: -l")
+	if first := groups[0]; slices.Index(api.NodeStates, first.State) <= slices.Index(api.NodeStates, api.NodeDown) {
+		s.line("Details:          luna node show %s", first.names[0])
+	}
+}
+
+// statesTable returns the table of luna node list --long. The most urgent states are the first.
+func statesTable(nodes []api.Node, states map[string]api.NodeState, now time.Time) *table {
+	nodes = slices.Clone(nodes)
+	slices.SortStableFunc(nodes, func(a, b api.Node) int { return compareStates(states[a.Name].State, states[b.Name].State) })
+	t := &table{header: []string{"Name", "State", "Since", "Image version", "Switch", "Port", "Tags"}, tight: true}
+	for _, n := range nodes {
+		s, since := states[n.Name], any(nil)
+		if !s.Since.IsZero() {
+			since = duration(now.Sub(s.Since))
+		}
+		t.add(n.Name, s.State, since, orNil(versionText(s.Version, s.Outdated)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
+	}
+	return t
+}
+
+// stateFilter splits the arguments of luna node list into states and names.
+func stateFilter(args []string) (states, names []string) {
+	for i, arg := range args {
+		words := strings.Split(arg, ",")
+		if slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(api.NodeStates, w) }) {
+			return states, args[i:]
+		}
+		states = append(states, words...)
+	}
+	return states, nil
+}

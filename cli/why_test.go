@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Why returns a problem of the nodes with the group gpu, and a full disk.
+func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
+	if len(nodes) == 1 && nodes[0] == "node002" {
+		return []api.Finding{}
+	}
+	return []api.Finding{
+		{
+			Rule: "disk-missing", Nodes: []string{"node001"}, Others: []string{"node003", "node004"}, State: api.NodeFailed, Since: created,
+			Problem: "failed at install.partscript", Cause: "the machine has no disk /dev/nvme0n1",
+			Output:   []string{"wipefs: error: /dev/nvme0n1: probing initialization failed: No such file or directory", "the partscript failed: exit status 1\x1b[2J"},
+			Change:   &api.RelatedChange{ID: 12, Time: created, By: "eva", Objects: []string{"group/compute"}, Fields: []string{"partscript"}},
+			Remedies: []api.Remedy{{Command: "luna log group/compute --diff", Effect: "show the changes of the partscript"}, {Command: "luna undo 12", Effect: "revert the last change before the problem"}},
+		},
+		{
+			Rule: "warning", Nodes: []string{}, Others: []string{}, State: "cluster", Problem: "osimage 'empty' has no version that nodes can boot",
+			Cause: "osimage 'empty' has no version that nodes can boot", Evidence: []string{}, Remedies: []api.Remedy{{Command: "luna osimage pack empty"}},
+		},
+	}
+}
+
+func TestWhyText(t *testing.T) {
+	findings := (&testHead{}).Why(t.Context(), nil)
+	want := `node001: failed at install.partscript, since 2026-01-02 15:04
+  Cause   the machine has no disk /dev/nvme0n1
+  Seen    wipefs: error: /dev/nvme0n1: probing initialization failed: No such
+          file or directory
+          the partscript failed: exit status 1` + "\uFFFD" + `[2J
+  Also    node[003-004] with the same problem
+  Before  change 12 by eva, 2026-01-02 15:04: group/compute (partscript)
+  Try     luna log group/compute --diff
+            show the changes of the partscript
+          luna undo 12
+            revert the last change before the problem
+
+osimage 'empty' has no version that nodes can boot
+  Try     luna osimage pack empty
+`
+	if diff := cmp.Diff(want, whyText(findings)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	long := api.Finding{Problem: strings.Repeat("a word ", 40), Nodes: []string{"node001"}, Machines: []inventory.MAC{}}
+	for line := range strings.Lines(whyText([]api.Finding{long})) {
+		if len(line) > 81 {
+			t.Errorf("the line has %d columns: %s", len(line)-1, line)
+		}
+	}
+}

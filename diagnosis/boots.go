@@ -1,0 +1,350 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+)
+
+// bootRules explain nodes by the history of their boots, and by the switches. The last rule applies to each node.
+var bootRules = []rule{
+	{
+		name: "restarts-after-installation", fields: softwareFields, node: restartsInstalled,
+		cause: "the installation succeeds, and the machine restarts soon after: the operating system crashes, or a service or the BMC restarts the machine",
+		remedies: try(
+			"luna log group/{group} --diff", "show the changes of the postscript",
+			"luna osimage show {image} --all", "check whether the problem began with a new version",
+			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot"),
+	},
+	{
+		name: "restarts-during-installation", fields: softwareFields, node: restarts,
+		cause: "the machine restarts before the installation is complete, last at {stage}",
+		remedies: try(
+			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot",
+			"luna osimage show {image}", "check the kernel modules and the kernel options of the osimage"),
+	},
+	{
+		name: "slow-download", node: isSlow,
+		cause: "the download is {factor} times slower than on other nodes: the link of the node is slow, or the uplink of the switch is overloaded",
+		remedies: try(
+			"luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port"),
+	},
+	{
+		name: "wrong-mac", fields: "mac", apart: true, node: hasOtherMAC,
+		cause: "the node has the MAC address {wrong}, but its machine probably has {mac}",
+		remedies: try(
+			"luna node assign {node} {mac}", "correct the MAC address. Compare it with the label of the machine first: the machine gets the secrets of the node"),
+	},
+	{
+		name: "unknown-mac", fields: "mac", node: mayHaveOtherMAC,
+		cause: "no machine has the MAC address {wrong} of the node, but unknown machines request addresses in network {network}: the MAC address is probably wrong",
+		remedies: try(
+			"luna node list --unknown", "list the unknown machines",
+			"luna node assign {node} MAC", "assign the right machine to the node"),
+	},
+	{
+		name: "no-request", node: hasLinkOnly,
+		cause: "the machine is connected to switch {switch}, port {port}, and has sent no DHCP request: the network is not in the boot order of the firmware, or the machine does not restart",
+		remedies: try(
+			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
+			"lpower {nodes} cycle", "restart the machine"),
+	},
+	{
+		name: "no-connection", fields: "mac", node: isMissing,
+		cause: "no head has seen a request of the machine: the machine is off, the cable or the VLAN of the switch port is wrong, the network is not in the boot order of the firmware, or the MAC address {wrong} is wrong",
+		remedies: try(
+			"lpower {nodes} status", "check whether the machine is on",
+			"luna cluster listmacs", "check whether a switch has the MAC address",
+			"luna node list --unknown", "check whether the machine has a different MAC address"),
+	},
+	{
+		name: "network-silent", fields: networkFields, node: networkIsSilent,
+		cause: "no node in network {network} answers any longer: the head that answers DHCP has lost its link to the network, or the network or the power has failed",
+		remedies: try(
+			"luna cluster status", "find the head that answers DHCP, and check its link",
+			"lpower {nodes} status", "check whether the machines are on"),
+	},
+	{
+		name: "stopped-answering", fields: networkFields, node: stoppedAnswering,
+		cause: "the operating system was up, and has stopped to answer: the system has crashed, is overloaded, or has lost its network",
+		remedies: try(
+			"lpower {nodes} status", "check whether the machine is on",
+			"lpower {nodes} cycle", "restart the machine, if nobody can log in"),
+	},
+	{
+		name: "never-up", fields: softwareFields, node: neverAnswered,
+		cause: "the installation was successful, and the operating system does not answer: an interface of group {group} has a wrong name, or the system does not start from its disk",
+		remedies: try(
+			"luna group show {group}", "compare the names of the interfaces with the names in the operating system",
+			"luna node show {node}", "show failed commands of the scripts in the row problems"),
+	},
+	{
+		name: "script-hangs", fields: scriptFields, node: runsScript,
+		cause: "the {script} of group {group} does not end: a command waits for input, for a device or for a server. Or the machine was switched off",
+		remedies: try(
+			"luna node show {node} --script install", "show the script of the node",
+			"luna node console {node}", "show the last output, if the group has console=yes",
+			"luna node set {node} service=yes", "start a shell at the next boot, to try the commands"),
+	},
+	{
+		name: "installer-stopped", fields: softwareFields, node: installerStopped,
+		cause: "the installer has sent no report since {stage}: the machine was switched off, has crashed, or has lost its network",
+		remedies: try(
+			"lpower {nodes} status", "check whether the machine is on",
+			"luna node show {node} --script install", "check whether a script waits for input",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "booting", node: isBootingNormally,
+		cause:    "the node is booting, and no problem is known yet",
+		remedies: try("luna node show {node}", "show the progress"),
+	},
+	{
+		name: "unexplained", fields: softwareFields, node: unexplained,
+		cause: "no known cause fits the observations",
+		remedies: try(
+			"luna node show {node}", "show the state of the node",
+			"lpower {nodes} status", "check whether the machine is on",
+			"luna cluster status", "check the heads"),
+	},
+}
+
+// recentBoots returns the last three boots as evidence.
+func (n *node) recentBoots() []string {
+	var list []string
+	for _, b := range slices.Backward(n.status.Boots) {
+		if len(list) == shownLines {
+			break
+		}
+		text := fmt.Sprintf("boot %s: last stage %s", n.site.ago(b.Start), b.Last())
+		if len(b.Stages) > 0 {
+			text += " after " + spoken(time.Duration(b.Stages[len(b.Stages)-1].After*float64(time.Second)))
+		}
+		list = append(list, text)
+	}
+	return list
+}
+
+func restartsInstalled(n *node) *match {
+	if n.state.State != api.NodeLooping {
+		return nil
+	}
+	installed := 0
+	for _, b := range n.status.Boots {
+		if _, ok := b.At(boot.StageSuccess); ok {
+			installed++
+		}
+	}
+	if installed < 2 { // the present boot may not be complete, and an earlier boot may belong to better times
+		return nil
+	}
+	return n.withGroup(because(n.recentBoots()...))
+}
+
+func restarts(n *node) *match {
+	if n.state.State != api.NodeLooping {
+		return nil
+	}
+	return n.withGroup(because(n.recentBoots()...))
+}
+
+func isSlow(n *node) *match {
+	if n.state.Slower == 0 {
+		return nil
+	}
+	m := because(fmt.Sprintf("%.0f %% in %s", n.state.Percent, spoken(n.site.Now.Sub(n.status.Time))))
+	return n.withGroup(m).with("factor", fmt.Sprintf("%.0f", n.state.Slower))
+}
+
+func hasLinkOnly(n *node) *match {
+	p, ok := n.site.ports[n.Name]
+	if !ok || n.isSeen() || n.state.State == api.NodeDown {
+		return nil
+	}
+	return n.withGroup(because("the switch has the MAC address "+string(n.MAC))).with("switch", p.Switch).with("port", p.PortName)
+}
+
+func isMissing(n *node) *match {
+	if n.state.State != api.NodeNew {
+		return nil
+	}
+	m := because()
+	if n.power() == "on" {
+		m = because("the BMC reports that the machine is on")
+	}
+	return n.withGroup(m).with("wrong", string(n.MAC))
+}
+
+// networkIsSilent returns a match if several nodes of a network no longer answer, and no node answers.
+func networkIsSilent(n *node) *match {
+	if n.state.State != api.NodeDown || n.network == nil || n.site.answers[n.network.ID] || n.site.silent[n.network.ID] < 2 {
+		return nil
+	}
+	return n.withGroup(because())
+}
+
+func stoppedAnswering(n *node) *match {
+	if n.state.State != api.NodeDown {
+		return nil
+	}
+	m := because("the state has been down for " + spoken(n.site.Now.Sub(n.state.Since)))
+	if n.power() == "on" {
+		m.evidence = append(m.evidence, "the BMC reports that the machine is on")
+	}
+	return n.withGroup(m)
+}
+
+// startTimeout is the time in which an installed operating system starts.
+const startTimeout = 5 * time.Minute
+
+func neverAnswered(n *node) *match {
+	if n.status.Stage != boot.StageSuccess || n.site.Now.Sub(n.status.Time) < startTimeout {
+		return nil
+	}
+	return n.withGroup(because("installed " + n.site.ago(n.status.Time)))
+}
+
+func installerStopped(n *node) *match {
+	if !strings.HasPrefix(n.status.Stage, "install.") || n.state.State != api.NodeStalled {
+		return nil
+	}
+	m := because("last report " + n.site.ago(n.status.Time) + ", head " + n.status.Head)
+	if n.power() == "on" {
+		m.evidence = append(m.evidence, "the BMC reports that the machine is on")
+	}
+	return n.withGroup(m)
+}
+
+func runsScript(n *node) *match {
+	script := strings.TrimPrefix(n.status.Stage, "install.")
+	if !strings.HasSuffix(script, "script") {
+		return nil
+	}
+	m := installerStopped(n)
+	if m == nil {
+		return nil
+	}
+	return m.with("script", script)
+}
+
+// isBootingNormally only applies to selected nodes, because a normal boot is no problem of the cluster.
+func isBootingNormally(n *node) *match {
+	if n.state.State != api.NodeBooting && n.state.State != api.NodeBooted || !n.site.selected[n.Name] {
+		return nil
+	}
+	return n.withGroup(because(n.lastSteps()...))
+}
+
+func unexplained(n *node) *match {
+	if n.state.State == api.NodeBooting {
+		return nil
+	}
+	return n.withGroup(because(n.lastSteps()...))
+}
+
+// lastSteps returns the last report and the last requests of the machine as evidence.
+func (n *node) lastSteps() []string {
+	var list []string
+	if n.status.Stage != "" {
+		list = append(list, fmt.Sprintf("last report %s, %s, head %s", n.status.Stage, n.site.ago(n.status.Time), n.status.Head))
+	}
+	for _, e := range n.events[max(0, len(n.events)-shownLines):] {
+		list = append(list, n.site.describe(e))
+	}
+	return list
+}
+
+// furtherRules find problems that do not stop a boot.
+var furtherRules = []rule{
+	{
+		name: "bmc-silent", further: true, node: func(n *node) *match { return n.bmcError(true) },
+		cause: "{reason}",
+		remedies: try(
+			"luna node show {nodes} --bmc", "show the address and the user of the BMC",
+			"lpower {nodes} status", "try again"),
+	},
+	{
+		name: "bmc-error", further: true, node: func(n *node) *match { return n.bmcError(false) },
+		cause: "the BMC refuses the request: {reason}",
+		remedies: try(
+			"luna node show {nodes} --bmc", "show the user of the BMC",
+			"ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC"),
+	},
+	{
+		name: "failed-command", further: true, node: hasProblems,
+		cause: "an error did not stop the boot: {problem}",
+		remedies: try(
+			"luna node show {node}", "show all errors of the boot in the row problems",
+			"luna log group/{group} --diff", "show the changes of the scripts"),
+	},
+	{
+		name: "shared-port", further: true, node: sharesPort,
+		cause:    "the nodes {shared} have the same switch port: {switch}, port {port}",
+		remedies: try("luna node set {node} port=PORT", "correct the port of a node"),
+	},
+	{
+		name: "wrong-port", further: true, apart: true, node: hasWrongPort,
+		cause: "the machine is connected to switch {switch}, port {port}, and not to the port in the inventory. Two machines may be exchanged",
+		remedies: try(
+			"luna node set {node} switch={switch} port={port}", "correct the port in the inventory",
+			"luna cluster listmacs", "compare all ports"),
+	},
+	{
+		name: "old-version", further: true, node: isOutdated,
+		cause:    "the node runs version {version} of osimage {image}, and a newer version exists",
+		remedies: try("lpower {nodes} reset", "when no job runs: the next boot installs the newest version"),
+	},
+}
+
+func (n *node) bmcError(silent bool) *match {
+	answer, asked := n.site.Power[n.Name]
+	if !asked || answer.Error == "" || answer.Silent != silent || answer.Power != "" {
+		return nil
+	}
+	m := because()
+	if answer.Head != "" {
+		m = because("the request came from head " + answer.Head)
+	}
+	return n.withGroup(m).with("reason", answer.Error)
+}
+
+// hasProblems returns the first error. A failed stage has a finding with the reason.
+func hasProblems(n *node) *match {
+	if n.status.Failed || len(n.status.Problems) == 0 {
+		return nil
+	}
+	return n.withGroup(because(n.status.Problems[:min(len(n.status.Problems), shownLines)]...)).with("problem", n.status.Problems[0])
+}
+
+func sharesPort(n *node) *match {
+	w, ok := n.site.Inventory.SwitchByID(n.Switch)
+	if !ok || n.Port == nil {
+		return nil
+	}
+	names := n.site.atPort[place{n.Switch, *n.Port}]
+	if len(names) < 2 {
+		return nil
+	}
+	return because().with("shared", inventory.CompressHostlist(names)).with("switch", w.Name).with("port", *n.Port)
+}
+
+func hasWrongPort(n *node) *match {
+	p, ok := n.site.ports[n.Name]
+	if !ok || p.ConfPort || n.Switch == 0 || n.Port == nil {
+		return nil
+	}
+	w, _ := n.site.Inventory.SwitchByID(n.Switch)
+	return because(fmt.Sprintf("the inventory has switch %s, port %s", w.Name, *n.Port)).with("switch", p.Switch).with("port", p.PortName)
+}
+
+func isOutdated(n *node) *match {
+	if n.state.State != api.NodeUp || !n.state.Outdated {
+		return nil
+	}
+	return n.withGroup(because()).with("version", n.state.Version)
+}

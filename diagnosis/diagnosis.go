@@ -1,0 +1,240 @@
+// Package diagnosis finds the probable causes of problems with nodes, unknown machines and heads.
+//
+// [Explain] compares the facts with a table of rules. A rule describes a cause, and the commands against the cause. The page
+// docs/diagnosis.md is generated from the same table. Explain is a pure function: package agent/why collects the facts.
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Facts are the observations of all heads. Only Now, Inventory and States are required.
+type Facts struct {
+	Now       time.Time
+	Inventory *inventory.Inventory
+	States    []api.NodeState            // of all nodes
+	Selected  []string                   // names of the nodes to explain; nil: the whole cluster
+	Events    []api.Event                // of nodes and unknown machines, sorted by time
+	Machines  []api.Machine              // unknown machines
+	Ports     []api.PortMAC              // machines in the bridge tables of the switches
+	Power     map[string]api.PowerResult // answers of the BMCs, by node
+	Console   map[string][]string        // last lines of the consoles, by node
+	Cluster   api.ClusterStatus          // heads and warnings
+}
+
+// Explain returns the problems of the selected nodes, or of the whole cluster. The worst problem is the first. Nodes with the
+// same cause share a finding.
+func Explain(f Facts) []api.Finding {
+	s := newSite(f)
+	for _, n := range s.nodes {
+		s.explain(n)
+	}
+	list := []api.Finding{}
+	for _, f := range s.findings {
+		if len(f.Nodes) > 0 {
+			list = append(list, s.complete(f))
+		}
+	}
+	if f.Selected == nil {
+		list = append(list, s.machineFindings()...)
+	}
+	if f.Selected == nil || len(list) > 0 {
+		list = append(list, s.headFindings()...)
+	}
+	slices.SortStableFunc(list, func(a, b api.Finding) int {
+		if f.Selected != nil && len(a.Nodes) > 0 != (len(b.Nodes) > 0) { // the user asks for the problems of nodes
+			return cmp.Compare(len(b.Nodes), len(a.Nodes))
+		}
+		return cmp.Or(cmp.Compare(urgency(a), urgency(b)), cmp.Compare(len(b.Nodes), len(a.Nodes)))
+	})
+	return list
+}
+
+// explain adds the findings for a node: the cause of a failed boot, and further problems. The first rule that applies has the
+// cause. A running node has only further problems. Without pings, Luna does not know whether an installed node is up, so an
+// installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off.
+func (s *site) explain(n *node) {
+	explained := n.state.State == api.NodeUp || !s.selected[n.Name] && (n.state.State == api.NodeBooted || n.state.State == api.NodeOff)
+	for i := range rules {
+		r := &rules[i]
+		if r.node == nil || !r.further && explained {
+			continue
+		}
+		if m := r.node(n); m != nil {
+			s.add(r, n, m)
+			explained = explained || !r.further
+		}
+	}
+}
+
+// finding is a finding in preparation.
+type finding struct {
+	api.Finding
+	rule  *rule
+	match *match
+	first *node // the first node
+}
+
+// add adds a node to the finding with the same cause, or to a new finding.
+func (s *site) add(r *rule, n *node, m *match) {
+	key := r.name + " " + n.state.State + " " + api.Pattern(m.fill(r.cause))
+	if r.apart {
+		key += n.Name
+	}
+	for _, c := range m.remedies(r) { // nodes share a finding only if the same commands help
+		key += "\n" + c.Command
+	}
+	f, ok := s.byCause[key]
+	if !ok {
+		f = &finding{rule: r, match: m, first: n}
+		f.Rule, f.State, f.Nodes, f.Others = r.name, n.state.State, []string{}, []string{}
+		s.findings, s.byCause[key] = append(s.findings, f), f
+	}
+	if s.selected == nil || s.selected[n.Name] {
+		if len(f.Nodes) == 0 {
+			f.match, f.first = m, n // the evidence of a selected node
+		}
+		f.Nodes = append(f.Nodes, n.Name)
+	} else {
+		f.Others = append(f.Others, n.Name)
+	}
+	for _, mac := range m.machines {
+		s.explained[mac] = true
+		if !slices.Contains(f.Machines, mac) {
+			f.Machines = append(f.Machines, mac)
+		}
+	}
+	if since := n.state.Since; !since.IsZero() && (f.Since.IsZero() || since.Before(f.Since)) {
+		f.Since = since
+	}
+}
+
+// complete fills in the texts, the related change and the commands.
+func (s *site) complete(f *finding) api.Finding {
+	r, m, out := f.rule, f.match, f.Finding
+	all := slices.Concat(f.Nodes, f.Others)
+	m = m.with("node", f.first.Name).with("nodes", inventory.CompressHostlist(f.Nodes)) // commands never change unselected nodes
+	out.Problem, out.Cause, out.Evidence = f.first.problem(), m.fill(r.cause), slices.Clone(m.evidence)
+	out.Output = m.output
+	if text := s.common(all); text != "" {
+		out.Evidence = append(out.Evidence, text)
+	}
+	out.Remedies = m.remedies(r)
+	if !f.first.hasBMC() {
+		out.Remedies = slices.DeleteFunc(out.Remedies, func(r api.Remedy) bool {
+			return strings.HasPrefix(r.Command, "lpower ") || strings.HasPrefix(r.Command, "ipmitool ") || strings.HasPrefix(r.Command, "luna node console ")
+		})
+	}
+	if change := s.change(r, f.first, f.Since); change != nil {
+		out.Change = &change.RelatedChange
+		if change.canUndo {
+			undo := api.Remedy{Command: fmt.Sprintf("luna undo %d", change.ID), Effect: "revert the last change before the problem"}
+			if change.all > len(change.Objects) {
+				undo.Effect += fmt.Sprintf(". The change has %d objects: check them with --dry-run", change.all)
+			}
+			out.Remedies = append(out.Remedies, undo)
+		}
+	}
+	if out.Evidence == nil {
+		out.Evidence = []string{}
+	}
+	return out
+}
+
+// problem describes the state of a node in a sentence without the name of the node.
+func (n *node) problem() string {
+	switch n.state.State {
+	case api.NodeFailed:
+		return "failed at " + cmp.Or(n.state.Stage, n.status.Stage)
+	case api.NodeLooping:
+		return fmt.Sprintf("boots again and again: %d boots", n.state.Boots)
+	case api.NodeStalled:
+		return "sends no reports since " + cmp.Or(n.state.Stage, n.status.Stage)
+	case api.NodeDown:
+		return "was up, and does not answer pings"
+	case api.NodeService:
+		return "is in service mode"
+	case api.NodeNew:
+		return "has never booted from a head"
+	case api.NodeOff:
+		return "was switched off by an administrator"
+	case api.NodeBooted:
+		return "is installed, and has not answered a ping"
+	case api.NodeUp:
+		return "is up, with a problem"
+	}
+	return "is booting, at " + cmp.Or(n.state.Stage, n.status.Stage)
+}
+
+// common returns the switch of all nodes in a finding. A single switch is often the cause of a problem of several nodes.
+func (s *site) common(names []string) string {
+	const few = 3 // two nodes are often at the same switch by chance
+	if len(names) < few {
+		return ""
+	}
+	first := s.byName[names[0]].Switch
+	w, ok := s.Inventory.SwitchByID(first)
+	if !ok || slices.ContainsFunc(names, func(name string) bool { return s.byName[name].Switch != first }) {
+		return ""
+	}
+	if !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.Switch != first }) {
+		return "" // the whole cluster is at the switch
+	}
+	return fmt.Sprintf("all %d nodes are at switch %s", len(names), w.Name)
+}
+
+// urgency returns the position of a finding in the list.
+func urgency(f api.Finding) int {
+	order := []string{
+		stateNoLeader, api.NodeFailed, api.NodeLooping, api.NodeStalled, api.NodeDown, stateHead, stateMachine,
+		api.NodeBooting, api.NodeService, api.NodeNew, api.NodeOff, api.NodeBooted, api.NodeUp,
+	}
+	return slices.Index(order, f.State)
+}
+
+// States of findings without nodes.
+const (
+	stateNoLeader = "no leader"
+	stateHead     = "cluster"
+	stateMachine  = "unknown"
+)
+
+// inBraces matches a name in the text of a rule.
+var inBraces = regexp.MustCompile(`\{\w+\}`)
+
+// fill replaces the names in braces.
+func (m *match) fill(text string) string {
+	return inBraces.ReplaceAllStringFunc(text, func(name string) string { return m.values[strings.Trim(name, "{}")] })
+}
+
+// unquoted matches a value that a shell does not change.
+var unquoted = regexp.MustCompile(`^[\w@%+=:,./\[\]-]*$`)
+
+// command replaces the names in braces with quoted values, because a machine or a switch can choose a value.
+func (m *match) command(text string) string {
+	quoted := match{values: map[string]string{}}
+	for name, v := range m.values {
+		if !unquoted.MatchString(v) {
+			v = "'" + strings.ReplaceAll(v, "'", `'\''`) + "'"
+		}
+		quoted.values[name] = v
+	}
+	return quoted.fill(text)
+}
+
+// remedies returns the commands of the rule for a match.
+func (m *match) remedies(r *rule) []api.Remedy {
+	list := []api.Remedy{}
+	for _, c := range r.remedies {
+		list = append(list, api.Remedy{Command: m.command(c.Command), Effect: m.fill(c.Effect)})
+	}
+	return list
+}

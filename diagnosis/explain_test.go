@@ -1,0 +1,243 @@
+package diagnosis
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// ruleFor returns the finding for a rule.
+func ruleFor(t *testing.T, rule string, all []api.Finding) api.Finding {
+	t.Helper()
+	i := slices.IndexFunc(all, func(f api.Finding) bool { return f.Rule == rule })
+	if i < 0 {
+		t.Fatalf("no finding %s in %+v", rule, all)
+	}
+	return all[i]
+}
+
+// TestRelatedChange verifies that Explain names the last change of a related object between the last good boot and the
+// problem, and the command that reverts the change.
+func TestRelatedChange(t *testing.T) {
+	const script = `{"groups": {"compute": {"postscript": "exit 7"}}}`
+	for name, tc := range map[string]struct {
+		changes map[time.Duration]string // by the time before now
+		good    time.Duration            // time of the last good boot; 0: none
+		want    []string
+	}{
+		"a script":           {map[time.Duration]string{40 * time.Minute: script}, 0, []string{"group/compute"}},
+		"a different script": {map[time.Duration]string{40 * time.Minute: `{"groups": {"compute": {"partscript": "exit 7"}}}`}, 0, nil},
+		"a comment":          {map[time.Duration]string{40 * time.Minute: `{"groups": {"compute": {"comment": "x"}}}`}, 0, nil},
+		"another node":       {map[time.Duration]string{40 * time.Minute: `{"nodes": {"node002": {"service": true}}}`}, 0, nil},
+		"after the problem":  {map[time.Duration]string{5 * time.Minute: script}, 0, nil},
+		"before a good boot": {map[time.Duration]string{10 * time.Hour: script}, 5 * time.Hour, nil},
+		"between the boots":  {map[time.Duration]string{3 * time.Hour: script}, 5 * time.Hour, []string{"group/compute"}},
+		"an unrelated field": {map[time.Duration]string{3 * time.Hour: `{"networks": {"cluster": {"mtu": 9000}}}`}, 5 * time.Hour, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			if tc.good > 0 {
+				for i, stage := range []string{boot.StageBootRequest, boot.StageSuccess} {
+					c.report(t, tc.good-time.Duration(i)*time.Minute, inventory.Status{Stage: stage})
+				}
+			}
+			for ago, document := range tc.changes {
+				c.change(t, ago, document)
+			}
+			c.report(t, 13*time.Minute, inventory.Status{Stage: boot.StageBootRequest})
+			c.report(t, 12*time.Minute, inventory.Status{Stage: boot.StagePostScript, Failed: true, Message: "the postscript failed: exit status 7"})
+			f := ruleFor(t, "script-failed", c.explain(api.NodeState{State: api.NodeFailed, Since: now.Add(-12 * time.Minute)}))
+			var objects []string
+			if f.Change != nil {
+				objects = f.Change.Objects
+			}
+			if !slices.Equal(objects, tc.want) {
+				t.Fatalf("change of %v, want %v", objects, tc.want)
+			}
+			undo := fmt.Sprintf("luna undo %d", len(c.Log()))
+			if tc.want != nil && f.Remedies[len(f.Remedies)-1].Command != undo {
+				t.Errorf("the last command is %q, want %s", f.Remedies[len(f.Remedies)-1].Command, undo)
+			}
+		})
+	}
+}
+
+// Log returns the IDs of the log entries.
+func (c *cluster) Log() []uint64 {
+	var ids []uint64
+	for e := range c.View().Entries() {
+		ids = append(ids, e.ID)
+	}
+	return ids
+}
+
+// TestSelection verifies that a finding for a selected node lists the remaining nodes with the same problem apart, and that nodes
+// without a problem have no finding.
+func TestSelection(t *testing.T) {
+	c := newCluster(t)
+	f := c.facts
+	f.Now, f.Inventory, f.Selected = now, c.View(), []string{"node002"}
+	for i, state := range []string{api.NodeNew, api.NodeNew, api.NodeNew, api.NodeUp} {
+		f.States = append(f.States, api.NodeState{Name: fmt.Sprintf("node%03d", i+1), State: state})
+	}
+	all := Explain(f)
+	if len(all) != 1 || !slices.Equal(all[0].Nodes, []string{"node002"}) || !slices.Equal(all[0].Others, []string{"node001", "node003"}) {
+		t.Errorf("findings for node002: %+v", all)
+	}
+	for _, r := range all[0].Remedies { // the commands must not restart or change nodes that the user has not selected
+		if strings.Contains(r.Command, "node[") || strings.Contains(r.Command, "node001") {
+			t.Errorf("the command for node002 contains further nodes: %s", r.Command)
+		}
+	}
+	f.Cluster.Warnings = []string{"osimage 'empty' has no version that nodes can boot: luna osimage pack empty", "h2: does not answer since 2026-01-02 14:00:00"}
+	if all := Explain(f); len(all) != 2 || ruleFor(t, "head-failed", all).State != stateHead {
+		t.Errorf("findings for node002 and a failed head: %+v", all)
+	}
+	f.Selected, f.Cluster.Warnings = []string{"node004"}, nil
+	if all := Explain(f); len(all) != 0 {
+		t.Errorf("findings for a running node: %+v", all)
+	}
+	f.Selected, f.States = []string{"node001"}, []api.NodeState{{Name: "node001", State: api.NodeBooting}}
+	if all := Explain(f); len(all) != 1 || all[0].Rule != "booting" {
+		t.Errorf("findings for a booting node: %+v", all)
+	}
+	f.Selected = nil
+	if all := Explain(f); len(all) != 0 {
+		t.Errorf("findings for the cluster: %+v", all)
+	}
+}
+
+// TestEachNodeThatIsNotUpHasAFinding covers nodes without any observation.
+func TestEachNodeThatIsNotUpHasAFinding(t *testing.T) {
+	c := newCluster(t)
+	for _, state := range []string{api.NodeFailed, api.NodeLooping, api.NodeStalled, api.NodeDown, api.NodeBooting, api.NodeService, api.NodeNew} {
+		if all := c.explain(api.NodeState{State: state}, "node001"); len(all) != 1 || all[0].Cause == "" || len(all[0].Remedies) == 0 {
+			t.Errorf("%s: %+v", state, all)
+		}
+	}
+}
+
+func TestSlowDownload(t *testing.T) {
+	f := ruleFor(t, "slow-download", newCluster(t).explain(api.NodeState{State: api.NodeBooting, Percent: 50, Slower: 18}))
+	if !strings.Contains(f.Cause, "18 times slower") {
+		t.Errorf("cause %q", f.Cause)
+	}
+}
+
+// TestImageNotReplicated covers an osimage with a copy on only one of two heads.
+func TestImageNotReplicated(t *testing.T) {
+	c := newCluster(t)
+	secret := strings.Repeat("0", 64)
+	artifact := inventory.Artifact{SHA256: strings.Repeat("b", 64), Size: 1, Descriptor: []byte("{}")}
+	c.do(t, time.Hour, inventory.CreateInvite{Invite: inventory.Invite{ID: "i", Hash: secret, Created: now.Add(-time.Hour), Expires: now}})
+	c.do(t, time.Hour, inventory.AdmitHead{Invite: "i", Secret: secret, Head: inventory.Head{Name: "h2", Address: netip.MustParseAddr("10.30.255.253"), Key: "k"}})
+	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "empty", Head: "h1", Version: inventory.ImageVersion{
+		ID: "1123456789abcdef", Created: now, KernVer: "6.1", Root: artifact, Kernel: artifact, Initrd: artifact,
+	}})
+	c.change(t, time.Hour, `{"groups": {"compute": {"osimage": "empty"}}}`)
+	f := ruleFor(t, "image-not-replicated", c.explain(api.NodeState{State: api.NodeNew}))
+	if !strings.Contains(f.Cause, "only 1 of 2 heads") {
+		t.Errorf("cause %q", f.Cause)
+	}
+}
+
+// TestRetiredAddress covers a node with the former address of a deleted node.
+func TestRetiredAddress(t *testing.T) {
+	c := newCluster(t)
+	c.do(t, time.Hour, inventory.Apply{Document: kit.Document(`{"nodes": {"node002": {}}}`), Mode: inventory.ModeDelete})
+	c.change(t, time.Hour, `{"nodes": {"node001": {"interfaces": {"BOOTIF": {"4": "10.30.0.2"}}}}}`)
+	f := ruleFor(t, "address-retired", c.explain(api.NodeState{State: api.NodeNew}))
+	if !strings.Contains(f.Cause, "10.30.0.2") {
+		t.Errorf("cause %q", f.Cause)
+	}
+}
+
+// TestUrgency verifies that each state has a position.
+func TestUrgency(t *testing.T) {
+	for _, c := range scenes {
+		for _, f := range c.findings(t) {
+			if urgency(f) < 0 {
+				t.Errorf("the state %q has no position", f.State)
+			}
+		}
+	}
+}
+
+// TestForeignServerOnce verifies that the warning of a head does not repeat the finding for the nodes.
+func TestForeignServerOnce(t *testing.T) {
+	c := newCluster(t)
+	c.facts.Events = []api.Event{{Type: api.EventForeign, Time: now, Node: "node001", Network: "cluster", Server: netip.MustParseAddr("10.30.9.9")}}
+	c.facts.Cluster.Warnings = []string{"h1: a foreign DHCP server answers on network 'cluster': 10.30.9.9. Machines that accepted its offers: 1"}
+	if all := c.explain(api.NodeState{State: api.NodeStalled}); len(all) != 1 || !slices.Equal(all[0].Nodes, []string{"node001"}) {
+		t.Errorf("findings %+v", all)
+	}
+}
+
+// BenchmarkExplain explains 10,000 nodes that no head has seen, with 1,000 unknown machines.
+func BenchmarkExplain(b *testing.B) {
+	c := newCluster(b)
+	d := kit.Document(`{"nodes": {}}`)
+	for i := range 10_000 {
+		kit.Set(d.Nodes, fmt.Sprintf("n%05d", i), "group", "compute", "mac", fmt.Sprintf("52:54:01:00:%02x:%02x", i>>8, i&0xff))
+	}
+	c.do(b, time.Hour, inventory.Apply{Document: d})
+	f := Facts{Now: now, Inventory: c.View()}
+	for n := range f.Inventory.Nodes() {
+		f.States = append(f.States, api.NodeState{Name: n.Name, State: api.NodeNew})
+	}
+	for i := range 1000 {
+		f.Machines = append(f.Machines, api.Machine{MAC: inventory.MAC(fmt.Sprintf("3c:ec:ef:00:%02x:%02x", i>>8, i&0xff)), Network: "cluster", Firmware: "PXE, BIOS", Last: now})
+	}
+	for b.Loop() {
+		Explain(f)
+	}
+}
+
+// TestSilentNetwork verifies that the failure of a network is a single finding, without a command that restarts the nodes.
+func TestSilentNetwork(t *testing.T) {
+	f := Facts{Now: now, Inventory: newCluster(t).View()}
+	for n := range f.Inventory.Nodes() {
+		f.States = append(f.States, api.NodeState{Name: n.Name, State: api.NodeDown, Since: now.Add(-time.Minute)})
+	}
+	found := Explain(f)
+	if len(found) != 1 || found[0].Rule != "network-silent" || len(found[0].Nodes) != 4 {
+		t.Errorf("findings %+v", found)
+	}
+}
+
+// TestUnknownMachines verifies that a flood of requests with invented MAC addresses has a single finding, and that the problems of
+// selected nodes come before the problems of unknown machines.
+func TestUnknownMachines(t *testing.T) {
+	c := newCluster(t)
+	for i := range 1000 {
+		mac := inventory.MAC(fmt.Sprintf("3c:ec:ef:00:%02x:%02x", i>>8, i&0xff))
+		c.facts.Machines = append(c.facts.Machines, api.Machine{MAC: mac, Network: "cluster", Firmware: "PXE, BIOS", First: now, Last: now})
+	}
+	c.facts.Cluster.Warnings = []string{"every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased"}
+	all := c.explain(api.NodeState{State: api.NodeUp})
+	if f := ruleFor(t, "unknown-machine", all); len(all) != 2 || len(f.Machines) != 1000 || len(f.Evidence) != shownLines || !strings.HasPrefix(f.Problem, "1000 unknown machines") {
+		t.Errorf("%d findings: %+v", len(all), f)
+	}
+	if all := c.explain(api.NodeState{State: api.NodeNew}, "node001"); len(all) != 2 || len(all[0].Nodes) != 1 || all[1].Rule != "pool-full" {
+		t.Errorf("findings for node001: %+v", all)
+	}
+}
+
+// TestNodeWithoutBMC verifies that Explain proposes no command that needs a BMC.
+func TestNodeWithoutBMC(t *testing.T) {
+	c := newCluster(t)
+	c.change(t, time.Hour, `{"groups": {"compute": {"bmcsetup": ""}}}`)
+	for _, r := range ruleFor(t, "stopped-answering", c.explain(api.NodeState{State: api.NodeDown}, "node001")).Remedies {
+		if strings.HasPrefix(r.Command, "lpower") {
+			t.Errorf("proposed command %s", r.Command)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package diagnosis
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// warningRules recognize a problem of the heads by a warning of the cluster. The last rule applies to each warning.
+var warningRules = []rule{
+	{
+		name: "no-quorum", warning: regexp.MustCompile(`there is no leader, so nothing can be changed: (?P<reason>.*)`),
+		cause: "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
+		remedies: try(
+			"luna head list", "find the heads that do not answer, and start them",
+			"luna cluster recover", "only if the heads are lost for ever: continue with this head alone"),
+	},
+	{
+		name: "head-failed", warning: regexp.MustCompile(`^(?P<head>\S+): (has not answered|does not answer|its agent was stopped)`),
+		cause: "head {head} is off, or its agent does not run",
+		remedies: try(
+			"systemctl start luna", "start the agent, on {head}",
+			"luna head replace {head}", "if the machine is lost: replace the head"),
+	},
+	{
+		name: "head-cut-off", warning: regexp.MustCompile(`^(?P<head>\S+): (has no contact to a leader|is alive, but has not answered)`),
+		cause:    "the network between head {head} and the other heads does not work: the ports 7051, 7946 and 8300 must be open",
+		remedies: try("luna head show {head}", "show the state of the head"),
+	},
+	{
+		name: "head-clock", warning: regexp.MustCompile(`^(?P<head>\S+): (its clock is|the clocks of)`),
+		cause: "the clock of head {head} is wrong",
+		remedies: try(
+			"chronyc makestep", "correct the clock, on {head}",
+			"systemctl enable --now chronyd", "synchronize the clock with NTP, on {head}"),
+	},
+	{
+		name: "head-disk", warning: regexp.MustCompile(`^(?P<head>\S+): .*(the disk of (?P<path>\S+) (is|has)|no space left on device)`),
+		cause: "a disk of head {head} is full",
+		remedies: try(
+			"luna osimage show IMAGE --all", "find old versions of the osimages",
+			"du -xsh /var/lib/luna/* /var/log", "find large files, on {head}"),
+	},
+	{
+		name: "image-lost", warning: regexp.MustCompile(`no head holds it any more .*luna osimage pack (?P<image>[\w.-]+)`),
+		cause: "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
+		remedies: try(
+			"luna osimage pack {image}", "make a new version, on the head with the tree",
+			"luna osimage grab {image} --host NODE", "if the tree is lost too: copy the files of a running node to a new tree"),
+	},
+	{
+		name: "pool-full", warning: regexp.MustCompile(`every address of the DHCP range (?P<range>\S+) of network '(?P<network>[^']+)' is leased`),
+		cause:    "the DHCP range {range} of network {network} has no free address for unknown machines",
+		remedies: try("luna cluster makedhcp -N {network} -s START -e END", "set a larger range"),
+	},
+	{
+		name: "warning", warning: regexp.MustCompile(`^(?P<text>.*)$`),
+		cause: "{text}",
+	},
+}
+
+// headFindings returns a finding for each warning of the cluster. With a selection of nodes, only problems of the heads
+// are important.
+func (s *site) headFindings() []api.Finding {
+	var list []api.Finding
+	for _, warning := range s.Cluster.Warnings {
+		for i := range rules {
+			r := &rules[i]
+			if r.warning == nil {
+				continue
+			}
+			m := named(r.warning, warning)
+			if m == nil {
+				continue
+			}
+			known := slices.ContainsFunc(s.findings, func(f *finding) bool { return f.match.fill(f.rule.cause) == m.fill(r.cause) }) ||
+				slices.ContainsFunc(list, func(f api.Finding) bool { return f.Cause == m.fill(r.cause) }) // several heads have the same warning
+			// Explain has already compared the rules for nodes with the selected nodes.
+			unimportant := s.selected != nil && (r.node != nil || r.cause == "{text}")
+			if unimportant || known {
+				break
+			}
+			list = append(list, finish(r, m, warning))
+			break
+		}
+	}
+	return list
+}
+
+// finish returns the finding for a warning. The text of many warnings ends with a command.
+func finish(r *rule, m *match, warning string) api.Finding {
+	f := api.Finding{
+		Rule: r.name, Nodes: []string{}, Others: []string{}, State: stateHead, Problem: warning, Cause: m.fill(r.cause),
+		Evidence: []string{}, Remedies: m.remedies(r), Machines: []inventory.MAC{},
+	}
+	if r.name == "no-quorum" {
+		f.State = stateNoLeader
+	}
+	if text, command, ok := strings.Cut(warning, ": luna "); ok && len(f.Remedies) == 0 {
+		f.Problem, f.Cause, f.Remedies = text, text, []api.Remedy{{Command: "luna " + command}}
+	}
+	return f
+}

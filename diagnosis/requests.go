@@ -1,0 +1,308 @@
+package diagnosis
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+)
+
+const (
+	// requestTimeout is the longest time between two requests of the firmware during a normal boot.
+	requestTimeout = 10 * time.Second
+	// kernelTimeout is the longest time between the boot script and the first report of the installer.
+	kernelTimeout = 3 * time.Minute
+)
+
+// requestRules find the step after which the machine has sent no further request.
+var requestRules = []rule{
+	{
+		name: "power-off", node: isOff,
+		cause:    "the machine is off",
+		remedies: try("lpower {nodes} on", "switch the machine on"),
+	},
+	{
+		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
+		cause: "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
+		remedies: try(
+			"luna cluster status", "show the MAC address and the switch port of the server, and stop the server",
+			"luna network set {network} dhcp=yes dhcp_range=", "if the server is for unknown machines: answer only nodes"),
+	},
+	{
+		name: "address-in-use", fields: "interfaces", apart: true, node: foundAddressInUse,
+		cause: "another machine uses the address {address} of the node",
+		remedies: try(
+			"luna network set {network} reservedips+={address}", "reserve the address for the other machine",
+			"luna node set {node} BOOTIF=ADDRESS", "give the node a free address"),
+	},
+	{
+		name: "no-loader", node: lacksLoader, warning: regexp.MustCompile(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),
+		cause:    "the heads have no boot loader for the firmware of the machine ({firmware})",
+		remedies: try("luna cluster status", "show the package with the boot loader, and install it on each head"),
+	},
+	{
+		name: "unknown-relay", fields: "network", node: usesUnknownRelay,
+		cause: "the heads refuse the DHCP request: {reason}",
+		remedies: try(
+			"luna network add NAME network=ADDRESS/PREFIX", "add the network of the DHCP relay",
+			"luna cluster listmacs", "if the machine belongs to network {network}: find the switch port of the machine"),
+	},
+	{
+		name: "wrong-network", fields: networkFields, node: isInWrongNetwork,
+		cause: "the machine is connected to network {seen}, but group {group} boots from network {network}: the VLAN of the switch port, the cable or the DHCP relay is wrong",
+		remedies: try(
+			"luna cluster listmacs", "find the switch port of the machine",
+			"luna group set {group} BOOTIF={seen}", "if the group belongs to network {seen}"),
+	},
+	{
+		name: "dhcp-refused", fields: "mac interfaces network", node: isRefused,
+		cause:    "the heads refuse the DHCP request: {reason}",
+		remedies: try("luna network show {network} --all", "check the addresses of the network"),
+	},
+	{
+		name: "offer-ignored", node: ignoresOffers,
+		cause: "the machine requests an address again and again, and does not accept the offers of the heads: the answers do not reach the machine, because of a DHCP relay, a firewall or DHCP snooping on the switch",
+		remedies: try(
+			"luna cluster listmacs", "find the switch port of the machine",
+			"luna network show {network} --all", "check the gateway, which forwards the answers to a DHCP relay"),
+	},
+	{
+		name: "loader-not-requested", node: waitsForLoader,
+		cause: "the machine received the address {address}, and has not requested the boot loader: something blocks TFTP (UDP port 69) between the machine and the heads",
+		remedies: try(
+			"luna doctor", "check TFTP and the firewalls between the heads",
+			"luna cluster listmacs", "find the switch port of the machine",
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head"),
+	},
+	{
+		name: "file-refused", fields: softwareFields, node: isFileRefused,
+		cause: "the heads refuse the request for {file}: {reason}",
+		remedies: try(
+			"luna cluster status", "check the heads and the osimages",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "file-incomplete", fields: "mtu", node: stoppedReading,
+		cause: "the machine has not read the whole file {file}: packets are lost, or large packets do not pass (MTU)",
+		remedies: try(
+			"luna network show {network}", "compare the MTU of the network with the switches",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "loader-not-started", node: lacksIPXE,
+		cause: "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on, or the boot loader has no driver for the network card",
+		remedies: try(
+			"lpower {nodes} reset", "restart the machine, and disable Secure Boot in the firmware settings"),
+	},
+	{
+		name: "script-not-requested", node: waitsForScript,
+		cause: "iPXE received an address, and has not requested its boot script: the port {port} of the heads must be open",
+		remedies: try(
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "installer-silent", fields: softwareFields, node: waitsForInstaller,
+		cause: "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, or the kernel stops",
+		remedies: try(
+			"luna osimage show {image}", "check the kernel modules and the kernel options of the osimage",
+			"luna osimage pack {image}", "make a new initrd"),
+	},
+}
+
+// isOff also applies to a machine that was switched off during a boot.
+func isOff(n *node) *match {
+	if n.state.State == api.NodeOff && n.power() != "on" {
+		return because("an administrator switched the machine off " + n.site.ago(n.state.Since))
+	}
+	if n.power() != "off" {
+		return nil
+	}
+	m := because("the BMC reports that the machine is off")
+	if n.status.Stage != "" {
+		m.evidence = append(m.evidence, fmt.Sprintf("the last report was %s, %s", n.status.Stage, n.site.ago(n.status.Time)))
+	}
+	return m
+}
+
+// waits returns the last step of a machine that has sent no different request for the timeout. A machine that has sent a
+// report of the installer since then does not wait.
+func (n *node) waits(timeout time.Duration) (last api.Event, ok bool) {
+	last, since := n.step()
+	if last.Time.IsZero() || since < timeout || n.status.Time.After(n.site.end(last).Add(requestTimeout)) {
+		return api.Event{}, false
+	}
+	return last, true
+}
+
+// request returns a match for the last step, with the values address, file and firmware.
+func (n *node) request(e api.Event) *match {
+	m := because(n.site.describe(e))
+	m = m.with("address", e.Address.String()).with("file", fileName(e.File)).with("firmware", e.Firmware).with("seen", e.Network).with("reason", e.Message)
+	return n.withGroup(m)
+}
+
+// usesForeignServer finds a foreign DHCP server after the last file and report. A machine sends its first request to all servers,
+// so requests to the heads can follow.
+func usesForeignServer(n *node) *match {
+	for _, e := range slices.Backward(n.events) {
+		switch e.Type {
+		case api.EventForeign:
+			return n.request(e).with("server", e.Server.String()).with("network", e.Network)
+		case api.EventFile, api.EventReport:
+			return nil
+		}
+	}
+	return nil
+}
+
+func foundAddressInUse(n *node) *match {
+	last, _ := n.step()
+	if last.Type != api.EventDHCP || !last.Failed || !strings.Contains(last.Message, "address in use") {
+		return nil
+	}
+	return n.request(last).with("address", n.address())
+}
+
+// address returns the IPv4 address of the node on its boot network.
+func (n *node) address() string {
+	if n.network != nil {
+		if a, ok := n.site.Inventory.BootAddress(n.Node, n.network.ID); ok {
+			return a.String()
+		}
+	}
+	return "of the node"
+}
+
+func isRefused(n *node) *match {
+	last, _ := n.step()
+	if last.Type != api.EventDHCP || !last.Failed || last.Message == "" {
+		return nil
+	}
+	return n.request(last)
+}
+
+// usesUnknownRelay finds a refused request without a network.
+func usesUnknownRelay(n *node) *match {
+	last, _ := n.step()
+	if last.Network != "" {
+		return nil
+	}
+	return isRefused(n)
+}
+
+// isInWrongNetwork uses the last DHCP request, because a machine in the wrong network can read files.
+func isInWrongNetwork(n *node) *match {
+	var last api.Event
+	for _, e := range n.events {
+		if e.Type == api.EventDHCP {
+			last = e
+		}
+	}
+	if last.Network == "" || n.network == nil || last.Network == n.network.Name {
+		return nil
+	}
+	seen, ok := n.site.Inventory.Network(last.Network)
+	if !ok {
+		return nil
+	}
+	if _, has := n.site.Inventory.BootAddress(n.Node, seen.ID); has {
+		return nil // a further interface of the node
+	}
+	return n.request(last)
+}
+
+func lacksLoader(n *node) *match {
+	last, _ := n.step()
+	if last.Type != api.EventDHCP || last.File != "" || last.Firmware == "" || !last.Address.IsValid() {
+		return nil
+	}
+	return n.request(last)
+}
+
+func ignoresOffers(n *node) *match {
+	last, ok := n.waits(requestTimeout)
+	if !ok || last.Type != api.EventDHCP || !last.Address.IsValid() {
+		return nil
+	}
+	for _, e := range slices.Backward(n.events) {
+		if kind(e) != kind(last) {
+			break
+		}
+		if e.Accepted {
+			return nil
+		}
+	}
+	return n.request(last)
+}
+
+func waitsForLoader(n *node) *match {
+	last, ok := n.waits(requestTimeout)
+	if !ok || last.Type != api.EventDHCP || isIPXE(last) {
+		return nil
+	}
+	return n.request(last)
+}
+
+func isFileRefused(n *node) *match {
+	last, ok := n.waits(requestTimeout)
+	if !ok || last.Type != api.EventFile || !last.Failed || last.Size > 0 {
+		return nil
+	}
+	return n.request(last)
+}
+
+func stoppedReading(n *node) *match {
+	last, ok := n.waits(requestTimeout)
+	if !ok || last.Type != api.EventFile || !last.Failed && (!isLoader(last.File) || last.Sent >= last.Size) {
+		return nil
+	}
+	return n.request(last)
+}
+
+func lacksIPXE(n *node) *match {
+	last, ok := n.waits(requestTimeout)
+	if !ok || last.Type != api.EventFile || !isLoader(last.File) {
+		return nil
+	}
+	return n.request(last)
+}
+
+// isLoader reports whether a file is a boot loader.
+func isLoader(file string) bool {
+	return slices.ContainsFunc([]string{".kpxe", ".pxe", ".efi", ".0"}, func(end string) bool { return strings.HasSuffix(file, end) })
+}
+
+// isFirstScript reports whether iPXE has read the first script by TFTP.
+func isFirstScript(e api.Event) bool {
+	return e.Type == api.EventFile && strings.Contains(e.File, "first/")
+}
+
+// waitsForScript names the port of the missing request. The first script by TFTP contains the address of the boot script by HTTP.
+func waitsForScript(n *node) *match {
+	last, ok := n.waits(requestTimeout)
+	if !ok || last.Type == api.EventReport || last.Type == api.EventFile && !isFirstScript(last) {
+		return nil
+	}
+	port := "69/udp"
+	if slices.ContainsFunc(n.events, isFirstScript) || strings.HasPrefix(last.File, "http") {
+		port = "7050/tcp"
+	}
+	return n.request(last).with("port", port)
+}
+
+// waitsForInstaller leaves out nodes that restart after their installation: their installer works.
+func waitsForInstaller(n *node) *match {
+	if restartsInstalled(n) != nil || n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == api.NodeBooting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
+		return nil
+	}
+	m := because(fmt.Sprintf("the machine received its boot script from head %s %s", n.status.Head, n.site.ago(n.status.Time)))
+	if last, _ := n.step(); last.Type == api.EventFile {
+		m.evidence = append(m.evidence, n.site.describe(last))
+	}
+	return n.withGroup(m)
+}

@@ -1,0 +1,130 @@
+package diagnosis
+
+import (
+	"maps"
+	"regexp"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// rule describes a cause and the commands against the cause. The texts contain names in braces, such as {group}. A match has the
+// values. {node} is the first node of the finding, and {nodes} has all nodes.
+type rule struct {
+	name     string
+	cause    string
+	remedies []api.Remedy
+
+	// node returns a match if a node has the problem.
+	node func(*node) *match
+	// further marks a rule for problems that do not stop a boot. Explain also checks running nodes.
+	further bool
+	// apart marks a rule whose commands are different for each node. Each node has a separate finding.
+	apart bool
+	// fields lists the settings whose change can have this cause, separated by blanks. Explain proposes luna undo only for a
+	// change of these fields, because the undo of an unrelated change would do harm.
+	fields string
+	// warning is a pattern for the warnings of the cluster.
+	warning *regexp.Regexp
+}
+
+// match has the result of a rule that applies.
+type match struct {
+	values   map[string]string // for the names in braces
+	evidence []string
+	output   []string        // last lines of a script or of the console, which may contain passwords
+	machines []inventory.MAC // unknown machines that belong to the finding
+}
+
+// Settings that determine the same part of a boot: see rule.fields.
+const (
+	scriptFields   = "group osimage prescript partscript postscript"
+	softwareFields = scriptFields + " interfaces kernver kernopts kernmodules dracutmodules"
+	networkFields  = "group interfaces network gateway mtu"
+)
+
+// because returns a match with evidence.
+func because(evidence ...string) *match { return &match{evidence: evidence} }
+
+// with returns a copy of the match with a further value.
+func (m *match) with(name, value string) *match {
+	c := *m
+	c.values = maps.Clone(m.values)
+	if c.values == nil {
+		c.values = map[string]string{}
+	}
+	c.values[name] = value
+	return &c
+}
+
+// named returns a match with the named groups of a regular expression, or nil if the text does not match.
+func named(re *regexp.Regexp, text string) *match {
+	found := re.FindStringSubmatch(text)
+	if found == nil {
+		return nil
+	}
+	m := because()
+	for i, name := range re.SubexpNames() {
+		if name != "" {
+			m = m.with(name, found[i])
+		}
+	}
+	return m
+}
+
+const (
+	// shownLines is the number of observations of a kind in the evidence.
+	shownLines = 3
+	// outputLines is the number of lines from a failed stage that can have the cause. An earlier error did not stop the script.
+	outputLines = 5
+	// freshLines is the number of console lines that can belong to the present problem.
+	freshLines = 30
+)
+
+// says returns a function that looks for a regular expression in the message of a failed stage, and in the last lines of the
+// console.
+func says(pattern string) func(*node) *match {
+	re := regexp.MustCompile(pattern)
+	return func(n *node) *match {
+		if n.status.Failed {
+			output := lines(n.status.Message, outputLines)
+			if m := named(re, strings.Join(output, "\n")); m != nil {
+				m.output = output
+				return n.withGroup(m)
+			}
+		}
+		console := n.site.Console[n.Name]
+		console = console[max(0, len(console)-freshLines):] // earlier lines are from earlier problems
+		for i := len(console) - 1; i >= 0; i-- {
+			if m := named(re, console[i]); m != nil {
+				m.output = []string{"console: " + strings.TrimSpace(console[i])}
+				return n.withGroup(m)
+			}
+		}
+		return nil
+	}
+}
+
+// withGroup adds the names of the group, the osimage and the boot network to the values of a match.
+func (n *node) withGroup(m *match) *match {
+	if n.group != nil {
+		m = m.with("group", n.group.Name)
+	}
+	if n.image != nil {
+		m = m.with("image", n.image.Name)
+	}
+	if n.network != nil {
+		m = m.with("network", n.network.Name)
+	}
+	return m.with("stage", n.status.Stage)
+}
+
+// try returns remedies from pairs of a command and its effect.
+func try(pairs ...string) []api.Remedy {
+	var list []api.Remedy
+	for i := 0; i+1 < len(pairs); i += 2 {
+		list = append(list, api.Remedy{Command: pairs[i], Effect: pairs[i+1]})
+	}
+	return list
+}

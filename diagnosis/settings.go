@@ -1,0 +1,189 @@
+package diagnosis
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+)
+
+// settingRules find wrong settings in the inventory that stop each boot.
+var settingRules = []rule{
+	{
+		name: "service-mode", fields: "service", node: inService,
+		cause: "the node is in service mode: it starts a shell instead of an installation",
+		remedies: try(
+			"luna node set {nodes} service=no", "install the node at the next boot",
+			"lpower {nodes} reset", "restart the machine"),
+	},
+	{
+		name: "local-boot", fields: "localboot", node: bootsLocally,
+		cause: "the node has the setting localboot: it starts the operating system on its own disk, and sends no reports",
+		remedies: try(
+			"luna node set {nodes} localboot=no", "install the node at the next boot. The partscript can erase the disk"),
+	},
+	{
+		name: "no-mac", fields: "mac", node: beforeInstaller(lacksMAC),
+		cause: "the node has no MAC address, so the heads do not recognize the machine",
+		remedies: try(
+			"luna node list --unknown", "list the unknown machines",
+			"luna node assign {node} MAC", "assign a machine to the node"),
+	},
+	{
+		name: "no-boot-network", fields: "group interfaces", node: beforeInstaller(lacksNetwork),
+		cause:    "group {group} has no network for the interface BOOTIF",
+		remedies: try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot"),
+	},
+	{
+		name: "unreachable-network", fields: networkFields, node: beforeInstaller(cannotReachHeads),
+		warning: regexp.MustCompile(`the nodes of group '(?P<group>[^']+)' boot from network '(?P<network>[^']+)', in which no head has an address`),
+		cause:   "the nodes of group {group} boot from network {network}, in which no head has an address, and which has no gateway. Witnesses do not count",
+		remedies: try(
+			"luna group set {group} BOOTIF=NETWORK", "use a network of the heads",
+			"luna network set {network} gateway=ADDRESS", "set the router to the heads"),
+	},
+	{
+		name: "no-dhcp", fields: "group interfaces dhcp dhcp_range", node: beforeInstaller(lacksDHCP),
+		warning: regexp.MustCompile(`boot from network '(?P<network>[^']+)', on which no head answers DHCP`),
+		cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
+		remedies: try(
+			"luna cluster makedhcp -N {network} -s START -e END", "answer nodes and unknown machines",
+			"luna network set {network} dhcp=yes", "answer only nodes"),
+	},
+	{
+		name: "no-dhcp-head", node: beforeInstaller(lacksHolder),
+		warning: regexp.MustCompile(`no head answers DHCP on network '(?P<network>[^']+)'`),
+		cause:   "no live head answers DHCP on network {network}: the heads with an address in the network are off or drained",
+		remedies: try(
+			"luna head list", "show the state of the heads",
+			"luna head undrain HEAD", "let a drained head work again"),
+	},
+	{
+		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
+		warning:  regexp.MustCompile(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
+		cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
+		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the tree"),
+	},
+	{
+		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),
+		cause: "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
+		remedies: try(
+			"luna cluster status", "show why heads do not fetch the osimage",
+			"luna cluster change replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
+	},
+	{
+		name: "address-retired", fields: "mac interfaces", node: beforeInstaller(waitsForAddress),
+		cause:    "the node must wait for its address: {reason}",
+		remedies: try("luna head list", "find the heads that are away, and start or remove them"),
+	},
+}
+
+// beforeInstaller limits a function to nodes whose installer has not started.
+func beforeInstaller(find func(*node) *match) func(*node) *match {
+	return func(n *node) *match {
+		if n.group == nil || n.status.Stage != "" && !strings.HasPrefix(n.status.Stage, "boot.") || n.state.State == api.NodeDown {
+			return nil
+		}
+		m := find(n)
+		if m == nil {
+			return nil
+		}
+		return n.withGroup(m)
+	}
+}
+
+func inService(n *node) *match {
+	if n.state.State != api.NodeService && !(n.status.Stage == boot.StageBootRequest && n.status.Message == boot.MessageService) {
+		return nil
+	}
+	return because("the node received its boot script " + n.site.ago(n.status.Time))
+}
+
+func bootsLocally(n *node) *match {
+	if n.state.State == api.NodeDown || n.status.Stage != boot.StageBootRequest || n.status.Message != boot.MessageLocalBoot || n.power() == "off" {
+		return nil
+	}
+	return because("the node received its boot script "+n.site.ago(n.status.Time), "its operating system does not answer pings")
+}
+
+func lacksMAC(n *node) *match {
+	if n.MAC != "" {
+		return nil
+	}
+	return because(describeMachines(n.site, n.strangers())...)
+}
+
+func lacksNetwork(n *node) *match {
+	if n.network != nil {
+		return nil
+	}
+	return because()
+}
+
+func cannotReachHeads(n *node) *match {
+	reason := inventory.Unreachable(n.site.Inventory, n.group)
+	if reason == "" {
+		return nil
+	}
+	return because()
+}
+
+// lacksDHCP ignores groups that have booted before: their site has its own DHCP server.
+func lacksDHCP(n *node) *match {
+	if n.network == nil || n.network.ServesDHCP() || n.site.works[n.Group] {
+		return nil
+	}
+	return because()
+}
+
+func lacksHolder(n *node) *match {
+	if n.network == nil || !n.network.ServesDHCP() {
+		return nil
+	}
+	holder, ok := n.site.Inventory.HeadByID(n.network.Duty.Holder)
+	if !ok {
+		return because("no head has the duty")
+	}
+	for _, h := range n.site.Cluster.Heads {
+		if h.Name == holder.Name && h.State != "alive" {
+			return because(fmt.Sprintf("head %s has the duty, and does not answer", h.Name))
+		}
+	}
+	return nil
+}
+
+// lacksVersion returns a match if the nodes cannot boot any version of the osimage. packed selects an osimage with a version.
+func (n *node) lacksVersion(packed bool) *match {
+	if n.image == nil {
+		return nil
+	}
+	if _, ok := n.site.Inventory.BootVersion(n.image.ID); ok {
+		return nil
+	}
+	held := 0
+	for v := range n.site.Inventory.VersionsOf(n.image.ID) {
+		held = max(held, len(v.Holders))
+	}
+	if packed != (held > 0) {
+		return nil
+	}
+	return because().with("held", fmt.Sprint(held)).with("replicas", fmt.Sprint(n.site.Inventory.Replicas()))
+}
+
+func waitsForAddress(n *node) *match {
+	if n.network == nil {
+		return nil
+	}
+	address, ok := n.site.Inventory.BootAddress(n.Node, n.network.ID)
+	if !ok {
+		return nil
+	}
+	reason := boot.Withheld(n.site.Inventory, n.Node, address)
+	if reason == "" {
+		return nil
+	}
+	return because().with("reason", reason)
+}

@@ -1,0 +1,50 @@
+# Alert rules of Luna for Prometheus. docs/monitoring.md describes the metrics and the installation.
+#
+# The annotation "command" is the luna command to type on a head. `without (instance)` combines the metrics of all heads, and keeps
+# the labels that distinguish clusters.
+groups:
+  - name: luna
+    rules:
+      - alert: LunaNodesFailed
+        expr: max without (instance) (luna_cluster_nodes{state=~"failed|looping|stalled"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes in the state {{ $labels.state }}: {{ $value }}."
+          command: luna why
+
+      # If no head answers Prometheus, the alert has no label "head".
+      - alert: LunaHeadDown
+        expr: max without (instance) (luna_peer_up) == 0 or sum without (instance) (up{job=~"luna.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ if $labels.head }}The other heads cannot reach head {{ $labels.head }}.{{ else }}No head answers Prometheus.{{ end }}"
+          command: luna head list
+
+      # With one or two heads, the margin is always 0.
+      - alert: LunaQuorumAtRisk
+        expr: >-
+          min without (instance) (luna_raft_quorum_margin) < 0 or
+          (min without (instance) (luna_raft_quorum_margin) == 0 and max without (instance) (luna_raft_voters) > 2)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ if lt $value 0.0 }}The cluster has no quorum, and refuses changes.{{ else }}The failure of one more head stops all changes.{{ end }}"
+          command: luna cluster status
+
+      - alert: LunaDiskAlmostFull
+        expr: luna_disk_used_ratio * on (job, instance) group_left (head) luna_info > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.path }} on head {{ $labels.head }} is {{ $value | humanizePercentage }} full."
+          command: luna head show {{ $labels.head }}
+
+      - alert: LunaImageNotReplicated
+        expr: max without (instance) (luna_cluster_osimage_copies) < max without (instance) (luna_cluster_osimage_required_copies)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Live heads with the newest version of osimage {{ $labels.osimage }}: {{ $value }}. More copies are required."
+          command: luna osimage show {{ $labels.osimage }} --all

@@ -1,0 +1,18 @@
+// Package smallinitrd builds the small initrd of an image version, selects its parts for a node, and runs it on the node.
+//
+// All nodes download the kernel and the initrd from the heads. The size of both files limits the speed of a large boot. The
+// complete initrd of dracut has all drivers and tools, and some 50 MB. The small initrd has luna-install and the driver of the boot
+// interface. A node that needs more downloads the complete initrd from the swarm.
+//
+// # The file
+//
+// [Build] writes a zip file without compression. Each entry is a compressed cpio archive: "base" has luna-install, and each
+// other archive has a group of kernel modules with their firmware. The entry "drivers" is a text file with a line for each
+// PCI ID: the names of the archives for this network card. [Open] returns "base" and the archives for a card. The kernel
+// unpacks several archives in their order.
+//
+// # On the node
+//
+// The kernel starts luna-install as process 1, which calls [Run]. Run mounts the usual file systems, loads the drivers, and
+// starts luna-install again to install the node. Then Run starts the operating system, or the complete initrd.
+package smallinitrd

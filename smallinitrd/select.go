@@ -1,0 +1,83 @@
+package smallinitrd
+
+import (
+	"archive/zip"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+// ErrUnknownCard is wrapped by the error of [Open] for a network card without a driver in the small initrd.
+var ErrUnknownCard = errors.New("the small initrd has no driver for the network card")
+
+// Initrd is the small initrd for one network card.
+type Initrd struct {
+	io.Reader
+	io.Closer
+	Size int64
+}
+
+// Open returns the parts of a small initrd for a network card. file was written by [Build] and is closed by the result.
+// busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
+func Open(file *os.File, busID string) (*Initrd, error) {
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	parts, err := zip.NewReader(file, info.Size())
+	if err != nil {
+		return nil, err
+	}
+	table, err := parts.Open(driversEntry)
+	if err != nil {
+		return nil, err
+	}
+	cards, err := io.ReadAll(table)
+	if err != nil {
+		return nil, err
+	}
+	names := entries(string(cards), busID)
+	if names == nil {
+		return nil, fmt.Errorf("%w: '%s'", ErrUnknownCard, busID)
+	}
+	byName := map[string]*zip.File{}
+	for _, f := range parts.File {
+		byName[f.Name] = f
+	}
+	all, initrd := []io.Reader{}, &Initrd{Closer: file}
+	for _, name := range append([]string{baseEntry}, names...) {
+		part := byName[name]
+		if part == nil {
+			return nil, fmt.Errorf("the small initrd has no archive '%s'", name)
+		}
+		r, err := part.OpenRaw()
+		if err != nil {
+			return nil, err
+		}
+		all, initrd.Size = append(all, r), initrd.Size+int64(part.CompressedSize64)
+	}
+	// With the MultiReader alone, io.Copy would copy each archive separately.
+	initrd.Reader = io.LimitReader(io.MultiReader(all...), initrd.Size)
+	return initrd, nil
+}
+
+// entries returns the names of the archives for a card in the table of the cards. A driver for all devices of a vendor has a
+// line without the ID of a device.
+func entries(cards, busID string) []string {
+	const pci = "01"
+	b := strings.Split(strings.ToLower(busID), ":")
+	if len(b) != 5 || b[0] != pci {
+		return nil
+	}
+	vendor, device := b[1]+b[2]+":", b[3]+b[4]
+	var found []string
+	for line := range strings.Lines(cards) {
+		switch id, names, _ := strings.Cut(strings.TrimSpace(line), " "); id {
+		case vendor + device, vendor:
+			found = append(found, strings.Fields(names)...)
+		}
+	}
+	return found
+}

@@ -1,0 +1,5 @@
+module github.com/pion/webrtc/v4
+
+go 1.24
+
+require github.com/pion/logging v0.2.4

@@ -1,0 +1,289 @@
+package swarm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// orderTest is an order with nodes that receive pieces at the rate of their link.
+type orderTest struct {
+	*order
+	now   time.Time
+	nodes []*orderNode
+}
+
+type orderNode struct {
+	addr     netip.AddrPort
+	location string
+	rate     float64 // pieces per second
+	position float64
+	stopped  bool
+	list     []netip.AddrPort // the last answer
+}
+
+func newOrderTest() *orderTest {
+	o := &orderTest{order: &order{pieces: 320, members: map[netip.AddrPort]*member{}}, now: time.Unix(0, 0)}
+	o.usual.rate, o.usual.at = 19, o.now
+	return o
+}
+
+func (o *orderTest) add(location string, rate float64) *orderNode {
+	n := &orderNode{addr: netip.AddrPortFrom(ip(10+len(o.nodes)), 1), location: location, rate: rate}
+	o.nodes = append(o.nodes, n)
+	o.report(n)
+	return n
+}
+
+// from returns the first predecessor that is not stopped, and the stopped predecessor before, if any.
+func (o *orderTest) from(n *orderNode) (from, failed netip.AddrPort) {
+	for _, p := range n.list {
+		if p != localHead && o.node(p).stopped {
+			failed = n.list[0]
+			continue
+		}
+		return p, failed
+	}
+	return netip.AddrPort{}, failed
+}
+
+func (o *orderTest) node(addr netip.AddrPort) *orderNode {
+	return o.nodes[slices.IndexFunc(o.nodes, func(n *orderNode) bool { return n.addr == addr })]
+}
+
+func (o *orderTest) positionOf(addr netip.AddrPort) float64 {
+	switch {
+	case addr == localHead:
+		return 320
+	case !addr.IsValid():
+		return 0
+	}
+	return o.node(addr).position
+}
+
+func (o *orderTest) report(n *orderNode) {
+	from, failed := o.from(n)
+	n.list = o.update(o.now, report{addr: n.addr, location: n.location, position: int(n.position), from: from, failed: failed})
+}
+
+// run simulates the transfer for a time. The successors of a node share its link.
+func (o *orderTest) run(d time.Duration) {
+	const step = 50 * time.Millisecond
+	for end := o.now.Add(d); o.now.Before(end); {
+		o.now = o.now.Add(step)
+		successors := map[netip.AddrPort]float64{}
+		for _, n := range o.nodes {
+			if from, _ := o.from(n); !n.stopped && n.position < 320 && n.position < o.positionOf(from) {
+				successors[from]++
+			}
+		}
+		for _, n := range o.nodes {
+			from, _ := o.from(n)
+			if n.stopped || !from.IsValid() {
+				continue
+			}
+			rate := min(n.rate, 19/max(successors[from], 1))
+			n.position = max(n.position, min(n.position+rate*step.Seconds(), o.positionOf(from)))
+		}
+		if o.now.UnixMilli()%200 == 0 {
+			for _, n := range o.nodes {
+				if !n.stopped && n.position < 320 {
+					o.report(n)
+				}
+			}
+		}
+	}
+}
+
+// chain returns the names of the nodes in the order of the data.
+func (o *orderTest) chain() string {
+	var b strings.Builder
+	for at := localHead; ; {
+		next := slices.IndexFunc(o.nodes, func(n *orderNode) bool { from, _ := o.from(n); return from == at && !n.stopped })
+		if next < 0 || b.Len() > 100 {
+			return b.String()
+		}
+		fmt.Fprintf(&b, "%s%d ", o.nodes[next].location, next)
+		at = o.nodes[next].addr
+	}
+}
+
+func TestOrder(t *testing.T) {
+	const usual = 19 // 320 pieces in 16.8 s
+	fill := func(o *orderTest, n int) {
+		for range n {
+			o.add("", usual)
+		}
+	}
+	for _, c := range []struct {
+		name, want string
+		do         func(o *orderTest)
+	}{
+		{"in the order of arrival", "0 1 2 3 ", func(o *orderTest) { fill(o, 4) }},
+		{"a late node reads from the last node", "0 1 2 ", func(o *orderTest) { fill(o, 2); o.run(5 * time.Second); fill(o, 1); o.run(time.Second) }},
+		{"a node fails", "0 2 3 ", func(o *orderTest) {
+			fill(o, 4)
+			o.run(5 * time.Second)
+			o.nodes[1].stopped = true
+			o.run(2 * time.Second)
+		}},
+		{"two neighbours fail", "0 3 ", func(o *orderTest) {
+			fill(o, 4)
+			o.run(5 * time.Second)
+			o.nodes[1].stopped, o.nodes[2].stopped = true, true
+			o.run(2 * time.Second)
+		}},
+		{"a slow node moves to the end", "0 2 3 1 ", func(o *orderTest) {
+			fill(o, 1)
+			o.add("", usual/5)
+			fill(o, 2)
+			o.run(3 * time.Second)
+		}},
+		{"the first node moves once to measure the usual rate", "1 2 0 ", func(o *orderTest) {
+			o.usual.at = time.Time{}
+			fill(o, 3)
+			o.run(3 * time.Second)
+		}},
+		{"the first node is slow", "1 2 0 ", func(o *orderTest) {
+			o.usual.at = time.Time{}
+			o.add("", usual/5)
+			fill(o, 2)
+			o.run(3 * time.Second)
+		}},
+		{"slow nodes form the end of the chain", "0 2 1 3 ", func(o *orderTest) {
+			fill(o, 1)
+			o.add("", usual/5)
+			fill(o, 1)
+			o.add("", usual/5)
+			o.run(8 * time.Second)
+		}},
+		{"locations", "a0 a3 a5 b1 b4 c2 ", func(o *orderTest) {
+			for _, location := range []string{"a", "b", "c", "a", "b", "a"} {
+				o.add(location, usual)
+			}
+			o.run(3 * time.Second)
+		}},
+		{"a late location", "a0 b1 a2 ", func(o *orderTest) {
+			o.add("a", usual)
+			o.add("b", usual)
+			o.run(3 * time.Second)
+			o.add("a", usual)
+			o.run(time.Second)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			o := newOrderTest()
+			c.do(o)
+			if got := o.chain(); got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+// TestOrderAfterNodeFailure stops a node without a message. The successor must continue with the predecessor of the stopped node, and
+// not share the link of the head with the first node of the chain.
+func TestOrderAfterNodeFailure(t *testing.T) {
+	o := newOrderTest()
+	a, b, c := o.add("", 19).addr, o.add("", 19).addr, o.add("", 19).addr
+	o.now = o.now.Add(200 * time.Millisecond)
+	for _, r := range []report{{addr: a, position: 100, from: localHead}, {addr: b, position: 90, from: a}, {addr: c, position: 80, from: b}} {
+		o.update(o.now, r)
+	}
+	if got := o.update(o.now.Add(500*time.Millisecond), report{addr: c, position: 81, from: a, failed: b}); got[0] != a {
+		t.Errorf("the node receives from %v, want %v", got[0], a)
+	}
+}
+
+// TestOrderWithLateNodes verifies that a node that arrives during the transfer needs no more time than a single node, also
+// when its predecessors have finished and left.
+func TestOrderWithLateNodes(t *testing.T) {
+	o := newOrderTest()
+	o.usual.at = time.Time{}
+	var arrivals []time.Time
+	for left := 0; left < 12; {
+		if n := len(o.nodes); n < 12 && o.now.Sub(time.Unix(0, 0)) >= time.Duration(n)*1600*time.Millisecond {
+			arrivals = append(arrivals, o.now)
+			o.add("", 19)
+		}
+		o.run(50 * time.Millisecond)
+		for i, n := range o.nodes {
+			if n.stopped || n.position < 320 {
+				continue
+			}
+			n.stopped = true
+			left++
+			if took := o.now.Sub(arrivals[i]); took > 18*time.Second {
+				t.Errorf("node %d needs %s, a single node 16.8 s", i, took)
+			}
+		}
+	}
+}
+
+// TestOrderAfterHeadFailure verifies that the nodes of a failed head keep their predecessors, and that their first node
+// continues behind the nodes of the new head.
+func TestOrderAfterHeadFailure(t *testing.T) {
+	o := newOrderTest()
+	o.add("", 19)
+	o.add("", 19)
+	o.run(5 * time.Second)
+	failedHead := netip.AddrPortFrom(ip(2), 1)
+	first, second := netip.AddrPortFrom(ip(20), 1), netip.AddrPortFrom(ip(21), 1)
+	got := o.update(o.now, report{addr: second, position: 90, from: first})
+	if got[0] != first {
+		t.Errorf("the second node receives from %v", got)
+	}
+	got = o.update(o.now, report{addr: first, position: 92, from: failedHead, failed: failedHead})
+	if got[0] != o.nodes[1].addr {
+		t.Errorf("the first node receives from %v", got)
+	}
+}
+
+// TestOrderKeepsChains verifies that no node is inserted into the chain of a failed head.
+func TestOrderKeepsChains(t *testing.T) {
+	o := newOrderTest()
+	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
+	o.update(o.now, report{addr: node(2), location: "a", position: 90, from: node(1)})
+	o.update(o.now, report{addr: node(3), location: "b", position: 89, from: node(2)})
+	if got := o.update(o.now, report{addr: node(1), location: "a", position: 91}); got[0] != localHead {
+		t.Errorf("the first node of the chain receives from %v", got)
+	}
+	if got := o.update(o.now, report{addr: node(4), location: "a"}); got[0] != node(3) {
+		t.Errorf("a new node receives from %v", got)
+	}
+}
+
+// TestOrderWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
+func TestOrderWithFaults(t *testing.T) {
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		o := newOrderTest()
+		o.usual.at = time.Time{}
+		for range 40 {
+			rate := 19.0
+			if random.IntN(10) == 0 {
+				rate /= 5
+			}
+			o.add(string(rune('a'+random.IntN(3))), rate)
+			o.run(time.Duration(random.IntN(10)) * 50 * time.Millisecond)
+			if random.IntN(8) == 0 {
+				o.nodes[random.IntN(len(o.nodes))].stopped = true
+			}
+		}
+		o.run(60 * time.Second)
+		late := 0
+		for i, n := range o.nodes {
+			if !n.stopped && n.rate == 19 && n.position < 320 {
+				late++
+				t.Logf("seed %d: node %d has %d pieces, list %v", seed, i, int(n.position), n.list)
+			}
+		}
+		if late > 0 {
+			t.Errorf("seed %d: %d nodes are incomplete", seed, late)
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package browser
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/clustervision/luna/agent/web"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+const (
+	racks   = 250
+	perRack = 40
+	nodes   = racks * perRack
+)
+
+// markup is the message of a failed node. The page must show the text, and not create an element.
+const markup = `<img src=x onerror=alert(1)> no /dev/nvme0n1`
+
+// fakeHead is a head with 10,000 nodes: the real state machine, API and web page, without Raft and with invented observations.
+type fakeHead struct {
+	api.Backend
+	page    *web.Page
+	machine *fsm.Machine
+	index   uint64
+	start   time.Time
+	server  *httptest.Server
+}
+
+// newHead starts a head that serves the page.
+func newHead(t *testing.T) *fakeHead {
+	t.Helper()
+	server := httptest.NewUnstartedServer(nil)
+	h := &fakeHead{machine: fsm.New(), start: time.Now(), server: server}
+	server.EnableHTTP2 = true
+	h.page = web.New(web.Options{
+		View: h.View, Now: time.Now, Address: server.Listener.Addr().String(), Leaf: func() *x509.Certificate { return server.Certificate() },
+	})
+	server.Config.Handler = h.page.Handler(api.Handler(h, "test", slog.New(slog.DiscardHandler), func(r *http.Request) api.Caller {
+		c, _ := h.page.Caller(r)
+		return c
+	}))
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	h.fill(t)
+	return h
+}
+
+// link returns a link to the page.
+func (h *fakeHead) link(t *testing.T) string {
+	t.Helper()
+	l, err := h.WebLink(t.Context(), api.Caller{Role: api.RoleLocal})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l.URL
+}
+
+// fill adds the objects to the inventory.
+func (h *fakeHead) fill(t *testing.T) {
+	t.Helper()
+	key, address := bytes.Repeat([]byte("k"), 32), netip.MustParseAddr("10.30.255.254")
+	file := inventory.Artifact{SHA256: strings.Repeat("ab", 32), Size: 137 << 20, Descriptor: []byte(`{}`)}
+	h.do(t, inventory.InitCluster{
+		Cluster: inventory.Cluster{UUID: "0123", ClusterSettings: kit.Settings("10.30.255.254"), Secrets: inventory.Secrets{CACert: "x", CAKey: "x", GossipKey: key, BootKey: key}},
+		Head:    inventory.Head{Name: "h1", Address: address},
+	})
+	h.do(t, kit.AddNetwork{Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16"), NSHostname: "h1", NSIP: address})
+	h.do(t, kit.AddOSImage{Name: "compute", Path: "/opt/luna/os/compute"})
+	h.do(t, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: inventory.ImageVersion{
+		ID: "8facd5a91b3c0e77", Created: h.start.Add(-26 * time.Hour), KernVer: "6.1.0-9-amd64", Root: file, Kernel: file, Initrd: file, TokenInInitrd: true,
+	}})
+	h.do(t, kit.AddGroup{Name: "compute", OSImage: "compute", Network: "cluster"})
+	for rack := range racks {
+		var names []string
+		for i := range perRack {
+			names = append(names, nameOf(rack*perRack+i))
+		}
+		h.do(t, kit.AddNodes{Group: "compute", Names: names, Tags: []string{fmt.Sprintf("rack%d", rack+1)}})
+	}
+	for i, stage := range []string{"boot.address", "boot.request", "install.request", "install.partscript", "install.download", "install.setnet", "install.success"} {
+		h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(1), Status: inventory.Status{
+			Stage: stage, Time: h.start.Add(time.Duration(i*i) * time.Second), Head: "h1", Version: "8facd5a91b3c0e77",
+		}}}})
+	}
+	h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(181), Status: inventory.Status{
+		Stage: "install.partscript", Time: h.start, Head: "h1", Failed: true, Message: markup,
+	}}}})
+}
+
+func nameOf(i int) string { return fmt.Sprintf("node%05d", i+1) }
+
+func (h *fakeHead) do(t *testing.T, c inventory.Command) {
+	t.Helper()
+	h.index++
+	c, err := kit.Translate(h.View(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := inventory.Envelope{Asker: inventory.Asker{By: "eva"}, At: h.start, Command: c}.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := h.machine.Apply(&raft.Log{Index: h.index, Data: b}).(inventory.Result); r.Error != nil {
+		t.Fatalf("%s: %v", inventory.Verb(c), r.Error)
+	}
+}
+
+func (h *fakeHead) View() *inventory.Inventory { return h.machine.View() }
+
+func (h *fakeHead) WebLink(ctx context.Context, by api.Caller) (api.WebLink, error) {
+	return h.page.WebLink(ctx, by)
+}
+
+func (*fakeHead) Fresh(context.Context) error { return nil }
+
+func (*fakeHead) Self(context.Context) (api.HeadStatus, error) {
+	return api.HeadStatus{Name: "h1", Time: time.Now()}, nil
+}
+
+func (*fakeHead) Progress(context.Context, []string) map[string]api.Progress { return nil }
+
+// States returns six kinds of problems, racks that boot, and nodes that are up.
+func (h *fakeHead) States(context.Context, []string) []api.NodeState {
+	all := make([]api.NodeState, nodes)
+	for i := range all {
+		s := api.NodeState{Name: nameOf(i), State: api.NodeUp, Stage: "install.success", Since: h.start.Add(-72 * time.Hour)}
+		switch rack := i / perRack; {
+		case i >= 181 && i < 190:
+			s.State, s.Stage, s.Reason = api.NodeFailed, "install.partscript", markup
+		case i >= 200 && i < 206:
+			s.State, s.Stage = api.NodeStalled, "boot.address"
+		case i%3001 == 7:
+			s.State, s.Stage, s.Boots = api.NodeLooping, "install.request", 7
+		case i%2503 == 11:
+			s.State = api.NodeDown
+		case i == 77:
+			s.State = api.NodeService
+		case rack >= 5 && rack < 40:
+			s.State, s.Stage, s.Percent = api.NodeBooting, "install.download", float64(i%100)
+			s.Since = h.start.Add(-time.Duration(i%90) * time.Second)
+		case rack >= 40 && rack < 60:
+			s.Since = h.start.Add(-time.Minute)
+		case i >= nodes-12:
+			s.State, s.Stage = api.NodeNew, ""
+		}
+		all[i] = s
+	}
+	return all
+}
+
+func (h *fakeHead) Why(_ context.Context, names []string) []api.Finding {
+	failed := api.Finding{
+		Rule: "no-disk", State: api.NodeFailed, Problem: "The partition script fails", Cause: markup, Since: h.start,
+		Evidence: []string{"install.partscript failed on 9 nodes"},
+		Change:   &api.RelatedChange{ID: 253, Time: h.start, By: "eva", Objects: []string{"group/compute"}},
+		Remedies: []api.Remedy{{Command: "luna undo 253", Effect: "restores the previous partition script"}},
+	}
+	for i := 181; i < 190; i++ {
+		failed.Nodes = append(failed.Nodes, nameOf(i))
+	}
+	stalled := api.Finding{
+		Rule: "no-loader", State: api.NodeStalled, Problem: "Nodes receive an address and request no boot loader", Cause: "A firewall blocks TFTP from rack6",
+		Since: h.start, Nodes: []string{nameOf(200), nameOf(201), nameOf(202), nameOf(203), nameOf(204), nameOf(205)},
+		Remedies: []api.Remedy{{Command: "luna doctor", Effect: "tests TFTP between the heads"}},
+	}
+	switch {
+	case names == nil:
+		return []api.Finding{failed, stalled}
+	case names[0] == failed.Nodes[0]:
+		return []api.Finding{failed}
+	}
+	return []api.Finding{}
+}
+
+func (h *fakeHead) Events(_ context.Context, q api.EventQuery) []api.Event {
+	return []api.Event{
+		{Time: h.start, Type: api.EventDHCP, Head: "h1", Node: q.Node, Firmware: "UEFI x86-64", File: "ipxe.efi", Address: netip.MustParseAddr("10.30.0.2")},
+		{Time: h.start.Add(time.Second), Type: api.EventFile, Head: "h2", Node: q.Node, File: "ipxe.efi", Sent: 1 << 20, Size: 1 << 20},
+	}
+}
+
+func (h *fakeHead) Machines(context.Context) []api.Machine {
+	return []api.Machine{{
+		MAC: "52:54:00:00:01:02", Vendor: "Supermicro", Network: "cluster", Address: netip.MustParseAddr("10.30.128.1"), Firmware: "UEFI x86-64",
+		First: h.start, Last: h.start, Similar: []string{nameOf(1)},
+	}}
+}
+
+func (h *fakeHead) Status(context.Context) (api.ClusterStatus, error) {
+	s := api.ClusterStatus{Asked: "h1", Leader: "h1", Voters: 3, Alive: 2, Quorum: 2, Warnings: []string{"h3: does not answer since 03:02:10"}}
+	for i, state := range []string{"alive", "alive", "failed"} {
+		s.Heads = append(s.Heads, api.Head{
+			Name: fmt.Sprintf("h%d", i+1), Address: netip.AddrFrom4([4]byte{10, 30, 255, byte(254 - i)}), State: state, Version: "2.1",
+			Networks: []string{}, Disks: []api.Disk{{Path: "/var/lib/luna", Used: 41}},
+		})
+	}
+	return s, nil
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/clustervision/luna/swarm"
+	"github.com/clustervision/luna/test/swarmbench/relay"
+)
+
+// program is the program of a head or node in this executable. The program runs until ctx ends. A node calls done when the
+// image is complete.
+type program func(ctx context.Context, image swarm.Descriptor, addr string, heads []string, done func()) error
+
+var programs = map[string]program{
+	"luna-head": lunaHead, "luna-node": lunaNode,
+	"relay-head": relay.Head, "relay-node": relay.Node,
+}
+
+// runProgram runs a program with the arguments DESCRIPTOR ADDRESS HEADS. See [method] for the files ready and done.
+func runProgram(name string, args []string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	text, err := os.ReadFile(args[0])
+	if err != nil {
+		return err
+	}
+	var image swarm.Descriptor
+	if err := json.Unmarshal(text, &image); err != nil {
+		return err
+	}
+	if strings.HasSuffix(name, "-node") {
+		if err := os.WriteFile("ready", nil, 0o644); err != nil {
+			return err
+		}
+		if _, err := bufio.NewReader(os.Stdin).ReadString('\n'); err != nil {
+			return err
+		}
+	}
+	return programs[name](ctx, image, args[1], strings.Split(args[2], ","), func() { _ = os.WriteFile("done", nil, 0o644) })
+}
+
+// openSwarm starts a swarm. The function end stops the swarm and waits until all resources are released.
+func openSwarm(addr string, peers int) (s *swarm.Swarm, end func(), err error) {
+	listen, err := netip.ParseAddr(addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err = swarm.New(swarm.Config{
+		Listen: listen, PortMin: 7052, PortMax: 7200, MaxPeers: peers, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = s.Run(ctx) // always returns nil
+	}()
+	return s, func() { cancel(); <-ended }, nil
+}
+
+// lunaHead serves the image as luna agent does: with package swarm, a tracker and HTTP.
+func lunaHead(ctx context.Context, image swarm.Descriptor, addr string, _ []string, _ func()) error {
+	s, end, err := openSwarm(addr, 64)
+	if err != nil {
+		return err
+	}
+	defer end()
+	if err := s.Seed(image, "image"); err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/announce", swarm.NewTracker(swarm.TrackerConfig{Swarm: s}))
+	mux.HandleFunc("/image", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "image") })
+	srv := &http.Server{Addr: net.JoinHostPort(addr, "7050"), Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
+	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// lunaNode downloads the image as luna-install does, and reads the image during the download.
+func lunaNode(ctx context.Context, image swarm.Descriptor, addr string, heads []string, done func()) error {
+	s, end, err := openSwarm(addr, 0)
+	if err != nil {
+		return err
+	}
+	defer end()
+	var src swarm.Source
+	for _, head := range heads {
+		src.Trackers = append(src.Trackers, "http://"+head+":7050/announce")
+		src.HTTP = append(src.HTTP, "http://"+head+":7050/image")
+	}
+	began := time.Now()
+	d, err := s.Fetch(ctx, image, "image", src)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	progress := func() { fmt.Fprintf(os.Stderr, "%5.1f s %+v\n", time.Since(began).Seconds(), d.Progress()) }
+	go func() {
+		for range time.Tick(time.Second) {
+			progress()
+		}
+	}()
+	r := d.Reader()
+	defer r.Close()
+	if _, err := io.Copy(io.Discard, r); err != nil {
+		return fmt.Errorf("read the image: %w", err)
+	}
+	if err := d.Wait(ctx); err != nil {
+		return err
+	}
+	done()
+	progress()
+	<-ctx.Done()
+	return nil
+}
