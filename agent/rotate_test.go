@@ -58,7 +58,7 @@ func forge(t *testing.T, s inventory.Secrets, name string, role pki.Role) stolen
 	return stolen{Name: name, Key: text, Certificate: cert, CA: s.CACert, GossipKey: s.GossipKey}
 }
 
-// useless fails the test if a head accepts anything of a stolen disk.
+// hasNoAccess fails the test if a head accepts anything of a stolen disk.
 func hasNoAccess(t *testing.T, h *agenttest.Head, disk inventory.Secrets, identities ...stolen) {
 	t.Helper()
 	for _, id := range append(identities, forge(t, disk, "h9", pki.Head), forge(t, disk, h.Name, pki.Head), forge(t, disk, "admin", pki.Admin)) {
@@ -243,5 +243,61 @@ func TestRotateGoesOn(t *testing.T) {
 	for _, h := range heads {
 		h.Do(t, network(int(h.Name[1])))
 		hasNoAccess(t, h, disk)
+	}
+}
+
+// TestRotateReplay: a head misses a rotation with many changes between the steps. After its start, the head applies the
+// second step while the cluster already refuses the old certificate. The head must not wait for long at this step.
+func TestRotateReplay(t *testing.T) {
+	t.Parallel()
+	heads := agenttest.Mesh(t, 3)
+	leader, others := leaderOf(t, heads)
+	away := others[0]
+	away.Stop(t)
+	_, err := leader.Client.Rotate(t.Context())
+	noError(t, err)
+	for s := secretsOf(t, leader); s.Rotating(); s = secretsOf(t, leader) {
+		leader.Do(t, kit.ChangeCluster{Comment: new(time.Now().String())})
+	}
+	away.Run(t)
+	agenttest.Eventually(t, timeout, "the head applies the second step", func() bool {
+		c, ok := away.View().Cluster()
+		return ok && c.Secrets.CACert == secretsOf(t, leader).CACert
+	})
+	agenttest.Eventually(t, 7*time.Second, "the head has a new certificate before a change times out", func() bool {
+		return steal(t, away).CA == secretsOf(t, leader).CACert
+	})
+	away.Do(t, network(1))
+}
+
+// TestRotateAfterCrash: a head crashes while it replaces its key, and the rotation ends without the head. The cluster
+// recognizes the head with either key.
+func TestRotateAfterCrash(t *testing.T) {
+	t.Parallel()
+	for name, written := range map[string]bool{"before the key is on the disk": false, "after the key is on the disk": true} {
+		t.Run(name, func(t *testing.T) {
+			heads := agenttest.Mesh(t, 3)
+			leader, others := leaderOf(t, heads)
+			crashed := others[0]
+			crashed.Stop(t)
+			h, _ := leader.View().Head(crashed.Name)
+			update := inventory.UpdateHead{
+				Name: h.Name, Address: h.Address, APIPort: h.APIPort, RaftPort: h.RaftPort, GossipPort: h.GossipPort,
+				Key: h.Key, NextKey: "not on the disk",
+			}
+			if written {
+				update.Key, update.NextKey = update.NextKey, update.Key
+			}
+			leader.Do(t, update)
+			_, err := leader.Client.Rotate(t.Context())
+			noError(t, err)
+			rotated(t, leader)
+			crashed.Run(t)
+			agenttest.Eventually(t, timeout, "the cluster records the new key", func() bool {
+				now, _ := leader.View().Head(crashed.Name)
+				return now.OldKey == h.Key && now.NextKey == "" && now.Key == crashed.Mesh().Keys.Trust().Key
+			})
+			crashed.Do(t, network(1))
+		})
 	}
 }

@@ -106,8 +106,11 @@ func updateHead(tx *inventory.Tx, c inventory.UpdateHead) error {
 	h := *old // keeps the settings of administrators, such as the weight
 	h.Address, h.Addresses, h.Version = c.Address, c.Addresses, c.Version
 	h.APIPort, h.RaftPort, h.GossipPort, h.HTTPPort = c.APIPort, c.RaftPort, c.GossipPort, c.HTTPPort
-	if c.Key != "" && c.Key != h.Key {
-		h.Key, h.OldKey = c.Key, h.Key
+	if c.Key != "" {
+		if c.Key != h.Key {
+			h.OldKey = h.Key
+		}
+		h.Key, h.NextKey = c.Key, c.NextKey
 	}
 	tx.Put(&h)
 	updateNameServers(tx)

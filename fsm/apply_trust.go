@@ -18,7 +18,7 @@ func revokeKeys(tx *inventory.Tx, h *inventory.Head, except string) {
 	c := *old
 	t := &c.Secrets.Trust
 	t.Revoked = slices.Clone(t.Revoked)
-	for _, key := range []string{h.Key, h.OldKey} {
+	for _, key := range h.Keys() {
 		if key != "" && key != except && !t.Revokes(key) {
 			t.Revoked = append(t.Revoked, inventory.RevokedKey{Head: h.Name, Key: key, Step: t.Step})
 		}

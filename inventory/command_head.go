@@ -41,7 +41,8 @@ type UpdateHead struct {
 	GossipPort int            `json:"gossip_port"`
 	HTTPPort   int            `json:"http_port"`
 	Version    string         `json:"version"`
-	Key        string         `json:"key,omitempty"` // hash of a new public key; "" keeps the recorded key
+	Key        string         `json:"key,omitempty"`      // hash of the public key in use; "" keeps the recorded keys
+	NextKey    string         `json:"next_key,omitempty"` // see Head.NextKey
 }
 
 func (c UpdateHead) Validate() error {

@@ -530,9 +530,14 @@ type Head struct {
 	Witness bool `json:"witness,omitempty"` // the head votes, but stores no images and serves no nodes
 	Weight  int  `json:"weight,omitempty"`  // share of the duties; 0 means 1
 
-	// OldKey is the key before the last rotation. Removing the head revokes both keys.
+	// OldKey is the key before the last rotation.
 	OldKey string `json:"old_key,omitempty"`
+	// NextKey is set while the head replaces its key. After a crash at this time, the head has either Key or NextKey.
+	NextKey string `json:"next_key,omitempty"`
 }
+
+// Keys returns all recorded keys of the head. A key that is not set is "".
+func (h *Head) Keys() []string { return []string{h.Key, h.OldKey, h.NextKey} }
 
 // AddressIn returns the address of the head in the network p.
 func (h *Head) AddressIn(p netip.Prefix) (netip.Addr, bool) {

@@ -51,8 +51,10 @@ func (r *rotation) run(ctx context.Context) error {
 		}
 		lastStep := s.Trust.Next == nil && s.Trust.Previous == nil
 		waits := lastStep && len(booting) > 0 && time.Since(since) < bootKeyTimeout
-		if !waits && len(r.mesh.HeadsBehind(ctx, &s.Trust)) == 0 {
-			r.next(ctx, s.Trust.Step)
+		if !waits {
+			if behind, _ := r.mesh.HeadsBehind(ctx, &s.Trust); len(behind) == 0 {
+				r.next(ctx, s.Trust.Step)
+			}
 		}
 		if !mesh.Sleep(ctx, rotationInterval) {
 			return nil

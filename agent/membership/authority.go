@@ -244,7 +244,8 @@ func (a *Authority) Rotation(ctx context.Context) (api.Rotation, error) {
 		return api.Rotation{}, inventory.NotFound("cluster", "general")
 	}
 	s := &c.Secrets
-	r := api.Rotation{Ended: s.Trust.Ended, Heads: a.mesh.HeadsBehind(ctx, &s.Trust), Nodes: []string{}, Away: []string{}}
+	r := api.Rotation{Ended: s.Trust.Ended, Nodes: []string{}}
+	r.Heads, r.Away = a.mesh.HeadsBehind(ctx, &s.Trust)
 	switch {
 	case s.Trust.Next != nil:
 		r.Step = 1
@@ -254,12 +255,6 @@ func (a *Authority) Rotation(ctx context.Context) (api.Rotation, error) {
 		r.Step, r.Nodes = 3, a.status.Booting(ctx)
 	default:
 		r.Step, r.Done = 4, len(r.Heads) == 0
-	}
-	alive := a.mesh.Alive()
-	for h := range inv.Heads() {
-		if !alive[h.Name] {
-			r.Away = append(r.Away, h.Name)
-		}
 	}
 	return r, nil
 }

@@ -74,11 +74,12 @@ func (a *access) voteNeeded(name string) bool {
 	return len(voters) == 2 && slices.Contains(voters, name)
 }
 
-// knowsKey reports whether a certificate has the recorded key of the named head.
+// knowsKey reports whether a certificate has the current or the next key of the named head. The old key does not
+// count, because the old key may be stolen.
 func (a *access) knowsKey(c *x509.Certificate) bool {
 	h, ok := a.view().Head(c.Subject.CommonName)
 	key, err := pki.KeyFingerprint(c.PublicKey)
-	return ok && err == nil && h.Key == key
+	return ok && err == nil && (key == h.Key || key == h.NextKey)
 }
 
 // forged reports whether a certificate has a key different from the recorded key of the named head. Every head
@@ -91,7 +92,7 @@ func (a *access) forged(c *x509.Certificate) bool {
 	}
 	h, ok := inv.Head(c.Subject.CommonName)
 	key, err := pki.KeyFingerprint(c.PublicKey)
-	return !ok || err != nil || key != h.Key && key != h.OldKey
+	return !ok || err != nil || !slices.Contains(h.Keys(), key)
 }
 
 // wasRemoved reports whether a head was removed and has not joined again.

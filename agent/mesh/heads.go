@@ -118,16 +118,19 @@ func Connected(head string, answers map[string]api.HeadStatus) bool {
 	return answered && s.CutOff == 0
 }
 
-// HeadsBehind returns the live heads and have not completed the present step of a key rotation.
-func (m *Mesh) HeadsBehind(ctx context.Context, keys *inventory.Trust) []string {
+// HeadsBehind returns the live heads that have not completed the current step of a key rotation, and the unreachable heads.
+func (m *Mesh) HeadsBehind(ctx context.Context, keys *inventory.Trust) (behind, unreachable []string) {
 	alive, answers := m.Alive(), m.AskAll(ctx)
-	behind := []string{}
+	behind, unreachable = []string{}, []string{}
 	for h := range m.View().Heads() {
-		if s, ok := answers[h.Name]; alive[h.Name] && (!ok || s.KeyStep < keys.Step) {
+		switch s, ok := answers[h.Name]; {
+		case !alive[h.Name]:
+			unreachable = append(unreachable, h.Name)
+		case !ok || s.KeyStep < keys.Step || h.NextKey != "":
 			behind = append(behind, h.Name)
 		}
 	}
-	return behind
+	return behind, unreachable
 }
 
 // askExcluded asks the remote heads whether the cluster has removed the local head, and whether the keys were

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -66,7 +67,8 @@ func (k *Keys) follow(ctx context.Context) error {
 		return nil
 	}
 	id, t := k.File.Get(), k.Trust()
-	if c.Secrets.CACert != id.CA && t.Key != self.Key && t.Key != self.OldKey {
+	known := slices.Contains(self.Keys(), t.Key)
+	if c.Secrets.CACert != id.CA && !known {
 		return nil // the local head has just joined, and applies changes that are older
 	}
 	keys := &c.Secrets
@@ -85,6 +87,9 @@ func (k *Keys) follow(ctx context.Context) error {
 		}
 		k.mesh.Log.Info("certificate renewed")
 	case t.Step == keys.Trust.Step:
+		if known && t.Key != self.Key {
+			return k.record(ctx, "") // completes replace
+		}
 		return nil
 	}
 	id = k.File.Get()
@@ -96,7 +101,7 @@ func (k *Keys) follow(ctx context.Context) error {
 }
 
 // replace makes a new private key with a certificate of the present authority. The cluster records the new key
-// before the first use. A removal of the local head then revokes both keys.
+// as NextKey before the key is on the disk. So the cluster recognizes the local head after a crash at any time.
 func (k *Keys) replace(ctx context.Context, id identity.Identity, current *inventory.Keys, keys *inventory.Secrets) error {
 	if p := keys.Trust.Previous; p == nil || p.CACert != id.CA {
 		// The local head was off during the rotation, and no head accepts its certificate. A temporary
@@ -138,10 +143,12 @@ func (k *Keys) replace(ctx context.Context, id identity.Identity, current *inven
 	return err
 }
 
-// record stores the fingerprint of the local head's key in the inventory.
-func (k *Keys) record(ctx context.Context, key string) error {
+// record stores the fingerprints of the key in use and of the next key in the inventory.
+func (k *Keys) record(ctx context.Context, next string) error {
+	ctx, cancel := context.WithTimeout(ctx, recordKeyTimeout)
+	defer cancel()
 	c := k.mesh.update()
-	c.Key = key
+	c.Key, c.NextKey = k.Trust().Key, next
 	if err := k.mesh.Do(ctx, k.mesh.Self(), c); err != nil {
 		return fmt.Errorf("the other heads do not know the new key of this head yet: %w", err)
 	}

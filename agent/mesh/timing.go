@@ -31,6 +31,9 @@ const (
 	readTimeout = contactTimeout + time.Second
 	// writeTimeout bounds the wait of a change for a leader.
 	writeTimeout = 4 * contactTimeout
+	// recordKeyTimeout bounds an attempt to record a new key. A head that catches up can be at an earlier step of a rotation,
+	// with a certificate that the leader refuses. The retry at the current step must succeed before waiting changes fail.
+	recordKeyTimeout = writeTimeout / 4
 
 	// StatusTimeout bounds a request for the status of a head.
 	StatusTimeout = 2 * time.Second
