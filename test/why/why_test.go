@@ -35,12 +35,13 @@ type fault struct {
 	rule    string                                                 // expected in the findings for the node
 	command string                                                 // changes the node before the boot
 	group   string                                                 // compute by default
+	typo    byte                                                   // bits that are wrong in the last byte of the MAC address in the inventory
 	rate    int                                                    // of the network card in Mbit/s
 	run     func(*cluster, context.Context, *testing.T, *lab.Node) // boots the node
 }
 
 var faults = []fault{
-	{name: "wrongmac", rule: "wrong-mac", run: (*cluster).bootWithOtherMAC},
+	{name: "wrongmac", rule: "wrong-mac", typo: 1, run: (*cluster).boot},
 	{name: "foreign", rule: "foreign-dhcp", run: (*cluster).acceptForeignServer},
 	{name: "unpacked", rule: "image-not-packed", group: "unpacked", run: (*cluster).boot},
 	{name: "nodisk", rule: "disk-missing", group: "nodisk", run: (*cluster).install},
@@ -68,9 +69,15 @@ func TestWhy(t *testing.T) {
 	for _, f := range faults {
 		n, err := c.Lab.Node(ctx, lab.NodeConfig{Name: f.name, RateMbit: f.rate})
 		must(t, err)
-		c.luna(t, "node set "+f.name+" mac="+n.MAC().String())
+		mac := slices.Clone(n.MAC())
+		mac[5] ^= f.typo
+		c.luna(t, "node set "+f.name+" mac="+mac.String())
 		if f.command != "" {
 			c.luna(t, f.command)
+		}
+		for _, h := range c.Heads { // a read waits until the head has the change, but a DHCP request does not wait
+			_, err := h.Luna(ctx, "node", "get", f.name, "mac")
+			must(t, err)
 		}
 		nodes.Go(func() { f.run(c, booting, t, n) })
 	}
@@ -240,14 +247,6 @@ func (c *cluster) installRepeatedly(ctx context.Context, t *testing.T, n *lab.No
 	for ctx.Err() == nil {
 		c.install(ctx, t, n)
 	}
-}
-
-// bootWithOtherMAC changes a digit of the MAC address in the inventory.
-func (c *cluster) bootWithOtherMAC(ctx context.Context, t *testing.T, n *lab.Node) {
-	wrong := slices.Clone(n.MAC())
-	wrong[5] ^= 1
-	c.luna(t, "node set "+n.Name()+" mac="+wrong.String())
-	c.boot(ctx, t, n)
 }
 
 // acceptForeignServer sends the request of a machine that has accepted the offer of a foreign DHCP server.
