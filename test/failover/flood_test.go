@@ -145,7 +145,7 @@ func (m *mesh) memory(t *testing.T) (stop func() map[string][]int64) {
 	all := map[string][]int64{}
 	read := func() (err error) {
 		for _, h := range m.Heads {
-			rss, e := resident(h.Agent.Pid())
+			rss, _, e := resident(h.Agent.Pid())
 			all[h.Name] = append(all[h.Name], rss)
 			err = errors.Join(err, e)
 		}
@@ -178,18 +178,16 @@ func (m *mesh) memory(t *testing.T) (stop func() map[string][]int64) {
 	}
 }
 
-// resident returns the resident memory of a process in bytes.
-func resident(pid int) (int64, error) {
+// resident returns the resident memory of a process in bytes, and the part for pages of files.
+func resident(pid int) (total, files int64, err error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	fields := strings.Fields(string(text))
-	if len(fields) < 2 {
-		return 0, fmt.Errorf("statm of %d: %q", pid, text)
-	}
-	pages, err := strconv.ParseInt(fields[1], 10, 64)
-	return pages * int64(os.Getpagesize()), err
+	var virtual int64
+	_, err = fmt.Sscan(string(text), &virtual, &total, &files)
+	page := int64(os.Getpagesize())
+	return total * page, files * page, err
 }
 
 // flood sends random data from a host to a head. The flood runs in a separate process to keep the

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -13,11 +15,14 @@ import (
 )
 
 // Limits for a head of an idle cluster. The target is 1 % of a core and 40 MiB. On a virtual machine with two cores, the
-// leader uses 1.6 % and a follower 1.0 %. Other tests run at the same time, and increase the cost of each wake-up. The memory
-// contains about 29 MiB of the program file, which the kernel can drop at any time.
+// leader uses 1.3 % and a follower 0.9 %. Other tests run at the same time, and increase the cost of each wake-up.
+//
+// The resident memory is 46 to 48 MiB: 14 MiB of private memory, and pages of the program file. The number of these pages
+// depends on the page cache, so the private memory and the size of the file have separate limits.
 const (
-	idleCPU    = 3.5      // percent of a core
-	idleMemory = 48 << 20 // bytes
+	idleCPU     = 3.5      // percent of a core
+	idleMemory  = 18 << 20 // bytes of private memory
+	programSize = 39 << 20 // bytes
 )
 
 // Limits for the additional load of a head in a cluster with many switches.
@@ -36,18 +41,24 @@ func TestIdle(t *testing.T) {
 			t.Errorf("%s uses %.2f %% of a core, want at most %.2f", h.Name, u.cpu, idleCPU)
 		}
 		if u.memory > idleMemory {
-			t.Errorf("%s uses %d MiB, want at most %d", h.Name, u.memory>>20, idleMemory>>20)
+			t.Errorf("%s uses %d MiB of private memory, want at most %d", h.Name, u.memory>>20, idleMemory>>20)
 		}
+	}
+	program, err := os.Stat(filepath.Join(m.Bin, "luna"))
+	must(t, err)
+	if program.Size() > programSize {
+		t.Errorf("the program has %d MiB, want at most %d", program.Size()>>20, programSize>>20)
 	}
 	if full, _ := soak(); full {
 		t.Run("Polling", func(t *testing.T) { testPolling(t, m, idle) })
 	}
 }
 
-// usage is the CPU time of a process in percent of a core, and the resident memory in bytes.
+// usage is the CPU time of a process in percent of a core, and the memory in bytes.
 type usage struct {
-	cpu    float64
-	memory int64
+	cpu      float64
+	memory   int64 // private
+	resident int64 // with the pages of files
 }
 
 // measureUsage measures each head in three intervals. The lowest CPU time counts, because other processes only increase the CPU
@@ -67,17 +78,17 @@ func (m *mesh) measureUsage(t *testing.T, interval time.Duration) map[*site.Head
 		for _, h := range m.Heads {
 			cpu, err := cpuTime(h.Agent.Pid())
 			must(t, err)
-			memory, err := resident(h.Agent.Pid())
+			total, files, err := resident(h.Agent.Pid())
 			must(t, err)
 			used := 100 * float64(cpu-before[h]) / float64(time.Since(begin))
 			if i > 0 {
 				used = min(used, all[h].cpu)
 			}
-			all[h] = usage{used, memory}
+			all[h] = usage{used, total - files, total}
 		}
 	}
 	for _, h := range m.Heads {
-		t.Logf("%s uses %.2f %% of a core and %d MiB", h.Name, all[h].cpu, all[h].memory>>20)
+		t.Logf("%s uses %.2f %% of a core and %d MiB, of which %d MiB are private", h.Name, all[h].cpu, all[h].resident>>20, all[h].memory>>20)
 	}
 	return all
 }
@@ -122,7 +133,7 @@ func testPolling(t *testing.T, m *mesh, idle map[*site.Head]usage) {
 	}))
 	t.Logf("all tables are read after %.1f s", time.Since(added).Seconds())
 	for h, u := range m.measureUsage(t, time.Minute) {
-		cpu, memory := u.cpu-idle[h].cpu, u.memory-idle[h].memory
+		cpu, memory := u.cpu-idle[h].cpu, u.resident-idle[h].resident
 		t.Logf("%s: polling uses %.2f %% of a core and %d MiB", h.Name, cpu, memory>>20)
 		if cpu > pollingCPU || memory > pollingMemory {
 			t.Errorf("%s: want at most %.2f %% and %d MiB", h.Name, pollingCPU, pollingMemory>>20)
