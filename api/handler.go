@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -226,8 +227,7 @@ func (s *server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Req
 
 // isDry reports whether the request is a dry run.
 func isDry(r *http.Request) bool {
-	dry := r.URL.Query().Get(dryRun)
-	return dry != "" && dry != "false"
+	return slices.ContainsFunc(r.URL.Query()[dryRun], func(value string) bool { return value != "false" })
 }
 
 const (
@@ -294,14 +294,37 @@ func on[I, O any](s *server, min Role, method, path, summary string, do func(ctx
 	}
 	op.Description = "Role: " + min.String()
 	_, op.SkipValidateBody = reflect.TypeFor[I]().FieldByName("RawBody") // the library validates raw JSON as a string
+	if method != http.MethodGet {
+		op.Middlewares = append(op.Middlewares, func(ctx huma.Context, next func(huma.Context)) {
+			if r, w := humago.Unwrap(ctx); !refuseUnknownParameters(w, r, ctx.Operation()) {
+				next(ctx)
+			}
+		})
+	}
 	s.mux.permit(method, path, summary, min)
 	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
 		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry && !writes && method != http.MethodGet {
-			return nil, refuse(inventory.Errorf(inventory.KindInvalid, "", "", "this cannot be tried dry: nothing was done"))
+			return nil, refuse(inventory.Errorf(inventory.KindInvalid, "", "", "this operation has no dry run: nothing was changed"))
 		}
 		out, err := do(ctx, in)
 		return out, refuse(err)
 	})
+}
+
+// refuseUnknownParameters refuses a request with a query parameter that the operation does not have. Otherwise a misspelt
+// dry_run would make the change.
+func refuseUnknownParameters(w http.ResponseWriter, r *http.Request, op *huma.Operation) (refused bool) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	for name := range query {
+		known := func(p *huma.Param) bool { return p.In == "query" && p.Name == name }
+		if name != dryRun && !slices.ContainsFunc(op.Parameters, known) {
+			err = fmt.Errorf("unknown query parameter %q", name)
+		}
+	}
+	if err != nil {
+		writeError(w, inventory.Errorf(inventory.KindInvalid, "", "", "%v: nothing was changed. /v1/openapi.yaml lists the parameters", err))
+	}
+	return err != nil
 }
 
 const (

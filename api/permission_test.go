@@ -357,3 +357,19 @@ luna use these operations. [operating.md](operating.md#credentials-and-certifica
 		t.Errorf("%s is not what heads do: make generate\n%s", file, diff)
 	}
 }
+
+// TestMisspeltDryRun verifies that a request with an incorrect dry_run changes nothing.
+func TestMisspeltDryRun(t *testing.T) {
+	h := newFullHead(t)
+	for query, want := range map[string]int{
+		"dryrun=true": http.StatusBadRequest, "dry-run=true": http.StatusBadRequest, "dry_run=true;": http.StatusBadRequest,
+		"dry_run": http.StatusOK, "dry_run=false&dry_run=true": http.StatusOK, "dry_run=true": http.StatusOK,
+	} {
+		if status, answer, _ := h.ask(RoleAdmin, http.MethodDelete, "/v1/nodes/node001?"+query, ""); status != want {
+			t.Errorf("%s: status %d, want %d: %s", query, status, want, answer)
+		}
+		if _, ok := h.View().Node("node001"); !ok {
+			t.Fatalf("%s: the node is deleted", query)
+		}
+	}
+}

@@ -88,7 +88,7 @@ func job[R any](s *server, min Role, path, summary string, do func(context.Conte
 	s.api.OpenAPI().AddOperation(&op)
 	s.mux.permit("POST", path, summary, min)
 	s.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
-		if refuseDry(w, r) {
+		if refuseUnknownParameters(w, r, &op) || refuseDry(w, r) {
 			return
 		}
 		var request R
@@ -124,7 +124,7 @@ func job[R any](s *server, min Role, path, summary string, do func(context.Conte
 func refuseDry(w http.ResponseWriter, r *http.Request) bool {
 	dry, _ := r.Context().Value(dryRunKey{}).(bool)
 	if dry {
-		writeError(w, inventory.Errorf(inventory.KindInvalid, "", "", "this cannot be tried dry: nothing was done"))
+		writeError(w, inventory.Errorf(inventory.KindInvalid, "", "", "this operation has no dry run: nothing was changed"))
 	}
 	return dry
 }

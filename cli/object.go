@@ -134,7 +134,7 @@ func nonNil[T any](list []T) []T {
 func noDryRun(fn func(ctx context.Context, s *session) error) func(ctx context.Context, s *session) error {
 	return func(ctx context.Context, s *session) error {
 		if s.DryRun {
-			return inventory.Errorf(inventory.KindInvalid, "", "", "this cannot be tried dry: nothing was done")
+			return inventory.Errorf(inventory.KindInvalid, "", "", "this operation has no dry run: nothing was changed")
 		}
 		return fn(ctx, s)
 	}
