@@ -105,7 +105,7 @@ func (s *server) events() {
 		}
 		if follow, _ := strconv.ParseBool(r.URL.Query().Get("follow")); follow {
 			defer s.followers.Add(-1)
-			if s.followers.Add(1) > maxFollowers {
+			if s.followers.Add(1) > maxFollowers && caller(r.Context()).Role < RoleAdmin { // readers cannot lock out administrators
 				writeError(w, inventory.Errorf(inventory.KindRefused, "", "", "%d clients already follow the events on this head: use a different head", maxFollowers))
 				return
 			}

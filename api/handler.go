@@ -137,7 +137,7 @@ func (s *server) whileAllowed(ctx context.Context, r *http.Request, min Role, en
 }
 
 // roleInterval is the time between two checks of the role during a long request.
-const roleInterval = 10 * time.Second
+const roleInterval = time.Second
 
 func newServer(b Backend, version string) (*server, *routes) {
 	setErrorFormat()
