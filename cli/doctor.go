@@ -21,6 +21,7 @@ and the commands against them. It needs the role operator, and takes a few secon
 
 Each live head tests each network of the inventory in which the head has an address:
   foreign DHCP servers  answers to a DHCP request of a firmware
+  DHCP                  arrival of these requests at the other heads
   TFTP, HTTP            downloads from each other head, like a node
   MTU                   packets with the full MTU to each other head
   spanning tree         switch ports that drop the packets of a node after link up

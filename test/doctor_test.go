@@ -56,7 +56,7 @@ func TestDoctor(t *testing.T) {
 
 	const wrongMTU = "the MTU is not the same everywhere in network cluster"
 	healthy := diagnose(ctx, t, s.Heads[0], 0)
-	wanted := []string{"answers of the heads", "foreign DHCP servers", "TFTP between heads", "HTTP between heads", "MTU", "clocks"}
+	wanted := []string{"answers of the heads", "foreign DHCP servers", "DHCP between heads", "TFTP between heads", "HTTP between heads", "MTU", "clocks"}
 	if !slices.Equal(healthy.Passed, wanted) || len(healthy.Unknown) != 1 || !strings.Contains(healthy.Unknown[0], "a node waits 4 s after link up") {
 		t.Errorf("without faults: %+v", healthy)
 	}
@@ -83,7 +83,12 @@ func TestDoctor(t *testing.T) {
 	}
 
 	runOn(ctx, t, h2.Host, "ip link set eth0 mtu 1400")
-	finds(t, diagnose(ctx, t, h2, 1), wrongMTU, "head h2: the MTU of eth0 is 1400, but 1500 on head h1")
+	runOn(ctx, t, h2.Host, "ip link add sink type veth peer name sink2") // stays down, and drops the packets
+	runOn(ctx, t, h2.Host, "tc qdisc add dev eth0 ingress")
+	runOn(ctx, t, h2.Host, "tc filter add dev eth0 ingress protocol ip u32 match ip dport 67 0xffff action mirred egress redirect dev sink")
+	r = diagnose(ctx, t, h2, 1)
+	finds(t, r, "head h2 receives no DHCP requests in network cluster", "head h2: the test requests of the other heads do not arrive at eth0")
+	finds(t, r, wrongMTU, "head h2: the MTU of eth0 is 1400, but 1500 on head h1")
 	t.Log("\n" + doctor(ctx, t, h2, 1))
 }
 

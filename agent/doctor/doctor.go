@@ -1,4 +1,4 @@
-// Package doctor checks the networks between the heads and the nodes: foreign DHCP servers, TFTP, HTTP, the MTU, the delay of the
+// Package doctor checks the networks between the heads and the nodes: foreign DHCP servers, DHCP, TFTP, HTTP, the MTU, the delay of the
 // spanning tree, and the clocks of the heads. The asked head requests the tests of all live heads, and explains the results.
 package doctor
 
@@ -27,6 +27,7 @@ type Doctor struct {
 // Sources are the parts of the agent that observe machines and switches.
 type Sources interface {
 	Events(ctx context.Context, q api.EventQuery) []api.Event
+	LastProbe(device string) time.Time
 	MACs(ctx context.Context) ([]api.PortMAC, error)
 }
 

@@ -16,6 +16,7 @@ const noPartner = "the check needs two heads with addresses in the same network"
 var checks = []struct{ test, title, missing string }{
 	{testHeads, "answers of the heads", ""},
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: luna cluster makedhcp"},
+	{testRequests, "DHCP between heads", noPartner},
 	{testTFTP, "TFTP between heads", noPartner},
 	{testHTTP, "HTTP between heads", noPartner},
 	{testMTU, "MTU", noPartner},
@@ -77,7 +78,6 @@ func describe(r result) api.Finding {
 	finding := func(problem, cause string, remedies ...api.Remedy) api.Finding {
 		return api.Finding{Problem: problem, Cause: cause, Remedies: remedies}
 	}
-	show := api.Remedy{Command: "luna head show " + r.To, Effect: "show the problems of the head"}
 	switch r.Test {
 	case testHeads:
 		return finding(fmt.Sprintf("head %s has made no tests", r.Head), "the head is off, or has a problem",
@@ -87,20 +87,23 @@ func describe(r result) api.Finding {
 			"the address of the server belongs to no head. Machines that accept its offers do not boot from the heads",
 			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch port of the server, and stop the server"},
 			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes dhcp_range=", Effect: "only if the server must run: answer only nodes, and configure the server to ignore the nodes"})
+	case testRequests:
+		return finding(fmt.Sprintf("head %s receives no DHCP requests in network %s", r.Head, r.Network),
+			"a firewall or DHCP snooping on a switch blocks UDP port 67, or the head cannot open the port",
+			openPorts(r.Head), showHead(r.Head))
 	case testTFTP, testHTTP:
 		problem := fmt.Sprintf("%s to head %s fails in network %s", strings.ToUpper(r.Test), r.To, r.Network)
 		if r.Answered {
-			return finding(problem, "the head answers, but cannot serve nodes", show)
+			return finding(problem, "the head answers, but cannot serve nodes", showHead(r.To))
 		}
 		blocked := fmt.Sprintf("TCP port %d", r.Port)
 		if r.Test == testTFTP {
 			blocked = fmt.Sprintf("UDP port %d, or the answers from UDP ports above 1023", r.Port)
 		}
-		return finding(problem, fmt.Sprintf("a firewall on head %s or between the heads blocks %s", r.To, blocked),
-			api.Remedy{Command: "firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", Effect: "open the ports for nodes, on head " + r.To}, show)
+		return finding(problem, fmt.Sprintf("a firewall on head %s or between the heads blocks %s", r.To, blocked), openPorts(r.To), showHead(r.To))
 	case testMTU:
 		return finding("the MTU is not the same everywhere in network "+r.Network, "an interface or a switch with a smaller MTU drops large packets",
-			api.Remedy{Command: "ip link set dev " + r.Device + " mtu 1500", Effect: "on each machine of the network; or set a larger MTU on all machines and switches"})
+			api.Remedy{Command: fmt.Sprintf("ip link set dev %s mtu %d", r.Device, cmp.Or(r.NodeMTU, 1500)), Effect: "on each head with a different MTU. All switch ports need at least this MTU"})
 	case testSTP:
 		return finding("the switch ports are no edge ports of the spanning tree",
 			fmt.Sprintf("the switch drops all packets of such a port for %.0f s after link up, so the first DHCP requests of the firmware are lost", r.wait()),
@@ -111,11 +114,20 @@ func describe(r result) api.Finding {
 		api.Remedy{Command: "chronyc makestep", Effect: "correct the clock at once"})
 }
 
+func showHead(head string) api.Remedy {
+	return api.Remedy{Command: "luna head show " + head, Effect: "show the problems of the head"}
+}
+
+func openPorts(head string) api.Remedy {
+	return api.Remedy{Command: "firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", Effect: "open the ports for nodes, on head " + head}
+}
+
 // wait returns the time in seconds after link up in which a switch with the spanning tree protocol drops packets: the forward delay
 // in each of the states listening and learning.
 func (r result) wait() float64 { return 2 * r.Delay.Seconds() }
 
-// differentMTU returns a problem for each interface whose MTU differs from the MTU of the first head in the network.
+// differentMTU returns a problem for each interface whose MTU differs from the setting of the network. Without the setting,
+// the MTU of the first head in the network counts.
 func differentMTU(all []result) (list []result) {
 	first := map[string]result{}
 	for _, r := range all {
@@ -123,9 +135,13 @@ func differentMTU(all []result) (list []result) {
 			continue
 		}
 		f, ok := first[r.Network]
-		if !ok {
+		switch {
+		case r.NodeMTU != 0 && r.MTU != r.NodeMTU:
+			r.Test, r.Problem = testMTU, fmt.Sprintf("the MTU of %s is %d, but the nodes get mtu=%d from the network", r.Device, r.MTU, r.NodeMTU)
+			list = append(list, r)
+		case !ok:
 			first[r.Network] = r
-		} else if r.MTU != f.MTU {
+		case r.MTU != f.MTU:
 			r.Test, r.Problem = testMTU, fmt.Sprintf("the MTU of %s is %d, but %d on head %s", r.Device, r.MTU, f.MTU, f.Head)
 			list = append(list, r)
 		}

@@ -35,6 +35,7 @@ func healthy() (all []result) {
 			if r.To = to; to != h {
 				r.Addr = address
 				r.Port = 69
+				add(testRequests)
 				add(testTFTP)
 				r.Port = 7050
 				add(testHTTP)
@@ -73,6 +74,7 @@ func TestExplain(t *testing.T) {
 		"a single head": {
 			all: []result{{Test: testHeads, Head: "h1"}, {Test: testDHCP, Head: "h1", Network: "cluster"}, {Test: testInterface, Head: "h1", Network: "cluster", MTU: 1500}, {Test: testSTP, Head: "h1", Network: "cluster"}},
 			want: []string{
+				"no result: DHCP between heads: " + noPartner,
 				"no result: TFTP between heads: " + noPartner, "no result: HTTP between heads: " + noPartner, "no result: MTU: " + noPartner, "no result: clocks: the check needs two heads that answer",
 			},
 		},
@@ -122,6 +124,13 @@ func TestExplain(t *testing.T) {
 			want: []string{
 				"the MTU is not the same everywhere in network cluster; an interface or a switch with a smaller MTU drops large packets; " +
 					"head h2: the MTU of eth0 is 9000, but 1500 on head h1; ip link set dev eth0 mtu 1500",
+			},
+		},
+		"a different MTU for the nodes": {
+			all: change(testInterface, func(r *result) { r.MTU, r.NodeMTU = map[string]int{"h1": 1500, "h2": 9000, "h3": 9000}[r.Head], 9000 }),
+			want: []string{
+				"the MTU is not the same everywhere in network cluster; an interface or a switch with a smaller MTU drops large packets; " +
+					"head h1: the MTU of eth0 is 1500, but the nodes get mtu=9000 from the network; ip link set dev eth0 mtu 9000",
 			},
 		},
 		"spanning tree without edge ports": {

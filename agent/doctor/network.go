@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/dhcp"
@@ -26,6 +27,8 @@ const (
 	// listenTime is the time for answers of DHCP servers, and for packets of the spanning tree. dnsmasq pings an address for
 	// three seconds before the offer. A switch sends a BPDU every two seconds.
 	listenTime = 5 * time.Second
+	// startDelay is the longest time between the starts of the tests on two heads.
+	startDelay = 3 * time.Second
 	// fileTimeout bounds a download.
 	fileTimeout = 5 * time.Second
 	// foreignPeriod is the age of accepted offers of a foreign DHCP server that are reported.
@@ -34,13 +37,14 @@ const (
 
 // Names of the tests.
 const (
-	testHeads  = "heads"
-	testDHCP   = "dhcp"
-	testTFTP   = "tftp"
-	testHTTP   = "http"
-	testMTU    = "mtu"
-	testSTP    = "stp"
-	testClocks = "clocks"
+	testHeads    = "heads"
+	testDHCP     = "dhcp"
+	testRequests = "dhcp-requests"
+	testTFTP     = "tftp"
+	testHTTP     = "http"
+	testMTU      = "mtu"
+	testSTP      = "stp"
+	testClocks   = "clocks"
 
 	testInterface = "interface" // has no problem of its own: see differentMTU
 )
@@ -48,10 +52,11 @@ const (
 // result is the result of a test.
 type result struct {
 	Test    string `json:"test"`
-	Head    string `json:"head"`              // head that made the test
-	Network string `json:"network,omitempty"` // tested network
-	Device  string `json:"device,omitempty"`  // network interface of Head
-	MTU     int    `json:"mtu,omitempty"`     // of Device
+	Head    string `json:"head"`               // head that made the test
+	Network string `json:"network,omitempty"`  // tested network
+	Device  string `json:"device,omitempty"`   // network interface of Head
+	MTU     int    `json:"mtu,omitempty"`      // of Device
+	NodeMTU int    `json:"node_mtu,omitempty"` // setting mtu of Network; 0: not set
 
 	To   string     `json:"to,omitempty"`  // tested head
 	Addr netip.Addr `json:"addr,omitzero"` // of the tested head, or of a foreign DHCP server
@@ -103,7 +108,11 @@ func (d *Doctor) test(ctx context.Context) []result {
 			continue
 		}
 		r := result{Head: m.Name, Network: n.Name, Device: device.Name, MTU: device.MTU}
-		all.add(result{Test: testInterface, Head: r.Head, Network: r.Network, Device: r.Device, MTU: r.MTU})
+		if n.MTU != nil {
+			r.NodeMTU = *n.MTU
+		}
+		r.Test = testInterface
+		all.add(r)
 		run(r, testSTP, func(r *result) error { return forwardDelay(&device, r) })
 		servesDHCP := n.ServesDHCP() && m.Config.DHCPPort >= 0
 		if servesDHCP {
@@ -126,6 +135,9 @@ func (d *Doctor) test(ctx context.Context) []result {
 			}
 			r.To, r.Addr, r.Port = h.Name, to, h.HTTPPort
 			run(r, testHTTP, func(r *result) error { return readScript(files, r) })
+			if servesDHCP {
+				run(r, testRequests, func(r *result) error { return d.awaitProbe(ctx, r) })
+			}
 			run(r, testMTU, func(r *result) error { return pingLarge(addr, r) })
 			if r.Port = m.Config.TFTPPort; servesDHCP && r.Port > 0 {
 				run(r, testTFTP, func(r *result) error { return d.readLoader(files, r) })
@@ -134,6 +146,18 @@ func (d *Doctor) test(ctx context.Context) []result {
 	}
 	wg.Wait()
 	return all.list
+}
+
+// awaitProbe checks that the DHCP server of the local head receives the test request of any remote head.
+func (d *Doctor) awaitProbe(ctx context.Context, r *result) error {
+	since := time.Now().Add(-startDelay)
+	if !mesh.Sleep(ctx, listenTime) {
+		return ctx.Err()
+	}
+	if d.sources.LastProbe(r.Device).Before(since) {
+		r.Problem = "the test requests of the other heads do not arrive at " + r.Device
+	}
+	return nil
 }
 
 // readLoader reads a boot loader from a head by TFTP, like the firmware of a node.

@@ -18,6 +18,7 @@ func (s *Server) openDHCP(device string, addr netip.Addr) (runner, error) {
 		Device: device, Address: addr, Self: s.mesh.Name, View: s.mesh.View, Live: s.mesh.Serves,
 		Answers: s.dhcpDuty, Lease: s.leases.commit, LeaseTime: mesh.LeaseTime, Loaders: s.loaders.installed, Logger: s.mesh.Log,
 		FirstScript: s.firstScriptByTFTP(), Unbootable: s.loaders.report, Observe: s.observeDHCP, Count: s.metrics.CountDHCP,
+		Probed: func() { s.events.AddProbe(device) },
 	})
 }
 

@@ -54,7 +54,8 @@ type Observer struct {
 	mu      sync.Mutex
 	nodes   map[inventory.MAC]*machine
 	unknown map[inventory.MAC]*machine
-	stopped chan struct{} // closed when the head stops
+	probes  map[string]time.Time // last test request of luna doctor, by network device
+	stopped chan struct{}        // closed when the head stops
 }
 
 // machine has the events of a machine. The embedded api.Machine is only complete for unknown machines.
@@ -74,7 +75,7 @@ func New(m *mesh.Mesh) *Observer {
 
 func newObserver(name string, view func() *inventory.Inventory, now func() time.Time) *Observer {
 	return &Observer{
-		name: name, view: view, now: now, stopped: make(chan struct{}),
+		name: name, view: view, now: now, stopped: make(chan struct{}), probes: map[string]time.Time{},
 		nodes: map[inventory.MAC]*machine{}, unknown: map[inventory.MAC]*machine{},
 	}
 }
@@ -114,6 +115,20 @@ func (o *Observer) Add(e api.Event) (awake time.Time) {
 	m.update(added)
 	m.end(added)
 	return m.awake
+}
+
+// AddProbe records that the DHCP server on a network device has received a test request of luna doctor.
+func (o *Observer) AddProbe(device string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.probes[device] = time.Now()
+}
+
+// LastProbe returns the local time of the last call of AddProbe for a network device, or zero.
+func (o *Observer) LastProbe(device string) time.Time {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.probes[device]
 }
 
 // begin adds an event to the events of its machine.

@@ -32,7 +32,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Config connects a Server to its head. Only Live, Observe, Count and FirstScript are optional.
+// Config connects a Server to its head. Only Live, Observe, Count, Probed and FirstScript are optional.
 type Config struct {
 	// Device is the network device to listen on. Run one Server for each device.
 	Device string
@@ -62,6 +62,8 @@ type Config struct {
 	Observe func(o Observation)
 	// Count is called for each valid request, with false, and for each sent reply, with true. Count must not block.
 	Count func(reply bool)
+	// Probed is called for each request that [Probe] has sent from a different machine. Probed must not block.
+	Probed func()
 	// FirstScript reports that this head answers TFTP requests to the broadcast address: see boot.Site.FirstScript.
 	FirstScript bool
 	Logger      *slog.Logger
@@ -154,6 +156,9 @@ func (s *Server) loop(ctx context.Context) error {
 			continue
 		}
 		r, err := classify(packet, to.IsValid() && to != broadcast)
+		if errors.Is(err, errProbe) && s.Probed != nil {
+			s.Probed()
+		}
 		if err != nil {
 			s.Logger.Debug("packet dropped", "device", s.Device, "mac", packet.ClientHWAddr, "err", err)
 			continue
