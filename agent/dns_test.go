@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -61,6 +62,11 @@ func TestDNS(t *testing.T) {
 
 	complete := func(h *agenttest.Head, ttl int) {
 		t.Helper()
+		agenttest.Eventually(t, timeout, h.Name+" resolves h2", func() bool {
+			reverse, _ := miekg.ReverseAddr(heads[1].Config.Bind.String())
+			return answers(h, "h2.cluster.", miekg.TypeA) == fmt.Sprintf("%d IN A %s", ttl, heads[1].Config.Bind) &&
+				answers(h, reverse, miekg.TypePTR) == fmt.Sprintf("%d IN PTR h2.cluster.", ttl)
+		})
 		inv := h.View()
 		for n := range inv.Nodes() {
 			for _, a := range n.Interfaces {
@@ -79,4 +85,23 @@ func TestDNS(t *testing.T) {
 	heads[1].Kill(t)
 	heads[2].Kill(t)
 	complete(heads[0], 5)
+}
+
+// TestHeadAsNameServer verifies that the heads protect the name servers in the settings of a network.
+func TestHeadAsNameServer(t *testing.T) {
+	t.Parallel()
+	heads := agenttest.Mesh(t, 4)
+	asked, server := heads[0], heads[3]
+	asked.Do(t, kit.AddNetwork{Name: "cluster", Prefix: netip.MustParsePrefix("10.30.0.0/16")}, kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"},
+		kit.AddGroup{Name: "compute", OSImage: "compute", Network: "cluster"})
+	_, err := asked.Client.Change(t.Context(), "network", "cluster", map[string]any{"nameservers": []any{"10.30.0.1", server.Config.Bind}}, api.Edit{})
+	noError(t, err)
+	asked.Do(t, kit.AddNodes{Names: []string{"node001"}, Group: "compute"})
+	if owner, ok := asked.View().Owner(netip.MustParseAddr("10.30.0.1")); ok {
+		t.Errorf("the address of a name server belongs to %+v", owner)
+	}
+	err = asked.Client.RemoveHead(t.Context(), server.Name, false)
+	if want := "luna network set cluster nameservers-=" + server.Config.Bind.String(); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("removal of the name server: %v, want %q", err, want)
+	}
 }

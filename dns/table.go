@@ -60,7 +60,7 @@ func newTable(inv *inventory.Inventory) *table {
 		return t
 	}
 	t.forwarders, t.secondaries = Forwarders(inv), c.DNSSecondaries
-	zones, _ := Zones(inv)
+	zones, _ := buildZones(inv, slices.Collect(inv.Heads()))
 	for _, z := range zones {
 		t.zones[miekg.CanonicalName(z.Name)] = newZoneTable(z)
 	}

@@ -51,7 +51,10 @@ type Notice struct {
 
 // Zones returns the forward zones, sorted by the name of the network, and then the reverse zones. Networks can share
 // a reverse zone, which has the name server of the first network.
-func Zones(inv *inventory.Inventory) ([]Zone, []Notice) {
+func Zones(inv *inventory.Inventory) ([]Zone, []Notice) { return buildZones(inv, nil) }
+
+// buildZones is Zones with additional names for heads.
+func buildZones(inv *inventory.Inventory, heads []*inventory.Head) ([]Zone, []Notice) {
 	b := &builder{serial: serialOfZones(inv), named: map[string]*draft{}}
 	hosts := hostsOf(inv)
 	var networks []served
@@ -70,6 +73,11 @@ func Zones(inv *inventory.Inventory) ([]Zone, []Notice) {
 		b.include(s, s.zone, s.Include, "include")
 		_, base := cut(s.Prefix.Addr(), s.Prefix.Bits())
 		b.include(s, base, s.RevInclude, "rev_include")
+	}
+	for _, s := range networks {
+		for _, h := range heads {
+			b.addHead(s, h)
+		}
 	}
 	zones := make([]Zone, 0, len(b.drafts))
 	for _, d := range b.drafts {
@@ -259,6 +267,31 @@ func (b *builder) reverse(s served) {
 		in, _ := b.open(zone, s)
 		b.add(in, &miekg.PTR{Hdr: header(owner, miekg.TypePTR), Ptr: h.name + "." + s.zone}, source{network: s.Name, what: h.what})
 	}
+}
+
+// addHead adds the short name and the address of a head to the zones of a network. Objects and includes have priority,
+// because sites from Luna 1.2 name their heads there.
+func (b *builder) addHead(s served, h *inventory.Head) {
+	short, _, _ := strings.Cut(h.Name, ".")
+	name := short + "." + s.zone
+	addr, ok := h.AddressIn(s.Prefix)
+	if !ok || !plain(name) {
+		return
+	}
+	if b.addIfFree(s.zone, s, address(name, addr)) {
+		owner, zone := cut(addr, s.Prefix.Bits())
+		b.addIfFree(zone, s, &miekg.PTR{Hdr: header(owner, miekg.TypePTR), Ptr: name})
+	}
+}
+
+// addIfFree adds a record if the zone has no record with the same name, and reports whether the record was added.
+func (b *builder) addIfFree(zone string, s served, rr miekg.RR) bool {
+	d, _ := b.open(zone, s)
+	if slices.ContainsFunc(d.records, func(r record) bool { return strings.EqualFold(r.rr.Header().Name, rr.Header().Name) }) {
+		return false
+	}
+	b.add(d, rr, source{network: s.Name, what: "a head"})
+	return true
 }
 
 // cut returns the name of the PTR record for an address, and the name of the reverse zone. The zone has a label for

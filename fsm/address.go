@@ -170,6 +170,9 @@ func newAllocator(tx *inventory.Tx) *allocator {
 		if n.Gateway != nil {
 			a.used[*n.Gateway] = true
 		}
+		for _, server := range n.DNS {
+			a.used[server] = true
+		}
 	}
 	for h := range tx.Heads() {
 		a.used[h.Address] = true

@@ -249,7 +249,7 @@ func (h *Manager) checkRemoval(ctx context.Context, head *inventory.Head, force 
 		_, answered := answers[other]
 		return answered && m.IsAlive(other)
 	}
-	costs := strings.Join(slices.Concat(votesWithout(m.Votes(), head.Name, true, answers), imagesOnlyOn(m.View(), head, available), gatewayOf(m.View(), head)), "; ")
+	costs := strings.Join(slices.Concat(votesWithout(m.Votes(), head.Name, true, answers), imagesOnlyOn(m.View(), head, available), settingsWith(m.View(), head, true)), "; ")
 	switch {
 	case !m.IsAlive(head.Name): // a head that is only cut off goes on booting nodes
 		text := fmt.Sprintf("head '%s' does not answer, and may still boot nodes: make sure that it is off and stays off, then remove it with --force", head.Name)

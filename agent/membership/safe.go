@@ -27,7 +27,7 @@ func (h *Manager) Safe(ctx context.Context, name string) (api.Safety, error) {
 	answers := m.AskAll(ctx)
 	available := func(other string) bool { return m.Serves(other) && mesh.Connected(other, answers) }
 	s.Reasons = append(s.Reasons, slices.Concat(votesWithout(m.Votes(), name, false, answers), lagging(name, answers),
-		imagesOnlyOn(m.View(), head, available), h.networksOnlyOn(head, answers), gatewayOf(m.View(), head))...)
+		imagesOnlyOn(m.View(), head, available), h.networksOnlyOn(head, answers), settingsWith(m.View(), head, false))...)
 	status, answered := answers[name]
 	switch {
 	case !answered:
@@ -135,11 +135,15 @@ func imagesOnlyOn(inv *inventory.Inventory, h *inventory.Head, available func(he
 	return list
 }
 
-// gatewayOf describes the networks whose gateway is the head.
-func gatewayOf(inv *inventory.Inventory, h *inventory.Head) (list []string) {
+// settingsWith describes the networks whose gateway or name server is the head. One of several name servers may be off for a
+// while, so such a name server counts only for a removal.
+func settingsWith(inv *inventory.Inventory, h *inventory.Head, removal bool) (list []string) {
 	for n := range inv.Networks() {
 		if n.Gateway != nil && h.Has(*n.Gateway) {
 			list = append(list, fmt.Sprintf("it is the gateway (%s) of network '%s', and the nodes would lose their default route: luna network set %s gateway=ADDRESS", n.Gateway, n.Name, n.Name))
+		}
+		if i := slices.IndexFunc(n.DNS, h.Has); i >= 0 && (removal || len(n.DNS) == 1) {
+			list = append(list, fmt.Sprintf("the nodes of network '%s' use the head as name server: luna network set %s nameservers-=%s", n.Name, n.Name, n.DNS[i]))
 		}
 	}
 	return list
