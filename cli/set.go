@@ -145,6 +145,9 @@ func (ch *fieldChanges) assignInterface(interfaces map[string]any, name, sign, v
 	if dot := strings.LastIndexByte(name, '.'); dot > 0 && !linkNumber.MatchString(name[dot+1:]+sign) {
 		iface, field = name[:dot], name[dot+1:]
 	}
+	if sign == "" && iface != inventory.BootIF && editDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
+		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "the interface '%s' looks misspelt (did you mean %s?)", iface, inventory.BootIF)
+	}
 	if field == "" && sign != "" {
 		if sign == "+" {
 			return ch.unknownKey(name + sign)
