@@ -35,6 +35,13 @@ var bootRules = []rule{
 			"luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port"),
 	},
 	{
+		name: "boots-from-disk", node: bootsFromDisk,
+		cause: "an operating system on the machine requests an address, but the firmware does not: the machine has not restarted, or the network is not first in the boot order",
+		remedies: try(
+			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
+			"lpower {nodes} cycle", "restart the machine. The partscript can erase the disk"),
+	},
+	{
 		name: "wrong-mac", fields: "mac", apart: true, node: hasOtherMAC,
 		cause: "the node has the MAC address {wrong}, but its machine probably has {mac}",
 		remedies: try(
@@ -159,6 +166,21 @@ func isSlow(n *node) *match {
 	}
 	m := because(fmt.Sprintf("%.0f %% in %s", n.state.Percent, spoken(n.site.Now.Sub(n.status.Time))))
 	return n.withGroup(m).with("factor", fmt.Sprintf("%.0f", n.state.Slower))
+}
+
+func bootsFromDisk(n *node) *match {
+	if n.state.State != api.NodeNew || n.systemRequest.Time.IsZero() || n.isSeen() {
+		return nil
+	}
+	return n.request(n.systemRequest)
+}
+
+// runsWithoutBoot applies only to selected nodes, because all nodes are in this state after a migration from Luna 1.2.
+func runsWithoutBoot(n *node) *match {
+	if !n.site.selected[n.Name] || !n.status.Up || n.status.Stage != "" || n.LocalBoot {
+		return nil
+	}
+	return because()
 }
 
 func hasLinkOnly(n *node) *match {
@@ -293,6 +315,13 @@ var furtherRules = []rule{
 		remedies: try(
 			"luna node set {node} switch={switch} port={port}", "correct the port in the inventory",
 			"luna cluster listmacs", "compare all ports"),
+	},
+	{
+		name: "never-installed", further: true, node: runsWithoutBoot,
+		cause: "the address of the node answers pings, but the node has never booted from these heads: the machine runs an earlier installation, the network is not first in the boot order, or a different machine has the address",
+		remedies: try(
+			"ssh {node} uptime", "check which machine answers, and when the machine has started",
+			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network at the next start"),
 	},
 	{
 		name: "old-version", further: true, node: isOutdated,

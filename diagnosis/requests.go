@@ -36,8 +36,8 @@ var requestRules = []rule{
 		name: "address-in-use", fields: "interfaces", apart: true, node: foundAddressInUse,
 		cause: "another machine uses the address {address} of the node",
 		remedies: try(
-			"luna network set {network} reservedips+={address}", "reserve the address for the other machine",
-			"luna node set {node} BOOTIF=ADDRESS", "give the node a free address"),
+			"luna node set {node} BOOTIF=ADDRESS", "give the node a free address",
+			"luna network set {network} reservedips+={address}", "then reserve the old address for the other machine"),
 	},
 	{
 		name: "no-loader", node: lacksLoader, warning: regexp.MustCompile(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),

@@ -48,6 +48,8 @@ type node struct {
 	network *inventory.Network // of the boot interface; nil if there is none
 	image   *inventory.OSImage // nil if the group has none
 	events  []api.Event        // requests and reports of the machine, the newest last
+
+	systemRequest api.Event // last DHCP request of an operating system; zero if there is none
 }
 
 func newSite(f Facts) *site {
@@ -100,8 +102,10 @@ func newSite(f Facts) *site {
 		}
 	}
 	for _, e := range f.Events {
-		n, ok := s.byName[e.Node]
-		if ok && isStep(e) {
+		switch n, ok := s.byName[e.Node]; {
+		case ok && e.Type == api.EventDHCP && e.Firmware == "" && !e.Failed:
+			n.systemRequest = e
+		case ok && isStep(e):
 			n.events = append(n.events, e)
 		}
 	}

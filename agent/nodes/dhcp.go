@@ -23,7 +23,8 @@ func (s *Server) openDHCP(device string, addr netip.Addr) (runner, error) {
 }
 
 // observeDHCP records a DHCP request. The first accepted address of a firmware begins the boot of a node, also if a foreign DHCP
-// server has offered the address. The requests of running nodes are recorded only if there is a problem.
+// server has offered the address. The requests of running nodes are recorded only if there is a problem, or if the node has
+// never booted from a head.
 func (s *Server) observeDHCP(o dhcp.Observation) {
 	e := api.Event{
 		Type: api.EventDHCP, MAC: o.Machine.MAC, Network: o.Network, Address: o.Address, Accepted: o.Accepted,
@@ -36,7 +37,9 @@ func (s *Server) observeDHCP(o dhcp.Observation) {
 		s.foreign.add(o.Foreign, o.Network, o.Machine.MAC)
 	}
 	if o.Node != nil && e.Firmware == "" && !e.Failed && e.Type == api.EventDHCP {
-		return
+		if status, ok := s.mesh.View().Status(o.Node.ID); ok && status.Stage != "" {
+			return
+		}
 	}
 	awake := s.events.Add(e)
 	if o.Node != nil && (o.Accepted || o.Foreign.IsValid()) && e.Firmware != "" {

@@ -53,6 +53,8 @@ var faults = []fault{
 	{name: "slow", rule: "slow-download", rate: 2, run: (*cluster).install},
 	{name: "memory", rule: "memory", run: (*cluster).installWithLittleMemory},
 	{name: "service", rule: "service-mode", command: "node set service service=yes", run: (*cluster).boot},
+	{name: "fromdisk", rule: "boots-from-disk", run: (*cluster).bootFromDisk},
+	{name: "oldsystem", rule: "never-installed", run: (*cluster).answerPings},
 	{name: "off", rule: "power-off", group: "managed", run: (*cluster).switchOff},
 }
 
@@ -249,6 +251,33 @@ func (c *cluster) installRepeatedly(ctx context.Context, t *testing.T, n *lab.No
 	}
 }
 
+// bootFromDisk sends the DHCP request of an operating system.
+func (c *cluster) bootFromDisk(ctx context.Context, t *testing.T, n *lab.Node) {
+	if out, err := n.Command(ctx, "busybox", "udhcpc", "-f", "-q", "-i", "eth0", "-s", "/bin/true").CombinedOutput(); err != nil && ctx.Err() == nil {
+		t.Errorf("udhcpc: %v: %s", err, out)
+	}
+}
+
+// answerPings sets the address of the node without a boot, like an earlier installation.
+func (c *cluster) answerPings(ctx context.Context, t *testing.T, n *lab.Node) {
+	address, err := c.address(ctx, n, "BOOTIF")
+	if err == nil {
+		err = n.Command(ctx, "ip", "address", "add", address.String()+"/16", "dev", "eth0").Run()
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// address returns the IPv4 address of an interface of the node.
+func (c *cluster) address(ctx context.Context, n *lab.Node, iface string) (netip.Addr, error) {
+	var node struct {
+		Interfaces map[string]map[string]netip.Addr
+	}
+	err := c.Heads[0].JSON(ctx, &node, "node", "show", n.Name())
+	return node.Interfaces[iface]["4"], err
+}
+
 // acceptForeignServer sends the request of a machine that has accepted the offer of a foreign DHCP server.
 func (c *cluster) acceptForeignServer(ctx context.Context, t *testing.T, n *lab.Node) {
 	if _, err := n.DHCP(ctx, false); err != nil {
@@ -291,14 +320,11 @@ func (c *cluster) installWithLittleMemory(ctx context.Context, t *testing.T, n *
 
 // switchOff boots a node, and simulates a BMC with the power state off.
 func (c *cluster) switchOff(ctx context.Context, t *testing.T, n *lab.Node) {
-	var node struct {
-		Interfaces map[string]map[string]netip.Addr
-	}
-	if err := c.Heads[0].JSON(ctx, &node, "node", "show", n.Name()); err != nil {
+	address, err := c.address(ctx, n, "BMC")
+	if err != nil {
 		t.Error(err)
 		return
 	}
-	address := node.Interfaces["BMC"]["4"]
 	host, err := c.Lab.Host(ctx, n.Name()+"bmc", netip.PrefixFrom(address, 16))
 	if err != nil {
 		t.Error(err)
