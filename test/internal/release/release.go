@@ -1,0 +1,82 @@
+// Package release takes the source of a release from the history of the repository, and builds its programs.
+package release
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Previous is the commit of the newest release. A cluster of this release can be upgraded head by head.
+const Previous = "033978d"
+
+// Root returns the root directory of the present source.
+func Root(tb testing.TB) string {
+	tb.Helper()
+	return filepath.Dir(Run(tb, ".", "go", "env", "GOMOD"))
+}
+
+// Source returns a directory with the source of a commit. Tests share the directory, and must not change it.
+func Source(tb testing.TB, commit string) string {
+	tb.Helper()
+	return cached(tb, commit, func(dir string) {
+		root, archive := Root(tb), filepath.Join(tb.TempDir(), "source.tar")
+		if exec.CommandContext(tb.Context(), "git", "-C", root, "cat-file", "-e", commit).Run() != nil {
+			tb.Fatalf("the test needs commit %s: use a clone with the whole history (git fetch --unshallow)", commit)
+		}
+		Run(tb, root, "git", "archive", "-o", archive, commit)
+		Run(tb, dir, "tar", "-xf", archive)
+	})
+}
+
+// Programs returns a directory with luna and luna-install of a commit. The version of the programs is the commit.
+func Programs(tb testing.TB, commit string) string {
+	tb.Helper()
+	return cached(tb, commit+"-bin", func(dir string) {
+		Run(tb, Source(tb, commit), "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+commit, "-o", dir, "./cmd/...")
+	})
+}
+
+// cached returns a directory in the cache of the user. If the directory is missing, fill writes the content.
+func cached(tb testing.TB, name string, fill func(dir string)) string {
+	tb.Helper()
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	dir := filepath.Join(cache, "luna-releases", name)
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		tb.Fatal(err)
+	}
+	incomplete, err := os.MkdirTemp(filepath.Dir(dir), "incomplete")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	defer os.RemoveAll(incomplete)
+	fill(incomplete)
+	if err := os.Rename(incomplete, dir); err != nil && !os.IsExist(err) { // a parallel test can be faster
+		tb.Fatal(err)
+	}
+	return dir
+}
+
+// Run runs a command in a directory, and returns the trimmed output. The command must succeed. Go builds static
+// programs.
+func Run(tb testing.TB, dir string, argv ...string) string {
+	tb.Helper()
+	cmd := exec.CommandContext(tb.Context(), argv[0], argv[1:]...)
+	var errs bytes.Buffer
+	cmd.Dir, cmd.Stderr = dir, &errs
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
+	out, err := cmd.Output()
+	if err != nil {
+		tb.Fatalf("%s: %v\n%s%s", strings.Join(argv, " "), err, out, &errs)
+	}
+	return strings.TrimSpace(string(out))
+}
