@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -208,8 +209,8 @@ func ofFormat1(t *testing.T, backup []byte) []byte {
 	defer z.Close()
 	snapshot, err := io.ReadAll(z)
 	noError(t, err)
-	for _, it := range [][2]string{{`"v":2,`, `"v":1,`}, {`"format":2,`, ``}, {`"format":2`, `"format":1`}} {
-		snapshot = bytes.Replace(snapshot, []byte(it[0]), []byte(it[1]), 1)
+	for _, it := range [][2]string{{`"v":%d,`, `"v":1,`}, {`"format":%d,`, `"format":1,`}} {
+		snapshot = bytes.Replace(snapshot, fmt.Appendf(nil, it[0], inventory.FormatVersion), []byte(it[1]), 1)
 	}
 	inv, err := inventory.Read(bytes.NewReader(snapshot))
 	noError(t, err)

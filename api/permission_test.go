@@ -78,6 +78,9 @@ func (h *fullHead) View() *inventory.Inventory { return h.machine.View() }
 func (h *fullHead) Propose(ctx context.Context, by inventory.Asker, c inventory.Command) (inventory.Result, error) {
 	h.index++
 	c, err := kit.Translate(h.View(), c)
+	if err == nil {
+		err = h.View().CheckRequest(c)
+	}
 	if err != nil {
 		return inventory.Result{}, err
 	}

@@ -60,6 +60,9 @@ func (h *testHead) View() *inventory.Inventory {
 
 func (h *testHead) Propose(_ context.Context, by inventory.Asker, c inventory.Command) (inventory.Result, error) {
 	c, err := kit.Translate(h.machine.View(), c)
+	if err == nil {
+		err = h.machine.View().CheckRequest(c)
+	}
 	if err != nil {
 		return inventory.Result{}, err
 	}

@@ -8,9 +8,6 @@ import (
 
 // dispatch applies a command to an open Tx. The first result is the value for the client.
 func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
-	if err := e.Command.Validate(); err != nil {
-		return nil, err
-	}
 	if err := checkCluster(tx, e.Command); err != nil {
 		return nil, err
 	}

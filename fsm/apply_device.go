@@ -13,7 +13,7 @@ func (d *document) bmcsetups() error {
 		if err != nil {
 			return err
 		}
-		b := inventory.BMCSetup{Name: name, BMCSettings: inventory.DefaultBMCSettings}
+		b := inventory.BMCSetup{Name: name, BMCSettings: defaultBMCSetup()}
 		if ok {
 			b = *old
 		} else if b.ID, err = add(d, "bmcsetup", name, p); err != nil {
@@ -32,7 +32,7 @@ func (d *document) switches() error {
 		if err != nil {
 			return err
 		}
-		s := inventory.Switch{Name: name, SwitchSettings: inventory.SwitchSettings{OID: inventory.DefaultSwitchOID}}
+		s := inventory.Switch{Name: name, SwitchSettings: defaultSwitch()}
 		if ok {
 			s = *old
 		} else if s.ID, err = add(d, "switch", name, p, "network"); err != nil {

@@ -27,9 +27,7 @@ func (d *document) setGroups() error {
 			if err != nil {
 				return err
 			}
-			old = &inventory.Group{ID: id, Name: name, Interfaces: []inventory.Interface{}, GroupSettings: inventory.GroupSettings{
-				PartScript: new(inventory.DefaultPartScript), PostScript: new(inventory.DefaultPostScript),
-			}}
+			old = &inventory.Group{ID: id, Name: name, Interfaces: []inventory.Interface{}, GroupSettings: defaultGroup()}
 		}
 		g := *old
 		p.Into(&g.GroupSettings)

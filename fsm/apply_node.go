@@ -81,7 +81,7 @@ func (d *document) node(name string, p inventory.Patch[inventory.NodeSpec]) (*in
 		}
 		return &inventory.Node{
 			ID: id, Name: name, Group: g.ID, Interfaces: map[inventory.ID]inventory.Addresses{},
-			NodeSettings: inventory.DefaultNodeSettings,
+			NodeSettings: defaultNode(),
 		}, nil
 	}
 	n := *old

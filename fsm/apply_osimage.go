@@ -6,12 +6,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Defaults of osimages, as in Luna 1.2.
-const (
-	defaultDracutModules   = "luna,-i18n,-plymouth"
-	defaultGrabFilesystems = "/,/boot"
-)
-
 func (d *document) osimages() error {
 	for _, name := range d.doc.Names("osimage") { // so that two osimages can exchange their paths
 		if old, ok := d.tx.OSImage(name); ok && d.doc.OSImages[name].Has("path") {
@@ -22,9 +16,7 @@ func (d *document) osimages() error {
 	}
 	for _, name := range d.doc.Names("osimage") {
 		p := d.doc.OSImages[name]
-		o := inventory.OSImage{Name: name, OSImageSettings: inventory.OSImageSettings{
-			KernModules: inventory.DefaultKernModules, DracutModules: defaultDracutModules, GrabFilesystems: defaultGrabFilesystems,
-		}}
+		o := inventory.OSImage{Name: name, OSImageSettings: defaultOSImage()}
 		if old, ok := d.tx.OSImage(name); ok {
 			o = *old
 		} else {
@@ -36,7 +28,7 @@ func (d *document) osimages() error {
 		}
 		p.Into(&o.OSImageSettings)
 		if slices.Contains(p.Names(), "kernopts") && !p.Has("kernopts") { // added options can make them too long
-			if err := inventory.CheckKernopts(name, o.KernOpts); err != nil {
+			if err := checkChangedKernopts(name, o.KernOpts); err != nil {
 				return err
 			}
 		}

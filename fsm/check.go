@@ -33,8 +33,8 @@ func checkNetworks(inv *inventory.Inventory) error {
 	}
 	count := 0
 	for n := range inv.Networks() {
-		if count++; count > inventory.MaxCompared {
-			return fmt.Errorf("there would be more than %d networks", inventory.MaxCompared)
+		if count++; count > maxNetworks {
+			return fmt.Errorf("there would be more than %d networks", maxNetworks)
 		}
 		if err := checkOverlap(inv, n); err != nil {
 			return err

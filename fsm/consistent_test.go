@@ -504,7 +504,7 @@ func (s *state) checkRetired() error {
 		}
 	}
 	q := s.Sequence
-	if q.Format != inventory.FormatVersion || q.Clock.IsZero() {
+	if q.Format < 1 || q.Format == inventory.ObsoleteFormat || q.Format > inventory.FormatVersion || q.Clock.IsZero() {
 		return fmt.Errorf("the state is of format %d, with clock %v, held %t, %d retired addresses", q.Format, q.Clock, q.Held, len(s.Retired))
 	}
 	return nil

@@ -27,9 +27,6 @@ type document struct {
 
 // applyDocument applies a document. The result is a list with the automatic name of a new node, or nil.
 func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
-	if err := c.Document.ValidateIn(&tx.Inventory); err != nil {
-		return nil, err
-	}
 	d := &document{
 		tx: tx, doc: c.Document, mode: c.Mode, force: c.Force, added: map[inventory.ID]bool{}, groups: map[inventory.ID]bool{},
 		former: hostParts{}, family: map[inventory.ID]string{},
@@ -68,7 +65,7 @@ func (d *document) checkExistence() error {
 			exists := name != "" && d.tx.Named(s.Object, name) != nil
 			switch {
 			case name == "" && (s.Object != "node" || d.mode != inventory.ModeAdd):
-				return inventory.CheckName(s.Object, name)
+				return inventory.Errorf(inventory.KindInvalid, s.Object, name, "a name for the %s is needed", s.Object)
 			case exists && d.mode == inventory.ModeAdd:
 				return inventory.Exists(s.Object, name)
 			case !exists && (d.mode == inventory.ModeChange || d.mode == inventory.ModeDelete):
@@ -90,7 +87,7 @@ func (d *document) nameNode() (any, error) {
 	d.doc.Nodes = maps.Clone(d.doc.Nodes)
 	delete(d.doc.Nodes, "")
 	d.doc.Nodes[name] = p
-	return []string{name}, inventory.CheckName("node", name)
+	return []string{name}, checkAutomaticName(name)
 }
 
 // delete deletes the objects of the document. An object is deleted before the objects in its references.

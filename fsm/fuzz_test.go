@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/test/kit"
 )
 
-// FuzzCommands verifies that no decodable command causes a panic or an inconsistent state. A panic would stop every
+// FuzzCommands verifies that no accepted command causes a panic or an inconsistent state. A panic would stop every
 // head of a site, and again at each start.
 func FuzzCommands(f *testing.F) {
 	seed := func(c inventory.Command) {
@@ -44,10 +44,10 @@ func FuzzCommands(f *testing.F) {
 		if err != nil {
 			t.Skip()
 		}
-		if _, err := inventory.Decode(line); err != nil {
-			t.Skip()
-		}
 		s := restoreSite(t, snapshot)
+		if e, err := inventory.Decode(line); err != nil || s.View().CheckRequest(e.Command) != nil {
+			return // no head writes the command to the log
+		}
 		r := s.Apply(&raft.Log{Index: s.index + 1, Data: line}).(inventory.Result)
 		if err := consistent(s.View()); err != nil {
 			t.Fatalf("%s %s: %v", verb, body, err)

@@ -10,7 +10,6 @@
 package fsm
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -52,6 +51,8 @@ func (m *Machine) Changed() <-chan struct{} {
 
 // Apply applies a committed entry of the Raft log and returns an inventory.Result. Apply panics if the agent cannot
 // decode the entry: a head that skips an entry would have a different state without an error message.
+//
+// The command must have passed [inventory.Inventory.CheckRequest] of this release or of an earlier release.
 func (m *Machine) Apply(entry *raft.Log) any {
 	e, err := inventory.Decode(entry.Data)
 	if err != nil {
@@ -102,19 +103,24 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	tx.FollowImages()
 	var result inventory.Result
 	if value != nil {
-		if result.Value, err = json.Marshal(value); err != nil {
-			panic(fmt.Sprintf("fsm: result %T of %s: %v", value, inventory.Verb(e.Command), err))
-		}
+		result.Value = tx.Marshal(value)
 	}
 	return result
 }
 
-// Preview applies a command to a copy of the state, and returns the result, the changes and the new state. The state of
-// the machine does not change.
+// Preview checks a new command and applies the command to a copy of the state. Preview returns the result, the changes
+// and the new state. The state of the machine does not change.
 func (m *Machine) Preview(e inventory.Envelope) (inventory.Result, []inventory.Change, *inventory.Inventory) {
 	tx := m.View().Fork()
 	e.Version = tx.Format()
 	defer tx.Abort()
+	err := tx.CheckRequest(e.Command)
+	if err == nil && e.Version < inventory.FormatVersion {
+		_, err = e.Encode() // refuses what the older heads do not know
+	}
+	if err != nil {
+		return inventory.Result{Error: inventory.AsError(err)}, nil, nil
+	}
 	result := execute(tx, e, tx.Index+1)
 	if result.Error != nil {
 		return result, nil, nil

@@ -45,6 +45,9 @@ func (s *site) do(c inventory.Command) inventory.Result {
 
 func (s *site) doAs(request string, c inventory.Command) inventory.Result {
 	c, err := kit.Translate(s.View(), c)
+	if err == nil {
+		err = s.View().CheckRequest(c)
+	}
 	if err != nil {
 		return inventory.Result{Error: inventory.AsError(err)}
 	}

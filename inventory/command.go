@@ -16,29 +16,53 @@ type Command interface {
 	Validate() error
 }
 
-// FormatVersion is the newest format that this release supports: the format of the commands, the rules for applying
-// commands, and the format of snapshots. A head refuses newer versions. The heads use the newest version that every
-// head supports: see [Inventory.Format]. Every head applies a command of version N by the rules of version N.
-//
-//	1: the first release
-const FormatVersion = 1
-
 // since maps the names of commands to the format version that added the command. Commands of version 1 are not
 // listed.
 var since = map[string]int{}
 
-// Since returns the first format version that supports the command and the fields of its document.
+// Since returns the first format version that supports the command and the values of its fields.
 func Since(c Command) int {
-	version := max(1, since[Verb(c)])
-	if a, ok := c.(Apply); ok {
-		for _, s := range a.Document.sections() {
-			version = max(version, s.since())
-		}
-		if a.Document.Cluster != nil {
-			version = max(version, a.Document.Cluster.since())
+	for format := 1; format < FormatVersion; format++ {
+		if _, err := encodeCommand(c, format); err == nil {
+			return format
 		}
 	}
-	return version
+	return FormatVersion
+}
+
+// CheckRequest returns an error if the rules of this release refuse a new command. A head calls CheckRequest before the
+// command enters the Raft log. The state machine does not repeat the check, so a later release can be stricter.
+func (inv *Inventory) CheckRequest(c Command) error {
+	if err := c.Validate(); err != nil {
+		return err
+	}
+	if a, ok := c.(Apply); ok {
+		return a.Document.ValidateIn(inv)
+	}
+	return nil
+}
+
+// encodeCommand returns the JSON of a command for the heads of a format.
+func encodeCommand(c Command, format int) ([]byte, error) {
+	refuse := func(what string) ([]byte, error) {
+		return nil, Errorf(KindUnavailable, "", "", "%s needs a newer release of Luna on all heads: upgrade all heads, and remove lost heads (`luna cluster status` shows the versions)", what)
+	}
+	if since[Verb(c)] > format {
+		return refuse("this change")
+	}
+	body, lost, err := marshalFormat(c, format)
+	if err != nil {
+		return nil, fmt.Errorf("encode command %s: %w", Verb(c), err)
+	}
+	switch c.(type) {
+	case PublishVersion, RecordHolder, RecordStatus, RecordBMCs, LeaseAddress, AdmitHead, UpdateHead, AssignDuties, Advance:
+		// Heads make these commands, and must work during an upgrade. The new fields are left out.
+	default:
+		if lost != "" {
+			return refuse("the field " + lost)
+		}
+	}
+	return body, nil
 }
 
 // Envelope is a command with metadata, as an entry of the Raft log.
@@ -111,12 +135,9 @@ func (e Envelope) Encode() ([]byte, error) {
 	if verb == "" {
 		return nil, fmt.Errorf("encode command: %T is not in the set of commands", e.Command)
 	}
-	if need := Since(e.Command); need > e.Version {
-		return nil, Errorf(KindUnavailable, "", "", "this change needs a newer release of Luna on all heads: upgrade all heads, and remove lost heads (`luna cluster status` shows the versions)")
-	}
-	body, err := json.Marshal(e.Command)
+	body, err := encodeCommand(e.Command, e.Version)
 	if err != nil {
-		return nil, fmt.Errorf("encode command %s: %w", verb, err)
+		return nil, err
 	}
 	return json.Marshal(wireEnvelope{Envelope: e, Type: verb, Body: body})
 }
@@ -128,8 +149,8 @@ func Decode(b []byte) (Envelope, error) {
 	if err := json.Unmarshal(b, &w); err != nil {
 		return Envelope{}, fmt.Errorf("decode command: %w", err)
 	}
-	if w.Version > FormatVersion {
-		return Envelope{}, fmt.Errorf("decode command: format %d is newer than this agent's %d: upgrade luna on this head", w.Version, FormatVersion)
+	if err := checkFormat(w.Version); err != nil {
+		return Envelope{}, fmt.Errorf("decode command: %w", err)
 	}
 	t, ok := verbs[w.Type]
 	if !ok {

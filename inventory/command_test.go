@@ -27,23 +27,6 @@ func TestInvalidCommands(t *testing.T) {
 	}
 }
 
-// TestFieldSince verifies that a patch with a field of a later format version needs this format version. A head of
-// an earlier release could not read the command.
-func TestFieldSince(t *testing.T) {
-	type later struct {
-		Old string `json:"old"`
-		New string `json:"new" since:"7"`
-	}
-	for _, tc := range []struct {
-		patch Patch[later]
-		want  int
-	}{{Given(later{Old: "x"}), 0}, {Given(later{New: "x"}), 7}, {Given(later{}, "new"), 7}} {
-		if got := (Objects[later]{"o": tc.patch}).since(); got != tc.want {
-			t.Errorf("%v needs format %d, want %d", tc.patch.Names(), got, tc.want)
-		}
-	}
-}
-
 // TestValidNames verifies that names of Luna 1.2 sites remain valid.
 func TestValidNames(t *testing.T) {
 	for _, name := range []string{"node001", "gpu_01", "a.b-c.d", "9", "n_", "login.example.org", strings.Repeat("x", 63)} {

@@ -87,7 +87,6 @@ type section interface {
 	Names() []string
 	check(object string, inv *Inventory) error
 	mask()
-	since() int
 }
 
 // Sections lists the types of objects and the names of their sections in a document. References lead to earlier
@@ -211,28 +210,28 @@ func DocumentOf(inv *Inventory) Document {
 		Groups: Objects[GroupSpec]{}, Switches: Objects[SwitchSpec]{}, OtherDevs: Objects[OtherDevSpec]{}, Nodes: Objects[NodeSpec]{},
 	}
 	if c, ok := inv.Cluster(); ok && !c.Deleted {
-		d.Cluster = new(Whole(c.ClusterSettings))
+		d.Cluster = new(wholeIn(inv, c.ClusterSettings))
 	}
 	for o := range inv.Networks() {
-		d.Networks[o.Name] = Whole(o.NetworkSettings)
+		d.Networks[o.Name] = wholeIn(inv, o.NetworkSettings)
 	}
 	for o := range inv.OSImages() {
-		d.OSImages[o.Name] = Whole(o.OSImageSettings)
+		d.OSImages[o.Name] = wholeIn(inv, o.OSImageSettings)
 	}
 	for o := range inv.BMCSetups() {
-		d.BMCSetups[o.Name] = Whole(o.BMCSettings)
+		d.BMCSetups[o.Name] = wholeIn(inv, o.BMCSettings)
 	}
 	for o := range inv.Groups() {
-		d.Groups[o.Name] = Whole(o.spec(inv))
+		d.Groups[o.Name] = wholeIn(inv, o.spec(inv))
 	}
 	for o := range inv.Switches() {
-		d.Switches[o.Name] = Whole(o.spec(inv))
+		d.Switches[o.Name] = wholeIn(inv, o.spec(inv))
 	}
 	for o := range inv.OtherDevs() {
-		d.OtherDevs[o.Name] = Whole(o.spec(inv))
+		d.OtherDevs[o.Name] = wholeIn(inv, o.spec(inv))
 	}
 	for o := range inv.Nodes() {
-		d.Nodes[o.Name] = Whole(o.spec(inv))
+		d.Nodes[o.Name] = wholeIn(inv, o.spec(inv))
 	}
 	return d
 }
@@ -243,22 +242,22 @@ func patchOf(inv *Inventory, o any) any {
 	switch o := o.(type) {
 	case *Cluster:
 		if !o.Deleted {
-			return Whole(o.ClusterSettings)
+			return wholeIn(inv, o.ClusterSettings)
 		}
 	case *Network:
-		return Whole(o.NetworkSettings)
+		return wholeIn(inv, o.NetworkSettings)
 	case *OSImage:
-		return Whole(o.OSImageSettings)
+		return wholeIn(inv, o.OSImageSettings)
 	case *BMCSetup:
-		return Whole(o.BMCSettings)
+		return wholeIn(inv, o.BMCSettings)
 	case *Group:
-		return Whole(o.spec(inv))
+		return wholeIn(inv, o.spec(inv))
 	case *Switch:
-		return Whole(o.spec(inv))
+		return wholeIn(inv, o.spec(inv))
 	case *OtherDev:
-		return Whole(o.spec(inv))
+		return wholeIn(inv, o.spec(inv))
 	case *Node:
-		return Whole(o.spec(inv))
+		return wholeIn(inv, o.spec(inv))
 	}
 	return nil
 }

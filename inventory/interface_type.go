@@ -138,6 +138,8 @@ func (s InterfaceSettings) check(name string) error {
 
 // CheckInterfaces returns an error if the interfaces of the group do not fit together. For example, a member of a bond
 // must exist and cannot belong to a second bond.
+//
+// The state machine calls CheckInterfaces, so the rules are a part of the format: see fsm/DESIGN.md.
 func (g *Group) CheckInterfaces() error {
 	links, owner := map[string]InterfaceSettings{}, map[string]string{}
 	for _, i := range g.Interfaces {

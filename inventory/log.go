@@ -86,7 +86,7 @@ func recorded(o any) any {
 	return o
 }
 
-// Record returns the JSON of an object for the log.
+// Record returns the JSON of the logged fields of an object, in the newest format.
 func Record(o any) json.RawMessage {
 	b, err := json.Marshal(recorded(o))
 	if err != nil {
@@ -112,11 +112,11 @@ func (tx *Tx) Changes() []Change {
 		c := Change{Object: m.Table}
 		if m.Before != nil {
 			_, c.ID, c.Name = Identify(m.Before)
-			c.Before = Record(m.Before)
+			c.Before = tx.Marshal(recorded(m.Before))
 		}
 		if m.After != nil {
 			_, c.ID, c.Name = Identify(m.After)
-			c.After = Record(m.After)
+			c.After = tx.Marshal(recorded(m.After))
 		}
 		if !bytes.Equal(c.Before, c.After) {
 			list = append(list, c)

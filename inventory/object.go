@@ -266,6 +266,9 @@ type ImageVersion struct {
 	// heads from a port below 1024. An older installer reads the token from the kernel command line and uses any
 	// port.
 	TokenInInitrd bool `json:"token_in_initrd,omitempty"`
+	// Features lists what the installer of the version can do. The list is empty if the version was packed while the
+	// cluster had an earlier format.
+	Features []string `json:"features,omitempty" since:"3"`
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.

@@ -78,24 +78,6 @@ func (p Patch[T]) Names() []string {
 	return names
 }
 
-// since returns the first format version with all fields of the patch.
-func (p Patch[T]) since() int {
-	version := 0
-	for _, name := range p.Names() {
-		t := p.table()
-		version = max(version, t.fields[t.byName[name]].Since)
-	}
-	return version
-}
-
-func (o Objects[T]) since() int {
-	version := 0
-	for _, p := range o {
-		version = max(version, p.since())
-	}
-	return version
-}
-
 // Drop returns the patch without the named fields.
 func (p Patch[T]) Drop(names ...string) Patch[T] {
 	value := reflect.ValueOf(&p.Value).Elem()

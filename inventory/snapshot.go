@@ -64,11 +64,7 @@ func (inv *Inventory) WriteTo(w io.Writer) (int64, error) {
 			return n.n, err
 		}
 		for o := it.Next(); o != nil; o = it.Next() {
-			body, err := json.Marshal(o)
-			if err != nil {
-				return n.n, fmt.Errorf("write %s: %w", table, err)
-			}
-			if err := enc.Encode(record{table, body}); err != nil {
+			if err := enc.Encode(record{table, inv.Marshal(o)}); err != nil {
 				return n.n, err
 			}
 		}
@@ -83,8 +79,11 @@ func Read(r io.Reader) (*Inventory, error) {
 	if err := dec.Decode(&h); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	if h.Format != snapshotFormat || h.Version > FormatVersion {
-		return nil, fmt.Errorf("read snapshot: format %q version %d is not one that this agent reads (up to %s version %d)", h.Format, h.Version, snapshotFormat, FormatVersion)
+	if h.Format != snapshotFormat {
+		return nil, fmt.Errorf("read snapshot: the data is %q, not %s", h.Format, snapshotFormat)
+	}
+	if err := checkFormat(h.Version); err != nil {
+		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	tx := Empty().Begin()
 	defer tx.Abort()

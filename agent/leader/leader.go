@@ -185,7 +185,7 @@ func (l *leader) raiseFormat(ctx context.Context, inv *inventory.Inventory) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	if _, err := l.mesh.ProposeFormat(ctx, l.mesh.Self(), inventory.Advance{}, inventory.FormatVersion); err == nil {
+	if _, err := l.mesh.ProposeFormat(ctx, l.mesh.Self(), inventory.Advance{Held: inv.Held()}, inventory.FormatVersion); err == nil {
 		l.mesh.Log.Info("log format raised", "version", inventory.FormatVersion)
 	}
 }

@@ -47,7 +47,7 @@ func (r *Replica) Preview(by inventory.Asker, c inventory.Command) (inventory.Re
 // ProposeFormat commits a command by the rules of a log format. A newer format than the present format becomes
 // the format of the cluster. Before a caller uses a newer format, every head must support the format.
 func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inventory.Command, format int) (inventory.Result, error) {
-	if err := c.Validate(); err != nil {
+	if err := r.View().CheckRequest(c); err != nil {
 		return inventory.Result{}, err
 	}
 	if err := r.monitor.Excluded(); err != nil {

@@ -1,0 +1,166 @@
+package inventory
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"sync"
+)
+
+// FormatVersion is the newest format that this release supports. A format defines the commands, the rules for applying
+// commands, and the stored fields. The heads use the newest format that every head supports: see [Inventory.Format].
+// A number is never used again.
+//
+//	1: release 033978d
+//	2: release e94f7f4, which is older than format 1. Its backups are converted to format 1
+//	3: ImageVersion.Features
+const FormatVersion = 3
+
+// ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
+const ObsoleteFormat = 2
+
+// checkFormat returns an error if this release cannot read data of the format.
+func checkFormat(format int) error {
+	switch {
+	case format == ObsoleteFormat:
+		return fmt.Errorf("format %d belongs to release e94f7f4: make a backup with that release, and restore the backup with this release", format)
+	case format > FormatVersion:
+		return fmt.Errorf("format %d is newer than this agent's %d: upgrade luna on this head", format, FormatVersion)
+	}
+	return nil
+}
+
+// Marshal returns the JSON of a stored value in the format of the cluster. Every release returns the same bytes,
+// because fields of later formats are left out.
+func (inv *Inventory) Marshal(v any) json.RawMessage {
+	b, _, err := marshalFormat(v, inv.Format())
+	if err != nil {
+		panic(fmt.Sprintf("inventory: %T has no JSON form: %v", v, err)) // a bug: stored values come from JSON
+	}
+	return b
+}
+
+// marshalFormat returns the JSON of v without the fields of later formats, at any depth. lost is the name of a later
+// field that has a value, or "".
+func marshalFormat(v any, format int) (b []byte, lost string, err error) {
+	if b, err = json.Marshal(v); err != nil {
+		return nil, "", err
+	}
+	f := formatFilter{format: format}
+	b, err = f.filter(b, reflect.TypeOf(v))
+	return b, f.lost, err
+}
+
+// formatFilter removes the fields of later formats from JSON. The remaining bytes do not change.
+type formatFilter struct {
+	format int
+	lost   string
+}
+
+// filter returns the filtered JSON of a value of type t.
+func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
+	if newestField(t) <= f.format || value[0] != '{' && value[0] != '[' {
+		return value, nil
+	}
+	t = jsonType(t)
+	dec := json.NewDecoder(bytes.NewReader(value))
+	if _, err := dec.Token(); err != nil {
+		return nil, err
+	}
+	out := []byte{value[0]}
+	for dec.More() {
+		key, field, err := nextMember(dec, t)
+		if err != nil {
+			return nil, err
+		}
+		var member json.RawMessage
+		if err := dec.Decode(&member); err != nil {
+			return nil, err
+		}
+		if field.Since > f.format {
+			if v := reflect.New(field.Type); json.Unmarshal(member, v.Interface()) != nil || !field.normal(v.Elem()).IsZero() {
+				f.lost = cmp.Or(f.lost, field.Name)
+			}
+			continue
+		}
+		if member, err = f.filter(member, field.Type); err != nil {
+			return nil, err
+		}
+		if len(out) > 1 {
+			out = append(out, ',')
+		}
+		out = append(append(out, key...), member...)
+	}
+	return append(out, value[len(value)-1]), nil
+}
+
+// nextMember reads the key of the next member of a struct or a map, and returns the key with the colon. Elements of a
+// list have no key.
+func nextMember(dec *json.Decoder, t reflect.Type) (key []byte, _ Field, err error) {
+	if t.Kind() == reflect.Slice {
+		return nil, Field{Type: t.Elem()}, nil
+	}
+	token, err := dec.Token()
+	if err != nil {
+		return nil, Field{}, err
+	}
+	key, err = json.Marshal(token)
+	key = append(key, ':')
+	if t.Kind() == reflect.Map {
+		return key, Field{Type: t.Elem()}, err
+	}
+	table := fieldsOf(t)
+	i, ok := table.byName[strings.TrimRight(token.(string), "+-")] // a Patch has keys such as "tags+"
+	if !ok {
+		return nil, Field{}, fmt.Errorf("field %s of %s has no tag json", token, t)
+	}
+	return key, table.fields[i], err
+}
+
+// jsonType returns the type that defines the JSON of t: T for *T and for Patch[T].
+func jsonType(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if p, ok := reflect.Zero(t).Interface().(interface{ valueType() reflect.Type }); ok {
+		return p.valueType()
+	}
+	return t
+}
+
+func (Patch[T]) valueType() reflect.Type { return reflect.TypeFor[T]() }
+
+var newestFields sync.Map // reflect.Type to int
+
+// newestField returns the highest tag "since" in a type, at any depth.
+func newestField(t reflect.Type) int {
+	if known, ok := newestFields.Load(t); ok {
+		return known.(int)
+	}
+	newest := 0
+	switch t := jsonType(t); t.Kind() {
+	case reflect.Slice, reflect.Map:
+		newest = newestField(t.Elem())
+	case reflect.Struct:
+		for _, f := range fieldsOf(t).fields {
+			newest = max(newest, f.Since, newestField(f.Type))
+		}
+	}
+	newestFields.Store(t, newest)
+	return newest
+}
+
+// wholeIn is [Whole] without the fields that are newer than the format of the cluster. During an upgrade, every head
+// then exports the same document.
+func wholeIn[T any](inv *Inventory, v T) Patch[T] {
+	p := Whole(v)
+	for _, f := range p.table().fields {
+		if f.Since > 0 && f.Since > inv.Format() {
+			p = p.Drop(f.Name)
+		}
+	}
+	return p
+}
