@@ -191,14 +191,8 @@ func (a *allocator) allocate(n *inventory.Network, o inventory.Owner) (netip.Add
 	if !at.IsValid() {
 		at = first
 	}
-	at = a.skip(n, at)
-	for own := range a.tx.Owners(at) {
-		if at.Less(own.Addr) {
-			break
-		}
-		if own.Addr == at { // otherwise skip has passed own.Addr
-			at = a.skip(n, at.Next())
-		}
+	for tried := noAddress; at != tried; {
+		tried, at = at, a.tx.NextUnowned(a.skip(n, at))
 	}
 	if last.Less(at) || !n.Prefix.Contains(at) {
 		return netip.Addr{}, false

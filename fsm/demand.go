@@ -62,12 +62,7 @@ func (a *allocator) free(n *inventory.Network) int {
 	for _, r := range n.Range {
 		count -= span(r.Start, r.End)
 	}
-	for o := range a.tx.Owners(first) {
-		if last.Less(o.Addr) {
-			break
-		}
-		count--
-	}
+	count -= a.tx.CountOwned(first, last)
 	for addr := range a.used { // only the number counts, not the order
 		_, owned := a.tx.Owner(addr)
 		if !owned && !addr.Less(first) && !last.Less(addr) && !n.Range.Contains(addr) {

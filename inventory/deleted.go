@@ -25,14 +25,14 @@ func (inv *Inventory) DeletedVersions() iter.Seq[*DeletedVersion] {
 
 // DeletedVersionsOf returns the versions of a deleted osimage.
 func (inv *Inventory) DeletedVersionsOf(image ID) iter.Seq[*DeletedVersion] {
-	return each[DeletedVersion](inv, tDeleted, "image", idKey(image))
+	return each[DeletedVersion](inv, tDeleted, "image", idKey(image)...)
 }
 
 // FollowImages stores the versions of osimages that the Tx deletes, and restores the versions of osimages that the
 // Tx creates again. Only an undo creates an osimage again, because IDs are never reused. FollowImages reads the
 // recorded changes of the Tx and so works for every command.
 func (tx *Tx) FollowImages() {
-	for _, m := range tx.txn.Changes() {
+	for _, m := range tx.mutations() {
 		switch m.Table {
 		case tVersion:
 			v, ok := m.Before.(*ImageVersion)

@@ -236,6 +236,25 @@ func DocumentOf(inv *Inventory) Document {
 	return d
 }
 
+// DocumentWith returns a document with one object of the inventory, including secrets. The document is empty if the
+// object does not exist.
+func DocumentWith(inv *Inventory, object, name string) Document {
+	d := Document{Luna: DocumentVersion}
+	switch p := patchOf(inv, inv.Named(object, name)).(type) {
+	case nil:
+	case Patch[ClusterSettings]:
+		d.Cluster = &p
+	default:
+		for _, s := range reflect.ValueOf(&d).Elem().Fields() {
+			if s.Kind() == reflect.Map && s.Type().Elem() == reflect.TypeOf(p) {
+				s.Set(reflect.MakeMap(s.Type()))
+				s.SetMapIndex(reflect.ValueOf(name), reflect.ValueOf(p))
+			}
+		}
+	}
+	return d
+}
+
 // patchOf returns an object of the state as a Patch. patchOf returns nil for a deleted cluster and for types that
 // no document contains.
 func patchOf(inv *Inventory, o any) any {
@@ -302,11 +321,14 @@ func (n *Node) spec(inv *Inventory) NodeSpec {
 	}
 	g, found := inv.GroupByID(n.Group)
 	for id, a := range n.Interfaces {
-		name := fmt.Sprintf("#%d", id)
+		name := ""
 		if found {
 			if at := slices.IndexFunc(g.Interfaces, func(i Interface) bool { return i.ID == id }); at >= 0 {
 				name = g.Interfaces[at].Name
 			}
+		}
+		if name == "" {
+			name = fmt.Sprintf("#%d", id)
 		}
 		s.Interfaces[name] = a
 	}

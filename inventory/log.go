@@ -6,12 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/hashicorp/go-memdb"
 )
 
 // Entry is an entry of the audit log: a command with the changed objects of administrators.
@@ -99,7 +98,7 @@ func Record(o any) json.RawMessage {
 // the same type are sorted by name.
 func (tx *Tx) Changes() []Change {
 	var list []Change
-	all, created := tx.txn.Changes(), map[ID]bool{}
+	all, created := tx.mutations(), map[ID]bool{}
 	for _, m := range all {
 		if o, ok := m.After.(*OSImage); ok && m.Before == nil {
 			created[o.ID] = true
@@ -133,7 +132,7 @@ func (tx *Tx) Changes() []Change {
 // logsVersion reports whether the log records the change of an image version. The log records only added and
 // deleted versions of an existing osimage. If a command deletes or restores the osimage too, the change of the
 // osimage is sufficient.
-func logsVersion(tx *Tx, m memdb.Change, created map[ID]bool) bool {
+func logsVersion(tx *Tx, m mutation, created map[ID]bool) bool {
 	if m.Before == nil {
 		return !created[m.After.(*ImageVersion).Image]
 	}
@@ -258,17 +257,7 @@ func (inv *Inventory) Entry(id uint64) (*Entry, bool) {
 
 // Entries returns the log entries, newest first.
 func (inv *Inventory) Entries() iter.Seq[*Entry] {
-	return func(yield func(*Entry) bool) {
-		it, err := inv.txn.GetReverse(tLog, "id")
-		if err != nil {
-			panic(err)
-		}
-		for o := it.Next(); o != nil; o = it.Next() {
-			if !yield(o.(*Entry)) {
-				return
-			}
-		}
-	}
+	return typed[Entry](inv.descend(tLog, "id", idKey(math.MaxUint64), nil))
 }
 
 // Objects returns the object before and after the change as a pointer, such as *Node. A missing object is nil. ok

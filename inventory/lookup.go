@@ -78,7 +78,7 @@ func (inv *Inventory) Versions() iter.Seq[*ImageVersion] {
 
 // VersionsOf returns the versions of an osimage, unsorted.
 func (inv *Inventory) VersionsOf(image ID) iter.Seq[*ImageVersion] {
-	return each[ImageVersion](inv, tVersion, "image", idKey(image))
+	return each[ImageVersion](inv, tVersion, "image", idKey(image)...)
 }
 
 // BootVersion returns the version that nodes of the osimage boot: the newest version that enough heads hold.
@@ -168,7 +168,7 @@ func (inv *Inventory) NodeByMAC(mac MAC) (*Node, bool) {
 // network. The zero address means that the device has none in the network.
 func (inv *Inventory) DevicesByMAC(mac MAC, network ID) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
-		for n := range each[Node](inv, tNode, "device", nameKey(string(mac))) {
+		for n := range each[Node](inv, tNode, "device", nameKey(string(mac))...) {
 			var a netip.Addr
 			if g, ok := inv.GroupByID(n.Group); ok {
 				if i, ok := g.Interface(BMC); ok && i.Network4 == network {
@@ -179,7 +179,7 @@ func (inv *Inventory) DevicesByMAC(mac MAC, network ID) iter.Seq2[string, netip.
 				return
 			}
 		}
-		for o := range each[OtherDev](inv, tOtherDev, "device", nameKey(string(mac))) {
+		for o := range each[OtherDev](inv, tOtherDev, "device", nameKey(string(mac))...) {
 			a := o.Connected[network]
 			if !a.Is4() {
 				a = netip.Addr{}
@@ -197,23 +197,17 @@ func (inv *Inventory) Nodes() iter.Seq[*Node] { return each[Node](inv, tNode, "n
 // TopNumber returns the highest number after the prefix in the names of nodes: 12 for the prefix "node" and the
 // node node012. Without a match, TopNumber returns 0.
 func (inv *Inventory) TopNumber(prefix string) uint64 {
-	top := uint64(0)
-	if strings.TrimRight(prefix, "0123456789") != prefix {
-		for n := range inv.Nodes() { // the index has no prefixes that end with a digit
-			digits, ok := strings.CutPrefix(n.Name, prefix)
-			if number, err := strconv.ParseUint(digits, 10, 63); ok && err == nil {
-				top = max(top, number)
-			}
+	top, highest := uint64(0), fmt.Sprintf("%0*d", MaxName, int64(math.MaxInt64))
+	for digits := 1; len(prefix)+digits <= MaxName; digits++ {
+		limit := strings.Repeat("9", digits)
+		if _, err := strconv.ParseUint(limit, 10, 63); err != nil {
+			limit = highest[MaxName-digits:]
 		}
-		return top
-	}
-	it, err := inv.txn.ReverseLowerBound(tNode, "number", numberKey(prefix, math.MaxUint64, true))
-	if err != nil {
-		panic(err)
-	}
-	if o := it.Next(); o != nil {
-		if of, number, ok := splitNumber(o.(*Node).Name); ok && of == prefix {
-			top = number
+		key := numberKey(prefix + limit)
+		for n := range typed[Node](inv.descend(tNode, "number", key, key[:len(key)-digits])) {
+			number, _ := strconv.ParseUint(n.Name[len(prefix):], 10, 63) // not above limit
+			top = max(top, number)
+			break
 		}
 	}
 	return top
@@ -221,8 +215,32 @@ func (inv *Inventory) TopNumber(prefix string) uint64 {
 
 // NodesOf returns the nodes of a group, unsorted.
 func (inv *Inventory) NodesOf(group ID) iter.Seq[*Node] {
-	return each[Node](inv, tNode, "group", idKey(group))
+	return each[Node](inv, tNode, "group", idKey(group)...)
 }
+
+// NodesAt returns the nodes with a port of the switch. With a port, NodesAt returns only the nodes with this port.
+func (inv *Inventory) NodesAt(of ID, port *string) iter.Seq[*Node] {
+	key := idKey(of)
+	if port != nil {
+		key = append(key, nameKey(*port)...)
+	}
+	return each[Node](inv, tNode, "port", key...)
+}
+
+// NodesAround returns up to count nodes that are next to the name in the order of names.
+func (inv *Inventory) NodesAround(name string, count int) []*Node {
+	byName := inv.tree(tNode, "name")
+	start := max(0, min(rank(byName, nameKey(name))-count/2, byName.Len()-count))
+	nodes := make([]*Node, min(count, byName.Len()))
+	for i := range nodes {
+		found, _ := byName.GetAt(start + i)
+		nodes[i] = found.object.(*Node)
+	}
+	return nodes
+}
+
+// Count returns the number of objects of a type, such as "node".
+func (inv *Inventory) Count(object string) int { return inv.tree(object, "id").Len() }
 
 // Status returns the last reported stage of a node. The stage is "" if the node has not booted from a head, but answers
 // pings.
@@ -286,14 +304,7 @@ func (inv *Inventory) LeaseAt(a netip.Addr) (*Lease, bool) {
 
 // LeasesFrom returns the leases of a and of higher addresses, sorted by address.
 func (inv *Inventory) LeasesFrom(a netip.Addr) iter.Seq[*Lease] {
-	return func(yield func(*Lease) bool) {
-		it, err := inv.txn.LowerBound(tLease, "address", addrKey(a))
-		if err != nil {
-			panic(err)
-		}
-		for o := it.Next(); o != nil && yield(o.(*Lease)); o = it.Next() {
-		}
-	}
+	return typed[Lease](inv.ascend(tLease, "address", addrKey(a), nil))
 }
 
 // Leases returns all leases, sorted by network and MAC address.
@@ -312,14 +323,7 @@ func (inv *Inventory) Named(object, name string) any {
 
 // All returns the objects of a type, sorted by name. The objects have the same Go types as in Named.
 func (inv *Inventory) All(object string) iter.Seq[any] {
-	return func(yield func(any) bool) {
-		it, err := inv.txn.Get(object, "name")
-		if err != nil {
-			panic(err)
-		}
-		for o := it.Next(); o != nil && yield(o); o = it.Next() {
-		}
-	}
+	return inv.scan(object, "name", nil)
 }
 
 // WithID returns an object by type and ID: see Named. The ID of the cluster is 0.
@@ -333,14 +337,6 @@ func (inv *Inventory) WithID(object string, id ID) any {
 	return inv.first(object, "id", idKey(id))
 }
 
-func (inv *Inventory) first(table, index string, key []byte) any {
-	o, err := inv.txn.First(table, index, key)
-	if err != nil {
-		panic(err) // a bug: the schema has no index with the name
-	}
-	return o
-}
-
 // SameInDNS returns the name of an object of the same type that differs from the given name only in case. Only
 // nodes, switches, otherdevs and networks have names in DNS.
 func (inv *Inventory) SameInDNS(object, name string) (string, bool) {
@@ -351,11 +347,7 @@ func (inv *Inventory) SameInDNS(object, name string) (string, bool) {
 	if lower != name && inv.Named(object, lower) != nil {
 		return lower, true
 	}
-	it, err := inv.txn.Get(object, "folded", nameKey(lower))
-	if err != nil {
-		panic(err)
-	}
-	for o := it.Next(); o != nil; o = it.Next() {
+	for o := range inv.scan(object, "folded", nameKey(lower)) {
 		if _, _, has := Identify(o); has != name {
 			return has, true
 		}
@@ -376,6 +368,8 @@ func Identify(o any) (object string, id ID, name string) {
 	switch o := o.(type) {
 	case *Cluster:
 		return tCluster, 0, "general"
+	case *Node:
+		return tNode, o.ID, o.Name
 	case *ImageVersion:
 		return tVersion, 0, o.ID
 	}
@@ -390,17 +384,7 @@ func (inv *Inventory) Owner(a netip.Addr) (*Owner, bool) {
 
 // Owners returns the owners of the address from and of higher addresses, sorted by address.
 func (inv *Inventory) Owners(from netip.Addr) iter.Seq[*Owner] {
-	return func(yield func(*Owner) bool) {
-		it, err := inv.txn.LowerBound(tOwner, "id", addrKey(from))
-		if err != nil {
-			panic(err)
-		}
-		for o := it.Next(); o != nil; o = it.Next() {
-			if !yield(o.(*Owner)) {
-				return
-			}
-		}
-	}
+	return typed[Owner](inv.ascend(tOwner, "id", addrKey(from), nil))
 }
 
 // HasHead reports whether a head that serves nodes has an address in the network.

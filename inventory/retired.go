@@ -33,12 +33,8 @@ func (inv *Inventory) RetiredAddresses() iter.Seq[*Retired] {
 // RetiredFrom returns the retired entry of an address. Entries of the given MAC address are ignored, because a
 // machine can get an old address back.
 func (inv *Inventory) RetiredFrom(a netip.Addr, mac MAC) (*Retired, bool) {
-	it, err := inv.txn.LowerBound(tRetired, "id", addrKey(a))
-	if err != nil {
-		panic(err)
-	}
-	for o := it.Next(); o != nil && o.(*Retired).Addr == a; o = it.Next() {
-		if r := o.(*Retired); r.MAC != mac {
+	for r := range each[Retired](inv, tRetired, "id", addrKey(a)...) {
+		if r.Addr == a && r.MAC != mac {
 			return r, true
 		}
 	}
@@ -76,7 +72,7 @@ func (tx *Tx) Enter(version int, at time.Time) {
 func (tx *Tx) Retire(index uint64) {
 	before, after := map[netip.Addr]Retired{}, map[netip.Addr]MAC{}
 	clock := tx.Clock()
-	for _, m := range tx.txn.Changes() {
+	for _, m := range tx.mutations() {
 		switch m.Table {
 		case tNode:
 			if n, ok := m.Before.(*Node); ok && n.MAC != "" {

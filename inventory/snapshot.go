@@ -59,11 +59,7 @@ func (inv *Inventory) WriteTo(w io.Writer) (int64, error) {
 		return n.n, err
 	}
 	for _, table := range tableOrder {
-		it, err := inv.txn.Get(table, "id")
-		if err != nil {
-			return n.n, err
-		}
-		for o := it.Next(); o != nil; o = it.Next() {
+		for o := range inv.scan(table, "id", nil) {
 			if err := enc.Encode(record{table, inv.Marshal(o)}); err != nil {
 				return n.n, err
 			}

@@ -1,0 +1,63 @@
+package inventory
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// journalLength is the number of changes of nodes that an Inventory remembers for NodesChangedSince.
+const journalLength = 4096
+
+// journalKeys counts the entries of all journals. So only an Inventory and its successors have common entries.
+var journalKeys atomic.Uint64
+
+// changedNodes returns the nodes with a changed object or status, sorted by ID.
+func changedNodes(changes []mutation) []ID {
+	var nodes []ID
+	for _, m := range changes {
+		o := m.After
+		if o == nil {
+			o = m.Before
+		}
+		switch o := o.(type) {
+		case *Node:
+			nodes = append(nodes, o.ID)
+		case *Status:
+			nodes = append(nodes, o.Node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// addToJournal records changed nodes, and forgets the oldest records.
+func (s *store) addToJournal(nodes []ID) {
+	for _, id := range nodes[max(0, len(nodes)-journalLength):] {
+		journal := s.writable(indexOf(tDerived, "journal").position)
+		journal.Set(item{string(idKey(ID(journalKeys.Add(1)))), id})
+		if journal.Len() > journalLength {
+			journal.PopMin()
+		}
+	}
+}
+
+// NodesChangedSince returns the nodes that were added, changed or deleted after an earlier inventory, and the nodes with
+// a new status. ok is false if the changes are unknown: after many changes, after a snapshot has replaced the state,
+// or if earlier is nil. The caller must then read all nodes.
+func (inv *Inventory) NodesChangedSince(earlier *Inventory) (nodes []ID, ok bool) {
+	if earlier == nil {
+		return nil, false
+	}
+	last, ok := earlier.tree(tDerived, "journal").Max()
+	if !ok {
+		return nil, inv.tree(tDerived, "journal").Len() == 0
+	}
+	if inv.first(tDerived, "journal", []byte(last.key)) == nil {
+		return nil, false
+	}
+	for id := range inv.ascend(tDerived, "journal", nameKey(last.key), nil) {
+		nodes = append(nodes, id.(ID))
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes), true
+}
