@@ -157,6 +157,9 @@ func (spec InitrdSpec) runDracut(ctx context.Context, dracut, compress string) (
 	if names := strings.Fields(string(missing)); len(names) > 0 {
 		spec.Warn(fmt.Sprintf("kernel %s has no driver '%s'", spec.KernelVersion, strings.Join(names, "', '")))
 	}
+	if err := checkInitrd(upper, buildDir+"/initrd", filepath.Join(work, "unpacked")); err != nil {
+		return nil, err
+	}
 	return nil, moveResult(upper, buildDir+"/initrd", spec.Out)
 }
 

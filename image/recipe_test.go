@@ -1,22 +1,23 @@
 package image_test
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
-// The tree in the documentation has the tools and drivers for an initrd, and a password for root.
+// The tree in the documentation has the tools and drivers for an initrd, and a password for root. The tree is Debian 13,
+// because the other tests use Debian 12.
 func TestFirstImage(t *testing.T) {
 	needRoot(t, "mmdebstrap")
-	tree := labtest.FirstImage(t, "../docs/operating.md")
+	tree := labtest.FirstImageOf(t, "../docs/operating.md", "trixie")
 	shadow, err := os.ReadFile(filepath.Join(tree, "etc/shadow"))
 	must(t, err)
-	if !bytes.HasPrefix(shadow, []byte("root:$")) {
+	if !regexp.MustCompile(`(?m)^root:\$`).Match(shadow) {
 		t.Errorf("root has no password: %.20s", shadow)
 	}
 	kernels, err := image.Kernels(tree)

@@ -14,24 +14,31 @@ import (
 // result.
 var epoch = time.Unix(1_000_000_000, 0)
 
-// moveResult copies the result of a build from dir/name to the path to, completely or not at all. The build is
-// not trusted: the result may be a link to a file of this machine, or a device.
-func moveResult(dir, name, to string) error {
+// openResult opens the result of a build, dir/name. The build is not trusted: the result may be a link to a file of this
+// machine, or a device.
+func openResult(dir, name string) (*os.File, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer root.Close()
 	in, err := root.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK|unix.O_NOFOLLOW, 0)
 	if err != nil {
+		return nil, err
+	}
+	if info, err := in.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil, errors.Join(errors.New("the result of the build is not a regular file"), err, in.Close())
+	}
+	return in, nil
+}
+
+// moveResult copies the result of a build from dir/name to the path to, completely or not at all.
+func moveResult(dir, name, to string) error {
+	in, err := openResult(dir, name)
+	if err != nil {
 		return err
 	}
 	defer in.Close()
-	if info, err := in.Stat(); err != nil {
-		return err
-	} else if !info.Mode().IsRegular() {
-		return errors.New("the result of the build is not a regular file")
-	}
 	part := to + ".part"
 	err = writeFile(in, part, 0o644)
 	if err == nil {

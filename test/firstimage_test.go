@@ -17,12 +17,22 @@ func TestFirstImageBoots(t *testing.T) {
 	if os.Getenv("LUNA_SOAK") == "" {
 		t.Skip("an emulated machine needs minutes to unpack 700 MB; run make soak")
 	}
-	tree := labtest.FirstImage(t, "../docs/operating.md")
+	t.Run("Debian12", func(t *testing.T) { bootFirstImage(t, "bookworm", "") })
+	// With a script, the small initrd starts the complete initrd.
+	t.Run("Debian13", func(t *testing.T) { bootFirstImage(t, "trixie", `echo "postscript of $NODE" >/sysroot/etc/motd`) })
+}
+
+func bootFirstImage(t *testing.T, suite, postscript string) {
+	tree := labtest.FirstImageOf(t, "../docs/operating.md", suite)
 	s := newMesh(t, "firstimage", 1)
 	h := s.Heads[0]
 	_, err := s.ServeDHCP(t.Context())
 	must(t, err)
 	addGroup(t, h, tree)
+	if postscript != "" {
+		_, err := h.LunaIn(t.Context(), postscript, "group", "change", "compute", "--postscript")
+		must(t, err)
+	}
 	luna(t, h, "node", "add", "-g", "compute", "-n", nodeName(1))
 	luna(t, h, "node", "change", nodeName(1), "--mac", nodeMAC(1).String())
 	luna(t, h, "osimage", "change", "compute", "--kernopts", "console=ttyS0")
@@ -40,8 +50,11 @@ func TestFirstImageBoots(t *testing.T) {
 	_, err = machine.WaitFor(ctx, regexp.MustCompile(`root@`+nodeName(1)+`:~# `))
 	must(t, err)
 	// The network and sshd may need longer than the login prompt.
-	out, err := machine.Run(ctx, "until systemctl is-active ssh networking; do sleep 1; done; ip -4 -brief address; ping -c 1 "+h.Addr.String())
+	out, err := machine.Run(ctx, "until systemctl is-active ssh networking; do sleep 1; done; cat /etc/motd; ip -4 -brief address; ping -c 1 "+h.Addr.String())
 	must(t, err)
+	if postscript != "" && !strings.Contains(out, "postscript of "+nodeName(1)) {
+		t.Errorf("the postscript did not run:\n%s", out)
+	}
 	if !strings.Contains(out, " 10.30.0.1/16") {
 		t.Errorf("the machine does not have the address 10.30.0.1:\n%s", out)
 	}

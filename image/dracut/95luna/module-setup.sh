@@ -36,6 +36,8 @@ install() {
     # shellcheck disable=SC2046
     inst_multiple -o $(luna_list "$moddir/commands")
     inst_multiple -o /etc/mke2fs.conf
+    # luna-install recognizes an initrd by this file. Without systemd, new versions of dracut create only the target.
+    ln -sfn ../usr/lib/initrd-release "$initdir/etc/initrd-release" || return 1
 
     # Network interfaces must have the same names as in the operating system.
     inst_multiple -o {/usr,}/lib/systemd/network/{73-usb-net-by-mac,99-default}.link

@@ -15,6 +15,12 @@ const FirstImagePassword = "sesame"
 // directory in the commands is replaced. Later calls use the cache.
 func FirstImage(tb testing.TB, operating string) string {
 	tb.Helper()
+	return FirstImageOf(tb, operating, "bookworm")
+}
+
+// FirstImageOf is like [FirstImage], for the Debian release with the given code name.
+func FirstImageOf(tb testing.TB, operating, suite string) string {
+	tb.Helper()
 	RequireRoot(tb)
 	text, err := os.ReadFile(operating)
 	if err != nil {
@@ -23,18 +29,19 @@ func FirstImage(tb testing.TB, operating string) string {
 	_, section, _ := strings.Cut(string(text), "\n## The first image\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	script := "set -e; export INITRD=No\n" // no initrd from the kernel package, because the initrd takes a minute
+	replacer := strings.NewReplacer("/opt/luna/os/compute", `"$1"`, "bookworm", suite, "trixie", suite)
 	commands := 0
 	for line := range strings.Lines(section) {
 		if command, is := strings.CutPrefix(line, "    "); is {
 			// The password answers each question.
-			script += "yes " + FirstImagePassword + " | " + strings.ReplaceAll(command, "/opt/luna/os/compute", `"$1"`)
+			script += "yes " + FirstImagePassword + " | " + replacer.Replace(command)
 			commands++
 		}
 	}
-	if commands != 2 {
-		tb.Fatalf("the recipe in %s has %d commands:\n%s", operating, commands, script)
+	if commands != 2 || !strings.Contains(script, suite) {
+		tb.Fatalf("the recipe in %s must have two commands, and a known release:\n%s", operating, script)
 	}
-	root, err := lab.ScriptTree(tb.Context(), "firstimage12", script, Log(tb))
+	root, err := lab.ScriptTree(tb.Context(), "firstimage-"+suite, script, Log(tb))
 	if err != nil {
 		tb.Fatal(err)
 	}
