@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"context"
 	"net/netip"
 	"strings"
 	"testing"
@@ -58,12 +59,12 @@ func TestReadsOfOneThatIsCutOff(t *testing.T) {
 	if s, err := heads[0].Client.Self(t.Context()); err != nil || s.CutOff < 1 {
 		t.Errorf("it says of itself %+v, %v", s, err)
 	}
-	begin = time.Now()
-	_, err = heads[0].Networks(t.Context())
-	noError(t, err)
-	if took := time.Since(begin); took > 2*time.Second {
-		t.Errorf("the next answer took %s", took)
-	}
+	agenttest.Eventually(t, timeout, "reads do not wait for a leader any more", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // shorter than the wait for a leader
+		defer cancel()
+		_, err := heads[0].Networks(ctx)
+		return err == nil
+	})
 	heads[1].Run(t)
 	agenttest.Eventually(t, timeout, "reads are fresh again", func() bool {
 		stale = ""

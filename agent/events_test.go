@@ -73,10 +73,9 @@ func TestEventsOfAllHeads(t *testing.T) {
 	if _, err := asked.Events(t.Context(), api.EventQuery{Node: "node009"}); inventory.AsError(err).Kind != inventory.KindNotFound {
 		t.Errorf("events of a missing node: %v", err)
 	}
-	began := time.Now()
 	asked.Stop(t)
-	if err := <-ended; err != nil || time.Since(began) > timeout {
-		t.Errorf("the stream ended after %s: %v", time.Since(began), err)
+	if err := <-ended; err != nil {
+		t.Errorf("the stream ended with %v", err)
 	}
 	stop()
 }

@@ -58,7 +58,7 @@ func publish(t *testing.T, h *agenttest.Head) published {
 	return p
 }
 
-func noError(t *testing.T, err error) {
+func noError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

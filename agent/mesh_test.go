@@ -27,7 +27,7 @@ func TestAMeshOfThree(t *testing.T) {
 		}
 	}
 	for _, h := range heads {
-		agenttest.Eventually(t, 5*time.Second, h.Name+" has all networks", func() bool {
+		agenttest.Eventually(t, timeout, h.Name+" has all networks", func() bool {
 			list, err := h.Networks(t.Context())
 			return err == nil && len(list) == 3
 		})
@@ -80,7 +80,7 @@ func TestAllHeadsDieAtOnce(t *testing.T) {
 		h.Run(t)
 	}
 	heads[2].Do(t, network(2))
-	agenttest.Eventually(t, 5*time.Second, "everything is there on h1", func() bool {
+	agenttest.Eventually(t, timeout, "everything is there on h1", func() bool {
 		_, a := heads[0].View().Network("net1")
 		_, b := heads[0].View().Network("net2")
 		return a && b

@@ -17,12 +17,11 @@ import (
 	"github.com/clustervision/luna/test/kit"
 )
 
-// metricsOf returns the lines with the prefix luna_ in the metrics of a head, and the duration of the scrape.
-func metricsOf(t *testing.T, h *agenttest.Head) (lines []string, took time.Duration) {
+// metricsOf returns the lines with the prefix luna_ in the metrics of a head.
+func metricsOf(t testing.TB, h *agenttest.Head) []string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, api.SocketBase+"/metrics", nil)
 	noError(t, err)
-	start := time.Now()
 	r, err := h.Client.HTTP.Do(req)
 	noError(t, err)
 	defer r.Body.Close()
@@ -31,8 +30,8 @@ func metricsOf(t *testing.T, h *agenttest.Head) (lines []string, took time.Durat
 	if r.StatusCode != http.StatusOK {
 		t.Fatalf("%s: %s", r.Status, text)
 	}
-	lines = strings.Split(string(text), "\n")
-	return slices.DeleteFunc(lines, func(l string) bool { return !strings.HasPrefix(l, "luna_") }), time.Since(start)
+	lines := strings.Split(string(text), "\n")
+	return slices.DeleteFunc(lines, func(l string) bool { return !strings.HasPrefix(l, "luna_") })
 }
 
 // ofCluster returns the metrics that describe the whole cluster.
@@ -40,12 +39,10 @@ func ofCluster(lines []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return !strings.HasPrefix(l, "luna_cluster_") })
 }
 
-// TestMetrics verifies the metrics of 10,000 nodes: all heads export the same values for the cluster, and a scrape is fast, even
-// if a head is dead. A head without a leader exports no values for the cluster.
-func TestMetrics(t *testing.T) {
-	t.Parallel()
+// largeMesh returns three heads with 10,000 nodes, of which 150 have failed.
+func largeMesh(t testing.TB) (h1, h2, h3 *agenttest.Head) {
 	heads := agenttest.Mesh(t, 3)
-	h1, h2, h3 := heads[0], heads[1], heads[2]
+	h1, h2, h3 = heads[0], heads[1], heads[2]
 	h1.Do(t, network(1), kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"}, kit.AddGroup{Name: "compute", OSImage: "compute", Network: network(1).Name})
 	var names []string
 	var reports []inventory.NodeStatus
@@ -59,15 +56,22 @@ func TestMetrics(t *testing.T) {
 	for i := 0; i < len(names); i += 500 {
 		h1.Do(t, kit.AddNodes{Names: names[i : i+500], Group: "compute"}, inventory.RecordStatus{Statuses: reports[i : i+500]})
 	}
+	return h1, h2, h3
+}
 
-	agenttest.Eventually(t, timeout, "all heads export the same values for the cluster", func() bool {
-		first, _ := metricsOf(t, h1)
-		return !slices.ContainsFunc(heads[1:], func(h *agenttest.Head) bool {
-			lines, _ := metricsOf(t, h)
-			return len(ofCluster(lines)) == 0 || !cmp.Equal(ofCluster(first), ofCluster(lines))
-		})
+// TestMetrics verifies the metrics of 10,000 nodes: all heads export the same values for the cluster, and a scrape works
+// if a head is dead. A head without a leader exports no values for the cluster.
+func TestMetrics(t *testing.T) {
+	t.Parallel()
+	h1, h2, h3 := largeMesh(t)
+	// A head exports no values for the cluster while it catches up, for example after a time without CPU. So the test checks
+	// the scrape that has met the condition.
+	var lines []string
+	agenttest.Eventually(t, timeout, "all heads export the same values for the complete cluster", func() bool {
+		lines = metricsOf(t, h1)
+		return slices.Contains(lines, `luna_cluster_nodes{state="booted"} 9850`) && slices.Contains(lines, `luna_raft_quorum_margin 1`) &&
+			cmp.Equal(ofCluster(lines), ofCluster(metricsOf(t, h2))) && cmp.Equal(ofCluster(lines), ofCluster(metricsOf(t, h3)))
 	})
-	lines, _ := metricsOf(t, h1)
 	for _, want := range []string{
 		`luna_cluster_nodes{state="booted"} 9850`, `luna_cluster_nodes{state="failed"} 150`, `luna_cluster_nodes{state="down"} 0`,
 		`luna_cluster_node_problem{node="node00007",stage="install.partscript",state="failed"} 1`,
@@ -83,19 +87,22 @@ func TestMetrics(t *testing.T) {
 	}
 
 	h3.Kill(t)
-	fastest := time.Minute
 	agenttest.Eventually(t, timeout, "the metrics contain the dead head", func() bool {
-		lines, took := metricsOf(t, h1)
-		fastest = min(fastest, took)
+		lines := metricsOf(t, h1)
 		return slices.Contains(lines, `luna_peer_up{head="h3"} 0`) && slices.Contains(lines, `luna_raft_quorum_margin 0`)
 	})
-	if fastest > time.Second { // 30 ms on an idle machine
-		t.Errorf("a scrape takes %s", fastest)
-	}
-	t.Logf("a scrape takes %s", fastest)
 	h2.Kill(t)
 	agenttest.Eventually(t, timeout, "the metrics without a leader describe only the head", func() bool {
-		lines, _ := metricsOf(t, h1)
+		lines := metricsOf(t, h1)
 		return slices.Contains(lines, `luna_raft_quorum_margin -1`) && len(ofCluster(lines)) == 0
 	})
+}
+
+// BenchmarkScrape measures a scrape with 10,000 nodes and a dead head.
+func BenchmarkScrape(b *testing.B) {
+	h1, _, h3 := largeMesh(b)
+	h3.Kill(b)
+	for b.Loop() {
+		metricsOf(b, h1)
+	}
 }

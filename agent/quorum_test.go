@@ -314,15 +314,15 @@ func TestIncompleteRequests(t *testing.T) {
 	h := agenttest.Start(t, "h1")
 	agenttest.Init(t, h)
 	conf := &tls.Config{InsecureSkipVerify: true} // a stranger trusts anybody
-	began := time.Now()
 	conn, err := tls.Dial("tcp", h.API(), conf)
 	noError(t, err)
 	defer conn.Close()
 	_, err = io.WriteString(conn, "POST /v1/admissions HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 1000\r\n\r\n{")
 	noError(t, err)
-	answer, _ := io.ReadAll(conn)
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("it was waited for, for %s", took)
+	noError(t, conn.SetReadDeadline(time.Now().Add(timeout)))
+	answer, err := io.ReadAll(conn)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the head keeps the connection open")
 	}
 	t.Logf("%.80q", answer)
 	resp, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: conf}}).Post("https://"+h.API()+"/v1/admissions",

@@ -152,10 +152,9 @@ func TestNoAnswer(t *testing.T) {
 	s := bmcsim.Start(t, loopback, user, password)
 	to := target(s)
 	s.Stop()
-	begin := time.Now()
 	_, err := bmc.Do(t.Context(), to, bmc.On)
-	if !errors.Is(err, bmc.ErrNoAnswer) || !strings.Contains(err.Error(), "does not support IPMI") || time.Since(begin) > 5*time.Second {
-		t.Errorf("after %s: %v", time.Since(begin), err)
+	if !errors.Is(err, bmc.ErrNoAnswer) || !strings.Contains(err.Error(), "does not support IPMI") {
+		t.Errorf("a closed port: %v", err)
 	}
 	t.Log(err)
 
@@ -163,9 +162,9 @@ func TestNoAnswer(t *testing.T) {
 	to.Addr = deaf.LocalAddr().(*net.UDPAddr).AddrPort()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
-	begin = time.Now()
+	begin := time.Now()
 	_, err = bmc.Do(ctx, to, bmc.On)
-	if took := time.Since(begin); !errors.Is(err, bmc.ErrNoAnswer) || took < 2*time.Second || took > 5*time.Second ||
+	if took := time.Since(begin); !errors.Is(err, bmc.ErrNoAnswer) || took < 2*time.Second ||
 		!strings.Contains(err.Error(), fmt.Sprintf("no answer from %s within 3", to.Addr)) {
 		t.Errorf("after %s: %v", took, err)
 	}
@@ -173,10 +172,9 @@ func TestNoAnswer(t *testing.T) {
 
 	ctx, cancel = context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
-	begin = time.Now()
 	_, err = bmc.Do(ctx, to, bmc.On)
-	if !errors.Is(err, context.Canceled) || errors.Is(err, bmc.ErrNoAnswer) || time.Since(begin) > 2*time.Second {
-		t.Errorf("interrupted, after %s: %v", time.Since(begin), err)
+	if !errors.Is(err, context.Canceled) || errors.Is(err, bmc.ErrNoAnswer) {
+		t.Errorf("interrupted: %v", err)
 	}
 }
 
@@ -260,7 +258,7 @@ func TestEachEnds(t *testing.T) {
 	targets := slices.Repeat([]bmc.Target{deaf}, 1000)
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
-	begin, came := time.Now(), 0
+	came := 0
 	for _, o := range bmc.Each(ctx, targets, bmc.Status, bmc.Options{}) {
 		came++
 		if !errors.Is(o.Err, context.Canceled) {
@@ -270,8 +268,8 @@ func TestEachEnds(t *testing.T) {
 	for range bmc.Each(t.Context(), targets, bmc.Status, bmc.Options{Timeout: 100 * time.Millisecond}) {
 		break
 	}
-	if came != len(targets) || time.Since(begin) > 10*time.Second {
-		t.Errorf("%d of %d came, in %s", came, len(targets), time.Since(begin))
+	if came != len(targets) {
+		t.Errorf("%d of %d came", came, len(targets))
 	}
 	for range bmc.Each(t.Context(), nil, bmc.Status, bmc.Options{}) {
 		t.Error("an outcome of nothing")

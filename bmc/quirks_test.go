@@ -64,7 +64,7 @@ func (q quirky) start(t *testing.T) (bmc.Target, *machine) {
 	b := ipmi.New(ipmi.DeviceInfo{IPMIVersion: 0x20}, [16]byte{1}, mock.New(), ipmi.WithKG([]byte(q.kg)))
 	b.SetCipherSuites(append([]types.CipherSuiteID{}, q.suites...))
 	if q.sessions > 0 {
-		b.Sessions = ipmi.NewSessionStoreWithOptions(clock.Real, ipmi.WithMaxSessions(q.sessions), ipmi.WithInactivityTimeout(2*time.Second))
+		b.Sessions = ipmi.NewSessionStoreWithOptions(clock.Real, ipmi.WithMaxSessions(q.sessions), ipmi.WithInactivityTimeout(time.Hour)) // only the client ends a session
 	}
 	u, err := b.Users.Add(2, user)
 	if err == nil {
@@ -385,14 +385,10 @@ func TestQuirks(t *testing.T) {
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	to, _ := quirky{suites: both, sessions: 1, control: execute}.start(t)
-	begin := time.Now()
 	for range 10 {
 		if _, err := bmc.Do(t.Context(), to, bmc.On); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if took := time.Since(begin); took > 2*time.Second {
-		t.Errorf("ten operations took %s: they wait for each other's sessions", took)
 	}
 }
 

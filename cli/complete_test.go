@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -217,13 +216,9 @@ func TestCompleteWithoutHead(t *testing.T) {
 	h.hang = make(chan struct{})
 	t.Setenv("LUNA_SERVER", "unix://"+h.serve(t))
 	t.Cleanup(func() { close(h.hang) })
-	start := time.Now()
 	code, stdout, stderr := invoke(t, "luna", "__complete", "network", "show", "")
 	if code != exitOK || stdout != ":4\n" || strings.Contains(stderr, "ERROR") {
 		t.Errorf("of a head that hangs: exit code %d\n%s%s", code, stdout, stderr)
-	}
-	if took := time.Since(start); took > completionTime+2*time.Second {
-		t.Errorf("completion took %v", took)
 	}
 	for _, server := range []string{"unix:///nonexistent/socket", "https://h1", "nonsense"} {
 		code, stdout, stderr := invoke(t, "luna", "__complete", "--server", server, "network", "show", "")

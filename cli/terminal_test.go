@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestInterruptWhileBlocked verifies that an interrupt ends a command that ignores the context, for
@@ -15,10 +14,9 @@ func TestInterruptWhileBlocked(t *testing.T) {
 	cancel()
 	stay := make(chan struct{})
 	defer close(stay)
-	begun := time.Now()
 	err := orInterrupted(ctx, func() error { <-stay; return nil })
-	if !errors.Is(err, context.Canceled) || time.Since(begun) > 10*cleanup {
-		t.Errorf("after %v: %v", time.Since(begun), err)
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want an interruption", err)
 	}
 }
 

@@ -123,13 +123,13 @@ func DefaultTiming() Timing {
 	}
 }
 
-// TestTiming returns values for tests with several heads in a process. The values are about half of
-// [DefaultTiming] and also work with the race detector.
+// TestTiming returns values for tests with several heads in a process. Gossip is faster than with
+// [DefaultTiming]. The timeouts of Raft are the same, because shorter timeouts cause elections on a busy machine.
 func TestTiming() Timing {
 	return Timing{
-		Heartbeat:    150 * time.Millisecond,
-		Election:     150 * time.Millisecond,
-		Lease:        100 * time.Millisecond,
+		Heartbeat:    400 * time.Millisecond,
+		Election:     400 * time.Millisecond,
+		Lease:        400 * time.Millisecond,
 		Commit:       5 * time.Millisecond,
 		Probe:        100 * time.Millisecond,
 		ProbeTimeout: 40 * time.Millisecond,

@@ -62,9 +62,10 @@ func TestFollowerSaysWhoLeads(t *testing.T) {
 	if err := heads[0].Verify(c.ctx()); err != nil {
 		t.Errorf("Verify on the leader: %v", err)
 	}
-	if heads[0].LastContact() != 0 || heads[1].LastContact() == 0 || heads[1].LastContact() > time.Second {
+	if heads[0].LastContact() != 0 || heads[1].LastContact() == 0 {
 		t.Errorf("last contact %s and %s", heads[0].LastContact(), heads[1].LastContact())
 	}
+	c.until("the follower has a recent contact", func() bool { return heads[1].LastContact() < c.timing.Heartbeat })
 }
 
 func TestWithoutMajority(t *testing.T) {
@@ -217,9 +218,10 @@ func TestFailedIsNotLeft(t *testing.T) {
 
 	heads[1].kill()
 	c.until("h2 has failed", func() bool { return state(heads[1]) == Failed })
+	before := time.Now()
 	heads[2].shut()
 	c.until("h3 has left", func() bool { return state(heads[2]) == Left })
-	if since := heads[0].member("h3").Since; time.Since(since) > 10*time.Second {
+	if since := heads[0].member("h3").Since; since.Before(before) {
 		t.Errorf("h3 has left since %s", since)
 	}
 	if servers, err := heads[0].Servers(); err != nil || len(servers) != 3 {
@@ -474,14 +476,15 @@ func TestSingleHeadLeadsSoon(t *testing.T) {
 	c.until("h1 leads", h.IsLeader)
 	t.Logf("leads %s after Bootstrap", time.Since(began))
 	index := c.write("one")
+	term := h.Term()
 	h.kill()
 	began = time.Now()
 	h.restart()
 	c.until("h1 leads again", h.IsLeader)
 	took := time.Since(began)
 	t.Logf("leads %s after the start", took)
-	if took > 2*time.Second {
-		t.Error("the head needs more than 2 s to lead")
+	if h.Term() != term+1 {
+		t.Errorf("the head needs %d elections to lead", h.Term()-term)
 	}
 	h.has(index, "one")
 }

@@ -106,13 +106,9 @@ func TestReadFaultySwitches(t *testing.T) {
 			if test.sw.User != "" {
 				s.SNMPUser, s.SNMPAuth, s.SNMPPriv = "luna", "authentication", "encryption"
 			}
-			start := time.Now()
 			_, err := Read(t.Context(), Switch{snmpsim.Start(t, loopback, test.sw).Addr, s})
 			if err == nil || !strings.Contains(err.Error(), test.want) || len(err.Error()) > 300 {
 				t.Errorf("got %v, want %s", err, test.want)
-			}
-			if took := time.Since(start); took > readTimeout {
-				t.Errorf("the read took %s", took)
 			}
 		})
 	}

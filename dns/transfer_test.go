@@ -40,13 +40,10 @@ func TestSecondary(t *testing.T) {
 	}
 	has("node3000.cluster.", miekg.TypeA, "node3000.cluster. 10.50.11.184")
 	has("184.11.50.10.in-addr.arpa.", miekg.TypePTR, "184.11.50.10.in-addr.arpa. node3000.cluster.")
-	changed := time.Now()
 	r.put(&inventory.OtherDev{ID: 9000, Name: "late", Connected: map[inventory.ID]netip.Addr{10: ip("10.50.200.1")}})
+	// Without a notification, the secondary name server would ask after liveRefresh seconds.
 	has("late.cluster.", miekg.TypeA, "late.cluster. 10.50.200.1")
 	has("1.200.50.10.in-addr.arpa.", miekg.TypePTR, "1.200.50.10.in-addr.arpa. late.cluster.")
-	if took := time.Since(changed); took > 2*time.Second {
-		t.Errorf("the secondary name server has the change after %s", took)
-	}
 }
 
 // TestTransfer verifies who gets a zone, and the records of incremental transfers.

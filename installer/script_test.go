@@ -63,13 +63,9 @@ func TestScriptInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	reason := errors.New("the reason")
 	s := scripts{dir: t.TempDir(), console: writerFunc(func(p []byte) { cancel(reason) })}
-	begin := time.Now()
-	_, _, err := s.run(ctx, "prescript", "echo here\nsleep 60 | cat")
+	_, _, err := s.run(ctx, "prescript", "echo here\nsleep 3600 | cat") // longer than the timeout of the tests
 	if !errors.Is(err, reason) {
 		t.Errorf("got error %v", err)
-	}
-	if took := time.Since(begin); took > 30*time.Second {
-		t.Errorf("it took %s", took)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -19,7 +20,9 @@ func pipe(t *testing.T, slots chan struct{}) (*conn, net.Conn) {
 
 // A peer that does not read releases its slot after slotTimeoutout. Messages need no slot. Close ends the wait for
 // a slot.
-func TestUploadSlots(t *testing.T) {
+func TestUploadSlots(t *testing.T) { synctest.Test(t, testUploadSlots) }
+
+func testUploadSlots(t *testing.T) {
 	slots := make(chan struct{}, 1)
 	dead, _ := pipe(t, slots)
 	go func() { _, _ = dead.Write(make([]byte, minSlotWrite)) }()

@@ -114,9 +114,7 @@ func killHolder(t *testing.T, s *site.Site, holder *site.Head, clients ...*dhcpC
 		}))
 		gap := first.at.Sub(killed)
 		t.Logf("%s received an offer with address %s from %s %.2f s after the kill", a.node.Name(), first.address, first.server, gap.Seconds())
-		if gap-suspended() > maxOutage {
-			t.Errorf("%s received an offer %s after the kill (the test machine was suspended for %s), want at most %s", a.node.Name(), gap, suspended(), maxOutage)
-		}
+		labtest.Outage(t, "time without an offer", gap-suspended(), maxOutage)
 	}
 	next, err := s.Holder(t.Context(), s.Other(holder))
 	must(t, err)

@@ -119,9 +119,10 @@ func (w *writeLoad) end(t *testing.T, during string) {
 	w.stop()
 	<-w.done
 	t.Logf("%s: %d writes, longest interruption %.2f s", during, w.acked, w.worst.Seconds())
-	if w.worst > maxOutage || w.acked == 0 {
-		t.Errorf("%s: %d writes, longest interruption %s, want at most %s (last error: %v)", during, w.acked, w.worst, maxOutage, w.err)
+	if w.acked == 0 {
+		t.Errorf("%s: no write succeeded: %v", during, w.err)
 	}
+	labtest.Outage(t, fmt.Sprintf("%s: interruption of writes (last error: %v)", during, w.err), w.worst, maxOutage)
 }
 
 // makeLeader restarts each different leader until the given head is elected.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -33,7 +34,7 @@ func TestMesh(t *testing.T) {
 // waitForNode waits until the head shows the node. Followers have a delay of some milliseconds.
 func waitForNode(t *testing.T, h *site.Head, node string) {
 	t.Helper()
-	must(t, site.Until(t.Context(), 2*time.Second, h.Name+" shows "+node, func() error {
+	must(t, site.Until(t.Context(), 20*time.Second, h.Name+" shows "+node, func() error {
 		_, err := h.Luna(t.Context(), "node", "show", node)
 		return err
 	}))
@@ -54,9 +55,7 @@ func killOne(t *testing.T, s *site.Site, target *site.Head, node string) {
 	luna(t, s.Other(target), "node", "add", "-g", "compute", "-n", node)
 	took := time.Since(killed)
 	t.Logf("killed the leader: %t; first successful write %.2f s after the kill", leads, took.Seconds())
-	if took-suspended() > maxOutage {
-		t.Errorf("first successful write %s after the kill (the test machine was suspended for %s), want at most %s", took, suspended(), maxOutage)
-	}
+	labtest.Outage(t, "interruption of writes", took-suspended(), maxOutage)
 	for _, h := range s.Heads {
 		if h != target {
 			waitForNode(t, h, node)

@@ -155,9 +155,10 @@ func testLookups(t *testing.T, s *site.Site, address string) {
 		out, err := node.Command(ctx, "unshare", "--mount", "sh", "-c", script, resolver).CombinedOutput()
 		took := time.Since(began)
 		t.Logf("%s: a lookup takes %.2f s", state, took.Seconds())
-		if err != nil || !strings.Contains(string(out), address) || took-suspended() > maxLookup {
-			t.Errorf("lookup of storage02 after %s: %v, %s, want %s within %s", took, err, out, address, maxLookup)
+		if err != nil || !strings.Contains(string(out), address) {
+			t.Errorf("lookup of storage02: %v, %s, want %s", err, out, address)
 		}
+		labtest.Limit(t, "duration of the lookup", took-suspended(), maxLookup)
 	}
 	off := servers[:2]
 	lookup("three heads")

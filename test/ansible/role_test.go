@@ -66,9 +66,7 @@ func (s *servers) checkMode(all []*server) {
 // create verifies that a single run creates a cluster with three servers, without tokens in logs or files.
 func (s *servers) create(all []*server) {
 	p := s.play("site", release, "-vvv").must(s) // the highest verbosity that is common for debugging
-	if p.took > maxDuration {
-		s.Errorf("the playbook took %s, want at most %s", p.took, maxDuration)
-	}
+	labtest.Limit(s, "duration of the playbook", p.took, maxDuration)
 	s.heads(all[2], all...)
 	const token = "luna1." // prefix of each token
 	if strings.Contains(p.out, token) {

@@ -101,9 +101,7 @@ func testRollingReboot(t *testing.T, s *site.Site) {
 	stopWriting()
 	must(t, writes.Wait())
 	t.Logf("%d boots in %.0f s; %d restarts of the firmware; longest interruption of writes: %s", r.fleet.Boots(), time.Since(r.began).Seconds(), again, outage)
-	if outage-suspended() > maxOutage {
-		t.Errorf("writes were refused for %s (the test machine was suspended for %s), want at most %s", outage, suspended(), maxOutage)
-	}
+	labtest.Outage(t, "interruption of writes", outage-suspended(), maxOutage)
 	if r.drains && again > 0 {
 		t.Errorf("%d machines restarted the boot although the heads were drained", again)
 	}

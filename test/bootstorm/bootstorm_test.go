@@ -167,10 +167,10 @@ func checkMemory(t *testing.T, s *site.Site) {
 			_, err = fmt.Sscan(string(found[1]), &peak)
 			must(t, err)
 		}
-		t.Logf("%s: %d MiB of memory", h.Name, peak>>10)
-		if peak == 0 || peak > maxMemory {
-			t.Errorf("%s uses too much memory", h.Name)
+		if peak == 0 {
+			t.Errorf("the status of %s has no VmHWM", h.Name)
 		}
+		labtest.Limit(t, "KiB of memory of "+h.Name, peak, maxMemory)
 	}
 }
 

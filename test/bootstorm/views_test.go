@@ -20,6 +20,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -97,10 +98,7 @@ func (list views) wait(ctx context.Context, t *testing.T) {
 		v.mu.Lock()
 		for _, f := range faults {
 			d := v.since[inventory.CompressHostlist(f.nodes)].Sub(f.known)
-			t.Logf("%s: %s: %.1f s", v.name, f.name, d.Seconds())
-			if d > maxDelay {
-				t.Errorf("%s shows the fault '%s' too late", v.name, f.name)
-			}
+			labtest.Limit(t, v.name+": "+f.name, d, maxDelay)
 		}
 		t.Logf("%s: longest time for an output: %s", v.name, v.slowest)
 		v.mu.Unlock()

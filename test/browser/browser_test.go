@@ -32,7 +32,7 @@ type tab struct {
 }
 
 // open starts Chromium and opens a link.
-func open(t *testing.T, link string) *tab {
+func open(t testing.TB, link string) *tab {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
@@ -58,14 +58,14 @@ func open(t *testing.T, link string) *tab {
 	return b
 }
 
-func (b *tab) do(t *testing.T, steps ...chromedp.Action[chromedp.Void]) {
+func (b *tab) do(t testing.TB, steps ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
 	if err := chromedp.Do(b.ctx, steps...); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func call[P, R any](t *testing.T, b *tab, command cdp.Command[P, R], params P) {
+func call[P, R any](t testing.TB, b *tab, command cdp.Command[P, R], params P) {
 	t.Helper()
 	if _, err := chromedp.Call(b.ctx, command, params); err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func call[P, R any](t *testing.T, b *tab, command cdp.Command[P, R], params P) {
 }
 
 // evaluate returns the value of a JavaScript expression.
-func evaluate[T any](t *testing.T, b *tab, expression string, options ...chromedp.EvaluateOption) T {
+func evaluate[T any](t testing.TB, b *tab, expression string, options ...chromedp.EvaluateOption) T {
 	t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression, options...))
 	if err != nil {
@@ -83,7 +83,7 @@ func evaluate[T any](t *testing.T, b *tab, expression string, options ...chromed
 }
 
 // noErrors fails the test if the console has messages.
-func (b *tab) noErrors(t *testing.T, when string) {
+func (b *tab) noErrors(t testing.TB, when string) {
 	t.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -94,7 +94,7 @@ func (b *tab) noErrors(t *testing.T, when string) {
 }
 
 // wait waits until the expression is true.
-func (b *tab) wait(t *testing.T, expression string) {
+func (b *tab) wait(t testing.TB, expression string) {
 	t.Helper()
 	text := evaluate[string](t, b, fmt.Sprintf(`new Promise(resolve => {
 		const end = Date.now() + 15000;
@@ -183,7 +183,7 @@ const contrast = `(() => {
 })()`
 
 // screenshot verifies that docs/web has a screenshot, and writes the screenshot with -update.
-func (b *tab) screenshot(t *testing.T, name string) {
+func (b *tab) screenshot(t testing.TB, name string) {
 	t.Helper()
 	file := filepath.Join(screenshots, name+".png")
 	if *update {
@@ -206,22 +206,21 @@ func (b *tab) screenshot(t *testing.T, name string) {
 	}
 }
 
-// TestFirstPaint measures the time until the browser has painted 10,000 nodes. Other programs on the machine only increase the time.
-// So the shortest of several attempts is an upper limit for an idle machine. Attempts after the first use the cache of the browser.
-func TestFirstPaint(t *testing.T) {
-	b := open(t, newHead(t).link(t))
+// BenchmarkFirstPaint measures the time until the browser has painted 10,000 nodes. Other programs on the machine only increase the time,
+// so the shortest attempt counts. Attempts after the first use the cache of the browser.
+func BenchmarkFirstPaint(b *testing.B) {
+	page := open(b, newHead(b).link(b))
 	const limit = 500 * time.Millisecond
-	best := time.Hour // of several attempts, because other programs may use the CPUs
-	for range 40 {
-		b.wait(t, "window.painted > 0")
-		painted := time.Duration(evaluate[float64](t, b, "window.painted") * float64(time.Millisecond))
-		t.Logf("10,000 nodes painted after %s", painted.Round(time.Millisecond))
-		if best = min(best, painted); best < limit {
-			return
-		}
-		b.do(t, chromedp.Reload())
+	best := time.Hour
+	for range 10 * b.N {
+		page.wait(b, "window.painted > 0")
+		best = min(best, time.Duration(evaluate[float64](b, page, "window.painted")*float64(time.Millisecond)))
+		page.do(b, chromedp.Reload())
 	}
-	t.Errorf("the browser paints the nodes after %s, the limit is %s", best, limit)
+	b.ReportMetric(float64(best.Milliseconds()), "ms/paint")
+	if best > limit {
+		b.Errorf("the browser paints the nodes after %s, the limit is %s", best, limit)
+	}
 }
 
 // TestKeyboardAndLostHead selects a node with the keyboard and with the mouse. The test also verifies that the page does not interpret texts of nodes, and

@@ -42,7 +42,7 @@ type fakeHead struct {
 }
 
 // newHead starts a head that serves the page.
-func newHead(t *testing.T) *fakeHead {
+func newHead(t testing.TB) *fakeHead {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	h := &fakeHead{machine: fsm.New(), start: time.Now(), server: server}
@@ -61,7 +61,7 @@ func newHead(t *testing.T) *fakeHead {
 }
 
 // link returns a link to the page.
-func (h *fakeHead) link(t *testing.T) string {
+func (h *fakeHead) link(t testing.TB) string {
 	t.Helper()
 	l, err := h.WebLink(t.Context(), api.Caller{Role: api.RoleLocal})
 	if err != nil {
@@ -71,7 +71,7 @@ func (h *fakeHead) link(t *testing.T) string {
 }
 
 // fill adds the objects to the inventory.
-func (h *fakeHead) fill(t *testing.T) {
+func (h *fakeHead) fill(t testing.TB) {
 	t.Helper()
 	key, address := bytes.Repeat([]byte("k"), 32), netip.MustParseAddr("10.30.255.254")
 	file := inventory.Artifact{SHA256: strings.Repeat("ab", 32), Size: 137 << 20, Descriptor: []byte(`{}`)}
@@ -104,7 +104,7 @@ func (h *fakeHead) fill(t *testing.T) {
 
 func nameOf(i int) string { return fmt.Sprintf("node%05d", i+1) }
 
-func (h *fakeHead) do(t *testing.T, c inventory.Command) {
+func (h *fakeHead) do(t testing.TB, c inventory.Command) {
 	t.Helper()
 	h.index++
 	c, err := kit.Translate(h.View(), c)

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/labtest"
 )
 
 // maxGrowth is the permitted growth of an agent's memory during a flood, in bytes.
@@ -69,9 +70,7 @@ func TestFlood(t *testing.T) {
 	checkStable(t)
 	for name, rss := range memory() {
 		t.Logf("memory of the agent of %s: %d MiB before, at most %d MiB, %d MiB after", name, rss[0]>>20, slices.Max(rss)>>20, rss[len(rss)-1]>>20)
-		if slices.Max(rss)-rss[0] > maxGrowth {
-			t.Errorf("the agent of %s grew by %d MiB", name, (slices.Max(rss)-rss[0])>>20)
-		}
+		labtest.Limit(t, "growth in bytes of the agent of "+name, slices.Max(rss)-rss[0], maxGrowth)
 	}
 	t.Logf("%s received %d UDP packets, requests of %d invented machines, and %d connections with %d MiB", target.Name,
 		sent.Packets, sent.Invented, sent.Connections, sent.Bytes>>20)

@@ -15,7 +15,7 @@ import (
 )
 
 // Limits for a head of an idle cluster. The target is 1 % of a core and 40 MiB. On a virtual machine with two cores, the
-// leader uses 1.3 % and a follower 0.9 %. Other tests run at the same time, and increase the cost of each wake-up.
+// leader uses 1.3 % and a follower 0.9 %. Other programs on the machine increase the cost of each wake-up.
 //
 // The resident memory is 46 to 48 MiB: 14 MiB of private memory, and pages of the program file. The number of these pages
 // depends on the page cache, so the private memory and the size of the file have separate limits.
@@ -31,26 +31,28 @@ const (
 	pollingMemory = 50 << 20 // bytes
 )
 
-// TestIdle measures the CPU time and the memory of three idle heads. In a soak, the test then adds 256 switches.
-func TestIdle(t *testing.T) {
-	m := newMesh(t, "idle", false)
-	must(t, m.Settle(t.Context()))
-	idle := m.measureUsage(t, lasting(10*time.Second, time.Minute))
+// BenchmarkIdle measures the CPU time and the memory of three idle heads. In a soak, the benchmark then adds 256 switches.
+func BenchmarkIdle(b *testing.B) {
+	m := newMesh(b, "idle", false)
+	must(b, m.Settle(b.Context()))
+	idle := m.measureUsage(b, lasting(10*time.Second, time.Minute))
 	for h, u := range idle {
+		b.ReportMetric(u.cpu, h.Name+"-cpu-%")
+		b.ReportMetric(float64(u.memory)/(1<<20), h.Name+"-MiB")
 		if u.cpu > idleCPU {
-			t.Errorf("%s uses %.2f %% of a core, want at most %.2f", h.Name, u.cpu, idleCPU)
+			b.Errorf("%s uses %.2f %% of a core, want at most %.2f", h.Name, u.cpu, idleCPU)
 		}
 		if u.memory > idleMemory {
-			t.Errorf("%s uses %d MiB of private memory, want at most %d", h.Name, u.memory>>20, idleMemory>>20)
+			b.Errorf("%s uses %d MiB of private memory, want at most %d", h.Name, u.memory>>20, idleMemory>>20)
 		}
 	}
 	program, err := os.Stat(filepath.Join(m.Bin, "luna"))
-	must(t, err)
+	must(b, err)
 	if program.Size() > programSize {
-		t.Errorf("the program has %d MiB, want at most %d", program.Size()>>20, programSize>>20)
+		b.Errorf("the program has %d MiB, want at most %d", program.Size()>>20, programSize>>20)
 	}
 	if full, _ := soak(); full {
-		t.Run("Polling", func(t *testing.T) { testPolling(t, m, idle) })
+		testPolling(b, m, idle)
 	}
 }
 
@@ -63,7 +65,7 @@ type usage struct {
 
 // measureUsage measures each head in three intervals. The lowest CPU time counts, because other processes only increase the CPU
 // time.
-func (m *mesh) measureUsage(t *testing.T, interval time.Duration) map[*site.Head]usage {
+func (m *mesh) measureUsage(t testing.TB, interval time.Duration) map[*site.Head]usage {
 	t.Helper()
 	all := map[*site.Head]usage{}
 	for i := range 3 {
@@ -95,7 +97,7 @@ func (m *mesh) measureUsage(t *testing.T, interval time.Duration) map[*site.Head
 
 // testPolling adds 256 simulated switches with 48 ports. Two switches are silent, and one sends garbage. The heads must read all
 // other tables within 30 s, and polling must not use much CPU time and memory.
-func testPolling(t *testing.T, m *mesh, idle map[*site.Head]usage) {
+func testPolling(t testing.TB, m *mesh, idle map[*site.Head]usage) {
 	const switches, ports = 256, 48
 	faults := map[int]snmpsim.Fault{3: snmpsim.Silent, 4: snmpsim.Silent, 5: snmpsim.Garbage}
 	var addresses []netip.Prefix
