@@ -1,5 +1,6 @@
 # Luna. `make` lists the targets with the descriptions after ##.
 SHELL   := /bin/bash
+.SHELLFLAGS := -o pipefail -c
 GO      ?= go
 # The version is read once, because a commit can be added during a long target.
 ifndef VERSION
@@ -8,9 +9,11 @@ endif
 LDFLAGS := -s -w -X main.version=$(VERSION)
 # Static binaries, because luna-install runs in an initrd without libc.
 export CGO_ENABLED ?= 0
+# All go commands use -trimpath, also in tests. Otherwise each package would be compiled twice.
+export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build install install-client install-head packages generate check test race lint bench bench-boot bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-boot bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -19,8 +22,8 @@ deps: ## install the missing packages for the tests and the lab with apt (root)
 	@test/lab/deps.sh
 
 build: ## build bin/luna and bin/luna-install
-	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/luna ./cmd/luna
-	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/luna-install ./cmd/luna-install
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/luna ./cmd/luna
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install ./cmd/luna-install
 
 PREFIX ?= /usr
 BIN    ?= bin
@@ -71,23 +74,43 @@ generate: ## write the generated files: manual, API description, list of metrics
 	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis -run 'TestManual|TestTheFile' -update
 
 # The packages without the lab.
-UNIT = $$($(GO) list ./... | grep -v /test)
+UNIT = $(shell $(GO) list ./... | grep -v /test)
+# The packages that `make test` tests with the race detector.
+RACE = $(shell $(GO) list ./consensus/... ./fsm/... ./swarm/...)
+# golangci-lint includes go vet.
+TEST = $(GO) test -vet=off -timeout 35m
+# The race detector needs cgo. The tags leave out C libraries that Luna does not use.
+RACETEST = CGO_ENABLED=1 $(TEST) -race -tags nosqlite,disable_libutp
+# Prints the results of -json, and fails after an unexpected skip.
+RESULTS = $(GO) run ./test/internal/results
 
-check: lint ## lint, vet, the unit tests and three agents in one process, without root, in less than three minutes
-	$(GO) vet ./...
-	$(GO) test -p 6 $$($(GO) list ./... | grep -v -e /test -e 'luna/agent$$') # most tests wait more than they compute
-	$(GO) test ./agent -run 'TestAnyHeadMayDie$$'
+check: lint ## lint, the unit tests and three agents in one process, without root, in less than three minutes
+	$(TEST) -p 6 $(filter-out %/luna/agent,$(UNIT)) # most tests wait more than they compute
+	$(TEST) ./agent -run 'TestAnyHeadMayDie$$'
 
-test: deps build ## install the missing packages, then run all tests, with the lab (root)
-	$(GO) vet ./...
-	$(GO) test -p 4 -timeout 35m $(UNIT)
-	$(GO) test -p 2 -timeout 35m ./test/... # emulated machines need the CPUs
+# $(call both,A,B) runs two commands at the same time, and fails if one of them fails.
+both = $(1) & $(2); status=$$?; wait $$! && exit $$status
 
-race: deps build ## run the unit tests with the race detector
-	CGO_ENABLED=1 $(GO) test -race -timeout 30m $(UNIT)
+test: ## install the missing packages, then run the linters and all tests, with the lab (root)
+	@test/lab/deps.sh --build
+	@$(call both,$(MAKE) -s deps,$(MAKE) -s build)
+	@# The linters use the CPU time in which the tests wait.
+	@$(call both,nice -n 19 $(MAKE) -s lint,$(MAKE) -s test-suites)
 
-lint: ## run golangci-lint (installs it)
+test-suites:
+	$(TEST) -json -p 4 $(filter-out $(RACE),$(UNIT)) | $(RESULTS)
+	$(RACETEST) -json -p 3 $(RACE) | $(RESULTS)
+	$(TEST) -json -p 2 ./test/... | $(RESULTS) # emulated machines need the CPUs
+
+race: deps build ## run all unit tests with the race detector
+	$(RACETEST) $(UNIT)
+
+lint: ## run golangci-lint (installs it), and flake8, mypy and shellcheck on new files
+	test/lint-scripts.sh
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
+
+bench-limits: deps build ## check the limits of time and memory in the lab; needs an idle machine (root)
+	LUNA_LIMITS=1 $(TEST) -count 1 -p 1 -bench 'Idle$$|FirstPaint$$' -benchtime 1x ./test ./test/{ansible,bootkill,bootstorm,browser,failover}
 
 bench: deps build ## run the benchmarks, with competitors in the same run
 	$(GO) test -run '^$$' -bench . -benchtime 3x ./...
@@ -104,11 +127,16 @@ bench-swarm: ## compare the delivery of images with other programs; METHODS="lun
 	@# The priority reduces the influence of other programs.
 	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS)
 
+bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,000 nodes
+	$(GO) run ./test/internal/scalebench -luna bin/luna
+
 bench-boot: deps build ## measure the stages of a boot, and the boot of 12 nodes over slow links (root)
 	$(GO) run ./test/demo -timeline
 	$(GO) run ./test/demo -storm
 
-demo: deps build ## boot a machine from three heads while one head fails (root)
+demo: ## boot a machine from three heads while one head fails (root)
+	@test/lab/deps.sh --demo
+	@$(MAKE) -s build
 	$(GO) run ./test/demo
 
 vagrant-test: ## run the demo with three heads and two nodes as virtual machines (libvirt, KVM)

@@ -87,9 +87,6 @@ const failedCommand = "partscript: line 2: parted: exit 1"
 // machine must boot from disk, with every file system mounted and the SSH keys published by the
 // heads. The machine must still contact Luna first.
 func TestInstallToDisk(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("boots emulated machines five times; run make soak")
-	}
 	s := newMesh(t, "todisk", 1)
 	ctx := labtest.Context(t, 40*time.Minute)
 	_, err := s.ServeDHCP(ctx)
@@ -113,6 +110,9 @@ func TestInstallToDisk(t *testing.T) {
 		2: {lab.UEFI, uefiPartscript, []installation{{uefiPostscript, nil}}, []string{"/boot/efi vfat rw"}},
 	} {
 		t.Run(m.firmware.String(), func(t *testing.T) {
+			if len(m.installations) > 1 && os.Getenv("LUNA_SOAK") == "" {
+				t.Skip("boots an emulated machine three times; run make soak")
+			}
 			t.Parallel()
 			node, group := nodeName(number), fmt.Sprintf("disk%d", number)
 			luna(t, h, "group", "add", "-n", group, "-o", "compute", "-N", "cluster")

@@ -3,8 +3,13 @@
 #
 # If no package is missing, the script prints nothing and ends in about 10 ms. The Makefile runs the script before tests
 # and demos. `deps.sh --list` prints the list. `deps.sh --bench` installs the competitors of `make bench-swarm` as well.
+# `deps.sh --build` and `deps.sh --demo` install only the packages for `make build` and `make demo`.
 set -eu
 
+# make, git, ca-certificates    build Luna, and download the Go modules
+# gcc, libc6-dev                for the race detector
+# flake8, mypy                  check Python files
+# procps                        sysctl, for routers of the lab
 # qemu-system-x86, ovmf         machines and their UEFI firmware (SeaBIOS is part of QEMU)
 # ipxe-qemu                     network ROM of BIOS machines
 # ipxe                          loaders that heads serve: undionly.kpxe, ipxe.efi, snponly.efi
@@ -36,21 +41,25 @@ set -eu
 # shellcheck                    check the Vagrant site and its scripts
 # ifupdown, network-manager,
 # netplan.io                    check the network configuration of nodes
-# ansible-core, ansible-lint    run and check the Ansible collection
+# ansible-core                  runs the Ansible collection
 # chromium                      shows the web page (test/browser)
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
-packages="qemu-system-x86 ovmf ipxe-qemu ipxe dnsmasq-base mmdebstrap iproute2 util-linux
+build="make git ca-certificates"
+demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
+packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
 zstd acl attr libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base
 bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd
 rsync openssh-server xfsprogs lz4 xz-utils bzip2 busybox
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
 ifupdown network-manager netplan.io
-systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core ansible-lint chromium
+systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium
 prometheus"
 
-if [ "${1:-}" = --bench ]; then
-	packages="$packages nginx-light python3-libtorrent"
-fi
+case ${1:-} in
+--build) packages=$build ;;
+--demo) packages=$demo ;;
+--bench) packages="$packages nginx-light python3-libtorrent" ;;
+esac
 if [ "${1:-}" = --list ]; then
 	printf '%s\n' $packages
 	exit 0

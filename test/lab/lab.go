@@ -48,18 +48,19 @@ type Lab struct {
 	closed    bool
 }
 
-// Check returns nil if this machine can run a lab. The error lists all missing programs and files.
+// Check returns nil if this machine can run a lab. The error lists the missing programs and files that the demo needs.
+// Some tests need further packages.
 func Check() error {
 	if os.Geteuid() != 0 {
 		return errors.New("lab: network namespaces need root: run as root")
 	}
 	var missing []string
-	for _, program := range []string{"ip", "tc", "nsenter", "qemu-system-x86_64", "dnsmasq", "mmdebstrap", "aria2c", "systemd-nspawn"} {
+	for _, program := range []string{"ip", "tc", "nsenter", "qemu-system-x86_64", "mmdebstrap"} {
 		if _, err := exec.LookPath(program); err != nil {
 			missing = append(missing, program)
 		}
 	}
-	for _, file := range []string{ovmfCode, ovmfVars, "/usr/lib/ipxe/undionly.kpxe"} {
+	for _, file := range []string{"/usr/lib/ipxe/undionly.kpxe"} {
 		if _, err := os.Stat(file); err != nil {
 			missing = append(missing, file)
 		}
