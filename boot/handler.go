@@ -244,8 +244,11 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		unauthorized(w, fmt.Errorf("node '%s': %w", n.Name, err))
 		return
 	}
-	plan, err := s.Plan(n, r.URL.Query().Get("version"))
+	plan, err := s.askedBy(r).Plan(n, r.URL.Query().Get("version"))
 	if err != nil {
+		if errors.As(err, new(oldInstallerError)) { // the installer would report the failure only after ten minutes
+			h.Report(n, Report{Stage: StageRequest, Failed: true, Message: err.Error()})
+		}
 		refuse(w, http.StatusNotFound, "%v", err)
 		return
 	}

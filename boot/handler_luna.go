@@ -249,7 +249,7 @@ func (h *Handler) status(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, "%v", err)
 		return
 	}
-	h.Report(n, token.finish(report))
+	h.Report(n, token.finish(h.site(remote(r)).askedBy(r).withIgnored(n, report)))
 	w.WriteHeader(http.StatusNoContent)
 }
 

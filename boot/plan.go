@@ -11,7 +11,7 @@ import (
 const PlanVersion = 1
 
 // Plan contains everything that luna-install needs to install a node. The node fetches the plan from a head with its
-// boot token.
+// boot token. An installer ignores unknown fields, so each new field needs a new entry in planFeatures.
 type Plan struct {
 	Version      int             `json:"version"`
 	Node         string          `json:"node"`
@@ -32,6 +32,8 @@ type Plan struct {
 	PreScript  string              `json:"prescript"`
 	PartScript string              `json:"partscript"`
 	PostScript string              `json:"postscript"`
+	// SeedSeconds limits the uploads after the download. Only the installer of release e94f7f4 gets the field.
+	SeedSeconds int `json:"seed_seconds,omitempty"`
 }
 
 // PlanArtifact is a file to fetch. Each head offers the file at http://HEAD/artifacts/SHA256 and
@@ -52,11 +54,11 @@ type PlanInterface struct {
 	Gateway6  netip.Addr     `json:"gateway6,omitzero"` // IPv6 router for the default route
 	DNS       []netip.Addr   `json:"dns,omitempty"`
 	Search    []string       `json:"search,omitempty"` // search domains of the resolver
+	Domain    string         `json:"domain,omitempty"` // first search domain, only for the installer of release e94f7f4
 	MTU       int            `json:"mtu,omitempty"`    // in bytes; 0: the default of the driver
 	Params    string         `json:"params,omitempty"` // lines of the administrator for the configuration file of the interface
 
-	// The type of the interface and its place among other interfaces: see inventory.InterfaceSettings. An installer
-	// without support for these fields configures only the network card BOOTIF, which has the address of the node.
+	// The type of the interface and its place among other interfaces: see inventory.InterfaceSettings.
 	Type    string   `json:"type,omitempty"`    // "": ethernet
 	Members []string `json:"members,omitempty"` // of a bond or bridge
 	Parent  string   `json:"parent,omitempty"`  // of a VLAN or a partition

@@ -14,13 +14,40 @@ import (
 // running is the image version whose kernel the node runs. Kernel and image must match, so the node gets the same
 // version even if a newer version exists. "" selects the newest version.
 func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
-	image, version, err := s.version(n)
+	in, err := s.installation(n, running)
+	if err == nil {
+		err = in.check()
+	}
 	if err != nil {
 		return Plan{}, err
 	}
-	if v, ok := s.Inventory.Version(running); ok && v.Image == image.ID && v.Ready {
+	plan := in.plan()
+	if slices.Equal(in.features(), []string{InstallerBase}) {
+		plan.addOldFields()
+	}
+	return plan, nil
+}
+
+// installation is a node with the image version that the node installs.
+type installation struct {
+	site    Site
+	node    *inventory.Node
+	image   *inventory.OSImage
+	version *inventory.ImageVersion
+}
+
+// installation selects the version for a node, as described at [Site.Plan].
+func (s Site) installation(n *inventory.Node, running string) (installation, error) {
+	image, version, err := s.version(n)
+	if v, ok := s.Inventory.Version(running); err == nil && ok && v.Image == image.ID && v.Ready {
 		version = v
 	}
+	return installation{s, n, image, version}, err
+}
+
+// plan returns the plan for an installer with all features.
+func (in installation) plan() Plan {
+	s, n, image, version := in.site, in.node, in.image, in.version
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because version returned no error
 	c, _ := s.Inventory.Cluster()          // exists, because the node does
 	_, heads := s.heads(n.MAC, s.networkOf(n), version)
@@ -52,7 +79,7 @@ func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 	if identity, ok := s.Inventory.Identity(n); ok {
 		plan.Identity = &identity
 	}
-	return plan, nil
+	return plan
 }
 
 // planBMC returns the configuration of the node's BMC, or nil if the group or the node does not want one.

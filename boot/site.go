@@ -17,6 +17,8 @@ type Site struct {
 	Live func(head string) bool
 	// At is the network from which the request came. Zero: the network of the node's boot interface.
 	At netip.Prefix
+
+	unprivileged bool // an installer has sent the request from a port that every user can use
 }
 
 // Scheme returns the scheme of all URLs that machines get: "http", or "https" if the cluster has

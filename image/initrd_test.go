@@ -94,8 +94,10 @@ func TestInitrdOfDebian(t *testing.T) {
 
 	copied := overlay(t, tree)
 	must(t, os.WriteFile(filepath.Join(copied, "boot/initrd"), first, 0o600))
-	if found, err := image.HasInstaller(t.Context(), copied, filepath.Join(copied, "boot/initrd"), t.TempDir()); !found || err != nil {
-		t.Errorf("HasInstaller: %v, %v", found, err)
+	installer, err := os.ReadFile(filepath.Join(unpacked, "usr/bin/luna-install"))
+	must(t, err)
+	if found, err := image.ReadInstaller(t.Context(), copied, filepath.Join(copied, "boot/initrd"), t.TempDir()); !bytes.Equal(found, installer) || err != nil {
+		t.Errorf("ReadInstaller: %d bytes, want %d: %v", len(found), len(installer), err)
 	}
 	builtin, err := os.ReadFile(filepath.Join(tree, "lib/modules", kernel, "modules.builtin"))
 	must(t, err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 )
 
 // OwnInitrd returns the path of the initrd that the image's own tools have built for a kernel version.
@@ -28,22 +27,38 @@ func OwnInitrd(tree, version string) (string, error) {
 // luna-install are not installed. HasInstaller runs the lsinitrd of the tree, which is a part of dracut. Temporary
 // files are in workDir.
 func HasInstaller(ctx context.Context, tree, initrd, workDir string) (bool, error) {
-	lsinitrd := commandIn(tree, buildPath, "lsinitrd")
-	if lsinitrd == "" {
-		return false, nil // only dracut adds luna-install to an initrd
+	program, err := ReadInstaller(ctx, tree, initrd, workDir)
+	return len(program) > 0, err
+}
+
+// ReadInstaller is like [HasInstaller], but returns the content of luna-install, or nil.
+func ReadInstaller(ctx context.Context, tree, initrd, workDir string) ([]byte, error) {
+	const installer = "usr/bin/luna-install"
+	list, err := lsinitrd(ctx, tree, initrd, workDir)
+	if err != nil || !bytes.Contains(list, []byte(" "+installer+"\n")) {
+		return nil, err
+	}
+	return lsinitrd(ctx, tree, initrd, workDir, installer)
+}
+
+// lsinitrd returns the content of files in an initrd. Without files, lsinitrd returns the list of all files.
+func lsinitrd(ctx context.Context, tree, initrd, workDir string, files ...string) ([]byte, error) {
+	program := commandIn(tree, buildPath, "lsinitrd")
+	if program == "" {
+		return nil, nil // only dracut adds luna-install to an initrd
 	}
 	rel, err := filepath.Rel(tree, initrd)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	work, err := os.MkdirTemp(workDir, workPrefix)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer os.RemoveAll(work)
 	var out bytes.Buffer
-	if err := (isolatedCommand{Tree: tree, Work: work}).run(ctx, &out, lsinitrd, "/"+rel); err != nil {
-		return false, fmt.Errorf("list the content of the initrd '%s': %w%s", initrd, err, lastWords(out.String()))
+	if err := (isolatedCommand{Tree: tree, Work: work}).run(ctx, &out, append([]string{program, "/" + rel}, files...)...); err != nil {
+		return nil, fmt.Errorf("list the content of the initrd '%s': %w%s", initrd, err, lastWords(out.String()))
 	}
-	return strings.Contains(out.String(), " usr/bin/luna-install\n"), nil
+	return out.Bytes(), nil
 }

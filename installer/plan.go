@@ -7,7 +7,10 @@ import (
 	"github.com/clustervision/luna/boot"
 )
 
-// parsePlan parses a plan. Unknown fields are ignored, because a head may be newer than the initrd.
+// Features is a line with the parts of the plan that this installer supports. Heads find the line in the file of the program.
+const Features = boot.InstallerMark
+
+// parsePlan parses a plan. Unknown fields are ignored, because heads refuse a plan that needs more than [Features].
 func parsePlan(data []byte, node string) (boot.Plan, error) {
 	var p boot.Plan
 	if err := json.Unmarshal(data, &p); err != nil {

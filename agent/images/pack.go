@@ -18,6 +18,7 @@ import (
 
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
@@ -143,6 +144,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	v := inventory.ImageVersion{Created: time.Now().UTC(), KernVer: p.kernel.Version}
 	if old := p.oldBoot; old != nil {
 		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
+		v.Features = old.Features
 	} else if err := p.packBoot(ctx, &v); err != nil {
 		return v, err
 	}
@@ -162,12 +164,17 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 		return err
 	}
 	if p.copyBoot { // TokenInInitrd stays false: the installer in the tree may be old
-		v.Initrd, err = p.treeInitrd(ctx, initrd)
+		v.Initrd, v.Features, err = p.treeInitrd(ctx, initrd)
 		return err
 	}
-	v.TokenInInitrd = true
+	installer, err := os.ReadFile(p.mesh.Config.Installer)
+	if err != nil {
+		return fmt.Errorf("the installer for the initrd is missing (%w): install the complete luna package, or set --installer", err)
+	}
+	v.Features = p.features(installer, p.mesh.Config.Installer)
+	v.TokenInInitrd = slices.Contains(v.Features, boot.InstallerSmallInitrd)
 	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
-	if v.Initrd, err = p.buildInitrd(ctx, initrd); err != nil {
+	if v.Initrd, err = p.buildInitrd(ctx, initrd); err != nil || !v.TokenInInitrd {
 		return err
 	}
 	added, _ := split(p.osimage.DracutModules)
@@ -206,9 +213,6 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 		return inventory.Artifact{}, err
 	}
 	defer os.RemoveAll(work)
-	if _, err := os.Stat(cfg.Installer); err != nil {
-		return inventory.Artifact{}, fmt.Errorf("the installer for the initrd is missing (%w): install the complete luna package, or set --installer", err)
-	}
 	addModules, omitModules := split(p.osimage.DracutModules)
 	addDrivers, omitDrivers := split(p.osimage.KernModules)
 	defaults, _ := split(inventory.DefaultKernModules) // kernels for virtual machines may lack them
@@ -238,19 +242,32 @@ func (p *packer) buildSmallInitrd(ctx context.Context, name string) (inventory.A
 	})
 }
 
-// treeInitrd copies the initrd of the tree into the store.
-func (p *packer) treeInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
+// treeInitrd copies the initrd of the tree into the store. The features of its installer are nil if they are unknown.
+func (p *packer) treeInitrd(ctx context.Context, name string) (initrd inventory.Artifact, features []string, err error) {
 	path, err := image.OwnInitrd(p.osimage.Path, p.kernel.Version)
 	if err != nil {
-		return inventory.Artifact{}, err
+		return initrd, nil, err
 	}
-	switch has, err := image.HasInstaller(ctx, p.osimage.Path, path, p.mesh.Config.DataDir); {
+	switch installer, err := image.ReadInstaller(ctx, p.osimage.Path, path, p.mesh.Config.DataDir); {
 	case err != nil:
 		p.warn(err.Error())
-	case !has:
+	case len(installer) == 0:
 		p.warn("the luna module is not in " + path + ": nodes that boot it are not installed")
+	default:
+		features = p.features(installer, path)
 	}
-	return p.file(ctx, path, name)
+	initrd, err = p.file(ctx, path, name)
+	return initrd, features, err
+}
+
+// features returns the features of an installer, and warns if the installer is older than this head.
+func (p *packer) features(installer []byte, path string) []string {
+	has := boot.InstallerFeatures(installer)
+	missing := slices.DeleteFunc(boot.InstallerFeatures([]byte(boot.InstallerMark)), func(f string) bool { return slices.Contains(has, f) })
+	if len(missing) > 0 {
+		p.warn(fmt.Sprintf("the installer in %s lacks the features %s: replace it with luna-install of this release", path, strings.Join(missing, ", ")))
+	}
+	return has
 }
 
 // split reads a comma separated list. Items with a leading '-' are to be omitted.

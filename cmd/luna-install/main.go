@@ -57,6 +57,7 @@ func run(args []string, stderr io.Writer) int {
 		simulated = flags.Bool("no-network", false, "simulate a node: do not configure the network, allow any DIR as root, change no files outside of DIR, run no scripts")
 		runAll    = flags.Bool("scripts", false, "run the scripts of the group even with --no-network; $SYSROOT is DIR")
 		once      = flags.Bool("once", false, "exit after the first error instead of trying again")
+		features  = flags.Bool("features", false, "print the parts of the install plan that this program supports, and exit")
 		small     = flags.Bool("small", false, "this is the small initrd: start the complete initrd if the installation needs more tools or drivers")
 	)
 	switch err := flags.Parse(args); {
@@ -67,6 +68,9 @@ func run(args []string, stderr io.Writer) int {
 	case flags.NArg() > 0:
 		fmt.Fprintf(stderr, "luna-install: unexpected argument %q, see --help\n", flags.Arg(0))
 		return 2
+	case *features:
+		fmt.Print(installer.Features)
+		return 0
 	}
 	text, err := os.ReadFile(*cmdline)
 	if err != nil {

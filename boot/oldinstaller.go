@@ -1,0 +1,98 @@
+package boot
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// oldSeedSeconds is the default of Plan.SeedSeconds in release e94f7f4.
+const oldSeedSeconds = 10
+
+// askedBy returns the site for a request of an installer.
+func (s Site) askedBy(r *http.Request) Site {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	s.unprivileged = from.Port() >= firstUnprivilegedPort
+	return s
+}
+
+// features returns the features of the installer in an image version.
+//
+// A version without a list and without TokenInInitrd is from release e94f7f4, or was packed with --copy_boot. Only a request of
+// the installer shows the release: the installer of e94f7f4 connects from an unprivileged port.
+func (in installation) features() []string {
+	switch v := in.version; {
+	case len(v.Features) > 0:
+		return v.Features
+	case !v.TokenInInitrd && in.site.unprivileged:
+		return []string{InstallerBase}
+	}
+	return strings.Fields(unmarkedFeatures)
+}
+
+// unsupported returns a message about the settings of a node that the installer in the version ignores, or "". optional
+// selects the features without which the node can boot.
+func (in installation) unsupported(optional bool) string {
+	has := in.features()
+	var missing []string
+	for _, f := range planFeatures {
+		if f.used != nil && f.optional == optional && !slices.Contains(has, f.name) && f.used(in.plan()) {
+			missing = append(missing, f.what)
+		}
+	}
+	if missing == nil {
+		return ""
+	}
+	// The command comes first, because installers print only 200 bytes of a refusal.
+	return fmt.Sprintf("the installer in osimage '%[1]s' is too old: run 'luna osimage pack %[1]s' and restart the node. The installer cannot %[2]s",
+		in.image.Name, strings.Join(missing, ", or "))
+}
+
+// oldInstallerError marks the refusal of check.
+type oldInstallerError struct{ error }
+
+func (e oldInstallerError) Unwrap() error { return e.error }
+
+// check returns an error if the node must not be installed with the installer in the version.
+func (in installation) check() error {
+	if why := in.unsupported(false); why != "" {
+		return oldInstallerError{inventory.Errorf(inventory.KindRefused, "osimage", in.image.Name, "%s", why)}
+	}
+	return nil
+}
+
+// OldInstaller returns the reason why the osimage must be packed again before the next installation of the node, or "".
+func OldInstaller(inv *inventory.Inventory, n *inventory.Node) string {
+	in, err := Site{Inventory: inv}.installation(n, "")
+	if err != nil || n.LocalBoot {
+		return ""
+	}
+	return in.unsupported(false)
+}
+
+// withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan.
+func (s Site) withIgnored(n *inventory.Node, r Report) Report {
+	if r.Stage != StageSuccess {
+		return r
+	}
+	if in, err := s.installation(n, r.Version); err == nil {
+		if why := in.unsupported(true); why != "" {
+			r.Problems = append(r.Problems, why)
+		}
+	}
+	return r
+}
+
+// addOldFields sets the fields that only the installer of release e94f7f4 reads.
+func (p *Plan) addOldFields() {
+	p.SeedSeconds = oldSeedSeconds
+	for n := range p.Interfaces {
+		i := &p.Interfaces[n]
+		i.Domain, i.Gateway = cmp.Or(i.Search...), cmp.Or(i.Gateway, i.Gateway6)
+	}
+}

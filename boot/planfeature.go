@@ -1,0 +1,105 @@
+package boot
+
+import (
+	"bytes"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// planFeature is a part of the plan that an installer supports or ignores. Each image version contains its own installer, which
+// can be older than the heads.
+type planFeature struct {
+	name   string          // stored in image versions: never change a name
+	fields string          // JSON paths in the plan. Each field of the plan belongs to one feature
+	used   func(Plan) bool // nil: no plan needs the feature
+	what   string          // continues the sentence "the installer cannot"
+	// optional marks a feature that plans use with the default settings. The node boots without the feature, and its status
+	// has a problem.
+	optional bool
+}
+
+const (
+	// InstallerBase is the feature that every installer has.
+	InstallerBase = "base"
+	// InstallerSmallInitrd is the feature of an installer that can run in the small initrd, and reads its token from a file.
+	InstallerSmallInitrd = "small-initrd"
+
+	// InstallerMark lists the features of the installer of this release. The program luna-install contains the text.
+	InstallerMark = "luna-install features: " + unmarkedFeatures + "\n"
+	// unmarkedFeatures are the features of release 033978d, whose installer has no mark. The list never changes.
+	unmarkedFeatures = "base small-initrd identity search mtu gateway6 links routes router"
+)
+
+var planFeatures = []planFeature{
+	{name: InstallerBase, fields: `version node hostname group osimage image_version kernver heads https prescript partscript postscript
+		seed_seconds root.sha256 root.size root.unpacked_size root.descriptor
+		interfaces.name interfaces.mac interfaces.addresses interfaces.gateway interfaces.dns interfaces.domain interfaces.params
+		bmc.netchannel bmc.mgmtchannel bmc.userid bmc.user bmc.password bmc.address bmc.gateway`},
+	{name: InstallerSmallInitrd, fields: "initrd.sha256 initrd.size initrd.unpacked_size initrd.descriptor"},
+	{
+		name: "identity", fields: "identity.machine_id identity.host_keys.type identity.host_keys.private identity.host_keys.public", optional: true,
+		what: "write the SSH host keys and the machine-id of the node", used: func(p Plan) bool { return p.Identity != nil },
+	},
+	{
+		name: "search", fields: "interfaces.search", optional: true,
+		what: "set several search domains", used: anyInterface(func(i PlanInterface) bool { return len(i.Search) > 1 }),
+	},
+	{
+		name: "mtu", fields: "interfaces.mtu",
+		what: "set the MTU", used: anyInterface(func(i PlanInterface) bool { return i.MTU > 0 }),
+	},
+	{
+		name: "gateway6", fields: "interfaces.gateway6",
+		what: "set gateways for both IPv4 and IPv6", used: anyInterface(func(i PlanInterface) bool { return i.Gateway.IsValid() && i.Gateway6.IsValid() }),
+	},
+	{
+		name: "links", fields: "interfaces.type interfaces.members interfaces.parent interfaces.vlan interfaces.options",
+		what: "configure bonds, bridges, VLANs and interface types", used: anyInterface(isLinked),
+	},
+	{
+		name: "routes", fields: "interfaces.routes",
+		what: "set static routes", used: anyInterface(func(i PlanInterface) bool { return len(i.Routes) > 0 }),
+	},
+	{name: "router", what: "reach the heads through a router", used: behindRouter}, // the kernel argument luna.gateway
+}
+
+func anyInterface(is func(PlanInterface) bool) func(Plan) bool {
+	return func(p Plan) bool { return slices.ContainsFunc(p.Interfaces, is) }
+}
+
+// isLinked reports whether an interface is more than a network card whose name shows its type.
+func isLinked(i PlanInterface) bool {
+	card := inventory.TypeEthernet
+	if strings.HasPrefix(i.Name, "ib") {
+		card = inventory.TypeInfiniBand
+	}
+	return i.Type != card || i.Parent != ""
+}
+
+// behindRouter reports whether the node boots with a static address in a network without heads.
+func behindRouter(p Plan) bool {
+	return slices.ContainsFunc(p.Interfaces, func(i PlanInterface) bool {
+		return i.MAC != "" && len(i.Addresses) > 0 && !slices.ContainsFunc(p.Heads, func(head string) bool {
+			a, err := netip.ParseAddrPort(head)
+			return err == nil && i.Addresses[0].Contains(a.Addr())
+		})
+	})
+}
+
+var installerMarkRE = regexp.MustCompile(`luna-install features: ([a-z0-9 -]+)\n`)
+
+// InstallerFeatures returns the features of a program luna-install, from the content of its file. The program is not
+// started, because it can come from the tree of an osimage.
+func InstallerFeatures(program []byte) []string {
+	if mark := installerMarkRE.FindSubmatch(program); mark != nil {
+		return strings.Fields(string(mark[1]))
+	}
+	if bytes.Contains(program, []byte(`json:"gateway6,omitzero"`)) { // a tag of PlanInterface since release 033978d
+		return strings.Fields(unmarkedFeatures)
+	}
+	return []string{InstallerBase}
+}
