@@ -24,7 +24,7 @@ import (
 // serve answers HTTP requests on a listener until ctx ends. Open requests then have two seconds to finish.
 func serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
 	s := &http.Server{
-		Handler: h, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
+		Handler: reportPanics(h, log), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		BaseContext: func(net.Listener) context.Context { return context.WithoutCancel(ctx) }, // Close ends open requests
 		ConnContext: withUser,
 		ErrorLog:    slog.NewLogLogger(log.Handler(), slog.LevelDebug),
