@@ -68,6 +68,21 @@ func explainDamage(cfg *Config, err error) error {
 	return fmt.Errorf("%w: %w; the other heads have a copy of everything: run `luna head replace %s --force` on another head, empty %s on this head, start the agent, and run `luna join` with the token. If there is no other head, run `luna cluster restore` with a backup", ErrDamaged, err, cfg.Name, cfg.DataDir)
 }
 
+// oldDataError is an [ErrMismatch] for a data directory of release e94f7f4.
+type oldDataError string
+
+func (oldDataError) Unwrap() error { return ErrMismatch }
+
+func (dir oldDataError) Error() string {
+	return fmt.Sprintf(`%s has the data of release e94f7f4 of Luna. The data is intact and was not changed: do not delete it. This release reads the data from a backup (docs/from-e94f7f4.md):
+1. With the agents of e94f7f4 running, on one head: luna cluster backup /root/luna.backup
+2. Stop the agents on all heads.
+3. On each head: mv %[1]s %[1]s.e94f7f4 && mkdir -m 700 %[1]s && cp -al %[1]s.e94f7f4/artifacts %[1]s/
+4. Start the agents of this release.
+5. On the head with the backup: luna cluster restore /root/luna.backup
+6. Add each other head with luna head invite and luna join`, filepath.Clean(string(dir)))
+}
+
 // New opens the socket and the ports of a member. The caller must call Run or Close.
 func New(cfg Config) (*Agent, error) {
 	if err := cfg.Complete(); err != nil {
@@ -80,6 +95,9 @@ func New(cfg Config) (*Agent, error) {
 		return nil, fmt.Errorf("%w: data-dir must be a directory: %w", ErrMismatch, err)
 	} else if err != nil {
 		return nil, fmt.Errorf("make the data directory: %w", err)
+	}
+	if consensus.HasSealedLog(filepath.Join(cfg.DataDir, identity.RaftDir)) { // before the first change of a file
+		return nil, oldDataError(cfg.DataDir)
 	}
 	id, err := identity.Load(cfg.DataDir)
 	if err != nil {

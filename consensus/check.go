@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -24,6 +25,9 @@ const (
 	// checkProgram is the value of os.Args[0] in the child process.
 	checkProgram = "luna-check-raft-log"
 
+	// sealProgram is the value of os.Args[0] in the child process of HasSealedLog.
+	sealProgram = "luna-find-raft-seal"
+
 	// checkTimeout bounds the check. 100,000 entries take about a second.
 	checkTimeout = 90 * time.Second
 
@@ -35,6 +39,9 @@ const (
 	// store billions of page numbers. The check of a large log needs less than 50 MB.
 	checkMaxHeap = 256 << 20
 )
+
+// checks has the function of each child process.
+var checks = map[string]func(path string) error{checkProgram: checkFile, sealProgram: findSeal}
 
 // checksInChild is set by CheckChild.
 var checksInChild atomic.Bool
@@ -49,13 +56,14 @@ var checksInChild atomic.Bool
 // page can cause a panic in a goroutine of bbolt, a stack overflow or SIGBUS, and Go programs cannot
 // recover. Tests without CheckChild check the log in the test process.
 func CheckChild() {
-	if os.Args[0] != checkProgram {
+	check, isChild := checks[os.Args[0]]
+	if !isChild {
 		checksInChild.Store(true)
 		return
 	}
 	debug.SetMaxStack(checkMaxStack)
 	go limitHeap()
-	if err := checkFile(os.Args[1]); err != nil {
+	if err := check(os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -75,9 +83,34 @@ func limitHeap() {
 }
 
 // checkStore returns a [DamagedError] if the raft log is damaged.
-func checkStore(path string) error {
+func checkStore(path string) error { return runCheck(checkProgram, path) }
+
+// HasSealedLog reports whether a directory has a raft log of release e94f7f4, which [New] cannot open. No file is changed.
+func HasSealedLog(dir string) bool {
+	path := filepath.Join(dir, "raft.db")
+	_, err := os.Stat(path)
+	return err == nil && runCheck(sealProgram, path) == nil
+}
+
+// findSeal returns nil if the raft log has the record "seal". Only release e94f7f4 wrote this record.
+func findSeal(path string) error {
+	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return db.View(func(tx *bbolt.Tx) error {
+		if conf := tx.Bucket([]byte("conf")); conf == nil || conf.Get([]byte("seal")) == nil {
+			return errors.New("the log has no seal")
+		}
+		return nil
+	})
+}
+
+// runCheck runs a function of checks, in a child process if possible. An error of the function becomes a [DamagedError].
+func runCheck(program, path string) error {
 	if !checksInChild.Load() {
-		if err := checkFile(path); err != nil {
+		if err := checks[program](path); err != nil {
 			return &DamagedError{Path: path, Reason: err.Error()}
 		}
 		return nil
@@ -86,7 +119,7 @@ func checkStore(path string) error {
 	defer cancel()
 	var output bytes.Buffer
 	child := exec.CommandContext(ctx, "/proc/self/exe")
-	child.Args = []string{checkProgram, path}
+	child.Args = []string{program, path}
 	child.Stderr = &output
 	err := child.Run()
 	var exit *exec.ExitError
