@@ -20,23 +20,43 @@ import (
 // Restore reads the whole snapshot before the first change. The state machine must accept the
 // snapshot, otherwise raft panics.
 func (r *replica) Restore(ctx context.Context, snapshot io.Reader, size int64) error {
-	var state bytes.Buffer
-	if n, err := io.Copy(&state, io.LimitReader(snapshot, size+1)); err != nil {
+	state, err := complete(snapshot, size)
+	if err != nil {
 		return fmt.Errorf("reading the snapshot to restore: %w", err)
-	} else if n != size {
-		return fmt.Errorf("reading the snapshot to restore: the size is not %d bytes", size)
 	}
 	if !r.IsLeader() {
 		return r.explain(raft.ErrNotLeader)
 	}
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Size: size}
-	err := r.await(ctx, func(enqueue time.Duration) raft.Future {
-		return finished{r.raft.Restore(meta, &state, enqueue)}
+	err = r.await(ctx, func(enqueue time.Duration) raft.Future {
+		return finished{r.raft.Restore(meta, state, enqueue)}
 	})
 	if err != nil {
 		return fmt.Errorf("restoring a snapshot: %w", r.explain(err))
 	}
 	return nil
+}
+
+// complete verifies that a snapshot is readable and has the size, and returns a reader at the start of the snapshot. A file is
+// read twice, because a snapshot can be too large for the memory.
+func complete(snapshot io.Reader, size int64) (io.Reader, error) {
+	var state bytes.Buffer
+	to := io.Writer(&state)
+	file, seeks := snapshot.(io.ReadSeeker)
+	if seeks {
+		to = io.Discard
+	}
+	n, err := io.Copy(to, io.LimitReader(snapshot, size+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case n != size:
+		return nil, fmt.Errorf("the size is not %d bytes", size)
+	case seeks:
+		_, err = file.Seek(-size, io.SeekCurrent)
+		return file, err
+	}
+	return &state, nil
 }
 
 // finished is a raft.Future with a known result.

@@ -1,11 +1,8 @@
 package membership
 
 import (
-	"bytes"
+	"bufio"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,37 +11,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/backup"
+	"github.com/clustervision/luna/internal/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
 )
 
-// backupHeader is the first line of a backup. A snapshot of the inventory follows, compressed with zstd.
-type backupHeader struct {
-	Format  string    `json:"format"`
-	Version int       `json:"v"`
-	Cluster string    `json:"cluster"` // UUID
-	Head    string    `json:"head"`    // that has made the backup
-	Release string    `json:"release"` // of that head
-	Index   uint64    `json:"index"`   // of the log
-	Taken   time.Time `json:"taken"`   // by the clock of that head
-	SHA256  string    `json:"sha256"`  // of the snapshot, compressed, in hex
-}
-
 const (
-	backupFormat  = "luna-backup"
-	backupVersion = 1
-	// maxSnapshot is the largest uncompressed snapshot in bytes. 10,000 nodes need 10 MB, and the log
-	// keeps up to 32 MB.
-	maxSnapshot = 256 << 20
-	maxHeader   = 4 << 10 // bytes
-
 	// restoreFile is the name of the snapshot in DataDir during a restore.
 	restoreFile = "restore.snap"
 
@@ -67,70 +45,48 @@ func (l *Lifecycle) Backup(ctx context.Context) ([]byte, error) {
 	if !ok {
 		return nil, inventory.NotFound("cluster", "general")
 	}
-	var content bytes.Buffer
-	z, err := zstd.NewWriter(&content)
-	if err != nil {
-		return nil, err
-	}
-	size, err := inv.WriteTo(z)
-	if err := errors.Join(err, z.Close()); err != nil {
-		return nil, err
-	}
-	if size > maxSnapshot || content.Len() > api.MaxBackup-maxHeader {
-		return nil, inventory.Errorf(inventory.KindRefused, "cluster", "general", "the inventory is too large for a backup, of %d MB: at most %d MB can be restored", size>>20, maxSnapshot>>20)
-	}
-	sum := sha256.Sum256(content.Bytes())
-	header, err := json.Marshal(backupHeader{
-		Format: backupFormat, Version: backupVersion, Cluster: c.UUID, Head: m.Name, Release: m.Config.Version,
-		Index: inv.Index, Taken: time.Now().UTC(), SHA256: hex.EncodeToString(sum[:]),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return append(append(header, '\n'), content.Bytes()...), nil
+	return backup.Make(backup.Header{Cluster: c.UUID, Head: m.Name, Release: m.Config.Version, Index: inv.Index, Taken: time.Now().UTC()}, inv)
 }
 
-// readBackup returns the header, the uncompressed snapshot and the inventory of a backup.
-func readBackup(backup []byte) (backupHeader, []byte, *inventory.Inventory, error) {
-	var h backupHeader
-	refuse := func(format string, args ...any) (backupHeader, []byte, *inventory.Inventory, error) {
-		return h, nil, nil, inventory.Errorf(inventory.KindInvalid, "cluster", "general", format, args...)
-	}
-	line, content, found := bytes.Cut(backup, []byte("\n"))
-	if !found || json.Unmarshal(line, &h) != nil || h.Format != backupFormat {
-		return refuse("this is not a backup of luna")
-	}
-	if h.Version > backupVersion {
-		return refuse("the backup was made by luna %s in format %d, but this release reads only formats up to %d", h.Release, h.Version, backupVersion)
-	}
-	if sum := sha256.Sum256(content); hex.EncodeToString(sum[:]) != h.SHA256 {
-		return refuse("the backup is damaged: it differs from the backup that head '%s' made at %s", h.Head, h.Taken.Format(time.RFC3339))
-	}
-	z, err := zstd.NewReader(bytes.NewReader(content))
+// unpack writes the snapshot of a backup in a format that the state machine reads.
+func unpack(w io.Writer, file []byte) (backup.Header, error) {
+	h, snapshot, err := backup.Open(file)
 	if err != nil {
-		return refuse("%v", err)
+		return h, err
 	}
-	defer z.Close()
-	snapshot, err := io.ReadAll(io.LimitReader(z, maxSnapshot+1))
-	if err != nil {
-		return refuse("the backup is damaged: %v", err)
+	defer snapshot.Close()
+	out := bufio.NewWriterSize(w, 1<<16)
+	if err := e94f7f4.CopySnapshot(out, snapshot); err != nil {
+		return h, err
 	}
-	if len(snapshot) > maxSnapshot {
-		return refuse("the backup is invalid: it contains more than %d MB", maxSnapshot>>20)
+	return h, out.Flush()
+}
+
+// readBackup returns the inventory of a backup.
+func readBackup(file []byte) (*inventory.Inventory, error) {
+	r, w := io.Pipe()
+	defer r.Close()
+	go func() {
+		_, err := unpack(w, file)
+		w.CloseWithError(err)
+	}()
+	inv, err := inventory.Read(r)
+	if refused, ok := errors.AsType[*inventory.Error](err); ok {
+		return nil, refused
 	}
-	inv, err := inventory.Read(bytes.NewReader(snapshot))
-	if err == nil {
+	// Single commands can add more networks than Check accepts. Such a cluster must be able to restore its backup, too.
+	if err == nil && len(slices.Collect(inv.Networks())) <= inventory.MaxCompared {
 		err = fsm.Check(inv)
 	}
 	if err != nil {
-		return refuse("this release cannot read the inventory in the backup: %v", err)
+		return nil, inventory.Errorf(inventory.KindInvalid, "cluster", "general", "this release cannot read the inventory in the backup: %v", err)
 	}
-	return h, snapshot, inv, nil
+	return inv, nil
 }
 
 // Restore creates a cluster on the local head from a backup. The cluster has the authority and the secrets of
 // the backup, and the next generation.
-func (l *Lifecycle) Restore(ctx context.Context, backup []byte) (api.RestoreReply, error) {
+func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply, error) {
 	l.busy.Lock()
 	defer l.busy.Unlock()
 	refuse := func(format string, args ...any) (api.RestoreReply, error) {
@@ -145,7 +101,7 @@ func (l *Lifecycle) Restore(ctx context.Context, backup []byte) (api.RestoreRepl
 	if l.cfg.Witness {
 		return refuse("head '%s' is configured as a witness, and a witness cannot be the only head: restore on another head, and join this head later", l.cfg.Name)
 	}
-	header, snapshot, inv, err := readBackup(backup)
+	inv, err := readBackup(file)
 	if err != nil {
 		return api.RestoreReply{}, err
 	}
@@ -157,16 +113,15 @@ func (l *Lifecycle) Restore(ctx context.Context, backup []byte) (api.RestoreRepl
 	if err != nil {
 		return refuse("the backup's authority cannot be used: %v", err)
 	}
-	if err := disk.WriteFile(filepath.Join(l.cfg.DataDir, restoreFile), snapshot); err != nil {
+	var header backup.Header
+	err = disk.WriteWith(filepath.Join(l.cfg.DataDir, restoreFile), func(w io.Writer) (err error) {
+		header, err = unpack(w, file)
+		return err
+	})
+	if err != nil {
 		return api.RestoreReply{}, fmt.Errorf("store the backup: %w", err)
 	}
-	m, err := l.openRestored(ctx, c, ca, l.formerAddress(inv, c))
-	if err != nil {
-		return api.RestoreReply{}, err
-	}
-	by := inventory.Asker{By: l.host.User(ctx), From: l.cfg.Name}
-	credential, err := (&Authority{mesh: m}).IssueCredential(ctx, by, "admin", api.CredentialRequest{})
-	reply := api.RestoreReply{UUID: c.UUID, Head: l.cfg.Name, Taken: header.Taken, Missing: []string{}, Credential: credential, Revoked: []string{}}
+	reply := api.RestoreReply{UUID: c.UUID, Head: l.cfg.Name, Taken: header.Taken, Missing: []string{}, Revoked: []string{}}
 	for range inv.Nodes() {
 		reply.Nodes++
 	}
@@ -175,6 +130,12 @@ func (l *Lifecycle) Restore(ctx context.Context, backup []byte) (api.RestoreRepl
 			reply.Revoked = append(reply.Revoked, c.Name)
 		}
 	}
+	m, err := l.openRestored(ctx, c, ca, l.formerAddress(inv, c)) // the last use of inv: the state machine reads its own copy
+	if err != nil {
+		return api.RestoreReply{}, err
+	}
+	by := inventory.Asker{By: l.host.User(ctx), From: l.cfg.Name}
+	reply.Credential, err = (&Authority{mesh: m}).IssueCredential(ctx, by, "admin", api.CredentialRequest{})
 	for o := range m.View().OSImages() {
 		if !l.host.HasImage(o) {
 			reply.Missing = append(reply.Missing, o.Name)

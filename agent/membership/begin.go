@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -111,11 +110,16 @@ func load(ctx context.Context, m *mesh.Mesh, path string, done func() bool) erro
 			if done() {
 				return nil
 			}
-			b, err := os.ReadFile(path)
+			info, err := os.Stat(path)
 			if err != nil {
 				return fmt.Errorf("read the backup: %w", err)
 			}
-			err = m.Peer.Restore(ctx, bytes.NewReader(b), int64(len(b)))
+			f, err := os.Open(path)
+			if err != nil {
+				return fmt.Errorf("read the backup: %w", err)
+			}
+			err = m.Peer.Restore(ctx, f, info.Size())
+			f.Close()
 			if err == nil {
 				return nil
 			}
