@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/internal/backup"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -528,9 +529,9 @@ func (c *Client) Backup(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, MaxBackup+1))
-	if err == nil && len(b) > MaxBackup {
-		err = fmt.Errorf("it is larger than %d MB", MaxBackup>>20)
+	b, err := io.ReadAll(backup.Limit(resp.Body))
+	if n, _ := resp.Body.Read(make([]byte, 1)); err == nil && n > 0 {
+		err = errors.New("it is no backup, or is longer than its first line states")
 	}
 	if err != nil {
 		return nil, inventory.Errorf(inventory.KindUnavailable, "", "", "the answer of %s broke off: %v", c.Base, err)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -18,6 +19,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/clustervision/luna/internal/backup"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -141,8 +143,9 @@ const roleInterval = time.Second
 
 func newServer(b Backend, version string) (*server, *routes) {
 	setErrorFormat()
-	mux := &routes{ServeMux: http.NewServeMux()}
-	s := &server{b: b, api: humago.New(mux, describe(version)), mux: mux}
+	s := &server{b: b}
+	mux := &routes{ServeMux: http.NewServeMux(), wrap: s.translating}
+	s.api, s.mux = humago.New(mux, describe(version)), mux
 	describeTypes(s.api.OpenAPI().Components.Schemas)
 	s.cluster()
 	s.credentials()
@@ -151,6 +154,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.events()
 	s.switches()
 	s.history()
+	documentRoutes(s)
 	s.exports()
 	s.jobs()
 	s.power()
@@ -159,6 +163,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.why()
 	s.doctor()
 	s.web()
+	oldRoutes(s)
 	return s, mux
 }
 
@@ -176,7 +181,13 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 		}
 		c := identify(r)
 		a, out := &action{}, &answer{ResponseWriter: w}
-		defer func() { audit.record(r, c, a, out) }()
+		defer func() {
+			if cause := recover(); cause != nil {
+				a.fail(inventory.Errorf(inventory.KindInternal, "", "", "the request was aborted"))
+				defer panic(cause) // the server reports the panic
+			}
+			audit.record(r, c, a, out)
+		}()
 		limitRequest(r, c.Role)
 		ctx := context.WithValue(r.Context(), actionKey{}, a)
 		if isDry(r) {
@@ -301,12 +312,21 @@ func on[I, O any](s *server, min Role, method, path, summary string, do func(ctx
 			}
 		})
 	}
+	if path == restore {
+		op.MaxBodyBytes = -1
+		op.Middlewares = append(op.Middlewares, func(ctx huma.Context, next func(huma.Context)) {
+			r, _ := humago.Unwrap(ctx)
+			r.Body = io.NopCloser(backup.Limit(r.Body))
+			next(ctx)
+		})
+	}
 	s.mux.permit(method, path, summary, min)
 	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
 		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry && !writes && method != http.MethodGet {
 			return nil, refuse(inventory.Errorf(inventory.KindInvalid, "", "", "this operation has no dry run: nothing was changed"))
 		}
 		out, err := do(ctx, in)
+		addNotices(ctx, out)
 		return out, refuse(err)
 	})
 }

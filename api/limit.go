@@ -18,8 +18,10 @@ const (
 	maxValues = 2_000_000
 	// maxAnswerValues is enough for a dry run with changes of all 80,000 nodes.
 	maxAnswerValues = 8_000_000
-	// MaxBackup is the maximum size of a compressed backup, in bytes.
-	MaxBackup = maxRequest - 1
+	// MaxBackup was the maximum size of a compressed backup, in bytes.
+	//
+	// Deprecated: backups have no maximum size.
+	MaxBackup = 64<<20 - 1
 )
 
 // limited reads JSON, and returns an error after a number of bytes or values.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ type Cluster struct {
 	UUID string `json:"uuid"`
 	inventory.ClusterSettings
 	DHCP []DHCP `json:"dhcp" doc:"networks on which the heads answer DHCP"`
+	// SeedSeconds exists for clients of release e94f7f4.
+	SeedSeconds int `json:"seed_seconds" deprecated:"true" doc:"always 0"`
 }
 
 // DHCP is a network with DHCP service. The range is the pool for unknown machines.
@@ -33,6 +36,22 @@ type Network struct {
 	inventory.NetworkSettings
 	DHCPHolder string `json:"dhcp_holder" doc:"name of the head answering DHCP on the network; empty if no head does"`
 	Leases     int    `json:"leases" doc:"number of leased addresses"`
+	RangeStart string `json:"dhcp_range_start" doc:"first address of the first DHCP range; empty without a range"`
+	RangeEnd   string `json:"dhcp_range_end" doc:"last address of the first DHCP range; empty without a range"`
+}
+
+// UnmarshalJSON also sets RangeStart and RangeEnd, which heads of release 033978d do not send.
+func (n *Network) UnmarshalJSON(b []byte) error {
+	type plain Network
+	err := json.Unmarshal(b, (*plain)(n))
+	n.setFirstRange()
+	return err
+}
+
+func (n *Network) setFirstRange() {
+	if len(n.Range) > 0 {
+		n.RangeStart, n.RangeEnd = n.Range[0].Start.String(), n.Range[0].End.String()
+	}
 }
 
 // OSImage is an osimage with its packed versions, newest first.
@@ -195,6 +214,7 @@ func networkOf(inv *inventory.Inventory, n *inventory.Network) Network {
 	if r.DNS == nil {
 		r.DNS = []netip.Addr{}
 	}
+	r.setFirstRange()
 	r.DHCPHolder = nameOf(inv.HeadByID(n.Duty.Holder))
 	for l := range inv.Leases() {
 		if l.Network == n.ID {

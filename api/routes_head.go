@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 
@@ -74,6 +75,11 @@ type HeadBackend interface {
 // state.
 type Fresh struct {
 	Index uint64 `json:"index"`
+}
+
+// forwarded is a command of a remote head. The library does not decode a raw body, which saves much memory.
+type forwarded struct {
+	RawBody json.RawMessage `contentType:"application/json"`
 }
 
 // raw is an output without JSON.
@@ -151,8 +157,8 @@ func (s *server) heads() {
 		r, err := s.b.Admit(ctx, in.Body)
 		return &body[AdmitReply]{r}, err
 	})
-	on(s, RoleHead, "POST", commands, "Apply a command received by a different head", func(ctx context.Context, in *body[json.RawMessage]) (*body[Applied], error) {
-		r, err := s.b.Forwarded(ctx, in.Body)
+	on(s, RoleHead, "POST", commands, "Apply a command received by a different head", func(ctx context.Context, in *forwarded) (*body[Applied], error) {
+		r, err := s.b.Forwarded(ctx, bytes.Clone(in.RawBody)) // the library reuses the buffer
 		return &body[Applied]{r}, err
 	})
 	on(s, RoleHead, "GET", "/v1/commands/read-index", "Return the Raft index that a head must have applied for a current answer", func(ctx context.Context, _ *none) (*body[Fresh], error) {

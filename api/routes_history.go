@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -73,6 +74,9 @@ func (s *server) history() {
 	on(s, RoleAdmin, "POST", "/v1/log/{id}/undo", "Revert a change", func(ctx context.Context, in *numbered) (*body[Written], error) {
 		return s.write(ctx, inventory.UndoChange{Entry: in.ID})
 	})
+}
+
+func documentRoutes(s *server) {
 	on(s, RoleAdmin, "GET", "/v1/document", "Export the inventory or one object", func(ctx context.Context, in *struct {
 		SecretsQuery
 		Object string `query:"object" doc:"type of the object"`
@@ -83,7 +87,12 @@ func (s *server) history() {
 		if c, ok := inv.Cluster(); !ok || c.Deleted {
 			return nil, inventory.NotFound("cluster", "general")
 		}
-		d := inventory.DocumentOf(inv)
+		var d inventory.Document
+		if in.Object == "" {
+			d = inventory.DocumentOf(inv)
+		} else {
+			d = inventory.DocumentWith(inv, in.Object, in.Name)
+		}
 		reveal(ctx, true) // the document contains scripts, even without secrets=true
 		if !in.Secrets {
 			d.Mask()
@@ -95,18 +104,23 @@ func (s *server) history() {
 	})
 	on(s, RoleAdmin, "POST", "/v1/document", "Apply a document; if one change is refused, nothing is changed", func(ctx context.Context, in *struct {
 		Mode    string          `query:"mode" enum:",replace,prune,add,change,delete,absent" doc:"empty: add new objects and change existing objects; replace: also delete the interfaces and connections of the groups and otherdevs in the document, if missing in the document; prune: also delete all objects missing in the document; add: no object may exist before; change: every object must exist before; delete: delete the objects, and every object must exist before; absent: delete the objects, and ignore missing objects"`
+		Prune   string          `query:"prune" enum:"true,false,1,0" deprecated:"true" doc:"true: the same as mode=prune; false: the same as mode=replace"`
 		RawBody json.RawMessage `contentType:"application/json"`
 	},
 	) (*body[Written], error) {
+		mode, err := modeOf(in.Mode, in.Prune)
+		if err != nil {
+			return nil, err
+		}
 		var d inventory.Document
-		err := readDocument(in.RawBody, &d)
+		err = readDocument(e94f7f4.Document(in.RawBody), &d)
 		if err == nil {
 			err = d.ValidateIn(s.b.View()) // an invalid document needs no entry in the Raft log
 		}
 		if err != nil {
 			return nil, err
 		}
-		return s.write(ctx, inventory.Apply{Document: d, Mode: inventory.Mode(in.Mode)})
+		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})
 	})
 	describeBody[inventory.Document](s, "/v1/document")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -108,7 +109,7 @@ func clusterTable(c api.Cluster) *table {
 }
 
 func clusterChange(a *app) *cobra.Command {
-	return a.editCommand(&cobra.Command{
+	c := a.editCommand(&cobra.Command{
 		Use:   "change [KEY=VALUE...]",
 		Short: "Change the settings of the cluster",
 		Long: `Change the settings of the cluster. If one value is refused, nothing is changed. ''
@@ -118,7 +119,15 @@ KEY=VALUE sets a field by its name in luna export, and KEY+=VALUE and KEY-=VALUE
 a list, such as dns_forwarders.`,
 		Example: `  luna cluster change --nodeprefix gpu --nodedigits 4
   luna cluster change dns_forwarders=10.30.255.1,10.30.255.2`,
-	}, "cluster", "", nil)
+	}, "cluster", "", func(_ context.Context, s *session, _ *fieldChanges) error {
+		if s.given("seed_seconds") {
+			notices(s, []string{e94f7f4.SeedNotice})
+		}
+		return nil
+	})
+	c.Flags().Int("seed_seconds", 0, "no effect, kept for compatibility with release e94f7f4")
+	modern(c, "seed_seconds")
+	return c
 }
 
 func clusterDelete(a *app) *cobra.Command {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"strings"
 	"time"
@@ -14,13 +15,13 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/backup"
 	"github.com/clustervision/luna/inventory"
 )
 
 // restoreTime is the timeout for a backup, a restore and a recovery. During a restore or a
 // recovery the head restarts and writes its complete state.
-const restoreTime = 2 * time.Minute
+const restoreTime = 15 * time.Minute
 
 func clusterBackup(a *app) *cobra.Command {
 	var passphrase string
@@ -146,13 +147,9 @@ the head can run the command.`,
 	return c
 }
 
-const (
-	// maxEncrypted is the maximum size of a backup file in bytes. Encryption adds less than 1 MB.
-	maxEncrypted = api.MaxBackup + 1<<20
-	// workFactor is the default of age: deriving the key takes 256 MB of memory and about a
-	// second. Files with a higher work factor are refused.
-	workFactor = 18
-)
+// workFactor is the default of age: deriving the key takes 256 MB of memory and about a
+// second. Files with a higher work factor are refused.
+const workFactor = 18
 
 // ageHeader is the beginning of every file that age encrypted.
 const ageHeader = "age-encryption.org/"
@@ -171,23 +168,21 @@ func readBackup(s *session, file, passphraseFile string) ([]byte, error) {
 		defer f.Close()
 		in = f
 	}
-	backup, err := io.ReadAll(io.LimitReader(in, maxEncrypted+1))
-	if err != nil {
+	content := bufio.NewReader(in)
+	start, err := content.Peek(len(ageHeader))
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read the backup: %w", err)
 	}
-	if len(backup) > maxEncrypted {
-		return nil, inventory.Errorf(inventory.KindInvalid, "cluster", "general", "%s is larger than %d MB: no backup of luna is", file, maxEncrypted>>20)
-	}
-	if len(backup) == 0 {
+	if len(start) == 0 {
 		return nil, inventory.Errorf(inventory.KindInvalid, "cluster", "general", "there is nothing in the backup %s", file)
 	}
 	secret, err := readPassphrase(s, passphraseFile)
-	encrypted := bytes.HasPrefix(backup, []byte(ageHeader))
+	encrypted := string(start) == ageHeader
 	switch {
 	case err != nil:
 		return nil, err
 	case !encrypted:
-		return backup, nil
+		return io.ReadAll(backup.Limit(content))
 	case secret == "":
 		return nil, refusef("cluster", "general", "the backup is encrypted: name the file of its passphrase with --passphrase-file")
 	}
@@ -196,17 +191,20 @@ func readBackup(s *session, file, passphraseFile string) ([]byte, error) {
 		return nil, err
 	}
 	identity.SetMaxWorkFactor(workFactor)
-	plain, err := age.Decrypt(bytes.NewReader(backup), identity)
+	limited := &io.LimitedReader{R: content, N: 1 << 20} // for the header of age
+	plain, err := age.Decrypt(limited, identity)
+	limited.N = math.MaxInt64
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
 		return nil, inventory.Errorf(inventory.KindDenied, "cluster", "general", "the passphrase is not that of the backup")
 	}
+	var b []byte
 	if err == nil {
-		backup, err = io.ReadAll(plain)
+		b, err = io.ReadAll(backup.Limit(plain))
 	}
 	if err != nil {
 		return nil, inventory.Errorf(inventory.KindInvalid, "cluster", "general", "the backup is damaged or not whole: %v", err)
 	}
-	return backup, nil
+	return b, nil
 }
 
 func encrypt(backup []byte, secret string) ([]byte, error) {

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,7 +35,7 @@ func (a *app) connect(stderr io.Writer) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &transport{http: &http.Transport{DisableCompression: true}, server: server, timeout: a.timeout}
+	t := &transport{http: &http.Transport{DisableCompression: true}, server: server, timeout: a.timeout, checked: new(atomic.Bool)}
 	if a.debug {
 		t.log = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
@@ -127,6 +128,7 @@ type transport struct {
 	log     *slog.Logger  // nil without --debug
 	// starting is the maximum time until the local agent opens its socket.
 	starting time.Duration
+	checked  *atomic.Bool // see checkRelease
 }
 
 // agentStart is the time that the first commands on a new head wait for the agent. Scripts run
@@ -159,7 +161,12 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		ctx, cancel = context.WithTimeout(r.Context(), t.timeout)
 	}
 	start := time.Now()
-	resp, err := t.http.RoundTrip(r.WithContext(ctx))
+	r = r.WithContext(ctx)
+	var resp *http.Response
+	err := t.checkRelease(r)
+	if err == nil {
+		resp, err = t.http.RoundTrip(r)
+	}
 	if t.log != nil {
 		status := ""
 		if resp != nil {

@@ -220,5 +220,7 @@ func (t *valueSources) addShared(o *origins, g api.Group, from string) {
 	if b, ok := t.bmcsetups[g.BMCSetup]; ok {
 		o.addFields("bmcsetup.", "bmcsetup", "bmcsetup "+b.Name, b, "comment")
 	}
+	o.add("seed_seconds", t.cluster.SeedSeconds, "cluster")
+	o.add("frontend_port", t.cluster.FrontendPort, "cluster")
 	o.add("frontend_https", t.cluster.FrontendHTTPS, "cluster")
 }

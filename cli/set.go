@@ -236,9 +236,12 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 
 // objectsNamed returns the selected objects of the command as JSON.
 func objectsNamed(ctx context.Context, s *session, object string) ([]map[string]any, error) {
-	all, err := listObjects(ctx, s.Client, object)
+	var all any
+	var err error
 	if object == "node" {
 		all, err = s.NodesNamed(ctx, s.name)
+	} else {
+		all, err = listObjects(ctx, s.Client, object)
 	}
 	if err != nil {
 		return nil, err

@@ -409,6 +409,11 @@ components:
           maximum: 99
           minimum: 1
           type: integer
+        seed_seconds:
+          deprecated: true
+          description: always 0
+          format: int64
+          type: integer
         server_port:
           description: "no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"
           format: int64
@@ -458,6 +463,7 @@ components:
       required:
         - uuid
         - dhcp
+        - seed_seconds
         - nodeprefix
         - nodedigits
         - user
@@ -1704,6 +1710,12 @@ components:
           type:
             - string
             - "null"
+        dhcp_range_end:
+          description: last address of the first DHCP range; empty without a range
+          type: string
+        dhcp_range_start:
+          description: first address of the first DHCP range; empty without a range
+          type: string
         gateway:
           description: router for the default route of the nodes
           format: ip
@@ -1774,6 +1786,8 @@ components:
         - version
         - dhcp_holder
         - leases
+        - dhcp_range_start
+        - dhcp_range_end
         - network
         - ns_hostname
         - ns_ip
@@ -3121,6 +3135,20 @@ paths:
       summary: List bmcsetups
       tags:
         - bmcsetups
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-bmcsetups
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/bmcsetups/{name}`
+      tags:
+        - bmcsetups
   /v1/bmcsetups/{name}:
     delete:
       description: "Role: admin"
@@ -3723,6 +3751,19 @@ paths:
               - delete
               - absent
             type: string
+        - description: "true: the same as mode=prune; false: the same as mode=replace"
+          explode: false
+          in: query
+          name: prune
+          schema:
+            deprecated: true
+            description: "true: the same as mode=prune; false: the same as mode=replace"
+            enum:
+              - "true"
+              - "false"
+              - "1"
+              - "0"
+            type: string
       requestBody:
         content:
           application/json:
@@ -3897,6 +3938,20 @@ paths:
       summary: List groups
       tags:
         - groups
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-groups
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/groups/{name}`
+      tags:
+        - groups
   /v1/groups/{name}:
     delete:
       description: "Role: admin"
@@ -4062,6 +4117,27 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Add groups
+      tags:
+        - groups
+  /v1/groups/{name}/clone:
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-groups-name-clone
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/groups/{name}`
       tags:
         - groups
   /v1/head:
@@ -4668,6 +4744,20 @@ paths:
       summary: List networks
       tags:
         - networks
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-networks
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/networks/{name}`
+      tags:
+        - networks
   /v1/networks/{name}:
     delete:
       description: "Role: admin"
@@ -4833,6 +4923,47 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Add networks
+      tags:
+        - networks
+  /v1/networks/{name}/range:
+    delete:
+      deprecated: true
+      description: "Role: admin"
+      operationId: delete-networks-name-range
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `PATCH /v1/networks/{name}`
+      tags:
+        - networks
+    put:
+      deprecated: true
+      description: "Role: admin"
+      operationId: put-networks-name-range
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `PATCH /v1/networks/{name}`
       tags:
         - networks
   /v1/nodes:
@@ -5311,6 +5442,20 @@ paths:
       summary: List osimages
       tags:
         - osimages
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-osimages
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/osimages/{name}`
+      tags:
+        - osimages
   /v1/osimages/{name}:
     delete:
       description: "Role: admin"
@@ -5761,6 +5906,20 @@ paths:
       summary: List otherdevs
       tags:
         - otherdevs
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-otherdevs
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/otherdevs/{name}`
+      tags:
+        - otherdevs
   /v1/otherdevs/{name}:
     delete:
       description: "Role: admin"
@@ -6158,6 +6317,20 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: List switches
+      tags:
+        - switches
+    post:
+      deprecated: true
+      description: "Role: admin"
+      operationId: post-switches
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+      summary: Old form of `POST /v1/switches/{name}`
       tags:
         - switches
   /v1/switches/{name}:
