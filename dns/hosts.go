@@ -20,6 +20,11 @@ type host struct {
 
 // hostsOf returns the hosts in each network, sorted by name, without the name servers.
 func hostsOf(inv *inventory.Inventory) map[inventory.ID][]host {
+	return hostsWith(inv, slices.Collect(inv.Nodes()))
+}
+
+// hostsWith is hostsOf with only the given nodes.
+func hostsWith(inv *inventory.Inventory, nodes []*inventory.Node) map[inventory.ID][]host {
 	all := map[inventory.ID][]host{}
 	// The name of a host is the short name of the object and a suffix.
 	put := func(network inventory.ID, object, suffix string, h host) {
@@ -32,7 +37,7 @@ func hostsOf(inv *inventory.Inventory) map[inventory.ID][]host {
 	for g := range inv.Groups() {
 		nameInterfaces(g, suffix)
 	}
-	for n := range inv.Nodes() {
+	for _, n := range nodes {
 		g, ok := inv.GroupByID(n.Group)
 		if !ok {
 			continue

@@ -2,6 +2,7 @@ package dns
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	miekg "github.com/miekg/dns"
@@ -38,7 +39,7 @@ func (b *builder) include(s served, zone string, text *string, field string) {
 		}
 		if why := invalid(rr, d.name); why != "" {
 			b.fault(from, "%s", why)
-		} else if !d.contains(rr) {
+		} else if !d.contains(rr, b.ofNodes(d, rr.Header().Name)) {
 			b.add(d, rr, from)
 		}
 	}
@@ -50,7 +51,7 @@ func (b *builder) include(s served, zone string, text *string, field string) {
 }
 
 // contains reports whether the zone already has the record, and remembers the record.
-func (d *draft) contains(rr miekg.RR) bool {
+func (d *draft) contains(rr miekg.RR, ofNodes []miekg.RR) bool {
 	text := func(rr miekg.RR) string {
 		k := keyOf(rr)
 		return fmt.Sprint(k.name, k.rrtype, data(rr))
@@ -61,7 +62,7 @@ func (d *draft) contains(rr miekg.RR) bool {
 			d.texts[text(r.rr)] = true
 		}
 	}
-	known := d.texts[text(rr)]
+	known := d.texts[text(rr)] || slices.ContainsFunc(ofNodes, func(other miekg.RR) bool { return text(other) == text(rr) })
 	d.texts[text(rr)] = true
 	return known
 }
@@ -125,7 +126,7 @@ func (b *builder) check(d *draft) {
 	for _, r := range d.records {
 		k := keyOf(r.rr)
 		records[k.name]++
-		if k.rrtype == miekg.TypeA || k.rrtype == miekg.TypeAAAA {
+		if isAddress(r.rr) {
 			addresses[k.name] = true
 		}
 	}
@@ -135,11 +136,11 @@ func (b *builder) check(d *draft) {
 		why := ""
 		switch rr := r.rr.(type) {
 		case *miekg.CNAME:
-			if records[k.name] > 1 { // RFC 1034 §3.6.2
+			if records[k.name]+len(b.ofNodes(d, k.name)) > 1 { // RFC 1034 §3.6.2
 				why = fmt.Sprintf("'%s' is an alias (CNAME) and has other records too", rr.Hdr.Name)
 			}
 		case *miekg.NS:
-			if miekg.IsSubDomain(d.name, rr.Ns) && !addresses[miekg.CanonicalName(rr.Ns)] {
+			if miekg.IsSubDomain(d.name, rr.Ns) && !addresses[miekg.CanonicalName(rr.Ns)] && !slices.ContainsFunc(b.ofNodes(d, rr.Ns), isAddress) {
 				why = fmt.Sprintf("name server '%s' has no address in zone %s", rr.Ns, d.name)
 			}
 		}
@@ -153,6 +154,10 @@ func (b *builder) check(d *draft) {
 		}
 	}
 	d.records = kept
+}
+
+func isAddress(rr miekg.RR) bool {
+	return rr.Header().Rrtype == miekg.TypeA || rr.Header().Rrtype == miekg.TypeAAAA
 }
 
 // hides returns the name of a zone inside d that contains the name, or "".

@@ -33,7 +33,7 @@ type Config struct {
 }
 
 const (
-	// refreshInterval is the shortest time between two new tables. A table of 10,000 nodes needs 0.1 s of a CPU.
+	// refreshInterval is the shortest time between two new tables.
 	refreshInterval = 500 * time.Millisecond
 	// stopTimeout is the time for running queries when the server stops.
 	stopTimeout = time.Second
@@ -52,6 +52,9 @@ type Server struct {
 	Config
 	table   atomic.Pointer[table] // nil before Run
 	forward *forwarder
+
+	updating sync.Mutex
+	updater  updater
 }
 
 // New returns a Server.
@@ -82,12 +85,12 @@ func (s *Server) Run(ctx context.Context) error {
 
 // refresh makes a new table if an object has changed that has an effect on the table. Otherwise refresh returns nil.
 func (s *Server) refresh() *table {
-	inv, old := s.View(), s.table.Load()
-	if old != nil && old.from == revisionsOf(inv) {
-		return nil
+	s.updating.Lock()
+	defer s.updating.Unlock()
+	t := s.updater.update(s.View())
+	if t != nil {
+		s.table.Store(t)
 	}
-	t := newTable(inv)
-	s.table.Store(t)
 	return t
 }
 

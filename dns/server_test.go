@@ -432,6 +432,6 @@ func BenchmarkTable(b *testing.B) {
 	_, r := newServer(nodes(10000), inventory.ClusterSettings{})
 	b.ReportAllocs()
 	for b.Loop() {
-		newTable(r.inv)
+		new(updater).update(r.inv)
 	}
 }

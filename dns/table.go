@@ -23,22 +23,8 @@ const (
 // maxAliases is the largest number of CNAME records in an answer.
 const maxAliases = 8
 
-// sources are the types of the objects that change a table.
-var sources = [...]string{"cluster", "network", "group", "node", "switch", "otherdev", "head"}
-
-// revisions identifies the objects from which a table was made.
-type revisions [len(sources)]inventory.Revision
-
-func revisionsOf(inv *inventory.Inventory) (r revisions) {
-	for i, object := range sources {
-		r[i] = inv.Revision(object)
-	}
-	return r
-}
-
 // table contains the data for answers. A table is immutable.
 type table struct {
-	from        revisions
 	zones       map[string]*zoneTable // by canonical name
 	clients     []netip.Prefix        // networks of the cluster, and addresses of heads
 	forwarders  []netip.Addr
@@ -47,33 +33,12 @@ type table struct {
 
 // zoneTable contains the records of a zone by name.
 type zoneTable struct {
-	Zone
+	Zone             // without the SOA record and the records of nodes
+	apex      string // canonical name of the zone
+	soa       *miekg.SOA
+	nodes     nodeZones
 	names     map[string][]miekg.RR // by canonical name; also names without records above other names
 	delegates bool                  // the zone contains delegations
-}
-
-// newTable returns an empty table if DNS is off.
-func newTable(inv *inventory.Inventory) *table {
-	t := &table{from: revisionsOf(inv), zones: map[string]*zoneTable{}}
-	c, ok := inv.Cluster()
-	if !ok || !c.DNS {
-		return t
-	}
-	t.forwarders, t.secondaries = Forwarders(inv), c.DNSSecondaries
-	zones, _ := buildZones(inv, slices.Collect(inv.Heads()))
-	for _, z := range zones {
-		t.zones[miekg.CanonicalName(z.Name)] = newZoneTable(z)
-	}
-	for n := range inv.Networks() {
-		t.clients = append(t.clients, n.Prefix)
-	}
-	for h := range inv.Heads() {
-		t.clients = append(t.clients, netip.PrefixFrom(h.Address, h.Address.BitLen()))
-		for _, p := range h.Addresses {
-			t.clients = append(t.clients, netip.PrefixFrom(p.Addr(), p.Addr().BitLen()))
-		}
-	}
-	return t
 }
 
 // Forwarders returns the name servers for names outside of the zones. Heads that answer DNS are left out, because
@@ -91,10 +56,11 @@ func Forwarders(inv *inventory.Inventory) []netip.Addr {
 }
 
 // newZoneTable takes the records of z and shortens their TTL.
-func newZoneTable(z Zone) *zoneTable {
-	t := &zoneTable{Zone: z, names: make(map[string][]miekg.RR, len(z.Records))}
+func newZoneTable(z Zone, nodes nodeZones) *zoneTable {
 	soa := z.Records[0].(*miekg.SOA)
-	soa.Refresh, soa.Retry, soa.Minttl = liveRefresh, liveRetry, MaxTTL
+	soa.Refresh, soa.Retry, soa.Minttl, soa.Hdr.Ttl = liveRefresh, liveRetry, MaxTTL, MaxTTL
+	z.Records = z.Records[1:]
+	t := &zoneTable{Zone: z, apex: miekg.CanonicalName(z.Name), soa: soa, nodes: nodes, names: make(map[string][]miekg.RR, len(z.Records))}
 	for _, rr := range z.Records {
 		h := rr.Header()
 		h.Ttl = min(h.Ttl, MaxTTL)
@@ -110,6 +76,19 @@ func newZoneTable(z Zone) *zoneTable {
 	}
 	return t
 }
+
+// at returns the records of a canonical name in the zone. exists is also true for a name above other names.
+func (t *zoneTable) at(name string) (records []miekg.RR, exists bool) {
+	others, known := t.names[name]
+	if name == t.apex {
+		return append([]miekg.RR{t.soa}, others...), true
+	}
+	records, exists = t.nodes.find(t.apex, name)
+	return append(records, others...), exists || known
+}
+
+// records returns all records except the SOA record.
+func (t *zoneTable) records() []miekg.RR { return slices.Concat(t.Records, t.nodes.all(t.apex)) }
 
 // parent returns the name without the first label, and "" for a name with one label.
 func parent(name string) string {
@@ -178,7 +157,7 @@ func (t *table) resolve(m *miekg.Msg, name string) remainder {
 		if a := addressOf(name); !exists && a.IsValid() && !t.isClient(a) {
 			return remainder{name, t.forwarders, true} // a reverse zone can contain addresses of other networks
 		}
-		m.Ns = z.Records[:1:1] // the SOA record limits the time in caches (RFC 2308)
+		m.Ns = []miekg.RR{z.soa} // the SOA record limits the time in caches (RFC 2308)
 		if !exists {
 			m.Rcode = miekg.RcodeNameError
 		}
@@ -210,7 +189,8 @@ func (t *table) glue(ns []miekg.RR) (records []miekg.RR, servers []netip.Addr) {
 		if z == nil {
 			continue
 		}
-		for _, rr := range z.names[name] {
+		found, _ := z.at(name)
+		for _, rr := range found {
 			var ip []byte
 			switch rr := rr.(type) {
 			case *miekg.A:
@@ -239,11 +219,11 @@ func (t *zoneTable) delegation(name string) (ns []miekg.RR) {
 // find returns the records of a name, or of a matching wildcard (RFC 4592). exists is true for a name without records
 // above other names.
 func (t *zoneTable) find(name string) (records []miekg.RR, exists bool) {
-	if records, exists = t.names[name]; exists {
+	if records, exists = t.at(name); exists {
 		return records, true
 	}
 	encloser := parent(name)
-	for _, known := t.names[encloser]; !known; _, known = t.names[encloser] { // ends at the name of the zone
+	for _, known := t.at(encloser); !known; _, known = t.at(encloser) { // ends at the name of the zone
 		encloser = parent(encloser)
 	}
 	wildcard, exists := t.names["*."+encloser]

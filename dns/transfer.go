@@ -26,10 +26,10 @@ func (t *table) transfer(w miekg.ResponseWriter, q *miekg.Msg, c client) bool {
 	if z == nil || !slices.Contains(t.secondaries, c.addr) || c.network == "udp" && !incremental {
 		return false
 	}
-	soa := z.Records[0].(*miekg.SOA)
-	rest := append(slices.Clip(z.Records), soa)
-	if incremental && (c.network == "udp" || len(q.Ns) == 1 && serialOf(q.Ns[0]) == soa.Serial) {
-		rest = rest[:1] // the client has the zone, or repeats the query over TCP
+	rest := []miekg.RR{z.soa}
+	// The SOA record is enough if the client has the zone, or repeats the query over TCP.
+	if enough := incremental && (c.network == "udp" || len(q.Ns) == 1 && serialOf(q.Ns[0]) == z.soa.Serial); !enough {
+		rest = slices.Concat(rest, z.records(), rest)
 	}
 	for len(rest) > 0 {
 		m := new(miekg.Msg).SetReply(q)
@@ -73,7 +73,7 @@ func (s *Server) notify(ctx context.Context, t *table) {
 
 func (s *Server) notifyZone(ctx context.Context, to netip.Addr, z *zoneTable) (err error) {
 	m := new(miekg.Msg).SetNotify(z.Name)
-	m.Answer = z.Records[:1:1]
+	m.Answer = []miekg.RR{z.soa}
 	client := miekg.Client{Timeout: notifyTimeout}
 	for range notifyAttempts {
 		if _, _, err = client.ExchangeContext(ctx, m, netip.AddrPortFrom(to, s.forward.port).String()); err == nil || ctx.Err() != nil {

@@ -51,12 +51,13 @@ type Notice struct {
 
 // Zones returns the forward zones, sorted by the name of the network, and then the reverse zones. Networks can share
 // a reverse zone, which has the name server of the first network.
-func Zones(inv *inventory.Inventory) ([]Zone, []Notice) { return buildZones(inv, nil) }
+func Zones(inv *inventory.Inventory) ([]Zone, []Notice) {
+	return new(builder).build(inv, hostsOf(inv), nil)
+}
 
-// buildZones is Zones with additional names for heads.
-func buildZones(inv *inventory.Inventory, heads []*inventory.Head) ([]Zone, []Notice) {
-	b := &builder{serial: serialOfZones(inv), named: map[string]*draft{}}
-	hosts := hostsOf(inv)
+// build is Zones for the given hosts, with additional names for heads.
+func (b *builder) build(inv *inventory.Inventory, hosts map[inventory.ID][]host, heads []*inventory.Head) ([]Zone, []Notice) {
+	b.serial, b.named = serialOfZones(inv), map[string]*draft{}
 	var networks []served
 	for n := range inv.Networks() {
 		if s, ok := b.network(inv, n, hosts[n.ID]); ok {
@@ -106,6 +107,21 @@ type builder struct {
 	drafts  []*draft
 	named   map[string]*draft // by canonical name
 	notices []Notice
+
+	// A Server keeps the records of nodes outside of the drafts. Both fields are nil for complete zones.
+	nodes nodeZones
+	asked map[string]bool // the names in the calls of ofNodes
+}
+
+// ofNodes returns the records of a name in the zone that are outside of the draft.
+func (b *builder) ofNodes(d *draft, name string) []miekg.RR {
+	if b.nodes == nil {
+		return nil
+	}
+	name = miekg.CanonicalName(name)
+	b.asked[name] = true
+	records, _ := b.nodes.find(miekg.CanonicalName(d.name), name)
+	return records
 }
 
 // draft is an unfinished zone.
@@ -257,6 +273,13 @@ func address(name string, a netip.Addr) miekg.RR {
 func (b *builder) reverse(s served) {
 	_, base := cut(s.Prefix.Addr(), s.Prefix.Bits())
 	b.open(base, s)
+	if s.Prefix.Bits() < 8 { // the network can have several zones
+		for zone, tree := range b.nodes {
+			if r, _ := tree.Min(); r.reverse && s.Prefix.Contains(r.addr) {
+				b.open(zone, s)
+			}
+		}
+	}
 	hosts := slices.Clone(s.hosts)
 	if s.Prefix.Contains(s.ns.addr) { // a name server can be in another network
 		hosts = append(hosts, s.ns)
@@ -287,7 +310,8 @@ func (b *builder) addHead(s served, h *inventory.Head) {
 // addIfFree adds a record if the zone has no record with the same name, and reports whether the record was added.
 func (b *builder) addIfFree(zone string, s served, rr miekg.RR) bool {
 	d, _ := b.open(zone, s)
-	if slices.ContainsFunc(d.records, func(r record) bool { return strings.EqualFold(r.rr.Header().Name, rr.Header().Name) }) {
+	if b.ofNodes(d, rr.Header().Name) != nil ||
+		slices.ContainsFunc(d.records, func(r record) bool { return strings.EqualFold(r.rr.Header().Name, rr.Header().Name) }) {
 		return false
 	}
 	b.add(d, rr, source{network: s.Name, what: "a head"})

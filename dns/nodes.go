@@ -1,0 +1,180 @@
+package dns
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	miekg "github.com/miekg/dns"
+	"github.com/tidwall/btree"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// nodeRecord is the address record or the PTR record of an interface of a node.
+type nodeRecord struct {
+	key     string // see nodeKey
+	host    string // absolute name of the interface
+	addr    netip.Addr
+	reverse bool
+}
+
+// nodeKey returns the part of a canonical name before the zone, backwards. The key of a name is then a prefix of the
+// keys of all names below.
+func nodeKey(zone, name string) string {
+	key := []byte(name[:len(name)-len(zone)])
+	slices.Reverse(key)
+	return string(key)
+}
+
+func (r nodeRecord) less(other nodeRecord) bool {
+	if r.key != other.key {
+		return r.key < other.key
+	}
+	return cmp.Or(strings.Compare(r.host, other.host), r.addr.Compare(other.addr)) < 0
+}
+
+func (r nodeRecord) rr() miekg.RR {
+	rr := address(r.host, r.addr)
+	if r.reverse {
+		owner, _ := miekg.ReverseAddr(r.addr.String()) // the address is valid
+		rr = &miekg.PTR{Hdr: header(owner, miekg.TypePTR), Ptr: r.host}
+	}
+	rr.Header().Ttl = MaxTTL
+	return rr
+}
+
+// nodeZones contains the records of all nodes, by the canonical name of the zone. The version after a change shares the
+// unchanged records with the version before.
+type nodeZones map[string]*btree.BTreeG[nodeRecord]
+
+// find returns the records of a canonical name in the zone. exists is also true for a name above other names.
+func (z nodeZones) find(zone, name string) (records []miekg.RR, exists bool) {
+	tree := z[zone]
+	if tree == nil {
+		return nil, false
+	}
+	key := nodeKey(zone, name)
+	tree.Ascend(nodeRecord{key: key}, func(r nodeRecord) bool {
+		if r.key == key {
+			records = append(records, r.rr())
+		}
+		return r.key == key
+	})
+	if records != nil {
+		return records, true
+	}
+	tree.Ascend(nodeRecord{key: key + "."}, func(r nodeRecord) bool {
+		exists = strings.HasPrefix(r.key, key+".")
+		return false
+	})
+	return nil, exists
+}
+
+// all returns the records in a zone.
+func (z nodeZones) all(zone string) (records []miekg.RR) {
+	if tree := z[zone]; tree != nil {
+		tree.Scan(func(r nodeRecord) bool {
+			records = append(records, r.rr())
+			return true
+		})
+	}
+	return records
+}
+
+// nodeEditor makes the next version of nodeZones.
+type nodeEditor struct {
+	zones  nodeZones
+	copied map[string]bool // the zones with changes
+}
+
+func (z nodeZones) edit() nodeEditor {
+	e := nodeEditor{nodeZones{}, map[string]bool{}}
+	maps.Copy(e.zones, z)
+	return e
+}
+
+// tree returns the records of a zone for a change.
+func (e nodeEditor) tree(zone string) *btree.BTreeG[nodeRecord] {
+	if e.zones[zone] == nil {
+		e.zones[zone] = btree.NewBTreeGOptions(nodeRecord.less, btree.Options{Degree: 16, NoLocks: true})
+	} else if !e.copied[zone] {
+		shared := *e.zones[zone] // Copy writes to its receiver
+		e.zones[zone] = shared.Copy()
+	}
+	e.copied[zone] = true
+	return e.zones[zone]
+}
+
+func (e nodeEditor) add(records []zonedRecord) {
+	for _, r := range records {
+		e.tree(r.zone).Set(r.nodeRecord)
+	}
+}
+
+func (e nodeEditor) remove(records []zonedRecord) {
+	for _, r := range records {
+		tree := e.tree(r.zone)
+		if tree.Delete(r.nodeRecord); tree.Len() == 0 {
+			delete(e.zones, r.zone)
+		}
+	}
+}
+
+// zonedRecord is a record with its canonical zone and name.
+type zonedRecord struct {
+	zone, name string
+	nodeRecord
+}
+
+// naming has everything that a group and a network contribute to the records of an interface.
+type naming struct {
+	iface           inventory.ID
+	network, suffix string
+	prefix          netip.Prefix
+}
+
+// namings contains the namings of each group.
+type namings map[inventory.ID][]naming
+
+func namingsOf(inv *inventory.Inventory) namings {
+	all, suffix := namings{}, map[placed]string{}
+	for g := range inv.Groups() {
+		nameInterfaces(g, suffix)
+		all[g.ID] = nil
+		for _, i := range g.Interfaces {
+			for _, id := range []inventory.ID{i.Network4, i.Network6} {
+				if n, ok := inv.NetworkByID(id); ok {
+					all[g.ID] = append(all[g.ID], naming{i.ID, n.Name, suffix[placed{g.ID, i.ID, id}], n.Prefix})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// records returns the records of a node. A nil node has none.
+func (all namings) records(n *inventory.Node) (records []zonedRecord) {
+	if n == nil {
+		return nil
+	}
+	for _, of := range all[n.Group] {
+		a := n.Interfaces[of.iface].V4
+		if of.prefix.Addr().Is6() {
+			a = n.Interfaces[of.iface].V6
+		}
+		host := inventory.ShortName(n.Name, of.network) + of.suffix + "." + of.network + "."
+		if !a.IsValid() || !plain(host) {
+			continue
+		}
+		name := strings.ToLower(host)
+		zone := name[len(name)-len(of.network)-1:]
+		owner, reverse := cut(a, of.prefix.Bits())
+		records = append(records,
+			zonedRecord{zone, name, nodeRecord{nodeKey(zone, name), host, a, false}},
+			zonedRecord{reverse, owner, nodeRecord{nodeKey(reverse, owner), host, a, true}})
+	}
+	return records
+}
