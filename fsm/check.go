@@ -168,26 +168,33 @@ func checkReferences(inv *inventory.Inventory) error {
 // checkNodes returns an error if the addresses of a node do not match the networks of the group.
 func checkNodes(inv *inventory.Inventory) error {
 	for n := range inv.Nodes() {
-		g, _ := inv.GroupByID(n.Group)
-		known := 0
-		for _, i := range g.Interfaces {
-			a, ok := n.Interfaces[i.ID]
-			if ok {
-				known++
-			}
-			for _, f := range []struct {
-				network inventory.ID
-				addr    netip.Addr
-			}{{i.Network4, a.V4}, {i.Network6, a.V6}} {
-				network, ok := inv.NetworkByID(f.network)
-				if ok != f.addr.IsValid() || ok && !network.Prefix.Contains(f.addr) {
-					return fmt.Errorf("interface '%s' of node '%s' would have address %v, which is not in its group's network", i.Name, n.Name, f.addr)
-				}
+		if err := checkNode(inv, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkNode(inv *inventory.Inventory, n *inventory.Node) error {
+	g, _ := inv.GroupByID(n.Group)
+	known := 0
+	for _, i := range g.Interfaces {
+		a, ok := n.Interfaces[i.ID]
+		if ok {
+			known++
+		}
+		for _, f := range []struct {
+			network inventory.ID
+			addr    netip.Addr
+		}{{i.Network4, a.V4}, {i.Network6, a.V6}} {
+			network, ok := inv.NetworkByID(f.network)
+			if ok != f.addr.IsValid() || ok && !network.Prefix.Contains(f.addr) {
+				return fmt.Errorf("interface '%s' of node '%s' would have address %v, which is not in its group's network", i.Name, n.Name, f.addr)
 			}
 		}
-		if known != len(n.Interfaces) {
-			return fmt.Errorf("node '%s' would have an address on an interface that its group has not", n.Name)
-		}
+	}
+	if known != len(n.Interfaces) {
+		return fmt.Errorf("node '%s' would have an address on an interface that its group has not", n.Name)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func countValues(b []byte) (n int) {
 
 // sizeAfter returns the size of the export after the changes of a Tx.
 func sizeAfter(tx *Tx, changes []mutation) size {
-	if slices.ContainsFunc(changes, renamesReference) {
+	if tx.Format() != tx.base.Format() || slices.ContainsFunc(changes, renamesReference) {
 		return tx.measure()
 	}
 	s := tx.base.size

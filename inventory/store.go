@@ -82,7 +82,9 @@ type Tx struct {
 func (inv *Inventory) Begin() *Tx {
 	tx := &Tx{*inv, inv}
 	tx.store, tx.taken = inv.open(), map[ID]netip.Addr{}
-	maps.Copy(tx.taken, inv.taken)
+	if inv.Format() < 3 { // a head that has read a snapshot has no cache, so later formats use the cache only within a Tx
+		maps.Copy(tx.taken, inv.taken)
+	}
 	return tx
 }
 
@@ -183,8 +185,8 @@ func forgetTaken(tx *Tx, o any) {
 // cached result, Taken returns the zero Addr.
 func (tx *Tx) Taken(network ID) netip.Addr { return tx.taken[network] }
 
-// SetTaken caches that no address of the network below a is free. Later transactions use the result until an
-// address becomes free.
+// SetTaken caches that no address of the network below a is free. In format 1, later transactions use the result
+// until an address becomes free.
 func (tx *Tx) SetTaken(network ID, a netip.Addr) { tx.taken[network] = a }
 
 // Doubles returns an error if two objects have the same unique key, for example a name or a MAC address. Lookups
