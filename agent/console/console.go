@@ -41,6 +41,7 @@ const (
 type Console struct {
 	mesh *mesh.Mesh
 	bmcs *bmc.Consoles
+	held holdings // only for update
 
 	mu      sync.Mutex
 	ports   map[inventory.ID]*port // by node
@@ -85,21 +86,22 @@ func (c *Console) update(ctx context.Context, connecting *errgroup.Group) {
 			continue
 		}
 		recorded[g.ID] = c.candidates(inv, g)
-		for n := range inv.NodesOf(g.ID) {
-			if holder(n.ID, recorded[g.ID]) == c.mesh.Name {
-				c.port(n.ID)
-			}
-		}
+	}
+	for _, id := range c.held.update(inv, recorded, c.mesh.Name) {
+		c.port(id)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, p := range c.ports {
-		held, needed := false, false
+		held := c.held.nodes[id]
+		if held && !p.due(now) {
+			continue
+		}
 		n, exists := inv.NodeByID(id)
-		if exists {
-			heads, ok := recorded[n.Group]
-			held = ok && holder(id, heads) == c.mesh.Name
-			needed = held || !ok && p.used()
+		needed := held
+		if exists && !held {
+			_, ok := recorded[n.Group]
+			needed = !ok && p.used()
 		}
 		switch {
 		case !needed:

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -43,4 +45,33 @@ func holder(node inventory.ID, heads []string) (name string) {
 		}
 	}
 	return name
+}
+
+// holdings has the nodes whose consoles a head records.
+type holdings struct {
+	nodes      map[inventory.ID]bool
+	inv        *inventory.Inventory      // of the last update
+	candidates map[inventory.ID][]string // of the last update, by group
+}
+
+// update computes the holders of the changed nodes, or of all nodes if the candidates have changed. The result has those of
+// these nodes that the head holds.
+func (h *holdings) update(inv *inventory.Inventory, candidates map[inventory.ID][]string, head string) (held []inventory.ID) {
+	changed, known := inv.NodesChangedSince(h.inv)
+	if !known || !maps.EqualFunc(candidates, h.candidates, slices.Equal) {
+		h.nodes, changed = map[inventory.ID]bool{}, nil
+		for group := range candidates {
+			for n := range inv.NodesOf(group) {
+				changed = append(changed, n.ID)
+			}
+		}
+	}
+	h.inv, h.candidates = inv, candidates
+	for _, id := range changed {
+		delete(h.nodes, id)
+		if n, ok := inv.NodeByID(id); ok && holder(id, candidates[n.Group]) == head {
+			h.nodes[id], held = true, append(held, id)
+		}
+	}
+	return held
 }

@@ -26,6 +26,15 @@ const (
 
 // Events returns the selected events of all live heads, the newest last.
 func (o *Observer) Events(ctx context.Context, q api.EventQuery) []api.Event {
+	return o.events(ctx, q, true)
+}
+
+// MachineEvents is Events without the changes of the inventory.
+func (o *Observer) MachineEvents(ctx context.Context, q api.EventQuery) []api.Event {
+	return o.events(ctx, q, false)
+}
+
+func (o *Observer) events(ctx context.Context, q api.EventQuery, withChanges bool) []api.Event {
 	if q == (api.EventQuery{Local: q.Local}) {
 		q.Since = o.now().Add(-defaultPeriod)
 	}
@@ -36,7 +45,10 @@ func (o *Observer) Events(ctx context.Context, q api.EventQuery) []api.Event {
 	}
 	list := o.local(inv, q, nodes)
 	if !q.Local {
-		list = slices.Concat(list, o.remote(ctx, q), boots(inv, q, nodes), changes(inv, q, nodes))
+		list = slices.Concat(list, o.remote(ctx, q), boots(inv, q, nodes))
+		if withChanges {
+			list = append(list, changes(inv, q, nodes)...)
+		}
 	}
 	slices.SortStableFunc(list, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
 	return list
@@ -170,8 +182,12 @@ func changes(inv *inventory.Inventory, q api.EventQuery, nodes map[inventory.ID]
 		}
 		touched := nodes == nil || slices.ContainsFunc(entry.Changes, func(c inventory.Change) bool { return related[object{c.Object, c.Name}] })
 		if entry.Forgotten {
-			for o := range related {
-				touched = touched || entry.Touches(o.kind, o.name)
+			for _, line := range entry.Objects {
+				kind, hostlist, _ := strings.Cut(line, "/")
+				if !touched {
+					names, _ := inventory.ExpandHostlist(hostlist) // a shortened list has no names
+					touched = slices.ContainsFunc(names, func(name string) bool { return related[object{kind, name}] })
+				}
 			}
 		}
 		if touched {

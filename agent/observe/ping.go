@@ -1,10 +1,10 @@
 package observe
 
 import (
+	"container/heap"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -27,6 +27,8 @@ const (
 	installedInterval, installedPeriod = 3 * time.Second, 10 * time.Minute
 	// maxMissed is the number of consecutive missing answers after which a node is down.
 	maxMissed = 3
+	// maxSilent limits the pings per pingInterval to nodes that have not answered yet. Each of these pings causes ARP broadcasts.
+	maxSilent = 10_000
 
 	// sendInterval is the time between two groups of pings. With 10,000 nodes, a group has about 30 pings.
 	sendInterval = 100 * time.Millisecond
@@ -84,12 +86,20 @@ type pinger struct {
 
 	mu      sync.Mutex
 	targets map[netip.Addr]*target
+	byNode  map[inventory.ID]*target
+	queue   queue
+	inv     *inventory.Inventory          // of the last refresh
+	pinged  map[inventory.ID]inventory.ID // see pingedInterfaces
 }
 
 // target is a node that may run its operating system.
 type target struct {
 	node      string
+	address   netip.Addr
+	position  int // in the queue
 	up        bool
+	storedUp  bool      // by the inventory
+	silent    bool      // the node has not answered since its last boot, or has never booted
 	changed   time.Time // last report
 	installed time.Time
 	next      time.Time // time of the next ping
@@ -176,43 +186,24 @@ func (p *pinger) receive(conn *icmp.PacketConn, now func() time.Time) error {
 	}
 }
 
-// refresh updates the targets from the inventory.
-func (p *pinger) refresh(now time.Time) {
-	inv := p.view()
-	responsible := map[inventory.ID]bool{}
-	for n := range inv.Networks() {
-		responsible[n.ID] = p.responsible(n)
+// interval returns the time between two pings of a target.
+func (p *pinger) interval(t *target, now time.Time) time.Duration {
+	switch {
+	case t.isNew(now):
+		return installedInterval
+	case t.up && t.missed > 0:
+		return retryInterval
+	case t.silent && !t.up:
+		return max(pingInterval, pingInterval/maxSilent*time.Duration(p.inv.Count("node")))
 	}
-	targets := map[netip.Addr]*target{}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for n := range inv.Nodes() {
-		g, ok := inv.GroupByID(n.Group)
-		if !ok {
-			continue
-		}
-		i, _ := g.Interface(inventory.BootIF)
-		address := n.Interfaces[i.ID].V4
-		status, ok := inv.Status(n.ID)
-		if !ok {
-			status = &inventory.Status{}
-		}
-		if !responsible[i.Network4] || !address.IsValid() || !status.MayRun() {
-			continue
-		}
-		t := p.targets[address]
-		if t == nil || t.node != n.Name {
-			t = &target{node: n.Name, up: status.Up, next: now.Add(rand.N(pingInterval))}
-		}
-		if t.installed = status.Time; t.isNew(now) && t.next.Sub(now) > installedInterval {
-			t.next = now.Add(rand.N(installedInterval))
-		}
-		if now.Sub(t.changed) > storeTimeout {
-			t.up = status.Up
-		}
-		targets[address] = t
+	return pingInterval
+}
+
+// adoptStored takes the state from the inventory, unless a report is on its way. So a lost report is repeated.
+func (t *target) adoptStored(now time.Time) {
+	if now.Sub(t.changed) > storeTimeout+refreshInterval {
+		t.up = t.storedUp
 	}
-	p.targets = targets
 }
 
 // isNew reports whether the node was installed a short time ago, and has not answered yet.
@@ -222,27 +213,20 @@ func (t *target) isNew(now time.Time) bool { return !t.up && now.Sub(t.installed
 func (p *pinger) ping(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for address, t := range p.targets {
-		if now.Before(t.next) {
-			continue
-		}
+	for len(p.queue) > 0 && !now.Before(p.queue[0].next) {
+		t := p.queue[0]
+		t.adoptStored(now)
 		if t.waiting {
 			t.missed++
 		}
 		if t.up && t.missed >= maxMissed {
 			t.change(p, now, false)
 		}
-		if t.waiting = p.send(address) == nil; !t.waiting {
+		if t.waiting = p.send(t.address) == nil; !t.waiting {
 			t.missed = 0 // the head has no connection to the network
 		}
-		switch {
-		case t.isNew(now):
-			t.next = now.Add(installedInterval)
-		case t.up && t.missed > 0:
-			t.next = now.Add(retryInterval)
-		default:
-			t.next = now.Add(pingInterval)
-		}
+		t.next = now.Add(p.interval(t, now))
+		heap.Fix(&p.queue, 0)
 	}
 }
 

@@ -76,7 +76,7 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 	}
 	var n *inventory.Node
 	var nodes []string
-	for configured := range inv.Nodes() {
+	for _, configured := range nodesAt(inv, places) {
 		if i := slices.IndexFunc(places, func(p discovery.Place) bool { return isPortOf(inv, configured, p) }); i >= 0 {
 			n, d.place = configured, places[i]
 			nodes = append(nodes, fmt.Sprintf("%s (switch %s, port %s)", n.Name, d.place.Switch, d.place.Name))
@@ -108,6 +108,17 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 	}
 	d.ClaimNode = inventory.ClaimNode{Node: n.Name, MAC: mac, Replaces: n.MAC}
 	return d
+}
+
+// nodesAt returns the nodes with a port at the switches of the places, sorted by name.
+func nodesAt(inv *inventory.Inventory, places []discovery.Place) (nodes []*inventory.Node) {
+	for _, p := range places {
+		if w, ok := inv.Switch(p.Switch); ok {
+			nodes = slices.AppendSeq(nodes, inv.NodesAt(w.ID, nil))
+		}
+	}
+	slices.SortFunc(nodes, func(a, b *inventory.Node) int { return strings.Compare(a.Name, b.Name) })
+	return slices.Compact(nodes)
 }
 
 // silent returns a switch without a recent table, or "".
