@@ -26,8 +26,12 @@ type change struct {
 	objects map[inventory.ID]int // index in Entry.Changes, by the ID of the object
 }
 
-// changesOf returns the last changes, the newest first.
-func changesOf(inv *inventory.Inventory) []change {
+// changesOf returns the last changes, the newest first. Changes of other nodes than the given nodes are left out.
+func changesOf(inv *inventory.Inventory, nodes []*node) []change {
+	wanted := make(map[inventory.ID]bool, len(nodes))
+	for _, n := range nodes {
+		wanted[n.ID] = true
+	}
 	var all []change
 	for e := range inv.Entries() {
 		if len(all) == maxChanges {
@@ -36,9 +40,11 @@ func changesOf(inv *inventory.Inventory) []change {
 		if e.UndoneBy != 0 {
 			continue
 		}
-		c := change{e, make(map[inventory.ID]int, len(e.Changes))}
-		for i, o := range e.Changes {
-			c.objects[o.ID] = i
+		c := change{e, map[inventory.ID]int{}}
+		for i := range e.Changes {
+			if o := &e.Changes[i]; o.Before != nil && (o.Object != "node" || wanted[o.ID]) { // a new object is no cause
+				c.objects[o.ID] = i
+			}
 		}
 		all = append(all, c)
 	}

@@ -20,7 +20,7 @@ import (
 type Facts struct {
 	Now       time.Time
 	Inventory *inventory.Inventory
-	States    []api.NodeState            // of all nodes
+	States    []api.NodeState            // of all nodes, or of the result of Related
 	Selected  []string                   // names of the nodes to explain; nil: the whole cluster
 	Events    []api.Event                // of nodes and unknown machines, sorted by time
 	Machines  []api.Machine              // unknown machines
@@ -126,6 +126,9 @@ func (s *site) complete(f *finding) api.Finding {
 	out.Output = m.output
 	if text := s.common(all); text != "" {
 		out.Evidence = append(out.Evidence, text)
+	}
+	if total := s.Inventory.Count("node"); s.selected != nil && !r.apart && len(s.nodes) >= maxCompared && len(s.nodes) < total {
+		out.Evidence = append(out.Evidence, fmt.Sprintf("%d of %d nodes were compared: luna why lists all nodes with this problem", len(s.nodes), total))
 	}
 	out.Remedies = m.remedies(r)
 	if !f.first.hasBMC() {

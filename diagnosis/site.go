@@ -55,7 +55,7 @@ type node struct {
 func newSite(f Facts) *site {
 	s := &site{
 		Facts: f, byName: map[string]*node{}, works: map[inventory.ID]bool{},
-		explained: map[inventory.MAC]bool{}, changes: changesOf(f.Inventory), byCause: map[string]*finding{}, atPort: map[place][]string{},
+		explained: map[inventory.MAC]bool{}, byCause: map[string]*finding{}, atPort: map[place][]string{},
 		booting: booting(f), bootingIn: map[string][]api.Machine{}, ports: map[string]api.PortMAC{}, answers: map[inventory.ID]bool{}, silent: map[inventory.ID]int{},
 	}
 	for _, m := range s.booting {
@@ -101,6 +101,7 @@ func newSite(f Facts) *site {
 			s.atPort[at] = append(s.atPort[at], n.Name)
 		}
 	}
+	s.changes = changesOf(f.Inventory, s.nodes)
 	for _, e := range f.Events {
 		switch n, ok := s.byName[e.Node]; {
 		case ok && e.Type == api.EventDHCP && e.Firmware == "" && !e.Failed:

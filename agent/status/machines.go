@@ -83,31 +83,23 @@ func prefixOf(m inventory.MAC) string {
 
 // neighbours finds nodes with similar MAC addresses. The ports of a machine usually have consecutive addresses, so the
 // unknown machine is often a port of a known node, or the BMC.
-type neighbours struct {
-	macs  []uint64 // sorted
-	nodes map[uint64]string
-}
+type neighbours struct{ inv *inventory.Inventory }
 
 // neighbourDistance is the largest difference between similar addresses.
 const neighbourDistance = 8
 
 func newNeighbours(inv *inventory.Inventory) *neighbours {
-	s := &neighbours{nodes: map[uint64]string{}}
-	for n := range inv.Nodes() {
-		if number := numberOf(n.MAC); number != 0 {
-			s.macs, s.nodes[number] = append(s.macs, number), n.Name
-		}
-	}
-	slices.Sort(s.macs)
-	return s
+	return &neighbours{inv}
 }
 
 // of returns the names of the nodes with similar addresses.
 func (s *neighbours) of(m inventory.MAC) []string {
 	names, number := []string{}, numberOf(m)
-	at, _ := slices.BinarySearch(s.macs, number-neighbourDistance)
-	for ; at < len(s.macs) && s.macs[at] <= number+neighbourDistance; at++ {
-		names = append(names, s.nodes[s.macs[at]])
+	for near := max(number, neighbourDistance) - neighbourDistance; near <= number+neighbourDistance; near++ {
+		mac := net.HardwareAddr(binary.BigEndian.AppendUint64(nil, near)[2:])
+		if n, ok := s.inv.NodeByMAC(inventory.MAC(mac.String())); ok {
+			names = append(names, n.Name)
+		}
 	}
 	return names
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,8 @@ const (
 	// nodes.
 	slowFactor = 4
 	minSpeeds  = 3
+	// speedSample is the number of nodes for the median in a request for a few nodes.
+	speedSample = 1000
 )
 
 // stageTimeout returns the longest time without a report in a stage. After a longer time, the node has
@@ -43,15 +46,21 @@ func stageTimeout(stage string) time.Duration {
 
 // States returns the present states of the nodes. Without names, States returns the states of all nodes.
 func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
-	all := reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)).states
+	inv, now, progress := r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)
 	if names == nil {
-		return all
+		return reviewNodes(inv, now, progress).states
 	}
-	selected := make(map[string]bool, len(names))
-	for _, n := range names {
-		selected[n] = true
+	var nodes []*inventory.Node
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if n, ok := inv.Node(name); ok {
+			nodes = append(nodes, n)
+		}
 	}
-	return slices.DeleteFunc(all, func(s api.NodeState) bool { return !selected[s.Name] })
+	compared := nodes
+	if len(nodes) > 0 && len(nodes) < speedSample {
+		compared = inv.NodesAround(nodes[0].Name, speedSample)
+	}
+	return reviewSome(inv, now, progress, slices.Values(nodes), slices.Values(compared)).states
 }
 
 // Booting returns the names of the booting nodes.
@@ -95,24 +104,20 @@ type groupReview struct {
 type problemKey struct{ kind, stage, pattern string }
 
 func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress) *nodeReview {
+	return reviewSome(inv, now, progress, inv.Nodes(), inv.Nodes())
+}
+
+// reviewSome reviews the nodes. The median speed of downloads comes from the compared nodes.
+func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
 	r := &nodeReview{
 		now: now, progress: progress, groups: map[inventory.ID]groupReview{}, states: []api.NodeState{}, service: []string{},
 		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{},
 	}
-	for g := range inv.Groups() {
-		if v, ok := inv.BootVersion(g.OSImage); ok {
-			r.groups[g.ID] = groupReview{version: v.ID}
-		}
-	}
 	speeds := map[string][]float64{}
-	for n := range inv.Nodes() {
+	for n := range compared {
 		s := statusOf(inv, n)
 		if v := r.speedOf(n, s); v > 0 {
 			speeds[s.Version] = append(speeds[s.Version], v)
-		}
-		if g := r.groups[n.Group]; !g.pings && slices.ContainsFunc(s.Boots, wasUp) {
-			g.pings = true
-			r.groups[n.Group] = g
 		}
 	}
 	for version, list := range speeds {
@@ -120,10 +125,26 @@ func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]ap
 			r.speeds[version] = list[len(list)/2]
 		}
 	}
-	for n := range inv.Nodes() {
+	for n := range nodes {
+		if _, known := r.groups[n.Group]; !known {
+			r.groups[n.Group] = reviewGroup(inv, n.Group)
+		}
 		r.review(n, statusOf(inv, n))
 	}
 	return r
+}
+
+func reviewGroup(inv *inventory.Inventory, id inventory.ID) (review groupReview) {
+	if g, ok := inv.GroupByID(id); ok {
+		if v, ok := inv.BootVersion(g.OSImage); ok {
+			review.version = v.ID
+		}
+	}
+	for range inv.NodesWith(inventory.TraitWasUp, id) {
+		review.pings = true
+		break
+	}
+	return review
 }
 
 // statusOf returns the status of a node, or an empty status.
@@ -243,12 +264,6 @@ func lastStage(b inventory.Boot) string {
 		}
 	}
 	return b.Last()
-}
-
-// wasUp reports whether the node answered pings after a boot.
-func wasUp(b inventory.Boot) bool {
-	_, ok := b.At(inventory.StageUp)
-	return ok
 }
 
 // upTime returns the time for which a node answered pings after a boot. The argument end is the start of the next boot.

@@ -38,6 +38,12 @@ type Sources interface {
 	Lines(ctx context.Context, node string) []string
 }
 
+// narrowSources are Sources that can leave out facts whose cost grows with the cluster.
+type narrowSources interface {
+	Health(ctx context.Context) (api.ClusterStatus, error)
+	MachineEvents(ctx context.Context, q api.EventQuery) []api.Event
+}
+
 // Explainer answers the requests of luna why.
 type Explainer struct {
 	sources Sources
@@ -62,12 +68,20 @@ func New(s Sources, now func() time.Time) *Explainer {
 // Why explains the problems of the named nodes, or of the whole cluster if names is nil.
 func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 	f := diagnosis.Facts{Now: e.now(), Inventory: e.sources.View(), Selected: names}
+	status := e.sources.Status
+	var related []string // nil: all nodes
+	if names != nil {
+		related = diagnosis.Related(f.Inventory, names)
+		if narrow, ok := e.sources.(narrowSources); ok {
+			status = narrow.Health
+		}
+	}
 	var parts sync.WaitGroup
-	parts.Go(func() { f.Cluster, _ = e.sources.Status(ctx) }) // after an error, the findings have no heads
+	parts.Go(func() { f.Cluster, _ = status(ctx) }) // after an error, the findings have no heads
 	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
 	parts.Go(func() { f.Ports, _ = e.sources.MACs(ctx) }) // after an error, the findings have no switch ports
 	parts.Go(func() {
-		f.States = e.sources.States(ctx, nil)
+		f.States = e.sources.States(ctx, related)
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
@@ -91,7 +105,14 @@ func (e *Explainer) events(ctx context.Context, states []api.NodeState, selected
 	if len(nodes) == 0 {
 		return nil
 	}
-	return e.sources.Events(ctx, api.EventQuery{Node: inventory.CompressHostlist(nodes), Since: since})
+	q := api.EventQuery{Since: since}
+	if len(nodes) <= inventory.MaxHostlist { // otherwise all nodes
+		q.Node = inventory.CompressHostlist(nodes)
+	}
+	if narrow, ok := e.sources.(narrowSources); ok {
+		return narrow.MachineEvents(ctx, q)
+	}
+	return e.sources.Events(ctx, q)
 }
 
 // withProblem returns the nodes whose state is a problem.
