@@ -84,7 +84,10 @@ func TestRequestLimits(t *testing.T) {
 	const limit = "at most 64 MB and 2000000 values"
 	for name, tc := range map[string]struct{ method, path, body, want string }{
 		"many values":        {"POST", "/v1/groups/g", "[" + strings.Repeat("{},", 1_000_000) + "{}]", limit},
-		"many empty nodes":   {"POST", "/v1/document", `{"luna":1,"nodes":{` + strings.Repeat(`"a":{},`, 1_000_001) + `"a":{}}}`, limit},
+		"many empty nodes":   {"POST", "/v1/document", `{"luna":1,"nodes":{` + strings.Repeat(`"a":{},`, 1_000_001) + `"a":{}}}`, "at most 300000 objects"},
+		"many tags":          {"POST", "/v1/document", `{"nodes":{"a":{"tags":[` + strings.Repeat("1,", 6_000_000), "at most 64 MB and 6000000 values"},
+		"deep lists":         {"POST", "/v1/groups/g", strings.Repeat("[", 51), "too deep: at most 50 levels"},
+		"blank in a number":  {"POST", "/v1/document", `{"luna":1,"cluster":{"replicas": 1  2}}`, "invalid character '2'"},
 		"a text full of '{'": {"POST", "/v1/document", `{"luna":1,"cluster":{"comment":"` + strings.Repeat("{", 2_000_001) + `"}}`, "does not exist"},
 		"a long name":        {"POST", "/v1/nodes/" + strings.Repeat("a", 60_000) + "[1-99999]", `{"group":"g"}`, "more than 63 characters"},
 	} {

@@ -91,6 +91,24 @@ type StateBackend interface {
 
 type dryRunKey struct{}
 
+// preview returns an error if a command would exceed the capacity of the cluster. For a dry run, preview also returns the result
+// and the expected changes. Otherwise the leader decides about all other errors, because the local state may be old.
+func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool) (r inventory.Result, out Written, err error) {
+	now := b.View()
+	r, changes, then, err := b.Preview(caller(ctx).asker(), c)
+	if err != nil && dry {
+		return r, out, err
+	}
+	if then == nil {
+		return r, out, nil
+	}
+	if err = inventory.CheckGrowth(c, now, then); err == nil && dry {
+		out.Changes = changesOf(ctx, now, then, changes, false)
+		out.Describe(c, changes, then)
+	}
+	return r, out, err
+}
+
 // write applies a command, or returns the expected changes if the request is a dry run.
 func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written], error) {
 	c, err := s.b.Prepare(ctx, c)
@@ -98,18 +116,12 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written]
 		return nil, err
 	}
 	notices := s.b.Notices(c) // compares with the state before the change
-	var r inventory.Result
-	var out Written
-	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
-		var changes []inventory.Change
-		var then *inventory.Inventory
-		now := s.b.View()
-		if r, changes, then, err = s.b.Preview(caller(ctx).asker(), c); err == nil && r.Error == nil {
-			out.Changes = changesOf(ctx, now, then, changes, false)
-			out.Describe(c, changes, then)
+	dry, _ := ctx.Value(dryRunKey{}).(bool)
+	r, out, err := preview(ctx, s.b, c, dry)
+	if err == nil && !dry {
+		if r, err = s.b.Propose(ctx, caller(ctx).asker(), c); err == nil {
+			out = WrittenOf(s.b.View(), c, r)
 		}
-	} else if r, err = s.b.Propose(ctx, caller(ctx).asker(), c); err == nil {
-		out = WrittenOf(s.b.View(), c, r)
 	}
 	if err != nil {
 		return nil, err

@@ -105,6 +105,11 @@ func CheckGrowth(c Command, before, after *Inventory) error {
 	case is.bytes > max(was.bytes, maxInventoryBytes):
 		return Errorf(KindRefused, "", "", "the inventory would have %d bytes as JSON: at most %d MB are possible, %s", is.bytes, maxInventoryBytes>>20, remedy)
 	}
+	for _, object := range []string{tNetwork, tOSImage} {
+		if n := after.Count(object); n > max(before.Count(object), MaxCompared) {
+			return checkCount(object, "", plurals[object], n, MaxCompared)
+		}
+	}
 	apply, ok := c.(Apply)
 	if !ok {
 		return nil

@@ -55,15 +55,21 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 	}
 	var included []string
 	for name, p := range a.Document.Networks {
-		if _, exists := k.machine.View().Network(name); !exists {
+		old, exists := k.machine.View().Network(name)
+		if !exists {
+			old = &inventory.Network{}
 			a.Document.Networks[name] = p.Or(inventory.Given(inventory.NetworkSettings{NSHostname: hostname()}))
 		}
-		if p.Value.Include != nil || p.Value.RevInclude != nil {
+		if isNewText(p.Value.Include, old.Include) || isNewText(p.Value.RevInclude, old.RevInclude) {
 			included = append(included, name)
 		}
 	}
 	return a, k.zones(a, included...)
 }
+
+// isNewText reports whether a command sets a text that differs from the stored text. A stored include stays valid in an export,
+// also if a later node has the name of an alias.
+func isNewText(text, stored *string) bool { return text != nil && (stored == nil || *text != *stored) }
 
 // osimage checks the tree of an osimage, and completes a new osimage.
 func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) (inventory.Patch[inventory.OSImageSettings], error) {

@@ -1,0 +1,63 @@
+package inventory
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+)
+
+// TestSizeFollowsExport verifies that the size changes exactly like the export.
+func TestSizeFollowsExport(t *testing.T) {
+	inv := stored(Empty(), &Cluster{}, &Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "eth0"}}}, &Switch{ID: 2, Name: "s"}, &Node{ID: 3, Name: "a", Group: 1})
+	frame := func() [2]int { // the names of the sections
+		b, err := json.Marshal(DocumentOf(inv))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return [2]int{len(b) - inv.size.bytes, countValues(b) - inv.size.values}
+	}
+	want := frame()
+	for _, o := range []any{
+		&Node{ID: 4, Name: "b", Group: 1, Switch: 2, MAC: "52:54:00:00:00:01", Interfaces: map[ID]Addresses{1: {V4: netip.MustParseAddr("10.0.0.1")}}},
+		&Node{ID: 3, Name: "longer", Group: 1, NodeSettings: NodeSettings{Tags: []string{"x", "y"}, Comment: new("<\"a,b\">\n")}},
+		&Switch{ID: 2, Name: "switch"},
+		&Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "enp1s0"}}},
+		&Node{ID: 4, Name: "b", Group: 1},
+	} {
+		if inv = stored(inv, o); frame() != want {
+			t.Errorf("after %+v: the export is larger by %v, want %v", o, frame(), want)
+		}
+	}
+}
+
+func TestCheckGrowth(t *testing.T) {
+	tagged := func(n int, localboot bool) *Node {
+		node := &Node{ID: 1, Name: "a", NodeSettings: NodeSettings{LocalBoot: localboot}}
+		for i := range n {
+			node.Tags = append(node.Tags, fmt.Sprint("t", i))
+		}
+		return node
+	}
+	for name, test := range map[string]struct {
+		size          size
+		before, after *Node
+		want          string
+	}{
+		"last tag":             {size{}, tagged(99, false), tagged(100, false), ""},
+		"too many tags":        {size{}, tagged(100, false), tagged(101, false), "101 tags are too many: at most 100"},
+		"fewer old tags":       {size{}, tagged(150, false), tagged(149, false), ""},
+		"flag in full cluster": {size{bytes: 2 * maxInventoryBytes}, tagged(150, true), tagged(150, false), ""},
+		"bytes":                {size{bytes: maxInventoryBytes}, tagged(1, false), tagged(2, false), "at most 60 MB"},
+		"values":               {size{values: maxInventoryValues}, tagged(1, false), tagged(2, false), "at most 5000000"},
+		"objects":              {size{objects: maxInventoryObjects}, tagged(1, false), &Node{ID: 2, Name: "b"}, "at most 250000"},
+	} {
+		before := stored(Empty(), test.before)
+		before.size = test.size
+		err := CheckGrowth(Apply{Document: Document{Nodes: Objects[NodeSpec]{"a": {}}}}, before, stored(before, test.after))
+		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: got %v, want %q", name, err, test.want)
+		}
+	}
+}
