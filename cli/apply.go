@@ -9,11 +9,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +38,7 @@ masked.`,
   luna export --secrets -f /root/inventory.yaml`,
 		Args: noArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			d, err := s.Export(ctx, secrets)
+			d, err := s.ExportJSON(ctx, secrets)
 			if err != nil {
 				return err
 			}
@@ -83,7 +86,7 @@ func writeDocument(w io.Writer, format string, d any) error {
 }
 
 // writeDocumentFile replaces a regular file atomically. A pipe or a device is written directly.
-func writeDocumentFile(file, format string, d inventory.Document) error {
+func writeDocumentFile(file, format string, d json.RawMessage) error {
 	if real, err := filepath.EvalSymlinks(file); err == nil {
 		file = real
 	}
@@ -160,10 +163,21 @@ func (p *applying) applyDocument(ctx context.Context, s *session, d *docFile) er
 			return err
 		}
 	}
-	if _, err := s.Apply(ctx, d.json, p.mode); err != nil {
+	if _, err := d.client(s).Apply(ctx, d.json, p.mode); err != nil {
 		return d.explain(err)
 	}
 	return nil
+}
+
+// client returns a client for the document. Without --timeout, the heads get a further second for each 100 KB.
+func (d *docFile) client(s *session) *api.Client {
+	t, ok := s.HTTP.Transport.(*transport)
+	if !ok || s.given("timeout") {
+		return s.Client
+	}
+	c := *s.Client
+	c.HTTP = s.within(t.timeout + time.Duration(len(d.json)/(100<<10))*time.Second).HTTP
+	return &c
 }
 
 // compare shows the changes that the document would make, and reports whether any exist.
@@ -171,14 +185,16 @@ func (p *applying) compare(ctx context.Context, s *session, d *docFile) (differs
 	if p.prune {
 		p.mode = inventory.ModePrune
 	}
-	w, err := s.dry().Apply(ctx, d.json, p.mode)
+	dry := s.dry()
+	dry.HTTP = d.client(s).HTTP
+	w, err := dry.Apply(ctx, d.json, p.mode)
 	if err != nil {
 		return false, d.explain(err)
 	}
 	if err := s.showChanges(p.out.format, w.Changes); err != nil || p.mode != inventory.ModeApply {
 		return len(w.Changes) > 0, err
 	}
-	staying, err := stayingObjects(ctx, s, d)
+	staying, err := stayingObjects(ctx, s, d, w.Changes)
 	if staying != "" {
 		s.note("%s: not in the document, and staying; --prune deletes", staying)
 	}
@@ -187,33 +203,48 @@ func (p *applying) compare(ctx context.Context, s *session, d *docFile) (differs
 
 // stayingObjects returns a text with the number of objects, group interfaces and otherdev
 // connections that are in the cluster but not in the document.
-func stayingObjects(ctx context.Context, s *session, d *docFile) (string, error) {
-	var parts []string
-	all, err := s.Export(ctx, false)
-	if err != nil {
-		return "", err
+func stayingObjects(ctx context.Context, s *session, d *docFile, changes []api.Change) (string, error) {
+	var doc struct {
+		Groups    map[string]struct{ Interfaces map[string]any } `json:"groups"`
+		OtherDevs map[string]struct{ Connected map[string]any }  `json:"otherdevs"`
 	}
-	for _, of := range inventory.Sections {
-		n := 0
-		for _, name := range all.Names(of.Object) {
-			if _, ok := d.lines[of.Section+"/"+name]; !ok {
-				n++
-			}
-		}
-		if n > 0 {
-			parts = append(parts, counted(n, of.Object, of.Section))
-		}
-	}
-	var doc inventory.Document
 	if err := json.Unmarshal(d.json, &doc); err != nil {
 		return "", err
 	}
-	interfaces, connections := 0, 0
-	for name, g := range doc.Groups {
-		interfaces += missing(all.Groups[name].Value.Interfaces, g.Value.Interfaces, g.Has("interfaces"))
+	staying := map[string]int{} // the present and the new objects, minus the objects of the document
+	for _, c := range changes {
+		if c.Before == nil {
+			staying[c.Object]++
+		}
 	}
-	for name, o := range doc.OtherDevs {
-		connections += missing(all.OtherDevs[name].Value.Connected, o.Value.Connected, o.Has("connected"))
+	for key := range d.lines {
+		section, _, _ := strings.Cut(key, "/")
+		staying[inventory.ObjectOf(section)]--
+	}
+	var parts []string
+	interfaces, connections := 0, 0
+	for _, of := range inventory.Sections {
+		if of.Object != "node" { // the groups have the number of the nodes
+			all, err := listObjects(ctx, s.Client, of.Object)
+			if err != nil {
+				return "", err
+			}
+			staying[of.Object] += reflect.ValueOf(all).Len()
+			switch all := all.(type) {
+			case []api.Group:
+				for _, g := range all {
+					staying["node"] += g.Nodes
+					interfaces += missing(g.Interfaces, doc.Groups[g.Name].Interfaces)
+				}
+			case []api.OtherDev:
+				for _, o := range all {
+					connections += missing(o.Connected, doc.OtherDevs[o.Name].Connected)
+				}
+			}
+		}
+		if n := staying[of.Object]; n > 0 {
+			parts = append(parts, counted(n, of.Object, of.Section))
+		}
 	}
 	if interfaces > 0 {
 		parts = append(parts, counted(interfaces, "interface of a group", "interfaces of groups"))
@@ -226,10 +257,10 @@ func stayingObjects(ctx context.Context, s *session, d *docFile) (string, error)
 
 // missing returns the number of entries in has that are not in doc. The result is 0 if the
 // document does not contain the field.
-func missing[T any](has, doc map[string]T, given bool) int {
+func missing[T any](has map[string]T, doc map[string]any) int {
 	n := 0
 	for name := range has {
-		if _, named := doc[name]; given && !named {
+		if _, named := doc[name]; doc != nil && !named {
 			n++
 		}
 	}
@@ -308,7 +339,7 @@ func confirm(ctx context.Context, s *session, question string) error {
 	fmt.Fprintf(s.cmd.ErrOrStderr(), "%s [y/N] ", question)
 	answer := make(chan string, 1)
 	go func() { // ends with the line, or with the process after Ctrl-C
-		line, _ := bufio.NewReader(s.cmd.InOrStdin()).ReadString('\n') // on an error the answer is no
+		line, _ := bufio.NewReader(io.LimitReader(s.cmd.InOrStdin(), 4096)).ReadString('\n') // on an error the answer is no
 		answer <- line
 	}()
 	select {

@@ -42,7 +42,7 @@ empty, an existing node keeps its value, and a new node gets the next free addre
   luna import nodes.csv --dry-run`,
 		Args: oneArgument("FILE.csv"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			content, name, err := readFile(s, s.name)
+			content, name, err := readFile(s, s.name, maxDocument)
 			if err != nil {
 				return err
 			}
@@ -54,7 +54,7 @@ empty, an existing node keeps its value, and a new node gets the next free addre
 			if err != nil {
 				return err
 			}
-			w, err := s.Apply(ctx, d.json, inventory.ModeApply)
+			w, err := d.client(s).Apply(ctx, d.json, inventory.ModeApply)
 			switch {
 			case err != nil:
 				return d.explain(err)
@@ -78,6 +78,9 @@ empty, an existing node keeps its value, and a new node gets the next free addre
 // readTable converts a table of nodes to a document. interfaces are the interfaces of all groups.
 // Each interface can be a column.
 func readTable(file string, content []byte, group string, interfaces []string) (*docFile, error) {
+	if separators(content) > maxAtOnce {
+		return nil, badFile("%s has more than %d values", file, maxAtOnce)
+	}
 	content = bytes.TrimPrefix(content, []byte("\ufeff"))
 	if !utf8.Valid(content) {
 		return nil, badFile("%s is not in UTF-8: save it so", file)

@@ -12,10 +12,13 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,12 +38,20 @@ func newDocFile(name string) *docFile {
 	return &docFile{name: name, lines: map[string]int{}, unknown: map[string]int{}, addresses: map[string]int{}}
 }
 
-// maxDocument is the maximum size of a document in bytes. A document with 10,000 nodes has 4 MB,
-// and a head accepts 64 MB.
-const maxDocument = 64 << 20
+// Limits of files. A document within the capacity of a cluster is within these limits.
+const (
+	maxFile     = 256 << 20 // bytes of a document with its indentation
+	maxDocument = 64 << 20  // bytes of a table, and of the texts in a document
+	maxValues   = 6_000_000
+	maxDepth    = 50
+	// maxAtOnce limits the values of a table, and of the YAML that the library reads in one step.
+	maxAtOnce = 2_000_000
+	// partSize is the usual size of this YAML in bytes.
+	partSize = 256 << 10
+)
 
 // readFile returns the content of a file and its name for messages. "-" is stdin.
-func readFile(s *session, file string) (content []byte, name string, err error) {
+func readFile(s *session, file string, limit int64) (content []byte, name string, err error) {
 	in, name := s.cmd.InOrStdin(), "stdin"
 	if file != "-" {
 		f, err := os.Open(file)
@@ -50,25 +61,35 @@ func readFile(s *session, file string) (content []byte, name string, err error) 
 		defer f.Close()
 		in, name = f, file
 	}
-	b, err := io.ReadAll(io.LimitReader(in, maxDocument+1))
-	switch {
-	case err != nil:
-		return nil, name, badFile("cannot read %s: %v", name, err)
-	case len(b) > maxDocument:
-		return nil, name, badFile("%s is longer than %d MB", name, maxDocument>>20)
-	case len(bytes.TrimSpace(b)) == 0:
-		return nil, name, badFile("%s is empty", name)
-	case separators(b) > maxValues:
-		return nil, name, badFile("%s has more than %d values", name, maxValues)
+	b, err := readUpTo(in, name, limit)
+	if err == nil && len(bytes.TrimSpace(b)) == 0 {
+		err = badFile("%s is empty", name)
 	}
-	return b, name, nil
+	return b, name, err
 }
 
-// separators returns the number of characters that separate values in YAML, JSON and CSV. A value
+// readUpTo returns an input of at most limit bytes.
+func readUpTo(in io.Reader, name string, limit int64) ([]byte, error) {
+	var blocks [][]byte // a growing buffer would need much more memory for an endless input
+	for total := int64(0); ; {
+		block, err := io.ReadAll(io.LimitReader(in, 1<<20))
+		blocks, total = append(blocks, block), total+int64(len(block))
+		switch {
+		case err != nil:
+			return nil, badFile("cannot read %s: %v", name, err)
+		case total > limit:
+			return nil, badFile("%s is longer than %d MB", name, limit>>20)
+		case len(block) < 1<<20:
+			return slices.Concat(blocks...), nil
+		}
+	}
+}
+
+// separators returns the number of characters that separate values in CSV. A value
 // needs only two bytes in a file, but some hundred bytes of memory.
 func separators(b []byte) int {
 	n := 0
-	for _, c := range []string{"\n", "\r", ",", ";", "\t", "[", "{"} {
+	for _, c := range []string{"\n", "\r", ",", ";", "\t"} {
 		n += bytes.Count(b, []byte(c))
 	}
 	return n
@@ -81,7 +102,7 @@ func badFile(format string, args ...any) error {
 
 // readDocument reads a document in YAML or JSON.
 func readDocument(s *session, file string) (*docFile, error) {
-	b, name, err := readFile(s, file)
+	b, name, err := readFile(s, file, maxFile)
 	if err != nil {
 		return nil, err
 	}
@@ -89,37 +110,126 @@ func readDocument(s *session, file string) (*docFile, error) {
 }
 
 func parseDocument(name string, b []byte) (*docFile, error) {
+	if !json.Valid(b) {
+		return parseYAMLDocument(name, b, partSize)
+	}
 	d := newDocFile(name)
-	if json.Valid(b) {
-		d.json = b
-		var sections map[string]map[string]json.RawMessage
-		_ = json.Unmarshal(b, &sections) // the head refuses a document with a different structure
-		for section, objects := range sections {
-			for name := range objects {
-				d.lines[section+"/"+name] = 0
-			}
+	var err error
+	if d.json, err = api.CompactDocument(name, b); err != nil {
+		return nil, err
+	}
+	var sections map[string]map[string]struct{}
+	_ = json.Unmarshal(d.json, &sections) // the head refuses a document with a different structure
+	for section, objects := range sections {
+		for name := range objects {
+			d.lines[section+"/"+name] = 0
 		}
-		return d, nil
-	}
-	root, err := parseYAML(name, b)
-	if err != nil {
-		return nil, err
-	}
-	r := documentReader{docFile: d}
-	v, err := r.value(root, reflect.TypeFor[inventory.Document]())
-	if err != nil {
-		return nil, err
-	}
-	d.findObjects(root)
-	if d.json, err = json.Marshal(v); err != nil {
-		return nil, badFile("%s: %v", name, err)
 	}
 	return d, nil
 }
 
-// parseYAML parses a file with exactly one YAML document.
-func parseYAML(name string, b []byte) (*yaml.Node, error) {
-	dec := yaml.NewDecoder(bytes.NewReader(b))
+// parseYAMLDocument reads a document in parts of about size bytes. If the parts are not independent, for example because of an
+// alias, parseYAMLDocument reads the whole document at once.
+func parseYAMLDocument(name string, b []byte, size int) (*docFile, error) {
+	parts, whole := splitYAML(b, size), yamlPart{text: b}
+	for _, p := range parts {
+		if p.values > maxAtOnce {
+			return nil, badFile("%s has more than %d values in one object, or outside of the form of luna export", name, maxAtOnce)
+		}
+		whole.values += p.values
+	}
+	if whole.values > maxValues {
+		return nil, badFile("%s has more than %d values", name, maxValues)
+	}
+	d, malformed, err := parseParts(name, parts)
+	switch {
+	case !malformed || len(parts) == 1:
+	case whole.values > maxAtOnce:
+		err = badFile("%v (with more than %d values, each object must be valid YAML on its own, without aliases)", err, maxAtOnce)
+	default:
+		d, _, err = parseParts(name, []yamlPart{whole})
+	}
+	return d, err
+}
+
+// parseParts converts the parts of a document to JSON. malformed reports an error that a wrong cut can cause.
+func parseParts(name string, parts []yamlPart) (_ *docFile, malformed bool, err error) {
+	r, all := documentReader{docFile: newDocFile(name), structs: map[reflect.Type]map[string]reflect.Type{}}, map[string]any{}
+	for i, p := range parts {
+		root, err := parseYAML(name, p)
+		if err != nil {
+			return nil, true, err
+		}
+		if i+1 < len(parts) && !parts[i+1].continues(root) {
+			return nil, true, badFile("%s:%d: this line is not in a section", name, parts[i+1].line+1)
+		}
+		r.atOnce = 0
+		v, err := r.value(root, reflect.TypeFor[inventory.Document]())
+		if fields, ok := v.(map[string]any); ok {
+			err = r.merge(all, fields, root, i > 0)
+		}
+		if err != nil {
+			return nil, false, err
+		}
+	}
+	if r.json, err = json.Marshal(all); err != nil {
+		return nil, false, badFile("%s: %v", name, err)
+	}
+	r.json, err = api.CompactDocument(name, r.json)
+	return r.docFile, false, err
+}
+
+// continues reports whether the part continues the last section of the part before.
+func (p yamlPart) continues(before *yaml.Node) bool {
+	n := len(before.Content)
+	if before.Kind != yaml.MappingNode || n < 2 {
+		return false
+	}
+	section, objects := before.Content[n-2], before.Content[n-1]
+	return bytes.HasPrefix(p.header, []byte(section.Value+":")) && objects.Kind == yaml.MappingNode && objects.Column == p.indent+1 && objects.Style == 0
+}
+
+// merge adds the fields of a part to all fields, and stores the line numbers of the objects. Each object becomes JSON at once,
+// which needs little memory. If continued is set, the first section has begun in the part before.
+func (d *docFile) merge(all, fields map[string]any, root *yaml.Node, continued bool) (err error) {
+	twice := func(key *yaml.Node) error {
+		return badFile("%s:%d: '%s' stands here for the second time", d.name, key.Line, key.Value)
+	}
+	for i := 0; i+1 < len(root.Content); i += 2 {
+		section, keys := root.Content[i].Value, root.Content[i+1]
+		if _, known := all[section]; known && (i > 0 || !continued) {
+			return twice(root.Content[i])
+		}
+		objects, ok := fields[section].(map[string]any)
+		if !ok || keys.Kind != yaml.MappingNode {
+			all[section] = fields[section]
+			continue
+		}
+		merged, ok := all[section].(map[string]json.RawMessage)
+		if !ok {
+			merged = map[string]json.RawMessage{}
+			all[section] = merged
+		}
+		for j := 0; j < len(keys.Content); j += 2 {
+			key := keys.Content[j]
+			if merged[key.Value] != nil {
+				return twice(key)
+			}
+			if merged[key.Value], err = json.Marshal(objects[key.Value]); err != nil {
+				return badFile("%s:%d: %v", d.name, key.Line, err)
+			}
+			if section != "cluster" {
+				d.lines[section+"/"+key.Value] = key.Line
+			}
+		}
+	}
+	return nil
+}
+
+// parseYAML parses a part of a file with exactly one YAML document.
+func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
+	shift := max(0, p.line-1) // the header is the first line
+	dec := yaml.NewDecoder(io.MultiReader(bytes.NewReader(p.header), bytes.NewReader(p.text)))
 	var root, more yaml.Node
 	err := dec.Decode(&root)
 	if errors.Is(err, io.EOF) {
@@ -127,14 +237,19 @@ func parseYAML(name string, b []byte) (*yaml.Node, error) {
 	}
 	if err == nil {
 		if err = dec.Decode(&more); err == nil {
-			return nil, badFile("%s:%d: a second document begins here: a file holds one", name, more.Line)
+			return nil, badFile("%s:%d: a second document begins here: a file holds one", name, more.Line+shift)
 		}
 		if errors.Is(err, io.EOF) {
+			shiftLines(&root, shift)
 			return root.Content[0], nil
 		}
 	}
+	if strings.Contains(err.Error(), "exceeded max depth") {
+		return nil, badFile("%s is too deep: at most %d levels are possible", name, maxDepth)
+	}
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
-		return nil, badFile("%s:%s: this is no YAML: %s", name, m[1], m[2])
+		line, _ := strconv.Atoi(m[1]) // digits
+		return nil, badFile("%s:%d: this is no YAML: %s", name, line+shift, m[2])
 	}
 	return nil, badFile("%s: this is no YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))
 }
@@ -142,16 +257,10 @@ func parseYAML(name string, b []byte) (*yaml.Node, error) {
 // yamlLine matches the errors of yaml.v3 that contain a line number.
 var yamlLine = regexp.MustCompile(`(?s)^yaml: line ([0-9]+): (.*)$`)
 
-// findObjects stores the line numbers of the objects.
-func (d *docFile) findObjects(root *yaml.Node) {
-	for i := 0; i+1 < len(root.Content); i += 2 {
-		section, objects := root.Content[i].Value, root.Content[i+1]
-		if objects.Kind != yaml.MappingNode || section == "cluster" {
-			continue
-		}
-		for j := 0; j+1 < len(objects.Content); j += 2 {
-			d.lines[section+"/"+objects.Content[j].Value] = objects.Content[j].Line
-		}
+func shiftLines(n *yaml.Node, shift int) {
+	n.Line += shift
+	for _, inner := range n.Content {
+		shiftLines(inner, shift)
 	}
 }
 
@@ -186,16 +295,12 @@ func (d *docFile) explain(err error) error {
 // result: a text field stays a text, even if the value looks like a number.
 type documentReader struct {
 	*docFile
-	values int // number of values
-	size   int // total size of the texts in bytes
-	depth  int // nesting depth of the current value
+	values  int                                      // number of values
+	size    int                                      // total size of the texts in bytes
+	atOnce  int                                      // number of values in the current part
+	structs map[reflect.Type]map[string]reflect.Type // types of the fields, by name
+	depth   int                                      // nesting depth of the current value
 }
-
-// Aliases can make a small file very large in memory, so the result has limits too.
-const (
-	maxValues = 2_000_000 // enough for 80,000 nodes
-	maxDepth  = 50
-)
 
 func (r *documentReader) bad(n *yaml.Node, format string, args ...any) (any, error) {
 	return nil, badFile("%s:%d: %s", r.name, n.Line, fmt.Sprintf(format, args...))
@@ -209,13 +314,20 @@ func (r *documentReader) value(n *yaml.Node, t reflect.Type) (any, error) {
 	r.depth++
 	defer func() { r.depth-- }()
 	r.values++
+	r.atOnce++
 	r.size += len(n.Value)
-	if r.values > maxValues || r.size > maxDocument || r.depth > maxDepth {
-		return r.bad(n, "the document is too large or too deep: at most %d values, %d MB and %d levels are possible", maxValues, maxDocument>>20, maxDepth)
+	if r.values > maxValues { // aliases can make a small file very large
+		return r.bad(n, "the document has more than %d values", maxValues)
+	}
+	if r.atOnce > maxAtOnce || r.size > maxDocument || r.depth > maxDepth {
+		return r.bad(n, "the document is too large or too deep: at most %d values, %d MB and %d levels are possible", maxAtOnce, maxDocument>>20, maxDepth)
 	}
 	t = plainType(t)
 	switch n.Kind {
 	case yaml.MappingNode:
+		if t == reflect.TypeFor[inventory.AddrRanges]() { // start and end, as release e94f7f4 writes a range
+			t = reflect.TypeFor[map[string]string]()
+		}
 		if t != nil && t.Kind() != reflect.Map && (t.Kind() != reflect.Struct || isText(t)) {
 			return r.bad(n, "fields stand where %s is needed", typeName(t))
 		}
@@ -247,14 +359,16 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 	case t != nil && t.Kind() == reflect.Map:
 		types = func(string) (reflect.Type, bool) { return t.Elem(), true }
 	case t != nil:
-		types = func(name string) (reflect.Type, bool) {
-			name = strings.TrimRight(name, "+-")
+		if r.structs[t] == nil {
+			r.structs[t] = map[string]reflect.Type{}
 			for _, f := range reflect.VisibleFields(t) {
-				if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); tag == name {
-					return f.Type, true
-				}
+				tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+				r.structs[t][tag] = f.Type
 			}
-			return nil, false
+		}
+		types = func(name string) (reflect.Type, bool) {
+			of, known := r.structs[t][strings.TrimRight(name, "+-")]
+			return of, known
 		}
 	}
 	object := make(map[string]any, len(n.Content)/2)
@@ -266,6 +380,7 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 		if _, twice := object[key.Value]; twice {
 			return r.bad(key, "'%s' stands here for the second time", key.Value)
 		}
+		r.size += len(key.Value)
 		of, known := types(key.Value)
 		if _, noted := r.unknown[key.Value]; !known && !noted {
 			r.unknown[key.Value] = key.Line // a newer head may know the field

@@ -130,9 +130,14 @@ func runEditor(ctx context.Context, s *session, old, name string) (string, error
 	if err := ed.Run(); err != nil {
 		return "", refusef("", "", "the editor '%s' failed (%v) and nothing was changed: set EDITOR, or give the text on stdin", command, err)
 	}
-	b, err := os.ReadFile(file)
+	f, err := os.Open(file)
 	if err != nil {
 		return "", fmt.Errorf("read the edited text: %w", err)
+	}
+	defer f.Close()
+	b, err := readUpTo(f, "the edited text", maxFile)
+	if err != nil {
+		return "", err
 	}
 	if string(b) == offered {
 		return old, nil
