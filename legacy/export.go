@@ -21,14 +21,8 @@ func (b *builder) export(r io.Reader, collection string) error {
 	text = bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")), " \t\r\n")
 	dec := json.NewDecoder(bytes.NewReader(text))
 	if bytes.HasPrefix(text, []byte("[")) {
-		var list []json.RawMessage
-		if err := dec.Decode(&list); err != nil {
-			return fmt.Errorf("not JSON: %w", err)
-		}
-		for n, doc := range list {
-			if err := b.exported(doc, collection); err != nil {
-				return fmt.Errorf("document %d: %w", n+1, err)
-			}
+		if err := b.exportedList(dec, collection); err != nil {
+			return err
 		}
 	}
 	for n := 1; ; n++ {
@@ -46,8 +40,35 @@ func (b *builder) export(r io.Reader, collection string) error {
 	}
 }
 
+// exportedList adds the documents of a JSON array one by one, because a whole array of small values needs much memory.
+func (b *builder) exportedList(dec *json.Decoder, collection string) error {
+	_, err := dec.Token()
+	for n := 1; err == nil && dec.More(); n++ {
+		var doc json.RawMessage
+		if err = dec.Decode(&doc); err != nil {
+			break
+		}
+		if err := b.exported(doc, collection); err != nil {
+			return fmt.Errorf("document %d: %w", n, err)
+		}
+	}
+	if err == nil {
+		_, err = dec.Token()
+	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return fmt.Errorf("not JSON: %w", err)
+	}
+	return nil
+}
+
 // exported adds a document.
 func (b *builder) exported(text json.RawMessage, collection string) error {
+	if len(text) > maxDocument {
+		return fmt.Errorf("it is longer than %d MB", maxDocument>>20)
+	}
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return fmt.Errorf("not a JSON object: %w", err)
