@@ -9,7 +9,7 @@ import (
 
 // rules has all rules. For each node, the first rule that applies has the cause. So a rule with strong evidence comes before a
 // rule with weak evidence.
-var rules = slices.Concat(settingRules, messageRules, requestRules, bootRules, furtherRules, machineRules, warningRules)
+var rules = slices.Concat(settingRules, installerRules, messageRules, requestRules, bootRules, furtherRules, machineRules, warningRules)
 
 // messageRules recognize a cause by the message of a failed stage, or by the console.
 var messageRules = []rule{
