@@ -65,7 +65,7 @@ var mayImport = map[string][]string{
 	"agent/membership": {"agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/backup", "internal/e94f7f4", "inventory", "pki"},
 	"agent": {
 		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
-		"agent/nodes", "agent/observe", "agent/power", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "inventory", "netguard",
+		"agent/nodes", "agent/observe", "agent/power", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/e94f7f4", "inventory", "netguard",
 	},
 	"cmd/luna":         {"agent", "cli", "consensus", "image"},
 	"cmd/luna-install": {"installer", "smallinitrd"},

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -26,7 +27,7 @@ func serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 	s := &http.Server{
 		Handler: reportPanics(h, log), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		BaseContext: func(net.Listener) context.Context { return context.WithoutCancel(ctx) }, // Close ends open requests
-		ConnContext: withUser,
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return e94f7f4.WithConnection(withUser(ctx, c)) },
 		ErrorLog:    slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 	done := make(chan error, 1)

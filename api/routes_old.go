@@ -41,6 +41,9 @@ type translatedKey struct{}
 // translating returns a handler that also accepts the requests of release e94f7f4. A translated request is routed again, so
 // the request passes all checks of the present operation.
 func (s *server) translating(pattern string, do http.HandlerFunc) http.HandlerFunc {
+	if strings.HasSuffix(pattern, " /v1/document") {
+		return e94f7f4.Documents(do)
+	}
 	at := slices.IndexFunc(e94f7f4.Routes, func(r e94f7f4.Route) bool { return r.Method+" "+r.Path == pattern })
 	if at < 0 {
 		return do

@@ -2,9 +2,14 @@ package e94f7f4
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
+
+// scripts are the fields of a group with scripts.
+var scripts = []string{"prescript", "partscript", "postscript"}
 
 func addGroup(r *Request) {
 	r.named("name")
@@ -26,6 +31,12 @@ type interfaces = map[string]*inventory.Patch[inventory.InterfaceSpec]
 
 // changeGroup converts a list of actions on interfaces to the result of all actions.
 func changeGroup(r *Request) {
+	for _, script := range scripts {
+		// The old luna sends the name, and opens the editor with the mask instead of the script.
+		if text, _ := r.fields[script].(string); r.fields["name"] != nil && slices.Contains(strings.Split(text, "\n"), inventory.Masked) {
+			r.refuse("the new %s contains the mask %s instead of the present script: edit the script with the program luna of this release", script, inventory.Masked)
+		}
+	}
 	r.dropName()
 	if _, isList := r.fields["interfaces"].([]any); !isList {
 		return
