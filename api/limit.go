@@ -27,7 +27,7 @@ const (
 	// MaxBackup was the maximum size of a compressed backup, in bytes.
 	//
 	// Deprecated: A backup states its own length.
-	MaxBackup = maxRequest - 1
+	MaxBackup = 64<<20 - 1
 )
 
 // amount is the size of JSON, or a limit for the size.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
@@ -54,15 +55,27 @@ func changesOf(ctx context.Context, before, after *inventory.Inventory, changes 
 		if !secrets {
 			was, is = inventory.MaskChange(was, is)
 		}
-		change := Change{Object: c.Object, Name: c.Name, Before: was, After: is}
-		if old, _, ok := c.Objects(); ok && old != nil {
-			if _, _, name := inventory.Identify(old); name != c.Name {
-				change.Was = name
-			}
+		change := Change{Object: c.Object, Name: c.Name, Before: encoded(was), After: encoded(is)}
+		var old struct {
+			Name string `json:"name"`
+		}
+		if json.Unmarshal(c.Before, &old) == nil && old.Name != c.Name {
+			change.Was = old.Name
 		}
 		list = append(list, change)
 	}
 	return list
+}
+
+// encoded returns the JSON of an object, which needs a third of the memory of the object. After an error, encoded returns the
+// object, and the encoder of the answer reports the error.
+func encoded(o any) any {
+	if m, ok := o.(json.Marshaler); ok {
+		if b, err := m.MarshalJSON(); err == nil {
+			return json.RawMessage(bytes.Clone(b)) // without spare capacity
+		}
+	}
+	return o
 }
 
 // StateBackend reads and changes the replicated state.

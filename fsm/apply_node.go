@@ -27,7 +27,7 @@ func (d *document) nodes() error {
 		return err
 	}
 	macs := map[inventory.MAC]string{}
-	for _, name := range d.doc.Names("node") {
+	for _, name := range d.names("node") {
 		p := d.doc.Nodes[name]
 		n, err := d.node(name, p)
 		if err != nil {
@@ -85,7 +85,6 @@ func (d *document) node(name string, p inventory.Patch[inventory.NodeSpec]) (*in
 		}, nil
 	}
 	n := *old
-	n.Interfaces = cloneMap(old.Interfaces)
 	if p.Has("group") {
 		if err := changeNodeGroup(d.tx, &n, p.Value.Group); err != nil {
 			return nil, err

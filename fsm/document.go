@@ -23,6 +23,19 @@ type document struct {
 	pruned []netip.Prefix          // the prefixes of deleted networks, until their addresses are free
 	former hostParts               // the former addresses of interfaces with a new network
 	family map[inventory.ID]string // the former prefixes of networks that change between IPv4 and IPv6
+
+	sortedNodes []string // see names
+}
+
+// names returns the sorted names of the objects of a type. The nodes are sorted only once. The caller must not change the result.
+func (d *document) names(object string) []string {
+	if object != "node" {
+		return d.doc.Names(object)
+	}
+	if d.sortedNodes == nil {
+		d.sortedNodes = d.doc.Names(object)
+	}
+	return d.sortedNodes
 }
 
 // applyDocument applies a document. The result is a list with the automatic name of a new node, or nil.
@@ -61,7 +74,7 @@ func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
 // checkExistence returns an error if the mode requires an existing object and the object is missing, or the reverse.
 func (d *document) checkExistence() error {
 	for _, s := range inventory.Sections {
-		for _, name := range d.doc.Names(s.Object) {
+		for _, name := range d.names(s.Object) {
 			exists := name != "" && d.tx.Named(s.Object, name) != nil
 			switch {
 			case name == "" && (s.Object != "node" || d.mode != inventory.ModeAdd):
@@ -86,14 +99,14 @@ func (d *document) nameNode() (any, error) {
 	name := fmt.Sprintf("%s%0*d", c.NodePrefix, c.NodeDigits, d.tx.TopNumber(c.NodePrefix)+1)
 	d.doc.Nodes = maps.Clone(d.doc.Nodes)
 	delete(d.doc.Nodes, "")
-	d.doc.Nodes[name] = p
+	d.doc.Nodes[name], d.sortedNodes = p, nil
 	return []string{name}, checkAutomaticName(name)
 }
 
 // delete deletes the objects of the document. An object is deleted before the objects in its references.
 func (d *document) delete() error {
 	for _, s := range slices.Backward(inventory.Sections) {
-		for _, name := range d.doc.Names(s.Object) {
+		for _, name := range d.names(s.Object) {
 			o := d.tx.Named(s.Object, name)
 			if o == nil {
 				continue
@@ -147,7 +160,7 @@ func (d *document) pruneGroups() error {
 // unnamed returns the objects of a type that are missing in the document.
 func (d *document) unnamed(object string) []any {
 	named := map[string]bool{}
-	for _, name := range d.doc.Names(object) {
+	for _, name := range d.names(object) {
 		named[name] = true
 	}
 	var list []any
@@ -197,7 +210,7 @@ func (d *document) checkFrontend() error {
 // checkDevices returns an error if a BMC or an otherdev of the document has the MAC address of another device.
 func (d *document) checkDevices() error {
 	for _, object := range []string{"node", "otherdev"} {
-		for _, name := range d.doc.Names(object) {
+		for _, name := range d.names(object) {
 			mac := d.doc.OtherDevs[name].Value.MAC
 			if object == "node" {
 				mac = d.doc.Nodes[name].Value.BMCMAC

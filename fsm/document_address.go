@@ -21,14 +21,13 @@ func (d *documentAddresses) free() error {
 	if err := d.freeOtherDevs(); err != nil {
 		return err
 	}
-	for _, name := range d.doc.Names("node") {
+	for _, name := range d.names("node") {
 		old, ok := d.tx.Node(name)
 		if !ok {
 			continue
 		}
 		p := d.doc.Nodes[name]
 		n := *old
-		n.Interfaces = cloneMap(old.Interfaces)
 		d.freeNode(&n, p)
 		if p.Has("mac") && (p.Value.MAC == nil || *p.Value.MAC != n.MAC) {
 			n.MAC = ""
@@ -127,6 +126,9 @@ func (d *documentAddresses) freeOtherDevs() error {
 // freeNode releases the addresses of a node in deleted networks, and the addresses that the document replaces.
 func (d *documentAddresses) freeNode(n *inventory.Node, p inventory.Patch[inventory.NodeSpec]) {
 	g, _ := d.tx.GroupByID(n.Group)
+	if n.Interfaces == nil {
+		n.Interfaces = map[inventory.ID]inventory.Addresses{}
+	}
 	free := func(has *netip.Addr, want netip.Addr) {
 		inPruned := slices.ContainsFunc(d.pruned, func(p netip.Prefix) bool { return p.Contains(*has) })
 		if has.IsValid() && (inPruned || want.IsValid() && want != *has) {
@@ -138,16 +140,18 @@ func (d *documentAddresses) freeNode(n *inventory.Node, p inventory.Patch[invent
 		a, want := n.Interfaces[i.ID], p.Value.Interfaces[i.Name]
 		free(&a.V4, want.V4)
 		free(&a.V6, want.V6)
-		setAddresses(n.Interfaces, i.ID, a)
+		if had, ok := n.Interfaces[i.ID]; a != had || ok && a == (inventory.Addresses{}) {
+			n.Interfaces = cloneMap(n.Interfaces) // the stored node has the original
+			setAddresses(n.Interfaces, i.ID, a)
+		}
 	}
 }
 
 // freeMoved repeats freeNode after nodes have changed their groups, because a kept address can be on a new interface.
 func (d *documentAddresses) freeMoved() error {
-	for _, name := range d.doc.Names("node") {
+	for _, name := range d.names("node") {
 		old, _ := d.tx.Node(name)
 		n := *old
-		n.Interfaces = cloneMap(old.Interfaces)
 		d.freeNode(&n, d.doc.Nodes[name])
 		d.putNode(&n)
 	}
@@ -167,7 +171,7 @@ func (d *documentAddresses) claimAll() error {
 	if err := d.claimOtherDevs(); err != nil {
 		return err
 	}
-	for _, name := range d.doc.Names("node") {
+	for _, name := range d.names("node") {
 		if err := d.claimNode(name, d.doc.Nodes[name].Value.Interfaces); err != nil {
 			return err
 		}
@@ -259,7 +263,6 @@ func (d *documentAddresses) claimNode(name string, addresses map[string]inventor
 	}
 	old, _ := d.tx.Node(name)
 	n := *old
-	n.Interfaces = cloneMap(old.Interfaces)
 	g, _ := d.tx.GroupByID(n.Group)
 	for _, iface := range slices.Sorted(maps.Keys(addresses)) {
 		i, ok := g.Interface(iface)
@@ -280,6 +283,9 @@ func (d *documentAddresses) claimNode(name string, addresses map[string]inventor
 			}
 			if err := claim(d.tx, network, inventory.Owner{Addr: f.want, Type: inventory.OwnerNode, ID: n.ID, Iface: i.ID}); err != nil {
 				return err
+			}
+			if maps.Equal(n.Interfaces, old.Interfaces) { // the first change
+				n.Interfaces = cloneMap(old.Interfaces)
 			}
 			n.Interfaces[i.ID] = with(n.Interfaces[i.ID], network, f.want)
 		}
@@ -373,7 +379,7 @@ func (d *documentAddresses) checkGateway(n *inventory.Network) error {
 // address on an interface if the new address is free. Otherwise the node gets the lowest free address.
 func (d *documentAddresses) assign() error {
 	d.former.restore(d.tx)
-	names := d.doc.Names("node")
+	names := slices.Clone(d.names("node"))
 	for _, id := range slices.Sorted(maps.Keys(d.groups)) {
 		for n := range d.tx.NodesOf(id) {
 			if _, named := d.doc.Nodes[n.Name]; !named {

@@ -152,7 +152,11 @@ func (d *Document) Names(object string) []string {
 }
 
 // Names returns the names of the objects in natural order: node9 before node10.
-func (o Objects[T]) Names() []string { return slices.SortedFunc(maps.Keys(o), Natural) }
+func (o Objects[T]) Names() []string {
+	names := slices.AppendSeq(slices.Grow([]string(nil), len(o)), maps.Keys(o))
+	SortNames(names)
+	return names
+}
 
 // Edit returns a document with the same patch for each named object. With increment, the addresses in the patch
 // rise by 1 from object to object.

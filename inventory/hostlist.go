@@ -281,7 +281,16 @@ func successor(digits string) string {
 }
 
 // SortNames sorts names in natural order: node9 before node10.
-func SortNames(names []string) { slices.SortFunc(names, Natural) }
+func SortNames(names []string) {
+	// The cheap comparison gives nearly the natural order. Then Natural needs about one call for each name.
+	slices.SortFunc(names, func(a, b string) int {
+		if len(a) != len(b) {
+			return len(a) - len(b)
+		}
+		return strings.Compare(a, b)
+	})
+	slices.SortFunc(names, Natural)
+}
 
 // Natural compares names in natural order: numbers in names are compared by value.
 func Natural(a, b string) int {

@@ -291,6 +291,9 @@ func (p *Patch[T]) Set(name string, value json.RawMessage) error {
 
 // readValue parses a JSON value and refuses unknown fields. null does not change the value behind to.
 func readValue(value json.RawMessage, to reflect.Value) error {
+	if len(value) > 0 && value[0] != '{' && value[0] != '[' && json.Unmarshal(value, to.Interface()) == nil {
+		return nil // a value without fields needs no Decoder, which allocates a buffer
+	}
 	dec := json.NewDecoder(bytes.NewReader(value))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(to.Interface()); err != nil {
