@@ -72,6 +72,7 @@ func runAgent(cmd *cobra.Command, s *settings) error {
 	logLevel := &slog.LevelVar{}
 	logLevel.Set(*parseLevel(s.level))
 	s.agent.Logger = newLogger(s.format, logLevel)
+	go limitMemory(ctx)
 	a, err := agent.New(s.agent)
 	if errors.Is(err, agent.ErrDamaged) || errors.Is(err, agent.ErrMismatch) {
 		return cli.Exit(exitConfig, err)
