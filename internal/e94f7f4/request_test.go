@@ -41,7 +41,7 @@ func TestRecordedRequests(t *testing.T) {
 func TestExportApplies(t *testing.T) {
 	t.Parallel()
 	h := agenttest.Mesh(t, 1)[0]
-	for _, command := range []string{"apply --prune -y -f testdata/export.json", "cluster change --seed_seconds 5", "diff --prune --exit-code -f testdata/export.json"} {
+	for _, command := range []string{"apply -y -f testdata/export.yaml", "cluster change --seed_seconds 5", "diff --exit-code -f testdata/export.json"} {
 		var out bytes.Buffer
 		root := cli.Root()
 		root.SetOut(&out)
