@@ -1,0 +1,150 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/site"
+)
+
+// settings is the cluster without the measured nodes. The nodes are behind a router that drops their pings.
+const settings = `luna: 1
+cluster: {nodeprefix: r1, nodedigits: 6}
+networks:
+  heads: {network: 10.30.0.0/16}
+  cluster: {network: 10.64.0.0/14, gateway: 10.67.255.1, dhcp_range: 10.67.0.1-10.67.0.200}
+  ipmi: {network: 10.68.0.0/14}
+osimages:
+  compute: {path: /opt/luna/os/compute, kernver: "6.1"}
+groups:
+  compute: {osimage: compute, interfaces: {BOOTIF: {network: cluster}, BMC: {network: ipmi}}}
+nodes:
+  reporter: {group: compute}
+`
+
+// cluster is a site with its measurements.
+type cluster struct {
+	*site.Site
+	nodes   int
+	token   string // boot token of the node "reporter"
+	current result // of the running operation
+	results []result
+}
+
+func measureCluster(ctx context.Context, bin string, nodes, rounds int) (_ []result, err error) {
+	dir, err := os.MkdirTemp("", "scale")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	l, err := lab.New(ctx, dir, "scale")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, l.Close()) }()
+	c := &cluster{nodes: nodes}
+	if c.Site, err = site.New(ctx, l, bin, 3); err != nil {
+		return nil, err
+	}
+	if err := c.setUp(ctx); err != nil {
+		return nil, err
+	}
+	err = c.operate(ctx, rounds)
+	return c.results, err
+}
+
+func (c *cluster) setUp(ctx context.Context) (err error) {
+	for _, h := range c.Heads {
+		router := h.Command(ctx, "ip", "-batch", "-")
+		router.Stdin = strings.NewReader("link add sink type veth peer name drain\nlink set sink up\nlink set drain up\n" +
+			"neigh add 10.31.0.1 lladdr 02:00:00:00:00:01 dev sink\nroute add 10.64.0.0/13 via 10.31.0.1 dev sink onlink\n")
+		if out, err := router.CombinedOutput(); err != nil {
+			return fmt.Errorf("add the router: %w: %s", err, out)
+		}
+	}
+	if err := c.Mesh(ctx); err != nil {
+		return err
+	}
+	if _, err := c.Heads[0].LunaIn(ctx, settings, "apply", "-f", "-"); err != nil {
+		return err
+	}
+	if err := c.luna(ctx, "cluster backup first.backup"); err != nil {
+		return err
+	}
+	c.token, err = bootToken(filepath.Join(c.Lab.Dir(), "first.backup"))
+	return err
+}
+
+// luna runs a command on the second head, which forwards changes to the leader.
+func (c *cluster) luna(ctx context.Context, command string) error {
+	args := append([]string{"--server", "unix://" + c.Heads[1].Socket(), "--timeout", "10m"}, strings.Fields(command)...)
+	cmd := exec.CommandContext(ctx, filepath.Join(c.Bin, "luna"), args...)
+	var messages bytes.Buffer
+	cmd.Dir, cmd.Stderr = c.Lab.Dir(), &messages
+	err := cmd.Run()
+	if hasFindings := strings.HasPrefix(command, "why") && cmd.ProcessState.ExitCode() == 1; err != nil && !hasFindings {
+		return fmt.Errorf("luna %s: %w: %s", command, err, &messages)
+	}
+	c.current.cli += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	c.current.cliMB = max(c.current.cliMB, int(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss*1024/1e6))
+	return nil
+}
+
+// cpuTimes returns the CPU time of each agent, by the ID of the process.
+func (c *cluster) cpuTimes() (map[int]time.Duration, error) {
+	times := map[int]time.Duration{}
+	for _, h := range c.Heads {
+		var t unix.Timespec
+		if err := unix.ClockGettime(int32(^h.Agent.Pid()<<3|2), &t); err != nil { // see clock_getcpuclockid(3)
+			return nil, fmt.Errorf("CPU time of head %s: %w", h.Name, err)
+		}
+		times[h.Agent.Pid()] = time.Duration(t.Nano())
+	}
+	return times, nil
+}
+
+// measure returns the cost of an operation and of the pause after the operation. The memory of the heads is the peak since the
+// last call.
+func (c *cluster) measure(pause time.Duration, operation func() error) (result, error) {
+	c.current = result{}
+	before, err := c.cpuTimes()
+	if err == nil {
+		err = operation()
+	}
+	if err != nil {
+		return result{}, err
+	}
+	time.Sleep(pause)
+	after, err := c.cpuTimes()
+	for pid, t := range after {
+		peak, errPeak := takePeak(pid)
+		c.current.heads += t - before[pid]
+		c.current.headMB, err = max(c.current.headMB, peak), errors.Join(err, errPeak)
+	}
+	return c.current, err
+}
+
+// takePeak returns the peak of the resident memory of a process in MB, and resets the peak.
+func takePeak(pid int) (int, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0, err
+	}
+	_, value, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	if _, err := fmt.Sscan(value, &kib); err != nil {
+		return 0, err
+	}
+	return kib * 1024 / 1e6, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)
+}

@@ -1,0 +1,184 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/site"
+)
+
+// Pauses after operations, for the background work of the heads.
+const (
+	shortPause  = 600 * time.Millisecond  // DNS follows a change within half a second
+	reportPause = 1600 * time.Millisecond // a head collects reports for a second
+	longPause   = 6 * time.Second         // the pinger follows a change within five seconds
+)
+
+// single lists the operations on one node. NN stands for a number that is different in each round.
+var single = []struct{ name, command string }{
+	{"change localboot", "node set r10000NN localboot=yes"},
+	{"change a comment", "node set r10000NN comment=x"},
+	{"add a tag", "node set r10000NN tags+=gpu"},
+	{"change a MAC address", "node set r10000NN mac=52:54:00:00:00:NN"},
+	{"change an address", "node set r10000NN BOOTIF=10.66.0.NN"},
+	{"undo", "undo"},
+	{"`why NODE`", "why r10000NN"},
+	{"rename a node", "node rename r10000NN otherNN"},
+	{"delete a node", "node delete otherNN"},
+	{"add a node with an automatic name", "node add -g compute"},
+	{"status report", "report NN"},
+	{"no operation", ""},
+}
+
+// operate measures all operations.
+func (c *cluster) operate(ctx context.Context, rounds int) error {
+	if err := c.whole(ctx, "add all nodes", fmt.Sprintf("node add r1[000001-%06d] -g compute", c.nodes-1), 0, longPause); err != nil {
+		return err
+	}
+	if err := c.singles(ctx, rounds); err != nil {
+		return err
+	}
+	for _, o := range []struct {
+		name, command string
+		goal          float64
+		pause         time.Duration
+	}{
+		{"list as JSON", "node list -o json", linear, shortPause},
+		{"export as YAML", "export -f all.yaml", linear, shortPause},
+		{"export as JSON", "export -o json -f all.json", linear, shortPause},
+		{"apply unchanged YAML", "apply -f all.yaml", linear, shortPause},
+		{"apply unchanged JSON", "apply -f all.json", linear, shortPause},
+		{"backup", "cluster backup all.backup", 0, shortPause},
+		{"change all nodes", "node set %compute comment=all", 0, longPause},
+		{"apply with all nodes changed", "apply -f all.yaml", linear, longPause},
+		{"delete all nodes", "node delete %compute", 0, longPause},
+		{"apply with all nodes new", "apply -f all.yaml", linear, longPause},
+		{"restart one head", "restart", 0, longPause},
+	} {
+		if err := c.whole(ctx, o.name, o.command, o.goal, o.pause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// whole measures an operation on all nodes, until every head has the result.
+func (c *cluster) whole(ctx context.Context, name, command string, goal float64, pause time.Duration) error {
+	r, err := c.measure(pause, func() error {
+		if err := c.do(ctx, command); err != nil {
+			return err
+		}
+		return site.Until(ctx, 10*time.Minute, "every head is up to date", func() error {
+			for _, h := range c.Heads { // a head answers a change after all earlier changes
+				if _, err := h.Luna(ctx, "osimage", "set", "compute", "kernver=6.1"); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+	c.record(name, goal, r)
+	return err
+}
+
+// singles records the median of each operation on one node. The mean of all these operations also contains rare work, such as
+// garbage collections.
+func (c *cluster) singles(ctx context.Context, rounds int) error {
+	all, mean := make([][]result, len(single)), result{}
+	count := time.Duration(rounds * len(single))
+	for round := range rounds {
+		for i, o := range single {
+			pause := shortPause
+			if strings.HasPrefix(o.command, "report") {
+				pause = reportPause
+			}
+			r, err := c.measure(pause, func() error { return c.do(ctx, strings.ReplaceAll(o.command, "NN", fmt.Sprint(10+round))) })
+			if err != nil {
+				return err
+			}
+			all[i] = append(all[i], r)
+			mean = result{heads: mean.heads + r.heads/count, cli: mean.cli + r.cli/count, headMB: max(mean.headMB, r.headMB), cliMB: max(mean.cliMB, r.cliMB)}
+		}
+	}
+	for i, o := range single {
+		slices.SortFunc(all[i], func(a, b result) int { return cmp.Compare(a.heads, b.heads) })
+		c.record(o.name, constant, all[i][rounds/2])
+	}
+	c.record("mean of all runs on one node", constant, mean)
+	return nil
+}
+
+func (c *cluster) record(name string, goal float64, r result) {
+	r.name, r.goal = name, goal
+	c.results = append(c.results, r)
+	fmt.Fprintf(os.Stderr, "%d nodes, %s: heads %d ms and %d MB, CLI %d ms and %d MB\n", c.nodes, name, r.heads.Milliseconds(), r.headMB, r.cli.Milliseconds(), r.cliMB)
+}
+
+// do runs a command of luna, sends a report or restarts a head.
+func (c *cluster) do(ctx context.Context, command string) error {
+	switch verb, number, _ := strings.Cut(command, " "); verb {
+	case "":
+		return nil
+	case "report":
+		return c.report(ctx, "job."+number)
+	case "restart":
+		c.Heads[2].Agent.Kill9()
+		return c.Heads[2].Launch()
+	}
+	return c.luna(ctx, command)
+}
+
+// report sends a report of the node "reporter".
+func (c *cluster) report(ctx context.Context, stage string) error {
+	h := c.Heads[1]
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+h.Addr.String()+":7050/status?node=reporter", strings.NewReader(`{"stage":"`+stage+`"}`))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+c.token)
+	resp, err := h.HTTP().Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusNoContent {
+		return fmt.Errorf("the head answers a report with %s", resp.Status)
+	}
+	return nil
+}
+
+// bootToken returns the boot token of the node "reporter" in a backup.
+func bootToken(backup string) (string, error) {
+	f, err := os.Open(backup)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	file := bufio.NewReader(f)
+	if _, err := file.ReadString('\n'); err != nil { // the header
+		return "", err
+	}
+	snapshot, err := zstd.NewReader(file)
+	if err != nil {
+		return "", err
+	}
+	defer snapshot.Close()
+	inv, err := inventory.Read(snapshot)
+	if err != nil {
+		return "", err
+	}
+	cluster, _ := inv.Cluster()
+	n, _ := inv.Node("reporter")
+	return boot.Token{Kind: boot.CmdlineToken, Node: n.ID}.String(cluster.Secrets), nil
+}
