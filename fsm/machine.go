@@ -25,15 +25,16 @@ import (
 type Machine struct {
 	view atomic.Pointer[inventory.Inventory]
 
-	mu      sync.Mutex
-	changed chan struct{} // closed and replaced after each change
+	mu        sync.Mutex
+	changed   chan struct{} // closed and replaced after each change
+	checksums *checksums    // never empty
 }
 
 var _ raft.FSM = (*Machine)(nil)
 
 // New returns a machine with an empty inventory.
 func New() *Machine {
-	m := &Machine{changed: make(chan struct{})}
+	m := &Machine{changed: make(chan struct{}), checksums: &checksums{{}}}
 	m.view.Store(inventory.Empty())
 	return m
 }
@@ -58,7 +59,7 @@ func (m *Machine) Apply(entry *raft.Log) any {
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", entry.Index, err))
 	}
-	inv := m.view.Load()
+	inv, sum := m.Checksum()
 	// A head can send an old version shortly after the mesh has changed to a new format. The new rules apply, because
 	// every head supports the new format.
 	e.Version = max(e.Version, inv.Format())
@@ -67,20 +68,11 @@ func (m *Machine) Apply(entry *raft.Log) any {
 			return r
 		}
 	}
-	next, result := apply(inv, e, entry.Index)
-	if next != nil {
-		m.publish(next)
-	}
-	return result
-}
-
-// apply returns the next state, or nil if the command is refused.
-func apply(inv *inventory.Inventory, e inventory.Envelope, index uint64) (*inventory.Inventory, inventory.Result) {
 	tx := inv.Begin()
 	defer tx.Abort()
-	result := execute(tx, e, index)
+	result := execute(tx, e, entry.Index)
 	if result.Error != nil {
-		return nil, result
+		return result
 	}
 	result.Entry = tx.Log(e)
 	if undo, ok := e.Command.(inventory.UndoChange); ok {
@@ -89,7 +81,13 @@ func apply(inv *inventory.Inventory, e inventory.Envelope, index uint64) (*inven
 	if e.Request != "" {
 		tx.Remember(e.Request, result)
 	}
-	return tx.Commit(index), result
+	if tx.Format() == inv.Format() {
+		sum += inventory.ChecksumChange(tx)
+	} else {
+		sum = tx.Checksum() // the records have more fields now
+	}
+	m.publish(tx.Commit(entry.Index), sum, false)
+	return result
 }
 
 // execute applies a command to an open Tx, by the rules of the version in the envelope.
@@ -129,9 +127,14 @@ func (m *Machine) Preview(e inventory.Envelope) (inventory.Result, []inventory.C
 	return result, changes, tx.Commit(tx.Index)
 }
 
-func (m *Machine) publish(next *inventory.Inventory) {
-	m.view.Store(next)
+// publish replaces the state. The checksums between the former state and a restored state are unknown.
+func (m *Machine) publish(next *inventory.Inventory, sum uint64, restored bool) {
 	m.mu.Lock()
+	if restored {
+		*m.checksums = nil
+	}
+	*m.checksums = m.checksums.add(next.Index, sum)
+	m.view.Store(next)
 	close(m.changed)
 	m.changed = make(chan struct{})
 	m.mu.Unlock()
@@ -147,7 +150,7 @@ func (m *Machine) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	m.publish(inv)
+	m.publish(inv, inv.Checksum(), true)
 	return nil
 }
 

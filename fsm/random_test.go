@@ -42,6 +42,11 @@ func TestRandomCommands(t *testing.T) {
 			if got, _ := text(replica.View()); got != r.was {
 				t.Fatalf("a head that began with a snapshot has another state:\n%s", cmp.Diff(r.was, got))
 			}
+			for _, s := range []*site{r.site, replica} {
+				if sum, _ := s.ChecksumAt(r.index); sum != r.View().Checksum() {
+					t.Fatalf("the commands lead to checksum %x, the records to %x", sum, r.View().Checksum())
+				}
+			}
 		}
 		again := &site{Machine: fsm.New()}
 		for i, b := range r.log {

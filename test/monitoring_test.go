@@ -30,7 +30,7 @@ func TestAlertRules(t *testing.T) {
 	shell(t, "testdata", "promtool check rules ../"+prometheusFiles+"/rules.yml; promtool test rules alerts.yml")
 }
 
-// TestMonitoring follows docs/monitoring.md: Prometheus scrapes three heads, all five alerts fire, and each panel of the dashboard
+// TestMonitoring follows docs/monitoring.md: Prometheus scrapes three heads, five alerts fire, and each panel of the dashboard
 // has data.
 func TestMonitoring(t *testing.T) {
 	s := newSite(t, "monitor", 0)

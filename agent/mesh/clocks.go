@@ -13,7 +13,7 @@ import (
 const (
 	// clockTolerance is the largest difference between the clocks of two heads without a warning.
 	clockTolerance = 2 * time.Second
-	// clockInterval is the time between two comparisons with the clocks of remote heads.
+	// clockInterval is the time between two comparisons with the clocks and the checksums of remote heads.
 	clockInterval = 10 * time.Second
 )
 

@@ -37,11 +37,12 @@ type Mesh struct {
 	Clocks   *Clocks
 	Warnings Warnings
 
-	access  *access
-	clients *clients
-	head    inventory.Head          // the part of this head's entry that does not change
-	status  []func(*api.HeadStatus) // see ReportStatus
-	answers atomic.Pointer[map[string]api.HeadStatus]
+	access     *access
+	divergence *divergence
+	clients    *clients
+	head       inventory.Head          // the part of this head's entry that does not change
+	status     []func(*api.HeadStatus) // see ReportStatus
+	answers    atomic.Pointer[map[string]api.HeadStatus]
 }
 
 // Options are the arguments of New.
@@ -59,6 +60,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 		return nil, err
 	}
 	m := &Mesh{Name: cfg.Name, Config: cfg, Log: cfg.Logger}
+	m.divergence = &divergence{mesh: m, differs: map[inventory.ID]bool{}}
 	m.Keys = &Keys{File: identity.Open(cfg.DataDir, id), mesh: m}
 	m.Keys.trust.Store(trust)
 	m.clients = &clients{trust: m.Keys.Trust}
@@ -140,10 +142,12 @@ func (m *Mesh) Run(ctx context.Context) error {
 	parts.Go(func() { m.Keys.run(ctx) })
 	parts.Go(func() { m.register(ctx) })
 	parts.Go(func() { m.watchDisk(ctx) })
+	parts.Go(func() { m.divergence.verify(ctx) })
 	parts.Go(func() {
 		for ok := true; ok; ok = Sleep(ctx, clockInterval) {
 			answers := m.AskAll(ctx) // also measures the clocks
 			m.answers.Store(&answers)
+			m.divergence.compare(ctx, answers)
 		}
 	})
 	parts.Wait()

@@ -29,6 +29,7 @@ var (
 	info        = describe("info", "Always 1, with the name and the release of the head.", "head", "version")
 	peerUp      = describe("peer_up", "1 if gossip of this head reaches the other head, else 0.", "head")
 	warnings    = describe("warnings", "Number of warnings of this head: see luna head show.")
+	diverged    = describe("state_diverged", "1 if the inventory of this head differs from that of the other heads, else 0.")
 	certificate = describe("certificate_expiry_timestamp_seconds", "Expiry of the certificate of this head, as Unix time. The head renews the certificate four months earlier.")
 	diskFree    = describe("disk_free_bytes", "Free space of each file system with data or images.", "path")
 	diskUsed    = describe("disk_used_ratio", "Used share of the space or of the inodes, whichever is larger, from 0 to 1.", "path")
@@ -114,6 +115,7 @@ func (c collector) collectHead(o output, inv *inventory.Inventory) {
 		}
 	}
 	o.gauge(warnings, float64(len(s.Warnings)))
+	o.gauge(diverged, number(s.Diverged))
 	o.gauge(certificate, float64(c.mesh.Keys.Trust().Leaf.NotAfter.Unix()))
 	for _, d := range s.Disks {
 		o.gauge(diskFree, float64(d.Free), d.Path)

@@ -33,6 +33,13 @@ groups:
           summary: "{{ if lt $value 0.0 }}The cluster has no quorum, and refuses changes.{{ else }}The failure of one more head stops all changes.{{ end }}"
           command: luna cluster status
 
+      - alert: LunaStateDiverged
+        expr: luna_state_diverged * on (job, instance) group_left (head) luna_info == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The inventory of head {{ $labels.head }} differs from that of the other heads. The wrong head must leave the cluster and join again."
+          command: luna cluster status
+
       - alert: LunaDiskAlmostFull
         expr: luna_disk_used_ratio * on (job, instance) group_left (head) luna_info > 0.9
         for: 10m

@@ -46,6 +46,7 @@ func newMesh(t *testing.T, name string) *site.Site {
 	}
 	s, err := site.New(t.Context(), l, bin, 3)
 	must(t, err)
+	t.Cleanup(func() { must(t, s.NeverDiverged()) })
 	must(t, s.Mesh(t.Context()))
 	must(t, settle(t.Context(), s))
 	tree := filepath.Join(l.Dir(), "tree") // smallest valid tree of an osimage

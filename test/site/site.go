@@ -292,6 +292,26 @@ func (s *Site) Settle(ctx context.Context) error {
 	})
 }
 
+// NeverDiverged returns an error if the log of an agent reports a state that differs from the state of the other heads.
+func (s *Site) NeverDiverged() error {
+	logs, err := filepath.Glob(filepath.Join(s.Lab.Dir(), "*agent*.log"))
+	if len(logs) == 0 {
+		return errors.Join(errors.New("no agent has a log"), err)
+	}
+	for _, log := range logs {
+		text, err := os.ReadFile(log)
+		if err != nil {
+			return err
+		}
+		for line := range bytes.Lines(text) {
+			if bytes.Contains(line, []byte("has diverged")) {
+				return fmt.Errorf("%s: %s", filepath.Base(log), line)
+			}
+		}
+	}
+	return nil
+}
+
 // HeadStatus is a head in the output of `luna head list`.
 type HeadStatus struct {
 	Name     string   `json:"name"`

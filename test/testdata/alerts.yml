@@ -100,3 +100,20 @@ tests:
         exp_alerts:
           - exp_labels: {job: luna, severity: critical}
             exp_annotations: {summary: No head answers Prometheus., command: luna head list}
+
+  # The state of h2 diverges after three minutes.
+  - interval: 1m
+    input_series:
+      - series: 'luna_info{job="luna", instance="b", head="h2", version="2"}'
+        values: '1x9'
+      - series: 'luna_state_diverged{job="luna", instance="b"}'
+        values: '0x2 1x9'
+    alert_rule_test:
+      - {eval_time: 2m, alertname: LunaStateDiverged}
+      - eval_time: 3m
+        alertname: LunaStateDiverged
+        exp_alerts:
+          - exp_labels: {job: luna, severity: critical, instance: b, head: h2}
+            exp_annotations:
+              summary: The inventory of head h2 differs from that of the other heads. The wrong head must leave the cluster and join again.
+              command: luna cluster status

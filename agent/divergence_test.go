@@ -1,0 +1,68 @@
+package agent_test
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/api"
+)
+
+// TestDivergence alters the state of one head. Every head must name only this head, and the remedy must work.
+func TestDivergence(t *testing.T) {
+	t.Parallel()
+	for name, alter := range map[string]func(*testing.T, *agenttest.Head){
+		"snapshot": func(t *testing.T, h *agenttest.Head) {
+			var snapshot strings.Builder
+			_, err := h.View().WriteTo(&snapshot)
+			noError(t, err)
+			altered := strings.Replace(snapshot.String(), `"nodedigits":3`, `"nodedigits":4`, 1)
+			noError(t, h.StateMachine().Restore(io.NopCloser(strings.NewReader(altered))))
+		},
+		"memory": func(_ *testing.T, h *agenttest.Head) {
+			e, _ := h.View().Entry(1)
+			e.By = "nobody"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			heads := agenttest.Mesh(t, 3)
+			wrong := heads[0]
+			alter(t, wrong)
+			heads[1].Do(t, network(1))
+			agenttest.Eventually(t, time.Minute, "every head names h1", func() bool {
+				return !slices.ContainsFunc(heads, func(h *agenttest.Head) bool {
+					list := divergenceWarnings(t, h)
+					return len(list) != 1 || !strings.HasPrefix(list[0], "h1: ") || !strings.Contains(list[0], ": run `luna leave` on 'h1'")
+				})
+			})
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, api.SocketBase+"/metrics", nil)
+			noError(t, err)
+			r, err := wrong.HTTP.Do(req)
+			noError(t, err)
+			defer r.Body.Close()
+			if text, _ := io.ReadAll(r.Body); !strings.Contains(string(text), "\nluna_state_diverged 1\n") {
+				t.Error("the metrics of h1 do not show the difference")
+			}
+
+			noError(t, wrong.Client.Leave(t.Context(), "h1", api.LeaveRequest{}, func(api.JobEvent) {}))
+			voters(t, heads[1:], "h2", "h3")
+			wrong.JoinAt(t, heads[1])
+			agenttest.Eventually(t, time.Minute, "the states are equal", func() bool {
+				return wrong.View().Checksum() == heads[1].View().Checksum() && len(divergenceWarnings(t, wrong)) == 0
+			})
+		})
+	}
+}
+
+// divergenceWarnings returns the warnings about different states in the status of the cluster.
+func divergenceWarnings(t *testing.T, asked *agenttest.Head) []string {
+	time.Sleep(100 * time.Millisecond) // limits the requests of a caller that polls
+	s, err := asked.Client.Status(t.Context())
+	noError(t, err)
+	return slices.DeleteFunc(s.Warnings, func(w string) bool { return !strings.Contains(w, "diverged") })
+}

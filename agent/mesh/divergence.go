@@ -1,0 +1,100 @@
+package mesh
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// verifyRate is the number of bytes of the state that a head hashes again in a second. The cost is the same for clusters
+// of every size.
+const verifyRate = 128 << 10
+
+// divergence finds out whether the state of the local head differs from the state of the remote heads. Each head judges
+// only itself.
+type divergence struct {
+	mesh *Mesh
+
+	damaged  atomic.Bool           // the records do not match the checksum
+	diverged atomic.Bool           // result of the last comparison
+	differs  map[inventory.ID]bool // by remote head; a difference stays known while the head is silent
+}
+
+// checksumAt returns the checksum of the local state at an applied index, or "" if the checksum is not known.
+func (d *divergence) checksumAt(index uint64) string {
+	sum, ok := d.mesh.machine.ChecksumAt(index)
+	if !ok || sum == 0 { // a head that joins has an empty state
+		return ""
+	}
+	return fmt.Sprintf("%016x", sum)
+}
+
+// compare compares the checksum of each remote head with the local checksum at the same index, and sets the warning.
+func (d *divergence) compare(ctx context.Context, answers map[string]api.HeadStatus) {
+	m := d.mesh
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
+	defer cancel()
+	equal, others := 1, []string{}
+	for h := range m.View().Heads() {
+		if s := answers[h.Name]; h.Name != m.Name && s.Checksum != "" && m.Peer.WaitApplied(ctx, s.AppliedIndex) == nil {
+			switch d.checksumAt(s.AppliedIndex) {
+			case "":
+			case s.Checksum:
+				equal++
+				delete(d.differs, h.ID)
+			default:
+				d.differs[h.ID] = true
+			}
+		}
+		if d.differs[h.ID] {
+			others = append(others, h.Name)
+		}
+	}
+	heads := len(slices.Collect(m.View().Heads()))
+	err := judge(m.Name, heads, equal, others, d.damaged.Load())
+	d.diverged.Store(err != nil)
+	if m.Warnings.Set("state", err) && err != nil {
+		m.Log.Error("the state of this head has diverged", "err", err)
+	}
+}
+
+// judge returns the warning for a head, or nil. equal is the number of heads with the same state, including the head.
+// others are the heads with a different state.
+func judge(head string, heads, equal int, others []string, damaged bool) error {
+	remedy := fmt.Sprintf("run `luna leave` on '%s', then `luna join` with a token of `luna head invite` from another head", head)
+	switch {
+	case damaged && heads == 1:
+		return fmt.Errorf("the inventory in memory has diverged from its checksum: restart the agent of '%s', and compare `luna export` with your last export", head)
+	case damaged:
+		return fmt.Errorf("the inventory in memory has diverged from its checksum: %s", remedy)
+	case equal > len(others):
+		return nil
+	case equal == len(others):
+		remedy = "no majority shows which head is right. Compare `luna export` on the heads. If this head is wrong, " + remedy
+	}
+	return fmt.Errorf("the inventory has diverged, and differs from that of %s: %s", strings.Join(others, ", "), remedy)
+}
+
+// verify hashes all records again and again. The checksum follows only commands, so the comparison with remote heads
+// misses a record that a bug or a hardware fault has changed in memory.
+func (d *divergence) verify(ctx context.Context) {
+	for Sleep(ctx, clockInterval) {
+		inv, rest := d.mesh.machine.Checksum()
+		hashed := 0
+		for hash, size := range inv.Hashes() {
+			rest -= hash
+			for hashed += size; hashed >= verifyRate; hashed -= verifyRate {
+				if !Sleep(ctx, time.Second) {
+					return
+				}
+			}
+		}
+		d.damaged.Store(rest != 0)
+	}
+}
