@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/netguard"
 )
 
@@ -117,9 +118,6 @@ func (a *app) serverName() string {
 // command and the head.
 func (a *app) local() bool { return strings.HasPrefix(a.serverName(), "unix:") }
 
-// errNoAnswer is the error for a timeout of a request that changes data.
-var errNoAnswer = errors.New("no answer")
-
 // transport adds a timeout to each request and explains network errors to administrators.
 type transport struct {
 	http    *http.Transport
@@ -214,7 +212,7 @@ func (t *transport) explain(r *http.Request, err error) error {
 	var alert tls.AlertError
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) && r.Method != http.MethodGet:
-		return fmt.Errorf("%w within %v: the change may have been made or not, so look before trying again", errNoAnswer, t.timeout)
+		return inventory.Errorf(inventory.KindUnknown, "", "", "timeout: no answer within %v: the change may have been made or not, so check `luna log` before you try again. A large change needs a longer --timeout", t.timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("no answer within %v: does the agent have a problem? try `systemctl status luna` %s, or --timeout", t.timeout, where)
 	case local && errors.Is(err, fs.ErrPermission):

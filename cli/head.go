@@ -204,7 +204,7 @@ func (s *session) explainDrain(ctx context.Context, name string, err error) erro
 	if ctx.Err() != nil {
 		s.note("head '%s' may be drained, and stays so: `luna head list` tells, `luna head undrain %s` ends it", name, name)
 	}
-	if errors.Is(err, inventory.ErrUnknown) || errors.Is(err, errNoAnswer) {
+	if errors.Is(err, inventory.ErrUnknown) {
 		return inventory.Errorf(inventory.KindUnknown, "head", name, "%v: `luna head list` tells whether '%s' is drained, and the same command may be given again", err, name)
 	}
 	return err

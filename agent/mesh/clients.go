@@ -17,13 +17,16 @@ type clients struct {
 	trust func() *identity.Trust
 
 	mu   sync.Mutex
-	open map[string]*api.Client // by name and address
+	open map[string]*api.Client // by name, address and timeout
 }
 
 // of returns the client of a head. The client verifies the certificate of the head.
-func (c *clients) of(h *inventory.Head) *api.Client {
+func (c *clients) of(h *inventory.Head) *api.Client { return c.withTimeout(h, 15*time.Second) }
+
+// withTimeout is like of, with a timeout for the beginning of each answer. 0 means no timeout.
+func (c *clients) withTimeout(h *inventory.Head, timeout time.Duration) *api.Client {
 	base := "https://" + netip.AddrPortFrom(h.Address, uint16(h.APIPort)).String()
-	key := h.Name + " " + base
+	key := h.Name + " " + base + " " + timeout.String()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if client, ok := c.open[key]; ok {
@@ -34,7 +37,7 @@ func (c *clients) of(h *inventory.Head) *api.Client {
 	client := &api.Client{Base: base, HTTP: &http.Client{Transport: &http.Transport{
 		TLSClientConfig: t, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
 		DialContext:         netguard.Dialer(time.Second).DialContext,
-		TLSHandshakeTimeout: 2 * time.Second, ResponseHeaderTimeout: 15 * time.Second,
+		TLSHandshakeTimeout: 2 * time.Second, ResponseHeaderTimeout: timeout,
 	}}}
 	if c.open == nil {
 		c.open = map[string]*api.Client{}

@@ -58,7 +58,7 @@ func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inven
 	if err != nil {
 		return inventory.Result{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout+time.Duration(len(data)/bytesPerSecond)*time.Second)
+	ctx, cancel := r.limitChange(ctx, by, writeTimeout+time.Duration(len(data)/bytesPerSecond)*time.Second)
 	defer cancel()
 	applied, err := r.commit(ctx, c, data)
 	if err != nil {
@@ -78,6 +78,41 @@ func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inven
 	return applied.Result, nil
 }
 
+// limitChange returns the context for a change. A change of the local head ends after the timeout. A client has its own
+// timeout, so the change of a client ends only if no leader answers for so long.
+func (r *Replica) limitChange(ctx context.Context, by inventory.Asker, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if by.From == "" {
+		return context.WithTimeout(ctx, timeout)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
+	go func() {
+		defer timer.Stop()
+		for Sleep(ctx, contactTimeout) {
+			attempt, stop := context.WithTimeout(ctx, readTimeout)
+			if r.HasLeader(attempt) {
+				timer.Reset(timeout)
+			}
+			stop()
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// forward sends a command to the leader. forward stops waiting when the head does not lead any more.
+func (r *Replica) forward(ctx context.Context, leader *inventory.Head, data []byte) (api.Applied, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		for Sleep(ctx, contactTimeout) {
+			if now, ok := r.peer.Leader(); ok && now != leader.Name {
+				cancel(fmt.Errorf("head '%s' does not lead any more", leader.Name))
+			}
+		}
+	}()
+	return r.clients.withTimeout(leader, 0).Forward(ctx, data)
+}
+
 // commit sends a command to the leader until the leader has applied the command, or until an election is
 // impossible.
 func (r *Replica) commit(ctx context.Context, c inventory.Command, data []byte) (api.Applied, error) {
@@ -86,7 +121,7 @@ func (r *Replica) commit(ctx context.Context, c inventory.Command, data []byte) 
 		leader := r.peer.LeaderChanged()
 		applied, err := r.apply(ctx, c, data)
 		if h, ok := r.leaderOf(err); ok {
-			applied, err = r.clients.of(h).Forward(ctx, data)
+			applied, err = r.forward(ctx, h, data)
 		}
 		if err == nil {
 			return applied, nil
@@ -152,6 +187,8 @@ func (r *Replica) Explain(err error) error {
 	switch {
 	case errors.Is(err, consensus.ErrOutcomeUnknown) && !errors.Is(err, consensus.ErrClosed) && r.members.Votes().NoMajority():
 		return inventory.Errorf(inventory.KindUnknown, "", "", "no change can be made now: %s. This change may still be made after the repair: check before you try again", r.members.WhyNoChange())
+	case errors.Is(err, consensus.ErrOutcomeUnknown) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)):
+		return inventory.Errorf(inventory.KindUnknown, "", "", "timeout: the heads have not finished the change yet, and may still make it: check `luna log` before you try again")
 	case errors.Is(err, consensus.ErrOutcomeUnknown):
 		return inventory.Errorf(inventory.KindUnknown, "", "", "the leader failed during the change: it is unknown whether the change was made, check before you try again (%v)", err)
 	case errors.Is(err, consensus.ErrNoLeader), errors.Is(err, consensus.ErrNotLeader), errors.Is(err, context.DeadlineExceeded),

@@ -54,7 +54,9 @@ func (r *Replica) Fresh(ctx context.Context) error {
 		leader := r.peer.LeaderChanged()
 		index, err := r.readIndex(ctx)
 		if err == nil {
-			err = r.waitApplied(ctx, index)
+			if err = r.waitApplied(ctx, index); errors.Is(err, context.DeadlineExceeded) && r.peer.CommitIndex() >= index {
+				return old(r.monitor.Age(), errors.New("the head is still applying changes"))
+			}
 		}
 		if err == nil {
 			return nil
