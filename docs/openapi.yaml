@@ -1380,6 +1380,9 @@ components:
           type:
             - array
             - "null"
+        checksum:
+          description: checksum of the state at applied_index
+          type: string
         commit_index:
           description: index of the last Raft log entry known to be committed
           format: int64
@@ -1396,6 +1399,9 @@ components:
           type:
             - array
             - "null"
+        diverged:
+          description: the state of the head differs from the state of the other heads; a warning has the remedy
+          type: boolean
         format:
           description: newest Raft log format supported by the head
           format: int64
