@@ -30,8 +30,11 @@ func (d Document) ValidateIn(inv *Inventory) error {
 
 func (o Objects[T]) check(object string, inv *Inventory) error {
 	most := MaxHostlist
-	if object == tNetwork || object == tOSImage {
+	switch {
+	case object == tNetwork || object == tOSImage:
 		most = MaxCompared
+	case inv != nil && inv.Format() > 1: // heads of format 1 refuse more objects
+		most = len(o) // a cluster can be larger than a hostlist, and must accept its export
 	}
 	if err := checkCount("document", "", plurals[object], len(o), most); err != nil {
 		return err
