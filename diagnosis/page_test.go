@@ -32,6 +32,7 @@ rules. The page is generated from the rules (` + "`make generate`" + `).
 		rules []rule
 	}{
 		{"Settings that stop each boot", settingRules},
+		{"Images from an older release", installerRules},
 		{"Messages of the node", messageRules},
 		{"Requests of the machine", requestRules},
 		{"Boots and connections", bootRules},
