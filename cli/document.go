@@ -131,6 +131,9 @@ func parseDocument(name string, b []byte) (*docFile, error) {
 // parseYAMLDocument reads a document in parts of about size bytes. If the parts are not independent, for example because of an
 // alias, parseYAMLDocument reads the whole document at once.
 func parseYAMLDocument(name string, b []byte, size int) (*docFile, error) {
+	if exceedsText(b, maxDocument) {
+		return nil, badFile("%s is longer than %d MB without its indentation", name, maxDocument>>20)
+	}
 	parts, whole := splitYAML(b, size), yamlPart{text: b}
 	for _, p := range parts {
 		if p.values > maxAtOnce {

@@ -26,6 +26,18 @@ var (
 	blockHeader = regexp.MustCompile(`^[|>][-+1-9]{0,2}( +#.*)?$`)
 )
 
+// exceedsText reports whether a document has more than limit bytes without its indentation. Escape sequences count less,
+// because an escape sequence is up to six bytes, and up to four times, longer than its character.
+func exceedsText(b []byte, limit int) bool {
+	for line := range bytes.Lines(b) {
+		n := len(bytes.TrimLeft(line, " "))
+		if limit -= max(n/4, n-6*bytes.Count(line, []byte(`\`))); limit < 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // splitYAML returns parts with at least size bytes. A cut in a quoted text or in brackets gives parts that are no YAML.
 func splitYAML(b []byte, size int) (parts []yamlPart) {
 	var part yamlPart

@@ -68,3 +68,13 @@ func TestLimitsBeforeParsing(t *testing.T) {
 		}
 	}
 }
+
+func TestExceedsText(t *testing.T) {
+	for file, want := range map[string]bool{
+		"        a: b\n        c: d\n": false, "a: b\nc: de\n": true, strings.Repeat(`\x7f`, 10): false, strings.Repeat(`\x7f`, 11): true,
+	} {
+		if got := exceedsText([]byte(file), 10); got != want {
+			t.Errorf("%q: got %t", file, got)
+		}
+	}
+}
