@@ -211,7 +211,7 @@ func (p Patch[T]) shifted(n int) (_ Patch[T], addresses bool) {
 func DocumentOf(inv *Inventory) Document {
 	d := Document{
 		Luna: DocumentVersion, Networks: Objects[NetworkSettings]{}, OSImages: Objects[OSImageSettings]{}, BMCSetups: Objects[BMCSettings]{},
-		Groups: Objects[GroupSpec]{}, Switches: Objects[SwitchSpec]{}, OtherDevs: Objects[OtherDevSpec]{}, Nodes: Objects[NodeSpec]{},
+		Groups: Objects[GroupSpec]{}, Switches: Objects[SwitchSpec]{}, OtherDevs: Objects[OtherDevSpec]{}, Nodes: make(Objects[NodeSpec], inv.Count(tNode)),
 	}
 	if c, ok := inv.Cluster(); ok && !c.Deleted {
 		d.Cluster = new(wholeIn(inv, c.ClusterSettings))
@@ -393,6 +393,9 @@ func (d *Document) Mask() {
 }
 
 func (o Objects[T]) mask() {
+	if !slices.ContainsFunc(fieldsOf(reflect.TypeFor[T]()).fields, func(f Field) bool { return f.Secret }) {
+		return
+	}
 	for name, p := range o {
 		o[name] = p.masked(nil).(Patch[T])
 	}

@@ -341,12 +341,14 @@ func (o *Objects[T]) UnmarshalJSON(b []byte) error {
 		return invalid(object, "", "%s of the document: %s", plurals[object], jsonError(err))
 	}
 	*o = make(Objects[T], len(all))
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	var first error // of the lowest name
+	var firstName string
+	for name, fields := range all {
 		var p Patch[T]
-		if err := p.UnmarshalJSON(all[name]); err != nil {
-			return invalid(object, name, "%s '%s': %v", object, name, err)
+		if err := p.UnmarshalJSON(fields); err != nil && (first == nil || name < firstName) {
+			first, firstName = invalid(object, name, "%s '%s': %v", object, name, err), name
 		}
 		(*o)[name] = p
 	}
-	return nil
+	return first
 }

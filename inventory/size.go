@@ -120,6 +120,9 @@ func CheckGrowth(c Command, before, after *Inventory) error {
 		}
 	}
 	for object, s := range apply.Document.sections() {
+		if before.Revision(object) == after.Revision(object) {
+			continue
+		}
 		for _, name := range s.Names() {
 			if err := checkResult(object, name, before, after); err != nil {
 				return err

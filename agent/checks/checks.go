@@ -38,7 +38,9 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 	if !ok || a.Mode == inventory.ModeDelete || a.Mode == inventory.ModeAbsent {
 		return c, nil
 	}
-	if err := a.Document.ValidateIn(k.machine.View()); err != nil {
+	used := a.Document
+	used.Nodes = nil // Preview and Propose check the whole document
+	if err := used.ValidateIn(k.machine.View()); err != nil {
 		return c, err
 	}
 	if p := a.Document.Cluster; p != nil && a.Mode == inventory.ModeChange {
