@@ -71,7 +71,7 @@ packages: ## build the packages in dist; ARCH=amd64 FORMAT=deb selects packages
 	@ARCHES='$(ARCH)' FORMATS='$(FORMAT)' GO='$(GO)' packaging/build.sh '$(VERSION)' '$(DIST)'
 
 generate: ## write the generated files: manual, API description, list of metrics, options of the Ansible modules
-	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis -run 'TestManual|TestTheFile' -update
+	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis ./inventory ./fsm -run 'TestManual|TestTheFile|TestStoredFields|TestReleasedLogs' -update
 
 # The packages without the lab.
 UNIT = $(shell $(GO) list ./... | grep -v /test)

@@ -2,7 +2,6 @@ package fsm_test
 
 import (
 	"bytes"
-	"flag"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -19,8 +18,6 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
-
-var update = flag.Bool("update", false, "write the samples of formats anew")
 
 var epoch = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
@@ -350,13 +347,8 @@ func completeSite(t *testing.T) *site {
 }
 
 // TestEveryReleasedSnapshotRestores verifies that a head can read the snapshots of every released format. A sample
-// never changes after the release of the format. Before the release, -update writes the newest sample again.
+// never changes: see TestReleasedLogs.
 func TestEveryReleasedSnapshotRestores(t *testing.T) {
-	if *update {
-		if err := os.WriteFile("testdata/v1.snap", []byte(dump(t, completeSite(t).View())), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	files, err := filepath.Glob("testdata/*.snap")
 	if err != nil || len(files) < 1 {
 		t.Fatalf("the samples are %v: %v", files, err)

@@ -1,0 +1,171 @@
+package fsm_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/klauspost/compress/zstd"
+	"pgregory.net/rapid"
+
+	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+var update = flag.Bool("update", false, "write the samples of a new format; never replaces a sample")
+
+// recordedEntry is an entry of a Raft log, with the hash of the snapshot after the entry. Index 1 begins a new log.
+type recordedEntry struct {
+	Index uint64
+	Data  json.RawMessage
+	State string
+}
+
+func logFile(format int) string { return fmt.Sprintf("testdata/v%d.log.zst", format) }
+
+// TestReleasedLogs replays Raft logs that the first release of each format has recorded. The snapshots
+// must have the same bytes as in that release. The logs also contain commands that the state machine refuses.
+func TestReleasedLogs(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat(logFile(inventory.FormatVersion)); os.IsNotExist(err) && *update {
+		recordSamples(t)
+	}
+	for format := 1; format <= inventory.FormatVersion; format++ {
+		if format == inventory.ObsoleteFormat {
+			continue
+		}
+		packed, err := os.ReadFile(logFile(format))
+		if err != nil {
+			t.Fatalf("%v: make generate writes the samples of a new format", err)
+		}
+		z, _ := zstd.NewReader(nil)
+		plain, err := z.DecodeAll(packed, nil)
+		var entries []recordedEntry
+		if err != nil || json.Unmarshal(plain, &entries) != nil || len(entries) == 0 {
+			t.Fatalf("%s is damaged: %v", logFile(format), err)
+		}
+		if firstDifference(t, entries, 25) != nil {
+			t.Errorf("a rule of format %d has changed: see fsm/DESIGN.md. This entry leads to another state: %s", format, firstDifference(t, entries, 1))
+		}
+	}
+}
+
+// firstDifference applies the entries, and returns the first entry after which the state is wrong. To save time, only
+// every nth state and the last state of each log are compared.
+func firstDifference(t *testing.T, entries []recordedEntry, n int) json.RawMessage {
+	var m *fsm.Machine
+	for i, e := range entries {
+		if e.Index == 1 {
+			m = fsm.New()
+		}
+		m.Apply(&raft.Log{Index: e.Index, Data: e.Data})
+		if last := i+1 == len(entries) || entries[i+1].Index == 1; (last || i%n == 0) && stateHash(t, m) != e.State {
+			return e.Data
+		}
+	}
+	return nil
+}
+
+func stateHash(t *testing.T, m *fsm.Machine) string {
+	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(dump(t, m.View()))))
+}
+
+// recordSamples writes a snapshot and logs of the newest format.
+func recordSamples(t *testing.T) {
+	logs := [][][]byte{specialCases(t).log}
+	random := rapid.Custom(func(t *rapid.T) [][]byte {
+		r := &run{site: newSite(t), t: t}
+		r.addObjects()
+		for range 40 {
+			r.step(r.draw())
+		}
+		return r.log
+	})
+	for seed := range 30 {
+		logs = append(logs, random.Example(seed))
+	}
+	var entries []recordedEntry
+	for _, log := range logs {
+		m := fsm.New()
+		for i, data := range log {
+			m.Apply(&raft.Log{Index: uint64(i + 1), Data: data})
+			entries = append(entries, recordedEntry{uint64(i + 1), data, stateHash(t, m)})
+		}
+	}
+	var packed bytes.Buffer
+	z, _ := zstd.NewWriter(&packed, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
+	if err := json.NewEncoder(z).Encode(entries); err != nil || z.Close() != nil {
+		t.Fatal(err)
+	}
+	for file, content := range map[string]string{
+		logFile(inventory.FormatVersion):                          packed.String(),
+		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): dump(t, completeSite(t).View()),
+	} {
+		if _, err := os.Stat(file); err == nil {
+			continue
+		}
+		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// specialCases returns a site after commands that the generator does not make: values at the limits, doubtful values
+// that a later release may refuse, and the reports of several boots.
+func specialCases(t *testing.T) *site {
+	s := completeSite(t)
+	apply := func(format string, args ...any) {
+		s.do(inventory.Apply{Document: kit.Document(fmt.Sprintf(format, args...))})
+	}
+	for _, interfaces := range []string{
+		`"e1": {}, "e2": {"mtu": 1}, "bond0": {"members": ["e1", "e2"], "options": "miimon=fast updelay=-1 mode=4 lacp_rate=1"}`,
+		`"bond0.7": {"mtu": 65535, "routes": ["10.99.0.0/16=192.0.2.1"], "params": "any\ntext"}`,
+		`"br0": {"options": "stp=perhaps"}`, `"bond1": {}`, `"ib0.8001": {}`, `"ib0.1": {}`, `"e1.5": {}`, `"e3": {"type": "team"}`,
+		`"bond2": {"options": "mode=9"}`, `"bond2": {"options": "arp_validate=all"}`, `"bond2": {"members": ["e1"]}`,
+		`"e3": {"routes": ["10.99.0.1/16=10.30.0.1"]}`, `"e3": {"routes": ["default=10.30.0.1"]}`,
+	} {
+		apply(`{"groups": {"compute": {"interfaces": {%s}}}}`, interfaces)
+	}
+	apply(`{"nodes": {"node001": {"comment": "<&> \b\f\u0001\u007f\u2028\ufffd é", "bmc_mac": "52:54:00:00:00:03", "port": %q}}}`, strings.Repeat("p", 255))
+	apply(`{"networks": {"cluster": {"nameservers": ["10.30.128.0"], "mtu": 576, "include": "no zone line"}}}`)
+	apply(`{"networks": {"cluster": {"gateway": "192.0.2.1"}}}`)
+	apply(`{"osimages": {"compute": {"kernopts": %q}}}`, `a="b c" d="e f" `+strings.Repeat("k", 1682))
+	for _, change := range []string{`"kernopts+": "xy"`, `"kernopts+": "x"`, `"kernopts-": "a=\"b z\""`} {
+		apply(`{"osimages": {"compute": {%s}}}`, change)
+	}
+	for _, length := range []int{60, 61} {
+		apply(`{"cluster": {"nodeprefix": %q}}`, strings.Repeat("n", length))
+		s.do(kit.AddNodes{Group: "compute"})
+	}
+	key := bytes.Repeat([]byte{1}, 32)
+	s.must(t,
+		inventory.UpdateHead{Name: "h1", Address: addr("10.30.255.254"), Key: "k1"},
+		inventory.ClaimNode{Node: "node002", MAC: "52:54:00:00:00:09", Replaces: "52:54:00:00:00:03"},
+		inventory.IssueCredential{Credential: inventory.Credential{Name: "a", Role: "reader", Key: strings.Repeat("a", 64), Created: epoch, Expires: epoch.Add(time.Hour)}},
+		inventory.RotateKeys{At: epoch, New: &inventory.Keys{CACert: "c2", CAKey: "k2", GossipKey: key, BootKey: key, BMCKey: key}},
+	)
+	for step := range uint64(5) {
+		s.do(inventory.RotateKeys{Step: step, At: epoch})
+	}
+	s.do(inventory.RevokeCredential{Name: "a"})
+	stages := []string{inventory.StageAddress, inventory.StageRequest, inventory.StageRequest, "install.download", inventory.StageSuccess, "", inventory.StageRequest}
+	for i := range 60 {
+		status := inventory.Status{Stage: stages[i%len(stages)], Time: epoch.Add(time.Duration(i*i) * time.Second), Head: "h1"}
+		if status.Stage == "" {
+			status.Up, status.UpSince = true, status.Time
+		}
+		if i%11 == 3 {
+			status.Failed, status.Message = true, strings.Repeat("€", 400)
+		}
+		s.do(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: status}}})
+	}
+	return s
+}
