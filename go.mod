@@ -150,3 +150,5 @@ require (
 replace github.com/pion/webrtc/v4 => ./swarm/nowebrtc
 
 replace github.com/pion/datachannel => ./swarm/nowebrtc/datachannel
+
+tool golang.org/x/exp/cmd/apidiff

@@ -1,8 +1,6 @@
-// Package upgrade tests rolling upgrades. The test upgrades a cluster head by head while clients
-// use the cluster. Until the last head is upgraded, heads of both releases use the log format of
-// the old release.
+// Package upgrade tests this source against the previous release, which the tests build from the history.
 //
-// The old release is the current source. buildNext builds the next release from the same source
-// with the next format version. Both releases run as real programs in network namespaces, as in
-// package test.
+// The rolling upgrade replaces the programs head by head while clients use the cluster. The target is the next release:
+// this source with additional fields and the next format. Both releases run as real programs in network namespaces, as
+// in package test. Other tests open the stored data of the previous release, and verify that no public name disappears.
 package upgrade

@@ -1,67 +1,65 @@
 package upgrade
 
 import (
-	"bytes"
-	"context"
+	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/internal/release"
 )
 
 // oldFormat and newFormat are the format versions of the two releases.
 const (
-	oldFormat = inventory.FormatVersion
-	newFormat = oldFormat + 1
+	oldFormat = 1
+	newFormat = inventory.FormatVersion + 1
 )
 
-// buildNext builds the next release, and returns the directory with its programs. The next release is this source
-// with the next format version, which adds the command "change-head" ("luna head drain").
+// buildNext builds the next release, and returns the directory with its programs. The next release is this source with
+// the next format and with typical changes: new fields, a stricter rule, another default and a new command.
 func buildNext(t *testing.T, current string) string {
 	t.Helper()
-	dir := t.TempDir()
-	source := filepath.Join(filepath.Dir(current), "inventory", "command.go")
-	text, err := os.ReadFile(source)
-	must(t, err)
-	next := regexp.MustCompile(`"change-head": +\d+,? ?`).ReplaceAllString(string(text), "")
-	for _, change := range []struct{ old, new string }{
-		{fmt.Sprintf("const FormatVersion = %d\n", oldFormat), fmt.Sprintf("const FormatVersion = %d\n", newFormat)},
-		{"var since = map[string]int{", fmt.Sprintf(`var since = map[string]int{"change-head": %d, `, newFormat)},
-	} {
-		if !strings.Contains(next, change.old) {
-			t.Fatalf("%s has no line %q", source, change.old)
-		}
-		next = strings.Replace(next, change.old, change.new, 1)
+	root, dir, files := release.Root(t), t.TempDir(), map[string]string{}
+	field := func(name, key string) string {
+		return fmt.Sprintf("$0\n%s *string `json:%q since:\"%d\" doc:\"new field\"`", name, key, newFormat)
 	}
-	changed, overlay := filepath.Join(dir, "command.go"), filepath.Join(dir, "overlay.json")
-	must(t, os.WriteFile(changed, []byte(next), 0o644))
-	b, err := json.Marshal(map[string]map[string]string{"Replace": {source: changed}})
-	must(t, err)
-	must(t, os.WriteFile(overlay, b, 0o644))
-	_, err = output(labtest.Context(t, 10*time.Minute), filepath.Dir(current),
-		"go", "build", "-trimpath", "-overlay", overlay, "-ldflags", "-s -w -X main.version=next", "-o", filepath.Join(dir, "luna"), "./cmd/luna")
-	must(t, err)
+	for _, change := range []struct{ file, old, new string }{
+		{"inventory/format.go", fmt.Sprint("const FormatVersion = ", inventory.FormatVersion), fmt.Sprint("const FormatVersion = ", newFormat)},
+		{"inventory/object.go", "type NodeSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object.go", "type Status struct {", field("NextFact", "next_fact")},
+		{"inventory/head.go", "type Head struct {", field("NextRack", "next_rack")},
+		{"inventory/interface_type.go", "type InterfaceSettings struct {", field("NextZone", "next_zone")},
+		{"inventory/object.go", `json:"port" maxLength:"255"`, `json:"port" maxLength:"8"`},
+		{"inventory/object.go", "NodeSettings{SetupBMC: true", "$0, Service: true"},
+		{"inventory/command.go", "var since = map[string]int{", fmt.Sprintf(`$0"change-head": %d, `, newFormat)}, // luna head drain
+	} {
+		text := cmp.Or(files[change.file], readFile(t, root, change.file))
+		if !strings.Contains(text, change.old) {
+			t.Fatalf("%s has no %q", change.file, change.old)
+		}
+		files[change.file] = strings.Replace(text, change.old, strings.ReplaceAll(change.new, "$0", change.old), 1)
+	}
+	release.Run(t, root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir, "./cmd/luna")
 	must(t, os.Symlink(filepath.Join(current, "luna-install"), filepath.Join(dir, "luna-install")))
 	return dir
 }
 
-// output runs a command in a directory and returns the output. The error has the text of stderr.
-func output(ctx context.Context, dir string, argv ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	var errs bytes.Buffer
-	cmd.Dir, cmd.Stderr = dir, &errs
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%s: %w", strings.Join(argv, " "), errors.Join(err, errors.New(strings.TrimSpace(errs.String()))))
+// overlay returns the argument of "go build -overlay" that replaces or adds files below root.
+func overlay(t *testing.T, root string, files map[string]string) string {
+	t.Helper()
+	dir, replace := t.TempDir(), map[string]string{}
+	for name, text := range files {
+		file := filepath.Join(dir, strings.ReplaceAll(name, "/", "-"))
+		must(t, os.WriteFile(file, []byte(text), 0o644))
+		replace[filepath.Join(root, name)] = file
 	}
-	return strings.TrimSpace(string(out)), err
+	b, err := json.Marshal(map[string]any{"Replace": replace})
+	must(t, err)
+	list := filepath.Join(dir, "overlay.json")
+	must(t, os.WriteFile(list, b, 0o644))
+	return list
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -35,10 +36,12 @@ func must(t *testing.T, err error) {
 type mesh struct {
 	*site.Site
 	old     string // the directory with the program of the old release
-	release string // the version text of the next release
 	nodes   int    // number of nodes: node001 and so on
 	made    int    // number of heads created so far: h1 and so on
 	clients []*client
+
+	random   *rand.Rand
+	undoable []uint64 // entries of the change log, the oldest first
 }
 
 // newMesh returns a cluster with objects of several types. Two machines send DHCP requests until
@@ -46,13 +49,11 @@ type mesh struct {
 func newMesh(ctx context.Context, t *testing.T, name string) *mesh {
 	t.Helper()
 	labtest.RequireRoot(t)
-	old, err := site.Bin()
+	current, err := site.Bin()
 	must(t, err)
-	bin := buildNext(t, old)
-	l := labtest.New(t, name)
-	m := &mesh{Site: &site.Site{Lab: l, Bin: bin}, old: old}
-	m.release, err = output(ctx, ".", filepath.Join(bin, "luna"), "--version")
-	must(t, err)
+	old, bin, tree := release.Programs(t, release.Previous), buildNext(t, current), labtest.Tree(t)
+	m := &mesh{Site: &site.Site{Lab: labtest.New(t, name), Bin: bin}, old: old, random: rand.New(rand.NewPCG(1, 2))}
+	t.Cleanup(func() { must(t, m.NeverDiverged()) })
 	for range 3 {
 		h := m.add(ctx, t)
 		h.Bin = old
@@ -63,13 +64,15 @@ func newMesh(ctx context.Context, t *testing.T, name string) *mesh {
 	_, err = m.ServeDHCP(ctx)
 	must(t, err)
 	for i, args := range []string{
-		"osimage add -n compute -p " + kernelTree(t, l),
+		"osimage add -n compute -o console=ttyS0 -p " + tree,
 		"bmcsetup add -n ipmi",
 		"group add -n compute -o compute -N cluster -b ipmi",
+		"group add -n spare -o compute -N cluster",
 		"switch add -n switch01 -N cluster -i 10.30.253.1",
 		"otherdev add -n pdu[1-3] -N cluster -i 10.30.250.1+",
 		"node add -g compute -n node[001-010]",
 		"node change node[002-010] --switch switch01 --tag rack1",
+		"node set node003 port=Ethernet1/1/3", // too long for the next release
 	} {
 		luna(ctx, t, m.Heads[i%3], strings.Fields(args)...)
 	}
@@ -104,19 +107,6 @@ func (m *mesh) join(ctx context.Context, t *testing.T, h, through *site.Head) er
 	t.Helper()
 	_, err := h.Luna(ctx, "join", through.Addr.String(), "--token", luna(ctx, t, through, "head", "invite"))
 	return err
-}
-
-// kernelTree creates the smallest valid tree of an osimage with a kernel.
-func kernelTree(t *testing.T, l *lab.Lab) string {
-	t.Helper()
-	tree := filepath.Join(l.Dir(), "tree")
-	for _, dir := range []string{"boot", "lib/modules/6.1.0"} {
-		must(t, os.MkdirAll(filepath.Join(tree, dir), 0o755))
-	}
-	for _, file := range []string{"boot/vmlinuz-6.1.0", "lib/modules/6.1.0/modules.dep"} {
-		must(t, os.WriteFile(filepath.Join(tree, file), []byte("nothing of this kind\n"), 0o644))
-	}
-	return tree
 }
 
 // luna runs a luna command of the head's release on the head. The command must succeed.
@@ -158,12 +148,12 @@ func (m *mesh) ask(ctx context.Context, h *site.Head, args ...string) (string, e
 // everything returns the complete inventory and the change log of a head.
 func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
 	var all strings.Builder
-	for _, what := range []string{"export --no-secrets", "log -n 0 -o json", "cluster show -o json"} {
+	for _, what := range []string{"export --no-secrets", "log -n 0 -o json"} {
 		out, err := m.ask(ctx, h, strings.Fields(what)...)
 		if err != nil {
 			return "", err
 		}
-		all.WriteString(out)
+		all.WriteString(strings.ReplaceAll(out, "    next_tag: null\n", "")) // the new format adds the field
 	}
 	return all.String(), nil
 }
@@ -209,7 +199,7 @@ func difference(a, b string) error {
 	x, y := strings.Split(a, "\n"), strings.Split(b, "\n")
 	for i := range max(len(x), len(y)) {
 		if i >= len(x) || i >= len(y) || x[i] != y[i] {
-			return fmt.Errorf("line %d: %q and %q", i+1, x[min(i, len(x)-1)], y[min(i, len(y)-1)])
+			return fmt.Errorf("line %d: %.2000q and %.2000q", i+1, x[min(i, len(x)-1)], y[min(i, len(y)-1)])
 		}
 	}
 	return nil
@@ -239,7 +229,7 @@ func (m *mesh) upgrade(ctx context.Context, t *testing.T, h *site.Head) {
 			if err != nil {
 				return err
 			}
-			if v := m.release[strings.LastIndex(m.release, " ")+1:]; !strings.Contains(out, v) {
+			if v := "next"; !strings.Contains(out, v) {
 				return fmt.Errorf("head show on %s does not contain %q:\n%s", asked.Name, v, out)
 			}
 		}
@@ -252,10 +242,8 @@ func (m *mesh) upgrade(ctx context.Context, t *testing.T, h *site.Head) {
 func (m *mesh) write(ctx context.Context, t *testing.T) {
 	t.Helper()
 	var added []string
-	for _, h := range m.Heads {
-		if !h.Agent.Running() {
-			continue
-		}
+	m.randomChanges(ctx, t)
+	for _, h := range m.running() {
 		m.nodes++
 		name := fmt.Sprintf("node%03d", m.nodes)
 		for _, args := range []string{
@@ -264,7 +252,7 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 			"node add -g compute -n gone" + name,
 			"node change gone" + name + " -i BOOTIF 10.30.9." + fmt.Sprint(m.nodes),
 			"node delete gone" + name,
-			"osimage change compute --kernopts " + name,
+			"osimage set compute comment=" + name,
 		} {
 			luna(ctx, t, h, strings.Fields(args)...)
 		}
@@ -276,6 +264,7 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 		luna(ctx, t, h, "node", "show", name) // a head must show a change immediately after accepting the change
 		added = append(added, name)
 	}
+	m.waitForSameState(ctx, t)
 	all := m.waitForSameInventory(ctx, t)
 	for _, name := range added {
 		if !strings.Contains(all, name) {

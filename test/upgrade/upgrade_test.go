@@ -3,12 +3,15 @@ package upgrade
 import (
 	"context"
 	"fmt"
+	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -19,7 +22,7 @@ import (
 // last upgrade, the cluster switches to the new format automatically, and heads of the old release
 // are rejected.
 func TestRollingUpgrade(t *testing.T) {
-	ctx := labtest.Context(t, 10*time.Minute)
+	ctx := labtest.Context(t, 25*time.Minute)
 	m := newMesh(ctx, t, "upgrade")
 	h1, h2, h3 := m.Heads[0], m.Heads[1], m.Heads[2]
 	step := func(what string, do func(t *testing.T)) {
@@ -31,6 +34,8 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Logf("%s: %.1f s", what, time.Since(began).Seconds())
 	}
 	step("every head runs the old release", func(t *testing.T) {
+		luna(ctx, t, h1, "osimage", "pack", "compute")
+		m.fillLog(ctx, t)
 		m.waitForDHCP(ctx, t)
 		m.write(ctx, t)
 	})
@@ -62,15 +67,31 @@ func TestRollingUpgrade(t *testing.T) {
 	step("new commands work", func(t *testing.T) {
 		luna(ctx, t, h1, "head", "drain", "h3")
 		luna(ctx, t, h3, "head", "undrain", "h3")
+		luna(ctx, t, h2, "node", "set", "node003", "next_tag=A17")
+		if got := luna(ctx, t, h3, "node", "get", "node003", "next_tag"); !strings.Contains(got, "A17") {
+			t.Errorf("the new field is %q", got)
+		}
+		m.checkExports(ctx, t)
 		m.waitForDHCP(ctx, t)
 	})
 	step("heads of the old release are rejected", func(t *testing.T) { m.checkDowngrade(ctx, t, h3) })
+	step("a machine boots the image of the old release", func(t *testing.T) {
+		mac := net.HardwareAddr{0x52, 0x54, 0, 0, 0, 2}
+		luna(ctx, t, h2, "node", "set", "node002", "setupbmc=no", "mac="+mac.String())
+		machine, err := m.Lab.Machine(ctx, lab.MachineConfig{Name: "node002", MAC: mac, Firmware: lab.BIOS})
+		must(t, err)
+		defer machine.Kill()
+		_, err = machine.WaitFor(ctx, regexp.MustCompile(`node002 login: `))
+		must(t, err)
+		m.waitForSameState(ctx, t)
+	})
 }
 
 // testMixedReleases tests a cluster with both releases, first with a leader of the old release, then with a
 // leader of the next release.
 func (m *mesh) testMixedReleases(ctx context.Context, t *testing.T) {
 	t.Helper()
+	m.checkExports(ctx, t)
 	for _, old := range []bool{true, false} {
 		m.waitForLeader(ctx, t, old)
 		m.write(ctx, t)
@@ -88,10 +109,13 @@ func (m *mesh) testMixedReleases(ctx context.Context, t *testing.T) {
 func (m *mesh) checkRefusals(ctx context.Context, t *testing.T, upgraded *site.Head) {
 	t.Helper()
 	before := m.waitForSameInventory(ctx, t)
-	for _, args := range []string{"head drain h3", "head undrain h3", "head change h3 --weight 2"} {
+	for _, args := range []string{"head drain h3", "head undrain h3", "head change h3 --weight 2", "node set node001 next_tag=A17", "node set node001 next_tag=A17 --dry-run", "group set spare BOOTIF.next_zone=a"} {
 		_, err := upgraded.Luna(ctx, strings.Fields(args)...)
 		refused(t, err, "needs a newer release of Luna on all heads")
 	}
+	_, err := upgraded.Luna(ctx, "node", "set", "node004", "port=Ethernet1/1/4")
+	refused(t, err, "at most 8")
+	luna(ctx, t, upgraded, "node", "set", "node001", "next_tag=")
 	must(t, difference(before, m.waitForSameInventory(ctx, t)))
 }
 

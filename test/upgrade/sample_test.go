@@ -1,0 +1,101 @@
+package upgrade
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
+)
+
+// sampleHead returns a head of this source that does not run yet, and the directory with the samples.
+func sampleHead(t *testing.T) (ctx context.Context, h *site.Head, samples string) {
+	t.Helper()
+	ctx = labtest.Context(t, 5*time.Minute)
+	bin, err := site.Bin()
+	must(t, err)
+	m := &mesh{Site: &site.Site{Lab: labtest.New(t, "sample"), Bin: bin}}
+	h = m.add(ctx, t)
+	must(t, os.MkdirAll(h.Dir(), 0o700))
+	return ctx, h, filepath.Join(release.Root(t), "test", "upgrade", "testdata", release.Previous)
+}
+
+// checkSample verifies that a head has the inventory, the change log and the packed image of the samples.
+func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string) {
+	t.Helper()
+	must(t, site.Until(ctx, time.Minute, "the format is raised", func() error { return wantFormat(ctx, h, inventory.FormatVersion) }))
+	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
+	luna(ctx, t, h, "osimage", "sync", "compute")
+	backup, err := socket(h).Backup(ctx)
+	must(t, err)
+	now := snapshotIn(t, backup)
+	kept := regexp.MustCompile(`"changes":.*"size":\d+|"(ca_key|identity_key|bmc_key|sha256)":"[^"]+"`).FindAllString(snapshotIn(t, []byte(readFile(t, samples, "backup"))), -1)
+	if len(kept) < 15 {
+		t.Fatalf("the sample has only %d changes, keys and artifacts", len(kept))
+	}
+	for _, part := range kept {
+		if !strings.Contains(now, part) {
+			t.Errorf("the state lacks %.200s", part)
+		}
+	}
+	entries, err := socket(h).Log(ctx, "node", "deleted", 1)
+	must(t, err)
+	_, err = socket(h).Undo(ctx, entries[0].ID)
+	must(t, err)
+	luna(ctx, t, h, "node", "show", "deleted")
+}
+
+// outputFields returns the paths of the fields in the JSON output of commands.
+func outputFields(ctx context.Context, t *testing.T, h *site.Head) (fields []string) {
+	t.Helper()
+	for _, command := range []string{
+		"cluster show", "cluster status", "cluster makedhcp", "cluster sync", "head list", "head show h1", "log",
+		"network list", "network show cluster", "osimage list", "osimage show compute", "osimage sync compute", "bmcsetup list",
+		"bmcsetup show base", "group list", "group show compute", "group show compute --origin", "switch list", "switch show sw1",
+		"otherdev list", "otherdev show pdu1", "node list", "node show n1", "node show n1 --origin",
+	} {
+		var v any
+		must(t, site.Until(ctx, time.Minute, command, func() error { return h.JSON(ctx, &v, strings.Fields(command)...) }))
+		fields = append(fields, describe(command, v, nil)...)
+	}
+	return fields
+}
+
+// TestSampleDataDirectory starts a head on the data directory of the previous release. The output of commands must have
+// every field that the previous release prints for the same data.
+func TestSampleDataDirectory(t *testing.T) {
+	ctx, h, samples := sampleHead(t)
+	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"))
+	h.Bin = release.Programs(t, release.Previous)
+	must(t, h.Start(ctx))
+	was := outputFields(ctx, t, h)
+	h.Agent.Kill9()
+	h.Bin = ""
+	must(t, h.Start(ctx))
+	checkSample(ctx, t, h, samples)
+	checkKept(t, was, outputFields(ctx, t, h))
+}
+
+func TestSampleBackup(t *testing.T) {
+	ctx, h, samples := sampleHead(t)
+	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"), "./artifacts")
+	must(t, h.Start(ctx))
+	luna(ctx, t, h, "cluster", "restore", filepath.Join(samples, "backup"))
+	checkSample(ctx, t, h, samples)
+}
+
+func TestSampleExport(t *testing.T) {
+	ctx, h, samples := sampleHead(t)
+	must(t, h.Start(ctx))
+	luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", t.TempDir())
+	luna(ctx, t, h, "apply", "-f", filepath.Join(samples, "export.yaml"))
+	lines := func(text string) []string { return strings.Split(strings.TrimSpace(text), "\n") }
+	checkKept(t, lines(readFile(t, samples, "export.yaml")), lines(luna(ctx, t, h, "export", "--secrets")))
+}

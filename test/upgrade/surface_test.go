@@ -1,0 +1,142 @@
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/clustervision/luna/test/internal/release"
+)
+
+// TestNothingDisappears verifies that this source has every name that programs for the previous release can use.
+func TestNothingDisappears(t *testing.T) {
+	for name, surface := range map[string]struct {
+		list    func(t *testing.T, source string) []string
+		example string
+	}{
+		"commands, flags and keys of agent.yaml": {commands, "luna agent --data-dir, needs a value: true"},
+		"routes and their fields":                {routes, "./v1/nodes.get.responses.200.content.application/json.schema.items.properties.localboot.type=boolean"},
+		"output fields of the CLI":               {outputTags, `json:"behind`},
+		"Ansible options":                        {ansibleOptions, "module.clustervision.luna.luna_node.doc.options.localboot"},
+		"metrics and alerts":                     {metrics, "luna_raft_term"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			was := surface.list(t, release.Source(t, release.Previous))
+			if !slices.Contains(was, surface.example) {
+				t.Fatalf("the %d names of the release lack %q", len(was), surface.example)
+			}
+			checkKept(t, was, surface.list(t, release.Root(t)))
+		})
+	}
+}
+
+// TestExportedNames compares the exported Go names with the previous release.
+func TestExportedNames(t *testing.T) {
+	const module = "github.com/clustervision/luna"
+	apidiff := release.Run(t, ".", "go", "tool", "-n", "apidiff")
+	was := filepath.Join(t.TempDir(), "was")
+	release.Run(t, release.Source(t, release.Previous), apidiff, "-m", "-w", was, module)
+	for change := range strings.Lines(release.Run(t, release.Root(t), apidiff, "-m", "-incompatible", was, module)) {
+		if !strings.Contains(change, "inventory.FormatVersion: value changed") {
+			t.Error(strings.TrimSpace(change))
+		}
+	}
+}
+
+// checkKept reports the names in was that are missing in is.
+func checkKept(t *testing.T, was, is []string) {
+	t.Helper()
+	slices.Sort(was)
+	slices.Sort(is)
+	for _, name := range slices.Compact(was) {
+		if _, ok := slices.BinarySearch(is, name); !ok {
+			t.Errorf("release %s has %s: keep it, or leave an alias", release.Previous, name)
+		}
+	}
+}
+
+func readFile(t *testing.T, parts ...string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(parts...))
+	must(t, err)
+	return string(b)
+}
+
+func commands(t *testing.T, source string) []string {
+	files := overlay(t, source, map[string]string{"cmd/luna/zz_commands.go": readFile(t, "testdata", "commands.go")})
+	return strings.Split(release.Run(t, source, "go", "run", "-trimpath", "-overlay", files, "./cmd/luna"), "\n")
+}
+
+func routes(t *testing.T, source string) []string {
+	var api struct {
+		Paths      map[string]any
+		Components struct{ Schemas map[string]any }
+	}
+	must(t, yaml.Unmarshal([]byte(readFile(t, source, "docs", "openapi.yaml")), &api))
+	return describe("", api.Paths, api.Components.Schemas)
+}
+
+func outputTags(t *testing.T, source string) []string {
+	return strings.Fields(release.Run(t, source, "grep", "-rhoE", "--include=*.go", "--exclude=*_test.go", `json:"\w+`, "cli"))
+}
+
+func metrics(t *testing.T, source string) []string {
+	return regexp.MustCompile(`luna_\w+|Luna[A-Z]\w+`).FindAllString(readFile(t, source, "docs", "monitoring.md"), -1)
+}
+
+func ansibleOptions(t *testing.T, source string) (names []string) {
+	share := t.TempDir()
+	release.Run(t, source, "ansible/install.sh", share)
+	for kind, pattern := range map[string]string{"module": "plugins/modules/*.py", "inventory": "plugins/inventory/*.py", "connection": "plugins/connection/*.py", "role": "roles/*"} {
+		argv := []string{"env", "LC_ALL=C.UTF-8", "ANSIBLE_COLLECTIONS_PATH=" + share + "/ansible/collections", "ansible-doc", "--json", "-t", kind}
+		files, err := filepath.Glob(filepath.Join(source, "ansible", pattern))
+		must(t, err)
+		for _, file := range files {
+			argv = append(argv, "clustervision.luna."+strings.TrimSuffix(filepath.Base(file), ".py"))
+		}
+		var docs any
+		must(t, yaml.Unmarshal([]byte(release.Run(t, share, argv...)), &docs))
+		names = append(names, describe(kind, docs, nil)...)
+	}
+	return names
+}
+
+// describe returns the path of every key in a tree of JSON or YAML, with the values of types, choices and aliases.
+// Descriptions and limits are left out. schemas has the targets of "$ref".
+func describe(at string, tree any, schemas map[string]any) []string {
+	key := at[strings.LastIndexByte(at, '.')+1:]
+	isField := strings.HasSuffix(at, "properties."+key) || strings.HasSuffix(at, "options."+key)
+	if !isField && slices.Contains([]string{"description", "notes", "seealso", "sample", "required", "minimum", "maximum", "maxLength"}, key) {
+		return nil
+	}
+	paths := []string{at}
+	switch tree := tree.(type) {
+	case map[string]any:
+		if key == "parameters" && tree["in"] != nil {
+			at = fmt.Sprint(at, ".", tree["in"], ".", tree["name"])
+		}
+		for name, child := range tree {
+			if name == "$ref" {
+				paths = append(paths, describe(at, schemas[path.Base(child.(string))], schemas)...)
+			} else {
+				paths = append(paths, describe(at+"."+name, child, schemas)...)
+			}
+		}
+	case []any:
+		for _, child := range tree {
+			paths = append(paths, describe(at, child, schemas)...)
+		}
+	default:
+		if slices.Contains([]string{"type", "enum", "choices", "aliases"}, key) {
+			paths = append(paths, fmt.Sprint(at, "=", tree))
+		}
+	}
+	return paths
+}
