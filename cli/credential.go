@@ -18,6 +18,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+// maxCredential limits a credential and a join token, in bytes.
+const maxCredential = 1 << 20
+
 // credentials has the credentials of a user for one or more clusters. A credential is a PEM file
 // with the CA certificate of the cluster, the certificate of the user, and the private key.
 type credentials struct {
@@ -27,7 +30,12 @@ type credentials struct {
 
 // read adds the credential in a file.
 func (c *credentials) read(file string) error {
-	b, err := os.ReadFile(file)
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	b, err := readUpTo(f, file, maxCredential)
 	if err != nil {
 		return err
 	}

@@ -35,9 +35,12 @@ has the newest inventory. The command waits for one minute, or for the time in
 		Args:    oneArgument("ADDRESS"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if token == "-" {
-				line, err := bufio.NewReader(s.cmd.InOrStdin()).ReadString('\n')
+				line, err := bufio.NewReader(io.LimitReader(s.cmd.InOrStdin(), maxCredential+1)).ReadString('\n')
 				if err != nil && !errors.Is(err, io.EOF) {
 					return fmt.Errorf("read the token from stdin: %w", err)
+				}
+				if len(line) > maxCredential {
+					return badFile("the token on stdin is longer than %d MB: give the line that luna head invite prints", maxCredential>>20)
 				}
 				token = line
 			}

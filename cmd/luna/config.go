@@ -161,12 +161,29 @@ func installer(packaged string) string {
 // setting is the value of a key, with the file and the line.
 type setting struct{ text, source string }
 
+// maxConfig limits the configuration file, in bytes.
+const maxConfig = 1 << 20
+
+// readLimited returns the content of a file of at most maxConfig bytes.
+func readLimited(file string) ([]byte, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxConfig+1))
+	if len(b) > maxConfig {
+		return nil, fmt.Errorf("%s is longer than %d MB: name a file such as %s", file, maxConfig>>20, packagedFile)
+	}
+	return b, err
+}
+
 // readConfig returns the settings of the configuration file by their keys. A missing default file is no error.
 func readConfig(flags *pflag.FlagSet, file string) (map[string]setting, error) {
 	file = cmp.Or(file, os.Getenv("LUNA_CONFIG"))
 	required := file != ""
 	file = cmp.Or(file, packagedFile)
-	b, err := os.ReadFile(file)
+	b, err := readLimited(file)
 	if errors.Is(err, os.ErrNotExist) && !required {
 		return nil, nil
 	}
