@@ -98,7 +98,7 @@ func (l *Lifecycle) requestAdmission(ctx context.Context, c *api.Client, local n
 		return nil, 0, l.refuse("%v", err)
 	}
 	defer closePorts()
-	r, err := c.Admit(ctx, api.AdmitRequest{
+	r, err := l.admit(ctx, c, api.AdmitRequest{
 		InviteID: t.ID, Secret: base64.StdEncoding.EncodeToString(t.Secret), Name: l.cfg.Name,
 		Address: local, Addresses: identity.LocalAddresses(local), Ports: ports,
 		Version: l.cfg.Version, Protocol: api.ProtocolVersion, Time: time.Now().UTC(), CSR: csr,
@@ -111,6 +111,17 @@ func (l *Lifecycle) requestAdmission(ctx context.Context, c *api.Client, local n
 		Cluster: r.Cluster, Name: l.cfg.Name, Address: local, Key: keyText, Certificate: r.Certificate,
 		CA: r.CA, GossipKey: r.GossipKey, Seeds: r.Gossip, Generation: r.Generation, Witness: l.cfg.Witness,
 	}, r.Index, nil
+}
+
+// admit sends the request, unless the cluster runs release e94f7f4. That release would admit every head with a higher
+// format, although no such head can read its log. Every release refuses a dry run, and the words identify e94f7f4.
+func (l *Lifecycle) admit(ctx context.Context, c *api.Client, r api.AdmitRequest) (api.AdmitReply, error) {
+	probe := *c
+	probe.DryRun, probe.Local = true, true
+	if _, err := probe.Admit(ctx, r); err != nil && strings.Contains(err.Error(), "this cannot be tried dry") {
+		return api.AdmitReply{}, l.refuse("the cluster runs release e94f7f4, which cannot work with this release: run `luna cluster backup FILE` there, stop its heads, and run `luna cluster restore FILE` here (see docs/from-e94f7f4.md)")
+	}
+	return c.Admit(ctx, r)
 }
 
 // openPorts opens the ports of the future member. A join then fails early if a port is in use or blocked by a

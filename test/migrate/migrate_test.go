@@ -195,3 +195,25 @@ func TestClients(t *testing.T) {
 		t.Errorf("old and new clients have different results:\n%s", diff)
 	}
 }
+
+// TestNoMixedCluster verifies that a head cannot join a cluster of the opposite release.
+func TestNoMixedCluster(t *testing.T) {
+	ctx, c := newCluster(t, "mixed")
+	h1, h2 := c.Heads[0], c.Heads[1]
+	for want, bins := range map[string][2]string{"runs release e94f7f4": {c.old, c.Bin}, "install luna": {c.Bin, c.old}} {
+		for i, h := range c.Heads {
+			h.Bin = bins[i]
+			must(t, h.Start(ctx))
+		}
+		if err := c.Mesh(ctx); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if _, err := h1.Luna(ctx, "head", "show", h2.Name); err == nil {
+			t.Error("the refused head is a member")
+		}
+		for _, h := range c.Heads {
+			h.Agent.Kill9()
+			must(t, os.RemoveAll(h.Dir()))
+		}
+	}
+}
