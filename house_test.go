@@ -76,7 +76,7 @@ var fences = map[string][]string{
 	"github.com/hashicorp/raft":        {"consensus", "fsm"},
 	"github.com/hashicorp/raft-boltdb": {"consensus"},
 	"github.com/hashicorp/memberlist":  {"consensus"},
-	"github.com/hashicorp/go-memdb":    {"inventory"},
+	"github.com/tidwall/btree":         {"inventory", "dns"},
 	"github.com/anacrolix/":            {"swarm"},
 	"github.com/insomniacslk/dhcp":     {"boot/dhcp", "installer"},
 	"github.com/pin/tftp":              {"boot/tftp"},

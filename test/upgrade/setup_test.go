@@ -237,6 +237,15 @@ func (m *mesh) upgrade(ctx context.Context, t *testing.T, h *site.Head) {
 	}))
 }
 
+// restart starts the agent of a head again, with the programs in the directory bin.
+func (m *mesh) restart(ctx context.Context, t *testing.T, h *site.Head, bin string) {
+	t.Helper()
+	must(t, h.Agent.Stop(syscall.SIGTERM, 20*time.Second))
+	h.Bin = bin
+	must(t, h.Start(ctx))
+	must(t, m.Settle(ctx))
+}
+
 // write makes changes of several types through every running head. Each head must show the accepted
 // changes immediately. At the end, every head must have the same inventory.
 func (m *mesh) write(ctx context.Context, t *testing.T) {

@@ -52,6 +52,11 @@ func TestRollingUpgrade(t *testing.T) {
 		must(t, m.Settle(ctx))
 		m.write(ctx, t)
 	})
+	step("the upgraded head returns to the old release", func(t *testing.T) {
+		m.restart(ctx, t, h1, m.old)
+		m.waitForSameState(ctx, t)
+		m.restart(ctx, t, h1, "")
+	})
 	step("two of three heads are upgraded", func(t *testing.T) {
 		m.upgrade(ctx, t, h2)
 		m.testMixedReleases(ctx, t)

@@ -1,0 +1,37 @@
+package upgrade
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
+)
+
+// TestDocumentedSteps upgrades three heads of the previous release to this source, with the commands of docs/upgrade.md.
+func TestDocumentedSteps(t *testing.T) {
+	ctx := labtest.Context(t, 10*time.Minute)
+	bin, err := site.Bin()
+	must(t, err)
+	s, err := site.New(ctx, labtest.New(t, "steps"), release.Programs(t, release.Previous), 3)
+	must(t, err)
+	must(t, s.Mesh(ctx))
+	must(t, s.Settle(ctx))
+	steps := regexp.MustCompile(`(?m)^ {7}luna (.*)|^3\. Install`).FindAllStringSubmatch(readFile(t, release.Root(t), "docs", "upgrade.md"), -1)
+	for _, h := range s.Heads {
+		must(t, wantFormat(ctx, h, oldFormat))
+		replace := strings.NewReplacer("h2", h.Name, "before-upgrade", t.TempDir()+"/before-upgrade")
+		for _, step := range steps {
+			if step[1] == "" {
+				(&mesh{Site: s}).restart(ctx, t, h, bin)
+			} else {
+				luna(ctx, t, h, strings.Fields(replace.Replace(step[1]))...)
+			}
+		}
+	}
+	must(t, site.Until(ctx, time.Minute, "the format is raised", func() error { return wantFormat(ctx, s.Heads[0], inventory.FormatVersion) }))
+}
