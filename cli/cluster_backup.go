@@ -90,6 +90,7 @@ old head stops its services when it detects the restored cluster.`,
 			if err != nil {
 				return err
 			}
+			s.awaitAgent()
 			r, err := s.within(restoreTime).Restore(ctx, backup)
 			if err != nil {
 				return err
