@@ -32,7 +32,8 @@ func bmcs(t *testing.T, h *agenttest.Head, prefix string) {
 		kit.AddNetwork{Name: "bmcs", Prefix: netip.MustParsePrefix(prefix), NSHostname: "h1"},
 		kit.AddOSImage{Name: "compute", Path: "/tmp", KernVer: "6.1.0"},
 		kit.AddBMCSetup{Name: setup},
-		kit.AddGroup{Name: "compute", OSImage: "compute", Network: "bmcs", BMCSetup: setup, BMCNetwork: "bmcs"},
+		// The nodes have no address. A loopback address answers each ping, so a node would be up again after power off.
+		kit.AddGroup{Name: "compute", OSImage: "compute", BMCSetup: setup, BMCNetwork: "bmcs"},
 		kit.AddNodes{Group: "compute", Names: []string{"node001", "node002"}},
 	)
 }

@@ -272,7 +272,15 @@ func (c *cluster) write(line string) uint64 {
 			}
 			_, at, err := h.Apply(c.ctx(), []byte(line))
 			if errors.Is(err, ErrOutcomeUnknown) {
-				c.t.Fatalf("writing %s: %v", line, err)
+				// The leader has changed, which happens on a busy machine. The next leader knows the outcome.
+				written := false
+				c.lead("the outcome of a write", func(l *head) error {
+					at, err := l.Barrier(c.ctx())
+					lines := l.list.all()
+					index, written = at, len(lines) > 0 && lines[len(lines)-1] == line
+					return err
+				})
+				return written
 			}
 			if index = at; err == nil {
 				return true

@@ -35,7 +35,8 @@ func bootFirstImage(t *testing.T, suite, postscript string) {
 	}
 	luna(t, h, "node", "add", "-g", "compute", "-n", nodeName(1))
 	luna(t, h, "node", "change", nodeName(1), "--mac", nodeMAC(1).String())
-	luna(t, h, "osimage", "change", "compute", "--kernopts", "console=ttyS0")
+	// On a busy host, systemd would give up the serial port after 90 seconds, and show no login prompt.
+	luna(t, h, "osimage", "change", "compute", "--kernopts", "console=ttyS0 systemd.default_device_timeout_sec=1800")
 	luna(t, h, "osimage", "pack", "compute")
 
 	ctx := labtest.Context(t, 40*time.Minute)
