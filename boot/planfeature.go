@@ -93,13 +93,16 @@ func behindRouter(p Plan) bool {
 var installerMarkRE = regexp.MustCompile(`luna-install features: ([a-z0-9 -]+)\n`)
 
 // InstallerFeatures returns the features of a program luna-install, from the content of its file. The program is not
-// started, because it can come from the tree of an osimage.
+// started, because it can come from the tree of an osimage. The result is nil for an unknown program.
 func InstallerFeatures(program []byte) []string {
 	if mark := installerMarkRE.FindSubmatch(program); mark != nil {
 		return strings.Fields(string(mark[1]))
 	}
-	if bytes.Contains(program, []byte(`json:"gateway6,omitzero"`)) { // a tag of PlanInterface since release 033978d
+	switch { // tags of Plan in the releases without a mark
+	case bytes.Contains(program, []byte(`json:"gateway6,omitzero"`)):
 		return strings.Fields(unmarkedFeatures)
+	case bytes.Contains(program, []byte(`json:"seed_seconds"`)):
+		return []string{InstallerBase}
 	}
-	return []string{InstallerBase}
+	return nil
 }

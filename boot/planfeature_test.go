@@ -63,7 +63,8 @@ func TestInstallerFeatures(t *testing.T) {
 	for program, want := range map[string]string{
 		"ELF" + installerMarkRE.String() + "luna-install features: base disks\nmore text": "base disks",
 		`ELF json:"gateway6,omitzero"`: unmarkedFeatures,
-		`ELF json:"gateway,omitzero"`:  "base",
+		"#!/bin/sh":                    "",
+		`ELF json:"seed_seconds"`:      "base",
 	} {
 		if got := strings.Join(InstallerFeatures([]byte(program)), " "); got != want {
 			t.Errorf("%q has the features %q, want %q", program, got, want)

@@ -128,6 +128,8 @@ func (p *packer) reuse(r api.PackRequest) error {
 	}
 	here, _ := p.held(newest.ID)
 	switch {
+	case image.HasOldTrailer(p.store.Path(newest.Root.SHA256)):
+		return refuse("version %s of osimage '%s' has the format of an older release: pack all of it", newest.ID, name)
 	case !here:
 		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or pack where it was packed", newest.ID, name)
 	case r.Tree && newest.KernVer != p.kernel.Version:
@@ -171,10 +173,12 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 	if err != nil {
 		return fmt.Errorf("the installer for the initrd is missing (%w): install the complete luna package, or set --installer", err)
 	}
-	v.Features = p.features(installer, p.mesh.Config.Installer)
-	v.TokenInInitrd = slices.Contains(v.Features, boot.InstallerSmallInitrd)
+	if v.Features, err = p.features(installer, p.mesh.Config.Installer); err != nil {
+		return err
+	}
+	v.TokenInInitrd = true
 	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
-	if v.Initrd, err = p.buildInitrd(ctx, initrd); err != nil || !v.TokenInInitrd {
+	if v.Initrd, err = p.buildInitrd(ctx, initrd); err != nil {
 		return err
 	}
 	added, _ := split(p.osimage.DracutModules)
@@ -254,20 +258,26 @@ func (p *packer) treeInitrd(ctx context.Context, name string) (initrd inventory.
 	case len(installer) == 0:
 		p.warn("the luna module is not in " + path + ": nodes that boot it are not installed")
 	default:
-		features = p.features(installer, path)
+		if features, err = p.features(installer, path); err != nil {
+			return initrd, nil, err
+		}
 	}
 	initrd, err = p.file(ctx, path, name)
 	return initrd, features, err
 }
 
 // features returns the features of an installer, and warns if the installer is older than this head.
-func (p *packer) features(installer []byte, path string) []string {
+func (p *packer) features(installer []byte, path string) ([]string, error) {
 	has := boot.InstallerFeatures(installer)
+	if slices.Equal(has, []string{boot.InstallerBase}) { // see image.HasOldTrailer
+		return nil, inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
+			"the installer in %s cannot unpack the images of this release: replace it with luna-install of this release", path)
+	}
 	missing := slices.DeleteFunc(boot.InstallerFeatures([]byte(boot.InstallerMark)), func(f string) bool { return slices.Contains(has, f) })
 	if len(missing) > 0 {
 		p.warn(fmt.Sprintf("the installer in %s lacks the features %s: replace it with luna-install of this release", path, strings.Join(missing, ", ")))
 	}
-	return has
+	return has, nil
 }
 
 // split reads a comma separated list. Items with a leading '-' are to be omitted.
