@@ -82,7 +82,7 @@ func adopt(ctx context.Context, m *mesh.Mesh, id *identity.Identity) bool {
 		return ok && c.Generation == id.Generation
 	}
 	if id.Adopt.Backup != "" {
-		if err := load(ctx, m, filepath.Join(m.Config.DataDir, id.Adopt.Backup), done); err != nil {
+		if err := load(ctx, m, filepath.Join(m.Config.DataDir, id.Adopt.Backup)); err != nil {
 			m.Log.Error("backup not restored", "err", err)
 			m.Warnings.Set("restore", err)
 			<-ctx.Done()
@@ -98,16 +98,16 @@ func adopt(ctx context.Context, m *mesh.Mesh, id *identity.Identity) bool {
 	return true
 }
 
-// load replaces the state by a snapshot. If done returns true, a former run of the agent has done so, and
-// later changes must stay.
-func load(ctx context.Context, m *mesh.Mesh, path string, done func() bool) error {
+// load replaces the empty state by a snapshot. If the state has a cluster, a former attempt has succeeded, and later changes
+// must stay. Raft can report a timeout after it has loaded a large snapshot.
+func load(ctx context.Context, m *mesh.Mesh, path string) error {
 	if err := bootstrap(ctx, m); err != nil {
 		return err
 	}
 	for {
 		leader := m.Peer.LeaderChanged()
 		if m.Peer.IsLeader() && m.CatchUp(ctx) == nil {
-			if done() {
+			if _, loaded := m.View().Cluster(); loaded {
 				return nil
 			}
 			info, err := os.Stat(path)
