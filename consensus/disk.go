@@ -18,6 +18,9 @@ const (
 	// writeTimeout bounds a write. Then the disk counts as failed, because a leader with a hanging
 	// disk stops the writes of the whole cluster.
 	writeTimeout = 1500 * time.Millisecond
+
+	// timePerByte extends writeTimeout for large entries, by a second for each megabyte.
+	timePerByte = time.Microsecond
 )
 
 var (
@@ -50,7 +53,7 @@ type disk struct {
 
 	mu      sync.Mutex
 	failed  error     // the error of the last write or repair; nil after success
-	started time.Time // the start of the current write; zero if there is no write
+	due     time.Time // the end of the timeout of the current write; zero if there is no write
 	status  error     // what DiskError returns
 	changed signal
 }
@@ -74,21 +77,22 @@ func (d *disk) DiskError() error {
 // channel before calling DiskError, or a change between the calls is missed.
 func (d *disk) DiskChanged() <-chan struct{} { return d.changed.wait() }
 
-// write runs a write to the raft log. After a failed write, write returns an error immediately until
+// write runs a write of size bytes to the raft log. After a failed write, write returns an error immediately until
 // the store is repaired.
-func (d *disk) write(do func() error) error {
+func (d *disk) write(size int, do func() error) error {
 	d.mu.Lock()
 	err := d.failed
 	d.mu.Unlock()
 	if err == nil {
-		d.update(func() { d.started = time.Now() })
-		timer := time.AfterFunc(writeTimeout, func() { d.update(func() {}) })
+		timeout := writeTimeout + time.Duration(size)*timePerByte
+		d.update(func() { d.due = time.Now().Add(timeout) })
+		timer := time.AfterFunc(timeout, func() { d.update(func() {}) })
 		err = do()
 		timer.Stop()
 		if err != nil {
 			d.fail(err)
 		} else {
-			d.update(func() { d.started = time.Time{} })
+			d.update(func() { d.due = time.Time{} })
 		}
 	}
 	if err != nil {
@@ -100,7 +104,7 @@ func (d *disk) write(do func() error) error {
 // fail refuses further writes and starts to repair the store.
 func (d *disk) fail(err error) {
 	d.update(func() {
-		d.started, d.failed = time.Time{}, err
+		d.due, d.failed = time.Time{}, err
 		if d.ctx.Err() == nil {
 			d.tasks.Go(d.keepRepairing)
 		}
@@ -116,7 +120,7 @@ func (d *disk) update(change func()) {
 	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathError.Err // the message below contains the path
 	}
-	if err == nil && !d.started.IsZero() && time.Since(d.started) >= writeTimeout {
+	if err == nil && !d.due.IsZero() && time.Since(d.due) >= 0 {
 		err = errWriteTimeout
 	}
 	before := d.status

@@ -368,7 +368,7 @@ func TestHangingDisk(t *testing.T) {
 	changed := victim.DiskChanged()
 	hanging, release := make(chan struct{}), make(chan struct{})
 	go func() {
-		_ = victim.store.write(func() error {
+		_ = victim.store.write(0, func() error {
 			close(hanging)
 			<-release
 			return nil

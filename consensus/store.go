@@ -154,11 +154,12 @@ func (s *store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{l
 
 // StoreLogs implements raft.LogStore.
 func (s *store) StoreLogs(logs []*raft.Log) error {
-	summed := make([]*raft.Log, len(logs))
+	summed, size := make([]*raft.Log, len(logs)), 0
 	for i, log := range logs {
 		summed[i] = addChecksum(log)
+		size += len(log.Data)
 	}
-	return s.write(func() error {
+	return s.write(size, func() error {
 		// After a snapshot of a remote head, raft continues behind the snapshot. StoreLogs removes
 		// the older entries, because a log with a gap counts as damaged.
 		last, err := s.bolt.LastIndex()
@@ -174,7 +175,7 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 
 // DeleteRange implements raft.LogStore.
 func (s *store) DeleteRange(first, last uint64) error {
-	return s.write(func() error { return s.bolt.DeleteRange(first, last) })
+	return s.write(0, func() error { return s.bolt.DeleteRange(first, last) })
 }
 
 // Get implements raft.StableStore.
@@ -224,7 +225,7 @@ func (s *store) Set(key, value []byte) error {
 	if name == keyVote {
 		values[keyVoteTerm] = s.voteTerm
 	}
-	err := s.disk.write(func() error { return s.bolt.Set(keyValues, encodeValues(values)) })
+	err := s.disk.write(0, func() error { return s.bolt.Set(keyValues, encodeValues(values)) })
 	if err != nil && name != keyTerm {
 		return err
 	}
@@ -235,10 +236,10 @@ func (s *store) Set(key, value []byte) error {
 }
 
 // write runs one write, unless an earlier write failed and the disk is not repaired yet.
-func (s *store) write(do func() error) error {
+func (s *store) write(size int, do func() error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	return s.disk.write(do)
+	return s.disk.write(size, do)
 }
 
 // repair makes the store usable after a failed write.

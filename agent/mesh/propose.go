@@ -16,6 +16,10 @@ import (
 // longer.
 const bytesPerSecond = 100 << 10
 
+// largeCommand is the size above which a head looks for the result of a command before a second attempt. Further copies
+// in the log would add load to heads that are already busy.
+const largeCommand = 1 << 20
+
 // Propose commits a command and returns when the local head has applied the command. A person can then read
 // the change on the same head. If the disk of the local head fails, Propose returns after the commit and marks
 // the answer as stale.
@@ -54,13 +58,14 @@ func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inven
 		return inventory.Result{}, inventory.Errorf(inventory.KindRefused, "head", r.name, "%v", err)
 	}
 	// The state machine applies two commands with the same Request only once.
-	data, err := inventory.Envelope{Version: format, Request: rand.Text(), At: time.Now().UTC(), Asker: by, Command: c}.Encode()
+	request := rand.Text()
+	data, err := inventory.Envelope{Version: format, Request: request, At: time.Now().UTC(), Asker: by, Command: c}.Encode()
 	if err != nil {
 		return inventory.Result{}, err
 	}
 	ctx, cancel := r.limitChange(ctx, by, writeTimeout+time.Duration(len(data)/bytesPerSecond)*time.Second)
 	defer cancel()
-	applied, err := r.commit(ctx, c, data)
+	applied, err := r.commit(ctx, c, request, data)
 	if err != nil {
 		return inventory.Result{}, err
 	}
@@ -115,9 +120,14 @@ func (r *Replica) forward(ctx context.Context, leader *inventory.Head, data []by
 
 // commit sends a command to the leader until the leader has applied the command, or until an election is
 // impossible.
-func (r *Replica) commit(ctx context.Context, c inventory.Command, data []byte) (api.Applied, error) {
+func (r *Replica) commit(ctx context.Context, c inventory.Command, request string, data []byte) (api.Applied, error) {
 	unknown := false // an attempt may have succeeded
 	for {
+		if unknown && len(data) > largeCommand {
+			if applied, ok := r.findApplied(ctx, request); ok {
+				return applied, nil
+			}
+		}
 		leader := r.peer.LeaderChanged()
 		applied, err := r.apply(ctx, c, data)
 		if h, ok := r.leaderOf(err); ok {
@@ -135,6 +145,18 @@ func (r *Replica) commit(ctx context.Context, c inventory.Command, data []byte) 
 			err = inventory.Errorf(inventory.KindUnknown, "", "", "it is unknown whether the change was made, check before you try again: %v", err)
 		}
 		return api.Applied{}, err
+	}
+}
+
+// findApplied waits for the newest state, and returns the result if the heads have applied the request.
+func (r *Replica) findApplied(ctx context.Context, request string) (api.Applied, bool) {
+	for {
+		current := r.CatchUp(ctx) == nil
+		inv := r.View()
+		result, ok := inv.Receipt(request)
+		if ok || current || r.peer.DiskError() != nil || r.members.NoLeaderPossible() || !Sleep(ctx, 100*time.Millisecond) {
+			return api.Applied{Index: inv.Index, Result: result}, ok
+		}
 	}
 }
 
