@@ -32,6 +32,7 @@ var mayImport = map[string][]string{
 	"swarm":            {"netguard"},
 	"boot/tftp":        {"netguard"},
 	"fsm":              {"inventory"},
+	"internal/seeded":  {},
 	"internal/backup":  {"inventory"},
 	"internal/e94f7f4": {"inventory"},
 	"legacy":           {"inventory"},

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/api"
+	_ "github.com/clustervision/luna/internal/seeded"
 )
 
 // change returns a change with both sides decoded from JSON, as in a response of the API.

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 )
 

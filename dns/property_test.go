@@ -12,6 +12,7 @@ import (
 	miekg "github.com/miekg/dns"
 	"pgregory.net/rapid"
 
+	_ "github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -20,6 +20,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/image"
+	_ "github.com/clustervision/luna/internal/seeded"
 )
 
 // artifactOf creates an artifact from any tar, without Pack.

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/clustervision/luna/internal/seeded"
 )
 
 func TestExpandHostlist(t *testing.T) {

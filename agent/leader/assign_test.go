@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/clustervision/luna/internal/seeded"
 )
 
 func TestAssign(t *testing.T) {
