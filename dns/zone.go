@@ -327,6 +327,12 @@ func cut(a netip.Addr, bits int) (owner, zone string) {
 		each = 4
 	}
 	owner, _ = miekg.ReverseAddr(a.String()) // the address is valid
+	if a.Is4In6() {                          // ReverseAddr has returned the name of an IPv4 address
+		owner = "ip6.arpa."
+		for _, b := range a.As16() {
+			owner = fmt.Sprintf("%x.%x.%s", b&15, b>>4, owner)
+		}
+	}
 	labels := strings.SplitAfter(owner, ".")
 	return owner, strings.Join(labels[a.BitLen()/each-max(1, bits/each):], "")
 }

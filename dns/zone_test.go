@@ -226,3 +226,11 @@ func TestNamesWithDomain(t *testing.T) {
 		t.Errorf("the zone differs (-want +got), notices %v:\n%s", notices, diff)
 	}
 }
+
+// TestReverseOfMappedAddress verifies the reverse name of an address in ::/80, which looks like an IPv4 address.
+func TestReverseOfMappedAddress(t *testing.T) {
+	owner, zone := cut(ip("::ffff:10.0.0.254"), 80)
+	if want := strings.Repeat("0.", 20) + "ip6.arpa."; zone != want || owner != "e.f.0.0.0.0.a.0.f.f.f.f."+want {
+		t.Errorf("got %s in %s", owner, zone)
+	}
+}
