@@ -30,10 +30,11 @@ type DHCP struct {
 // Network is a network. The JSON names in capital letters are the names of Luna 1.2.
 type Network struct {
 	Name    string `json:"name"`
-	Base    string `json:"NETWORK" doc:"base address"`
 	Length  int    `json:"PREFIX" doc:"prefix length"`
 	Version int    `json:"version" doc:"4 or 6"`
 	inventory.NetworkSettings
+	// The CLI of release e94f7f4 reads the keys "network" and "NETWORK" into one field, so "NETWORK" must come last.
+	Base       string `json:"NETWORK" doc:"base address"`
 	DHCPHolder string `json:"dhcp_holder" doc:"name of the head answering DHCP on the network; empty if no head does"`
 	Leases     int    `json:"leases" doc:"number of leased addresses"`
 	RangeStart string `json:"dhcp_range_start" doc:"first address of the first DHCP range; empty without a range"`

@@ -1787,9 +1787,9 @@ components:
           type: integer
       required:
         - name
-        - NETWORK
         - PREFIX
         - version
+        - NETWORK
         - dhcp_holder
         - leases
         - dhcp_range_start
