@@ -211,7 +211,7 @@ func (t *transport) explain(r *http.Request, err error) error {
 	var name x509.HostnameError
 	var alert tls.AlertError
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) && r.Method != http.MethodGet:
+	case errors.Is(err, context.DeadlineExceeded) && r.Method != http.MethodGet && !r.URL.Query().Has("dry_run"):
 		return inventory.Errorf(inventory.KindUnknown, "", "", "timeout: no answer within %v: the change may have been made or not, so check `luna log` before you try again. A large change needs a longer --timeout", t.timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("no answer within %v: does the agent have a problem? try `systemctl status luna` %s, or --timeout", t.timeout, where)

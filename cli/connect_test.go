@@ -292,6 +292,10 @@ func TestTimeoutOfChange(t *testing.T) {
 	if !strings.Contains(err.Error(), "may have been made or not") {
 		t.Error(err)
 	}
+	err = tr.explain(httptest.NewRequest("POST", "/v1/networks?dry_run=true", nil), context.DeadlineExceeded)
+	if strings.Contains(err.Error(), "may have been made") {
+		t.Errorf("a dry run: %v", err)
+	}
 }
 
 // triggerWriter calls a function when the written data contains a text.

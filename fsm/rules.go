@@ -53,7 +53,7 @@ func checkChangedKernopts(image, opts string) error {
 	case strings.Count(opts, `"`)%2 != 0:
 		return inventory.Errorf(inventory.KindInvalid, "osimage", image, `bad kernel option: '"': a quote is not closed, and the kernel would take all that follows for one option`)
 	case len(opts) > maxKernopts:
-		return inventory.Errorf(inventory.KindInvalid, "osimage", image, "bad kernel option: the options are too long: the kernel cuts off a command line of more than 2047 bytes")
+		return inventory.Errorf(inventory.KindInvalid, "osimage", image, "bad kernel option: the options are too long: at most 1700 bytes are possible, because Luna adds options, and the kernel cuts off a command line of more than 2047 bytes")
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func SplitKernopts(opts string) (good string, faults []string) {
 		good = strings.ReplaceAll(good, `"`, "")
 	}
 	if len(good) > maxKernopts {
-		faults = append(faults, "the options are too long: the kernel cuts off a command line of more than 2047 bytes")
+		faults = append(faults, "the options are too long: at most 1700 bytes are possible, because Luna adds options, and the kernel cuts off a command line of more than 2047 bytes")
 		good = good[:max(0, strings.LastIndexAny(good[:maxKernopts+1], " \t"))]
 	}
 	return good, faults
