@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -42,6 +43,9 @@ const minFree = 1 << 20
 //     candidate of the old term without comparing the logs;
 //   - the handling of failed writes: see disk.
 type store struct {
+	// sizes has the sizes of the last entries. bbolt writes these entries again if they share a page with a new entry.
+	sizes [6]atomic.Int64
+
 	head, path string
 	disk       *disk
 
@@ -157,7 +161,10 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 	summed, size := make([]*raft.Log, len(logs)), 0
 	for i, log := range logs {
 		summed[i] = addChecksum(log)
-		size += len(log.Data)
+		size += int(s.sizes[log.Index%uint64(len(s.sizes))].Swap(int64(len(log.Data))))
+	}
+	for i := range s.sizes {
+		size += int(s.sizes[i].Load())
 	}
 	return s.write(size, func() error {
 		// After a snapshot of a remote head, raft continues behind the snapshot. StoreLogs removes

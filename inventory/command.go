@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -82,8 +81,9 @@ type Asker struct {
 
 type wireEnvelope struct {
 	Envelope
-	Type string          `json:"type"`
-	Body json.RawMessage `json:"command"`
+	Type   string          `json:"type"`
+	Body   json.RawMessage `json:"command"`
+	Packed []byte          `json:"gzip,omitempty" since:"3"` // instead of a large Body
 }
 
 // verbs maps the names of the commands in the Raft log to their types. A released name never changes.
@@ -139,7 +139,11 @@ func (e Envelope) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(wireEnvelope{Envelope: e, Type: verb, Body: body})
+	w := wireEnvelope{Envelope: e, Type: verb, Body: body}
+	if err := w.pack(); err != nil {
+		return nil, fmt.Errorf("encode command %s: %w", verb, err)
+	}
+	return json.Marshal(w)
 }
 
 // Decode parses the output of Encode. The agent must stop after an error, such as an unknown command: a head that
@@ -157,8 +161,11 @@ func Decode(b []byte) (Envelope, error) {
 		return Envelope{}, fmt.Errorf("decode command: %q is unknown to this agent: upgrade luna on this head", w.Type)
 	}
 	c := reflect.New(t)
-	dec := json.NewDecoder(bytes.NewReader(w.Body))
-	if err := dec.Decode(c.Interface()); err != nil {
+	body, err := w.body()
+	if err == nil {
+		err = json.NewDecoder(body).Decode(c.Interface())
+	}
+	if err != nil {
 		return Envelope{}, fmt.Errorf("decode command %s: %w", w.Type, err)
 	}
 	e := w.Envelope

@@ -68,3 +68,17 @@ func TestObsoleteFormat(t *testing.T) {
 		}
 	}
 }
+
+// TestLargeCommand verifies that a large command is compressed only for heads that can read the compressed form.
+func TestLargeCommand(t *testing.T) {
+	c := Rename{Name: strings.Repeat("x", 2*packAbove)}
+	for format, packed := range map[int]bool{1: false, 3: true} {
+		b, err := Envelope{Version: format, Command: c}.Encode()
+		if err != nil || (len(b) < packAbove) != packed {
+			t.Errorf("format %d: %d bytes, %v", format, len(b), err)
+		}
+		if e, err := Decode(b); err != nil || e.Command != c {
+			t.Errorf("format %d: the decoded command differs (%v)", format, err)
+		}
+	}
+}

@@ -18,7 +18,7 @@ const bytesPerSecond = 100 << 10
 
 // largeCommand is the size above which a head looks for the result of a command before a second attempt. Further copies
 // in the log would add load to heads that are already busy.
-const largeCommand = 1 << 20
+const largeCommand = 64 << 10
 
 // Propose commits a command and returns when the local head has applied the command. A person can then read
 // the change on the same head. If the disk of the local head fails, Propose returns after the commit and marks
@@ -95,7 +95,9 @@ func (r *Replica) limitChange(ctx context.Context, by inventory.Asker, timeout t
 		defer timer.Stop()
 		for Sleep(ctx, contactTimeout) {
 			attempt, stop := context.WithTimeout(ctx, readTimeout)
-			if r.HasLeader(attempt) {
+			// A new leader answers only after it has applied the earlier entries.
+			applying := r.peer.CommitIndex() > r.peer.AppliedIndex() && r.peer.LastContact() < contactTimeout
+			if applying || r.HasLeader(attempt) {
 				timer.Reset(timeout)
 			}
 			stop()

@@ -10,7 +10,7 @@ import (
 
 // memoryGoal is the memory of the Go runtime above which the agent collects garbage earlier. By default, the heap grows to
 // twice the live data.
-const memoryGoal = 680 << 20
+const memoryGoal = 760 << 20
 
 // limitMemory keeps the soft memory limit of the runtime above the live data, until ctx ends. With a fixed limit, a larger
 // inventory would keep the garbage collector busy. GOMEMLIMIT and GOGC have priority.
