@@ -304,9 +304,7 @@ func groupOf(inv *inventory.Inventory, g *inventory.Group) Group {
 		}
 		r.Interfaces[i.Name] = w
 	}
-	for range inv.NodesOf(g.ID) {
-		r.Nodes++
-	}
+	r.Nodes = inv.CountNodes(g.ID)
 	return r
 }
 

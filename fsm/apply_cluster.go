@@ -109,8 +109,8 @@ func usersOf(inv *inventory.Inventory, o any) []string {
 		}
 		slices.Sort(users)
 	case *inventory.Switch:
-		for n := range inv.Nodes() {
-			put("node", n.Name, n.Switch == o.ID)
+		for _, n := range sortedByName(inv.NodesOn(o.ID)) {
+			put("node", n.Name, true)
 		}
 	}
 	return users

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -74,7 +75,6 @@ func (d *document) setInterfaces(g *inventory.Group, specs map[string]*inventory
 	if !d.replaces() {
 		g.Interfaces = slices.DeleteFunc(slices.Clone(had), func(i inventory.Interface) bool { _, named := specs[i.Name]; return named })
 	}
-	d.groups[g.ID] = true
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		p := specs[name]
 		if p == nil { // the document deletes the interface
@@ -102,6 +102,9 @@ func (d *document) setInterfaces(g *inventory.Group, specs map[string]*inventory
 	slices.SortFunc(g.Interfaces, func(a, b inventory.Interface) int { return strings.Compare(a.Name, b.Name) })
 	if err := g.CheckInterfaces(); err != nil {
 		return err
+	}
+	if d.tx.Format() < 3 || !sameNetworks(had, g.Interfaces) {
+		d.groups[g.ID] = true
 	}
 	for _, was := range had {
 		at := slices.IndexFunc(g.Interfaces, func(i inventory.Interface) bool { return i.ID == was.ID })
@@ -160,7 +163,7 @@ func (a *allocator) assign(node *inventory.Node, i inventory.Interface, n *inven
 
 // freeInterface releases the addresses of an interface on every node of the group, and records the addresses in former.
 func freeInterface(tx *inventory.Tx, g *inventory.Group, id inventory.ID, drop4, drop6 bool, former hostParts) {
-	for _, old := range nodesByName(tx, g.ID) {
+	for _, old := range sortedByName(tx.NodesOf(g.ID)) {
 		a, ok := old.Interfaces[id]
 		if !ok {
 			continue
@@ -182,6 +185,6 @@ func freeInterface(tx *inventory.Tx, g *inventory.Group, id inventory.ID, drop4,
 	}
 }
 
-func nodesByName(tx *inventory.Tx, group inventory.ID) []*inventory.Node {
-	return slices.SortedFunc(tx.NodesOf(group), func(a, b *inventory.Node) int { return strings.Compare(a.Name, b.Name) })
+func sortedByName(nodes iter.Seq[*inventory.Node]) []*inventory.Node {
+	return slices.SortedFunc(nodes, func(a, b *inventory.Node) int { return strings.Compare(a.Name, b.Name) })
 }

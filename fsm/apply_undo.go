@@ -79,33 +79,13 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		// log.
 		tx.SkipBoots(n.ID, e.ID<<32)
 	}
-	if tx.Format() >= 3 && onlyValidNodes(&tx.Inventory, e.Changes) {
+	if tx.Format() >= 3 && validAfterUndo(&tx.Inventory, restored, current) {
 		return nil
 	}
 	if err := Check(&tx.Inventory); err != nil {
 		return refuse("entry %d cannot be undone: then %v", c.Entry, err)
 	}
 	return nil
-}
-
-// onlyValidNodes reports whether an undo has changed only nodes, and these nodes are valid. The remaining state needs no
-// Check then: no object refers to a node, and restore has checked the names and the addresses.
-func onlyValidNodes(inv *inventory.Inventory, changes []inventory.Change) bool {
-	for _, c := range changes {
-		if c.Object != "node" {
-			return false
-		}
-		n, ok := inv.NodeByID(c.ID)
-		if !ok {
-			continue
-		}
-		_, hasGroup := inv.GroupByID(n.Group)
-		_, hasSwitch := inv.SwitchByID(n.Switch)
-		if !hasGroup || !hasSwitch && n.Switch != 0 || checkNode(inv, n) != nil || checkDevice(inv, n.BMCMAC) != nil {
-			return false
-		}
-	}
-	return true
 }
 
 // checkUnchanged returns an error if an object has changed since the log entry.

@@ -85,6 +85,7 @@ func renameNetwork(d *inventory.Document, from, to string) {
 }
 
 func TestUndoIsRefused(t *testing.T) {
+	applying := func(document string) inventory.Command { return inventory.Apply{Document: kit.Document(document)} }
 	for name, tc := range map[string]struct {
 		do    inventory.Command
 		since []inventory.Command
@@ -120,6 +121,31 @@ func TestUndoIsRefused(t *testing.T) {
 			[]inventory.Command{kit.ChangeGroup{Name: "compute", BMCSetup: ptr("second")}},
 			"would have a bmcsetup that does not exist",
 		},
+		"a group with a later node": {
+			applying(`{"groups": {"x": {"osimage": "compute"}}}`),
+			[]inventory.Command{applying(`{"nodes": {"x": {"group": "x"}}}`)},
+			"node 'x' would have a group that does not exist",
+		},
+		"an interface with a later node": {
+			applying(`{"groups": {"compute": {"interfaces": {"eth7": {"4": "away"}}}}}`),
+			[]inventory.Command{applying(`{"nodes": {"x": {"group": "compute"}}}`)},
+			"node 'x' would have an address on an interface that its group has not",
+		},
+		"a switch with a later node": {
+			applying(`{"switches": {"x": {"network": "cluster"}}}`),
+			[]inventory.Command{applying(`{"nodes": {"node001": {"switch": "x", "port": null}}}`)},
+			"node 'node001' would have a switch that does not exist",
+		},
+		"a prefix with a later address": {
+			kit.ChangeNetwork{Name: "away", Prefix: ptr(prefix("10.41.0.0/24"))},
+			[]inventory.Command{applying(`{"otherdevs": {"x": {"connected": {"away": "10.41.0.77"}}}}`)},
+			"10.41.0.77 of 'x' would be in no network",
+		},
+		"MAC address of a device taken": {
+			applying(`{"otherdevs": {"y": {"mac": null}}}`),
+			[]inventory.Command{applying(`{"nodes": {"node001": {"bmc_mac": "52:54:00:00:07:07"}}}`)},
+			"would have the same MAC address 52:54:00:00:07:07",
+		},
 		"nodes in the range": {
 			kit.SetRange{Network: "cluster"},
 			[]inventory.Command{
@@ -146,6 +172,7 @@ func TestUndoIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := fullSite(t)
+			s.must(t, applying(`{"otherdevs": {"y": {"mac": "52:54:00:00:07:07"}}}`))
 			if name == "the front end in a range" {
 				s.must(t, kit.ChangeCluster{FrontendAddress: ptr(addr("10.30.200.5"))})
 			}

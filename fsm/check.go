@@ -11,15 +11,19 @@ import (
 // network. References lead to existing objects, and names are unique. Single changes keep the state valid. Check
 // verifies the result of commands that restore or replace many objects.
 func Check(inv *inventory.Inventory) error {
-	if c, ok := inv.Cluster(); ok && c.Deleted && len(objects(inv)) > 0 {
-		return fmt.Errorf("there would be objects in a cluster that is deleted")
-	}
 	for _, check := range []func(*inventory.Inventory) error{
-		(*inventory.Inventory).Doubles, checkNetworks, checkReferences, checkNodes, checkOwners, checkDevices,
+		checkDeleted, (*inventory.Inventory).Doubles, checkNetworks, checkReferences, checkNodeReferences, checkNodes, checkOwners, checkDevices,
 	} {
 		if err := check(inv); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func checkDeleted(inv *inventory.Inventory) error {
+	if c, ok := inv.Cluster(); ok && c.Deleted && len(objects(inv)) > 0 {
+		return fmt.Errorf("there would be objects in a cluster that is deleted")
 	}
 	return nil
 }
@@ -97,10 +101,12 @@ func checkDevices(inv *inventory.Inventory) error {
 	return nil
 }
 
+func gone(object, name, what string) error {
+	return fmt.Errorf("%s '%s' would have a %s that does not exist", object, name, what)
+}
+
+// checkReferences checks the references of all objects except nodes.
 func checkReferences(inv *inventory.Inventory) error {
-	gone := func(object, name, what string) error {
-		return fmt.Errorf("%s '%s' would have a %s that does not exist", object, name, what)
-	}
 	network := func(id inventory.ID) bool {
 		_, ok := inv.NetworkByID(id)
 		return ok || id == 0
@@ -154,13 +160,24 @@ func checkReferences(inv *inventory.Inventory) error {
 			}
 		}
 	}
+	return nil
+}
+
+func checkNodeReferences(inv *inventory.Inventory) error {
 	for n := range inv.Nodes() {
-		if _, ok := inv.GroupByID(n.Group); !ok {
-			return gone("node", n.Name, "group")
+		if err := checkGroupAndSwitch(inv, n); err != nil {
+			return err
 		}
-		if _, ok := inv.SwitchByID(n.Switch); !ok && n.Switch != 0 {
-			return gone("node", n.Name, "switch")
-		}
+	}
+	return nil
+}
+
+func checkGroupAndSwitch(inv *inventory.Inventory, n *inventory.Node) error {
+	if _, ok := inv.GroupByID(n.Group); !ok {
+		return gone("node", n.Name, "group")
+	}
+	if _, ok := inv.SwitchByID(n.Switch); !ok && n.Switch != 0 {
+		return gone("node", n.Name, "switch")
 	}
 	return nil
 }

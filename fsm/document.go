@@ -19,7 +19,7 @@ type document struct {
 	mode   inventory.Mode
 	force  bool                    // see inventory.Apply
 	added  map[inventory.ID]bool   // the objects that the document adds
-	groups map[inventory.ID]bool   // the groups whose interfaces change
+	groups map[inventory.ID]bool   // the groups whose nodes may need new addresses
 	pruned []netip.Prefix          // the prefixes of deleted networks, until their addresses are free
 	former hostParts               // the former addresses of interfaces with a new network
 	family map[inventory.ID]string // the former prefixes of networks that change between IPv4 and IPv6

@@ -218,6 +218,17 @@ func (inv *Inventory) NodesOf(group ID) iter.Seq[*Node] {
 	return each[Node](inv, tNode, "group", idKey(group)...)
 }
 
+// CountNodes returns the number of nodes in a group.
+func (inv *Inventory) CountNodes(group ID) int {
+	byGroup := inv.tree(tNode, "group")
+	return rank(byGroup, idKey(group+1)) - rank(byGroup, idKey(group))
+}
+
+// NodesOn returns the nodes of a switch, with and without a port, unsorted.
+func (inv *Inventory) NodesOn(of ID) iter.Seq[*Node] {
+	return each[Node](inv, tNode, "switch", idKey(of)...)
+}
+
 // NodesAt returns the nodes with a port of the switch. With a port, NodesAt returns only the nodes with this port.
 func (inv *Inventory) NodesAt(of ID, port *string) iter.Seq[*Node] {
 	key := idKey(of)

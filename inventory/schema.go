@@ -78,11 +78,19 @@ func portKey(n *Node) []byte {
 	return append(idKey(n.Switch), nameKey(*n.Port)...)
 }
 
+// switchKey returns nil for a node without a switch.
+func switchKey(n *Node) []byte {
+	if n.Switch == 0 {
+		return nil
+	}
+	return idKey(n.Switch)
+}
+
 func leaseKey(network ID, mac MAC) []byte { return append(idKey(network), mac...) }
 
 func table[T any](name string, indexers map[string]indexer[T]) (all []*index) {
 	for _, n := range slices.Sorted(maps.Keys(indexers)) {
-		unique, key := !slices.Contains([]string{"group", "image", "port", "folded", "device"}, n), indexers[n].key
+		unique, key := !slices.Contains([]string{"group", "image", "port", "switch", "folded", "device"}, n), indexers[n].key
 		all = append(all, &index{table: name, name: n, unique: unique, key: func(o any) []byte { return key(o.(*T)) }})
 	}
 	return all
@@ -134,6 +142,7 @@ func schema() (byTable map[string][]*index, count int) {
 			"device": {func(o *Node) []byte { return deviceKey(o.BMCMAC) }},
 			"number": {func(o *Node) []byte { return numberKey(o.Name) }},
 			"port":   {portKey},
+			"switch": {switchKey},
 		}),
 		table(tStatus, map[string]indexer[Status]{"id": {func(o *Status) []byte { return idKey(o.Node) }}}),
 		table(tHead, map[string]indexer[Head]{

@@ -57,7 +57,7 @@ func countValues(b []byte) (n int) {
 
 // sizeAfter returns the size of the export after the changes of a Tx.
 func sizeAfter(tx *Tx, changes []mutation) size {
-	if tx.Format() != tx.base.Format() || slices.ContainsFunc(changes, renamesReference) {
+	if tx.Format() != tx.base.Format() {
 		return tx.measure()
 	}
 	s := tx.base.size
@@ -65,7 +65,42 @@ func sizeAfter(tx *Tx, changes []mutation) size {
 		s.add(tx.base, m.Before, -1)
 		s.add(&tx.Inventory, m.After, 1)
 	}
+	for o := range referrers(tx, changes) {
+		if object, id, _ := Identify(o); tx.base.WithID(object, id) == o { // otherwise changes has the object
+			s.add(tx.base, o, -1)
+			s.add(&tx.Inventory, o, 1)
+		}
+	}
 	return s
+}
+
+// referrers returns the objects whose export can contain a changed name.
+func referrers(tx *Tx, changes []mutation) map[any]bool {
+	all, renamed := map[any]bool{}, false
+	for _, m := range changes {
+		if !renamesReference(m) {
+			continue
+		}
+		renamed = true
+		switch o := m.After.(type) {
+		case *Group:
+			for n := range tx.NodesOf(o.ID) {
+				all[n] = true
+			}
+		case *Switch:
+			for n := range tx.NodesOn(o.ID) {
+				all[n] = true
+			}
+		}
+	}
+	if renamed {
+		for _, table := range []string{tGroup, tSwitch, tOtherDev} {
+			for o := range tx.scan(table, "id", nil) {
+				all[o] = true
+			}
+		}
+	}
+	return all
 }
 
 // measure returns the size of all objects.

@@ -10,7 +10,9 @@ import (
 
 // TestSizeFollowsExport verifies that the size changes exactly like the export.
 func TestSizeFollowsExport(t *testing.T) {
-	inv := stored(Empty(), &Cluster{}, &Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "eth0"}}}, &Switch{ID: 2, Name: "s"}, &Node{ID: 3, Name: "a", Group: 1})
+	inv := stored(Empty(), &Cluster{}, &Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "eth0"}}}, &Switch{ID: 2, Name: "s"}, &Node{ID: 3, Name: "a", Group: 1},
+		&OSImage{ID: 5, Name: "i"}, &Network{ID: 6, Name: "n"}, &Switch{ID: 7, Name: "t", Network: 6},
+		&OtherDev{ID: 8, Name: "d", Connected: map[ID]netip.Addr{6: netip.MustParseAddr("10.0.0.2")}})
 	frame := func() [2]int { // the names of the sections
 		b, err := json.Marshal(DocumentOf(inv))
 		if err != nil {
@@ -25,6 +27,9 @@ func TestSizeFollowsExport(t *testing.T) {
 		&Switch{ID: 2, Name: "switch"},
 		&Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "enp1s0"}}},
 		&Node{ID: 4, Name: "b", Group: 1},
+		&Group{ID: 1, Name: "group", OSImage: 5, Interfaces: []Interface{{ID: 1, Name: "enp1s0", Network4: 6}}},
+		&OSImage{ID: 5, Name: "osimage"},
+		&Network{ID: 6, Name: "network"},
 	} {
 		if inv = stored(inv, o); frame() != want {
 			t.Errorf("after %+v: the export is larger by %v, want %v", o, frame(), want)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
@@ -54,14 +53,16 @@ type holdings struct {
 	candidates map[inventory.ID][]string // of the last update, by group
 }
 
-// update computes the holders of the changed nodes, or of all nodes if the candidates have changed. The result has those of
+// update computes the holders of the changed nodes, and of the nodes in groups with new candidates. The result has those of
 // these nodes that the head holds.
 func (h *holdings) update(inv *inventory.Inventory, candidates map[inventory.ID][]string, head string) (held []inventory.ID) {
 	changed, known := inv.NodesChangedSince(h.inv)
-	if !known || !maps.EqualFunc(candidates, h.candidates, slices.Equal) {
-		h.nodes, changed = map[inventory.ID]bool{}, nil
-		for group := range candidates {
-			for n := range inv.NodesOf(group) {
+	if !known {
+		h.nodes, h.candidates = map[inventory.ID]bool{}, nil
+	}
+	for g := range inv.Groups() {
+		if !slices.Equal(candidates[g.ID], h.candidates[g.ID]) {
+			for n := range inv.NodesOf(g.ID) {
 				changed = append(changed, n.ID)
 			}
 		}

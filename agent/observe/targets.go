@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/clustervision/luna/inventory"
@@ -43,12 +44,12 @@ func (p *pinger) refresh(now time.Time) {
 		p.targets, p.byNode = map[netip.Addr]*target{}, map[inventory.ID]*target{}
 	}
 	nodes, known := inv.NodesChangedSince(p.inv)
-	if !known || !maps.Equal(pinged, p.pinged) {
-		for id := range p.byNode {
-			nodes = append(nodes, id)
-		}
-		for group := range pinged {
-			for n := range inv.NodesOf(group) {
+	if !known {
+		nodes, p.pinged = slices.Collect(maps.Keys(p.byNode)), nil
+	}
+	for g := range inv.Groups() {
+		if pinged[g.ID] != p.pinged[g.ID] {
+			for n := range inv.NodesOf(g.ID) {
 				nodes = append(nodes, n.ID)
 			}
 		}
