@@ -16,7 +16,7 @@ import (
 
 // The goals for a cluster with ten times as many nodes.
 const (
-	constant  = 2    // highest ratio for an operation on one node
+	constant  = 2    // highest ratio for an operation on one object
 	linear    = 12   // highest ratio for an operation on all nodes
 	maxMemory = 1000 // of a head, in MB
 )
@@ -32,7 +32,7 @@ type result struct {
 func main() {
 	luna := flag.String("luna", "bin/luna", "path of the program luna")
 	nodes := flag.Int("nodes", 100_000, "nodes of the large cluster; the small cluster has a tenth")
-	rounds := flag.Int("rounds", 13, "repetitions of each operation on one node")
+	rounds := flag.Int("rounds", 7, "repetitions of each operation on one object")
 	flag.Parse()
 	if err := run(*luna, *nodes, *rounds); err != nil {
 		fmt.Fprintln(os.Stderr, "scalebench:", err)

@@ -25,7 +25,7 @@ const (
 	longPause   = 6 * time.Second         // the pinger follows a change within five seconds
 )
 
-// single lists the operations on one node. NN stands for a number that is different in each round.
+// single lists the operations on one object. NN stands for a number that is different in each round.
 var single = []struct{ name, command string }{
 	{"change localboot", "node set r10000NN localboot=yes"},
 	{"change a comment", "node set r10000NN comment=x"},
@@ -37,6 +37,15 @@ var single = []struct{ name, command string }{
 	{"rename a node", "node rename r10000NN otherNN"},
 	{"delete a node", "node delete otherNN"},
 	{"add a node with an automatic name", "node add -g compute"},
+	{"change the large group", "group set compute comment=NN BOOTIF.mtu=15NN"},
+	{"undo for the group", "undo"},
+	{"change a network", "network set cluster comment=NN"},
+	{"add a group", "group add gNN -o compute -N cluster"},
+	{"add a switch", "switch add sNN -N heads -i 10.30.1.NN"},
+	{"rename a switch", "switch rename sNN tNN"},
+	{"delete a switch", "switch delete tNN"},
+	{"add an otherdev", "otherdev add dNN -N heads -i 10.30.2.NN"},
+	{"undo for the otherdev", "undo"},
 	{"status report", "report NN"},
 	{"no operation", ""},
 }
@@ -92,7 +101,7 @@ func (c *cluster) whole(ctx context.Context, name, command string, goal float64,
 	return err
 }
 
-// singles records the median of each operation on one node. The mean of all these operations also contains rare work, such as
+// singles records the median of each operation on one object. The mean of all these operations also contains rare work, such as
 // garbage collections.
 func (c *cluster) singles(ctx context.Context, rounds int) error {
 	all, mean := make([][]result, len(single)), result{}
@@ -115,7 +124,7 @@ func (c *cluster) singles(ctx context.Context, rounds int) error {
 		slices.SortFunc(all[i], func(a, b result) int { return cmp.Compare(a.heads, b.heads) })
 		c.record(o.name, constant, all[i][rounds/2])
 	}
-	c.record("mean of all runs on one node", constant, mean)
+	c.record("mean of all runs on one object", constant, mean)
 	return nil
 }
 
