@@ -43,6 +43,9 @@ can make a backup. luna cluster restore restores the backup.`,
 			if err != nil {
 				return err
 			}
+			if len(secret) > maxPassphrase {
+				return badFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphrase, maxPassphrase)
+			}
 			backup, err := s.within(restoreTime).Backup(ctx)
 			if err == nil && secret != "" {
 				backup, err = encrypt(backup, secret)
@@ -187,7 +190,7 @@ func readBackup(s *session, file, passphraseFile string) ([]byte, error) {
 	case secret == "":
 		return nil, refusef("cluster", "general", "the backup is encrypted: name the file of its passphrase with --passphrase-file")
 	}
-	identity, err := age.NewScryptIdentity(secret)
+	identity, err := age.NewScryptIdentity(secret[:min(len(secret), maxPassphrase)]) // earlier releases ignored the rest
 	if err != nil {
 		return nil, err
 	}
@@ -226,7 +229,10 @@ func encrypt(backup []byte, secret string) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// readPassphrase returns the first line of a file, or "" without a file name.
+// maxPassphrase limits a passphrase, in bytes.
+const maxPassphrase = 4096
+
+// readPassphrase returns the first line of a file, or "" without a file name. A result above maxPassphrase is incomplete.
 func readPassphrase(s *session, file string) (string, error) {
 	in := s.cmd.InOrStdin()
 	switch file {
@@ -241,7 +247,7 @@ func readPassphrase(s *session, file string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	line, err := bufio.NewReader(io.LimitReader(in, 4096)).ReadString('\n')
+	line, err := bufio.NewReader(io.LimitReader(in, maxPassphrase+1)).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) { // io.EOF: the line has no newline
 		return "", fmt.Errorf("read the passphrase: %w", err)
 	}

@@ -137,7 +137,7 @@ func parseYAMLDocument(name string, b []byte, size int) (*docFile, error) {
 	parts, whole := splitYAML(b, size), yamlPart{text: b}
 	for _, p := range parts {
 		if p.values > maxAtOnce {
-			return nil, badFile("%s has more than %d values in one object, or outside of the form of luna export", name, maxAtOnce)
+			return nil, badFile("%s has more than %d values or more than %d levels. Only YAML in the style of luna export, and JSON, can have more values", name, maxAtOnce, maxDepth)
 		}
 		whole.values += p.values
 	}

@@ -1,8 +1,11 @@
 package web
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
+	"io"
+	"os"
 	"strings"
 )
 
@@ -33,7 +36,7 @@ func (p *Page) TLS(cluster *tls.Config) *tls.Config {
 // siteCertificate reads the certificate of the site. Each connection of a browser reads the files again, so a renewed certificate
 // needs no restart.
 func (p *Page) siteCertificate() (*tls.Certificate, error) {
-	cert, err := tls.LoadX509KeyPair(p.Cert, p.Key)
+	cert, err := loadKeyPair(p.Cert, p.Key)
 	if err == nil && p.Now().After(cert.Leaf.NotAfter) {
 		err = fmt.Errorf("%s has expired", p.Cert)
 	}
@@ -42,6 +45,32 @@ func (p *Page) siteCertificate() (*tls.Certificate, error) {
 	}
 	p.Warn(err)
 	return &cert, err
+}
+
+// maxPEM limits the file of a certificate or a key, in bytes.
+const maxPEM = 1 << 20
+
+// loadKeyPair is like [tls.LoadX509KeyPair], but refuses large files.
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, errCert := readPEM(certFile)
+	key, errKey := readPEM(keyFile)
+	if err := cmp.Or(errCert, errKey); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+func readPEM(file string) ([]byte, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxPEM+1))
+	if len(b) > maxPEM {
+		return nil, fmt.Errorf("%s is longer than %d MB: name a file in PEM format", file, maxPEM>>20)
+	}
+	return b, err
 }
 
 // siteName returns the name of the head in the certificate of the site, or "" without such a certificate. In the name of a

@@ -122,6 +122,10 @@ func TestCertificateForBrowsers(t *testing.T) {
 	if warning == nil || !strings.Contains(warning.Error(), "has expired") {
 		t.Errorf("the warning about an expired certificate is %v", warning)
 	}
+	o.Key = "/dev/zero"
+	if New(o); warning == nil || !strings.Contains(warning.Error(), "/dev/zero is longer than 1 MB") {
+		t.Errorf("the warning about an endless file is %v", warning)
+	}
 }
 
 // serverOf returns the common name of the server's certificate for a client that connects to a name.
