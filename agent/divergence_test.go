@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -10,19 +11,15 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
 )
 
 // TestDivergence alters the state of one head. Every head must name only this head, and the remedy must work.
 func TestDivergence(t *testing.T) {
 	t.Parallel()
 	for name, alter := range map[string]func(*testing.T, *agenttest.Head){
-		"snapshot": func(t *testing.T, h *agenttest.Head) {
-			var snapshot strings.Builder
-			_, err := h.View().WriteTo(&snapshot)
-			noError(t, err)
-			altered := strings.Replace(snapshot.String(), `"nodedigits":3`, `"nodedigits":4`, 1)
-			noError(t, h.StateMachine().Restore(io.NopCloser(strings.NewReader(altered))))
-		},
+		"snapshot": alterSnapshot,
 		"memory": func(_ *testing.T, h *agenttest.Head) {
 			e, _ := h.View().Entry(1)
 			e.By = "nobody"
@@ -33,7 +30,9 @@ func TestDivergence(t *testing.T) {
 			heads := agenttest.Mesh(t, 3)
 			wrong := heads[0]
 			alter(t, wrong)
-			heads[1].Do(t, network(1))
+			// The setting forbids a removal of h1, but must not forbid the repair.
+			h1, _ := wrong.View().Head("h1")
+			heads[1].Do(t, network(1), inventory.Apply{Document: kit.Document(fmt.Sprintf(`{"networks": {"net1": {"nameservers": [%q]}}}`, h1.Address))})
 			agenttest.Eventually(t, time.Minute, "every head names h1", func() bool {
 				return !slices.ContainsFunc(heads, func(h *agenttest.Head) bool {
 					list := divergenceWarnings(t, h)
@@ -48,6 +47,11 @@ func TestDivergence(t *testing.T) {
 			if text, _ := io.ReadAll(r.Body); !strings.Contains(string(text), "\nluna_state_diverged 1\n") {
 				t.Error("the metrics of h1 do not show the difference")
 			}
+			if _, err := wrong.Client.Backup(t.Context()); err == nil || !strings.Contains(err.Error(), "no backup before its repair") {
+				t.Errorf("backup on h1: %v", err)
+			}
+			_, err = heads[1].Client.Backup(t.Context())
+			noError(t, err)
 
 			noError(t, wrong.Client.Leave(t.Context(), "h1", api.LeaveRequest{}, func(api.JobEvent) {}))
 			voters(t, heads[1:], "h2", "h3")
@@ -57,6 +61,36 @@ func TestDivergence(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestNoJoinAtDivergedLeader verifies that a third head cannot turn one of two different states into the majority, and
+// can join directly after the repair.
+func TestNoJoinAtDivergedLeader(t *testing.T) {
+	t.Parallel()
+	heads, h3 := agenttest.Mesh(t, 2), agenttest.Start(t, "h3")
+	voters(t, heads, "h1", "h2")
+	alterSnapshot(t, heads[0])
+	agenttest.Eventually(t, time.Minute, "both heads are named", func() bool { return len(divergenceWarnings(t, heads[1])) == 2 })
+	token, err := heads[1].Client.Invite(t.Context(), api.InviteRequest{})
+	noError(t, err)
+	join := api.JoinRequest{Address: heads[1].API(), Token: token.Token}
+	if err := h3.Client.Join(t.Context(), join); err == nil || !strings.Contains(err.Error(), "which has diverged") {
+		t.Fatalf("join: %v", err)
+	}
+	noError(t, heads[0].Client.Leave(t.Context(), "h1", api.LeaveRequest{}, func(api.JobEvent) {}))
+	noError(t, h3.Client.Join(t.Context(), join))
+	if c, _ := h3.View().Cluster(); c.NodeDigits != 3 {
+		t.Error("h3 has the altered state")
+	}
+}
+
+// alterSnapshot replaces the state of a head by a state with a different setting.
+func alterSnapshot(t *testing.T, h *agenttest.Head) {
+	var snapshot strings.Builder
+	_, err := h.View().WriteTo(&snapshot)
+	noError(t, err)
+	altered := strings.Replace(snapshot.String(), `"nodedigits":3`, `"nodedigits":4`, 1)
+	noError(t, h.StateMachine().Restore(io.NopCloser(strings.NewReader(altered))))
 }
 
 // divergenceWarnings returns the warnings about different states in the status of the cluster.

@@ -102,6 +102,11 @@ func (a *Authority) Admit(ctx context.Context, r api.AdmitRequest) (api.AdmitRep
 	if err := a.checkInvite(ctx, r, pki.HashSecret(secret)); err != nil {
 		return api.AdmitReply{}, err
 	}
+	if leader, ok := m.View().Head(m.Leader()); ok {
+		if s, _ := m.StatusOf(ctx, leader); s.Diverged { // without an answer of the leader, the admission fails later
+			return refuse("a new head copies the inventory of the leader '%s', which has diverged: repair the heads first, as `luna cluster status` describes", leader.Name)
+		}
+	}
 	if err := checkPorts(ctx, m.Name, r); err != nil {
 		return api.AdmitReply{}, err
 	}

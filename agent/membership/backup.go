@@ -31,7 +31,8 @@ const (
 	recoverTimeout = 4 * time.Second
 )
 
-// Backup returns the newest state of the cluster without the images. Backup fails without a leader.
+// Backup returns the newest state of the cluster without the images. Backup fails without a leader, and on a
+// diverged head.
 func (l *Lifecycle) Backup(ctx context.Context) ([]byte, error) {
 	m := l.host.Mesh()
 	if m == nil {
@@ -39,6 +40,9 @@ func (l *Lifecycle) Backup(ctx context.Context) ([]byte, error) {
 	}
 	if err := m.Fresh(ctx); err != nil {
 		return nil, inventory.Errorf(inventory.KindUnavailable, "cluster", "general", "a complete backup is not possible now: %v", err)
+	}
+	if err := m.Diverged(); err != nil { // a regular job would replace the good backups
+		return nil, inventory.Errorf(inventory.KindRefused, "head", m.Name, "head '%s' makes no backup before its repair: %v", m.Name, err)
 	}
 	inv := m.View()
 	c, ok := inv.Cluster()

@@ -249,7 +249,11 @@ func (h *Manager) checkRemoval(ctx context.Context, head *inventory.Head, force 
 		_, answered := answers[other]
 		return answered && m.IsAlive(other)
 	}
-	costs := strings.Join(slices.Concat(votesWithout(m.Votes(), head.Name, true, answers), imagesOnlyOn(m.View(), head, available), settingsWith(m.View(), head, true)), "; ")
+	losses := slices.Concat(votesWithout(m.Votes(), head.Name, true, answers), imagesOnlyOn(m.View(), head, available))
+	if !answers[head.Name].Diverged { // a diverged head leaves only to join again with the same address
+		losses = append(losses, settingsWith(m.View(), head, true)...)
+	}
+	costs := strings.Join(losses, "; ")
 	switch {
 	case !m.IsAlive(head.Name): // a head that is only cut off goes on booting nodes
 		text := fmt.Sprintf("head '%s' does not answer, and may still boot nodes: make sure that it is off and stays off, then remove it with --force", head.Name)

@@ -3,7 +3,7 @@ package mesh
 import (
 	"context"
 	"fmt"
-	"slices"
+	"maps"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,9 +21,15 @@ const verifyRate = 128 << 10
 type divergence struct {
 	mesh *Mesh
 
-	damaged  atomic.Bool           // the records do not match the checksum
-	diverged atomic.Bool           // result of the last comparison
-	differs  map[inventory.ID]bool // by remote head; a difference stays known while the head is silent
+	damaged atomic.Bool // the records do not match the checksum
+	// equal has the result of the last comparison, by remote head. A difference stays known while the head is silent.
+	equal atomic.Pointer[map[inventory.ID]bool]
+}
+
+func newDivergence(m *Mesh) *divergence {
+	d := &divergence{mesh: m}
+	d.equal.Store(&map[inventory.ID]bool{})
+	return d
 }
 
 // checksumAt returns the checksum of the local state at an applied index, or "" if the checksum is not known.
@@ -40,28 +46,35 @@ func (d *divergence) compare(ctx context.Context, answers map[string]api.HeadSta
 	m := d.mesh
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
-	equal, others := 1, []string{}
+	equal := maps.Clone(*d.equal.Load())
+	maps.DeleteFunc(equal, func(_ inventory.ID, same bool) bool { return same })
 	for h := range m.View().Heads() {
 		if s := answers[h.Name]; h.Name != m.Name && s.Checksum != "" && m.Peer.WaitApplied(ctx, s.AppliedIndex) == nil {
-			switch d.checksumAt(s.AppliedIndex) {
-			case "":
-			case s.Checksum:
-				equal++
-				delete(d.differs, h.ID)
-			default:
-				d.differs[h.ID] = true
+			if own := d.checksumAt(s.AppliedIndex); own != "" {
+				equal[h.ID] = own == s.Checksum
 			}
 		}
-		if d.differs[h.ID] {
+	}
+	d.equal.Store(&equal)
+	if err := m.Diverged(); m.Warnings.Set("state", err) && err != nil {
+		m.Log.Error("the state of this head has diverged", "err", err)
+	}
+}
+
+// Diverged returns an error with the remedy if the state of the local head may be wrong. A removed head does not count any
+// more, so a repair has an effect before the next comparison.
+func (m *Mesh) Diverged() error {
+	compared := *m.divergence.equal.Load()
+	heads, equal, others := 0, 1, []string{}
+	for h := range m.View().Heads() {
+		heads++
+		if same, ok := compared[h.ID]; same {
+			equal++
+		} else if ok {
 			others = append(others, h.Name)
 		}
 	}
-	heads := len(slices.Collect(m.View().Heads()))
-	err := judge(m.Name, heads, equal, others, d.damaged.Load())
-	d.diverged.Store(err != nil)
-	if m.Warnings.Set("state", err) && err != nil {
-		m.Log.Error("the state of this head has diverged", "err", err)
-	}
+	return judge(m.Name, heads, equal, others, m.divergence.damaged.Load())
 }
 
 // judge returns the warning for a head, or nil. equal is the number of heads with the same state, including the head.

@@ -32,7 +32,7 @@ func (m *Mesh) Status() api.HeadStatus {
 		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Warnings: m.Warnings.List(), Progress: map[string]api.Progress{},
 		Disks: disk.Usage(m.Config.DataDir, filepath.Join(m.Config.DataDir, "artifacts")),
 	}
-	s.Checksum, s.Diverged = m.divergence.checksumAt(s.AppliedIndex), m.divergence.diverged.Load()
+	s.Checksum, s.Diverged = m.divergence.checksumAt(s.AppliedIndex), m.Diverged() != nil
 	for _, add := range m.status {
 		add(&s)
 	}

@@ -60,7 +60,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 		return nil, err
 	}
 	m := &Mesh{Name: cfg.Name, Config: cfg, Log: cfg.Logger}
-	m.divergence = &divergence{mesh: m, differs: map[inventory.ID]bool{}}
+	m.divergence = newDivergence(m)
 	m.Keys = &Keys{File: identity.Open(cfg.DataDir, id), mesh: m}
 	m.Keys.trust.Store(trust)
 	m.clients = &clients{trust: m.Keys.Trust}
