@@ -113,11 +113,7 @@ func documentRoutes(s *server) {
 			return nil, err
 		}
 		var d inventory.Document
-		err = readDocument(e94f7f4.Document(in.RawBody), &d)
-		if err == nil {
-			err = d.ValidateIn(s.b.View()) // an invalid document needs no entry in the Raft log
-		}
-		if err != nil {
+		if err := readDocument(e94f7f4.Document(in.RawBody), &d); err != nil {
 			return nil, err
 		}
 		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})

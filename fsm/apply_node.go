@@ -27,8 +27,7 @@ func (d *document) nodes() error {
 		return err
 	}
 	macs := map[inventory.MAC]string{}
-	for _, name := range d.names("node") {
-		p := d.doc.Nodes[name]
+	for name, p := range d.sorted.all {
 		n, err := d.node(name, p)
 		if err != nil {
 			return err

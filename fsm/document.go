@@ -23,26 +23,45 @@ type document struct {
 	pruned []netip.Prefix          // the prefixes of deleted networks, until their addresses are free
 	former hostParts               // the former addresses of interfaces with a new network
 	family map[inventory.ID]string // the former prefixes of networks that change between IPv4 and IPv6
-
-	sortedNodes []string // see names
+	sorted sortedNodes
 }
 
-// names returns the sorted names of the objects of a type. The nodes are sorted only once. The caller must not change the result.
+// sortedNodes has the nodes of a document in the order of their names. Several steps read all nodes, and lookups in a large
+// map would miss the cache of the CPU in each step.
+type sortedNodes struct {
+	names   []string
+	patches []inventory.Patch[inventory.NodeSpec]
+}
+
+func sortNodes(nodes inventory.Objects[inventory.NodeSpec]) sortedNodes {
+	s := sortedNodes{nodes.Names(), make([]inventory.Patch[inventory.NodeSpec], len(nodes))}
+	for i, name := range s.names {
+		s.patches[i] = nodes[name]
+	}
+	return s
+}
+
+func (s sortedNodes) all(yield func(string, inventory.Patch[inventory.NodeSpec]) bool) {
+	for i, name := range s.names {
+		if !yield(name, s.patches[i]) {
+			return
+		}
+	}
+}
+
+// names returns the sorted names of the objects of a type. The caller must not change the result.
 func (d *document) names(object string) []string {
-	if object != "node" {
-		return d.doc.Names(object)
+	if object == "node" {
+		return d.sorted.names
 	}
-	if d.sortedNodes == nil {
-		d.sortedNodes = d.doc.Names(object)
-	}
-	return d.sortedNodes
+	return d.doc.Names(object)
 }
 
 // applyDocument applies a document. The result is a list with the automatic name of a new node, or nil.
 func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
 	d := &document{
 		tx: tx, doc: c.Document, mode: c.Mode, force: c.Force, added: map[inventory.ID]bool{}, groups: map[inventory.ID]bool{},
-		former: hostParts{}, family: map[inventory.ID]string{},
+		former: hostParts{}, family: map[inventory.ID]string{}, sorted: sortNodes(c.Document.Nodes),
 	}
 	if err := d.checkExistence(); err != nil {
 		return nil, err
@@ -99,7 +118,8 @@ func (d *document) nameNode() (any, error) {
 	name := fmt.Sprintf("%s%0*d", c.NodePrefix, c.NodeDigits, d.tx.TopNumber(c.NodePrefix)+1)
 	d.doc.Nodes = maps.Clone(d.doc.Nodes)
 	delete(d.doc.Nodes, "")
-	d.doc.Nodes[name], d.sortedNodes = p, nil
+	d.doc.Nodes[name] = p
+	d.sorted = sortNodes(d.doc.Nodes)
 	return []string{name}, checkAutomaticName(name)
 }
 
@@ -209,15 +229,14 @@ func (d *document) checkFrontend() error {
 
 // checkDevices returns an error if a BMC or an otherdev of the document has the MAC address of another device.
 func (d *document) checkDevices() error {
-	for _, object := range []string{"node", "otherdev"} {
-		for _, name := range d.names(object) {
-			mac := d.doc.OtherDevs[name].Value.MAC
-			if object == "node" {
-				mac = d.doc.Nodes[name].Value.BMCMAC
-			}
-			if err := checkDevice(&d.tx.Inventory, mac); err != nil {
-				return inventory.Errorf(inventory.KindRefused, object, name, "%v", err)
-			}
+	for name, p := range d.sorted.all {
+		if err := checkDevice(&d.tx.Inventory, p.Value.BMCMAC); err != nil {
+			return inventory.Errorf(inventory.KindRefused, "node", name, "%v", err)
+		}
+	}
+	for _, name := range d.names("otherdev") {
+		if err := checkDevice(&d.tx.Inventory, d.doc.OtherDevs[name].Value.MAC); err != nil {
+			return inventory.Errorf(inventory.KindRefused, "otherdev", name, "%v", err)
 		}
 	}
 	return nil

@@ -21,12 +21,11 @@ func (d *documentAddresses) free() error {
 	if err := d.freeOtherDevs(); err != nil {
 		return err
 	}
-	for _, name := range d.names("node") {
+	for name, p := range d.sorted.all {
 		old, ok := d.tx.Node(name)
 		if !ok {
 			continue
 		}
-		p := d.doc.Nodes[name]
 		n := *old
 		d.freeNode(&n, p)
 		if p.Has("mac") && (p.Value.MAC == nil || *p.Value.MAC != n.MAC) {
@@ -149,10 +148,10 @@ func (d *documentAddresses) freeNode(n *inventory.Node, p inventory.Patch[invent
 
 // freeMoved repeats freeNode after nodes have changed their groups, because a kept address can be on a new interface.
 func (d *documentAddresses) freeMoved() error {
-	for _, name := range d.names("node") {
+	for name, p := range d.sorted.all {
 		old, _ := d.tx.Node(name)
 		n := *old
-		d.freeNode(&n, d.doc.Nodes[name])
+		d.freeNode(&n, p)
 		d.putNode(&n)
 	}
 	return nil
@@ -171,8 +170,8 @@ func (d *documentAddresses) claimAll() error {
 	if err := d.claimOtherDevs(); err != nil {
 		return err
 	}
-	for _, name := range d.names("node") {
-		if err := d.claimNode(name, d.doc.Nodes[name].Value.Interfaces); err != nil {
+	for name, p := range d.sorted.all {
+		if err := d.claimNode(name, p.Value.Interfaces); err != nil {
 			return err
 		}
 	}

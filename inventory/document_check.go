@@ -39,12 +39,17 @@ func (o Objects[T]) check(object string, inv *Inventory) error {
 	if err := checkCount("document", "", plurals[object], len(o), most); err != nil {
 		return err
 	}
-	for _, name := range o.Names() {
-		if err := checkPatch(object, name, o[name], inv); err != nil {
-			return err
+	var first error // of the lowest name
+	var firstName string
+	for name, p := range o {
+		if first != nil && Natural(name, firstName) > 0 {
+			continue
+		}
+		if err := checkPatch(object, name, p, inv); err != nil {
+			first, firstName = err, name
 		}
 	}
-	return nil
+	return first
 }
 
 // checkPatch checks the name and the fields of an object.

@@ -96,6 +96,20 @@ func table[T any](name string, indexers map[string]indexer[T]) (all []*index) {
 	return all
 }
 
+func nodeIndexes() []*index {
+	return table(tNode, map[string]indexer[Node]{
+		"id":     {func(o *Node) []byte { return idKey(o.ID) }},
+		"name":   {func(o *Node) []byte { return nameKey(o.Name) }},
+		"folded": {func(o *Node) []byte { return foldedKey(o.Name) }},
+		"group":  {func(o *Node) []byte { return idKey(o.Group) }},
+		"mac":    {macKey},
+		"device": {func(o *Node) []byte { return deviceKey(o.BMCMAC) }},
+		"number": {func(o *Node) []byte { return numberKey(o.Name) }},
+		"port":   {portKey},
+		"switch": {switchKey},
+	})
+}
+
 func schema() (byTable map[string][]*index, count int) {
 	all := slices.Concat(
 		table(tDerived, map[string]indexer[ID]{"journal": {}, "trait": {}}),
@@ -133,17 +147,7 @@ func schema() (byTable map[string][]*index, count int) {
 			"folded": {func(o *OtherDev) []byte { return foldedKey(o.Name) }},
 			"device": {func(o *OtherDev) []byte { return deviceKey(o.MAC) }},
 		}),
-		table(tNode, map[string]indexer[Node]{
-			"id":     {func(o *Node) []byte { return idKey(o.ID) }},
-			"name":   {func(o *Node) []byte { return nameKey(o.Name) }},
-			"folded": {func(o *Node) []byte { return foldedKey(o.Name) }},
-			"group":  {func(o *Node) []byte { return idKey(o.Group) }},
-			"mac":    {macKey},
-			"device": {func(o *Node) []byte { return deviceKey(o.BMCMAC) }},
-			"number": {func(o *Node) []byte { return numberKey(o.Name) }},
-			"port":   {portKey},
-			"switch": {switchKey},
-		}),
+		nodeIndexes(),
 		table(tStatus, map[string]indexer[Status]{"id": {func(o *Status) []byte { return idKey(o.Node) }}}),
 		table(tHead, map[string]indexer[Head]{
 			"id":   {func(o *Head) []byte { return idKey(o.ID) }},
