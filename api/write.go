@@ -24,14 +24,22 @@ type Written struct {
 
 // Describe sets Summary, Undoable and Warnings from the changes of a command. now is the state after the changes.
 func (w *Written) Describe(c inventory.Command, changes []inventory.Change, now *inventory.Inventory) {
-	w.Summary, w.Undoable, w.Warnings = inventory.Summary(changes, now), inventory.Undoable(changes), inventory.Losses(c, changes, now)
+	w.describe(inventory.IntentOf(c), changes, now)
+}
+
+func (w *Written) describe(intent inventory.Intent, changes []inventory.Change, now *inventory.Inventory) {
+	w.Summary, w.Undoable, w.Warnings = inventory.Summary(changes, now), inventory.Undoable(changes), intent.Losses(changes, now)
 }
 
 // WrittenOf returns the answer to an applied command.
 func WrittenOf(inv *inventory.Inventory, c inventory.Command, r inventory.Result) Written {
+	return writtenOf(inv, inventory.IntentOf(c), r)
+}
+
+func writtenOf(inv *inventory.Inventory, intent inventory.Intent, r inventory.Result) Written {
 	w := Written{Entry: r.Entry}
 	if e, ok := inv.Entry(r.Entry); ok && r.Entry != 0 {
-		w.Describe(c, e.Changes, inv)
+		w.describe(intent, e.Changes, inv)
 	}
 	return w
 }
@@ -116,10 +124,21 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 		return r, out, nil
 	}
 	if err = inventory.CheckGrowth(c, now, then); err == nil && dry {
-		out.Changes = changesOf(ctx, now, then, changes, false)
 		out.Describe(c, changes, then)
+		out.Changes = changesOf(ctx, now, then, changes, false)
 	}
 	return r, out, err
+}
+
+// commit applies a command within the capacity of the cluster. Propose is the last use of the command, so the memory of a large
+// document is free while the state machine applies its own copy.
+func commit(ctx context.Context, b StateBackend, c inventory.Command) (inventory.Result, Written, error) {
+	if r, out, err := preview(ctx, b, c, false); err != nil {
+		return r, out, err
+	}
+	intent := inventory.IntentOf(c)
+	r, err := b.Propose(ctx, caller(ctx).asker(), c)
+	return r, writtenOf(b.View(), intent, r), err
 }
 
 // write applies a command, or returns the expected changes if the request is a dry run.
@@ -130,11 +149,16 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written]
 	}
 	notices := s.b.Notices(c) // compares with the state before the change
 	dry, _ := ctx.Value(dryRunKey{}).(bool)
-	r, out, err := preview(ctx, s.b, c, dry)
-	if err == nil && !dry {
-		if r, err = s.b.Propose(ctx, caller(ctx).asker(), c); err == nil {
-			out = WrittenOf(s.b.View(), c, r)
-		}
+	var added []string
+	if apply, ok := c.(inventory.Apply); ok && apply.Mode == inventory.ModeAdd {
+		added = apply.Document.Names("node")
+	}
+	var r inventory.Result
+	var out Written
+	if dry {
+		r, out, err = preview(ctx, s.b, c, true)
+	} else {
+		r, out, err = commit(ctx, s.b, c)
 	}
 	if err != nil {
 		return nil, err
@@ -142,10 +166,8 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written]
 	if err := r.Into(nil); err != nil {
 		return nil, err
 	}
-	if apply, ok := c.(inventory.Apply); ok && apply.Mode == inventory.ModeAdd {
-		if out.Names = apply.Document.Names("node"); r.Value != nil {
-			err = json.Unmarshal(r.Value, &out.Names) // an automatic name
-		}
+	if out.Names = added; added != nil && r.Value != nil {
+		err = json.Unmarshal(r.Value, &out.Names) // an automatic name
 	}
 	out.Undoable = out.Undoable && caller(ctx).Role >= RoleAdmin // an undo needs the role admin
 	if out.Entry != 0 || len(out.Changes) > 0 {

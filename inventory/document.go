@@ -85,6 +85,7 @@ const Masked = "********"
 // section is a part of a Document: the [Objects] of a type.
 type section interface {
 	Names() []string
+	combining() []string
 	check(object string, inv *Inventory) error
 	mask()
 }

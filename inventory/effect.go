@@ -88,6 +88,11 @@ func describe(object string, names []string) string {
 // Losses returns warnings about side effects of a command: nodes that lose their MAC address to a different node,
 // nodes and devices that lose an address, and groups whose nodes cannot reach a head. now is the state after the command.
 func Losses(c Command, changes []Change, now *Inventory) []string {
+	return IntentOf(c).Losses(changes, now)
+}
+
+// Losses is like the function [Losses], for the command of the Intent.
+func (i Intent) Losses(changes []Change, now *Inventory) []string {
 	l := losses{now: now, without: map[string][]string{}, moved: map[string][]string{}, example: map[string]string{}}
 	var unreachable []string
 	for g := range now.Groups() {
@@ -104,9 +109,9 @@ func Losses(c Command, changes []Change, now *Inventory) []string {
 		if n, ok := before.(*Node); ok {
 			l.mac(n, after.(*Node))
 		}
-		l.addresses(change, addressesOf(before), addressesOf(after), setsAddresses(c, change.Object, change.Name))
+		l.addresses(change, addressesOf(before), addressesOf(after), i.addresses[change.Object][change.Name])
 	}
-	if _, undo := c.(UndoChange); undo {
+	if i.undo {
 		unreachable = append(unbootable(changes, now), unreachable...)
 	}
 	return append(unreachable, l.text()...)
@@ -123,21 +128,34 @@ func unbootable(changes []Change, now *Inventory) []string {
 	return list
 }
 
-// setsAddresses reports whether the command sets addresses of the object explicitly.
-func setsAddresses(c Command, object, name string) bool {
-	apply, ok := c.(Apply)
-	if !ok {
-		return false
+// Intent is the part of a command that distinguishes intended changes from side effects. An Intent needs much less memory than
+// a large document.
+type Intent struct {
+	undo      bool
+	addresses map[string]map[string]bool // by type and name: the command sets addresses of the object
+}
+
+// IntentOf returns the Intent of a command.
+func IntentOf(c Command) Intent {
+	_, undo := c.(UndoChange)
+	apply, _ := c.(Apply)
+	d := apply.Document
+	return Intent{undo, map[string]map[string]bool{
+		tNode:     d.Nodes.where(func(p Patch[NodeSpec]) bool { return len(p.Value.Interfaces) > 0 }),
+		tSwitch:   d.Switches.where(func(p Patch[SwitchSpec]) bool { return p.Has("ip") || p.Has("network") }),
+		tOtherDev: d.OtherDevs.where(func(p Patch[OtherDevSpec]) bool { return p.Has("connected") }),
+	}}
+}
+
+// where returns the names of the matching objects.
+func (o Objects[T]) where(matches func(Patch[T]) bool) map[string]bool {
+	names := map[string]bool{}
+	for name, p := range o {
+		if matches(p) {
+			names[name] = true
+		}
 	}
-	switch d := apply.Document; object {
-	case tNode:
-		return len(d.Nodes[name].Value.Interfaces) > 0
-	case tSwitch:
-		return d.Switches[name].Has("ip") || d.Switches[name].Has("network")
-	case tOtherDev:
-		return d.OtherDevs[name].Has("connected")
-	}
-	return false
+	return names
 }
 
 func addressesOf(o any) []netip.Addr {

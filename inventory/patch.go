@@ -1,11 +1,9 @@
 package inventory
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -247,13 +245,13 @@ func (p Patch[T]) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON returns an error for unknown fields, so a misspelt name is not ignored.
 func (p *Patch[T]) UnmarshalJSON(b []byte) error {
-	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(b, &fields); err != nil {
+	fields, err := membersOf(b, make([]member, 0, 16))
+	if err != nil {
 		return errors.New(jsonError(err))
 	}
 	*p = Patch[T]{}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if err := p.Set(name, fields[name]); err != nil {
+	for _, f := range fields {
+		if err := p.Set(f.key, f.value); err != nil {
 			return err
 		}
 	}
@@ -291,12 +289,7 @@ func (p *Patch[T]) Set(name string, value json.RawMessage) error {
 
 // readValue parses a JSON value and refuses unknown fields. null does not change the value behind to.
 func readValue(value json.RawMessage, to reflect.Value) error {
-	if len(value) > 0 && value[0] != '{' && value[0] != '[' && json.Unmarshal(value, to.Interface()) == nil {
-		return nil // a value without fields needs no Decoder, which allocates a buffer
-	}
-	dec := json.NewDecoder(bytes.NewReader(value))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(to.Interface()); err != nil {
+	if err := unmarshalStrict(value, to.Interface()); err != nil {
 		return errors.New(jsonError(err))
 	}
 	return nil
@@ -336,19 +329,17 @@ type Objects[T any] map[string]Patch[T]
 // UnmarshalJSON returns errors with the name of the object and of the field.
 func (o *Objects[T]) UnmarshalJSON(b []byte) error {
 	object := objectOf(reflect.TypeFor[T]())
-	var all map[string]json.RawMessage
-	if err := json.Unmarshal(b, &all); err != nil {
+	all, err := membersOf(b, nil)
+	if err != nil {
 		return invalid(object, "", "%s of the document: %s", plurals[object], jsonError(err))
 	}
 	*o = make(Objects[T], len(all))
-	var first error // of the lowest name
-	var firstName string
-	for name, fields := range all {
-		var p Patch[T]
-		if err := p.UnmarshalJSON(fields); err != nil && (first == nil || name < firstName) {
-			first, firstName = invalid(object, name, "%s '%s': %v", object, name, err), name
+	var p Patch[T]
+	for _, m := range all {
+		if err := p.UnmarshalJSON(m.value); err != nil {
+			return invalid(object, m.key, "%s '%s': %v", object, m.key, err)
 		}
-		(*o)[name] = p
+		(*o)[m.key] = p
 	}
-	return first
+	return nil
 }

@@ -158,13 +158,26 @@ func CheckGrowth(c Command, before, after *Inventory) error {
 		if before.Revision(object) == after.Revision(object) {
 			continue
 		}
-		for _, name := range s.Names() {
+		for _, name := range s.combining() {
 			if err := checkResult(object, name, before, after); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// combining returns the sorted names of the objects whose result can have values of the document and former values in one
+// field. The other values of the document replace the former values, and are valid.
+func (o Objects[T]) combining() (names []string) {
+	_, nodes := any(o).(Objects[NodeSpec]) // only the lists of a node can grow
+	for name, p := range o {
+		if !nodes || len(p.lists) > 0 {
+			names = append(names, name)
+		}
+	}
+	SortNames(names)
+	return names
 }
 
 // checkResult returns an error if a document could not contain a grown object. Several valid changes, such as "tags+",

@@ -45,6 +45,10 @@ func TestCheckGrowth(t *testing.T) {
 		}
 		return node
 	}
+	var addTag Patch[NodeSpec]
+	if err := addTag.Set("tags+", []byte(`["x"]`)); err != nil {
+		t.Fatal(err)
+	}
 	for name, test := range map[string]struct {
 		size          size
 		before, after *Node
@@ -60,7 +64,7 @@ func TestCheckGrowth(t *testing.T) {
 	} {
 		before := stored(Empty(), test.before)
 		before.size = test.size
-		err := CheckGrowth(Apply{Document: Document{Nodes: Objects[NodeSpec]{"a": {}}}}, before, stored(before, test.after))
+		err := CheckGrowth(Apply{Document: Document{Nodes: Objects[NodeSpec]{"a": addTag}}}, before, stored(before, test.after))
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %q", name, err, test.want)
 		}

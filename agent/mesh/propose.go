@@ -65,11 +65,13 @@ func (r *Replica) ProposeFormat(ctx context.Context, by inventory.Asker, c inven
 	}
 	ctx, cancel := r.limitChange(ctx, by, writeTimeout+time.Duration(len(data)/bytesPerSecond)*time.Second)
 	defer cancel()
-	applied, err := r.commit(ctx, c, request, data)
+	// c is not used while the heads apply the command, so the memory of a large document is free.
+	remove, _ := c.(inventory.RemoveHead)
+	applied, err := r.commit(ctx, isAdmission(c), request, data)
 	if err != nil {
 		return inventory.Result{}, err
 	}
-	if remove, ok := c.(inventory.RemoveHead); ok && remove.Name == r.name {
+	if remove.Name == r.name {
 		if applied.Result.Error == nil {
 			r.monitor.setRemoved() // the remote heads send no more changes to the local head
 		}
@@ -122,7 +124,7 @@ func (r *Replica) forward(ctx context.Context, leader *inventory.Head, data []by
 
 // commit sends a command to the leader until the leader has applied the command, or until an election is
 // impossible.
-func (r *Replica) commit(ctx context.Context, c inventory.Command, request string, data []byte) (api.Applied, error) {
+func (r *Replica) commit(ctx context.Context, admits bool, request string, data []byte) (api.Applied, error) {
 	unknown := false // an attempt may have succeeded
 	for {
 		if unknown && len(data) > largeCommand {
@@ -131,7 +133,7 @@ func (r *Replica) commit(ctx context.Context, c inventory.Command, request strin
 			}
 		}
 		leader := r.peer.LeaderChanged()
-		applied, err := r.apply(ctx, c, data)
+		applied, err := r.apply(ctx, admits, data)
 		if h, ok := r.leaderOf(err); ok {
 			applied, err = r.forward(ctx, h, data)
 		}
@@ -168,9 +170,14 @@ func retryable(err error) bool {
 		errors.Is(err, inventory.ErrUnavailable) || errors.Is(err, inventory.ErrUnknown)
 }
 
-// apply commits a command if the local head leads.
-func (r *Replica) apply(ctx context.Context, c inventory.Command, data []byte) (api.Applied, error) {
-	if _, ok := c.(inventory.AdmitHead); ok && r.BeforeAdmission != nil {
+func isAdmission(c inventory.Command) bool {
+	_, ok := c.(inventory.AdmitHead)
+	return ok
+}
+
+// apply commits a command if the local head leads. admits is true for the admission of a head.
+func (r *Replica) apply(ctx context.Context, admits bool, data []byte) (api.Applied, error) {
+	if admits && r.BeforeAdmission != nil {
 		r.BeforeAdmission(ctx)
 	}
 	res, index, err := r.peer.Apply(ctx, data)
@@ -184,7 +191,7 @@ func (r *Replica) apply(ctx context.Context, c inventory.Command, data []byte) (
 func (r *Replica) ApplyOnce(ctx context.Context, c inventory.Command) error {
 	data, err := inventory.Envelope{Version: r.View().Format(), At: time.Now().UTC(), Asker: inventory.Asker{By: r.name}, Command: c}.Encode()
 	if err == nil {
-		_, err = r.apply(ctx, c, data)
+		_, err = r.apply(ctx, isAdmission(c), data)
 	}
 	return err
 }
@@ -195,7 +202,7 @@ func (r *Replica) Forwarded(ctx context.Context, data []byte) (api.Applied, erro
 	if err != nil { // heads could not apply such a log entry
 		return api.Applied{}, inventory.Errorf(inventory.KindInvalid, "", "", "%v", err)
 	}
-	applied, err := r.apply(ctx, e.Command, data)
+	applied, err := r.apply(ctx, isAdmission(e.Command), data)
 	if err == nil {
 		return applied, nil
 	}

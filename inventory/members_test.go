@@ -1,0 +1,51 @@
+package inventory
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// FuzzMembersOf compares membersOf with the standard library. A difference would change the result of logged commands.
+func FuzzMembersOf(f *testing.F) {
+	for _, text := range []string{
+		``, ` `, `null`, `{}`, " {\r\n\t} ", `[]`, `"{}"`, `7`, `{"a"}`, `{"a":1,}`, `{"a":1}}`, `{"a":1} x`, `{"":""}`,
+		` { "b" : 1 , "a" : [ 1 , { "c" : "}" } ] } `, `{"a":1,"b":2,"a":3}`, `{"a":1,"\u0061":null}`, `{"a:\",":"\\","é":{"x":{}}}`,
+		"{\"\xff\":1,\"\xfe\":2}", `{"\ud800":true}`,
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var fields map[string]json.RawMessage
+		wantErr := json.Unmarshal(b, &fields)
+		var want []member
+		for _, key := range slices.Sorted(maps.Keys(fields)) {
+			want = append(want, member{key, fields[key]})
+		}
+		got, err := membersOf(b, nil)
+		if (err == nil) != (wantErr == nil) {
+			t.Fatalf("%q: got %v, want %v", b, err, wantErr)
+		}
+		if diff := cmp.Diff(want, got, cmp.AllowUnexported(member{})); diff != "" {
+			t.Errorf("%q:\n%s", b, diff)
+		}
+	})
+}
+
+// TestUnmarshalStrict verifies that an error or a rest of one value has no effect on the next value.
+func TestUnmarshalStrict(t *testing.T) {
+	for _, before := range []string{``, `1`, `1 2`, `{"4":`, `{"5":"10.0.0.1"}`, `{} {"6":"::1"}`, `"open`} {
+		_ = unmarshalStrict([]byte(before), new(any))
+		var a Addresses
+		if err := unmarshalStrict([]byte(`{"4":"10.0.0.2"}`), &a); err != nil || fmt.Sprint(a) != "{10.0.0.2 invalid IP}" {
+			t.Errorf("after %s: got %v, %v", before, a, err)
+		}
+		if err := unmarshalStrict([]byte(`{"5":"10.0.0.2"}`), &a); err == nil {
+			t.Errorf("after %s: an unknown field is accepted", before)
+		}
+	}
+}
