@@ -101,7 +101,13 @@ func (s *store) replace(table string, o, after any) (before any) {
 
 // mutations returns the changes of the Tx, with one entry for each object.
 func (s *store) mutations() []mutation {
-	return slices.DeleteFunc(slices.Clone(s.changes), func(m mutation) bool { return m.Before == nil && m.After == nil })
+	all := make([]mutation, 0, len(s.changed))
+	for _, m := range s.changes {
+		if m.Before != nil || m.After != nil {
+			all = append(all, m)
+		}
+	}
+	return all
 }
 
 // first returns the object with the key in a unique index, or nil.

@@ -98,16 +98,24 @@ func judge(head string, heads, equal int, others []string, damaged bool) error {
 // misses a record that a bug or a hardware fault has changed in memory.
 func (d *divergence) verify(ctx context.Context) {
 	for Sleep(ctx, clockInterval) {
-		inv, rest := d.mesh.machine.Checksum()
-		hashed := 0
-		for hash, size := range inv.Hashes() {
-			rest -= hash
-			for hashed += size; hashed >= verifyRate; hashed -= verifyRate {
-				if !Sleep(ctx, time.Second) {
-					return
-				}
+		inv, sum := d.mesh.machine.Checksum()
+		if records, complete := hashSlowly(inv, d.mesh.View, func() bool { return Sleep(ctx, time.Second) }); complete {
+			d.damaged.Store(records != sum)
+		}
+	}
+}
+
+// hashSlowly returns the checksum of the records, with a pause after each verifyRate bytes. hashSlowly gives up after
+// changes of many nodes, because the old nodes would stay in memory beside the present nodes for minutes.
+func hashSlowly(inv *inventory.Inventory, present func() *inventory.Inventory, pause func() bool) (sum uint64, complete bool) {
+	hashed := 0
+	for hash, size := range inv.Hashes() {
+		sum += hash
+		for hashed += size; hashed >= verifyRate; hashed -= verifyRate {
+			if _, few := present().NodesChangedSince(inv); !few || !pause() {
+				return 0, false
 			}
 		}
-		d.damaged.Store(rest != 0)
 	}
+	return sum, true
 }
