@@ -148,7 +148,10 @@ var conformance = []check{
 	{name: "check 34: a group without a domain", nodes: 1, do: commands{kit.ChangeGroup{Name: "compute", Domain: ptr("")}}, is: `hostname.node001="node001"`},
 	{name: "check 35: an interface and no action", do: commands{iface("BOOTIF", "")}, refused: "invalid: is no action"},
 	{name: "check 35: a change without fields", do: commands{kit.ChangeGroup{Name: "compute"}}},
-	{name: "check 38: the first node", do: commands{kit.AddNodes{Group: "compute"}}, is: `nodes.node001={"group":"compute","mac":null,"interfaces":{"BMC":{"4":"10.31.0.1"},"BOOTIF":{"4":"10.30.0.1"}},"switch":null,"port":null,"localboot":false,"setupbmc":true,"service":false,"tags":[],"bmc_mac":null,"comment":null}`},
+	{name: "check 38: the first node", do: commands{kit.AddNodes{Group: "compute"}}, is: `nodes.node001.group="compute" nodes.node001.mac=null
+		nodes.node001.interfaces={"BMC":{"4":"10.31.0.1"},"BOOTIF":{"4":"10.30.0.1"}} nodes.node001.switch=null nodes.node001.port=null
+		nodes.node001.localboot=false nodes.node001.setupbmc=true nodes.node001.service=false nodes.node001.tags=[]
+		nodes.node001.bmc_mac=null nodes.node001.comment=null`},
 	{name: "check 39: three nodes", do: commands{nodes("node001", "node002", "node003")}, is: `nodes.node003.interfaces.BOOTIF.4="10.30.0.3"`},
 	{name: "check 39: an existing node again", nodes: 2, do: commands{nodes("node003", "node002")}, refused: "exists: 'node002' is already created"},
 	{name: "check 40: the next name and the freed address", do: commands{nodes("node001", "node002", "node003"), kit.AddNodes{Group: "compute"}, kit.Delete("node", "node002"), kit.AddNodes{Group: "compute"}}, is: `nodes.node005.interfaces.BOOTIF.4="10.30.0.2"`},

@@ -10,7 +10,7 @@ import (
 
 // TestSizeFollowsExport verifies that the size changes exactly like the export.
 func TestSizeFollowsExport(t *testing.T) {
-	inv := stored(Empty(), &Cluster{}, &Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "eth0"}}}, &Switch{ID: 2, Name: "s"}, &Node{ID: 3, Name: "a", Group: 1},
+	inv := stored(Empty(), &Sequence{Format: FormatVersion}, &Cluster{}, &Group{ID: 1, Name: "g", Interfaces: []Interface{{ID: 1, Name: "eth0"}}}, &Switch{ID: 2, Name: "s"}, &Node{ID: 3, Name: "a", Group: 1},
 		&OSImage{ID: 5, Name: "i"}, &Network{ID: 6, Name: "n"}, &Switch{ID: 7, Name: "t", Network: 6},
 		&OtherDev{ID: 8, Name: "d", Connected: map[ID]netip.Addr{6: netip.MustParseAddr("10.0.0.2")}})
 	frame := func() [2]int { // the names of the sections
