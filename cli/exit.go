@@ -64,7 +64,7 @@ func refusef(object, name, format string, args ...any) error {
 func Run(ctx context.Context, root *cobra.Command, args []string) int {
 	cmd, rewritten, err := translate(root, args)
 	if err == nil {
-		root.SetArgs(rewritten)
+		root.SetArgs(nonNil(rewritten)) // with nil, the library reads the arguments of the process
 		if cmd, err = root.ExecuteContextC(ctx); cmd == nil {
 			cmd = root
 		}
