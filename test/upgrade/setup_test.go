@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -145,6 +147,20 @@ func (m *mesh) ask(ctx context.Context, h *site.Head, args ...string) (string, e
 	return string(out), nil
 }
 
+// unsetNewField matches the lines that the new format adds to an export: fields of later releases without a value.
+var unsetNewField = func() *regexp.Regexp {
+	fields, names := slices.Clone(inventory.FieldsOf("cluster")), []string{"next_tag"}
+	for _, s := range inventory.Sections {
+		fields = append(fields, inventory.FieldsOf(s.Object)...)
+	}
+	for _, f := range fields {
+		if f.Since > oldFormat {
+			names = append(names, f.Name)
+		}
+	}
+	return regexp.MustCompile(`(?m)^ +(` + strings.Join(names, "|") + `): (null|false|0|""|\[\]|\{\})\n`)
+}()
+
 // everything returns the complete inventory and the change log of a head.
 func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
 	var all strings.Builder
@@ -153,7 +169,7 @@ func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		all.WriteString(strings.ReplaceAll(out, "    next_tag: null\n", "")) // the new format adds the field
+		all.WriteString(unsetNewField.ReplaceAllString(out, ""))
 	}
 	return all.String(), nil
 }
