@@ -47,17 +47,18 @@ func TestSnapshotBetweenReleases(t *testing.T) {
 	checkReceivedSnapshot(t, h1)
 
 	m.upgrade(ctx, t, h2) // h2 has a local snapshot written by the old release
-	must(t, h3.Agent.Stop(syscall.SIGTERM, 20*time.Second))
-	must(t, os.RemoveAll(snapshots(h3))) // without Raft state, h3 needs a snapshot from the leader
-	must(t, os.Remove(filepath.Join(filepath.Dir(snapshots(h3)), "raft.db")))
-	must(t, os.Remove(filepath.Join(filepath.Dir(snapshots(h3)), "applied")))
-	must(t, h3.Start(ctx))
+	m.waitForLeader(ctx, t, false)
+	h4 := m.add(ctx, t) // a new head needs a snapshot from the leader
+	h4.Bin = m.old
+	must(t, h4.Start(ctx))
+	must(t, m.join(ctx, t, h4, h1))
 	must(t, m.Settle(ctx))
 	m.write(ctx, t)
-	checkReceivedSnapshot(t, h3)
+	checkReceivedSnapshot(t, h4)
 	m.testMixedReleases(ctx, t)
 
 	m.upgrade(ctx, t, h3)
+	m.upgrade(ctx, t, h4)
 	must(t, site.Until(ctx, 20*time.Second, "the mesh uses the new format", func() error { return wantFormat(ctx, h3, newFormat) }))
 	m.write(ctx, t)
 	m.waitForDHCP(ctx, t)
