@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
-// TestFirstImageBoots verifies that a machine boots from the example image in docs/operating.md.
+// TestFirstImageBoots verifies that a machine boots from the example image in docs/first-image.md.
 // Root can log in on the console with the password, and the machine has the correct address.
 func TestFirstImageBoots(t *testing.T) {
 	if os.Getenv("LUNA_SOAK") == "" {
@@ -23,7 +23,7 @@ func TestFirstImageBoots(t *testing.T) {
 }
 
 func bootFirstImage(t *testing.T, suite, postscript string) {
-	tree := labtest.FirstImageOf(t, "../docs/operating.md", suite)
+	tree := labtest.FirstImageOf(t, "../docs/first-image.md", suite)
 	s := newMesh(t, "firstimage", 1)
 	h := s.Heads[0]
 	_, err := s.ServeDHCP(t.Context())

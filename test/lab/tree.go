@@ -79,7 +79,7 @@ func cachedTree(ctx context.Context, treeName, script string, log *slog.Logger) 
 	if _, err := os.Stat(root); err == nil {
 		return root, nil
 	}
-	unlock, err := lockCache(ctx, cache, log)
+	unlock, err := lockTree(ctx, root, log)
 	if err != nil {
 		return "", err
 	}
@@ -108,9 +108,9 @@ func cachedTree(ctx context.Context, treeName, script string, log *slog.Logger) 
 	return root, nil
 }
 
-// lockCache locks the cache, so only one process builds a tree.
-func lockCache(ctx context.Context, cache string, log *slog.Logger) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(cache, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+// lockTree locks a tree of the cache, so only one process builds the tree.
+func lockTree(ctx context.Context, root string, log *slog.Logger) (unlock func(), err error) {
+	f, err := os.OpenFile(filepath.Join(filepath.Dir(root), "lock-"+filepath.Base(root)), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lab: debian tree: %w", err)
 	}

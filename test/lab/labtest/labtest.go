@@ -8,6 +8,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -95,6 +96,16 @@ func HeadTree(tb testing.TB) string {
 	root, err := lab.HeadTree(tb.Context(), Log(tb))
 	if err != nil {
 		tb.Fatal(err)
+	}
+	return root
+}
+
+// CopyTree returns a copy of a tree, which the test can change. The copy is removed at the end of the test.
+func CopyTree(tb testing.TB, tree string) string {
+	tb.Helper()
+	root := filepath.Join(tb.TempDir(), "tree")
+	if out, err := exec.CommandContext(tb.Context(), "cp", "-a", "--reflink=auto", tree, root).CombinedOutput(); err != nil {
+		tb.Fatalf("copy %s: %v: %s", tree, err, out)
 	}
 	return root
 }

@@ -1,0 +1,39 @@
+package labtest
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/test/lab"
+)
+
+// SSH runs a shell command as root on a node that has booted the tree of a [Recipe], and returns the standard output.
+// The connection goes from a host of the lab to the address of the node. SSH waits until the node accepts the login or
+// the context ends. The command must succeed.
+func SSH(ctx context.Context, tb testing.TB, from *lab.Host, tree, address, command string) string {
+	tb.Helper()
+	const noConnection = 255 // exit code of ssh
+	for {
+		cmd := from.Command(ctx, "ssh", "-i", filepath.Join(tree, keyFile), "-F", "none", "-o", "BatchMode=yes", "-o", "ConnectTimeout=60",
+			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", "root@"+address, "--", command)
+		var stderr strings.Builder
+		cmd.Stderr = &stderr
+		out, err := cmd.Output()
+		if err == nil {
+			return string(out)
+		}
+		if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == noConnection {
+			select {
+			case <-time.After(time.Second):
+				continue
+			case <-ctx.Done():
+			}
+		}
+		tb.Fatalf("ssh %s %s: %v\n%s%s", address, command, err, out, &stderr)
+	}
+}
