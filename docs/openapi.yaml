@@ -1129,6 +1129,11 @@ components:
           type:
             - string
             - "null"
+        root:
+          description: "place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          type:
+            - string
+            - "null"
         torrent_if:
           description: interface for the exchange of the image between nodes; the boot interface by default
           type:
@@ -1147,6 +1152,7 @@ components:
         - postscript
         - comment
         - console
+        - root
       type: object
     GroupInterface:
       additionalProperties: false
@@ -1244,6 +1250,11 @@ components:
           type:
             - string
             - "null"
+        root:
+          description: "place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          type:
+            - string
+            - "null"
         torrent_if:
           description: interface for the exchange of the image between nodes; the boot interface by default
           type:
@@ -1260,6 +1271,7 @@ components:
         - postscript
         - comment
         - console
+        - root
       type: object
     Head:
       additionalProperties: false

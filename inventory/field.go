@@ -22,6 +22,7 @@ import (
 //	maxLength         length of a text in bytes
 //	text              "path": an absolute path; "long": several lines; otherwise one line
 //	words             separator of a text with a list of words
+//	choices           the possible values of a text, separated by blanks
 //	ref               type of the object that the field names
 //	secret            "true": masked, unless a caller with the role admin requests secrets
 //	since             [FormatVersion] that added the field, if a release without the field exists
@@ -32,6 +33,7 @@ type Field struct {
 	Min, Max int          // limits of a number, or of the length of a text
 	Text     string
 	Words    string
+	Choices  []string // nil: any text
 	Ref      string
 	Secret   bool
 	Since    int   // format version; 0 for the fields of the first release
@@ -59,6 +61,9 @@ func fieldsOf(t reflect.Type) *fieldTable {
 		field := Field{
 			Name: name, Doc: f.Tag.Get("doc"), Type: f.Type, Min: number(f.Tag.Get("minimum"), 0), Max: number(f.Tag.Get("maximum"), 0),
 			Text: f.Tag.Get("text"), Words: f.Tag.Get("words"), Ref: f.Tag.Get("ref"), Secret: f.Tag.Get("secret") == "true", Since: number(f.Tag.Get("since"), 0), index: f.Index,
+		}
+		if choices := f.Tag.Get("choices"); choices != "" {
+			field.Choices = strings.Fields(choices)
 		}
 		if field.isText() {
 			field.Max = number(f.Tag.Get("maxLength"), MaxScript)
@@ -178,6 +183,8 @@ func (f Field) check(object, name string, v reflect.Value) error {
 			return invalid(object, name, "the %s is %d bytes long: at most %d are possible", f.Name, len(text), f.Max)
 		case f.Text != "long" && hasBreak(text):
 			return invalid(object, name, "the %s must be one line without control characters", f.Name)
+		case f.Choices != nil && !slices.Contains(f.Choices, text) && (text != "" || f.Type.Kind() != reflect.Pointer):
+			return invalid(object, name, "the %s must be %s, not '%.40s'", f.Name, strings.Join(f.Choices, " or "), text)
 		case f.Ref != "" && text == "" && f.Type.Kind() != reflect.Pointer:
 			return invalid(object, name, "the %s cannot be empty", f.Name)
 		case f.Text == "path" && !path.IsAbs(text) && (text != "" || f.Type.Kind() != reflect.Pointer):

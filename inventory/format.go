@@ -18,7 +18,8 @@ import (
 //	2: release e94f7f4, which is older than format 1. Its backups are converted to format 1
 //	3: ImageVersion.Features; documents with more than MaxHostlist objects; an undo and a change of interfaces read
 //	   only the affected nodes; the search for free addresses keeps no cache between commands; large commands are compressed
-const FormatVersion = 3
+//	4: GroupSettings.Root, ImageVersion.NoShell
+const FormatVersion = 4
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2

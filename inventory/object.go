@@ -269,6 +269,9 @@ type ImageVersion struct {
 	// Features lists what the installer of the version can do. The list is empty if the version was packed while the
 	// cluster had an earlier format.
 	Features []string `json:"features,omitempty" since:"3"`
+	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and no
+	// drivers for disks.
+	NoShell bool `json:"no_shell,omitempty" since:"4"`
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.
@@ -328,6 +331,7 @@ type GroupSettings struct {
 	PostScript *string `json:"postscript" text:"long" doc:"bash script that runs after the installation"`
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
+	Root       *string `json:"root" choices:"tmpfs script" since:"4" doc:"place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.

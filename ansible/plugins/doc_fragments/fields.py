@@ -213,6 +213,9 @@ options:
   console:
     description: "The heads keep a connection to the serial console of each node over the BMC, and the last 500 lines."
     type: bool
+  root:
+    description: "Place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
+    type: str
 """
 
     SWITCH = r"""

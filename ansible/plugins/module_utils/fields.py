@@ -84,6 +84,7 @@ FIELDS = {
         "postscript": ("str", True, False),
         "comment": ("str", True, False),
         "console": ("bool", False, False),
+        "root": ("str", True, False),
     },
     "switch": {
         "network": ("str", False, False),
