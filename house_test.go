@@ -25,7 +25,7 @@ const module = "github.com/clustervision/luna/"
 var mayImport = map[string][]string{
 	"inventory":        {},
 	"netguard":         {},
-	"image":            {},
+	"image":            {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
 	"pki":              {},
 	"bmc":              {},
 	"consensus":        {"netguard"},
@@ -50,7 +50,7 @@ var mayImport = map[string][]string{
 	"agent/mesh":       {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
 	"agent/checks":     {"dns", "fsm", "image", "inventory"},
 	"agent/exports":    {"agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":     {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "image", "inventory", "smallinitrd", "swarm"},
+	"agent/images":     {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/image/artifact", "internal/image/initrd", "internal/image/source", "inventory", "smallinitrd", "swarm"},
 	"agent/power":      {"agent/mesh", "api", "bmc", "inventory"},
 	"agent/console":    {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":   {"agent/mesh", "api", "discovery", "inventory"},
@@ -70,6 +70,12 @@ var mayImport = map[string][]string{
 	},
 	"cmd/luna":         {"agent", "cli", "consensus", "image"},
 	"cmd/luna-install": {"installer", "smallinitrd"},
+
+	"internal/image/artifact":  {},
+	"internal/image/sandbox":   {},
+	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox"},
+	"internal/image/initrd":    {"internal/image/artifact", "internal/image/sandbox"},
+	"internal/image/imagetest": {"internal/image/artifact", "internal/image/initrd", "test/lab"},
 }
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/artifact"
 )
 
 func must(t *testing.T, err error) {
@@ -126,7 +126,7 @@ func TestSmallInitrd(t *testing.T) {
 				t.Errorf("card '%s': %d bytes, but Size is %d", busID, len(content), initrd.Size)
 			}
 			dir := t.TempDir()
-			must(t, image.UnpackInitrd(bytes.NewReader(content), dir))
+			must(t, artifact.UnpackInitrd(bytes.NewReader(content), dir))
 			all := slices.Clone(base)
 			for _, name := range want {
 				if !strings.Contains(name, "/") {

@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 )
@@ -27,7 +27,7 @@ import (
 type Images struct {
 	mesh    *mesh.Mesh
 	checker *checks.Checker
-	store   *image.Store
+	store   *artifact.Store
 	swarm   *swarm.Swarm
 	tracker *swarm.Tracker
 
@@ -37,7 +37,7 @@ type Images struct {
 
 // New opens the store and the swarm.
 func New(m *mesh.Mesh, checker *checks.Checker) (*Images, error) {
-	store, err := image.Open(filepath.Join(m.Config.DataDir, "artifacts"))
+	store, err := artifact.Open(filepath.Join(m.Config.DataDir, "artifacts"))
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -47,7 +47,7 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 		return err
 	}
 	progress(api.JobEvent{Phase: "copy", Message: "copying " + from.Path + " to " + r.Path})
-	err = image.Clone(ctx, from.Path, r.Path, func(done, total int64) {
+	err = source.Clone(ctx, from.Path, r.Path, func(done, total int64) {
 		progress(api.JobEvent{Phase: "copy", Done: done, Total: total})
 	})
 	if err != nil {
@@ -99,7 +99,7 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 		return err
 	}
 	log := &lineWriter{line: func(l string) { progress(api.JobEvent{Phase: "grab", Message: l}) }}
-	err = image.Grab(ctx, image.GrabSpec{
+	err = source.Grab(ctx, source.GrabSpec{
 		Host: r.Host, Tree: o.Path, Filesystems: strings.FieldsFunc(o.GrabFilesystems, func(c rune) bool { return c == ',' || c == ' ' }),
 		Never: []string{i.mesh.Config.DataDir, config.Defaults().DataDir}, Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
 	})

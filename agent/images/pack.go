@@ -19,7 +19,8 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/swarm"
@@ -97,7 +98,7 @@ func (i *Images) discard(v inventory.ImageVersion, before []string) {
 type packer struct {
 	*Images
 	osimage  *inventory.OSImage
-	kernel   image.Kernel
+	kernel   initrd.Kernel
 	progress func(api.JobEvent)
 	copyBoot bool // use the initrd of the tree
 	// oldTree and oldBoot are the version from which the new version takes the root file system, or the
@@ -128,7 +129,7 @@ func (p *packer) reuse(r api.PackRequest) error {
 	}
 	here, _ := p.held(newest.ID)
 	switch {
-	case image.HasOldTrailer(p.store.Path(newest.Root.SHA256)):
+	case artifact.HasOldTrailer(p.store.Path(newest.Root.SHA256)):
 		return refuse("version %s of osimage '%s' has the format of an older release: pack all of it", newest.ID, name)
 	case !here:
 		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or pack where it was packed", newest.ID, name)
@@ -161,12 +162,12 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 }
 
 func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {
-	kernel, initrd := v.BootFiles(p.osimage.Name)
+	kernel, name := v.BootFiles(p.osimage.Name)
 	if v.Kernel, err = p.file(ctx, p.kernel.Image, kernel); err != nil {
 		return err
 	}
 	if p.copyBoot { // TokenInInitrd stays false: the installer in the tree may be old
-		v.Initrd, v.Features, err = p.treeInitrd(ctx, initrd)
+		v.Initrd, v.Features, err = p.treeInitrd(ctx, name)
 		return err
 	}
 	installer, err := os.ReadFile(p.mesh.Config.Installer)
@@ -178,14 +179,14 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 	}
 	v.TokenInInitrd = true
 	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
-	if v.Initrd, err = p.buildInitrd(ctx, initrd); err != nil {
+	if v.Initrd, err = p.buildInitrd(ctx, name); err != nil {
 		return err
 	}
 	added, _ := split(p.osimage.DracutModules)
 	if slices.ContainsFunc(added, func(module string) bool { return module != "luna" }) {
 		return nil // the hooks of these modules run only in the complete initrd
 	}
-	if v.SmallInitrd, err = p.buildSmallInitrd(ctx, initrd+"-small"); err != nil && ctx.Err() == nil && !errors.Is(err, unix.ENOSPC) {
+	if v.SmallInitrd, err = p.buildSmallInitrd(ctx, name+"-small"); err != nil && ctx.Err() == nil && !errors.Is(err, unix.ENOSPC) {
 		p.warn("nodes download the complete initrd, because the small initrd cannot be built: " + err.Error())
 		return nil
 	}
@@ -221,7 +222,7 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 	addDrivers, omitDrivers := split(p.osimage.KernModules)
 	defaults, _ := split(inventory.DefaultKernModules) // kernels for virtual machines may lack them
 	out := filepath.Join(work, "initrd")
-	err = image.BuildInitrd(ctx, image.InitrdSpec{
+	err = initrd.BuildInitrd(ctx, initrd.InitrdSpec{
 		Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: cfg.Installer, CA: p.mesh.Keys.File.Get().CA, Out: out, WorkDir: work,
 		AddModules: slices.DeleteFunc(addModules, func(m string) bool { return m == "luna" }), OmitModules: omitModules,
 		AddDrivers:  slices.DeleteFunc(addDrivers, func(d string) bool { return slices.Contains(defaults, d) }),
@@ -241,35 +242,35 @@ func (p *packer) buildSmallInitrd(ctx context.Context, name string) (inventory.A
 	return p.add(ctx, name, func(w io.Writer) error {
 		return smallinitrd.Build(smallinitrd.Spec{
 			Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.mesh.Config.Installer, CA: p.mesh.Keys.File.Get().CA,
-			Zstd: image.ReadsZstd(p.osimage.Path, p.kernel), OmitDrivers: omitDrivers,
+			Zstd: initrd.ReadsZstd(p.osimage.Path, p.kernel), OmitDrivers: omitDrivers,
 		}, w)
 	})
 }
 
 // treeInitrd copies the initrd of the tree into the store. The features of its installer are nil if they are unknown.
-func (p *packer) treeInitrd(ctx context.Context, name string) (initrd inventory.Artifact, features []string, err error) {
-	path, err := image.OwnInitrd(p.osimage.Path, p.kernel.Version)
+func (p *packer) treeInitrd(ctx context.Context, name string) (a inventory.Artifact, features []string, err error) {
+	path, err := initrd.OwnInitrd(p.osimage.Path, p.kernel.Version)
 	if err != nil {
-		return initrd, nil, err
+		return a, nil, err
 	}
-	switch installer, err := image.ReadInstaller(ctx, p.osimage.Path, path, p.mesh.Config.DataDir); {
+	switch installer, err := initrd.ReadInstaller(ctx, p.osimage.Path, path, p.mesh.Config.DataDir); {
 	case err != nil:
 		p.warn(err.Error())
 	case len(installer) == 0:
 		p.warn("the luna module is not in " + path + ": nodes that boot it are not installed")
 	default:
 		if features, err = p.features(installer, path); err != nil {
-			return initrd, nil, err
+			return a, nil, err
 		}
 	}
-	initrd, err = p.file(ctx, path, name)
-	return initrd, features, err
+	a, err = p.file(ctx, path, name)
+	return a, features, err
 }
 
 // features returns the features of an installer, and warns if the installer is older than this head.
 func (p *packer) features(installer []byte, path string) ([]string, error) {
 	has := boot.InstallerFeatures(installer)
-	if slices.Equal(has, []string{boot.InstallerBase}) { // see image.HasOldTrailer
+	if slices.Equal(has, []string{boot.InstallerBase}) { // see artifact.HasOldTrailer
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
 			"the installer in %s cannot unpack the images of this release: replace it with luna-install of this release", path)
 	}

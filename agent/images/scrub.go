@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/artifact"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 // scrubber verifies every artifact of a store after the start of the agent, and then once a day. A power
 // cut damages files, and the agent starts after each power cut.
 type scrubber struct {
-	store    *image.Store
+	store    *artifact.Store
 	busy     func() bool                      // while true, reading waits
 	damaged  func(sha256 string, cause error) // called for each damaged artifact
 	log      *slog.Logger
@@ -34,7 +34,7 @@ type scrubber struct {
 }
 
 // newScrubber returns a scrubber for the present artifacts.
-func newScrubber(store *image.Store, log *slog.Logger) *scrubber {
+func newScrubber(store *artifact.Store, log *slog.Logger) *scrubber {
 	s := &scrubber{
 		store: store, log: log, busy: func() bool { return false }, damaged: func(string, error) {},
 		limit: rate.NewLimiter(scrubRate, scrubRate), tick: time.Second, verified: map[string]time.Time{},
@@ -66,7 +66,7 @@ func (s *scrubber) Run(ctx context.Context) error {
 		case err == nil:
 			s.verified[sum] = time.Now()
 			s.log.Debug("artifact verified", "file", sum)
-		case image.IsDamage(err):
+		case artifact.IsDamage(err):
 			delete(s.verified, sum) // the next file with the same name is a new download
 			s.damaged(sum, err)
 		default:

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/artifact"
 )
 
 // runningScrubber is a fast scrubber, and records the damage and the log lines.
@@ -54,7 +54,7 @@ func (r *runningScrubber) waitDamaged(t *testing.T, sum string) {
 	})
 }
 
-func startScrubber(t *testing.T, store *image.Store, busy func() bool) *runningScrubber {
+func startScrubber(t *testing.T, store *artifact.Store, busy func() bool) *runningScrubber {
 	t.Helper()
 	r := &runningScrubber{errors: map[string]error{}}
 	r.scrubber = newScrubber(store, slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug})))
@@ -81,9 +81,9 @@ func startScrubber(t *testing.T, store *image.Store, busy func() bool) *runningS
 }
 
 // newStore returns a store with n artifacts of a few megabytes.
-func newStore(t *testing.T, n int) (s *image.Store, sums []string) {
+func newStore(t *testing.T, n int) (s *artifact.Store, sums []string) {
 	t.Helper()
-	s, err := image.Open(t.TempDir())
+	s, err := artifact.Open(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestScrub(t *testing.T) {
 	s.waitVerified(t, sums[0])
 	s.waitVerified(t, sums[2])
 	s.stop()
-	if !errors.Is(s.errors[sums[1]], image.ErrMismatch) || len(s.errors) != 1 || store.Has(sums[1]) {
+	if !errors.Is(s.errors[sums[1]], artifact.ErrMismatch) || len(s.errors) != 1 || store.Has(sums[1]) {
 		t.Errorf("damaged: %v", s.errors)
 	}
 }

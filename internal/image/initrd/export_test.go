@@ -1,0 +1,4 @@
+package initrd
+
+// MoveResult is moveResult, for tests.
+var MoveResult = moveResult

@@ -1,0 +1,314 @@
+package initrd
+
+import (
+	"bytes"
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	securejoin "github.com/cyphar/filepath-securejoin"
+	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/image/sandbox"
+)
+
+//go:embed dracut/95luna
+var dracutFiles embed.FS
+
+const (
+	moduleDir = "usr/lib/dracut/modules.d/95luna" // the dracut module, in the tree
+	buildDir  = ".luna"                           // the results of the build, in the overlay
+	// workPrefix is the prefix of temporary directories.
+	workPrefix = "luna-initrd-"
+)
+
+// Dracut modules and drivers that are added or omitted by default. An initrd without systemd is half as large, and the
+// same on all distributions.
+var (
+	baseModules    = []string{"bash", "base", "udev-rules", "fs-lib", "luna"}
+	omittedModules = []string{"systemd", "systemd-initrd", "systemd-networkd", "dracut-systemd", "plymouth", "dbus"}
+	omittedDrivers = []string{"mlxsw", "prestera"} // for switches, with tens of megabytes of firmware
+)
+
+// InitrdSpec describes an initrd for [BuildInitrd].
+type InitrdSpec struct {
+	Tree          string // the tree of the image, which is not changed
+	KernelVersion string // a version returned by [Kernels]
+	Installer     string // the static binary luna-install
+	// CA has PEM certificates that luna-install trusts, in addition to the authorities in the image.
+	CA  string
+	Out string // the file to create or replace, outside of the tree
+	// WorkDir is a directory for some hundred megabytes of temporary files, outside of the tree. Default: [os.TempDir].
+	WorkDir string
+	// AddModules and OmitModules are dracut modules.
+	AddModules, OmitModules []string
+	// AddDrivers are kernel modules as dracut accepts them: names, aliases, or directories such as "=drivers/net".
+	// OmitDrivers are regular expressions.
+	AddDrivers, OmitDrivers []string
+	// Warn, if not nil, is called for modules and drivers that are missing in the tree. The initrd is built without them.
+	Warn func(string)
+	// Log, if not nil, receives the output of dracut.
+	Log io.Writer
+}
+
+// BuildInitrd builds an initrd with the dracut of the tree. Started with root=luna, the initrd runs luna-install. The same
+// specification results in the same bytes. The programs of the tree run isolated from this machine. The tree's
+// configuration of dracut has no effect, because it is for the initrd of the image's own system.
+//
+// BuildInitrd needs root privileges and overlayfs. The main function of the program must call [sandbox.ChrootChild] first.
+func BuildInitrd(ctx context.Context, spec InitrdSpec) error {
+	if spec.Warn == nil {
+		spec.Warn = func(string) {}
+	}
+	if err := spec.build(ctx); err != nil {
+		return fmt.Errorf("build the initrd of '%s': %w", spec.Tree, err)
+	}
+	return nil
+}
+
+func (spec InitrdSpec) build(ctx context.Context) error {
+	kernel, err := spec.kernel()
+	if err != nil {
+		return err
+	}
+	dracut, compress, err := findTools(spec.Tree, kernel)
+	if err != nil {
+		return err
+	}
+	missing, err := missingModules(spec.Tree, spec.AddModules)
+	if err != nil {
+		return err
+	}
+	if len(missing) > 0 {
+		spec.Warn(fmt.Sprintf("the image has no dracut module '%s': install its package in the image", strings.Join(missing, "', '")))
+		spec.AddModules = without(spec.AddModules, missing)
+	}
+	for {
+		refused, err := spec.runDracut(ctx, dracut, compress)
+		if len(refused) == 0 {
+			return err
+		}
+		spec.Warn(fmt.Sprintf("the initrd is built without the dracut module '%s': %v", strings.Join(refused, "', '"), err))
+		spec.AddModules = without(spec.AddModules, refused)
+	}
+}
+
+// without returns the elements of list without the elements of remove.
+func without(list, remove []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(remove, s) })
+}
+
+// missingModules returns the dracut modules that the tree does not have.
+func missingModules(tree string, modules []string) ([]string, error) {
+	dir, err := securejoin.SecureJoin(tree, filepath.Dir(moduleDir))
+	if err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !os.IsNotExist(err) {
+		return nil, fmt.Errorf("list the modules of dracut: %w", err)
+	}
+	var installed []string
+	for _, e := range entries {
+		installed = append(installed, strings.TrimLeft(e.Name(), "0123456789"))
+	}
+	return without(modules, installed), nil
+}
+
+// runDracut builds the initrd. If dracut refuses some of spec.AddModules, runDracut returns their names with the error.
+func (spec InitrdSpec) runDracut(ctx context.Context, dracut, compress string) (refused []string, err error) {
+	work, err := os.MkdirTemp(spec.WorkDir, workPrefix)
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(work)
+	upper := filepath.Join(work, "upper")
+	if err := spec.installModule(upper); err != nil {
+		return nil, fmt.Errorf("install the dracut module: %w", err)
+	}
+
+	var output bytes.Buffer
+	log := io.Writer(&output)
+	if spec.Log != nil {
+		log = io.MultiWriter(&output, spec.Log)
+	}
+	err = isolated(spec.Tree, work).Run(ctx, log, spec.command(dracut, compress)...)
+	text := output.String()
+	switch {
+	case noSpace.MatchString(text): // dracut may ignore the error
+		return nil, fmt.Errorf("no space left in %s, the directory for temporary files: %w", filepath.Dir(work), unix.ENOSPC)
+	case err != nil && ctx.Err() == nil:
+		// dracut fails if a module needs a missing program or module, and prints the name of the module in quotes.
+		refused = slices.DeleteFunc(slices.Clone(spec.AddModules), func(m string) bool { return !strings.Contains(text, "'"+m+"'") })
+		fallthrough
+	case err != nil:
+		return refused, fmt.Errorf("%w%s", err, lastWords(text))
+	}
+	missing, err := os.ReadFile(filepath.Join(upper, buildDir, "missing"))
+	if err != nil {
+		return nil, fmt.Errorf("dracut did not use the module of luna: %w%s", err, lastWords(text))
+	}
+	if names := strings.Fields(string(missing)); len(names) > 0 {
+		spec.Warn(fmt.Sprintf("kernel %s has no driver '%s'", spec.KernelVersion, strings.Join(names, "', '")))
+	}
+	if err := checkInitrd(upper, buildDir+"/initrd", filepath.Join(work, "unpacked")); err != nil {
+		return nil, err
+	}
+	return nil, moveResult(upper, buildDir+"/initrd", spec.Out)
+}
+
+// isolated returns the environment for dracut and its tools. The directories with dracut's configuration are empty,
+// because the options of dracut replace only the first directory.
+func isolated(tree, work string) sandbox.Isolated {
+	return sandbox.Isolated{
+		Tree: tree, Work: work,
+		Empty: []string{"etc/dracut.conf.d", "usr/lib/dracut/dracut.conf.d"},
+		Env:   []string{fmt.Sprintf("SOURCE_DATE_EPOCH=%d", epoch.Unix())},
+	}
+}
+
+// kernel returns the kernel with spec.KernelVersion.
+func (spec InitrdSpec) kernel() (Kernel, error) {
+	kernels, err := Kernels(spec.Tree)
+	if err != nil {
+		return Kernel{}, err
+	}
+	var versions []string
+	for _, k := range kernels {
+		if k.Version == spec.KernelVersion {
+			if _, err := os.Stat(filepath.Join(k.Modules, "modules.dep")); err != nil {
+				return k, fmt.Errorf("kernel %s has no modules.dep: run 'depmod %s' in the image", k.Version, k.Version)
+			}
+			return k, nil
+		}
+		versions = append(versions, k.Version)
+	}
+	return Kernel{}, fmt.Errorf("kernel '%s' is not installed: available are '%s'", spec.KernelVersion, strings.Join(versions, "', '"))
+}
+
+// installModule writes the dracut module of luna into the upper directory of the overlay, with its input: luna-install,
+// the certificates, and the list of drivers.
+func (spec InitrdSpec) installModule(upper string) error {
+	module := filepath.Join(upper, moduleDir)
+	for _, dir := range []string{module, filepath.Join(upper, buildDir), filepath.Join(upper, "etc")} {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+	}
+	embedded, err := fs.Sub(dracutFiles, "dracut/95luna")
+	if err != nil {
+		return err
+	}
+	err = errors.Join(
+		os.WriteFile(filepath.Join(upper, "etc/dracut.conf"), nil, 0o644),
+		os.CopyFS(module, embedded),
+		os.WriteFile(filepath.Join(module, "drivers.added"), []byte(strings.Join(spec.AddDrivers, "\n")+"\n"), 0o644),
+		os.WriteFile(filepath.Join(module, "ca.pem"), []byte(spec.CA), 0o644),
+		copyFile(spec.Installer, filepath.Join(module, "luna-install"), 0o755),
+	)
+	if err != nil {
+		return err
+	}
+	// The initrd has the modification times of these files. They must be the same in each build.
+	return filepath.WalkDir(module, func(path string, _ fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(path, ".sh") {
+			err = os.Chmod(path, 0o755)
+		}
+		return errors.Join(err, os.Chtimes(path, epoch, epoch))
+	})
+}
+
+// command returns the command line of dracut. dracut writes its command line into the initrd, so the command
+// line must be the same in each build.
+func (spec InitrdSpec) command(dracut, compress string) []string {
+	omit := without(omittedModules, spec.AddModules)
+	drivers := slices.DeleteFunc(slices.Clone(omittedDrivers), func(d string) bool {
+		return slices.ContainsFunc(spec.AddDrivers, func(added string) bool { return strings.Contains(added, d) })
+	})
+	return []string{
+		dracut, "--force", "--no-hostonly", "--no-hostonly-cmdline", "--nomdadmconf", "--nolvmconf", "--reproducible",
+		"--kver", spec.KernelVersion,
+		"--modules", strings.Join(slices.Concat(baseModules, spec.AddModules), " "),
+		"--omit", strings.Join(slices.Concat(omit, spec.OmitModules), " "),
+		"--omit-drivers", strings.Join(slices.Concat(drivers, spec.OmitDrivers), " "),
+		"--compress", compress,
+		"/" + buildDir + "/initrd",
+	}
+}
+
+// tools are the commands that dracut runs or copies into the initrd, with their packages.
+var tools = []struct{ command, debian, rhel string }{
+	{"dracut", "dracut", "dracut"},
+	{"bash", "bash", "bash"},
+	{"cpio", "cpio", "cpio"},
+	{"find", "findutils", "findutils"},
+	{"sed", "sed", "sed"},
+	{"gzip", "gzip", "gzip"},
+	{"modprobe", "kmod", "kmod"},
+	{"udevadm", "udev", "systemd-udev"},
+	{"mount", "mount", "util-linux"},
+	{"switch_root", "util-linux", "util-linux"},
+}
+
+// findTools returns the path of dracut and the compressor of the initrd: zstd if the kernel and the tree support it,
+// else gzip. If a tool is missing, the error names its package.
+func findTools(tree string, kernel Kernel) (dracut, compress string, err error) {
+	var missing []string
+	for _, t := range tools {
+		if sandbox.CommandIn(tree, sandbox.BuildPath, t.command) != "" {
+			continue
+		}
+		packages := t.debian
+		if t.rhel != t.debian {
+			packages = fmt.Sprintf("%s (Debian) or %s (RHEL family)", t.debian, t.rhel)
+		}
+		missing = append(missing, fmt.Sprintf("%s is missing: install %s in the image", t.command, packages))
+	}
+	if len(missing) > 0 {
+		return "", "", errors.New(strings.Join(missing, "; "))
+	}
+	compress = "gzip -n -6"
+	if sandbox.CommandIn(tree, sandbox.BuildPath, "zstd") != "" && ReadsZstd(tree, kernel) {
+		compress = "zstd -q -9 -T2" // the output is the same for any number of threads above one
+	}
+	return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut"), compress, nil
+}
+
+// ReadsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
+func ReadsZstd(tree string, kernel Kernel) bool {
+	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config"} {
+		if file, ok := sandbox.FileIn(tree, config); ok {
+			text, err := os.ReadFile(file)
+			return err == nil && bytes.Contains(text, []byte("\nCONFIG_RD_ZSTD=y\n"))
+		}
+	}
+	return false
+}
+
+var (
+	// dracutError matches error messages of dracut. New versions have a letter in brackets.
+	dracutError = regexp.MustCompile(`dracut\[[EF]\]|FAILED|ERROR|cannot |can't |could not `)
+	// noSpace matches error messages for a full disk. Many other messages follow.
+	noSpace = regexp.MustCompile(`No space left on device|Disk quota exceeded`)
+)
+
+// lastWords returns the error messages in the output of dracut, or else its last lines, to be appended to an error.
+func lastWords(output string) string {
+	const maxLines = 5
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	if errs := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !dracutError.MatchString(line) }); len(errs) > 0 {
+		lines = errs
+	}
+	if output = strings.Join(lines[max(0, len(lines)-maxLines):], "; "); output == "" {
+		return ""
+	}
+	return ": output: " + output
+}

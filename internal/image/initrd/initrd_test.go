@@ -1,0 +1,252 @@
+package initrd_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/image/initrd"
+)
+
+func TestInitrdOfDebian(t *testing.T) {
+	needRoot(t, "cpio", "zstd")
+	tree, kernel := imagetest.DebianTree(t)
+	before := run(t, "find", tree, "-printf", "%p %C@ %T@ %s\n")
+	var log bytes.Buffer
+	spec := initrd.InitrdSpec{
+		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"),
+		WorkDir: t.TempDir(), AddDrivers: []string{"cuse"}, Log: &log,
+	}
+	start := time.Now()
+	if err := initrd.BuildInitrd(t.Context(), spec); err != nil {
+		t.Fatalf("%v\n%s", err, log.String())
+	}
+	first, err := os.ReadFile(spec.Out)
+	must(t, err)
+	t.Logf("built %.1f MB in %.1f s", float64(len(first))/1e6, time.Since(start).Seconds())
+
+	spec.WorkDir, spec.Log = t.TempDir(), nil
+	must(t, initrd.BuildInitrd(t.Context(), spec))
+	again, err := os.ReadFile(spec.Out)
+	must(t, err)
+	if !bytes.Equal(first, again) {
+		t.Error("a second build gives other bytes")
+	}
+	if after := run(t, "find", tree, "-printf", "%p %C@ %T@ %s\n"); after != before {
+		t.Error("the tree was changed")
+	}
+	if left, err := os.ReadDir(spec.WorkDir); err != nil || len(left) != 0 {
+		t.Errorf("left in the work directory: %v, %v", left, err)
+	}
+	if mounts, err := os.ReadFile("/proc/self/mounts"); err != nil || bytes.Contains(mounts, []byte(spec.WorkDir)) {
+		t.Errorf("left mounted, %v:\n%s", err, mounts)
+	}
+
+	unpacked, expected := t.TempDir(), t.TempDir()
+	must(t, artifact.UnpackInitrd(bytes.NewReader(first), unpacked))
+	run(t, "sh", "-c", "cd "+expected+" && zstd -dcq "+spec.Out+" | cpio -id --quiet && chmod -R ug-s .")
+	listing := func(dir string) string {
+		return run(t, "sh", "-c", "cd "+dir+" && find . -path ./dev -prune -o ! -type d -printf '%p %y %m %n %s %l\n' -o -printf '%p %y\n' | sort")
+	}
+	if diff := cmp.Diff(listing(expected), listing(unpacked)); diff != "" {
+		t.Errorf("UnpackInitrd and cpio have different results (-cpio +UnpackInitrd):\n%s", diff)
+	}
+
+	copied := overlay(t, tree)
+	must(t, os.WriteFile(filepath.Join(copied, "boot/initrd"), first, 0o600))
+	installer, err := os.ReadFile(filepath.Join(unpacked, "usr/bin/luna-install"))
+	must(t, err)
+	if found, err := initrd.ReadInstaller(t.Context(), copied, filepath.Join(copied, "boot/initrd"), t.TempDir()); !bytes.Equal(found, installer) || err != nil {
+		t.Errorf("ReadInstaller: %d bytes, want %d: %v", len(found), len(installer), err)
+	}
+	builtin, err := os.ReadFile(filepath.Join(tree, "lib/modules", kernel, "modules.builtin"))
+	must(t, err)
+	content := string(builtin) + run(t, "sh", "-c", "zstd -dcq "+spec.Out+" | cpio -t --quiet")
+	for _, want := range []string{
+		"usr/bin/luna-install", "/hooks/pre-mount/99-luna-premount.sh", "/hooks/cmdline/99-luna-parse.sh", "/virtio_net.ko",
+		"/cuse.ko", "/ext4.ko", "/overlay.ko", "/squashfs.ko", "/nvme.ko", "/mkfs.ext4", "/99-default.link", "/wipefs",
+	} {
+		if !strings.Contains(content, want+"\n") && !strings.Contains(content, want+".xz\n") {
+			t.Errorf("the initrd has no %s", want)
+		}
+	}
+	if strings.Contains(content, "lib/systemd/system/") {
+		t.Error("systemd is in the initrd")
+	}
+}
+
+// A virtual machine boots the kernel and the initrd. The dummy installer crashes once, and then creates a root
+// file system to switch to.
+func TestInitrdBoots(t *testing.T) {
+	needRoot(t, "qemu-system-x86_64")
+	tree, version := imagetest.DebianTree(t)
+	kernels, err := initrd.Kernels(tree)
+	must(t, err)
+	kernel := kernels[slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return k.Version == version })]
+	file := filepath.Join(t.TempDir(), "initrd")
+	must(t, initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
+		Tree: tree, KernelVersion: version, Installer: imagetest.DummyInstaller(t), Out: file,
+	}))
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	defer cancel()
+	disk := filepath.Join(t.TempDir(), "disk")
+	must(t, os.WriteFile(disk, make([]byte, 1<<20), 0o600))
+	// KVM is not used, because nested virtualization can be slower than emulation.
+	out, err := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35", "-accel", "tcg,thread=multi,tb-size=256",
+		"-smp", "1", "-m", "768", "-display", "none", "-nodefaults", "-no-reboot", "-serial", "stdio", "-serial", "null",
+		"-netdev", "user,id=n0,restrict=on", "-device", "virtio-net-pci,netdev=n0,mac=52:54:00:12:34:56,romfile=",
+		"-drive", "if=none,id=d,format=raw,file="+disk, "-device", "virtio-blk-pci,drive=d",
+		"-kernel", kernel.Image, "-initrd", file,
+		"-append", "root=luna console=ttyS0 panic=1 luna.ctty=/dev/ttyS1").CombinedOutput()
+	said := string(out)
+	for _, want := range []string{
+		"DUMMY: crash",
+		"mounted nothing at /sysroot. It starts again in 10 seconds",
+		"DUMMY: interface enp", "52:54:00:12:34:56 virtio_net",
+		"/sys/class/block/vda",
+		"DUMMY: switch_root worked",
+	} {
+		if !strings.Contains(said, want) {
+			t.Errorf("the console does not show %q", want)
+		}
+	}
+	if t.Failed() || err != nil {
+		t.Errorf("%v; the last it said:\n%s", err, said[max(0, len(said)-6000):])
+	}
+}
+
+func TestInitrdErrors(t *testing.T) {
+	installer := imagetest.DummyInstaller(t)
+	needRoot(t)
+	full := []string{
+		"lib -> usr/lib", "usr/lib/modules/1/vmlinuz", "usr/lib/modules/1/modules.dep", "usr/bin/dracut", "usr/bin/bash", "usr/bin/cpio",
+		"usr/bin/find", "usr/bin/sed", "usr/sbin/modprobe", "usr/bin/udevadm -> /bin/udevadm", "bin/udevadm", "usr/bin/mount",
+		"usr/sbin/switch_root", "usr/bin/gzip",
+	}
+	without := func(names ...string) []string {
+		return slices.DeleteFunc(slices.Clone(full), func(f string) bool { return slices.Contains(names, filepath.Base(f)) })
+	}
+	tests := map[string]struct {
+		files  []string
+		change func(*initrd.InitrdSpec)
+		want   string
+	}{
+		"no kernel":    {without("vmlinuz"), nil, "no kernels installed in"},
+		"wrong one":    {full, func(s *initrd.InitrdSpec) { s.KernelVersion = "2" }, "kernel '2' is not installed: available are '1'"},
+		"no depmod":    {without("modules.dep"), nil, "kernel 1 has no modules.dep: run 'depmod 1' in the image"},
+		"no dracut":    {without("dracut"), nil, "dracut is missing: install dracut in the image"},
+		"no udev":      {without("udevadm"), nil, "udevadm is missing: install udev (Debian) or systemd-udev (RHEL family) in the image"},
+		"no two":       {without("cpio", "gzip"), nil, "cpio is missing: install cpio in the image; gzip is missing: install gzip in the image"},
+		"dracut fails": {full, nil, "run /usr/bin/dracut: "},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			out := t.TempDir()
+			spec := initrd.InitrdSpec{Tree: imagetest.Plant(t, tt.files...), KernelVersion: "1", Installer: installer, Out: filepath.Join(out, "initrd"), WorkDir: t.TempDir()}
+			if tt.change != nil {
+				tt.change(&spec)
+			}
+			err := initrd.BuildInitrd(t.Context(), spec)
+			if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), spec.Tree) {
+				t.Errorf("got %v, want %q", err, tt.want)
+			}
+			if left := imagetest.List(t, out); len(left) != 0 {
+				t.Errorf("left behind: %v", left)
+			}
+		})
+	}
+}
+
+func TestInitrdOnAFullDisk(t *testing.T) {
+	needRoot(t)
+	tree, kernel := imagetest.DebianTree(t)
+	work := t.TempDir()
+	must(t, unix.Mount("tmpfs", work, "tmpfs", 0, "size=9m"))
+	t.Cleanup(func() { must(t, unix.Unmount(work, 0)) })
+	err := initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
+		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: work,
+	})
+	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left in "+work) || strings.Contains(err.Error(), "depmod") {
+		t.Errorf("got %v, want no space left in %s and nothing else", err, work)
+	}
+	if left := imagetest.List(t, work); len(left) != 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
+
+// The initrd is built without missing modules and drivers, with a warning for each.
+func TestInitrdWithMissingModules(t *testing.T) {
+	needRoot(t)
+	tree, kernel := imagetest.DebianTree(t)
+	var warnings []string
+	spec := initrd.InitrdSpec{
+		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
+		AddModules: []string{"nosuch", "lvm", "bash"}, // the tree has the module lvm, but not its programs
+		AddDrivers: []string{"mlx_en", "virtio-net", "ext4.ko", "igb_uio", "fs-xfs", "af_packet", "net-pf-17", "=drivers/net", "=drivers/nosuch"},
+		Warn:       func(w string) { warnings = append(warnings, w) },
+	}
+	must(t, initrd.BuildInitrd(t.Context(), spec))
+	want := []string{
+		"the image has no dracut module 'nosuch': install its package in the image",
+		"the initrd is built without the dracut module 'lvm': ",
+		"kernel " + kernel + " has no driver 'mlx_en', 'igb_uio', '=drivers/nosuch'",
+	}
+	if !slices.EqualFunc(warnings, want, strings.HasPrefix) {
+		t.Errorf("it warns of %q, want %q", warnings, want)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	if err := initrd.BuildInitrd(ctx, spec); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v after the deadline", err)
+	}
+	if left := imagetest.List(t, spec.WorkDir); len(left) != 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
+
+// The configuration of dracut in the image is for the image's own initrd.
+func TestInitrdIgnoresTheDracutConfigurationOfTheImage(t *testing.T) {
+	needRoot(t)
+	debian, kernel := imagetest.DebianTree(t)
+	tree := overlay(t, debian)
+	spec := initrd.InitrdSpec{Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir()}
+	must(t, initrd.BuildInitrd(t.Context(), spec))
+	before, err := os.ReadFile(spec.Out)
+	must(t, err)
+	for file, text := range map[string]string{
+		"etc/dracut.conf":                          "omit_dracutmodules+=' base udev-rules luna '\nuefi=yes\n",
+		"etc/dracut.conf.d/10-wwinit.conf":         "add_dracutmodules+=' wwinit '\nhostonly=yes\nkernel_cmdline='root=/dev/sda1'\n",
+		"usr/lib/dracut/dracut.conf.d/99-all.conf": "omit_drivers+=' virtio_net ext4 '\ninstall_items+=' /nosuch /etc/passwd '\nexit 1\n",
+	} {
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(tree, file)), 0o755))
+		must(t, os.WriteFile(filepath.Join(tree, file), []byte(text), 0o644))
+	}
+	must(t, initrd.BuildInitrd(t.Context(), spec))
+	after, err := os.ReadFile(spec.Out)
+	must(t, err)
+	if !bytes.Equal(before, after) {
+		t.Error("with a configuration of dracut in the image the initrd has other bytes")
+	}
+}
+
+// overlay returns a writable copy of a tree.
+func overlay(t *testing.T, tree string) string {
+	t.Helper()
+	merged, upper, work := t.TempDir(), t.TempDir(), t.TempDir()
+	must(t, unix.Mount("overlay", merged, "overlay", 0, "lowerdir="+tree+",upperdir="+upper+",workdir="+work))
+	t.Cleanup(func() { must(t, unix.Unmount(merged, 0)) })
+	return merged
+}

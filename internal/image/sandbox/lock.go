@@ -1,0 +1,56 @@
+package sandbox
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// LockedError is returned by [Chroot] and [LockTree] if another process uses the tree.
+type LockedError struct {
+	Tree  string    `json:"-"`
+	PID   int       `json:"pid"`   // of the process with the lock; 0: unknown
+	User  string    `json:"user"`  // who runs the process
+	Host  string    `json:"host"`  // of the process, as the tree may be on a shared file system
+	Since time.Time `json:"since"` // when the process locked the tree
+}
+
+func (e *LockedError) Error() string {
+	if e.PID == 0 {
+		return "another process uses the tree: wait until the process has ended"
+	}
+	return fmt.Sprintf("%s uses the tree since %s, with process %d on %s: wait until the process has ended",
+		e.User, e.Since.Local().Format(time.DateTime), e.PID, e.Host)
+}
+
+// LockTree locks a tree until the returned file is closed or the process ends. The lock file is beside the
+// tree, so Pack does not pack the lock file, and is never removed. The content describes the process with the
+// lock.
+func LockTree(tree, user string) (*os.File, error) {
+	name := filepath.Join(filepath.Dir(tree), "."+filepath.Base(tree)+".lock")
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
+	if err != nil {
+		return nil, fmt.Errorf("lock the tree: %w", err)
+	}
+	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		locked := &LockedError{Tree: tree}
+		_ = json.NewDecoder(f).Decode(locked) // the process may not have written the file yet
+		return nil, errors.Join(locked, f.Close())
+	}
+	host, _ := os.Hostname() // only for the message
+	holder := LockedError{PID: os.Getpid(), User: cmp.Or(user, "root"), Host: host, Since: time.Now().UTC().Truncate(time.Second)}
+	if err == nil {
+		err = errors.Join(f.Truncate(0), json.NewEncoder(f).Encode(holder))
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", name, err), f.Close())
+	}
+	return f, nil
+}
