@@ -30,9 +30,9 @@ func numericConstants(t *testing.T) map[string]int {
 	return all
 }
 
-// TestLimits compares docs/limits.md with the constants, and verifies that a document can contain the largest inventory.
+// TestLimits compares docs/reference/limits.md with the constants, and verifies that a document can contain the largest inventory.
 func TestLimits(t *testing.T) {
-	page, err := os.ReadFile("docs/limits.md")
+	page, err := os.ReadFile("docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}

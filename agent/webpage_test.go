@@ -72,11 +72,11 @@ func TestWebLinkOnlyReads(t *testing.T) {
 		t.Fatalf("another head answers %d with the cookie %v", status, b.cookie)
 	}
 
-	table, err := os.ReadFile("../docs/roles.md") // a test compares the table with the routes
+	table, err := os.ReadFile("../docs/reference/roles.md") // a test compares the table with the routes
 	noError(t, err)
 	routes := regexp.MustCompile("`([A-Z]+) (/v1/[^`]*)`").FindAllStringSubmatch(string(table), -1)
 	if len(routes) < 50 {
-		t.Fatalf("docs/roles.md has %d routes", len(routes))
+		t.Fatalf("docs/reference/roles.md has %d routes", len(routes))
 	}
 	before, err := heads[1].Client.Log(t.Context(), "", "", 1)
 	noError(t, err)

@@ -11,9 +11,9 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 )
 
-// TestTheFileOfEvents verifies that the table in docs/events.md has the fields of an Event.
+// TestTheFileOfEvents verifies that the table in docs/reference/events.md has the fields of an Event.
 func TestTheFileOfEvents(t *testing.T) {
-	const file, head = "../docs/events.md", "| field | type | meaning |\n|---|---|---|\n"
+	const file, head = "../docs/reference/events.md", "| field | type | meaning |\n|---|---|---|\n"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -322,15 +322,15 @@ func TestAuditLogLimit(t *testing.T) {
 	}
 }
 
-// TestTheFileOfRoles verifies that docs/roles.md matches the permissions.
+// TestTheFileOfRoles verifies that docs/reference/roles.md matches the permissions.
 func TestTheFileOfRoles(t *testing.T) {
-	const file = "../docs/roles.md"
+	const file = "../docs/reference/roles.md"
 	var b strings.Builder
 	b.WriteString(`# Who may use which operation
 
 The operations of the API, and the lowest role that may use each. This table is made from the code that heads use. A role
 includes the rights of the roles before it: reader, operator, admin, root (on the head itself, over its socket). The commands of
-luna use these operations. [operating.md](operating.md#credentials-and-certificates) says who gets which role.
+luna use these operations. [Access](../access.md#roles) says who gets which role.
 
 | operation | request | role |
 |---|---|---|

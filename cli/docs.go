@@ -25,7 +25,7 @@ func docsCommand() *cobra.Command {
 		Short: "Write the manual from the help texts of the commands",
 		Long: `Write the manual from the help texts of the commands, for packages and the web: as
 pages for man(1), as one page in Markdown, or both.`,
-		Example: `  luna docs --man docs/man --markdown docs/cli.md`,
+		Example: `  luna docs --man docs/man --markdown docs/reference/cli.md`,
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			pages := pagesOf(cmd.Root())

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,15 +60,25 @@ func withoutShell(line string) string {
 // TestPagesHaveValidCommands verifies the syntax of the commands in the documentation.
 func TestPagesHaveValidCommands(t *testing.T) {
 	inline := regexp.MustCompile("`(l(?:una|power|chroot) [^`]+)`")
-	for _, page := range []string{"../docs/operating.md", "../docs/web.md", "../docs/from-1.2.md", "../README.md"} {
+	pages, _ := filepath.Glob("../docs/*.md") // the patterns are valid
+	reference, _ := filepath.Glob("../docs/reference/*.md")
+	// The command reference has usage lines. TestCommandsHaveHelpAndExamples verifies its examples.
+	pages = slices.DeleteFunc(append(pages, reference...), func(page string) bool { return filepath.Base(page) == "cli.md" })
+	if len(pages) < 20 {
+		t.Fatalf("the manual has %d pages", len(pages))
+	}
+	for _, page := range append(pages, "../README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var lines []string
+		fenced := false
 		for line := range strings.Lines(string(text)) {
-			if code, ok := strings.CutPrefix(line, "    "); ok {
-				lines = append(lines, strings.Split(code, " && ")...)
+			if strings.HasPrefix(strings.TrimSpace(line), "```") {
+				fenced = !fenced
+			} else if (fenced || strings.HasPrefix(line, "    ")) && !strings.Contains(line, "│") && !strings.Contains(line, "─") { // no diagrams
+				lines = append(lines, strings.Split(line, " && ")...)
 			}
 		}
 		// Commands within a sentence may omit their arguments.

@@ -22,8 +22,8 @@ problem, and the commands against the problem. Without NAME, the command explain
 problems of the cluster, the worst first: also unknown machines and heads.
 
 The heads observe the requests of the machines, the reports of the installer, the
-switches, the BMCs and the answers to pings. docs/diagnosis.md lists all causes that
-the heads recognize.
+switches, the BMCs and the answers to pings. docs/reference/diagnosis.md lists all
+causes that the heads recognize.
 
 NAME selects nodes like luna node show: a hostlist, %GROUP or @TAG.
 

@@ -1,7 +1,7 @@
 // Package diagnosis finds the probable causes of problems with nodes, unknown machines and heads.
 //
 // [Explain] compares the facts with a table of rules. A rule describes a cause, and the commands against the cause. The page
-// docs/diagnosis.md is generated from the same table. Explain is a pure function: package agent/why collects the facts.
+// docs/reference/diagnosis.md is generated from the same table. Explain is a pure function: package agent/why collects the facts.
 package diagnosis
 
 import (

@@ -20,7 +20,7 @@ import (
 	"github.com/clustervision/luna/test/kit"
 )
 
-var update = flag.Bool("update", false, "write testdata and docs/diagnosis.md anew")
+var update = flag.Bool("update", false, "write testdata and docs/reference/diagnosis.md anew")
 
 // now is the time of the request in the tests.
 var now = time.Date(2026, 1, 2, 15, 0, 0, 0, time.UTC)

@@ -18,7 +18,7 @@ func capitals(text string) string {
 	return inBraces.ReplaceAllStringFunc(text, func(name string) string { return strings.ToUpper(strings.Trim(name, "{}")) })
 }
 
-// page returns docs/diagnosis.md.
+// page returns docs/reference/diagnosis.md.
 func page() string {
 	var b strings.Builder
 	b.WriteString(`# Causes that luna why recognizes
@@ -62,9 +62,9 @@ rules. The page is generated from the rules (` + "`make generate`" + `).
 	return b.String()
 }
 
-// TestTheFileOfTheRules compares docs/diagnosis.md with the rules.
+// TestTheFileOfTheRules compares docs/reference/diagnosis.md with the rules.
 func TestTheFileOfTheRules(t *testing.T) {
-	const file = "../docs/diagnosis.md"
+	const file = "../docs/reference/diagnosis.md"
 	if *update {
 		if err := os.WriteFile(file, []byte(page()), 0o644); err != nil {
 			t.Fatal(err)

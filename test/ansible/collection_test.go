@@ -11,7 +11,7 @@ import (
 )
 
 // TestCollection builds and installs the collection. The documentation must be complete, meta/runtime.yml must list
-// every module for module_defaults, and the playbooks in docs/ansible.md must be valid.
+// every module for module_defaults, and the playbooks in the manual must be valid.
 func TestCollection(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root: make deps installs the programs")
@@ -64,15 +64,19 @@ func TestCollection(t *testing.T) {
 	// The packages install the modules under the short names of Luna 1.2. module_defaults uses these names.
 	env = append(env, "ANSIBLE_LIBRARY="+filepath.Join(dir, inCollections, "plugins/modules"))
 	playbook := filepath.Join(dir, "docs.yml")
-	must(t, os.WriteFile(playbook, []byte(playbooks(t, "../../docs/ansible.md")), 0o644))
+	must(t, os.WriteFile(playbook, []byte(playbooks(t, "../../docs/ansible.md", "../../docs/reference/ansible.md")), 0o644))
 	run("ansible-playbook", "--syntax-check", "-i", "head1,compute.osimages.luna,", playbook)
 }
 
-// playbooks returns the plays in a Markdown file as one playbook.
-func playbooks(t *testing.T, file string) string {
+// playbooks returns the plays in Markdown files as one playbook.
+func playbooks(t *testing.T, files ...string) string {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	must(t, err)
+	var text []byte
+	for _, file := range files {
+		page, err := os.ReadFile(file)
+		must(t, err)
+		text = append(text, page...)
+	}
 	var all strings.Builder
 	inPlay := false
 	for line := range strings.Lines(string(text)) {
@@ -88,7 +92,7 @@ func playbooks(t *testing.T, file string) string {
 		}
 	}
 	if strings.Count(all.String(), "- hosts:") < 3 {
-		t.Errorf("%s has fewer than 3 plays: %s", file, all.String())
+		t.Errorf("%s have fewer than 3 plays: %s", files, all.String())
 	}
 	return all.String()
 }

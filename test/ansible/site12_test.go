@@ -168,7 +168,7 @@ func tables(t *testing.T, h *site.Head, dir string) {
 }
 
 // fromGalaxy verifies that a task for Luna 1.2 runs with the collection from ansible-galaxy, without the packages of
-// Luna. The configuration is in docs/ansible.md.
+// Luna. The configuration is in docs/reference/ansible.md.
 func fromGalaxy(t *testing.T, p *player, h *site.Head) {
 	collection := p.collection()
 	dir := strings.TrimSuffix(collection, inCollections)

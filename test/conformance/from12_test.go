@@ -20,7 +20,8 @@ var privateDirs = []string{
 	`for dir in /opt /root; do mount -t tmpfs tmpfs $dir; done; exec "$@"`, "sh",
 }
 
-// TestFromLuna12 runs all commands in docs/from-1.2.md, with a database and an image of Luna 1.2.
+// TestFromLuna12 runs all commands in docs/from-1.2.md and docs/reference/luna-1.2.md, with a database and an image of
+// Luna 1.2.
 func TestFromLuna12(t *testing.T) {
 	l := labtest.New(t, "from12")
 	s, err := site.New(t.Context(), l, programs, 0)
@@ -46,8 +47,10 @@ func TestFromLuna12(t *testing.T) {
 	d.ok(inside + `'mkdir -p /opt/luna/os/compute && mount --bind $TREE /opt/luna/os/compute && cp -r $DUMP /root/dump'`)
 	text, err := os.ReadFile(filepath.Join(root, "docs", "from-1.2.md"))
 	d.must(err)
+	differences, err := os.ReadFile(filepath.Join(root, "docs", "reference", "luna-1.2.md"))
+	d.must(err)
 	lines := 0
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(string(text) + string(differences)) {
 		code, isCode := strings.CutPrefix(line, "    ")
 		if !isCode {
 			continue
@@ -62,6 +65,6 @@ func TestFromLuna12(t *testing.T) {
 		t.Logf("%5.1f s  %s", time.Since(start).Seconds(), strings.TrimSpace(code))
 	}
 	if lines < 30 {
-		t.Errorf("the page has %d commands", lines)
+		t.Errorf("the pages have %d commands", lines)
 	}
 }

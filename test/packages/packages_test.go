@@ -77,10 +77,10 @@ func install(t *testing.T, h head, debs []string) {
 	for _, file := range debs {
 		must(t, h.Copy(labtest.Context(t, time.Minute), file, "/root/packages/"+filepath.Base(file)))
 	}
-	// Run the commands in docs/operating.md.
-	text, err := os.ReadFile(filepath.Join(source, "docs/operating.md"))
+	// Run the commands in docs/install.md.
+	text, err := os.ReadFile(filepath.Join(source, "docs/install.md"))
 	must(t, err)
-	_, section, _ := strings.Cut(string(text), "\n## Installing\n")
+	_, section, _ := strings.Cut(string(text), "\n## Install the packages\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	typed := 0
 	for line := range strings.Lines(section) {

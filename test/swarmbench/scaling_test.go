@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the tables of docs/scaling.md")
+var update = flag.Bool("update", false, "write the tables of docs/reference/large-clusters.md")
 
-// Parameters of the model. docs/scaling.md explains how they were measured.
+// Parameters of the model. docs/reference/large-clusters.md explains how they were measured.
 const (
 	payload   = 0.96 // share of the link rate that is left for data after the headers of TCP, IP and Ethernet
 	pieces    = 954  // of an image of 1 GB: swarm.Describe uses pieces of 1 MiB
@@ -37,9 +37,9 @@ func (c cluster) image() float64 {
 	return transfer + transfer/pieces*hopPieces*float64(c.nodes)/float64(c.heads)
 }
 
-// TestScaling checks the tables of docs/scaling.md.
+// TestScaling checks the tables of docs/reference/large-clusters.md.
 func TestScaling(t *testing.T) {
-	const path = "../../docs/scaling.md"
+	const path = "../../docs/reference/large-clusters.md"
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

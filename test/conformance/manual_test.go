@@ -14,36 +14,68 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestOperating runs the commands in docs/operating.md, from the section "The agent", on the first of three heads.
-// Before some commands, the test changes the site, for example kills a head. Package packages and package ansible test
-// the commands for packages and Ansible.
-func TestOperating(t *testing.T) {
+// pages are the pages of the manual that TestManual runs, in this order, with their smallest number of commands. Other
+// tests run the pages about packages, images, Ansible, monitoring, upgrades and migrations.
+var pages = []struct {
+	file     string
+	commands int
+}{
+	{"access.md", 3},
+	{"nodes.md", 13},
+	{"switches.md", 4},
+	{"inventory.md", 7},
+	{"networks.md", 13},
+	{"power.md", 4},
+	{"services.md", 2},
+	{"reference/api.md", 2},
+	{"web.md", 1},
+	{"troubleshooting.md", 2},
+	{"heads.md", 7},
+	{"recovery.md", 7},
+}
+
+// TestManual runs the commands of the manual on the first of three heads. Before some commands, the test changes the
+// site, for example kills a head.
+func TestManual(t *testing.T) {
 	p := &page{T: t}
-	p.newSite("operating")
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "operating.md"))
-	p.shell.must(err)
-	lines := 0
-	_, body, _ := strings.Cut(string(text), "\n## The agent\n")
-	for line := range strings.Lines(body) {
-		code, isCode := strings.CutPrefix(line, "    ")
-		if cron, isCron := strings.CutPrefix(line, "0 3 * * * root "); isCron {
-			code, isCode = strings.ReplaceAll(cron, `\%`, "%"), true
+	p.newSite("manual")
+	for _, doc := range pages {
+		text, err := os.ReadFile(filepath.Join("..", "..", "docs", doc.file))
+		p.shell.must(err)
+		commands := commandsOf(string(text))
+		if len(commands) < doc.commands {
+			t.Errorf("%s has %d commands, want at least %d", doc.file, len(commands), doc.commands)
 		}
-		if !isCode {
-			continue
+		for _, code := range commands {
+			p.before(code)
+			start := time.Now()
+			r := p.shell.run("", "cd $D\n"+p.replace.Replace(code))
+			// These commands exit with 1 if they print a problem, for example a node without a MAC address.
+			diagnoses := strings.HasPrefix(code, "luna why") || strings.HasPrefix(code, "luna doctor")
+			if found := diagnoses && r.code == 1 && r.out != ""; r.code != 0 && !found {
+				t.Errorf("%s: %s: exit code %d: %s", doc.file, code, r.code, r.errs)
+			}
+			p.after(code)
+			t.Logf("%5.1f s  %s", time.Since(start).Seconds(), code)
 		}
-		lines++
-		p.before(code)
-		start := time.Now()
-		if r := p.shell.run("", "cd $D\n"+p.replace.Replace(code)); r.code != 0 {
-			t.Errorf("%s: exit code %d: %s", strings.TrimSpace(code), r.code, r.errs)
-		}
-		p.after(code)
-		t.Logf("%5.1f s  %s", time.Since(start).Seconds(), strings.TrimSpace(code))
 	}
-	if lines < 18 {
-		t.Errorf("the page has %d commands", lines)
+}
+
+// commandsOf returns the indented lines of a page, and the lines of fenced blocks that run luna or lpower, also from cron.
+func commandsOf(text string) (commands []string) {
+	fenced := false
+	for line := range strings.Lines(text) {
+		cron, isCron := strings.CutPrefix(line, "0 3 * * * root ")
+		switch {
+		case strings.HasPrefix(line, "```"):
+			fenced = !fenced
+		case isCron:
+			commands = append(commands, strings.TrimSpace(strings.ReplaceAll(cron, `\%`, "%")))
+		case strings.HasPrefix(line, "    "), fenced && (strings.HasPrefix(line, "luna ") || strings.HasPrefix(line, "lpower ")):
+			commands = append(commands, strings.TrimSpace(line))
+		}
 	}
+	return commands
 }
 
 // page runs the commands of a document.
@@ -79,6 +111,7 @@ func (p *page) newSite(name string) {
 		"luna group change compute -i ib0 --setnet ib",
 		"luna node add -g compute -n 'node[001-500]'",
 		"luna node change 'node[001-003]' --tag rack3",
+		"luna node change 'node[201-240]' --tag rack6",
 		"echo name,mac,BOOTIF >$D/nodes.csv",
 		"echo login1,52:54:00:00:00:99,10.30.7.1 >>$D/nodes.csv",
 		"luna cluster credential typist >$D/admin.pem",

@@ -1,0 +1,109 @@
+package luna
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// maxWords is the limit for a task page, counted like wc -w.
+const maxWords = 1500
+
+var (
+	fencedBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan    = regexp.MustCompile("`[^`]*`")
+	linkTarget  = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading     = regexp.MustCompile(`(?m)^#+ +(.*)`)
+	notInAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
+)
+
+// markdownFiles returns the content of all Markdown files of the repository, by their paths.
+func markdownFiles(t *testing.T) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && path != "." && (strings.HasPrefix(d.Name(), ".") || path == "dist"):
+			return fs.SkipDir
+		case filepath.Ext(path) != ".md":
+			return nil
+		}
+		text, err := os.ReadFile(path)
+		files[path] = string(text)
+		return err
+	})
+	if err != nil || len(files) < 30 {
+		t.Fatalf("%d Markdown files: %v", len(files), err)
+	}
+	return files
+}
+
+// links returns the targets of the relative links and pictures in a Markdown text.
+func links(text string) (targets []string) {
+	text = codeSpan.ReplaceAllString(fencedBlock.ReplaceAllString(text, ""), "")
+	for _, m := range linkTarget.FindAllStringSubmatch(text, -1) {
+		if !strings.Contains(m[1], "://") {
+			targets = append(targets, m[1])
+		}
+	}
+	return targets
+}
+
+// anchors returns the anchors of the headings in a Markdown text, by the rules of GitHub.
+func anchors(text string) (all []string) {
+	seen := map[string]int{}
+	for _, m := range heading.FindAllStringSubmatch(fencedBlock.ReplaceAllString(text, ""), -1) {
+		anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")
+		if seen[anchor]++; seen[anchor] > 1 {
+			anchor += "-" + strconv.Itoa(seen[anchor]-1)
+		}
+		all = append(all, anchor)
+	}
+	return all
+}
+
+// TestLinks verifies that each relative link in a Markdown file leads to a file, and each anchor to a heading.
+func TestLinks(t *testing.T) {
+	files := markdownFiles(t)
+	for file, text := range files {
+		for _, link := range links(text) {
+			path, anchor, _ := strings.Cut(link, "#")
+			target := file
+			if path != "" {
+				target = filepath.Join(filepath.Dir(file), path)
+			}
+			if _, err := os.Stat(target); err != nil {
+				t.Errorf("%s: link %s: %v", file, link, err)
+			} else if anchor != "" && !slices.Contains(anchors(files[target]), anchor) {
+				t.Errorf("%s: link %s: %s has no such heading", file, link, target)
+			}
+		}
+	}
+}
+
+// TestTaskPagesAreShort limits the pages directly in docs. The design describes no task.
+func TestTaskPagesAreShort(t *testing.T) {
+	for file, text := range markdownFiles(t) {
+		if words := len(strings.Fields(text)); filepath.Dir(file) == "docs" && file != "docs/DESIGN.md" && words > maxWords {
+			t.Errorf("%s has %d words, the limit is %d: split the page, or move tables to docs/reference", file, words, maxWords)
+		}
+	}
+}
+
+// TestREADMEListsAllPages verifies that the table of pages is complete.
+func TestREADMEListsAllPages(t *testing.T) {
+	files := markdownFiles(t)
+	_, table, _ := strings.Cut(files["README.md"], "\n## Documentation\n")
+	for file := range files {
+		if strings.HasPrefix(file, "docs/") && !slices.Contains(links(table), file) {
+			t.Errorf("the table in README.md has no link to %s", file)
+		}
+	}
+}
