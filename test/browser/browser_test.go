@@ -133,7 +133,7 @@ var views = []view{
 // TestPage shows each view with 10,000 nodes in Chromium. The views must have no error in the console, sufficient contrast in both
 // colour schemes, and no horizontal scrolling on a phone.
 func TestPage(t *testing.T) {
-	b := open(t, newHead(t).link(t))
+	b := open(t, newHead(t, noDisk).link(t))
 	b.wait(t, views[0].shown)
 	evaluate[bool](t, b, `document.querySelector("#by").value = "tag", document.querySelector("#by").dispatchEvent(new Event("change"))`)
 	b.wait(t, `document.querySelectorAll("#grid .row").length === 250`)
@@ -209,7 +209,7 @@ func (b *tab) screenshot(t testing.TB, name string) {
 // BenchmarkFirstPaint measures the time until the browser has painted 10,000 nodes. Other programs on the machine only increase the time,
 // so the shortest attempt counts. Attempts after the first use the cache of the browser.
 func BenchmarkFirstPaint(b *testing.B) {
-	page := open(b, newHead(b).link(b))
+	page := open(b, newHead(b, noDisk).link(b))
 	const limit = 500 * time.Millisecond
 	best := time.Hour
 	for range 10 * b.N {
@@ -226,7 +226,7 @@ func BenchmarkFirstPaint(b *testing.B) {
 // TestKeyboardAndLostHead selects a node with the keyboard and with the mouse. The test also verifies that the page does not interpret texts of nodes, and
 // that the page reports a head that does not answer.
 func TestKeyboardAndLostHead(t *testing.T) {
-	h := newHead(t)
+	h := newHead(t, markup)
 	b := open(t, h.link(t))
 	b.wait(t, views[0].shown)
 	b.wait(t, `location.hash === "#/"`) // the address no longer contains the key
@@ -243,6 +243,10 @@ func TestKeyboardAndLostHead(t *testing.T) {
 	b.wait(t, `location.hash === "#/node/node00003"`)
 	b.do(t, chromedp.SendKeys("#name", nameOf(181)+kb.Enter))
 	b.wait(t, `document.querySelector("dl")?.innerText.includes("<img src=x") && !document.querySelector("main img")`)
+	for _, v := range views {
+		evaluate[string](t, b, fmt.Sprintf("location.hash = %q", v.hash))
+		b.wait(t, v.shown+` && !document.querySelector("main img")`)
+	}
 	b.noErrors(t, "keyboard")
 
 	h.server.Listener.Close()

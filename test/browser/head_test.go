@@ -28,8 +28,13 @@ const (
 	nodes   = racks * perRack
 )
 
-// markup is the message of a failed node. The page must show the text, and not create an element.
-const markup = `<img src=x onerror=alert(1)> no /dev/nvme0n1`
+// Messages of a failed node.
+const (
+	// noDisk is the message in the screenshots.
+	noDisk = "Could not stat device /dev/nvme0n1"
+	// markup must appear as text, and must not create an element.
+	markup = `<img src=x onerror=alert(1)> no /dev/nvme0n1`
+)
 
 // fakeHead is a head with 10,000 nodes: the real state machine, API and web page, without Raft and with invented observations.
 type fakeHead struct {
@@ -39,13 +44,14 @@ type fakeHead struct {
 	index   uint64
 	start   time.Time
 	server  *httptest.Server
+	failure string // message of the failed nodes
 }
 
-// newHead starts a head that serves the page.
-func newHead(t testing.TB) *fakeHead {
+// newHead starts a head that serves the page. Some nodes have failed with the given message.
+func newHead(t testing.TB, failure string) *fakeHead {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
-	h := &fakeHead{machine: fsm.New(), start: time.Now(), server: server}
+	h := &fakeHead{machine: fsm.New(), start: time.Now(), server: server, failure: failure}
 	server.EnableHTTP2 = true
 	h.page = web.New(web.Options{
 		View: h.View, Now: time.Now, Address: server.Listener.Addr().String(), Leaf: func() *x509.Certificate { return server.Certificate() },
@@ -98,7 +104,7 @@ func (h *fakeHead) fill(t testing.TB) {
 		}}}})
 	}
 	h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(181), Status: inventory.Status{
-		Stage: "install.partscript", Time: h.start, Head: "h1", Failed: true, Message: markup,
+		Stage: "install.partscript", Time: h.start, Head: "h1", Failed: true, Message: h.failure,
 	}}}})
 }
 
@@ -111,7 +117,7 @@ func (h *fakeHead) do(t testing.TB, c inventory.Command) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := inventory.Envelope{Asker: inventory.Asker{By: "eva"}, At: h.start, Command: c}.Encode()
+	b, err := inventory.Envelope{Asker: inventory.Asker{By: "root"}, At: h.start, Command: c}.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +147,7 @@ func (h *fakeHead) States(context.Context, []string) []api.NodeState {
 		s := api.NodeState{Name: nameOf(i), State: api.NodeUp, Stage: "install.success", Since: h.start.Add(-72 * time.Hour)}
 		switch rack := i / perRack; {
 		case i >= 181 && i < 190:
-			s.State, s.Stage, s.Reason = api.NodeFailed, "install.partscript", markup
+			s.State, s.Stage, s.Reason = api.NodeFailed, "install.partscript", h.failure
 		case i >= 200 && i < 206:
 			s.State, s.Stage = api.NodeStalled, "boot.address"
 		case i%3001 == 7:
@@ -165,9 +171,9 @@ func (h *fakeHead) States(context.Context, []string) []api.NodeState {
 
 func (h *fakeHead) Why(_ context.Context, names []string) []api.Finding {
 	failed := api.Finding{
-		Rule: "no-disk", State: api.NodeFailed, Problem: "The partition script fails", Cause: markup, Since: h.start,
+		Rule: "no-disk", State: api.NodeFailed, Problem: "The partition script fails", Cause: h.failure, Since: h.start,
 		Evidence: []string{"install.partscript failed on 9 nodes"},
-		Change:   &api.RelatedChange{ID: 253, Time: h.start, By: "eva", Objects: []string{"group/compute"}},
+		Change:   &api.RelatedChange{ID: 253, Time: h.start, By: "root", Objects: []string{"group/compute"}},
 		Remedies: []api.Remedy{{Command: "luna undo 253", Effect: "restores the previous partition script"}},
 	}
 	for i := 181; i < 190; i++ {
