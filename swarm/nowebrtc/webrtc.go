@@ -1,6 +1,6 @@
 // Package webrtc replaces github.com/pion/webrtc/v4, which the BitTorrent library imports for peers in web browsers. Luna
 // disables these peers. The replacement has the declarations that the BitTorrent library uses, and opens no connections.
-// Without WebRTC, luna-install is a quarter smaller, and every booting node downloads luna-install.
+// Without WebRTC, luna-install is smaller, and every booting node downloads luna-install.
 package webrtc
 
 import (
