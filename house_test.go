@@ -50,7 +50,7 @@ var mayImport = map[string][]string{
 	"agent/mesh":       {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
 	"agent/checks":     {"dns", "fsm", "image", "inventory"},
 	"agent/exports":    {"agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":     {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/image/artifact", "internal/image/initrd", "internal/image/source", "inventory", "smallinitrd", "swarm"},
+	"agent/images":     {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/image/artifact", "internal/image/initrd", "internal/image/source", "internal/imagecheck", "inventory", "smallinitrd", "swarm"},
 	"agent/power":      {"agent/mesh", "api", "bmc", "inventory"},
 	"agent/console":    {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":   {"agent/mesh", "api", "discovery", "inventory"},
@@ -73,6 +73,7 @@ var mayImport = map[string][]string{
 
 	"internal/image/artifact":  {},
 	"internal/image/sandbox":   {},
+	"internal/imagecheck":      {},
 	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox"},
 	"internal/image/initrd":    {"internal/image/artifact", "internal/image/sandbox"},
 	"internal/image/imagetest": {"internal/image/artifact", "internal/image/initrd", "test/lab"},

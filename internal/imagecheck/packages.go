@@ -1,0 +1,45 @@
+package imagecheck
+
+import (
+	"cmp"
+	"strings"
+)
+
+// packages has the names that differ between distributions.
+type packages struct {
+	init           string
+	allFirmware    string            // for the drivers that are not in driverFirmware
+	driverFirmware map[string]string // by driver
+	firmwareSource string
+	selinux        string
+	selinuxOptions string // kernel options that activate SELinux
+}
+
+func (p packages) firmware(driver string) string {
+	return cmp.Or(p.driverFirmware[driver], p.allFirmware)
+}
+
+// packagesOf returns the names for the distribution of a tree. An unknown distribution gets the names of the RHEL
+// family, which are the names of the upstream projects.
+func packagesOf(t tree) packages {
+	release := t.read("/etc/os-release", "/usr/lib/os-release")
+	p := packages{init: "systemd", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
+	for _, id := range strings.Fields(setting(release, "ID") + " " + setting(release, "ID_LIKE")) {
+		switch id {
+		case "debian":
+			p.allFirmware, p.firmwareSource = "firmware-intel-misc", " (component non-free-firmware)"
+			if version := setting(release, "VERSION_ID"); version == "11" || version == "12" {
+				p.allFirmware = "firmware-misc-nonfree"
+			}
+			p.driverFirmware = map[string]string{"bnx2": "firmware-bnx2", "bnx2x": "firmware-bnx2x", "qed": "firmware-qlogic"}
+			fallthrough
+		case "ubuntu":
+			p.init, p.selinux = "systemd-sysv", "selinux-policy-default policycoreutils"
+			return p
+		case "suse":
+			p.init, p.allFirmware, p.selinuxOptions = "systemd-sysvinit", "kernel-firmware-all", "security=selinux selinux=1"
+			return p
+		}
+	}
+	return p
+}
