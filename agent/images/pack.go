@@ -145,6 +145,9 @@ func (p *packer) reuse(r api.PackRequest) error {
 
 func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	v := inventory.ImageVersion{Created: time.Now().UTC(), KernVer: p.kernel.Version}
+	if err := p.check(); err != nil {
+		return v, err
+	}
 	if old := p.oldBoot; old != nil {
 		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
 		v.Features = old.Features
