@@ -1,12 +1,16 @@
 // Package image packs the tree of an operating system into an artifact and unpacks the artifact on a node. The package also
 // builds the initrd that a node boots, and runs commands in the tree.
 //
-// The packages below internal/image do the work and have the documentation. This package keeps their public names.
+// The packages below internal/image do the work and have the documentation. This package keeps their public names. The
+// types are not aliases, because apidiff reports an alias of a type in another package as an incompatible change.
 package image
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"strings"
 
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/initrd"
@@ -15,31 +19,47 @@ import (
 )
 
 // Summary describes an artifact.
-type Summary = artifact.Summary
+type Summary artifact.Summary
 
 // Progress receives the bytes that are done, and the total.
-type Progress = artifact.Progress
+type Progress artifact.Progress
 
 // UnpackOptions are the options of [Unpack].
-type UnpackOptions = artifact.UnpackOptions
+type UnpackOptions artifact.UnpackOptions
 
 // Store is a directory of artifacts.
-type Store = artifact.Store
+type Store struct{ *artifact.Store }
+
+// Pack calls [artifact.Store.Pack].
+func (s *Store) Pack(ctx context.Context, name, tree string, progress Progress) (Summary, error) {
+	sum, err := s.Store.Pack(ctx, name, tree, artifact.Progress(progress))
+	return Summary(sum), err
+}
 
 // GrabSpec describes the source and the target of [Grab].
-type GrabSpec = source.GrabSpec
+type GrabSpec source.GrabSpec
 
 // ChrootSpec describes a command for [Chroot].
-type ChrootSpec = sandbox.ChrootSpec
+type ChrootSpec sandbox.ChrootSpec
 
 // LockedError means that another process uses a tree.
-type LockedError = sandbox.LockedError
+type LockedError sandbox.LockedError
+
+func (e *LockedError) Error() string { return (*sandbox.LockedError)(e).Error() }
+
+// public replaces the internal error for a locked tree with a [LockedError].
+func public(err error) error {
+	if locked, ok := errors.AsType[*sandbox.LockedError](err); ok {
+		return fmt.Errorf("%s%w", strings.TrimSuffix(err.Error(), locked.Error()), (*LockedError)(locked))
+	}
+	return err
+}
 
 // Kernel is a kernel with its modules in a tree.
-type Kernel = initrd.Kernel
+type Kernel initrd.Kernel
 
 // InitrdSpec describes an initrd for [BuildInitrd].
-type InitrdSpec = initrd.InitrdSpec
+type InitrdSpec initrd.InitrdSpec
 
 // ErrMismatch means that an artifact does not match its hash.
 var ErrMismatch = artifact.ErrMismatch
@@ -52,12 +72,14 @@ var DefaultGrabExclude = source.DefaultGrabExclude
 
 // Pack calls [artifact.Pack].
 func Pack(ctx context.Context, tree string, w io.Writer, progress Progress) (Summary, error) {
-	return artifact.Pack(ctx, tree, w, progress)
+	sum, err := artifact.Pack(ctx, tree, w, artifact.Progress(progress))
+	return Summary(sum), err
 }
 
 // Unpack calls [artifact.Unpack].
 func Unpack(ctx context.Context, r io.Reader, dest string, opts UnpackOptions) (Summary, error) {
-	return artifact.Unpack(ctx, r, dest, opts)
+	sum, err := artifact.Unpack(ctx, r, dest, artifact.UnpackOptions(opts))
+	return Summary(sum), err
 }
 
 // UnpackInitrd calls [artifact.UnpackInitrd].
@@ -72,7 +94,11 @@ func HasOldTrailer(path string) bool {
 
 // Open calls [artifact.Open].
 func Open(dir string) (*Store, error) {
-	return artifact.Open(dir)
+	s, err := artifact.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	return &Store{s}, nil
 }
 
 // IsDamage calls [artifact.IsDamage].
@@ -82,17 +108,18 @@ func IsDamage(err error) bool {
 
 // Clone calls [source.Clone].
 func Clone(ctx context.Context, from, to string, progress Progress) error {
-	return source.Clone(ctx, from, to, progress)
+	return public(source.Clone(ctx, from, to, artifact.Progress(progress)))
 }
 
 // Grab calls [source.Grab].
 func Grab(ctx context.Context, spec GrabSpec) error {
-	return source.Grab(ctx, spec)
+	return source.Grab(ctx, source.GrabSpec(spec))
 }
 
 // Chroot calls [sandbox.Chroot].
 func Chroot(ctx context.Context, spec ChrootSpec) (exitCode int, err error) {
-	return sandbox.Chroot(ctx, spec)
+	exitCode, err = sandbox.Chroot(ctx, sandbox.ChrootSpec(spec))
+	return exitCode, public(err)
 }
 
 // ChrootChild calls [sandbox.ChrootChild].
@@ -102,17 +129,22 @@ func ChrootChild() {
 
 // Kernels calls [initrd.Kernels].
 func Kernels(tree string) ([]Kernel, error) {
-	return initrd.Kernels(tree)
+	found, err := initrd.Kernels(tree)
+	var kernels []Kernel
+	for _, k := range found {
+		kernels = append(kernels, Kernel(k))
+	}
+	return kernels, err
 }
 
 // ReadsZstd calls [initrd.ReadsZstd].
 func ReadsZstd(tree string, kernel Kernel) bool {
-	return initrd.ReadsZstd(tree, kernel)
+	return initrd.ReadsZstd(tree, initrd.Kernel(kernel))
 }
 
 // BuildInitrd calls [initrd.BuildInitrd].
 func BuildInitrd(ctx context.Context, spec InitrdSpec) error {
-	return initrd.BuildInitrd(ctx, spec)
+	return initrd.BuildInitrd(ctx, initrd.InitrdSpec(spec))
 }
 
 // OwnInitrd calls [initrd.OwnInitrd].

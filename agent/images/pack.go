@@ -49,7 +49,7 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		message += fmt.Sprintf(", as set; the tree also has %[2]s: luna osimage change %[1]s --kernver %[2]s", name, newest.Version)
 	}
 	progress(api.JobEvent{Phase: "kernel", Message: message})
-	p := packer{Images: i, osimage: o, kernel: k, progress: progress, copyBoot: r.CopyBoot}
+	p := packer{Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress, copyBoot: r.CopyBoot}
 	if r.Tree || r.Boot {
 		if err := p.reuse(r); err != nil {
 			return err
