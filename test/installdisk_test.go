@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,98 +45,66 @@ chroot /sysroot /bin/bash -c "mkdir -p /boot/grub; /usr/sbin/grub-mkconfig -o /b
 umount /sysroot/dev
 umount /sysroot/proc
 `
-	uefiPartscript = `set -e
-parted -s /dev/sda mklabel gpt mkpart ESP fat32 1MiB 200MiB set 1 esp on mkpart root ext4 200MiB 100%
-mkfs.vfat /dev/sda1
-mkfs.ext4 -q -F /dev/sda2
-mount /dev/sda2 /sysroot
-mkdir -p /sysroot/boot/efi
-mount /dev/sda1 /sysroot/boot/efi
-`
-	uefiPostscript = `set -e
-for d in proc dev sys; do mount -o bind /$d /sysroot/$d; done
-mount -t efivarfs efivarfs /sysroot/sys/firmware/efi/efivars
-mkdir -p /sysroot/boot/grub
-chroot /sysroot grub-install --target=x86_64-efi --efi-directory=/boot/efi
-chroot /sysroot grub-mkconfig -o /boot/grub/grub.cfg
-umount /sysroot/sys/firmware/efi/efivars /sysroot/sys /sysroot/dev /sysroot/proc
-`
 )
-
-// diskInstall describes a machine with one or more installations to disk. Every installation uses
-// the same partscript and a different postscript.
-type diskInstall struct {
-	firmware      lab.Firmware
-	partscript    string
-	installations []installation
-	mounted       []string // file systems mounted at the end, in addition to the root
-}
-
-type installation struct {
-	postscript string
-	problems   []string // reported by the node together with the success
-}
 
 // failedCommand is the problem report for a command of biosPartscript. The command always fails
 // because the new partition table has no partitions to remove.
 const failedCommand = "partscript: line 2: parted: exit 1"
 
-// TestInstallToDisk installs machines to disk and switches the power off right after the success.
-// The node must report the failed commands of the scripts. After a successful installation, the
-// machine must boot from disk, with every file system mounted and the SSH keys published by the
-// heads. The machine must still contact Luna first.
+// TestInstallToDisk installs a machine with the scripts of Luna 1.2, and switches the power off right after the
+// success. The node must report the failed commands of the scripts. After the second installation, the machine must
+// boot from disk. TestDistributions tests the scripts of the manual.
 func TestInstallToDisk(t *testing.T) {
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("boots an emulated machine three times; run make soak")
+	}
 	s := newMesh(t, "todisk", 1)
 	ctx := labtest.Context(t, 40*time.Minute)
 	_, err := s.ServeDHCP(ctx)
 	must(t, err)
 	tree, err := lab.DiskTree(ctx, labtest.Log(t))
 	must(t, err)
-	h := s.Heads[0]
+	h, node := s.Heads[0], nodeName(1)
 	addGroup(t, h, tree)
 	luna(t, h, "osimage", "change", "compute", "--kernopts", "console=ttyS0")
 	luna(t, h, "osimage", "pack", "compute")
-	for number, m := range map[int]diskInstall{
-		1: {lab.BIOS, biosPartscript, []installation{
-			{readmePostscript, []string{
-				failedCommand,
-				"postscript: /bin/bash: line 1: /usr/sbin/grub2-mkconfig: exit 127",
-				"postscript: /bin/bash: line 1: /usr/sbin/grub2-install: exit 127",
-				"postscript: line 3: chroot: exit 127",
-			}},
-			{biosPostscript, []string{failedCommand}},
-		}, []string{"/boot ext2 rw"}},
-		2: {lab.UEFI, uefiPartscript, []installation{{uefiPostscript, nil}}, []string{"/boot/efi vfat rw"}},
+	_, err = h.LunaIn(ctx, biosPartscript, "group", "change", "compute", "--partscript")
+	must(t, err)
+	luna(t, h, "node", "add", "-g", "compute", "-n", node)
+	luna(t, h, "node", "change", node, "--mac", nodeMAC(1).String())
+	config := lab.MachineConfig{Name: node, MAC: nodeMAC(1), DiskMiB: 2048, SCSI: true, Life: 40 * time.Minute}
+	for _, installation := range []struct {
+		postscript string
+		problems   []string // reported by the node together with the success
+	}{
+		{readmePostscript, []string{
+			failedCommand,
+			"postscript: /bin/bash: line 1: /usr/sbin/grub2-mkconfig: exit 127",
+			"postscript: /bin/bash: line 1: /usr/sbin/grub2-install: exit 127",
+			"postscript: line 3: chroot: exit 127",
+		}},
+		{biosPostscript, []string{failedCommand}},
 	} {
-		t.Run(m.firmware.String(), func(t *testing.T) {
-			if len(m.installations) > 1 && os.Getenv("LUNA_SOAK") == "" {
-				t.Skip("boots an emulated machine three times; run make soak")
-			}
-			t.Parallel()
-			node, group := nodeName(number), fmt.Sprintf("disk%d", number)
-			luna(t, h, "group", "add", "-n", group, "-o", "compute", "-N", "cluster")
-			_, err := h.LunaIn(ctx, m.partscript, "group", "change", group, "--partscript")
-			must(t, err)
-			luna(t, h, "node", "add", "-g", group, "-n", node)
-			luna(t, h, "node", "change", node, "--mac", nodeMAC(number).String())
-			config := lab.MachineConfig{Name: node, MAC: nodeMAC(number), Firmware: m.firmware, DiskMiB: 2048, SCSI: true, Life: 40 * time.Minute}
-			for _, i := range m.installations {
-				_, err := h.LunaIn(ctx, i.postscript, "group", "change", group, "--postscript")
-				must(t, err)
-				machine, err := s.Lab.Machine(ctx, config)
-				must(t, err)
-				installToDisk(ctx, t, h, machine, i.problems)
-			}
-			if m.firmware == lab.UEFI {
-				checkBootOrder(t, filepath.Join(s.Lab.Dir(), node+".vars"))
-			}
-			luna(t, h, "node", "change", node, "--localboot", "y")
-			machine, err := s.Lab.Machine(ctx, config)
-			must(t, err)
-			defer machine.Kill()
-			checkDiskBoot(ctx, t, h, machine, m.mounted)
-		})
+		_, err := h.LunaIn(ctx, installation.postscript, "group", "change", "compute", "--postscript")
+		must(t, err)
+		machine, err := s.Lab.Machine(ctx, config)
+		must(t, err)
+		installToDisk(ctx, t, h, machine, installation.problems)
 	}
+	luna(t, h, "node", "change", node, "--localboot", "y")
+	machine, err := s.Lab.Machine(ctx, config)
+	must(t, err)
+	defer machine.Kill()
+	_, err = machine.WaitFor(ctx, regexp.MustCompile(`OS-READY.*\n`))
+	must(t, err)
+	must(t, machine.Send("\n"))
+	must(t, machine.Login(ctx, "root"))
+	checkDiskBoot(t, h, node, func(command string) string {
+		t.Helper()
+		out, err := machine.Run(ctx, command)
+		must(t, err)
+		return out
+	}, []string{"/boot ext2 rw"})
 }
 
 // installToDisk waits until the machine reports success with the given problems, and switches the
@@ -161,8 +128,7 @@ func installToDisk(ctx context.Context, t *testing.T, h *site.Head, machine *lab
 		}
 		return nil
 	}))
-	machine.Kill()
-	t.Logf("installed after %.0f s, with the problems %q", time.Since(start).Seconds(), n.Status.Problems)
+	t.Logf("installed after %.0f s, %.0f s of CPU, with the problems %q", time.Since(start).Seconds(), machine.CPU().Seconds(), n.Status.Problems)
 	if !slices.Equal(n.Status.Problems, problems) {
 		t.Errorf("the node reports the problems %q, want %q", n.Status.Problems, problems)
 	}
@@ -170,20 +136,8 @@ func installToDisk(ctx context.Context, t *testing.T, h *site.Head, machine *lab
 
 // checkDiskBoot verifies that a machine booted from disk has the file systems mounted, and has the
 // SSH host key published by the heads.
-func checkDiskBoot(ctx context.Context, t *testing.T, h *site.Head, machine *lab.Machine, mounted []string) {
+func checkDiskBoot(t *testing.T, h *site.Head, node string, run func(command string) string, mounted []string) {
 	t.Helper()
-	start := time.Now()
-	_, err := machine.WaitFor(ctx, regexp.MustCompile(`OS-READY.*\n`))
-	must(t, err)
-	t.Logf("booted from disk after %.0f s", time.Since(start).Seconds())
-	must(t, machine.Send("\n"))
-	must(t, machine.Login(ctx, "root"))
-	run := func(command string) string {
-		t.Helper()
-		out, err := machine.Run(ctx, command)
-		must(t, err)
-		return out
-	}
 	out := run("touch /written && findmnt -rno TARGET,FSTYPE,OPTIONS; cat /etc/fstab /etc/machine-id; systemctl --failed --no-legend")
 	t.Log(out)
 	for _, want := range append(mounted, "/ ext4 rw") {
@@ -191,7 +145,7 @@ func checkDiskBoot(ctx context.Context, t *testing.T, h *site.Head, machine *lab
 			t.Errorf("%q is not mounted", want)
 		}
 	}
-	known := luna(t, h, "node", "list", "--known-hosts", machine.Name())
+	known := luna(t, h, "node", "list", "--known-hosts", node)
 	key := strings.Fields(run("cat /etc/ssh/ssh_host_ed25519_key.pub; ls /etc/ssh"))
 	if len(key) < 2 || !strings.Contains(known, " "+key[0]+" "+key[1]) || slices.Contains(key, "ssh_host_rsa_key") {
 		t.Errorf("the node has the host keys %v, but luna publishes\n%s", key, known)
