@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 	"dns":              {"inventory", "netguard"},
 	"discovery":        {"inventory"},
 	"api":              {"internal/backup", "internal/e94f7f4", "inventory"},
-	"smallinitrd":      {},
+	"smallinitrd":      {"internal/image/kmod"},
 	"boot":             {"inventory", "smallinitrd"},
 	"boot/dhcp":        {"inventory", "boot"},
 	"installer":        {"inventory", "boot", "image", "swarm"},
@@ -75,7 +75,8 @@ var mayImport = map[string][]string{
 	"internal/image/sandbox":   {},
 	"internal/imagecheck":      {},
 	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox"},
-	"internal/image/initrd":    {"internal/image/artifact", "internal/image/sandbox"},
+	"internal/image/kmod":      {},
+	"internal/image/initrd":    {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},
 	"internal/image/imagetest": {"internal/image/artifact", "internal/image/initrd", "test/lab"},
 }
 

@@ -9,26 +9,30 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
+// largeArchive is the size in bytes above which the best compression takes too long.
+const largeArchive = 40 << 20
+
 // archive is a cpio archive for the kernel, in memory.
 type archive struct {
 	buffer bytes.Buffer
 	cpio   *cpio.Writer
-	dirs   map[string]bool
+	names  map[string]bool
 }
 
 func newArchive() *archive {
-	a := &archive{dirs: map[string]bool{".": true}}
+	a := &archive{names: map[string]bool{".": true}}
 	a.cpio = cpio.NewWriter(&a.buffer)
 	return a
 }
 
-// add adds a file after its directories, because the kernel does not create missing directories. The content of a symbolic
+// add adds a new file after its directories, because the kernel does not create missing directories. The content of a symbolic
 // link is the target. Errors are impossible: the archive is in memory, and the header has the size of the content.
 func (a *archive) add(name string, mode cpio.FileMode, content []byte) {
-	if dir := path.Dir(name); !a.dirs[dir] {
-		a.dirs[dir] = true
-		a.add(dir, cpio.TypeDir|0o755, nil)
+	if a.names[name] {
+		return
 	}
+	a.names[name] = true
+	a.add(path.Dir(name), cpio.TypeDir|0o755, nil)
 	_ = a.cpio.WriteHeader(&cpio.Header{Name: name, Mode: mode, Links: 1, Size: int64(len(content))})
 	_, _ = a.cpio.Write(content)
 }
@@ -38,8 +42,12 @@ func (a *archive) compress(withZstd bool) ([]byte, error) {
 	if err := a.cpio.Close(); err != nil {
 		return nil, err
 	}
+	zstdLevel, gzipLevel := zstd.SpeedBestCompression, gzip.BestCompression
+	if a.buffer.Len() > largeArchive {
+		zstdLevel, gzipLevel = zstd.SpeedBetterCompression, gzip.DefaultCompression
+	}
 	if withZstd {
-		w, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
+		w, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstdLevel))
 		if err != nil {
 			return nil, err
 		}
@@ -47,7 +55,7 @@ func (a *archive) compress(withZstd bool) ([]byte, error) {
 		return w.EncodeAll(a.buffer.Bytes(), nil), nil
 	}
 	var out bytes.Buffer
-	w, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
+	w, err := gzip.NewWriterLevel(&out, gzipLevel)
 	if err == nil {
 		_, err = w.Write(a.buffer.Bytes())
 	}

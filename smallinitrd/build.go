@@ -2,19 +2,19 @@ package smallinitrd
 
 import (
 	"archive/zip"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cavaliergopher/cpio"
-	securejoin "github.com/cyphar/filepath-securejoin"
+
+	"github.com/clustervision/luna/internal/image/kmod"
 )
 
 // Names of entries in the zip file.
@@ -22,38 +22,99 @@ const (
 	baseEntry    = "base"
 	driversEntry = "drivers"
 	phyEntry     = "phy"
+	// microcodeEntry has the microcode of all CPUs. With the name of a vendor as a suffix, the entry has only the
+	// microcode of this vendor.
+	microcodeEntry = "microcode-"
 )
 
-// Spec describes a small initrd for [Build].
+// Spec describes an initrd for [Build] or [BuildPlain].
 type Spec struct {
 	Tree          string // the tree of the image, which is not changed
 	KernelVersion string
 	Installer     string // the static binary luna-install
 	CA            string // PEM certificates that luna-install trusts, in addition to the authorities in the image
 	Zstd          bool   // the kernel can decompress an initrd with zstd
-	// OmitDrivers are regular expressions for kernel modules that the small initrd must not load.
+	// OmitDrivers are regular expressions for kernel modules that the initrd must not load.
 	OmitDrivers []string
+	// AddDrivers are further kernel modules for [BuildPlain]: names, aliases, or directories such as "=drivers/net".
+	AddDrivers []string
 }
 
-// builder writes the zip file.
+// builder selects the files of an initrd.
 type builder struct {
 	Spec
+	kernel *kmod.Kernel
+	omit   []*regexp.Regexp
+	files  map[string]kmod.File // by the name of the module
+	// plain is set if the image has no initrd with a shell.
+	plain bool
+}
+
+func newBuilder(spec Spec) (_ *builder, err error) {
+	b := &builder{Spec: spec, files: map[string]kmod.File{}}
+	for _, expression := range spec.OmitDrivers {
+		pattern, err := regexp.Compile(expression)
+		if err != nil {
+			return nil, fmt.Errorf("excluded driver: %w", err)
+		}
+		b.omit = append(b.omit, pattern)
+	}
+	b.kernel, err = kmod.Open(spec.Tree, spec.KernelVersion)
+	return b, err
+}
+
+// plainDrivers are the modules of a plain initrd, in addition to the drivers of Ethernet cards.
+var plainDrivers = []string{
+	"=drivers/net/phy", "=drivers/net/mdio", "=drivers/net/usb",
+	"xhci_pci", "xhci_plat_hcd", "ehci_pci", "ehci_platform", "ohci_pci", "uhci_hcd",
+	"virtio_pci", "virtio_mmio", "virtio_net", "virtio_rng", "vmxnet3", "hv_netvsc", "pci_hyperv", "xen_netfront",
+}
+
+// BuildPlain writes an initrd with luna-install and the drivers of all network cards to w. The initrd replaces the complete
+// initrd of an image without dracut. The same specification results in the same bytes.
+func BuildPlain(spec Spec, w io.Writer) error {
+	b, err := newBuilder(spec)
+	if err != nil {
+		return err
+	}
+	b.plain = true
+	a, err := b.base()
+	if err != nil {
+		return err
+	}
+	if err := b.addDrivers(a, slices.Concat(b.kernel.EthernetDrivers(), plainDrivers, spec.AddDrivers)); err != nil {
+		return err
+	}
+	microcode, err := b.kernel.MicrocodeArchive(kmod.CPUVendors...)
+	if err != nil {
+		return err
+	}
+	content, err := a.compress(b.Zstd)
+	if err == nil {
+		_, err = w.Write(append(microcode, content...))
+	}
+	return err
+}
+
+// zipBuilder writes the zip file of a small initrd.
+type zipBuilder struct {
+	*builder
 	out     *zip.Writer
-	files   map[string]string // path in the tree by the name of the module
-	options map[string]string // parameters by the name of the module
-	omitted map[string]bool   // modules that the image does not load, or loads with a command
-	read    map[string]module
-	written map[string]bool     // entries of the zip file
-	cards   map[string][]string // entries by PCI ID
+	written map[string]bool // by the name of the entry
 }
 
 // Build writes the small initrd of an image to w. The same specification results in the same bytes.
 func Build(spec Spec, w io.Writer) error {
-	b := builder{
-		Spec: spec, out: zip.NewWriter(w), files: map[string]string{}, options: map[string]string{}, omitted: map[string]bool{},
-		read: map[string]module{}, written: map[string]bool{}, cards: map[string][]string{},
+	const names = "etc/udev/rules.d/70-persistent-net.rules"
+	if rules, _ := kmod.ReadFile(spec.Tree, names); len(rules) > 0 {
+		return fmt.Errorf("/%s of the image renames interfaces", names)
 	}
-	for _, step := range []func() error{b.listModules, b.readConfiguration, b.addBase, b.addDrivers, b.out.Close} {
+	b, err := newBuilder(spec)
+	if err != nil {
+		return err
+	}
+	z := zipBuilder{builder: b, out: zip.NewWriter(w), written: map[string]bool{}}
+	for _, step := range []func() error{z.writeBase, z.writeMicrocode, z.writeCards, z.out.Close} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -61,88 +122,142 @@ func Build(spec Spec, w io.Writer) error {
 	return nil
 }
 
-// readFile returns the content of a file in the tree. Links cannot lead out of the tree.
-func (b *builder) readFile(name string) ([]byte, error) {
-	file, err := securejoin.SecureJoin(b.Tree, name)
-	if err != nil {
-		return nil, err
-	}
-	return os.ReadFile(file)
-}
-
-// readModule returns the decompressed file of a module.
-func (b *builder) readModule(name string) ([]byte, error) {
-	content, err := b.readFile(b.files[name])
-	if err != nil {
-		return nil, err
-	}
-	return decompress(b.files[name], content)
-}
-
-// listModules reads modules.dep, which has a line "PATH: PATHS OF DEPENDENCIES" for each module.
-func (b *builder) listModules() error {
-	dir := "lib/modules/" + b.KernelVersion
-	index, err := b.readFile(dir + "/modules.dep")
+func (z zipBuilder) writeBase() error {
+	a, err := z.base()
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(string(index)) {
-		file, _, _ := strings.Cut(line, ":")
-		b.files[moduleName(file)] = path.Join(dir, file)
-	}
-	return nil
+	return z.write(baseEntry, a)
 }
 
-// readConfiguration reads the configuration of modprobe: see modprobe.d(5).
-func (b *builder) readConfiguration() error {
-	for _, expression := range b.OmitDrivers {
-		pattern, err := regexp.Compile(expression)
-		if err != nil {
-			return fmt.Errorf("excluded driver: %w", err)
+func (z zipBuilder) writeMicrocode() error {
+	for _, vendor := range append([]string{""}, kmod.CPUVendors...) {
+		vendors := kmod.CPUVendors
+		if vendor != "" {
+			vendors = []string{vendor}
 		}
-		for name := range b.files {
-			b.omitted[name] = b.omitted[name] || pattern.MatchString(name)
+		content, err := z.kernel.MicrocodeArchive(vendors...)
+		if err == nil {
+			err = z.store(microcodeEntry+vendor, content)
 		}
-	}
-	const names = "etc/udev/rules.d/70-persistent-net.rules"
-	if _, err := b.readFile(names); err == nil {
-		return fmt.Errorf("/%s of the image renames interfaces", names)
-	}
-	for _, dir := range []string{"usr/lib/modprobe.d", "lib/modprobe.d", "etc/modprobe.d"} {
-		files, err := fs.Glob(os.DirFS(b.Tree), dir+"/*.conf")
 		if err != nil {
 			return err
 		}
-		for _, file := range files {
-			content, err := b.readFile(file)
-			if errors.Is(err, fs.ErrNotExist) {
-				continue // a broken link
-			}
-			if err != nil {
-				return err
-			}
-			for line := range strings.Lines(strings.ReplaceAll(string(content), "\\\n", " ")) {
-				word := strings.Fields(line)
-				if len(word) < 2 {
-					continue
-				}
-				switch name := moduleName(word[1]); word[0] {
-				case "options":
-					b.options[name] += strings.Join(word[2:], " ") + " "
-				case "blacklist", "install":
-					b.omitted[name] = true
-				}
-			}
-		}
 	}
 	return nil
 }
 
-// addBase adds the archive for all nodes.
-func (b *builder) addBase() error {
-	installer, err := os.ReadFile(b.Installer)
+// write adds a compressed archive to the zip file.
+func (z zipBuilder) write(name string, a *archive) error {
+	content, err := a.compress(z.Zstd)
 	if err != nil {
 		return err
+	}
+	return z.store(name, content)
+}
+
+func (z zipBuilder) store(name string, content []byte) error {
+	z.written[name] = true
+	entry, err := z.out.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
+	if err == nil {
+		_, err = entry.Write(content)
+	}
+	return err
+}
+
+// companions lists further modules for a network card, by the driver of the PCI device. The first module creates the
+// interface.
+var companions = map[string][]string{
+	"virtio_pci": {"virtio_net", "virtio_rng"},
+	"mlx4_core":  {"mlx4_en"},
+}
+
+// pciAlias matches the alias of a driver for a PCI device. The submatches are the IDs of the vendor and the device.
+var pciAlias = regexp.MustCompile(`^pci:v0000([0-9A-F]{4})d(?:0000([0-9A-F]{4})|\*)sv`)
+
+// cardIDs returns the PCI IDs of the cards of a driver.
+func (b *builder) cardIDs(name string) (ids []string) {
+	if name == "virtio_pci" && b.kernel.BuiltIn[name] { // RHEL family and Ubuntu; depmod lists no aliases of such modules
+		return []string{"1af4:"}
+	}
+	if m := b.kernel.Modules[name]; m != nil && !m.Blacklisted {
+		for _, alias := range m.Aliases {
+			if id := pciAlias.FindStringSubmatch(alias); id != nil {
+				ids = append(ids, strings.ToLower(id[1]+":"+id[2]))
+			}
+		}
+	}
+	return ids
+}
+
+// writeCards adds the archives of all drivers for network cards, and the table of the cards. A card without a line in the
+// table needs the complete initrd.
+func (z zipBuilder) writeCards() error {
+	cards := map[string][]string{} // entries by PCI ID
+	for _, name := range append(z.kernel.EthernetDrivers(), "virtio_pci", "vmxnet3") {
+		ids := z.cardIDs(name)
+		if len(ids) == 0 {
+			continue // loaded only for another module
+		}
+		entries, err := z.writeDriver(name)
+		if errors.Is(err, errCannotLoad) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			cards[id] = append(cards[id], entries...)
+		}
+	}
+	var table strings.Builder
+	for _, id := range slices.Sorted(maps.Keys(cards)) {
+		fmt.Fprintln(&table, id, strings.Join(slices.Compact(slices.Sorted(slices.Values(cards[id]))), " "))
+	}
+	return z.store(driversEntry, []byte(table.String()))
+}
+
+// writeDriver adds the archives for a driver and returns their names.
+func (z zipBuilder) writeDriver(name string) (entries []string, err error) {
+	if err := z.collect(name, &entries); err != nil {
+		return nil, err
+	}
+	for i, companion := range companions[name] {
+		if err := z.collect(companion, &entries); err != nil && (i == 0 || !errors.Is(err, errCannotLoad)) {
+			return nil, err
+		}
+	}
+	for _, module := range entries {
+		if !z.written[module] {
+			a := newArchive()
+			if err := errors.Join(z.addModule(a, module), z.write(module, a)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if !z.needsPHY(entries) {
+		return entries, nil
+	}
+	if !z.written[phyEntry] { // the kernel requests the driver of a PHY when the PHY is found
+		a := newArchive()
+		err = errors.Join(z.addDrivers(a, []string{"=drivers/net/phy"}), z.write(phyEntry, a))
+	}
+	return append(entries, phyEntry), err
+}
+
+// phySymbol matches the functions that search a PHY, in the names of a module's symbols.
+var phySymbol = regexp.MustCompile(`mdiobus_register\x00|\x00(phy_connect|phy_attach|phylink_create)`)
+
+// needsPHY reports whether one of the modules needs the driver of a PHY. Ubuntu's kernel has libphy built in.
+func (b *builder) needsPHY(modules []string) bool {
+	return slices.Contains(modules, "libphy") ||
+		b.kernel.BuiltIn["libphy"] && slices.ContainsFunc(modules, func(name string) bool { return phySymbol.Match(b.files[name].Content) })
+}
+
+// base returns the archive for all nodes.
+func (b *builder) base() (*archive, error) {
+	installer, err := os.ReadFile(b.Installer)
+	if err != nil {
+		return nil, err
 	}
 	a := newArchive()
 	a.add(installerPath[1:], cpio.TypeReg|0o755, installer)
@@ -152,196 +267,86 @@ func (b *builder) addBase() error {
 	a.add("etc/initrd-release", cpio.TypeReg|0o644, []byte("NAME=Luna\n"))
 	a.add("etc/luna/ca.pem", cpio.TypeReg|0o644, []byte(b.CA))
 	for _, file := range []string{"etc/pki/tls/certs/ca-bundle.crt", "etc/ssl/certs/ca-certificates.crt"} {
-		if content, err := b.readFile(file); err == nil {
+		if content, err := kmod.ReadFile(b.Tree, file); err == nil {
 			a.add(file, cpio.TypeReg|0o644, content)
 		}
 	}
 	a.add(newRoot[1:], cpio.TypeDir|0o755, nil)
-	if b.files["af_packet"] != "" { // for DHCP; a part of most kernels
-		if err := b.addModule(a, "af_packet"); err != nil {
-			return err
-		}
-	}
-	return b.write(baseEntry, a)
+	return a, b.addDrivers(a, []string{"af_packet"}) // for DHCP; a part of most kernels
 }
 
-// write adds a compressed archive to the zip file.
-func (b *builder) write(name string, a *archive) error {
-	content, err := a.compress(b.Zstd)
-	if err != nil {
-		return err
-	}
-	return b.store(name, content)
-}
-
-func (b *builder) store(name string, content []byte) error {
-	b.written[name] = true
-	entry, err := b.out.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
-	if err == nil {
-		_, err = entry.Write(content)
-	}
-	return err
-}
-
-// companions lists further modules for a network card, by the driver of the PCI device.
-var companions = map[string][]string{
-	"virtio_pci": {"virtio_net", "virtio_rng"},
-	"mlx4_core":  {"mlx4_en"},
-	"bnx2x":      {"crc32c_generic"}, // requested by libcrc32c
-	"liquidio":   {"crc32c_generic"},
-}
-
-// isDriver reports whether a module is the driver of a PCI network card. Drivers of switch chips need tens of megabytes of
-// firmware.
-func isDriver(name, file string) bool {
-	return (strings.Contains(file, "/drivers/net/ethernet/") || name == "virtio_pci" || name == "vmxnet3") &&
-		!strings.HasPrefix(name, "mlxsw") && !strings.HasPrefix(name, "prestera")
-}
-
-// pciAlias matches the alias of a driver for a PCI device. The submatches are the IDs of the vendor and the device.
-var pciAlias = regexp.MustCompile(`^pci:v0000([0-9A-F]{4})d(?:0000([0-9A-F]{4})|\*)sv`)
-
-// addDrivers adds the archives of all drivers for network cards, and the table of the cards. A card without a line in the
-// table needs the complete initrd.
-func (b *builder) addDrivers() error {
-	for _, name := range slices.Sorted(maps.Keys(b.files)) {
-		if !isDriver(name, b.files[name]) {
-			continue
-		}
-		m, err := b.module(name)
-		if err != nil {
-			return err
-		}
-		var ids []string
-		for _, alias := range m.aliases {
-			if id := pciAlias.FindStringSubmatch(alias); id != nil {
-				ids = append(ids, strings.ToLower(id[1]+":"+id[2]))
-			}
-		}
-		if len(ids) == 0 {
-			continue // loaded only for another module
-		}
-		entries, err := b.addDriver(name)
-		if err != nil {
-			return err
-		}
-		for _, id := range ids {
-			for _, e := range entries {
-				if !slices.Contains(b.cards[id], e) {
-					b.cards[id] = append(b.cards[id], e)
-				}
+// addDrivers adds modules with their dependencies to an archive. Modules that luna-install cannot load are left out.
+func (b *builder) addDrivers(a *archive, requests []string) error {
+	var all []string
+	for _, request := range requests {
+		for _, name := range b.kernel.Lookup(request) {
+			if err := b.collect(name, &all); err != nil && !errors.Is(err, errCannotLoad) {
+				return err
 			}
 		}
 	}
-	var table strings.Builder
-	for _, id := range slices.Sorted(maps.Keys(b.cards)) {
-		fmt.Fprintln(&table, id, strings.Join(b.cards[id], " "))
-	}
-	return b.store(driversEntry, []byte(table.String()))
-}
-
-// addDriver adds the archives for a driver and returns their names. The result is empty if the image does not load one of the
-// modules.
-func (b *builder) addDriver(name string) (entries []string, err error) {
-	all, err := b.withDependencies(append([]string{name}, companions[name]...))
-	if err != nil || slices.ContainsFunc(all, func(n string) bool { return b.omitted[n] }) {
-		return nil, err
-	}
-	for _, n := range all {
-		if !b.written[n] {
-			a := newArchive()
-			if err := b.addModule(a, n); err != nil {
-				return nil, err
-			}
-			if err := b.write(n, a); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if slices.Contains(all, "libphy") {
-		return append(all, phyEntry), b.addPHYs()
-	}
-	return all, nil
-}
-
-// addPHYs adds an archive with the drivers of all PHYs. The kernel requests a driver when a PHY is found.
-func (b *builder) addPHYs() error {
-	if b.written[phyEntry] {
-		return nil
-	}
-	var names []string
-	for name, file := range b.files {
-		if strings.Contains(file, "/drivers/net/phy/") && !b.omitted[name] {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	all, err := b.withDependencies(names)
-	if err != nil {
-		return err
-	}
-	a := newArchive()
 	for _, name := range all {
 		if err := b.addModule(a, name); err != nil {
 			return err
 		}
 	}
-	return b.write(phyEntry, a)
+	return nil
 }
 
-// withDependencies returns modules with all dependencies. Built-in modules are left out.
-func (b *builder) withDependencies(names []string) (all []string, err error) {
-	for i := 0; i < len(names); i++ {
-		if slices.Contains(all, names[i]) || b.files[names[i]] == "" {
+// errCannotLoad means that luna-install cannot load a module in the same way as the modprobe of the image.
+var errCannotLoad = errors.New("the module is excluded or needs modprobe")
+
+// loadsModule matches an install command that loads its module.
+var loadsModule = regexp.MustCompile(`\bmodprobe\b.*\s(--ignore-install|-i)\b|\binsmod\b`)
+
+// collect appends a module and all its dependencies to a list. Built-in modules are left out. After an error, the list
+// is unchanged.
+func (b *builder) collect(name string, all *[]string) (err error) {
+	m := b.kernel.Modules[name]
+	if m == nil || slices.Contains(*all, name) {
+		return nil
+	}
+	// Only the complete initrd can run a command. Without that initrd, loading the module is the best approximation.
+	needsShell := m.Command() != "" && !(b.plain && loadsModule.MatchString(m.Command()))
+	if needsShell || slices.ContainsFunc(b.omit, func(r *regexp.Regexp) bool { return r.MatchString(name) }) {
+		return errCannotLoad
+	}
+	if _, ok := b.files[name]; !ok {
+		if b.files[name], err = b.kernel.Read(m); err != nil {
+			return err
+		}
+	}
+	if b.files[name].Refused {
+		return errCannotLoad
+	}
+	before := len(*all)
+	*all = append(*all, name)
+	for i, other := range slices.Concat(m.Depends, m.Pre, m.Post, m.Weak) {
+		err := b.collect(other, all)
+		if optional := i >= len(m.Depends); err == nil || optional && b.plain && errors.Is(err, errCannotLoad) {
 			continue
 		}
-		m, err := b.module(names[i])
-		if err != nil {
-			return nil, err
-		}
-		all, names = append(all, names[i]), append(names, m.depends...)
+		*all = (*all)[:before]
+		return err
 	}
-	return all, nil
+	return nil
 }
 
-// module returns the properties of a module.
-func (b *builder) module(name string) (module, error) {
-	if m, ok := b.read[name]; ok {
-		return m, nil
-	}
-	content, err := b.readModule(name)
-	if err != nil {
-		return module{}, err
-	}
-	m, err := parseModule(content)
-	if err != nil {
-		return module{}, fmt.Errorf("%s: %w", b.files[name], err)
-	}
-	b.read[name] = m
-	return m, nil
-}
-
-// addModule adds a module to an archive, with parameters and firmware.
+// addModule adds a collected module to an archive, with its description and its firmware.
 func (b *builder) addModule(a *archive, name string) error {
-	content, err := b.readModule(name)
+	description, err := json.Marshal(b.kernel.Modules[name])
 	if err != nil {
 		return err
 	}
-	m, err := b.module(name)
-	if err != nil {
-		return err
-	}
-	a.add(moduleDir+"/"+name+moduleSuffix, cpio.TypeReg|0o644, content)
-	if options := b.options[name]; options != "" {
-		a.add(moduleDir+"/"+name+optionsSuffix, cpio.TypeReg|0o644, []byte(options))
-	}
-	for _, firmware := range m.firmware {
-		// Most modules name firmware for many versions of a card. The image has some of these files.
-		for _, suffix := range []string{"", ".xz", ".zst"} {
-			file := path.Join("lib/firmware", firmware+suffix)
-			if content, err := b.readFile(file); err == nil {
-				a.add(file, cpio.TypeReg|0o644, content)
-			}
+	a.add(moduleDir+"/"+name+moduleSuffix, cpio.TypeReg|0o644, b.files[name].Content)
+	a.add(moduleDir+"/"+name+descriptionSuffix, cpio.TypeReg|0o644, description)
+	for _, pattern := range b.files[name].Firmware {
+		files, err := b.kernel.Firmware(pattern)
+		if err != nil {
+			return err
+		}
+		for _, file := range slices.Sorted(maps.Keys(files)) {
+			a.add("lib/firmware/"+file, cpio.TypeReg|0o644, files[file])
 		}
 	}
 	return nil

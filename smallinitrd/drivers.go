@@ -1,55 +1,80 @@
 package smallinitrd
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"os"
-	"path"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/image/kmod"
 )
 
 const (
-	// moduleDir is the directory of the kernel modules in the archives: NAME.ko, and NAME.options with the module
-	// parameters that the image sets.
-	moduleDir     = "lib/luna-modules"
-	moduleSuffix  = ".ko"
-	optionsSuffix = ".options"
+	// moduleDir is the directory of the kernel modules in the archives: NAME.ko, and NAME.json with the [kmod.Module].
+	moduleDir         = "lib/luna-modules"
+	moduleSuffix      = ".ko"
+	descriptionSuffix = ".json"
 )
 
-// drivers loads the modules of the small initrd. An initrd has the modules for one network card, so the aliases are read
-// from the modules, and no index is necessary.
+// drivers loads the modules of the initrd as udev and modprobe would.
 type drivers struct {
-	modules map[string]module // by name
-	cmdline []string          // parameters of the kernel, such as MODULE.NAME=VALUE
+	modules map[string]*kmod.Module // by name
+	insert  func(name, parameters string) error
 	loaded  map[string]bool
 	seen    map[string]bool // the device IDs for which drivers were loaded
 }
 
 func newDrivers() (*drivers, error) {
-	d := &drivers{modules: map[string]module{}, loaded: map[string]bool{}, seen: map[string]bool{}}
 	cmdline, err := os.ReadFile("/proc/cmdline")
 	if err != nil {
 		return nil, err
 	}
-	d.cmdline = strings.Fields(string(cmdline))
-	files, err := filepath.Glob("/" + moduleDir + "/*" + moduleSuffix)
+	return readDrivers("/", string(cmdline), insertModule)
+}
+
+// cmdlineWord matches a parameter of the kernel. Spaces in double quotes do not end a parameter.
+var cmdlineWord = regexp.MustCompile(`(?:[^\s"]|"[^"]*")+`)
+
+// readDrivers reads the descriptions of the modules below root, and applies the command line of the kernel.
+func readDrivers(root, cmdline string, insert func(name, parameters string) error) (*drivers, error) {
+	d := &drivers{modules: map[string]*kmod.Module{}, insert: insert, loaded: map[string]bool{}, seen: map[string]bool{}}
+	files, err := filepath.Glob(filepath.Join(root, moduleDir, "*"+descriptionSuffix))
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
+		m := new(kmod.Module)
 		content, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			err = json.Unmarshal(content, m)
 		}
-		m, err := parseModule(content)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		d.modules[moduleName(file)] = m
+		d.modules[m.Name] = m
+	}
+	for _, word := range cmdlineWord.FindAllString(cmdline, -1) {
+		if word[0] == '"' { // "MODULE.NAME=VALUE" means MODULE.NAME="VALUE"
+			word = strings.Replace(word[1:], "=", `="`, 1)
+		}
+		key, value, _ := strings.Cut(word, "=")
+		if key == "modprobe.blacklist" || key == "rd.driver.blacklist" {
+			for name := range strings.SplitSeq(strings.Trim(value, `"`), ",") {
+				if m := d.modules[kmod.Name(name)]; m != nil {
+					m.Blacklisted = true
+				}
+			}
+		} else if owner, option, ok := strings.Cut(word, "."); ok && d.modules[kmod.Name(owner)] != nil && len(owner) < len(key) {
+			m := d.modules[kmod.Name(owner)]
+			m.Options = strings.TrimSpace(m.Options + " " + option) // the last value of an option is in effect
+		}
 	}
 	return d, nil
 }
@@ -69,14 +94,11 @@ func (d *drivers) detect() (found bool, err error) {
 	return found, err
 }
 
-// request loads the modules with a matching alias or name.
+// request loads the module with a name, and the modules with a matching alias that are not blacklisted.
 func (d *drivers) request(alias string) (err error) {
-	for name, m := range d.modules {
-		for _, pattern := range append(m.aliases, name) {
-			if ok, _ := path.Match(pattern, alias); ok { // an error means an invalid pattern
-				err = errors.Join(err, d.load(name))
-				break
-			}
+	for _, name := range slices.Sorted(maps.Keys(d.modules)) {
+		if m := d.modules[name]; name == strings.ReplaceAll(alias, "-", "_") || !m.Blacklisted && kmod.Matches(m.Aliases, alias) {
+			err = errors.Join(err, d.load(name))
 		}
 	}
 	return err
@@ -89,37 +111,34 @@ func (d *drivers) load(name string) error {
 		return nil
 	}
 	d.loaded[name] = true
-	for _, other := range m.depends {
+	for _, other := range m.Depends {
 		if err := d.load(other); err != nil {
 			return err
 		}
 	}
-	file := "/" + moduleDir + "/" + name
-	options, err := os.ReadFile(file + optionsSuffix)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	d.loadOptional(m.Pre)
+	if err := d.insert(name, m.Options); err != nil && !errors.Is(err, unix.EEXIST) {
+		return fmt.Errorf("load the driver %s: %w", name, err)
 	}
-	parameters := moduleParameters(name, string(options), d.cmdline)
-	f, err := os.Open(file + moduleSuffix)
+	d.loadOptional(m.Post)
+	return nil
+}
+
+// loadOptional loads the modules of a softdep. Errors are normal: a module may need instructions that the CPU lacks.
+func (d *drivers) loadOptional(names []string) {
+	for _, name := range names {
+		_ = d.load(name)
+	}
+}
+
+// insertModule gives a module to the kernel.
+func insertModule(name, parameters string) error {
+	f, err := os.Open("/" + moduleDir + "/" + name + moduleSuffix)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if err := unix.FinitModule(int(f.Fd()), parameters, 0); err != nil && !errors.Is(err, unix.EEXIST) {
-		return fmt.Errorf("load the driver %s: %w", name, err)
-	}
-	return nil
-}
-
-// moduleParameters returns the parameters of a module: the options of the image, then the options on the kernel command line.
-func moduleParameters(name, options string, cmdline []string) string {
-	all := strings.Fields(options)
-	for _, p := range cmdline {
-		if owner, option, ok := strings.Cut(p, "."); ok && moduleName(owner) == name {
-			all = append(all, option)
-		}
-	}
-	return strings.Join(all, " ")
+	return unix.FinitModule(int(f.Fd()), parameters, 0)
 }
 
 // Modprobe is the main function of the program /sbin/modprobe in the small initrd. The kernel starts the program with an

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -21,7 +22,11 @@ type Initrd struct {
 
 // Open returns the parts of a small initrd for a network card. file was written by [Build] and is closed by the result.
 // busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
-func Open(file *os.File, busID string) (*Initrd, error) {
+func Open(file *os.File, busID string) (*Initrd, error) { return OpenForCPU(file, busID, "") }
+
+// OpenForCPU is like [Open], but the result has only the microcode for the CPUs of one vendor. vendor is the value of the
+// iPXE setting cpuvendor. For an unknown vendor, the result has all microcode.
+func OpenForCPU(file *os.File, busID, vendor string) (*Initrd, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err
@@ -46,8 +51,14 @@ func Open(file *os.File, busID string) (*Initrd, error) {
 	for _, f := range parts.File {
 		byName[f.Name] = f
 	}
+	if byName[microcodeEntry+vendor] == nil {
+		vendor = ""
+	}
+	if byName[microcodeEntry+vendor] != nil { // the files of earlier releases have no microcode
+		names = slices.Insert(names, 0, microcodeEntry+vendor)
+	}
 	all, initrd := []io.Reader{}, &Initrd{Closer: file}
-	for _, name := range append([]string{baseEntry}, names...) {
+	for _, name := range names {
 		part := byName[name]
 		if part == nil {
 			return nil, fmt.Errorf("the small initrd has no archive '%s'", name)
@@ -63,8 +74,8 @@ func Open(file *os.File, busID string) (*Initrd, error) {
 	return initrd, nil
 }
 
-// entries returns the names of the archives for a card in the table of the cards. A driver for all devices of a vendor has a
-// line without the ID of a device.
+// entries returns the names of the archives for a card, or nil if the table of the cards has no line for the card. A driver for
+// all devices of a vendor has a line without the ID of a device.
 func entries(cards, busID string) []string {
 	const pci = "01"
 	b := strings.Split(strings.ToLower(busID), ":")
@@ -76,7 +87,11 @@ func entries(cards, busID string) []string {
 	for line := range strings.Lines(cards) {
 		switch id, names, _ := strings.Cut(strings.TrimSpace(line), " "); id {
 		case vendor + device, vendor:
-			found = append(found, strings.Fields(names)...)
+			for _, name := range append([]string{baseEntry}, strings.Fields(names)...) {
+				if !slices.Contains(found, name) {
+					found = append(found, name)
+				}
+			}
 		}
 	}
 	return found

@@ -1,8 +1,11 @@
 package images
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"debug/elf"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -12,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -150,7 +154,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	}
 	if old := p.oldBoot; old != nil {
 		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
-		v.Features = old.Features
+		v.Features, v.NoShell = old.Features, old.NoShell
 	} else if err := p.packBoot(ctx, &v); err != nil {
 		return v, err
 	}
@@ -166,7 +170,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 
 func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {
 	kernel, name := v.BootFiles(p.osimage.Name)
-	if v.Kernel, err = p.file(ctx, p.kernel.Image, kernel); err != nil {
+	if v.Kernel, err = p.add(ctx, kernel, p.kernel.WriteImage); err != nil {
 		return err
 	}
 	if p.copyBoot { // TokenInInitrd stays false: the installer in the tree may be old
@@ -180,20 +184,43 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 	if v.Features, err = p.features(installer, p.mesh.Config.Installer); err != nil {
 		return err
 	}
+	if isDynamic(installer) {
+		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
+			"the installer %s is dynamically linked, and an initrd has no libraries for it: build luna-install with CGO_ENABLED=0", p.mesh.Config.Installer)
+	}
 	v.TokenInInitrd = true
 	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
-	if v.Initrd, err = p.buildInitrd(ctx, name); err != nil {
-		return err
+	return p.packInitrds(ctx, v, name)
+}
+
+// isDynamic reports whether a program needs the dynamic linker.
+func isDynamic(program []byte) bool {
+	f, err := elf.NewFile(bytes.NewReader(program))
+	return err == nil && slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
+}
+
+// packInitrds builds the small initrd and the initrd with all drivers at the same time.
+func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, name string) (err error) {
+	v.NoShell = !initrd.HasDracut(p.osimage.Path)
+	var small sync.WaitGroup
+	var smallErr error
+	// The hooks of added dracut modules run only in the complete initrd.
+	if added, _ := split(p.osimage.DracutModules); v.NoShell || !slices.ContainsFunc(added, func(module string) bool { return module != "luna" }) {
+		small.Go(func() { v.SmallInitrd, smallErr = p.buildWithoutDracut(ctx, name+"-small", smallinitrd.Build) })
 	}
-	added, _ := split(p.osimage.DracutModules)
-	if slices.ContainsFunc(added, func(module string) bool { return module != "luna" }) {
-		return nil // the hooks of these modules run only in the complete initrd
+	if !v.NoShell {
+		v.Initrd, err = p.buildInitrd(ctx, name)
+	} else if v.Initrd, err = p.buildWithoutDracut(ctx, name, smallinitrd.BuildPlain); err != nil {
+		err = fmt.Errorf("the image has no dracut, and an initrd without dracut cannot be built: %w", err)
+	} else {
+		p.warn("the image has no dracut, so nodes can boot only diskless: for scripts, disks and the service shell, install dracut in the image and pack again")
 	}
-	if v.SmallInitrd, err = p.buildSmallInitrd(ctx, name+"-small"); err != nil && ctx.Err() == nil && !errors.Is(err, unix.ENOSPC) {
-		p.warn("nodes download the complete initrd, because the small initrd cannot be built: " + err.Error())
-		return nil
+	small.Wait()
+	if err != nil || smallErr == nil || ctx.Err() != nil || errors.Is(smallErr, unix.ENOSPC) {
+		return cmp.Or(err, smallErr)
 	}
-	return err
+	p.warn("nodes download the complete initrd, because the small initrd cannot be built: " + smallErr.Error())
+	return nil
 }
 
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
@@ -222,16 +249,14 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 	}
 	defer os.RemoveAll(work)
 	addModules, omitModules := split(p.osimage.DracutModules)
-	addDrivers, omitDrivers := split(p.osimage.KernModules)
-	defaults, _ := split(inventory.DefaultKernModules) // kernels for virtual machines may lack them
+	addDrivers, omitDrivers := p.drivers()
 	out := filepath.Join(work, "initrd")
 	err = initrd.BuildInitrd(ctx, initrd.InitrdSpec{
 		Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: cfg.Installer, CA: p.mesh.Keys.File.Get().CA, Out: out, WorkDir: work,
 		AddModules: slices.DeleteFunc(addModules, func(m string) bool { return m == "luna" }), OmitModules: omitModules,
-		AddDrivers:  slices.DeleteFunc(addDrivers, func(d string) bool { return slices.Contains(defaults, d) }),
-		OmitDrivers: omitDrivers,
-		Warn:        p.warn,
-		Log:         &lineWriter{line: func(l string) { p.progress(api.JobEvent{Phase: "initrd", Message: l}) }},
+		AddDrivers: addDrivers, OmitDrivers: omitDrivers,
+		Warn: p.warn,
+		Log:  &lineWriter{line: func(l string) { p.progress(api.JobEvent{Phase: "initrd", Message: l}) }},
 	})
 	if err != nil {
 		return inventory.Artifact{}, err
@@ -239,13 +264,21 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 	return p.file(ctx, out, name)
 }
 
-// buildSmallInitrd builds the small initrd in the store.
-func (p *packer) buildSmallInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
-	_, omitDrivers := split(p.osimage.KernModules)
+// drivers returns the kernel modules that the osimage adds and omits. The default modules do not count as added, because
+// kernels for virtual machines may lack them.
+func (p *packer) drivers() (add, omit []string) {
+	add, omit = split(p.osimage.KernModules)
+	defaults, _ := split(inventory.DefaultKernModules)
+	return slices.DeleteFunc(add, func(d string) bool { return slices.Contains(defaults, d) }), omit
+}
+
+// buildWithoutDracut builds an initrd of package smallinitrd in the store.
+func (p *packer) buildWithoutDracut(ctx context.Context, name string, build func(smallinitrd.Spec, io.Writer) error) (inventory.Artifact, error) {
+	addDrivers, omitDrivers := p.drivers()
 	return p.add(ctx, name, func(w io.Writer) error {
-		return smallinitrd.Build(smallinitrd.Spec{
+		return build(smallinitrd.Spec{
 			Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.mesh.Config.Installer, CA: p.mesh.Keys.File.Get().CA,
-			Zstd: initrd.ReadsZstd(p.osimage.Path, p.kernel), OmitDrivers: omitDrivers,
+			Zstd: initrd.ReadsZstd(p.osimage.Path, p.kernel), AddDrivers: addDrivers, OmitDrivers: omitDrivers,
 		}, w)
 	})
 }

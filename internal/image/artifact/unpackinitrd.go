@@ -85,7 +85,7 @@ func unpackCPIO(r io.Reader, root *os.Root) error {
 				links[h.Inode] = h.Name
 			}
 			if err == nil {
-				err = writeContent(root, h.Name, mode, in)
+				err = writeContent(root, h, in)
 			}
 		}
 		if err != nil {
@@ -94,9 +94,14 @@ func unpackCPIO(r io.Reader, root *os.Root) error {
 	}
 }
 
-// writeContent appends to a file, because the content of a hard link can follow the first name.
-func writeContent(root *os.Root, name string, mode os.FileMode, content io.Reader) error {
-	f, err := root.OpenFile(name, os.O_CREATE|os.O_APPEND|os.O_WRONLY, mode)
+// writeContent writes a file, or replaces the content from an earlier archive. A hard link without content keeps the content
+// of the other names.
+func writeContent(root *os.Root, h *cpio.Header, content io.Reader) error {
+	flags := os.O_CREATE | os.O_WRONLY
+	if h.Size > 0 || h.Links < 2 {
+		flags |= os.O_TRUNC
+	}
+	f, err := root.OpenFile(h.Name, flags, os.FileMode(h.Mode.Perm()))
 	if err != nil {
 		return err
 	}

@@ -17,11 +17,15 @@ import (
 	securejoin "github.com/cyphar/filepath-securejoin"
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/image/sandbox"
 )
 
 //go:embed dracut/95luna
 var dracutFiles embed.FS
+
+//go:embed drivers.txt
+var defaultDrivers string
 
 const (
 	moduleDir = "usr/lib/dracut/modules.d/95luna" // the dracut module, in the tree
@@ -30,12 +34,11 @@ const (
 	workPrefix = "luna-initrd-"
 )
 
-// Dracut modules and drivers that are added or omitted by default. An initrd without systemd is half as large, and the
+// Dracut modules that are added or omitted by default. An initrd without systemd is half as large, and the
 // same on all distributions.
 var (
 	baseModules    = []string{"bash", "base", "udev-rules", "fs-lib", "luna"}
 	omittedModules = []string{"systemd", "systemd-initrd", "systemd-networkd", "dracut-systemd", "plymouth", "dbus"}
-	omittedDrivers = []string{"mlxsw", "prestera"} // for switches, with tens of megabytes of firmware
 )
 
 // InitrdSpec describes an initrd for [BuildInitrd].
@@ -83,6 +86,10 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	drivers, err := kmod.Open(spec.Tree, kernel.Version)
+	if err != nil {
+		return err
+	}
 	missing, err := missingModules(spec.Tree, spec.AddModules)
 	if err != nil {
 		return err
@@ -92,7 +99,7 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 		spec.AddModules = without(spec.AddModules, missing)
 	}
 	for {
-		refused, err := spec.runDracut(ctx, dracut, compress)
+		refused, err := spec.runDracut(ctx, drivers, dracut, compress)
 		if len(refused) == 0 {
 			return err
 		}
@@ -124,14 +131,14 @@ func missingModules(tree string, modules []string) ([]string, error) {
 }
 
 // runDracut builds the initrd. If dracut refuses some of spec.AddModules, runDracut returns their names with the error.
-func (spec InitrdSpec) runDracut(ctx context.Context, dracut, compress string) (refused []string, err error) {
+func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, dracut, compress string) (refused []string, err error) {
 	work, err := os.MkdirTemp(spec.WorkDir, workPrefix)
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(work)
 	upper := filepath.Join(work, "upper")
-	if err := spec.installModule(upper); err != nil {
+	if err := spec.installModule(upper, drivers); err != nil {
 		return nil, fmt.Errorf("install the dracut module: %w", err)
 	}
 
@@ -162,16 +169,21 @@ func (spec InitrdSpec) runDracut(ctx context.Context, dracut, compress string) (
 	if err := checkInitrd(upper, buildDir+"/initrd", filepath.Join(work, "unpacked")); err != nil {
 		return nil, err
 	}
-	return nil, moveResult(upper, buildDir+"/initrd", spec.Out)
+	microcode, err := drivers.MicrocodeArchive(kmod.CPUVendors...)
+	if err != nil {
+		return nil, err
+	}
+	return nil, moveResult(microcode, upper, buildDir+"/initrd", spec.Out)
 }
 
 // isolated returns the environment for dracut and its tools. The directories with dracut's configuration are empty,
-// because the options of dracut replace only the first directory.
+// because the options of dracut replace only the first directory. An initrd has no extended attributes, and the isolated
+// cp fails for some of them.
 func isolated(tree, work string) sandbox.Isolated {
 	return sandbox.Isolated{
 		Tree: tree, Work: work,
 		Empty: []string{"etc/dracut.conf.d", "usr/lib/dracut/dracut.conf.d"},
-		Env:   []string{fmt.Sprintf("SOURCE_DATE_EPOCH=%d", epoch.Unix())},
+		Env:   []string{fmt.Sprintf("SOURCE_DATE_EPOCH=%d", epoch.Unix()), "DRACUT_NO_XATTR=1"},
 	}
 }
 
@@ -184,9 +196,6 @@ func (spec InitrdSpec) kernel() (Kernel, error) {
 	var versions []string
 	for _, k := range kernels {
 		if k.Version == spec.KernelVersion {
-			if _, err := os.Stat(filepath.Join(k.Modules, "modules.dep")); err != nil {
-				return k, fmt.Errorf("kernel %s has no modules.dep: run 'depmod %s' in the image", k.Version, k.Version)
-			}
 			return k, nil
 		}
 		versions = append(versions, k.Version)
@@ -195,10 +204,10 @@ func (spec InitrdSpec) kernel() (Kernel, error) {
 }
 
 // installModule writes the dracut module of luna into the upper directory of the overlay, with its input: luna-install,
-// the certificates, and the list of drivers.
-func (spec InitrdSpec) installModule(upper string) error {
+// the certificates, the lists of drivers, and the configuration of modprobe.
+func (spec InitrdSpec) installModule(upper string, drivers *kmod.Kernel) error {
 	module := filepath.Join(upper, moduleDir)
-	for _, dir := range []string{module, filepath.Join(upper, buildDir), filepath.Join(upper, "etc")} {
+	for _, dir := range []string{filepath.Join(module, "modprobe.d"), filepath.Join(upper, buildDir), filepath.Join(upper, "etc")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
@@ -211,9 +220,13 @@ func (spec InitrdSpec) installModule(upper string) error {
 		os.WriteFile(filepath.Join(upper, "etc/dracut.conf"), nil, 0o644),
 		os.CopyFS(module, embedded),
 		os.WriteFile(filepath.Join(module, "drivers.added"), []byte(strings.Join(spec.AddDrivers, "\n")+"\n"), 0o644),
+		os.WriteFile(filepath.Join(module, "drivers.selected"), []byte(strings.Join(spec.drivers(drivers), "\n")+"\n"), 0o644),
 		os.WriteFile(filepath.Join(module, "ca.pem"), []byte(spec.CA), 0o644),
 		copyFile(spec.Installer, filepath.Join(module, "luna-install"), 0o755),
 	)
+	for name, content := range drivers.Config {
+		err = errors.Join(err, os.WriteFile(filepath.Join(module, "modprobe.d", name), content, 0o644))
+	}
 	if err != nil {
 		return err
 	}
@@ -226,16 +239,39 @@ func (spec InitrdSpec) installModule(upper string) error {
 	})
 }
 
+// drivers returns the kernel modules of the initrd. Directories are replaced by names: for a directory, dracut would take
+// the kernel's own module instead of a vendor's replacement.
+func (spec InitrdSpec) drivers(kernel *kmod.Kernel) []string {
+	all := kernel.EthernetDrivers()
+	for _, entry := range append(strings.Fields(comment.ReplaceAllString(defaultDrivers, "")), spec.AddDrivers...) {
+		if dir, ok := strings.CutPrefix(entry, "="); ok {
+			all = append(all, kernel.In(dir)...)
+		} else {
+			all = append(all, entry)
+		}
+	}
+	return all
+}
+
+var comment = regexp.MustCompile(`#.*`)
+
 // command returns the command line of dracut. dracut writes its command line into the initrd, so the command
 // line must be the same in each build.
 func (spec InitrdSpec) command(dracut, compress string) []string {
 	omit := without(omittedModules, spec.AddModules)
-	drivers := slices.DeleteFunc(slices.Clone(omittedDrivers), func(d string) bool {
-		return slices.ContainsFunc(spec.AddDrivers, func(added string) bool { return strings.Contains(added, d) })
-	})
+	var drivers, firmware []string
+	for _, prefix := range kmod.SwitchDrivers {
+		if !slices.ContainsFunc(spec.AddDrivers, func(added string) bool { return strings.Contains(added, prefix) }) {
+			drivers = append(drivers, prefix+".*")
+		}
+	}
+	for _, dir := range kmod.FirmwareDirs(spec.KernelVersion) {
+		firmware = append(firmware, filepath.Join("/lib/firmware", dir))
+	}
 	return []string{
 		dracut, "--force", "--no-hostonly", "--no-hostonly-cmdline", "--nomdadmconf", "--nolvmconf", "--reproducible",
-		"--kver", spec.KernelVersion,
+		"--kver", spec.KernelVersion, "--fwdir", strings.Join(firmware, ":"),
+		"--no-early-microcode", // dracut finds the microcode of the RHEL family only with a module of that distribution
 		"--modules", strings.Join(slices.Concat(baseModules, spec.AddModules), " "),
 		"--omit", strings.Join(slices.Concat(omit, spec.OmitModules), " "),
 		"--omit-drivers", strings.Join(slices.Concat(drivers, spec.OmitDrivers), " "),
@@ -257,6 +293,9 @@ var tools = []struct{ command, debian, rhel string }{
 	{"mount", "mount", "util-linux"},
 	{"switch_root", "util-linux", "util-linux"},
 }
+
+// HasDracut reports whether a tree has dracut, which [BuildInitrd] needs.
+func HasDracut(tree string) bool { return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut") != "" }
 
 // findTools returns the path of dracut and the compressor of the initrd: zstd if the kernel and the tree support it,
 // else gzip. If a tool is missing, the error names its package.
@@ -284,7 +323,7 @@ func findTools(tree string, kernel Kernel) (dracut, compress string, err error) 
 
 // ReadsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
 func ReadsZstd(tree string, kernel Kernel) bool {
-	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config"} {
+	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config", "usr/lib/modules/" + kernel.Version + "/config"} {
 		if file, ok := sandbox.FileIn(tree, config); ok {
 			text, err := os.ReadFile(file)
 			return err == nil && bytes.Contains(text, []byte("\nCONFIG_RD_ZSTD=y\n"))

@@ -87,11 +87,70 @@ func TestInitrdOfDebian(t *testing.T) {
 	}
 }
 
+// siteTree returns a Debian tree with the settings of a site: options of modules, names of interfaces, vendor drivers,
+// firmware and microcode.
+func siteTree(t *testing.T) (tree, version string) {
+	t.Helper()
+	debian, version := imagetest.DebianTree(t)
+	tree = overlay(t, debian)
+	modules := "usr/lib/modules/" + version
+	const card = "alias=pci:v0000ACDEd00000001sv*sd*bc*sc*i*"
+	imagetest.Write(t, tree, map[string]string{
+		"etc/modprobe.d/site.conf":                       "options virtio_net napi_tx=0\ninstall nosuch /usr/bin/tac\n",
+		"usr/lib/modprobe.d/site.conf":                   "blacklist virtio_net\n",
+		"etc/modprobe.d/masked.conf":                     "-> /dev/null",
+		"usr/lib/modprobe.d/masked.conf":                 "blacklist virtio_net\n",
+		"usr/local/lib/modprobe.d/old.conf":              "blacklist virtio_scsi\n",
+		"usr/lib/systemd/network/10-a.link":              "[Match]\nMACAddress=52:54:00:00:00:02\n[Link]\nName=bylink0\n",
+		"etc/systemd/network/05-b.link":                  "-> /dev/null",
+		"usr/lib/systemd/network/05-b.link":              "[Match]\nOriginalName=*\n[Link]\nName=masked\n",
+		"etc/udev/rules.d/76-site.rules":                 `SUBSYSTEM=="net", ATTR{address}=="52:54:00:00:00:03", NAME="byrule0"` + "\n",
+		"usr/lib/firmware/intel-ucode/06-55-04":          "intel",
+		"usr/lib/firmware/updates/" + version + "/a.bin": "new",
+		"usr/lib/firmware/b.bin.xz":                      "-> real.bin.xz",
+		"usr/lib/firmware/real.bin.xz":                   "compressed",
+		"usr/lib/firmware/acme/c.bin":                    "by a wildcard",
+
+		modules + "/updates/dkms/ena.ko":                      imagetest.KernelModule(t),
+		modules + "/extra/acme.ko":                            imagetest.KernelModule(t, card, "register_netdev", "firmware=a.bin", "firmware=b.bin", "firmware=acme/*.bin"),
+		modules + "/extra/gpu.ko":                             imagetest.KernelModule(t, card),
+		modules + "/kernel/drivers/pci/controller/host_bridge.ko":  imagetest.KernelModule(t),
+		modules + "/kernel/drivers/net/ethernet/mlxsw_new.ko": imagetest.KernelModule(t),
+	})
+	run(t, "chroot", tree, "depmod", version)
+	return tree, version
+}
+
+// checkSiteInitrd checks the files in the initrd of siteTree.
+func checkSiteInitrd(t *testing.T, file, version string) {
+	t.Helper()
+	content, err := os.ReadFile(file)
+	must(t, err)
+	if !bytes.Contains(content[:1024], []byte("kernel/x86/microcode/GenuineIntel.bin\x00intel")) {
+		t.Error("the initrd does not start with the microcode")
+	}
+	dir := t.TempDir()
+	must(t, artifact.UnpackInitrd(bytes.NewReader(content), dir))
+	modules := "lib/modules/" + version
+	for pattern, want := range map[string]int{
+		modules + "/updates/dkms/ena.ko": 1, modules + "/kernel/drivers/net/ethernet/amazon/ena/*.ko*": 0,
+		modules + "/extra/acme.ko": 1, modules + "/extra/gpu.ko": 0,
+		modules + "/kernel/drivers/pci/controller/host_bridge.ko": 1, modules + "/kernel/drivers/net/ethernet/mlxsw_new.ko": 0,
+		modules + "/kernel/fs/nls/nls_cp437.ko*": 1, modules + "/kernel/fs/fat/vfat.ko*": 1,
+		"lib/firmware/updates/" + version + "/a.bin": 1, "lib/firmware/b.bin.xz": 1, "lib/firmware/real.bin.xz": 1, "lib/firmware/acme/c.bin": 1,
+		"usr/bin/tac": 1, "*bin/udevadm": 1,
+	} {
+		if found, _ := filepath.Glob(filepath.Join(dir, pattern)); len(found) != want {
+			t.Errorf("the initrd has %d files %s, want %d", len(found), pattern, want)
+		}
+	}
+}
+
 // A virtual machine boots the kernel and the initrd. The dummy installer crashes once, and then creates a root
-// file system to switch to.
+// file system to switch to. The drivers have the settings of the image.
 func TestInitrdBoots(t *testing.T) {
 	needRoot(t, "qemu-system-x86_64")
-	tree, version := imagetest.DebianTree(t)
+	tree, version := siteTree(t)
 	kernels, err := initrd.Kernels(tree)
 	must(t, err)
 	kernel := kernels[slices.IndexFunc(kernels, func(k initrd.Kernel) bool { return k.Version == version })]
@@ -99,6 +158,7 @@ func TestInitrdBoots(t *testing.T) {
 	must(t, initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
 		Tree: tree, KernelVersion: version, Installer: imagetest.DummyInstaller(t), Out: file,
 	}))
+	checkSiteInitrd(t, file, version)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	disk := filepath.Join(t.TempDir(), "disk")
@@ -107,14 +167,19 @@ func TestInitrdBoots(t *testing.T) {
 	out, err := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35", "-accel", "tcg,thread=multi,tb-size=256",
 		"-smp", "1", "-m", "768", "-display", "none", "-nodefaults", "-no-reboot", "-serial", "stdio", "-serial", "null",
 		"-netdev", "user,id=n0,restrict=on", "-device", "virtio-net-pci,netdev=n0,mac=52:54:00:12:34:56,romfile=",
+		"-device", "virtio-scsi-pci", "-device", "virtio-rng-pci",
+		"-netdev", "user,id=n2,restrict=on", "-device", "virtio-net-pci,netdev=n2,mac=52:54:00:00:00:02,romfile=",
+		"-netdev", "user,id=n3,restrict=on", "-device", "virtio-net-pci,netdev=n3,mac=52:54:00:00:00:03,romfile=",
 		"-drive", "if=none,id=d,format=raw,file="+disk, "-device", "virtio-blk-pci,drive=d",
 		"-kernel", kernel.Image, "-initrd", file,
-		"-append", "root=luna console=ttyS0 panic=1 luna.ctty=/dev/ttyS1").CombinedOutput()
+		"-append", "root=luna console=ttyS0 panic=1 luna.ctty=/dev/ttyS1 rd.driver.blacklist=a,virtio_rng rd.driver.pre=bonding rd.driver.post=squashfs").CombinedOutput()
 	said := string(out)
 	for _, want := range []string{
 		"DUMMY: crash",
 		"mounted nothing at /sysroot. It starts again in 10 seconds",
 		"DUMMY: interface enp", "52:54:00:12:34:56 virtio_net",
+		"DUMMY: interface bylink0 52:54:00:00:00:02", "DUMMY: interface byrule0 52:54:00:00:00:03",
+		"DUMMY: napi_tx N", "loaded virtio_net true", "loaded virtio_scsi false", "loaded virtio_rng false", "loaded bonding true", "loaded squashfs true",
 		"/sys/class/block/vda",
 		"DUMMY: switch_root worked",
 	} {

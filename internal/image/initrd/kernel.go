@@ -3,8 +3,10 @@ package initrd
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -31,7 +33,8 @@ type Kernel struct {
 //
 // A kernel needs a directory of modules, lib/modules/VERSION or usr/lib/modules/VERSION, and an image:
 // boot/vmlinuz-VERSION (Debian, and the RHEL family after kernel-install) or vmlinuz in the directory of
-// modules (RHEL family). Symbolic links are resolved inside the tree, as in a chroot.
+// modules (RHEL family). SUSE names the image Image on arm64, and vmlinux on POWER. Symbolic links are resolved
+// inside the tree, as in a chroot.
 func Kernels(tree string) ([]Kernel, error) {
 	if info, err := os.Stat(tree); err != nil {
 		return nil, fmt.Errorf("look for kernels: %w", err)
@@ -70,9 +73,11 @@ func kernelIn(tree, parent, version string) (Kernel, bool) {
 	if info, err := os.Lstat(modules); err != nil || !info.IsDir() {
 		return Kernel{}, false
 	}
-	for _, image := range []string{"boot/vmlinuz-" + version, filepath.Join(parent, version, "vmlinuz")} {
-		if file, ok := sandbox.FileIn(tree, image); ok {
-			return Kernel{Version: version, Image: file, Modules: modules}, true
+	for _, image := range []string{"vmlinuz", "Image", "vmlinux"} {
+		for _, path := range []string{"boot/" + image + "-" + version, filepath.Join(parent, version, image)} {
+			if file, ok := sandbox.FileIn(tree, path); ok {
+				return Kernel{Version: version, Image: file, Modules: modules}, true
+			}
 		}
 	}
 	return Kernel{}, false
@@ -157,3 +162,20 @@ func isNumber(run string) bool { return run[0] >= '0' && run[0] <= '9' }
 func versionRuns(v string) []string { return versionRun.FindAllString(v, -1) }
 
 var versionRun = regexp.MustCompile(`[0-9]+|[a-zA-Z]+`)
+
+// WriteImage writes the bootable file to w. The kernels for arm64 are often compressed with gzip. WriteImage decompresses
+// such a file, because only new versions of iPXE can.
+func (k Kernel) WriteImage(w io.Writer) error {
+	content, err := os.ReadFile(k.Image)
+	if err != nil {
+		return err
+	}
+	r := io.Reader(bytes.NewReader(content))
+	if bytes.HasPrefix(content, []byte("\x1f\x8b")) {
+		if r, err = gzip.NewReader(r); err != nil {
+			return err
+		}
+	}
+	_, err = io.Copy(w, r)
+	return err
+}

@@ -1,6 +1,7 @@
 package initrd
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -34,15 +35,15 @@ func openResult(dir, name string) (*os.File, error) {
 	return in, nil
 }
 
-// moveResult copies the result of a build from dir/name to the path to, completely or not at all.
-func moveResult(dir, name, to string) error {
+// moveResult writes prefix and the result of a build, dir/name, to the path to, completely or not at all.
+func moveResult(prefix []byte, dir, name, to string) error {
 	in, err := openResult(dir, name)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
 	part := to + ".part"
-	err = writeFile(in, part, 0o644)
+	err = writeFile(io.MultiReader(bytes.NewReader(prefix), in), part, 0o644)
 	if err == nil {
 		err = os.Rename(part, to)
 	}

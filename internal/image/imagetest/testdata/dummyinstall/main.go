@@ -38,6 +38,12 @@ func install(root string) error {
 		driver, _ := os.Readlink("/sys/class/net/" + i.Name + "/device/driver")
 		fmt.Printf("DUMMY: interface %s %s %s\n", i.Name, i.HardwareAddr, filepath.Base(driver))
 	}
+	napi, _ := os.ReadFile("/sys/module/virtio_net/parameters/napi_tx")
+	fmt.Println("DUMMY: napi_tx", strings.TrimSpace(string(napi)))
+	for _, module := range []string{"virtio_net", "virtio_scsi", "virtio_rng", "bonding", "squashfs"} {
+		_, err := os.Stat("/sys/module/" + module + "/initstate")
+		fmt.Println("DUMMY: loaded", module, err == nil)
+	}
 	disks, _ := filepath.Glob("/sys/class/block/*")
 	fmt.Println("DUMMY: disks", strings.Join(disks, " "))
 	if err := syscall.Mount("tmpfs", root, "tmpfs", 0, "mode=0755"); err != nil {

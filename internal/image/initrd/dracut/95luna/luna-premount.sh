@@ -24,6 +24,11 @@ luna_install() {
 
 luna_mount() {
     export NEWROOT
+    # dracut waits for udev only if a module waits for a device. Disks must exist, and interfaces must have their names.
+    udevadm settle
+    for _driver in $(getargs rd.driver.post | tr , ' '); do
+        modprobe "$_driver" && udevadm settle
+    done
     # The exit status is checked first, because a killed luna-install can leave a mounted but incomplete root file system.
     # The next luna-install cleans up.
     while :; do
@@ -44,4 +49,5 @@ luna_mount() {
     done
 }
 
+# shellcheck disable=SC2154 # dracut defines root
 [ "$root" = luna ] && luna_mount
