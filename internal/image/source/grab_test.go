@@ -337,3 +337,19 @@ func TestGrabStops(t *testing.T) {
 		t.Error("ssh outlived the grab")
 	}
 }
+
+// /etc/sysconfig/network is a file with settings of the host in the RHEL family, and the directory of wicked in SUSE.
+func TestDefaultExcludeListOfNetworks(t *testing.T) {
+	needRoot(t, "rsync")
+	const network = "etc/sysconfig/network"
+	for file, copied := range map[string]bool{
+		network: false, network + "/config": true, network + "/scripts/functions.netconfig": true, network + "/ifcfg-lo": true,
+		network + "/ifcfg-eth0": false, network + "/ifroute-eth0": false, network + "/routes": false,
+	} {
+		tree := t.TempDir()
+		run(t, "rsync", "-a", "--exclude-from=grabexclude.txt", imagetest.Plant(t, file)+"/", tree)
+		if _, err := os.Stat(filepath.Join(tree, file)); (err == nil) != copied {
+			t.Errorf("%s: copied is %v, want %v", file, err == nil, copied)
+		}
+	}
+}

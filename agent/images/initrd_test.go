@@ -1,0 +1,88 @@
+package images
+
+import (
+	"bytes"
+	"compress/gzip"
+	"debug/elf"
+	"encoding/binary"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/agent/config"
+	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/inventory"
+)
+
+// packerWithoutDracut returns a packer for a tree with a compressed kernel, one driver, and no dracut.
+func packerWithoutDracut(t *testing.T, installer, driver string) *packer {
+	t.Helper()
+	var kernel bytes.Buffer
+	w := gzip.NewWriter(&kernel)
+	_, err := io.WriteString(w, "kernel")
+	imagetest.Must(t, errors.Join(err, w.Close()))
+	tree := t.TempDir()
+	imagetest.Write(t, tree, map[string]string{
+		"boot/vmlinuz-1": kernel.String(), "luna-install": installer + boot.InstallerMark,
+		"lib/modules/1/modules.dep": "kernel/drivers/net/usb/r8152.ko:\n", "lib/modules/1/kernel/drivers/net/usb/r8152.ko": driver,
+	})
+	kernels, err := initrd.Kernels(tree)
+	imagetest.Must(t, err)
+	store, err := artifact.Open(t.TempDir())
+	imagetest.Must(t, err)
+	m := &mesh.Mesh{Config: &config.Config{}, Keys: &mesh.Keys{File: identity.Open(t.TempDir(), &identity.Identity{})}}
+	m.Config.Installer = filepath.Join(tree, "luna-install")
+	p := &packer{Images: &Images{mesh: m, store: store}, osimage: &inventory.OSImage{Name: "compute"}, kernel: kernels[0], progress: func(api.JobEvent) {}}
+	p.osimage.Path = tree
+	return p
+}
+
+func TestPackWithoutDracut(t *testing.T) {
+	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	v, err := p.pack(t.Context())
+	imagetest.Must(t, err)
+	if !v.NoShell || !v.TokenInInitrd || v.SmallInitrd.Size == 0 || !strings.Contains(strings.Join(p.warnings, "\n"), "install dracut in the image") {
+		t.Errorf("got %+v and the warnings %q", v, p.warnings)
+	}
+	if kernel, err := os.ReadFile(p.store.Path(v.Kernel.SHA256)); string(kernel) != "kernel" {
+		t.Errorf("the kernel is %q, want the decompressed file: %v", kernel, err)
+	}
+	content, err := os.ReadFile(p.store.Path(v.Initrd.SHA256))
+	dir := t.TempDir()
+	imagetest.Must(t, errors.Join(err, artifact.UnpackInitrd(bytes.NewReader(content), dir)))
+	if _, err := os.Stat(filepath.Join(dir, "lib/luna-modules/r8152.ko")); err != nil {
+		t.Error(err)
+	}
+	p.oldBoot = &v
+	if next, err := p.pack(t.Context()); err != nil || !next.NoShell {
+		t.Errorf("a pack of only the tree: NoShell is %v: %v", next.NoShell, err)
+	}
+}
+
+func TestPackRefusesBootFiles(t *testing.T) {
+	var dynamic bytes.Buffer
+	header := elf.Header64{Version: 1, Phoff: 64, Phentsize: 56, Phnum: 1}
+	copy(header.Ident[:], elf.ELFMAG+"\x02\x01\x01")
+	imagetest.Must(t, errors.Join(
+		binary.Write(&dynamic, binary.LittleEndian, header),
+		binary.Write(&dynamic, binary.LittleEndian, elf.Prog64{Type: uint32(elf.PT_INTERP)}),
+	))
+	for want, p := range map[string]*packer{
+		"is dynamically linked.*CGO_ENABLED=0":                packerWithoutDracut(t, dynamic.String(), imagetest.KernelModule(t)),
+		"has no dracut.*cannot be built.*r8152.ko: bad magic": packerWithoutDracut(t, "", "this file is not a kernel module"),
+	} {
+		if err := p.packBoot(t.Context(), new(inventory.ImageVersion)); err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
