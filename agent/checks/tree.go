@@ -1,9 +1,10 @@
 package checks
 
 import (
-	"os"
+	"fmt"
 	"path/filepath"
-	"strings"
+
+	"github.com/moby/sys/mountinfo"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -55,17 +56,11 @@ func (o origin) contains(other origin) bool {
 }
 
 // mounts are the mounts of the process, in the order of mounting.
-type mounts []struct{ device, root, point string }
+type mounts []*mountinfo.Info
 
-// readMounts reads proc(5) mountinfo. Without mountinfo, bind mounts are not recognized.
-func readMounts() (list mounts) {
-	text, _ := os.ReadFile("/proc/self/mountinfo")
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-	for line := range strings.Lines(string(text)) {
-		if f := strings.Fields(line); len(f) > 4 {
-			list = append(list, struct{ device, root, point string }{f[2], unescape.Replace(f[3]), unescape.Replace(f[4])})
-		}
-	}
+// readMounts returns the mounts of the process. Without mountinfo, bind mounts are not recognized.
+func readMounts() mounts {
+	list, _ := mountinfo.GetMounts(nil)
 	return list
 }
 
@@ -73,8 +68,8 @@ func readMounts() (list mounts) {
 func (list mounts) origin(path string) (o origin) {
 	longest := -1
 	for _, m := range list {
-		if rel, err := filepath.Rel(m.point, path); err == nil && filepath.IsLocal(rel) && len(m.point) >= longest {
-			longest, o = len(m.point), origin{m.device, filepath.Join(m.root, rel)}
+		if rel, err := filepath.Rel(m.Mountpoint, path); err == nil && filepath.IsLocal(rel) && len(m.Mountpoint) >= longest {
+			longest, o = len(m.Mountpoint), origin{fmt.Sprint(m.Major, ":", m.Minor), filepath.Join(m.Root, rel)}
 		}
 	}
 	return o
