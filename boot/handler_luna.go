@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -146,7 +147,7 @@ func (s Site) bootRequest(n *inventory.Node) Report {
 		r.Failed, r.Message = true, err.Error()
 	} else if n.Service {
 		r.Message = MessageService
-	} else if s.bootFailed(n) {
+	} else if bootpath.NoInstallerStarted(s.Inventory, n) {
 		r.CompleteInitrd = data.Version
 	}
 	return r

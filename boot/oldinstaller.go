@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -75,7 +76,7 @@ func OldInstaller(inv *inventory.Inventory, n *inventory.Node) string {
 	return in.unsupported(false)
 }
 
-// withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan.
+// withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan, or fips=1.
 func (s Site) withIgnored(n *inventory.Node, r Report) Report {
 	if r.Stage != StageSuccess {
 		return r
@@ -83,6 +84,9 @@ func (s Site) withIgnored(n *inventory.Node, r Report) Report {
 	if in, err := s.installation(n, r.Version); err == nil {
 		if why := in.unsupported(true); why != "" {
 			r.Problems = append(r.Problems, why)
+		}
+		if err := bootpath.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
+			r.Problems = append(r.Problems, err.Error())
 		}
 	}
 	return r

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -27,9 +28,11 @@ const (
 	InstallerBase = "base"
 	// InstallerSmallInitrd is the feature of an installer that can run in the small initrd, and reads its token from a file.
 	InstallerSmallInitrd = "small-initrd"
+	// installerRootType is the feature of an installer that mounts a tmpfs without a partscript.
+	installerRootType = "root-type"
 
 	// InstallerMark lists the features of the installer of this release. The program luna-install contains the text.
-	InstallerMark = "luna-install features: " + unmarkedFeatures + "\n"
+	InstallerMark = plan.InstallerMark
 	// unmarkedFeatures are the features of release 033978d, whose installer has no mark. The list never changes.
 	unmarkedFeatures = "base small-initrd identity search mtu gateway6 links routes router"
 )
@@ -65,6 +68,7 @@ var planFeatures = []planFeature{
 		what: "set static routes", used: anyInterface(func(i PlanInterface) bool { return len(i.Routes) > 0 }),
 	},
 	{name: "router", what: "reach the heads through a router", used: behindRouter}, // the kernel argument luna.gateway
+	{name: installerRootType, fields: "root_type default_postscript"},              // older installers run the scripts with the same effect
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

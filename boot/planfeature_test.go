@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -40,7 +41,7 @@ func TestEachFieldOfThePlanHasAFeature(t *testing.T) {
 	for _, f := range planFeatures {
 		covered, names = append(covered, strings.Fields(f.fields)...), append(names, f.name)
 		fmt.Fprintln(&released, f.name, strings.Fields(f.fields))
-		if (f.used == nil || f.what == "") && f.name != InstallerBase && f.name != InstallerSmallInitrd {
+		if (f.used == nil || f.what == "") && f.name != InstallerBase && f.name != InstallerSmallInitrd && f.name != installerRootType {
 			t.Errorf("feature %s does not say which plans need it", f.name)
 		}
 	}
@@ -56,6 +57,18 @@ func TestEachFieldOfThePlanHasAFeature(t *testing.T) {
 	want, err := os.ReadFile("testdata/features.txt") // -update must not rewrite this file
 	if diff := cmp.Diff(string(want), released.String()); err != nil || diff != "" {
 		t.Errorf("an existing feature never changes: only append lines to testdata/features.txt (%v):\n%s", err, diff)
+	}
+}
+
+// The installer has its own types for the identity and for the login of the BMC.
+func TestHeadAndInstallerAgree(t *testing.T) {
+	for head, installer := range map[reflect.Type]reflect.Type{
+		reflect.TypeFor[Plan]():   reflect.TypeFor[plan.Plan](),
+		reflect.TypeFor[Report](): reflect.TypeFor[plan.Report](),
+	} {
+		if diff := cmp.Diff(jsonPaths(head, ""), jsonPaths(installer, "")); diff != "" {
+			t.Errorf("%s (-head +installer):\n%s", head, diff)
+		}
 	}
 }
 

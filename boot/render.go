@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,6 +18,9 @@ func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 	in, err := s.installation(n, running)
 	if err == nil {
 		err = in.check()
+	}
+	if err == nil {
+		err = in.path().Refusal
 	}
 	if err != nil {
 		return Plan{}, err
@@ -45,6 +49,11 @@ func (s Site) installation(n *inventory.Node, running string) (installation, err
 	return installation{s, n, image, version}, err
 }
 
+// path returns what the node loads.
+func (in installation) path() bootpath.Path {
+	return bootpath.Of(in.site.Inventory, in.node, in.version)
+}
+
 // plan returns the plan for an installer with all features.
 func (in installation) plan() Plan {
 	s, n, image, version := in.site, in.node, in.image, in.version
@@ -69,11 +78,11 @@ func (in installation) plan() Plan {
 		HTTPS:      c.FrontendHTTPS,
 		Interfaces: s.planInterfaces(n, g),
 		BMC:        s.planBMC(n, g),
-		PreScript:  text(g.PreScript),
-		PartScript: text(g.PartScript),
-		PostScript: text(g.PostScript),
 	}
-	if version.SmallInitrd.SHA256 != "" {
+	work := bootpath.Work(g)
+	plan.RootType, plan.DefaultPostScript = work.RootType, work.DefaultPostScript
+	plan.PreScript, plan.PartScript, plan.PostScript = work.PreScript, work.PartScript, work.PostScript
+	if version.SmallInitrd.SHA256 != "" && !version.NoShell {
 		plan.Initrd = &PlanArtifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
 	if identity, ok := s.Inventory.Identity(n); ok {
@@ -96,13 +105,6 @@ func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *PlanBMC {
 		p.Gateway = s.NetworkConfig(network, n.MAC).Gateway
 	}
 	return p
-}
-
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // Detail is the amount of information in the text of InstallScript.

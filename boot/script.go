@@ -166,24 +166,13 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	}
 	data.Heads, _ = s.heads(n.MAC, at, version)
 	data.Image, data.Version = image.Name, version.ID
-	status, ok := s.Inventory.Status(n.ID)
-	needsComplete := n.Service || s.bootFailed(n) || ok && status.CompleteInitrd == version.ID ||
-		strings.Contains(" "+image.KernOpts, " rd.") || // for dracut
-		strings.Contains(image.KernOpts, "net.ifnames=0") // with a single driver, the names of the interfaces would change
-	data.SmallInitrd = version.SmallInitrd.SHA256 != "" && !needsComplete
+	path := installation{s, n, image, version}.path()
+	if path.Refusal != nil {
+		return data, path.Refusal
+	}
+	data.SmallInitrd = path.StartsSmall()
 	data.Args, err = s.kernelArgs(n, image, version, ticket)
 	return data, err
-}
-
-// bootFailed reports whether the installer did not start after the last boot script. The small initrd may have no working
-// driver for the node, so the node gets the complete initrd.
-func (s Site) bootFailed(n *inventory.Node) bool {
-	status, ok := s.Inventory.Status(n.ID)
-	if !ok {
-		return false
-	}
-	last := status.Reported()
-	return last.Stage == StageBootRequest && !last.Failed && last.Message == ""
 }
 
 // Withheld returns the reason why the node must not use its address yet: a head may still give the address to the

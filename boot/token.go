@@ -9,6 +9,7 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
+	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -93,7 +94,7 @@ func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind) strin
 }
 
 // TokenFile is the path of the token in the initrd.
-const TokenFile = "/luna.token"
+const TokenFile = plan.TokenFile
 
 // tokenArchive returns a cpio archive with the token in TokenFile, readable only by root. An initrd can consist of
 // several archives; the kernel unpacks them in order (Documentation/driver-api/early-userspace/buffer-format.rst).

@@ -8,9 +8,10 @@ import (
 	"net/netip"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // Boot has the parameters that a head writes on the kernel command line. Most have the names of Luna 1.2.
@@ -39,10 +40,12 @@ type Boot struct {
 	Service bool
 	// Console is the terminal of the shell (luna.ctty). Default: /dev/console.
 	Console string
+	// Options are the kernel options of the osimage: the command line without the parameters of Luna.
+	Options string
 }
 
 // TokenFile is the path of the boot token in the initrd.
-const TokenFile = boot.TokenFile
+const TokenFile = plan.TokenFile
 
 // ParseCmdline parses the content of /proc/cmdline. If a parameter occurs twice, the last value is used, as in
 // the kernel.
@@ -63,6 +66,7 @@ func ParseCmdline(line string) (Boot, error) {
 		HTTPS:    strings.HasPrefix(args["luna.url"], "https://"),
 		Service:  args["luna.service"] == "1",
 		Console:  args["luna.ctty"],
+		Options:  options(line),
 	}
 	if b.Node == "" {
 		return Boot{}, errors.New("kernel command line: luna.node is missing")
@@ -96,6 +100,15 @@ func ParseCmdline(line string) (Boot, error) {
 		return Boot{}, fmt.Errorf("kernel command line: luna.bootproto=%s is neither static nor dhcp", proto)
 	}
 	return b, nil
+}
+
+// options returns the words of a command line that do not come from Luna or from a boot loader. iPXE puts the name of the
+// kernel before root=luna.
+func options(line string) string {
+	_, line, _ = strings.Cut(line, "root=luna")
+	return strings.Join(slices.DeleteFunc(strings.Fields(line), func(word string) bool {
+		return strings.HasPrefix(word, "luna.") || strings.HasPrefix(word, "initrd=") || strings.HasPrefix(word, "BOOTIF=")
+	}), " ")
 }
 
 // parseHeads parses luna.heads. A boot script of Luna 1.2 has only luna.url, with one head.

@@ -13,14 +13,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/swarm"
+
+	"github.com/clustervision/luna/internal/plan"
 )
 
 const (
-	// workName is the directory in the target for the artifact.
-	workName = ".luna-install"
+	mib = 1 << 20
 	// portMin and portMax are the ports for other nodes. Only root can use these ports. Peers send the info hash of the
 	// artifact to these ports, also after the installation, so an ordinary user must not be able to listen there.
 	portMin, portMax = 960, 1023
@@ -40,7 +40,7 @@ type delivery struct {
 }
 
 // deliver starts the download of the artifact. window is the maximum size of the file in bytes, or 0.
-func deliver(ctx context.Context, a boot.PlanArtifact, workDir string, window int64, from *heads, log *slog.Logger) (*delivery, error) {
+func deliver(ctx context.Context, a plan.Artifact, workDir string, window int64, from *heads, log *slog.Logger) (*delivery, error) {
 	var desc swarm.Descriptor
 	if err := json.Unmarshal(a.Descriptor, &desc); err != nil {
 		return nil, fmt.Errorf("the descriptor in the plan is damaged: %w", err)
@@ -92,18 +92,18 @@ func (d *delivery) close() {
 }
 
 // discard ends the download and forgets the unpacked tree.
-func (in *Installer) discard() {
+func (in *installation) discard() {
 	in.artifact.close()
-	in.artifact, in.unpacked = nil, time.Time{}
+	in.artifact, in.unpacked = nil, false
 }
 
 // fetch downloads the artifact and unpacks it during the download.
-func (in *Installer) fetch(ctx context.Context) error {
+func (in *installation) fetch(ctx context.Context) error {
 	root := in.plan.Root
-	workDir, window, err := in.target.prepare(root.Size, root.UnpackedSize)
+	workDir, window, err := in.target.Prepare(root.Size, root.UnpackedSize)
 	if err != nil {
 		// The partscript succeeded, but did not mount a suitable file system.
-		return &stageError{stage: boot.StagePartScript, err: err}
+		return &stageError{stage: plan.StagePartScript, err: err}
 	}
 	in.artifact, err = deliver(ctx, root, workDir, window, in.heads, in.log)
 	if err != nil {
@@ -120,14 +120,14 @@ func (in *Installer) fetch(ctx context.Context) error {
 	body := &stream{ReadCloser: in.artifact.Reader()}
 	defer body.Close()
 	defer context.AfterFunc(ctx, func() { body.Close() })() // ends a blocked Read
-	sum, err := image.Unpack(ctx, body, in.target.path, image.UnpackOptions{Unprivileged: os.Geteuid() != 0})
+	sum, err := artifact.Unpack(ctx, body, in.target.Path, artifact.UnpackOptions{Unprivileged: os.Geteuid() != 0})
 	switch {
 	case context.Cause(ctx) != nil:
 		return context.Cause(ctx)
 	case body.err != nil:
 		return body.err
 	case err != nil:
-		return &stageError{stage: boot.StageUnpack, err: err}
+		return &stageError{stage: plan.StageUnpack, err: err}
 	}
 	if err := in.artifact.Wait(ctx); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (in *Installer) fetch(ctx context.Context) error {
 	if sum.LostXattrs > 0 {
 		in.log.Warn("the file system does not support some extended attributes of the image", "lost", sum.LostXattrs)
 	}
-	in.unpacked = time.Now()
+	in.unpacked = true
 	p := in.artifact.Progress()
 	in.log.Info("the tree is unpacked", "files", sum.Files, "mib", sum.Unpacked/mib, "from_peers_mib", p.FromPeers/mib, "from_heads_mib", p.FromHTTP/mib)
 	return nil
@@ -157,7 +157,7 @@ func (s *stream) Read(p []byte) (int, error) {
 
 // watch reports the progress of the download until the download is complete. It calls cancel after stallTimeout without
 // new data.
-func (in *Installer) watch(ctx context.Context, cancel context.CancelCauseFunc) {
+func (in *installation) watch(ctx context.Context, cancel context.CancelCauseFunc) {
 	tick := time.NewTicker(reportInterval / 10)
 	defer tick.Stop()
 	start := time.Now()
@@ -170,14 +170,14 @@ func (in *Installer) watch(ctx context.Context, cancel context.CancelCauseFunc) 
 		}
 		switch {
 		case p.Done == p.Total:
-			in.stage(boot.StageUnpack)
+			in.stage(plan.StageUnpack)
 			return
 		case time.Since(changed) > stallTimeout:
 			cancel(fmt.Errorf("no data received for %s, at %.0f %% (last error: %s)", stallTimeout, percent, p.LastError))
 			return
 		case time.Since(reported) >= reportInterval:
 			reported = time.Now()
-			in.report(boot.Report{Stage: boot.StageDownload, Percent: percent})
+			in.report(plan.Report{Stage: plan.StageDownload, Percent: percent})
 		}
 		if tens := int(percent) / 10; tens > logged {
 			logged = tens

@@ -21,7 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 const (
@@ -135,7 +135,7 @@ func (h *heads) walk(ctx context.Context, ask func(head string) error) (err erro
 
 // plan returns the plan for a version of the image, or for the newest version if version is "". tag is the tag of an
 // earlier plan: if the plan has not changed, plan returns the zero value.
-func (h *heads) plan(ctx context.Context, version, tag string, timeout time.Duration) (p boot.Plan, newTag string, err error) {
+func (h *heads) plan(ctx context.Context, version, tag string, timeout time.Duration) (p plan.Plan, newTag string, err error) {
 	err = h.walk(ctx, func(head string) error {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -152,13 +152,13 @@ func (h *heads) plan(ctx context.Context, version, tag string, timeout time.Dura
 
 // report sends a report to one head, and the report of a success to two heads. A head collects reports for a moment before
 // they are replicated, and loses them if it fails. A later report replaces a lost one, but the success is the last report.
-func (h *heads) report(ctx context.Context, r boot.Report) error {
+func (h *heads) report(ctx context.Context, r plan.Report) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("encode the report: %w", err)
 	}
 	sent, want := 0, 1
-	if r.Stage == boot.StageSuccess {
+	if r.Stage == plan.StageSuccess {
 		want = 2
 	}
 	err = h.walk(ctx, func(head string) error {

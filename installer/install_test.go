@@ -17,8 +17,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/swarm"
+
+	"github.com/clustervision/luna/installer/internal/host"
+	"github.com/clustervision/luna/installer/internal/wait"
 )
 
 var goodStages = []string{"request", "prescript", "partscript", "download", "unpack", "setnet", "postscript", "success"}
@@ -176,7 +179,7 @@ func TestCheckKernel(t *testing.T) {
 		{"old", "6.1", false}, // it was loaded before the image was changed
 		{"", "6.1", true},     // without the parameter luna.version
 	} {
-		if err := checkKernel(plan, Boot{Version: tc.running}, tc.release); (err == nil) != tc.good || err != nil && !errors.Is(err, errRestart) {
+		if err := checkKernel(plan, Boot{Version: tc.running}, tc.release); (err == nil) != tc.good || err != nil && !errors.Is(err, host.ErrRestart) {
 			t.Errorf("version %q, kernel %s: %v", tc.running, tc.release, err)
 		}
 	}
@@ -321,10 +324,10 @@ func TestCorruptArtifact(t *testing.T) {
 	defer watching.Wait()
 	watching.Go(func() {
 		// The second head is used for the corrupt piece of the first head.
-		for s.heads[1].times("artifacts") == asked && sleep(ctx, 5*time.Millisecond) == nil {
+		for s.heads[1].times("artifacts") == asked && wait.Sleep(ctx, 5*time.Millisecond) == nil {
 			continue
 		}
-		_ = sleep(ctx, 500*time.Millisecond) // time to do something wrong
+		_ = wait.Sleep(ctx, 500*time.Millisecond) // time to do something wrong
 		cancel(reason)
 	})
 	if err := in.Run(ctx); !errors.Is(err, reason) {
@@ -429,7 +432,7 @@ func TestPrepareFails(t *testing.T) {
 	cfg := s.config(t)
 	cfg.Once = true
 	err := install(t, cfg)
-	if err == nil || !strings.HasPrefix(err.Error(), boot.StagePartScript+": ") {
+	if err == nil || !strings.HasPrefix(err.Error(), plan.StagePartScript+": ") {
 		t.Errorf("got error %v", err)
 	}
 	t.Log(err)

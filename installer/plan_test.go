@@ -5,15 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // goodPlan returns a valid plan without an artifact.
-func goodPlan() boot.Plan {
-	return boot.Plan{
-		Version: boot.PlanVersion, Node: "node001", Hostname: "node001.cluster", Group: "compute",
+func goodPlan() plan.Plan {
+	return plan.Plan{
+		Version: plan.Version, Node: "node001", Hostname: "node001.cluster", Group: "compute",
 		OSImage: "compute", ImageVersion: "v1", Heads: []string{"10.0.0.1:7050"},
-		Root: boot.PlanArtifact{
+		Root: plan.Artifact{
 			SHA256: strings.Repeat("ab", 32), Size: 1, UnpackedSize: 1, Descriptor: json.RawMessage(`{}`),
 		},
 	}
@@ -22,13 +22,13 @@ func goodPlan() boot.Plan {
 func TestParsePlan(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
-		damage  func(*boot.Plan)
+		damage  func(*plan.Plan)
 		refusal string
 	}{
-		{"good", func(*boot.Plan) {}, ""},
-		{"newer", func(p *boot.Plan) { p.Version++ }, "version 2, but this luna-install supports version 1"},
-		{"no version", func(p *boot.Plan) { p.Version = 0 }, "version 0"},
-		{"another node", func(p *boot.Plan) { p.Node = "node002" }, `for node "node002", but this is node "node001"`},
+		{"good", func(*plan.Plan) {}, ""},
+		{"newer", func(p *plan.Plan) { p.Version++ }, "version 2, but this luna-install supports version 1"},
+		{"no version", func(p *plan.Plan) { p.Version = 0 }, "version 0"},
+		{"another node", func(p *plan.Plan) { p.Node = "node002" }, `for node "node002", but this is node "node001"`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p := goodPlan()

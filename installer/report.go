@@ -7,30 +7,31 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/installer/internal/wait"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // reporter sends reports to the heads in order. The installation does not wait for the heads. A new report replaces a queued
 // report of the same stage. While no head answers, only the newest report is kept, because the heads need the current state.
 type reporter struct {
-	send  func(context.Context, boot.Report) error
+	send  func(context.Context, plan.Report) error
 	log   *slog.Logger
 	pause time.Duration // after no head has answered
 
 	name string // identifies this run of the installer
 
 	mu      sync.Mutex
-	last    boot.Report   // the newest report
-	queue   []boot.Report // the first report may be in transmission
+	last    plan.Report   // the newest report
+	queue   []plan.Report // the first report may be in transmission
 	changed chan struct{} // closed and replaced when queue changes
 }
 
-func newReporter(send func(context.Context, boot.Report) error, log *slog.Logger) *reporter {
+func newReporter(send func(context.Context, plan.Report) error, log *slog.Logger) *reporter {
 	return &reporter{send: send, log: log, pause: time.Second, name: rand.Text(), changed: make(chan struct{})}
 }
 
 // add queues a report.
-func (r *reporter) add(rep boot.Report) {
+func (r *reporter) add(rep plan.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	rep.Run, rep.Number = r.name, r.last.Number+1
@@ -81,18 +82,18 @@ func (r *reporter) run(ctx context.Context) {
 		}
 		failed = err != nil
 		r.sent(err == nil)
-		if err != nil && sleep(ctx, r.pause) != nil {
+		if err != nil && wait.Sleep(ctx, r.pause) != nil {
 			return
 		}
 	}
 }
 
 // next returns the next report, or a channel that is closed when the queue changes.
-func (r *reporter) next() (boot.Report, <-chan struct{}, bool) {
+func (r *reporter) next() (plan.Report, <-chan struct{}, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.queue) == 0 {
-		return boot.Report{}, r.changed, false
+		return plan.Report{}, r.changed, false
 	}
 	return r.queue[0], nil, true
 }

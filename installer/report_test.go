@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // TestReporterOrder: the stages arrive in order. Only the newest progress of a download is sent.
@@ -28,7 +28,7 @@ func TestReporterOrder(t *testing.T) {
 		last  int
 		first = make(chan struct{}) // closed when the head answers the first report at last
 	)
-	r := newReporter(func(_ context.Context, rep boot.Report) error {
+	r := newReporter(func(_ context.Context, rep plan.Report) error {
 		<-first
 		mu.Lock()
 		defer mu.Unlock()
@@ -45,11 +45,11 @@ func TestReporterOrder(t *testing.T) {
 	wg.Go(func() { r.run(ctx) })
 	defer wg.Wait()
 	defer cancel()
-	r.add(boot.Report{Stage: boot.StageRequest})
+	r.add(plan.Report{Stage: plan.StageRequest})
 	for percent := range 100 {
-		r.add(boot.Report{Stage: boot.StageDownload, Percent: float64(percent)})
+		r.add(plan.Report{Stage: plan.StageDownload, Percent: float64(percent)})
 	}
-	r.add(boot.Report{Stage: boot.StageUnpack})
+	r.add(plan.Report{Stage: plan.StageUnpack})
 	close(first)
 	r.flush(ctx)
 	mu.Lock()
@@ -62,8 +62,8 @@ func TestReporterOrder(t *testing.T) {
 
 // TestReporterRepeats: the newest report is sent again unchanged, so heads can recognize the repetition.
 func TestReporterRepeats(t *testing.T) {
-	sent := make(chan boot.Report, 10)
-	r := newReporter(func(_ context.Context, rep boot.Report) error {
+	sent := make(chan plan.Report, 10)
+	r := newReporter(func(_ context.Context, rep plan.Report) error {
 		sent <- rep
 		return nil
 	}, slog.New(slog.DiscardHandler))
@@ -73,7 +73,7 @@ func TestReporterRepeats(t *testing.T) {
 	defer cancel()
 	wg.Go(func() { r.run(ctx) })
 	r.repeat() // of nothing
-	r.add(boot.Report{Stage: "one", Failed: true, Problems: []string{"a problem"}})
+	r.add(plan.Report{Stage: "one", Failed: true, Problems: []string{"a problem"}})
 	r.flush(ctx)
 	r.repeat()
 	r.flush(ctx)
@@ -92,7 +92,7 @@ func TestReporterDeadHeads(t *testing.T) {
 		alive          bool
 		tried, arrived []string
 	)
-	r := newReporter(func(_ context.Context, rep boot.Report) error {
+	r := newReporter(func(_ context.Context, rep plan.Report) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if tried = append(tried, rep.Stage); !alive {
@@ -113,11 +113,11 @@ func TestReporterDeadHeads(t *testing.T) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	r.add(boot.Report{Stage: "one"})
-	r.add(boot.Report{Stage: "two"})
+	r.add(plan.Report{Stage: "one"})
+	r.add(plan.Report{Stage: "two"})
 	wg.Go(func() { r.run(ctx) })
 	eventually(t, wasTried("two"))
-	r.add(boot.Report{Stage: "three"})
+	r.add(plan.Report{Stage: "three"})
 	eventually(t, wasTried("three"))
 	mu.Lock()
 	alive = true
@@ -154,17 +154,17 @@ func TestLastReport(t *testing.T) {
 		heads []string
 		want  []string
 	}{
-		"another stage":  {boot.StagePostScript, heads, heads[:1]},
-		"the last":       {boot.StageSuccess, heads, heads[:2]},
-		"one is dead":    {boot.StageSuccess, append([]string{"127.0.0.1:1"}, heads...), heads[:2]},
-		"one alone":      {boot.StageSuccess, heads[:1], heads[:1]},
-		"one, and ruins": {boot.StageSuccess, []string{"127.0.0.1:1", heads[2], "127.0.0.1:2"}, heads[2:]},
+		"another stage":  {plan.StagePostScript, heads, heads[:1]},
+		"the last":       {plan.StageSuccess, heads, heads[:2]},
+		"one is dead":    {plan.StageSuccess, append([]string{"127.0.0.1:1"}, heads...), heads[:2]},
+		"one alone":      {plan.StageSuccess, heads[:1], heads[:1]},
+		"one, and ruins": {plan.StageSuccess, []string{"127.0.0.1:1", heads[2], "127.0.0.1:2"}, heads[2:]},
 	} {
 		t.Run(name, func(t *testing.T) {
 			told = nil
 			h := newHeads(Boot{Node: "node001", Heads: test.heads})
 			defer h.client.CloseIdleConnections()
-			if err := h.report(t.Context(), boot.Report{Stage: test.stage}); err != nil {
+			if err := h.report(t.Context(), plan.Report{Stage: test.stage}); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(test.want, told); diff != "" {
@@ -206,7 +206,7 @@ func TestHeadsWalk(t *testing.T) {
 	})
 	h := newHeads(Boot{Node: "node001", Token: "T", Heads: []string{l.Addr().String(), refusing, breaking}})
 	defer h.client.CloseIdleConnections()
-	err = h.report(t.Context(), boot.Report{Stage: "s"})
+	err = h.report(t.Context(), plan.Report{Stage: "s"})
 	if err == nil {
 		t.Fatal("no error though no head takes the report")
 	}
@@ -223,7 +223,7 @@ func TestHeadsWalk(t *testing.T) {
 		t.Errorf("heads after the plan (-want +got):\n%s", diff)
 	}
 	for range 3 {
-		if err := h.report(t.Context(), boot.Report{Stage: "s"}); err != nil {
+		if err := h.report(t.Context(), plan.Report{Stage: "s"}); err != nil {
 			t.Fatal(err)
 		}
 	}

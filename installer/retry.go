@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/installer/internal/root"
+	"github.com/clustervision/luna/installer/internal/wait"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // A failed installation continues with the failed step. Earlier steps are repeated only if their input in the plan has
@@ -36,14 +38,14 @@ type history []begunStep
 // begunStep is a step that was started.
 type begunStep struct {
 	done     bool
-	input    any      // see step.input
-	mounts   []mount  // mounts on the target before the step
-	problems []string // errors that did not stop the step
+	input    any          // see step.input
+	mounts   []root.Mount // mounts on the target before the step
+	problems []string     // errors that did not stop the step
 }
 
 // begin records a step at its start.
 func (in *Installer) begin(s step) error {
-	mounts, err := in.target.mounts()
+	mounts, err := in.target.Mounts()
 	if err != nil {
 		return err
 	}
@@ -57,7 +59,7 @@ func (h history) problem(text ...string) {
 	b.problems = append(b.problems, text...)
 }
 
-func (s step) inputOf(p boot.Plan) any {
+func (s step) inputOf(p plan.Plan) any {
 	if s.input == nil {
 		return nil
 	}
@@ -65,7 +67,7 @@ func (s step) inputOf(p boot.Plan) any {
 }
 
 // next returns the index of the first step that must run with the plan.
-func (h history) next(steps []step, p boot.Plan) int {
+func (h history) next(steps []step, p plan.Plan) int {
 	for i, b := range h {
 		if !b.done || !reflect.DeepEqual(b.input, steps[i].inputOf(p)) {
 			return i
@@ -83,7 +85,7 @@ func (in *Installer) rewind(n int) {
 		if s.undo != nil {
 			s.undo()
 		}
-		complete, err := in.target.restore(b.mounts)
+		complete, err := in.target.Restore(b.mounts)
 		if err != nil {
 			in.log.Error("cannot clean up after a failed step", "err", err)
 		}
@@ -104,7 +106,7 @@ type retries struct {
 }
 
 func (r *retries) count(err error) {
-	failed := &stageError{stage: boot.StageRequest}
+	failed := &stageError{stage: plan.StageRequest}
 	errors.As(err, &failed)
 	if failed.stage != r.stage {
 		r.stage, r.failures = failed.stage, 0
@@ -114,7 +116,7 @@ func (r *retries) count(err error) {
 
 // transient reports whether the stage depends only on the network and the heads.
 func (r *retries) transient() bool {
-	return r.stage == boot.StageRequest || r.stage == boot.StageDownload
+	return r.stage == plan.StageRequest || r.stage == plan.StageDownload
 }
 
 // stopped reports whether the node waits for a new plan.
@@ -130,22 +132,20 @@ func (in *Installer) wait(ctx context.Context, r *retries) {
 	if r.transient() {
 		in.planned = false // the heads and the network may have changed
 		in.log.Info("trying again", "in", r.pause().String())
-		_ = sleep(ctx, r.pause())
+		_ = wait.Sleep(ctx, r.pause())
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if r.stopped() {
 		in.log.Error("waiting until a script, the image or the group changes", "stage", r.stage, "failures", r.failures)
-		if in.shell != nil {
-			env, ended := in.environ(), make(chan struct{})
-			go func() {
-				defer close(ended)
-				in.rescue(ctx, env, cancel)
-			}()
-			defer func() { <-ended }()
-			defer cancel()
-		}
+		env, ended := in.environ(), make(chan struct{})
+		go func() {
+			defer close(ended)
+			in.rescue(ctx, env, cancel)
+		}()
+		defer func() { <-ended }()
+		defer cancel()
 	} else {
 		in.log.Info("trying the stage again", "stage", r.stage, "in", r.pause().String())
 		defer time.AfterFunc(r.pause(), cancel).Stop()
@@ -158,11 +158,12 @@ func (in *Installer) wait(ctx context.Context, r *retries) {
 
 // rescue opens a shell on the console, and calls leave when an administrator leaves the shell.
 func (in *Installer) rescue(ctx context.Context, env []string, leave func()) {
-	in.log.Info("leave this shell to try the stage again", "console", in.cfg.Boot.Console)
 	opened := time.Now()
-	if err := in.shell(ctx, env); err != nil && ctx.Err() == nil {
+	switch err := in.host.Shell(ctx, "leave this shell to try the stage again", env); {
+	case errors.Is(err, errors.ErrUnsupported):
+	case err != nil && ctx.Err() == nil:
 		in.log.Error("cannot open a shell on the console", "err", err)
-	} else if time.Since(opened) > minShellTime {
+	case time.Since(opened) > minShellTime:
 		leave()
 	}
 }
@@ -172,24 +173,24 @@ func (in *Installer) awaitChange(ctx context.Context) bool {
 	every := min(pollInterval, in.cfg.Backoff)
 	seen, repeated := "", time.Now()
 	// The nodes of a group often fail at the same time. A random interval spreads their requests.
-	for sleep(ctx, every/2+rand.N(every)) == nil {
+	for wait.Sleep(ctx, every/2+rand.N(every)) == nil {
 		if time.Since(repeated) > repeatInterval {
 			in.reporter.repeat()
 			repeated = time.Now()
 		}
-		plan, tag, err := in.heads.plan(ctx, "", seen, planTimeout)
+		p, tag, err := in.heads.plan(ctx, "", seen, planTimeout)
 		switch {
 		case errors.Is(err, errRefused): // the token has expired, or the node was renamed
 			in.planned = false
 			return true
-		case err != nil || plan.Version == 0: // no answer, or unchanged
+		case err != nil || p.Version == 0: // no answer, or unchanged
 			continue
 		}
 		seen = tag
-		in.heads.prefer(plan.Heads...)
-		if !sameWork(plan, in.plan) {
-			in.plan = plan
-			in.version = plan.ImageVersion
+		in.heads.prefer(p.Heads...)
+		if !sameWork(p, in.plan) {
+			in.plan = p
+			in.version = p.ImageVersion
 			return true
 		}
 	}
@@ -197,7 +198,7 @@ func (in *Installer) awaitChange(ctx context.Context) bool {
 }
 
 // sameWork reports whether two plans result in the same installation.
-func sameWork(p, q boot.Plan) bool {
+func sameWork(p, q plan.Plan) bool {
 	p.Heads = q.Heads
 	return reflect.DeepEqual(p, q)
 }

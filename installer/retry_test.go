@@ -13,7 +13,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/plan"
+
+	"github.com/clustervision/luna/installer/internal/nodetest"
+	"github.com/clustervision/luna/installer/internal/wait"
 )
 
 // TestRetry: after the third failure the node waits for a new plan, and then repeats only the steps that depend
@@ -91,18 +94,18 @@ func TestRetryShell(t *testing.T) {
 		t.Fatal(err)
 	}
 	var opened int
-	in.shell = func(ctx context.Context, env []string) error {
+	in.host = hostWith{Host: in.host, shell: func(ctx context.Context, env []string) error {
 		opened++
 		if !slices.Contains(env, "LUNA_OSIMAGE=yes") {
 			t.Errorf("the shell has the environment %q", env)
 		}
 		if opened == 1 {
-			return sleep(ctx, minShellTime+50*time.Millisecond)
+			return wait.Sleep(ctx, minShellTime+50*time.Millisecond)
 		}
 		s.replan(func() { s.plan.PostScript = "" })
 		<-ctx.Done()
 		return ctx.Err()
-	}
+	}}
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
 	if err := in.Run(ctx); err != nil {
@@ -116,7 +119,7 @@ func TestRetryShell(t *testing.T) {
 // TestRewind: before a step is repeated, its mounts are removed. If the step has unmounted the root file
 // system, the installation continues with the partscript.
 func TestRewind(t *testing.T) {
-	if !inNamespaces(t) {
+	if !nodetest.InNamespaces(t) {
 		return
 	}
 	s := newSite(t, 1)
@@ -134,7 +137,7 @@ func TestRewind(t *testing.T) {
 			s.plan.PostScript = fmt.Sprintf("test -e $SYSROOT/etc/hostname || exit 3; if [ ! -e %[1]s.%[2]s ]; then touch %[1]s.%[2]s; %[3]s; exit 1; fi", flag, tt.name, tt.first)
 			os.Remove(flag)
 			cfg := s.config(t)
-			cfg.Simulated, cfg.Boot.MAC = true, nil
+			cfg.Boot.MAC = nil
 			in, err := New(cfg)
 			if err != nil {
 				t.Fatal(err)
@@ -143,7 +146,7 @@ func TestRewind(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkTree(t, cfg.Root)
-			if _, err := in.target.restore(nil); err != nil {
+			if _, err := in.target.Restore(nil); err != nil {
 				t.Error(err)
 			}
 			if parts, _ := os.ReadFile(flag); len(parts) != tt.parts*len("part\n") {
@@ -168,7 +171,7 @@ func TestRetries(t *testing.T) {
 		}
 	}
 	for i := range 4 {
-		r.count(&stageError{stage: boot.StageUnpack})
+		r.count(&stageError{stage: plan.StageUnpack})
 		if r.stopped() != (i >= 2) {
 			t.Errorf("failure %d to unpack: stopped %t", i+1, r.stopped())
 		}
@@ -189,7 +192,7 @@ func (s *site) failures() []string {
 }
 
 // last is the last report.
-func (s *site) last() boot.Report {
+func (s *site) last() plan.Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.reports[len(s.reports)-1]

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/plan"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 	// MessageLocalBoot is the message of StageRequest for a node that starts from its own disk.
 	MessageLocalBoot = "boots from its own disk"
 	// StageSuccess is the end of an installation.
-	StageSuccess = "install.success"
+	StageSuccess = plan.StageSuccess
 
 	// AddressTimeout is the time without DHCP requests after which a machine that did not get a boot script begins a new boot.
 	AddressTimeout = 10 * time.Minute

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // InterfaceSettings are the settings of a group interface that do not refer to networks.
@@ -24,11 +26,11 @@ type InterfaceSettings struct {
 
 // The types of interfaces.
 const (
-	TypeEthernet   = "ethernet"
-	TypeInfiniBand = "infiniband"
-	TypeBond       = "bond"
-	TypeBridge     = "bridge"
-	TypeVLAN       = "vlan"
+	TypeEthernet   = plan.TypeEthernet
+	TypeInfiniBand = plan.TypeInfiniBand
+	TypeBond       = plan.TypeBond
+	TypeBridge     = plan.TypeBridge
+	TypeVLAN       = plan.TypeVLAN
 )
 
 var (
@@ -47,14 +49,7 @@ var LinkOptions = map[string][]string{
 }
 
 // LinkValues lists the values of options with names. The kernel also accepts the number of a value in the list.
-var LinkValues = map[string][]string{
-	"mode":             {"balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"},
-	"lacp_rate":        {"slow", "fast"},
-	"xmit_hash_policy": {"layer2", "layer3+4", "layer2+3", "encap2+3", "encap3+4"},
-	"ad_select":        {"stable", "bandwidth", "count"},
-	"fail_over_mac":    {"none", "active", "follow"},
-	"primary_reselect": {"always", "better", "failure"},
-}
+var LinkValues = plan.LinkValues
 
 // Resolve returns the settings with the type, the parent and the ID that the name of the interface implies. Explicit
 // settings have priority. For a partition of InfiniBand, VLAN is the p-key.

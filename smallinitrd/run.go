@@ -127,14 +127,14 @@ func start(parameters []string) error {
 			return fmt.Errorf("move %s: %w", m.path, err)
 		}
 	}
-	programs := []string{parameter(parameters, "init"), "/sbin/init", "/usr/lib/systemd/systemd"}
+	programs := []string{parameter(parameters, "init"), "/sbin/init"}
 	if _, err := os.Lstat(newRoot + "/etc/initrd-release"); err == nil {
 		programs = []string{"/init"} // the complete initrd
 	}
 	if err := os.Chdir(newRoot); err != nil {
 		return err
 	}
-	removeFiles()
+	removeFiles("/")
 	if err := unix.Mount(".", "/", "", unix.MS_MOVE, ""); err != nil {
 		return fmt.Errorf("move %s: %w", newRoot, err)
 	}
@@ -150,13 +150,28 @@ func start(parameters []string) error {
 	return err
 }
 
-// removeFiles removes the files of the small initrd, because they would use memory as long as the system runs.
-func removeFiles() {
-	entries, err := os.ReadDir("/")
+// removeFiles removes the files of the small initrd below a directory, because they would use memory as long as the system runs.
+// Other file systems stay unchanged.
+func removeFiles(dir string) {
+	entries, err := os.ReadDir(dir)
 	report(err)
 	for _, e := range entries {
-		if path := "/" + e.Name(); path != newRoot {
-			report(os.RemoveAll(path))
+		path := filepath.Join(dir, e.Name())
+		if e.IsDir() {
+			if mounted, err := mountedOn(path); mounted || err != nil {
+				continue
+			}
+			removeFiles(path)
+		}
+		if err := os.Remove(path); !errors.Is(err, unix.ENOTEMPTY) {
+			report(err)
 		}
 	}
+}
+
+// mountedOn reports whether a directory belongs to another file system than its parent.
+func mountedOn(dir string) (bool, error) {
+	var own, parent unix.Stat_t
+	err := errors.Join(unix.Lstat(dir, &own), unix.Lstat(filepath.Dir(dir), &parent))
+	return own.Dev != parent.Dev, err
 }

@@ -98,7 +98,7 @@ func run(args []string, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	in, err := installer.New(installer.Config{
-		Boot: b, TokenFile: *tokenFile, Root: *root, Simulated: *simulated, Small: *small, NoScripts: *simulated && !*runAll, Once: *once,
+		Boot: b, TokenFile: *tokenFile, Root: *root, Environment: environment(*simulated, *small), NoScripts: *simulated && !*runAll, Once: *once,
 		Console: stderr, Logger: logger(stderr),
 	})
 	if err == nil {
@@ -109,6 +109,17 @@ func run(args []string, stderr io.Writer) int {
 		return 1
 	}
 	return 0
+}
+
+// environment returns the environment that the flags select.
+func environment(simulated, small bool) installer.Environment {
+	switch {
+	case simulated:
+		return installer.Simulation
+	case small:
+		return installer.SmallInitrd
+	}
+	return installer.CompleteInitrd
 }
 
 // initrdRelease exists in every initrd, and only there: os-release(5). The kernel command line is no indication, because an

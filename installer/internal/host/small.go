@@ -1,0 +1,96 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"regexp"
+
+	"github.com/clustervision/luna/installer/internal/bmc"
+	"github.com/clustervision/luna/installer/internal/script"
+	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/plan"
+)
+
+// small is the small initrd. It has no shell, no udev, and only network drivers. Other programs come from the unpacked tree.
+type small struct {
+	*machine
+	linkFailures int // attempts without a network
+}
+
+// maxLinkFailures is the number of attempts without a network until the small initrd restarts the machine.
+const maxLinkFailures = 5
+
+// NewSmall returns the host for the small initrd.
+func NewSmall(cfg Config) (Host, error) {
+	m, err := newMachine(cfg)
+	return &small{machine: m}, err
+}
+
+func (s *small) HasTools() bool { return false }
+
+func (s *small) Connect(ctx context.Context) error {
+	err := s.machine.Connect(ctx)
+	if err == nil {
+		return nil
+	}
+	// After a failed boot, the heads send the complete initrd, which has all drivers. But a switch may also need some minutes to
+	// start.
+	if s.linkFailures++; s.linkFailures == maxLinkFailures || !s.network.IsUsable() {
+		err = fmt.Errorf("%w: %w", ErrRestart, err)
+	}
+	return err
+}
+
+func (s *small) Run(context.Context, Script) (script.Result, error) {
+	return script.Result{}, fmt.Errorf("the small initrd has no shell: %w", errors.ErrUnsupported)
+}
+
+func (s *small) Shell(context.Context, string, []string) error { return errors.ErrUnsupported }
+
+func (s *small) SetupBMC(ctx context.Context, p plan.BMC) (login bool, err error) {
+	err = tree.WithSystemMounts(s.target.Path, func() (err error) {
+		login, err = bmc.Setup(ctx, s.target.Path, p, s.Log)
+		return err
+	})
+	return login, err
+}
+
+// Prepare asks the udev of the system at the target for the name of the boot interface. The kernel has named the interface
+// eth0. Linux before 6.2 cannot rename an active interface, so the udev of the system could not change the name later. Leave
+// renames the interface.
+func (s *small) Prepare(ctx context.Context) error {
+	var out []byte
+	err := tree.WithSystemMounts(s.target.Path, func() (err error) {
+		out, err = tree.Command(ctx, s.target.Path, "udevadm", "test", "--action=add", "/sys/class/net/"+s.network.Name()).CombinedOutput()
+		return err
+	})
+	if errors.Is(err, exec.ErrNotFound) {
+		return nil // a system without udev keeps the name
+	}
+	if err != nil {
+		return fmt.Errorf("get the name of the interface %s from udev: %w", s.booted.Name, err)
+	}
+	if name := udevName(out); name != "" {
+		s.Log.Info("the operating system renames the interface", "interface", s.booted.Name, "name", name)
+		s.booted.Name = name
+	}
+	return nil
+}
+
+var (
+	// ruleName matches the log message for a rule with NAME=. The default rule takes the name from ID_NET_NAME.
+	ruleName = regexp.MustCompile(`(?:\bNAME '|Set network interface name: )([^\s'/]{1,15})['\n]`)
+	linkName = regexp.MustCompile(`(?m)^\s*ID_NET_NAME=(\S+)$`)
+)
+
+// udevName returns the new name of an interface in the output of udevadm test, or "".
+func udevName(output []byte) string {
+	for _, pattern := range []*regexp.Regexp{ruleName, linkName} {
+		if all := pattern.FindAllSubmatch(output, -1); all != nil {
+			return string(all[len(all)-1][1])
+		}
+	}
+	return ""
+}

@@ -1,0 +1,266 @@
+// Package network configures the boot interface during the installation.
+package network
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/installer/internal/wait"
+)
+
+// Interface is the boot interface.
+type Interface struct {
+	Name       string
+	InfiniBand bool
+}
+
+// Config has the settings of the boot interface from the kernel command line.
+type Config struct {
+	MAC     net.HardwareAddr // nil: unknown
+	Address netip.Prefix     // zero: DHCP
+	Gateway netip.Addr       // zero: none
+}
+
+// Network configures the boot interface. Up may be called several times, because cables, drivers and leases can
+// change.
+type Network struct {
+	boot Config
+	log  *slog.Logger
+
+	appear  time.Duration // timeout for the interface to appear, because some drivers load slowly
+	carrier time.Duration // timeout for the link: some switches need a minute
+	dhcp    time.Duration // timeout for DHCP: spanning tree blocks packets for 30 s to 50 s
+	poll    time.Duration
+
+	index   int            // of the boot interface
+	used    map[int]bool   // indexes of interfaces with our addresses
+	route   *netlink.Route // the default route; nil: none
+	release func()         // ends the renewal of a lease; nil: no lease
+}
+
+// New returns the network of a machine.
+func New(b Config, log *slog.Logger) *Network {
+	return &Network{
+		boot: b, log: log,
+		appear: 60 * time.Second, carrier: 70 * time.Second, dhcp: 70 * time.Second, poll: 50 * time.Millisecond,
+		used: map[int]bool{},
+	}
+}
+
+// Up finds the boot interface by its MAC and sets its address. If the MAC is unknown, or if no interface has
+// the MAC, Up uses DHCP on all interfaces with a link. The first interface with an answer is the boot
+// interface.
+func (n *Network) Up(ctx context.Context) (Interface, error) {
+	if lo, err := netlink.LinkByName("lo"); err == nil {
+		_ = netlink.LinkSetUp(lo) // some scripts need lo
+	}
+	if n.boot.MAC != nil {
+		link, err := n.find(ctx)
+		if err != nil {
+			return Interface{}, err
+		}
+		if link != nil {
+			return n.configure(ctx, link)
+		}
+		n.log.Warn("no interface has the MAC of the boot interface: using DHCP on all interfaces", "mac", n.boot.MAC.String())
+	}
+	return n.anyByDHCP(ctx)
+}
+
+// Name returns the present name of the boot interface, or "". udev can rename the interface after Up.
+func (n *Network) Name() string {
+	link, err := netlink.LinkByIndex(n.index)
+	if err != nil {
+		return ""
+	}
+	return link.Attrs().Name
+}
+
+// find waits for the interface with the MAC. After a timeout it returns nil.
+func (n *Network) find(ctx context.Context) (link netlink.Link, err error) {
+	_, err = wait.For(ctx, n.appear, n.poll, func() (bool, error) {
+		links, err := listLinks()
+		link = withMAC(links, n.boot.MAC)
+		return link != nil, err
+	})
+	return link, err
+}
+
+func listLinks() ([]netlink.Link, error) {
+	links, err := netlink.LinkList()
+	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
+		return nil, fmt.Errorf("list interfaces: %w", err)
+	}
+	return links, nil
+}
+
+// withMAC returns the interface with a hardware address. The firmware of an InfiniBand port has a MAC of six
+// octets from the port's address of 20 octets, in the same order.
+func withMAC(links []netlink.Link, mac net.HardwareAddr) netlink.Link {
+	for _, link := range links {
+		if bytes.Equal(link.Attrs().HardwareAddr, mac) && link.Attrs().MasterIndex == 0 {
+			return link
+		}
+	}
+	for _, link := range links {
+		if hw := link.Attrs().HardwareAddr; len(hw) == 20 && appearsIn(mac, hw) {
+			return link
+		}
+	}
+	return nil
+}
+
+// appearsIn reports whether long contains the octets of short in the same order.
+func appearsIn(short, long []byte) bool {
+	for _, b := range long {
+		if len(short) > 0 && short[0] == b {
+			short = short[1:]
+		}
+	}
+	return len(short) == 0
+}
+
+// configure activates an interface and sets its address.
+func (n *Network) configure(ctx context.Context, link netlink.Link) (Interface, error) {
+	name := link.Attrs().Name
+	if err := netlink.LinkSetUp(link); err != nil {
+		return Interface{}, fmt.Errorf("%s: bring it up: %w", name, err)
+	}
+	if err := n.awaitCarrier(ctx, link); err != nil {
+		return Interface{}, err
+	}
+	addr := n.boot.Address
+	if !addr.IsValid() {
+		l, err := n.askDHCP(ctx, name)
+		if err != nil {
+			return Interface{}, err
+		}
+		return n.hold(ctx, link, l)
+	}
+	return n.assign(link, addr, n.boot.Gateway)
+}
+
+// assign sets the address of an interface, and the default route if there is a gateway.
+func (n *Network) assign(link netlink.Link, addr netip.Prefix, gateway netip.Addr) (Interface, error) {
+	name := link.Attrs().Name
+	a := &netlink.Addr{IPNet: &net.IPNet{
+		IP:   addr.Addr().AsSlice(),
+		Mask: net.CIDRMask(addr.Bits(), addr.Addr().BitLen()),
+	}}
+	if addr.Addr().Is6() {
+		a.Flags = unix.IFA_F_NODAD // no duplicate address detection, because it takes a second
+	}
+	if err := netlink.AddrReplace(link, a); err != nil {
+		return Interface{}, fmt.Errorf("%s: set address %s: %w", name, addr, err)
+	}
+	n.index = link.Attrs().Index
+	n.used[n.index] = true
+	if gateway.IsValid() {
+		route := &netlink.Route{LinkIndex: link.Attrs().Index, Gw: gateway.AsSlice()}
+		if err := netlink.RouteReplace(route); err != nil {
+			return Interface{}, fmt.Errorf("%s: set the default route through %s: %w", name, gateway, err)
+		}
+		n.route = route
+	}
+	n.log.Info("the network is up", "interface", name, "addr", addr.String())
+	return Interface{Name: name, InfiniBand: len(link.Attrs().HardwareAddr) == 20}, nil
+}
+
+func (n *Network) awaitCarrier(ctx context.Context, link netlink.Link) error {
+	name := link.Attrs().Name
+	n.log.Info("waiting for the link", "interface", name)
+	up, err := wait.For(ctx, n.carrier, n.poll, func() (bool, error) {
+		now, err := netlink.LinkByIndex(link.Attrs().Index)
+		return err == nil && hasCarrier(now), err
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if !up {
+		return fmt.Errorf("%s has no link after %s: check the cable and the port of the switch", name, n.carrier)
+	}
+	return nil
+}
+
+// hasCarrier reports whether an interface has a link. IFF_LOWER_UP is also set in the state "dormant". Some
+// drivers only have the state "unknown".
+func hasCarrier(l netlink.Link) bool {
+	a := l.Attrs()
+	return a.RawFlags&unix.IFF_LOWER_UP != 0 && (a.OperState == netlink.OperUp || a.OperState == netlink.OperUnknown)
+}
+
+// Down removes the addresses and the default route, and renames the boot interface to newName, unless newName is "". The links stay up if the kernel
+// permits this, because spanning tree would delay a new link for up to a minute. The operating system must find interfaces
+// without addresses: ifupdown fails if an address exists, and NetworkManager does not manage an interface with addresses.
+func (n *Network) Down(newName string) error {
+	if n.release != nil {
+		n.release()
+	}
+	var errs []error
+	if n.route != nil {
+		if err := netlink.RouteDel(n.route); err != nil && !errors.Is(err, unix.ESRCH) {
+			errs = append(errs, fmt.Errorf("remove the default route: %w", err))
+		}
+		n.route = nil
+	}
+	for index := range n.used {
+		link, err := netlink.LinkByIndex(index)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("interface %d: %w", index, err))
+			continue
+		}
+		addrs, err := netlink.AddrList(link, netlink.FAMILY_ALL)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: list addresses: %w", link.Attrs().Name, err))
+		}
+		for _, a := range addrs {
+			if a.IP.IsLinkLocalUnicast() && a.IP.To4() == nil {
+				continue // set by the kernel
+			}
+			// The kernel may have removed a secondary address with its primary address.
+			if err := netlink.AddrDel(link, &a); err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) {
+				errs = append(errs, fmt.Errorf("%s: remove %s: %w", link.Attrs().Name, a.IPNet, err))
+			}
+		}
+		if index == n.index && newName != "" && newName != link.Attrs().Name {
+			if err := rename(link, newName); err != nil {
+				errs = append(errs, fmt.Errorf("rename %s to %s: %w", link.Attrs().Name, newName, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// rename renames an interface. Linux before 6.2 renames only inactive interfaces, so the link is interrupted. After an
+// error the interface stays inactive, so that the operating system can rename the interface.
+func rename(link netlink.Link, name string) error {
+	_ = netlink.LinkDelAltName(link, name) // udev may have added the name as an alternative name
+	if netlink.LinkSetName(link, name) == nil {
+		return nil
+	}
+	if err := netlink.LinkSetDown(link); err != nil {
+		return err
+	}
+	if err := netlink.LinkSetName(link, name); err != nil {
+		return err
+	}
+	return netlink.LinkSetUp(link)
+}
+
+// IsUsable reports whether the machine has a network interface.
+func (n *Network) IsUsable() bool {
+	links, err := listLinks()
+	return err != nil || slices.ContainsFunc(links, func(l netlink.Link) bool {
+		return l.Attrs().Flags&net.FlagLoopback == 0 && len(l.Attrs().HardwareAddr) == 6
+	})
+}

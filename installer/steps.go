@@ -1,0 +1,198 @@
+package installer
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/installer/internal/host"
+	"github.com/clustervision/luna/installer/internal/root"
+	"github.com/clustervision/luna/installer/internal/script"
+	"github.com/clustervision/luna/installer/internal/system"
+	"github.com/clustervision/luna/internal/plan"
+)
+
+// installation has the steps and their results, which are kept after a failed attempt.
+type installation struct {
+	cfg      Config
+	log      *slog.Logger
+	heads    *heads
+	reporter *reporter
+	host     host.Host
+	target   *root.Target
+
+	plan     plan.Plan
+	begun    history
+	artifact *delivery // nil before the download
+	unpacked bool      // the tree is complete
+	bmc      *plan.BMC // the user and the password of the BMC are as in this setup; nil: not configured
+}
+
+// step is a part of the installation. Each step can be repeated.
+type step struct {
+	stage string // is reported when the step starts; "": the stage of the previous step
+	run   func(context.Context) error
+	// input returns the values of the plan that the step uses. If they change, the step and all later steps are repeated.
+	// nil: the step does not use the plan.
+	input func(plan.Plan) any
+	// repeatFrom is an earlier stage that must be repeated before this step; "": no stage.
+	repeatFrom string
+	undo       func() // releases the resources of the step before a repetition; may be nil
+}
+
+// steps returns the steps after the request for the plan. The list is the same for all plans.
+func (in *installation) steps() []step {
+	steps := []step{
+		{stage: plan.StagePreScript, run: in.preScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Pre) }},
+		{
+			stage: plan.StagePartScript, run: in.mountRoot, undo: in.host.ReleaseRoot,
+			input: func(p plan.Plan) any { return []any{p.RootType == plan.RootTmpfs, scriptInput(p, p.Scripts().Part)} },
+		},
+		// The image must be unpacked to an empty file system.
+		{stage: plan.StageDownload, run: in.fetch, input: func(p plan.Plan) any { return p.Root.SHA256 }, repeatFrom: plan.StagePartScript, undo: in.discard},
+		{stage: plan.StageSetNet, run: in.configure, input: func(p plan.Plan) any { return []any{p.Hostname, p.Interfaces} }},
+		{stage: plan.StagePostScript, run: in.postScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Post) }},
+		{run: in.finish},
+		// A corrected postscript must not find the tree that the earlier postscript has damaged.
+		{run: in.checkStart, repeatFrom: plan.StagePartScript},
+		// The kernel reports lost data only once, so the data must be written again.
+		{run: func(context.Context) error { return in.host.Sync() }, repeatFrom: plan.StagePartScript},
+	}
+	before := plan.StagePartScript
+	if !in.host.HasTools() {
+		before = plan.StageSetNet // only the image has ipmitool
+	}
+	at := slices.IndexFunc(steps, func(s step) bool { return s.stage == before })
+	return slices.Insert(steps, at, step{run: in.setupBMC, input: func(p plan.Plan) any { return p.BMC }})
+}
+
+// scriptInput returns the text of a script with the values of its environment.
+func scriptInput(p plan.Plan, text string) any {
+	if text == "" {
+		return nil
+	}
+	return []string{text, p.Group, p.OSImage, p.ImageVersion}
+}
+
+func (in *installation) preScript(ctx context.Context) error {
+	return in.script(ctx, plan.StagePreScript, in.plan.Scripts().Pre)
+}
+
+func (in *installation) postScript(ctx context.Context) error {
+	return in.script(ctx, plan.StagePostScript, in.plan.Scripts().Post)
+}
+
+// mountRoot mounts the root file system of the node on the target.
+func (in *installation) mountRoot(ctx context.Context) error {
+	if in.plan.RootType == plan.RootTmpfs {
+		return in.host.MountTmpfs(plan.KernelOption(in.cfg.Boot.Options, "rootflags"))
+	}
+	if err := in.script(ctx, plan.StagePartScript, in.plan.Scripts().Part); err != nil {
+		return err
+	}
+	return in.host.CheckRoot()
+}
+
+// script runs the script of a stage.
+func (in *installation) script(ctx context.Context, stage, text string) error {
+	if text == "" || in.cfg.NoScripts {
+		return nil
+	}
+	r, err := in.host.Run(ctx, host.Script{Name: strings.TrimPrefix(stage, "install."), Text: text, Env: in.environ(), Unpacked: in.unpacked})
+	for _, p := range r.Problems {
+		in.log.Warn("a command failed", "command", p)
+	}
+	in.begun.problem(r.Problems...)
+	if err != nil {
+		return &stageError{stage: stage, tail: r.Tail, err: err}
+	}
+	return nil
+}
+
+// environ returns the environment of scripts: see docs/scripts.md. The first two variables are as in Luna 1.2.
+func (in *installation) environ() []string {
+	osimage := ""
+	if in.unpacked {
+		osimage = "yes"
+	}
+	return []string{
+		"LUNA_BOOTIF=" + in.host.Interface().Name,
+		"LUNA_OSIMAGE=" + osimage,
+		"LUNA_VERSION=" + in.plan.ImageVersion,
+		"NODE=" + in.cfg.Boot.Node,
+		"GROUP=" + in.plan.Group,
+		"OSIMAGE=" + in.plan.OSImage,
+		"KERNOPTS=" + in.cfg.Boot.Options,
+		"NEWROOT=" + in.target.Path,
+		"SYSROOT=" + in.target.Path,
+	}
+}
+
+// setupBMC configures the BMC. A failure is reported as a problem and does not stop the installation, because a node works
+// without its BMC.
+func (in *installation) setupBMC(ctx context.Context) error {
+	if in.plan.BMC == nil {
+		return nil
+	}
+	in.stage(plan.StageSetupBMC)
+	login, err := in.host.SetupBMC(ctx, *in.plan.BMC)
+	if login {
+		in.bmc = in.plan.BMC
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		in.log.Warn("cannot configure the BMC", "err", err)
+		in.begun.problem("cannot configure the BMC: " + script.Shorten(strings.ReplaceAll(err.Error(), "\n", "; "), script.MaxProblem))
+	}
+	return nil
+}
+
+// configure writes the identity and the network of the node into the tree.
+func (in *installation) configure(ctx context.Context) error {
+	if err := in.host.Prepare(ctx); err != nil {
+		return err
+	}
+	in.host.SetHostname(in.plan.Hostname)
+	return system.Configure(in.target.Path, in.plan, in.host.Interface(), in.log)
+}
+
+// finish completes the tree after the postscript.
+func (in *installation) finish(ctx context.Context) error {
+	problems, err := in.host.Finish(ctx, in.plan)
+	for _, p := range problems {
+		in.log.Warn("the system has a problem", "problem", p)
+	}
+	in.begun.problem(problems...)
+	return err
+}
+
+// checkStart fails if the hand-over to the operating system would fail.
+func (in *installation) checkStart(ctx context.Context) error {
+	if err := in.host.CheckStart(ctx, plan.KernelOption(in.cfg.Boot.Options, "init"), system.Init); err != nil {
+		return &stageError{stage: plan.StageHandOver, err: fmt.Errorf("cannot start the system of osimage '%s': %w", in.plan.OSImage, err)}
+	}
+	return nil
+}
+
+// stage logs and reports the current stage.
+func (in *installation) stage(name string) {
+	in.log.Info("stage", "stage", name)
+	in.report(plan.Report{Stage: name})
+}
+
+// report sends a report with the problems of all steps.
+func (in *installation) report(r plan.Report) {
+	r.Version = in.plan.ImageVersion
+	for _, b := range in.begun {
+		r.Problems = append(r.Problems, b.problems...)
+	}
+	if in.bmc != nil {
+		login := in.bmc.Login()
+		r.BMC = &login
+	}
+	in.reporter.add(r)
+}

@@ -1,0 +1,116 @@
+package bootpath
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// site has the objects that decide what a node loads. The group has the settings of a new group.
+type site struct {
+	image   inventory.OSImage
+	version inventory.ImageVersion
+	group   inventory.Group
+	node    inventory.Node
+	status  inventory.Status
+}
+
+func newSite() *site {
+	s := &site{
+		image:   inventory.OSImage{ID: 1, Name: "debian"},
+		version: inventory.ImageVersion{ID: "v1", Image: 1, SmallInitrd: inventory.Artifact{SHA256: "ab"}},
+		group:   inventory.Group{ID: 2, Name: "compute", OSImage: 1},
+		node:    inventory.Node{ID: 3, Name: "node001", Group: 2},
+		status:  inventory.Status{Node: 3},
+	}
+	s.group.PartScript, s.group.PostScript = new(inventory.DefaultPartScript), new(inventory.DefaultPostScript)
+	return s
+}
+
+func (s *site) path() Path {
+	tx := inventory.Empty().Begin()
+	tx.Put(&s.image)
+	tx.Put(&s.version)
+	tx.Put(&s.group)
+	tx.Put(&s.node)
+	tx.Put(&s.status)
+	return Of(tx.Commit(1), &s.node, &s.version)
+}
+
+func TestOf(t *testing.T) {
+	for _, tt := range []struct {
+		name           string
+		change         func(*site)
+		initrd, reason string
+	}{
+		{"new group", func(*site) {}, Small, "the root is a tmpfs"},
+		{"defaults from an editor", func(s *site) { *s.group.PostScript = strings.ReplaceAll(*s.group.PostScript+"\n", "\n", "\r\n") }, Small, "tmpfs"},
+		{"tmpfs with any partscript", func(s *site) { s.group.Root, s.group.PartScript = new("tmpfs"), new("# memory\nfalse") }, Small, "tmpfs"},
+		{"tmpfs without scripts", func(s *site) { s.group.GroupSettings = inventory.GroupSettings{Root: new("tmpfs")} }, Small, "tmpfs"},
+		{"no root", func(s *site) { s.group.GroupSettings = inventory.GroupSettings{} }, Small, "needs a partscript"},
+		{"root=script", func(s *site) { s.group.Root = new("script") }, SmallComplete, "has a partscript and a postscript"},
+		{"own partscript", func(s *site) { s.group.PartScript = new("mount /dev/sda1 /sysroot") }, SmallComplete, "has a partscript"},
+		{"postscript", func(s *site) { s.group.PostScript = new("date") }, SmallComplete, "group 'compute' has a postscript"},
+		{"prescript", func(s *site) { s.group.PreScript = new("date") }, SmallComplete, "has a prescript"},
+		{"localboot", func(s *site) { s.node.LocalBoot = true }, None, "localboot"},
+		{"service", func(s *site) { s.node.Service = true }, Complete, "service"},
+		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage pack debian"},
+		{"option of dracut", func(s *site) { s.image.KernOpts = "quiet rd.luks.key=secret" }, Complete, "option rd.luks.key"},
+		{"similar option", func(s *site) { s.image.KernOpts = "keyboard.rd.x net.ifnames=0 net.ifnames=1" }, Small, "tmpfs"},
+		{"names of the kernel", func(s *site) { s.image.KernOpts = "net.ifnames=0" }, Complete, "net.ifnames=0"},
+		{"no installer", func(s *site) { s.status.Stage = inventory.StageRequest }, Complete, "has not started"},
+		{"no installer earlier", func(s *site) { s.status.Stage, s.status.CompleteInitrd = inventory.StageSuccess, "v1" }, Complete, "earlier boot"},
+		{"no dracut", func(s *site) { s.version.NoShell = true }, Small, "tmpfs"},
+		{"no dracut, script", func(s *site) { s.version.NoShell, s.group.PostScript = true, new("date") }, None, "install dracut"},
+		{"no dracut, service", func(s *site) { s.version.NoShell, s.node.Service = true, true }, None, "install dracut"},
+	} {
+		s := newSite()
+		tt.change(s)
+		got := s.path()
+		if got.Initrd != tt.initrd || !strings.Contains(got.Reason, tt.reason) || strings.Contains(got.Reason, "secret") {
+			t.Errorf("%s: got %+v, want %s with the reason %q", tt.name, got, tt.initrd, tt.reason)
+		}
+		if refused := tt.reason == "install dracut"; refused != (got.Refusal != nil) {
+			t.Errorf("%s: the refusal is %v", tt.name, got.Refusal)
+		}
+	}
+}
+
+// An older installer ignores the root in the plan, so the scripts in the plan must have the same effect.
+func TestScriptsForOlderInstallers(t *testing.T) {
+	s := newSite()
+	s.group.Root, s.group.PartScript = new("tmpfs"), new("mkfs /dev/sda")
+	p := Work(&s.group)
+	if p.PartScript != inventory.DefaultPartScript || p.PostScript != inventory.DefaultPostScript || p.Scripts().Names() != nil {
+		t.Errorf("got the plan %+v", p)
+	}
+	if !SkipsPartScript(s.group.GroupSettings) || SkipsPartScript(newSite().group.GroupSettings) {
+		t.Error("only an own partscript is skipped")
+	}
+	// An older head sends no root.
+	p.RootType, p.DefaultPostScript = "", false
+	if got := p.Scripts().Names(); !slices.Equal(got, []string{"partscript", "postscript"}) {
+		t.Errorf("the plan of an older head runs %q", got)
+	}
+}
+
+func TestCheckFIPS(t *testing.T) {
+	for _, tt := range []struct {
+		options, modules string
+		refused          bool
+	}{
+		{"quiet", "luna", false},
+		{"quiet fips=1", "luna", true},
+		{`fips="1"`, "luna,-fips", true},
+		{"fips=1 fips=0", "", false},
+		{"nofips=1", "", false},
+		{"fips=1", "luna, fips", false},
+	} {
+		err := CheckFIPS("debian", inventory.OSImageSettings{KernOpts: tt.options, DracutModules: tt.modules})
+		if (err != nil) != tt.refused {
+			t.Errorf("%+v: got %v", tt, err)
+		}
+	}
+}

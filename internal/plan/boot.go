@@ -1,0 +1,23 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+)
+
+// TokenFile is the path of the boot token in the initrd.
+const TokenFile = "/luna.token" //nolint:gosec // a path, not a credential
+
+// InstallerMark lists the features of the installer of this release: see boot/planfeature.go. Heads find the text in the
+// program luna-install.
+const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type\n"
+
+// KernelOption returns the value of an option in a kernel command line, or "". The last value counts, as in the kernel.
+func KernelOption(line, name string) string {
+	for _, word := range slices.Backward(strings.Fields(line)) {
+		if value, ok := strings.CutPrefix(strings.ReplaceAll(word, `"`, ""), name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}

@@ -1,0 +1,44 @@
+package plan
+
+// Report is a progress report of the installer. A node sends it to any live head at the start of each stage,
+// and every few seconds during the download.
+type Report ReportOf[BMCLogin]
+
+// ReportOf has the fields of Report. The parameter has the same purpose as the parameters of [Of].
+type ReportOf[BMCLogin any] struct {
+	Stage   string  `json:"stage"`             // "install.download", ..., as in Luna 1.2
+	Percent float64 `json:"percent,omitempty"` // 0..100 of the download
+	Version string  `json:"version,omitempty"` // image version that is being installed
+	Failed  bool    `json:"failed,omitempty"`  // the stage has failed
+	Message string  `json:"message,omitempty"` // last lines of output of the failed stage
+	// Problems lists the faults that did not stop the installation, for example failed commands of scripts or a BMC
+	// that could not be configured.
+	Problems []string `json:"problems,omitempty"`
+	// BMC is the login that the installation has written into the BMC. Later reports repeat the login, because a
+	// report can be lost. Nil: the BMC was not configured.
+	BMC *BMCLogin `json:"bmc,omitempty"`
+
+	// Run is a random name of a run of the installer, and Number counts the reports of the run from 1. Heads may
+	// store reports late and in a different order, so the two fields show which report is the newest. Reports that a
+	// head makes itself have no Run.
+	Run    string `json:"run,omitempty"`
+	Number int    `json:"number,omitempty"`
+
+	// FinishedBoots and CompleteInitrd are set by the head that receives the report: see inventory.Status.
+	FinishedBoots  uint64 `json:"-"`
+	CompleteInitrd string `json:"-"`
+}
+
+// The stages of an installation in their order. Most have the names of Luna 1.2.
+const (
+	StageRequest    = "install.request"
+	StagePreScript  = "install.prescript"
+	StageSetupBMC   = "install.setupbmc" // only if the plan has a BMC
+	StagePartScript = "install.partscript"
+	StageDownload   = "install.download"
+	StageUnpack     = "install.unpack"
+	StageSetNet     = "install.setnet"
+	StagePostScript = "install.postscript"
+	StageHandOver   = "install.handover" // only after a failure: the installed system cannot start
+	StageSuccess    = "install.success"
+)
