@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -150,8 +151,30 @@ type Node struct {
 	OSImage        string  `json:"osimage"`
 	OSImageVersion string  `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot"`
 	Status         *Status `json:"status"`
+	// Initrd is nil in lists of all nodes, to keep the lists small.
+	Initrd *Initrd `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
 	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.
 	Boots []inventory.Boot `json:"boots,omitempty" doc:"last ten boots, the newest last; only in the answer for a single node"`
+}
+
+// Initrd is the initrd for the next boot of a node.
+type Initrd struct {
+	Kind   string `json:"kind" enum:"none,small,small+complete,complete" doc:"small+complete: the small initrd downloads and starts the complete initrd"`
+	Reason string `json:"reason"`
+}
+
+// initrdOf returns the initrd for the next boot of a node, or nil if the osimage has no version.
+func initrdOf(inv *inventory.Inventory, n *inventory.Node) *Initrd {
+	g, ok := inv.GroupByID(n.Group)
+	if !ok {
+		return nil
+	}
+	v, ok := inv.BootVersion(g.OSImage)
+	if !ok {
+		return nil
+	}
+	path := bootpath.Of(inv, n, v)
+	return &Initrd{Kind: path.Initrd, Reason: path.Reason}
 }
 
 // Status is the last reported boot stage of a node.

@@ -22,7 +22,11 @@ func (s *server) nodes() {
 		out := &body[[]Node]{Body: make([]Node, 0, len(nodes))}
 		render := newNodeRenderer(inv)
 		for _, n := range nodes {
-			out.Body = append(out.Body, render.node(n))
+			node := render.node(n)
+			if in.Names != "" {
+				node.Initrd = initrdOf(inv, n)
+			}
+			out.Body = append(out.Body, node)
 		}
 		s.fillProgress(ctx, out.Body)
 		hideOutput(ctx, out.Body)
@@ -49,6 +53,7 @@ func (s *server) nodes() {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		one := []Node{newNodeRenderer(inv).node(n)}
+		one[0].Initrd = initrdOf(inv, n)
 		if status, ok := inv.Status(n.ID); ok {
 			one[0].Boots = status.Boots
 		}

@@ -48,6 +48,9 @@ type fieldOption struct {
 func (fieldOption) String() string { return "" }
 
 func (o fieldOption) Type() string {
+	if o.field.Choices != nil {
+		return strings.Join(o.field.Choices, "|")
+	}
 	return map[string]string{"yes or no": "y|n", "number": "int"}[o.field.Kind()]
 }
 

@@ -481,6 +481,9 @@ func nodeTable(n api.Node, now time.Time, none string) *table {
 	if len(n.Tags) > 0 {
 		fields["tags"] = strings.Join(n.Tags, ",")
 	}
+	if n.Initrd != nil { // Luna 1.2 did not have the row
+		fields["initrd"] = initrdText(n.Initrd)
+	}
 	if n.Status != nil {
 		fields["status"] = statusCell(n.Status, now)
 		if len(n.Status.Problems) > 0 { // Luna 1.2 did not have the row

@@ -17,7 +17,7 @@ import (
 var bootStages = []string{
 	inventory.StageAddress, "boot.mac_assigned", "boot.request",
 	"install.request", "install.prescript", "install.setupbmc", "install.partscript", "install.download", "install.unpack",
-	"install.setnet", "install.postscript", "install.success",
+	"install.setnet", "install.postscript", "install.handover", "install.success",
 	inventory.StageUp, inventory.StageDown,
 }
 
@@ -66,6 +66,9 @@ func (s *screen) node(n api.Node, state api.NodeState, now time.Time) {
 		image += " " + versionText(n.OSImageVersion, state.Outdated)
 	}
 	field("Image", image)
+	if n.Initrd != nil {
+		field("Initrd", initrdText(n.Initrd))
+	}
 	field("Comment", deref(n.Comment))
 	s.boots(n.Boots)
 	section := func(name string, lines []string) {
@@ -85,6 +88,9 @@ func (s *screen) node(n api.Node, state api.NodeState, now time.Time) {
 	}
 	section("Commands", commandsFor(n, state))
 }
+
+// initrdText returns the initrd for the next boot of a node, with the reason.
+func initrdText(i *api.Initrd) string { return i.Kind + ": " + i.Reason }
 
 // settingsText returns the group, the tags, the MAC address and the switch port of a node, and settings for the boot.
 func settingsText(n api.Node) string {

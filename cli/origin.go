@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -215,7 +216,8 @@ func (t *valueSources) addShared(o *origins, g api.Group, from string) {
 	if from != "group" {
 		except = append(except, "comment")
 	}
-	o.addFields("", "group", from, g, except...)
+	o.addFields("", "group", from, g, append(except, "root")...)
+	o.addOrDefault("root", bootpath.Root(g.GroupSettings), g.Root != nil, from)
 	o.addFields("", "osimage", "osimage "+g.OSImage, t.osimages[g.OSImage], "path", "grab_exclude_list", "grab_filesystems", "comment")
 	if b, ok := t.bmcsetups[g.BMCSetup]; ok {
 		o.addFields("bmcsetup.", "bmcsetup", "bmcsetup "+b.Name, b, "comment")

@@ -39,7 +39,7 @@ type match struct {
 
 // Settings that determine the same part of a boot: see rule.fields.
 const (
-	scriptFields   = "group osimage prescript partscript postscript"
+	scriptFields   = "group osimage root prescript partscript postscript"
 	softwareFields = scriptFields + " interfaces kernver kernopts kernmodules dracutmodules"
 	networkFields  = "group interfaces network gateway mtu"
 )

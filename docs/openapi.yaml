@@ -1542,6 +1542,23 @@ components:
         - head
         - credential
       type: object
+    Initrd:
+      additionalProperties: false
+      properties:
+        kind:
+          description: "small+complete: the small initrd downloads and starts the complete initrd"
+          enum:
+            - none
+            - small
+            - small+complete
+            - complete
+          type: string
+        reason:
+          type: string
+      required:
+        - kind
+        - reason
+      type: object
     InterfaceSpec:
       additionalProperties: false
       properties:
@@ -1930,6 +1947,9 @@ components:
           type: string
         hostname:
           type: string
+        initrd:
+          $ref: "#/components/schemas/Initrd"
+          description: what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage
         interfaces:
           additionalProperties:
             $ref: "#/components/schemas/Addresses"

@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -82,6 +83,9 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 		}
 		p = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: kernel.Version}))
 	}
+	if err := k.fips(name, p, mode); err != nil {
+		return p, err
+	}
 	if _, exists := k.machine.View().OSImage(name); !exists {
 		p = p.Or(inventory.Given(inventory.OSImageSettings{GrabExcludeList: image.DefaultGrabExclude}))
 	}
@@ -89,6 +93,21 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 		return p, k.Tree(name, p.Value.Path)
 	}
 	return p, nil
+}
+
+// fips refuses a change that switches on an incomplete FIPS mode. An export of an earlier release must remain valid. So a
+// stored option passes, and so does a new osimage in a document, which pack refuses later.
+func (k *Checker) fips(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) error {
+	old, exists := k.machine.View().OSImage(name)
+	if exists && bootpath.CheckFIPS(name, old.OSImageSettings) != nil || !exists && mode != inventory.ModeAdd {
+		return nil
+	}
+	var settings inventory.OSImageSettings
+	if exists {
+		settings = old.OSImageSettings
+	}
+	p.Into(&settings)
+	return bootpath.CheckFIPS(name, settings)
 }
 
 // hostname returns the short name of the machine for the name server, or "" for an invalid name.
@@ -202,7 +221,7 @@ func (k *Checker) Kernels(osimage string) ([]string, error) {
 	return versions(kernels), nil
 }
 
-// Notices returns warnings about a valid change: an unused port, or a missing kernel.
+// Notices returns warnings about a valid change: an unused port, a missing kernel, or an unused partscript.
 func (k *Checker) Notices(c inventory.Command) []string {
 	a, ok := c.(inventory.Apply)
 	if !ok {
@@ -216,7 +235,26 @@ func (k *Checker) Notices(c inventory.Command) []string {
 	for _, name := range a.Document.OSImages.Names() {
 		all = append(all, kernelNotice(inv, name, a.Document.OSImages[name])...)
 	}
+	for _, name := range a.Document.Groups.Names() {
+		all = append(all, groupNotice(inv, name, a.Document.Groups[name])...)
+	}
 	return all
+}
+
+// groupNotice warns about a partscript that does not run.
+func groupNotice(inv *inventory.Inventory, name string, p inventory.Patch[inventory.GroupSpec]) []string {
+	if !p.Has("root") && !p.Has("partscript") {
+		return nil
+	}
+	var spec inventory.GroupSpec
+	if g, ok := inv.Group(name); ok {
+		spec.GroupSettings = g.GroupSettings
+	}
+	p.Into(&spec)
+	if !bootpath.SkipsPartScript(spec.GroupSettings) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is a tmpfs. To run the partscript: luna group set %[1]s root=script", name)}
 }
 
 // portNotice warns about a new frontend_port without a head on the port.

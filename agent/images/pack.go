@@ -23,6 +23,7 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/inventory"
@@ -38,6 +39,9 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		return inventory.NotFound("osimage", name)
 	}
 	if err := i.checker.Tree(name, o.Path); err != nil {
+		return err
+	}
+	if err := bootpath.CheckFIPS(name, o.OSImageSettings); err != nil {
 		return err
 	}
 	k, err := checks.Kernel(name, o.Path, o.KernVer)
