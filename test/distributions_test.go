@@ -180,7 +180,7 @@ func (d distribution) withPostscript(t *testing.T, number int, firmware lab.Firm
 }
 
 // onDisk installs a node with the scripts of the manual, cuts the power, and boots the node from its disk.
-func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) {
+func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) (run func(command string) string) {
 	ctx := labtest.Context(t, cellTimeout)
 	scripts := labtest.CodeBlocks(t, disksPage, "Scripts for "+firmware.String(), 2)
 	config := d.addNode(t, number, firmware, scripts[0], scripts[1])
@@ -194,11 +194,12 @@ func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) {
 		mounted = []string{"/boot/efi vfat rw"}
 	}
 	luna(t, d.head, "node", "change", config.Name, "--localboot", "y")
-	run := d.boot(ctx, t, number, config)
+	run = d.boot(ctx, t, number, config)
 	checkDiskBoot(t, d.head, config.Name, run, mounted)
 	if line := run("cat /proc/cmdline"); !strings.Contains(line, "BOOT_IMAGE=") || !strings.Contains(line, recipeKernOpts) || strings.Contains(line, "luna.") {
 		t.Errorf("the kernel has the options %q, want %q from GRUB, and no options of Luna", line, recipeKernOpts)
 	}
+	return run
 }
 
 // withoutInit verifies that `luna node show` names the reason if the system cannot start after the installation.

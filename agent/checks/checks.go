@@ -83,7 +83,7 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 		}
 		p = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: kernel.Version}))
 	}
-	if err := k.fips(name, p, mode); err != nil {
+	if err := fips(k.machine.View(), name, p, mode); err != nil {
 		return p, err
 	}
 	if _, exists := k.machine.View().OSImage(name); !exists {
@@ -97,8 +97,8 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 
 // fips refuses a change that switches on an incomplete FIPS mode. An export of an earlier release must remain valid. So a
 // stored option passes, and so does a new osimage in a document, which pack refuses later.
-func (k *Checker) fips(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) error {
-	old, exists := k.machine.View().OSImage(name)
+func fips(inv *inventory.Inventory, name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) error {
+	old, exists := inv.OSImage(name)
 	if exists && bootpath.CheckFIPS(name, old.OSImageSettings) != nil || !exists && mode != inventory.ModeAdd {
 		return nil
 	}

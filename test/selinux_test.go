@@ -1,0 +1,64 @@
+package test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/labtest"
+)
+
+const selinuxPage = "../docs/selinux.md"
+
+// TestSELinux boots nodes that enforce SELinux, as the manual describes. The tree of Debian 12 has labels, and the tree of
+// Debian 13 has none.
+func TestSELinux(t *testing.T) {
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("an emulated machine needs minutes to label a system; run make soak")
+	}
+	blocks := labtest.CodeBlocks(t, selinuxPage, "Enable SELinux", 2)
+	policy := strings.TrimPrefix(strings.TrimSpace(blocks[0]), "--include=")
+	for _, tt := range []struct {
+		name, suite string
+		labelled    bool
+	}{{"Debian13-unlabelled", "trixie", false}, {"Debian12-labelled", "bookworm", true}} {
+		t.Run(tt.name, func(t *testing.T) {
+			d := newDistribution(t, labtest.Recipe{Suite: tt.suite, Disk: true, Packages: []string{policy}}.Tree(t, recipesPage))
+			must(t, os.WriteFile(filepath.Join(d.tree, ".autorelabel"), nil, 0o644)) // from selinux-activate
+			if tt.labelled {
+				setfiles := exec.CommandContext(t.Context(), "chroot", d.tree, "setfiles", "-m", "/etc/selinux/default/contexts/files/file_contexts", "/")
+				if out, err := setfiles.CombinedOutput(); err != nil {
+					t.Fatalf("setfiles: %v: %s", err, out)
+				}
+			}
+			luna := filepath.Join(d.site.Bin, "luna") + " --server unix://" + d.head.Socket() + " "
+			steps := strings.NewReplacer("/opt/luna/os/compute", d.tree, "luna osimage", luna+"osimage").Replace(blocks[1])
+			if out, err := d.head.Command(t.Context(), "sh", "-ec", steps).CombinedOutput(); err != nil || strings.Contains(string(out), "warning") {
+				t.Fatalf("the steps of the manual: %v\n%s", err, out)
+			}
+			t.Run("diskless", func(t *testing.T) { checkEnforcing(t, d.diskless(t, 1, lab.BIOS, "")) })
+			t.Run("postscript", func(t *testing.T) { checkEnforcing(t, d.diskless(t, 2, lab.BIOS, "echo new >/sysroot/etc/motd")) })
+			t.Run("disk", func(t *testing.T) { checkEnforcing(t, d.onDisk(t, 3, lab.UEFI)) })
+		})
+	}
+}
+
+// checkEnforcing verifies over SSH that a node enforces SELinux, and that its files have the labels of the policy.
+func checkEnforcing(t *testing.T, run func(command string) string) {
+	t.Helper()
+	for command, want := range map[string]string{
+		"getenforce": "Enforcing",
+		"cut -d: -f3 /proc/$(systemctl show --value -p MainPID ssh)/attr/current": "sshd_t",
+		"cut -d: -f3 /proc/1/attr/current":                                        "init_t",
+		"restorecon -Rnv /etc/ssh /etc/hostname /etc/motd /etc/network /root":     "",
+		"find / -maxdepth 1 -name .autorelabel":                                   "",
+	} {
+		if got := strings.TrimSpace(run(command)); got != want {
+			t.Errorf("%s prints %q, want %q", command, got, want)
+		}
+	}
+	t.Log(run("systemctl --failed --no-legend; dmesg | grep -i 'avc: *denied' | grep permissive=0 | tail -n 20"))
+}
