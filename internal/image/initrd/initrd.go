@@ -203,6 +203,10 @@ func (spec InitrdSpec) kernel() (Kernel, error) {
 	return Kernel{}, fmt.Errorf("kernel '%s' is not installed: available are '%s'", spec.KernelVersion, strings.Join(versions, "', '"))
 }
 
+// dracutConf replaces the configuration of the distribution. dracut 049 does not find the directory of a current udev by
+// itself, and would build an initrd that loads no drivers.
+const dracutConf = "udevdir=/usr/lib/udev\n[ -d $udevdir/rules.d ] || udevdir=/lib/udev\n"
+
 // installModule writes the dracut module of luna into the upper directory of the overlay, with its input: luna-install,
 // the certificates, the lists of drivers, and the configuration of modprobe.
 func (spec InitrdSpec) installModule(upper string, drivers *kmod.Kernel) error {
@@ -217,7 +221,7 @@ func (spec InitrdSpec) installModule(upper string, drivers *kmod.Kernel) error {
 		return err
 	}
 	err = errors.Join(
-		os.WriteFile(filepath.Join(upper, "etc/dracut.conf"), nil, 0o644),
+		os.WriteFile(filepath.Join(upper, "etc/dracut.conf"), []byte(dracutConf), 0o644),
 		os.CopyFS(module, embedded),
 		os.WriteFile(filepath.Join(module, "drivers.added"), []byte(strings.Join(spec.AddDrivers, "\n")+"\n"), 0o644),
 		os.WriteFile(filepath.Join(module, "drivers.selected"), []byte(strings.Join(spec.drivers(drivers), "\n")+"\n"), 0o644),

@@ -111,11 +111,11 @@ func siteTree(t *testing.T) (tree, version string) {
 		"usr/lib/firmware/real.bin.xz":                   "compressed",
 		"usr/lib/firmware/acme/c.bin":                    "by a wildcard",
 
-		modules + "/updates/dkms/ena.ko":                      imagetest.KernelModule(t),
-		modules + "/extra/acme.ko":                            imagetest.KernelModule(t, card, "register_netdev", "firmware=a.bin", "firmware=b.bin", "firmware=acme/*.bin"),
-		modules + "/extra/gpu.ko":                             imagetest.KernelModule(t, card),
-		modules + "/kernel/drivers/pci/controller/host_bridge.ko":  imagetest.KernelModule(t),
-		modules + "/kernel/drivers/net/ethernet/mlxsw_new.ko": imagetest.KernelModule(t),
+		modules + "/updates/dkms/ena.ko":                          imagetest.KernelModule(t),
+		modules + "/extra/acme.ko":                                imagetest.KernelModule(t, card, "register_netdev", "firmware=a.bin", "firmware=b.bin", "firmware=acme/*.bin"),
+		modules + "/extra/gpu.ko":                                 imagetest.KernelModule(t, card),
+		modules + "/kernel/drivers/pci/controller/host_bridge.ko": imagetest.KernelModule(t),
+		modules + "/kernel/drivers/net/ethernet/mlxsw_new.ko":     imagetest.KernelModule(t),
 	})
 	run(t, "chroot", tree, "depmod", version)
 	return tree, version
@@ -138,7 +138,7 @@ func checkSiteInitrd(t *testing.T, file, version string) {
 		modules + "/kernel/drivers/pci/controller/host_bridge.ko": 1, modules + "/kernel/drivers/net/ethernet/mlxsw_new.ko": 0,
 		modules + "/kernel/fs/nls/nls_cp437.ko*": 1, modules + "/kernel/fs/fat/vfat.ko*": 1,
 		"lib/firmware/updates/" + version + "/a.bin": 1, "lib/firmware/b.bin.xz": 1, "lib/firmware/real.bin.xz": 1, "lib/firmware/acme/c.bin": 1,
-		"usr/bin/tac": 1, "*bin/udevadm": 1,
+		"usr/bin/tac": 1, "*bin/udevadm": 1, "usr/lib/udev/rules.d/80-drivers.rules": 1,
 	} {
 		if found, _ := filepath.Glob(filepath.Join(dir, pattern)); len(found) != want {
 			t.Errorf("the initrd has %d files %s, want %d", len(found), pattern, want)
