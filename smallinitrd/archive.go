@@ -9,9 +9,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// largeArchive is the size in bytes above which the best compression takes too long.
-const largeArchive = 40 << 20
-
 // archive is a cpio archive for the kernel, in memory.
 type archive struct {
 	buffer bytes.Buffer
@@ -37,22 +34,29 @@ func (a *archive) add(name string, mode cpio.FileMode, content []byte) {
 	_, _ = a.cpio.Write(content)
 }
 
-// compress ends and compresses the archive.
-func (a *archive) compress(withZstd bool) ([]byte, error) {
+// compressor compresses archives with zstd or gzip.
+type compressor struct {
+	withZstd bool
+	fast     bool          // for a large archive, for which the best compression takes too long
+	zstd     *zstd.Encoder // is used for all archives, because its tables have tens of megabytes
+}
+
+// compress ends and compresses an archive.
+func (c *compressor) compress(a *archive) (_ []byte, err error) {
 	if err := a.cpio.Close(); err != nil {
 		return nil, err
 	}
 	zstdLevel, gzipLevel := zstd.SpeedBestCompression, gzip.BestCompression
-	if a.buffer.Len() > largeArchive {
+	if c.fast {
 		zstdLevel, gzipLevel = zstd.SpeedBetterCompression, gzip.DefaultCompression
 	}
-	if withZstd {
-		w, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstdLevel))
-		if err != nil {
-			return nil, err
+	if c.withZstd {
+		if c.zstd == nil {
+			if c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstdLevel), zstd.WithEncoderConcurrency(1)); err != nil {
+				return nil, err
+			}
 		}
-		defer w.Close()
-		return w.EncodeAll(a.buffer.Bytes(), nil), nil
+		return c.zstd.EncodeAll(a.buffer.Bytes(), nil), nil
 	}
 	var out bytes.Buffer
 	w, err := gzip.NewWriterLevel(&out, gzipLevel)

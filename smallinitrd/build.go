@@ -43,6 +43,7 @@ type Spec struct {
 // builder selects the files of an initrd.
 type builder struct {
 	Spec
+	compressor
 	kernel *kmod.Kernel
 	omit   []*regexp.Regexp
 	files  map[string]kmod.File // by the name of the module
@@ -51,7 +52,7 @@ type builder struct {
 }
 
 func newBuilder(spec Spec) (_ *builder, err error) {
-	b := &builder{Spec: spec, files: map[string]kmod.File{}}
+	b := &builder{Spec: spec, compressor: compressor{withZstd: spec.Zstd}, files: map[string]kmod.File{}}
 	for _, expression := range spec.OmitDrivers {
 		pattern, err := regexp.Compile(expression)
 		if err != nil {
@@ -77,7 +78,7 @@ func BuildPlain(spec Spec, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	b.plain = true
+	b.plain, b.fast = true, true
 	a, err := b.base()
 	if err != nil {
 		return err
@@ -89,7 +90,7 @@ func BuildPlain(spec Spec, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	content, err := a.compress(b.Zstd)
+	content, err := b.compress(a)
 	if err == nil {
 		_, err = w.Write(append(microcode, content...))
 	}
@@ -149,7 +150,7 @@ func (z zipBuilder) writeMicrocode() error {
 
 // write adds a compressed archive to the zip file.
 func (z zipBuilder) write(name string, a *archive) error {
-	content, err := a.compress(z.Zstd)
+	content, err := z.compress(a)
 	if err != nil {
 		return err
 	}

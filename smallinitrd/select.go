@@ -24,8 +24,8 @@ type Initrd struct {
 // busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
 func Open(file *os.File, busID string) (*Initrd, error) { return OpenForCPU(file, busID, "") }
 
-// OpenForCPU is like [Open], but the result has only the microcode for the CPUs of one vendor. vendor is the value of the
-// iPXE setting cpuvendor. For an unknown vendor, the result has all microcode.
+// OpenForCPU is like [Open], but the result has only the microcode for the CPUs of one vendor. vendor is "GenuineIntel"
+// or "AuthenticAMD". For other values, the result has all microcode.
 func OpenForCPU(file *os.File, busID, vendor string) (*Initrd, error) {
 	info, err := file.Stat()
 	if err != nil {

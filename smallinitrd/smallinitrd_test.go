@@ -309,6 +309,7 @@ func TestMicrocode(t *testing.T) {
 	spec := testTree(t, debian, testModules(), map[string]string{
 		"usr/lib/firmware/updates/intel-ucode/06-55-04":    "new,",
 		"usr/lib/firmware/intel-ucode/06-55-04":            "old,",
+		"usr/lib/firmware/intel-ucode/06-55-05":            "new,",
 		"usr/lib/firmware/intel-ucode/06-4f-01.initramfs":  "early,",
 		"usr/lib/firmware/amd-ucode/microcode_amd.bin.zst": compressed(t, ".zst", "amd"),
 		"usr/lib/firmware/amd-ucode/microcode_amd.bin.asc": "signature",

@@ -2,6 +2,7 @@ package kmod
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"io/fs"
 	"path"
@@ -62,7 +63,8 @@ var CPUVendors = []string{"GenuineIntel", "AuthenticAMD"}
 // microcodeDirs are the directories of CPUVendors in a directory of firmware.
 var microcodeDirs = map[string]string{"GenuineIntel": "intel-ucode", "AuthenticAMD": "amd-ucode"}
 
-// notMicrocode matches the other files in microcodeDirs. The kernel rejects all microcode if such a file is included.
+// notMicrocode matches documentation and signatures. The kernel rejects the microcode of a vendor if the microcode
+// contains other data.
 var notMicrocode = regexp.MustCompile(`^(\.|README|LICEN[CS]E)|\.(asc|txt)(\.|$)`)
 
 // MicrocodeArchive returns an uncompressed cpio archive with the microcode of vendors, or nothing if the image has no such
@@ -105,7 +107,7 @@ func (k *Kernel) microcode(vendorDir string) (all []byte, err error) {
 		dirs = append(dirs, path.Join(k.lib("firmware"), dir, vendorDir))
 	}
 	dirs = append(dirs, "usr/share/microcode_ctl/ucode_with_caveats/intel/"+vendorDir) // RHEL family
-	found := map[string]bool{}
+	found, added := map[string]bool{}, map[[sha256.Size]byte]bool{}
 	for _, dir := range dirs {
 		for _, file := range list(k.tree, dir) {
 			name := strings.TrimSuffix(strings.TrimSuffix(file, ".xz"), ".zst")
@@ -116,7 +118,10 @@ func (k *Kernel) microcode(vendorDir string) (all []byte, err error) {
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return nil, err
 			}
-			all, found[name] = append(all, content...), err == nil
+			found[name] = err == nil
+			if sum := sha256.Sum256(content); !added[sum] { // Debian has a copy of an update for each CPU model
+				all, added[sum] = append(all, content...), true
+			}
 		}
 	}
 	return all, nil
