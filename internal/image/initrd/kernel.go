@@ -176,6 +176,10 @@ func (k Kernel) WriteImage(w io.Writer) error {
 			return err
 		}
 	}
-	_, err = io.Copy(w, r)
+	const limit = 1 << 30 // the author of an image is not trusted
+	n, err := io.Copy(w, io.LimitReader(r, limit))
+	if n == limit {
+		return fmt.Errorf("the kernel %s has 1 GiB or more", k.Image)
+	}
 	return err
 }
