@@ -19,12 +19,10 @@ import (
 
 // Names of entries in the zip file.
 const (
-	baseEntry    = "base"
-	driversEntry = "drivers"
-	phyEntry     = "phy"
-	// microcodeEntry has the microcode of all CPUs. With the name of a vendor as a suffix, the entry has only the
-	// microcode of this vendor.
-	microcodeEntry = "microcode-"
+	baseEntry      = "base"
+	driversEntry   = "drivers"
+	phyEntry       = "phy"
+	microcodeEntry = "microcode"
 )
 
 // Spec describes an initrd for [Build] or [BuildPlain].
@@ -86,7 +84,7 @@ func BuildPlain(spec Spec, w io.Writer) error {
 	if err := b.addDrivers(a, slices.Concat(b.kernel.EthernetDrivers(), plainDrivers, spec.AddDrivers)); err != nil {
 		return err
 	}
-	microcode, err := b.kernel.MicrocodeArchive(kmod.CPUVendors...)
+	microcode, err := b.kernel.MicrocodeArchive()
 	if err != nil {
 		return err
 	}
@@ -132,20 +130,11 @@ func (z zipBuilder) writeBase() error {
 }
 
 func (z zipBuilder) writeMicrocode() error {
-	for _, vendor := range append([]string{""}, kmod.CPUVendors...) {
-		vendors := kmod.CPUVendors
-		if vendor != "" {
-			vendors = []string{vendor}
-		}
-		content, err := z.kernel.MicrocodeArchive(vendors...)
-		if err == nil {
-			err = z.store(microcodeEntry+vendor, content)
-		}
-		if err != nil {
-			return err
-		}
+	content, err := z.kernel.MicrocodeArchive()
+	if err != nil {
+		return err
 	}
-	return nil
+	return z.store(microcodeEntry, content)
 }
 
 // write adds a compressed archive to the zip file.

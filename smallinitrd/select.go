@@ -22,11 +22,7 @@ type Initrd struct {
 
 // Open returns the parts of a small initrd for a network card. file was written by [Build] and is closed by the result.
 // busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
-func Open(file *os.File, busID string) (*Initrd, error) { return OpenForCPU(file, busID, "") }
-
-// OpenForCPU is like [Open], but the result has only the microcode for the CPUs of one vendor. vendor is "GenuineIntel"
-// or "AuthenticAMD". For other values, the result has all microcode.
-func OpenForCPU(file *os.File, busID, vendor string) (*Initrd, error) {
+func Open(file *os.File, busID string) (*Initrd, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err
@@ -51,11 +47,8 @@ func OpenForCPU(file *os.File, busID, vendor string) (*Initrd, error) {
 	for _, f := range parts.File {
 		byName[f.Name] = f
 	}
-	if byName[microcodeEntry+vendor] == nil {
-		vendor = ""
-	}
-	if byName[microcodeEntry+vendor] != nil { // the files of earlier releases have no microcode
-		names = slices.Insert(names, 0, microcodeEntry+vendor)
+	if byName[microcodeEntry] != nil { // the files of earlier releases have no microcode
+		names = slices.Insert(names, 0, microcodeEntry)
 	}
 	all, initrd := []io.Reader{}, &Initrd{Closer: file}
 	for _, name := range names {

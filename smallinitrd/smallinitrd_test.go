@@ -142,14 +142,14 @@ func build(t *testing.T, builder func(Spec, io.Writer) error, spec Spec) []byte 
 }
 
 // forNode returns the initrd of a node, or nil if the card is unknown.
-func forNode(t *testing.T, small []byte, busID, cpu string) []byte {
+func forNode(t *testing.T, small []byte, busID string) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "small")
 	must(t, os.WriteFile(path, small, 0o644))
 	f, err := os.Open(path)
 	must(t, err)
 	defer f.Close()
-	parts, err := OpenForCPU(f, busID, cpu)
+	parts, err := Open(f, busID)
 	if errors.Is(err, ErrUnknownCard) {
 		return nil
 	}
@@ -208,7 +208,7 @@ func list(t *testing.T, dir string) (files []string) {
 func checkCards(t *testing.T, small []byte, cards map[string]string) {
 	t.Helper()
 	for busID, want := range cards {
-		content := forNode(t, small, busID, "")
+		content := forNode(t, small, busID)
 		if got := driversIn(t, content); got != want || (content == nil) != (want == "") {
 			t.Errorf("card '%s': got '%s' in %d bytes, want '%s'", busID, got, len(content), want)
 		}
@@ -240,7 +240,7 @@ func TestSmallInitrd(t *testing.T) {
 			"etc/initrd-release", "etc/luna/ca.pem", "etc/ssl/certs/ca-certificates.crt", "init", moduleDir + "/e1000e.json", moduleDir + "/e1000e.ko",
 			"sbin/modprobe", "usr/bin/luna-install", "usr/sbin/modprobe",
 		}
-		if diff := cmp.Diff(want, list(t, unpack(t, forNode(t, small, e1000eCard, "")))); diff != "" {
+		if diff := cmp.Diff(want, list(t, unpack(t, forNode(t, small, e1000eCard)))); diff != "" {
 			t.Errorf("files (-want +got):\n%s", diff)
 		}
 	}
@@ -320,11 +320,8 @@ func TestMicrocode(t *testing.T) {
 		content    []byte
 		intel, amd string
 	}{
-		"unknown vendor": {forNode(t, small, igbCard, ""), "new,early,", "amd"},
-		"other vendor":   {forNode(t, small, igbCard, "HygonGenuine"), "new,early,", "amd"},
-		"Intel":          {forNode(t, small, igbCard, "GenuineIntel"), "new,early,", ""},
-		"AMD":            {forNode(t, small, igbCard, "AuthenticAMD"), "", "amd"},
-		"plain":          {build(t, BuildPlain, spec), "new,early,", "amd"},
+		"small": {forNode(t, small, igbCard), "new,early,", "amd"},
+		"plain": {build(t, BuildPlain, spec), "new,early,", "amd"},
 	} {
 		intel, offset := earlyFile(t, tt.content, intelFile)
 		if amd, _ := earlyFile(t, tt.content, amdFile); intel != tt.intel || amd != tt.amd || offset%16 != 0 {
@@ -367,7 +364,7 @@ func TestLoadDrivers(t *testing.T) {
 		"rd.driver.blacklist": {cmdline: "rd.driver.blacklist=igb"},
 	} {
 		spec := testTree(t, debian, testModules(), tt.files)
-		for _, content := range [][]byte{forNode(t, build(t, Build, spec), igbCard, ""), build(t, BuildPlain, spec)} {
+		for _, content := range [][]byte{forNode(t, build(t, Build, spec), igbCard), build(t, BuildPlain, spec)} {
 			var inserted []string
 			d, err := readDrivers(unpack(t, content), tt.cmdline, func(name, parameters string) error {
 				if inserted = append(inserted, name+"("+parameters+")"); name == "crc32c_generic" {
@@ -409,7 +406,7 @@ func TestBuiltInModules(t *testing.T) {
 		virtioCard: "net_failover virtio virtio_net", tg3Card: "bcm_phy_lib broadcom tg3", igbCard: "igb",
 	})
 	delete(modules, "kernel/drivers/net/virtio_net.ko")
-	if forNode(t, build(t, Build, testTree(t, debian, modules, builtIn)), virtioCard, "") == nil {
+	if forNode(t, build(t, Build, testTree(t, debian, modules, builtIn)), virtioCard) == nil {
 		t.Error("a card whose drivers are all built in is unknown")
 	}
 }
@@ -449,7 +446,7 @@ func TestLayoutsOfDistributions(t *testing.T) {
 			checkCards(t, small, map[string]string{
 				tg3Card: "bcm_phy_lib broadcom libphy tg3 tigon/tg3.bin" + l.firmware + "=firmware", e1000eCard: "", igbCard: igb,
 			})
-			content := forNode(t, small, mlx5Card, "")
+			content := forNode(t, small, mlx5Card)
 			if got, _ := earlyFile(t, content, intelFile); got != "intel" {
 				t.Errorf("the microcode is '%s'", got)
 			}
@@ -465,7 +462,7 @@ func TestOpenFileOfEarlierRelease(t *testing.T) {
 	var b bytes.Buffer
 	z := zipBuilder{out: zip.NewWriter(&b), written: map[string]bool{}}
 	must(t, errors.Join(z.store("base", []byte("A")), z.store("igb", []byte("B")), z.store("drivers", []byte("8086:10c9 igb\n")), z.out.Close()))
-	if got := forNode(t, b.Bytes(), igbCard, "GenuineIntel"); string(got) != "AB" {
+	if got := forNode(t, b.Bytes(), igbCard); string(got) != "AB" {
 		t.Errorf("got '%s'", got)
 	}
 }

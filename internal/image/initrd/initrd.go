@@ -169,7 +169,7 @@ func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, drac
 	if err := checkInitrd(upper, buildDir+"/initrd", filepath.Join(work, "unpacked")); err != nil {
 		return nil, err
 	}
-	microcode, err := drivers.MicrocodeArchive(kmod.CPUVendors...)
+	microcode, err := drivers.MicrocodeArchive()
 	if err != nil {
 		return nil, err
 	}

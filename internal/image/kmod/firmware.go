@@ -57,19 +57,19 @@ func (k *Kernel) glob(dir, pattern string) (paths []string) {
 	return paths
 }
 
-// CPUVendors are the vendors with early microcode, by the name that the instruction CPUID returns.
-var CPUVendors = []string{"GenuineIntel", "AuthenticAMD"}
+// cpuVendors are the vendors with early microcode, by the name that the instruction CPUID returns.
+var cpuVendors = []string{"GenuineIntel", "AuthenticAMD"}
 
-// microcodeDirs are the directories of CPUVendors in a directory of firmware.
+// microcodeDirs are the directories of cpuVendors in a directory of firmware.
 var microcodeDirs = map[string]string{"GenuineIntel": "intel-ucode", "AuthenticAMD": "amd-ucode"}
 
 // notMicrocode matches documentation and signatures. The kernel rejects the microcode of a vendor if the microcode
 // contains other data.
 var notMicrocode = regexp.MustCompile(`^(\.|README|LICEN[CS]E)|\.(asc|txt)(\.|$)`)
 
-// MicrocodeArchive returns an uncompressed cpio archive with the microcode of vendors, or nothing if the image has no such
+// MicrocodeArchive returns an uncompressed cpio archive with the microcode of all CPUs, or nothing if the image has no
 // microcode. The kernel finds the archive only before the first compressed archive of an initrd.
-func (k *Kernel) MicrocodeArchive(vendors ...string) ([]byte, error) {
+func (k *Kernel) MicrocodeArchive() ([]byte, error) {
 	var out bytes.Buffer
 	w := cpio.NewWriter(&out)
 	// Errors are impossible: the archive is in memory, and the header has the size of the content.
@@ -84,7 +84,7 @@ func (k *Kernel) MicrocodeArchive(vendors ...string) ([]byte, error) {
 		add(dir, cpio.TypeDir|0o755, nil)
 	}
 	empty := out.Len()
-	for _, vendor := range vendors {
+	for _, vendor := range cpuVendors {
 		content, err := k.microcode(microcodeDirs[vendor])
 		if err != nil {
 			return nil, err
