@@ -1,6 +1,7 @@
 package test
 
 import (
+	"debug/elf"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +18,7 @@ func TestInvalidInput(t *testing.T) {
 	empty := filepath.Join(s.Lab.Dir(), "empty")
 	must(t, os.Mkdir(empty, 0o755))
 	file := filepath.Join(tree, "boot/vmlinuz-6.1.0")
+	must(t, os.WriteFile(file, append([]byte(elf.ELFMAG+strings.Repeat("\x01", 14)), byte(elf.EM_PPC64)), 0o644)) // a kernel for another architecture
 	_, err := s.ServeDHCP(t.Context())
 	must(t, err)
 	addGroup(t, h, tree)
@@ -94,7 +96,7 @@ func TestInvalidInput(t *testing.T) {
 		{"osimage add -n two -p {tree}/. -k 9.9.9", 255, "Available kernels are '[6.1.0]', not '9.9.9'"},
 		{"osimage change compute -k 6.1.0 -p {empty}", 2, "only one of these options can be given"},
 		{"osimage pack nosuch", 255, "Object 'nosuch' of type 'osimage' does not exist"},
-		{"osimage pack compute", 1, "dracut"},
+		{"osimage pack compute", 1, "is for PPC64"},
 		{"osimage delete compute", 1, "[group/compute]"},
 
 		{"group show nosuch", 255, "Object 'nosuch' of type 'group' does not exist"},
