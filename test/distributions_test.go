@@ -119,7 +119,7 @@ func (d distribution) pack(t *testing.T) string {
 // addNode adds a node in a group of its own, and returns the machine of the node. An empty script is the default script.
 func (d distribution) addNode(t *testing.T, number int, firmware lab.Firmware, partscript, postscript string) lab.MachineConfig {
 	t.Helper()
-	node, group := nodeName(number), fmt.Sprint("group", number)
+	node, group := nodeName(number), groupName(number)
 	luna(t, d.head, "group", "add", group, "-o", "compute", "-N", "cluster")
 	for option, script := range map[string]string{"--partscript": partscript, "--postscript": postscript} {
 		if script != "" {
@@ -131,6 +131,8 @@ func (d distribution) addNode(t *testing.T, number int, firmware lab.Firmware, p
 	luna(t, d.head, "node", "set", node, "mac="+nodeMAC(number).String(), "BOOTIF="+nodeAddress(number))
 	return lab.MachineConfig{Name: node, MAC: nodeMAC(number), Firmware: firmware, MemoryMiB: 2560, Life: cellTimeout}
 }
+
+func groupName(number int) string { return fmt.Sprint("group", number) }
 
 func nodeAddress(number int) string { return fmt.Sprint("10.30.1.", number) }
 
@@ -173,7 +175,7 @@ func (d distribution) diskless(t *testing.T, number int, firmware lab.Firmware, 
 // withPostscript boots a diskless node with a postscript. The postscript must get the documented variables.
 func (d distribution) withPostscript(t *testing.T, number int, firmware lab.Firmware) {
 	run := d.diskless(t, number, firmware, `echo "$NODE,$GROUP,$OSIMAGE,$SYSROOT,$KERNOPTS" >/sysroot/etc/motd`)
-	want := fmt.Sprintf("%s,group%d,compute,/sysroot,%s\n", nodeName(number), number, recipeKernOpts)
+	want := fmt.Sprintf("%s,%s,compute,/sysroot,%s\n", nodeName(number), groupName(number), recipeKernOpts)
 	if got := run("cat /etc/motd"); got != want {
 		t.Errorf("the postscript wrote %q, want %q", got, want)
 	}
@@ -184,6 +186,7 @@ func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) (r
 	ctx := labtest.Context(t, cellTimeout)
 	scripts := labtest.CodeBlocks(t, disksPage, "Scripts for "+firmware.String(), 2)
 	config := d.addNode(t, number, firmware, scripts[0], scripts[1])
+	luna(t, d.head, "group", "set", groupName(number), "root=script")
 	config.DiskMiB, config.SCSI = 3072, true
 	machine, err := d.site.Lab.Machine(ctx, config)
 	must(t, err)
