@@ -54,6 +54,7 @@ func checkEnforcing(t *testing.T, run func(command string) string) {
 		"cut -d: -f3 /proc/$(systemctl show --value -p MainPID ssh)/attr/current": "sshd_t",
 		"cut -d: -f3 /proc/1/attr/current":                                        "init_t",
 		"restorecon -Rnv /etc/ssh /etc/hostname /etc/motd /etc/network /root":     "",
+		"restorecon -nv / /run /dev /dev/null":                                    "",
 		"find / -maxdepth 1 -name .autorelabel":                                   "",
 	} {
 		if got := strings.TrimSpace(run(command)); got != want {
