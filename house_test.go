@@ -72,7 +72,7 @@ var mayImport = map[string][]string{
 
 	"internal/image/artifact":  {},
 	"internal/image/sandbox":   {},
-	"internal/imagecheck":      {},
+	"internal/imagecheck":      {"internal/plan"},
 	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox"},
 	"internal/image/kmod":      {},
 	"internal/image/initrd":    {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},

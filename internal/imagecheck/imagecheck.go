@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // Image is an osimage before a pack.
@@ -29,7 +31,7 @@ func Check(image Image) (warnings []string, err error) {
 	if err := c.architecture(); err != nil {
 		return nil, err
 	}
-	for _, check := range []func() string{c.initProgram, c.firmware, c.directories, c.container, c.login, c.selinuxFiles, c.selinuxKernel} {
+	for _, check := range []func() string{c.initProgram, c.networkDrivers, c.firmware, c.directories, c.container, c.login, c.selinuxFiles, c.selinuxKernel} {
 		if warning := check(); warning != "" {
 			warnings = append(warnings, warning)
 		}
@@ -45,14 +47,7 @@ type checker struct {
 }
 
 // option returns the last value of a kernel option, or "".
-func (c checker) option(name string) (value string) {
-	for _, word := range strings.Fields(c.KernelOptions) {
-		if v, is := strings.CutPrefix(strings.ReplaceAll(word, `"`, ""), name+"="); is {
-			value = v
-		}
-	}
-	return value
-}
+func (c checker) option(name string) string { return plan.KernelOption(c.KernelOptions, name) }
 
 // initPath returns the path of the first program of a node.
 func (c checker) initPath() string {
@@ -68,9 +63,18 @@ func (c checker) initProgram() string {
 		return ""
 	case c.option("init") != "":
 		return fmt.Sprintf("the tree has no program %s, so nodes cannot start the system: correct the kernel option init=", program)
+	case c.tree.hasProgram("/usr/lib/systemd/systemd", "/lib/systemd/systemd"):
+		return fmt.Sprintf("the tree has no program %s, so nodes start systemd directly, and may lack commands such as reboot: install %s in the image", program, c.packages.init)
 	default:
 		return fmt.Sprintf("the tree has no program %s, so nodes cannot start the system: install %s in the image", program, c.packages.init)
 	}
+}
+
+func (c checker) networkDrivers() string {
+	if strings.Contains(c.tree.read(c.modulesFiles("modules.dep")...)+c.tree.read(c.modulesFiles("modules.builtin")...), "/drivers/net/") {
+		return ""
+	}
+	return fmt.Sprintf("the kernel %[1]s has no network drivers, so nodes cannot reach the heads: install all modules of the kernel, and run chroot %[2]s depmod %[1]s", c.KernelVersion, c.Tree)
 }
 
 // cards lists the drivers of common network cards in servers that need a firmware file. The file is the start of a path,

@@ -91,7 +91,7 @@ func layout(lib, moduleSuffix, firmwareSuffix string) files {
 		"etc/ssh/sshd_config":     "#AuthorizedKeysCommand /bin/keys\nAuthorizedKeysFile\t.ssh/authorized_keys\n",
 	}
 	for _, driver := range []string{"bnx2", "bnx2x/bnx2x", "hfi1/hfi1", "ice/ice", "qed/qed", "qede/qede", "snd-ice1712"} {
-		f[lib+"/modules/V/modules.dep"] += "kernel/drivers/" + driver + ".ko" + moduleSuffix + ":\n"
+		f[lib+"/modules/V/modules.dep"] += "kernel/drivers/net/" + driver + ".ko" + moduleSuffix + ":\n"
 	}
 	for _, name := range []string{
 		"bnx2/bnx2-mips-09-6.2.1b.fw", "bnx2x/bnx2x-e2-7.13.21.0.fw", "hfi1_dc8051.fw", "intel/ice/ddp/ice-1.3.30.0.pkg", "qed/qed_init_values_zipped-8.59.1.0.bin",
@@ -196,6 +196,8 @@ func TestFindings(t *testing.T) {
 		"init= exists":                            {debian13.with(files{"usr/sbin/init": absent}), "init=/no init=/lib/systemd/systemd", ""},
 		"init= is missing":                        {debian13, "quiet init=/bin/myinit", "no program /bin/myinit, so nodes cannot start the system: correct"},
 
+		"no network driver":                {debian13.with(files{"usr/lib/modules/V/modules.dep": ""}), "", "no network drivers"},
+		"a built-in network driver":        {debian13.with(files{"usr/lib/modules/V/modules.dep": "", "usr/lib/modules/V/modules.builtin": "kernel/drivers/net/virtio_net.ko\n"}), "", ""},
 		"one driver has no firmware":       {noIce, "", "for ice, so network cards with these drivers will not work correctly: install firmware-intel-misc ("},
 		"the link to firmware is broken":   {debian13.with(files{ice: "-> missing"}), "", "for ice,"},
 		"firmware in updates":              {noIce.with(files{"usr/lib/firmware/updates/intel/ice/ddp/ice.pkg": "x"}), "", ""},
@@ -203,7 +205,7 @@ func TestFindings(t *testing.T) {
 		"firmware of the kernel":           {noIce.with(files{"usr/lib/firmware/V/intel/ice/ddp/ice.pkg": "x"}), "", ""},
 		"firmware of another kernel":       {noIce.with(files{"usr/lib/firmware/W/intel/ice/ddp/ice.pkg": "x"}), "", "for ice,"},
 		"firmware in firmware_class.path":  {noIce.with(files{"opt/intel/ice/ddp/ice.pkg": "x"}), "firmware_class.path=/opt", ""},
-		"a kernel without the drivers":     {noIce.with(files{"usr/lib/modules/V/modules.dep": "kernel/sound/snd-ice1712.ko:\nkernel/drivers/vice.ko:\n"}), "", ""},
+		"a kernel without the drivers":     {noIce.with(files{"usr/lib/modules/V/modules.dep": "kernel/sound/snd-ice1712.ko:\nkernel/drivers/net/vice.ko:\n"}), "", ""},
 		"a firmware directory is a FIFO":   {debian13.with(files{"usr/lib/firmware/updates": fifo, "usr/lib/firmware/qed": absent, "usr/lib/firmware/V/qed": fifo}), "", "for qed,"},
 		"a tree from Docker":               {debian13.with(files{".dockerenv": ""}), "", "rm TREE/.dockerenv"},
 		"a tree from Podman":               {debian13.with(files{"run/.containerenv": ""}), "", ""},

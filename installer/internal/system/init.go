@@ -22,11 +22,12 @@ const Init = "/sbin/init"
 
 // linkInit creates Init in a tree that has systemd without this link, as Debian without the package systemd-sysv.
 func linkInit(t tree.Tree) error {
-	if _, err := t.Root.Lstat(Init[1:]); !errors.Is(err, fs.ErrNotExist) || !t.Has("sbin") {
+	if _, err := resolve(t.Root.Name(), Init); err == nil || !t.Has("sbin") {
 		return nil
 	}
 	for _, systemd := range []string{"/usr/lib/systemd/systemd", "/lib/systemd/systemd"} {
-		if t.Has(systemd[1:]) {
+		if _, err := resolve(t.Root.Name(), systemd); err == nil {
+			_ = t.Root.Remove(Init[1:]) // a broken link
 			return t.Root.Symlink(systemd, Init[1:])
 		}
 	}

@@ -8,11 +8,11 @@ if [ "$root" = luna ]; then
     rootok=1
 fi
 
-mkdir -p /run/modprobe.d
 # The pre-mount hook loads the drivers of rd.driver.post.
 for _driver in $({ getargs rd.driver.blacklist; echo; getargs rd.driver.post; } | tr , ' '); do
-    echo "blacklist $_driver"
-done > /run/modprobe.d/luna-blacklist.conf
+    mkdir -p /run/modprobe.d
+    echo "blacklist $_driver" >> /run/modprobe.d/luna-blacklist.conf
+done
 for _driver in $(getargs rd.driver.pre | tr , ' '); do
     modprobe "$_driver"
 done
