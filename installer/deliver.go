@@ -14,9 +14,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/swarm"
-
 	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/swarm"
 )
 
 const (

@@ -16,11 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/moby/sys/mountinfo"
 
-	"github.com/clustervision/luna/internal/plan"
-	"github.com/clustervision/luna/inventory"
-
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/nodetest"
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/inventory"
 )
 
 // TestWholeNode installs a node as in the initrd, with network interfaces and mounts in namespaces. At the end

@@ -17,11 +17,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/internal/plan"
-	"github.com/clustervision/luna/swarm"
-
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/wait"
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/swarm"
 )
 
 var goodStages = []string{"request", "prescript", "partscript", "download", "unpack", "setnet", "postscript", "success"}

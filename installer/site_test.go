@@ -18,11 +18,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/image"
-	"github.com/clustervision/luna/internal/plan"
-	"github.com/clustervision/luna/swarm"
-
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/root"
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/swarm"
 )
 
 // head simulates a head: plan, status and artifacts. Tests replace handlers to simulate errors.

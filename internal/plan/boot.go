@@ -6,7 +6,7 @@ import (
 )
 
 // TokenFile is the path of the boot token in the initrd.
-const TokenFile = "/luna.token" //nolint:gosec // a path, not a credential
+const TokenFile = "/luna.token"
 
 // InstallerMark lists the features of the installer of this release: see boot/planfeature.go. Heads find the text in the
 // program luna-install.

@@ -15,10 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/test/lab/bmcsim"
-
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/test/lab/bmcsim"
 )
 
 // fakeIPMItool simulates a BMC with files. It records its arguments and its input, and runs the hook of the

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clustervision/luna/internal/plan"
-
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/plan"
 )
 
 func TestIdentify(t *testing.T) {

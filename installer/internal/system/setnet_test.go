@@ -12,12 +12,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clustervision/luna/inventory"
-
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/inventory"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
