@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -104,7 +105,12 @@ of each value.`,
 					return writeText(s.stdout(), value)
 				}
 			}
-			return out.print(s.stdout(), g, func() *table { return groupTable(g) })
+			return out.print(s.stdout(), g, func() *table {
+				if isTerminal(s.stdout()) { // in a pipe, an unset root has no row, as in Luna 1.2
+					g.Root = new(bootpath.Root(g.GroupSettings))
+				}
+				return groupTable(g)
+			})
 		}),
 	})
 	out.show(c)

@@ -176,7 +176,7 @@ func stageCell(b inventory.Boot, stage string) string {
 	if h := b.Stages[i].Head; h != "" {
 		cell += "  " + h
 	}
-	if b.Failed && stage == b.Last() {
+	if b.Failed && stage == b.Last() || stage == "install.handover" { // nodes report this stage only if it fails
 		cell += "  failed"
 	}
 	return cell

@@ -185,6 +185,7 @@ var scenes = []scene{
 	{rule: "no-link", reports: stages(boot.StageBootRequest), facts: console("network: no network interface has a link after 30s")},
 	{rule: "killed", reports: stages(boot.StageDownload), facts: console("Out of memory: Killed process 812 (luna-install) total-vm:1")},
 	{rule: "hardware", reports: stages(boot.StageDownload), facts: console("mce: [Hardware Error]: CPU 3: Machine Check: 0 Bank 5")},
+	{rule: "no-init", reports: failed("install.handover", "cannot start the system of osimage 'compute': /sbin/init: no such file or directory. The node waits until a script, the image or the group changes"), state: api.NodeFailed},
 	{rule: "script-failed", reports: failed(boot.StagePreScript, "checking\nthe prescript failed: exit status 3"), state: api.NodeFailed},
 	{rule: "stage-failed", reports: failed(boot.StageSetNet, "write /etc/hostname: strange"), state: api.NodeFailed},
 	{rule: "power-off", reports: stages(boot.StageDownload), facts: power(api.PowerResult{Node: "node001", Power: "off", Head: "h1"})},

@@ -14,6 +14,14 @@ var rules = slices.Concat(settingRules, installerRules, messageRules, requestRul
 // messageRules recognize a cause by the message of a failed stage, or by the console.
 var messageRules = []rule{
 	{
+		name: "no-init", fields: softwareFields, node: says(`cannot start the system of osimage '[^']+': (?P<reason>.*?)(\. The node waits.*)?$`),
+		cause: "the system of osimage {image} cannot start: {reason}",
+		remedies: try(
+			"lchroot {image}", "repair init in the tree, unless the postscript damages init",
+			"luna osimage pack {image}", "make a new version; the nodes continue automatically",
+			"luna log group/{group} --diff", "show the changes of the postscript"),
+	},
+	{
 		name: "memory", fields: scriptFields, node: says(`needs (?P<need>\d+) MiB of memory, but only (?P<free>\d+)`),
 		cause: "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
 		remedies: try(

@@ -1546,9 +1546,10 @@ components:
       additionalProperties: false
       properties:
         kind:
-          description: "small+complete: the small initrd downloads and starts the complete initrd"
+          description: "none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"
           enum:
             - none
+            - refused
             - small
             - small+complete
             - complete

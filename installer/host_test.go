@@ -226,7 +226,7 @@ func TestFailedHandOver(t *testing.T) {
 	if err := install(t, cfg); err == nil {
 		t.Fatal("the installation has succeeded")
 	}
-	want := "cannot start the system of osimage 'compute': /sbin/init: no such file or directory"
+	want := "cannot start the system of osimage 'compute': /sbin/init: no such file or directory. The node waits until a script, the image or the group changes"
 	if got := s.last(); !got.Failed || got.Stage != "install.handover" || got.Message != want || slices.Contains(s.stages(), "success") {
 		t.Errorf("the heads have the stages %v, and at last %+v", s.stages(), got)
 	}

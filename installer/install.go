@@ -70,8 +70,8 @@ func (in *Installer) Run(ctx context.Context) error {
 		}
 		if ctx.Err() == nil {
 			retry.count(err)
-			in.hasFailed = in.hasFailed || !retry.transient()
-			in.failed(err, retry.stopped())
+			in.hasFailed = in.hasFailed || !retry.transient() && !retry.final()
+			in.failed(err, retry)
 		}
 		if ctx.Err() != nil || in.cfg.Once {
 			in.rewind(0)
@@ -103,12 +103,14 @@ func (in *Installer) service(ctx context.Context) {
 }
 
 // failed logs and reports a failure.
-func (in *Installer) failed(err error, stopped bool) {
+func (in *Installer) failed(err error, retry retries) {
 	stage := &stageError{stage: plan.StageRequest, err: err}
 	errors.As(err, &stage)
 	in.log.Error("the stage failed", "stage", stage.stage, "err", stage.err)
 	message := stage.err.Error()
-	if stopped {
+	if retry.final() {
+		message += ". The node waits until a script, the image or the group changes"
+	} else if retry.stopped() {
 		message += fmt.Sprintf(". The node waits after %d failures, until a script, the image or the group changes", maxTries)
 	}
 	in.report(plan.Report{

@@ -119,8 +119,11 @@ func (r *retries) transient() bool {
 	return r.stage == plan.StageRequest || r.stage == plan.StageDownload
 }
 
+// final reports whether the failure is a property of the image or of a script, so that another attempt would only load the heads.
+func (r *retries) final() bool { return r.stage == plan.StageHandOver }
+
 // stopped reports whether the node waits for a new plan.
-func (r *retries) stopped() bool { return !r.transient() && r.failures >= maxTries }
+func (r *retries) stopped() bool { return r.final() || !r.transient() && r.failures >= maxTries }
 
 // pause returns the time until the next attempt.
 func (r *retries) pause() time.Duration {

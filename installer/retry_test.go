@@ -175,6 +175,9 @@ func TestRetries(t *testing.T) {
 			t.Errorf("failure %d to unpack: stopped %t", i+1, r.stopped())
 		}
 	}
+	if r.count(&stageError{stage: plan.StageHandOver}); !r.stopped() {
+		t.Error("a system that cannot start is installed again")
+	}
 }
 
 // failures returns the failed stages.

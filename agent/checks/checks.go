@@ -221,7 +221,7 @@ func (k *Checker) Kernels(osimage string) ([]string, error) {
 	return versions(kernels), nil
 }
 
-// Notices returns warnings about a valid change: an unused port, a missing kernel, or an unused partscript.
+// Notices returns warnings about a valid change: an unused port, a missing kernel, or scripts that cannot run.
 func (k *Checker) Notices(c inventory.Command) []string {
 	a, ok := c.(inventory.Apply)
 	if !ok {
@@ -241,20 +241,21 @@ func (k *Checker) Notices(c inventory.Command) []string {
 	return all
 }
 
-// groupNotice warns about a partscript that does not run.
+// groupNotice warns about a changed group whose scripts do not run, or whose nodes cannot boot.
 func groupNotice(inv *inventory.Inventory, name string, p inventory.Patch[inventory.GroupSpec]) []string {
-	if !p.Has("root") && !p.Has("partscript") {
+	if !slices.ContainsFunc([]string{"osimage", "root", "prescript", "partscript", "postscript"}, p.Has) {
 		return nil
 	}
-	var spec inventory.GroupSpec
-	if g, ok := inv.Group(name); ok {
-		spec.GroupSettings = g.GroupSettings
+	g := inventory.Group{Name: name}
+	g.PartScript, g.PostScript = new(inventory.DefaultPartScript), new(inventory.DefaultPostScript)
+	if old, ok := inv.Group(name); ok {
+		g = *old
 	}
-	p.Into(&spec)
-	if !bootpath.SkipsPartScript(spec.GroupSettings) {
-		return nil
+	p.Into(&g.GroupSettings)
+	if image, ok := inv.OSImage(p.Value.OSImage); ok {
+		g.OSImage = image.ID
 	}
-	return []string{fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is a tmpfs. To run the partscript: luna group set %[1]s root=script", name)}
+	return bootpath.Warnings(inv, &g)
 }
 
 // portNotice warns about a new frontend_port without a head on the port.

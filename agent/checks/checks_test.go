@@ -42,24 +42,26 @@ func TestFIPS(t *testing.T) {
 	}
 }
 
-func TestUnusedPartScript(t *testing.T) {
+func TestGroupNotice(t *testing.T) {
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Group{ID: 1, Name: "disk", GroupSettings: inventory.GroupSettings{PartScript: new("mount /dev/sda1 /sysroot")}})
-	tx.Put(&inventory.Group{ID: 2, Name: "memory", GroupSettings: inventory.GroupSettings{Root: new("tmpfs"), PartScript: new(inventory.DefaultPartScript)}})
+	tx.Put(&inventory.Group{ID: 2, Name: "memory", OSImage: 3, GroupSettings: inventory.GroupSettings{Root: new("tmpfs"), PartScript: new(inventory.DefaultPartScript)}})
+	tx.Put(&inventory.OSImage{ID: 3, Name: "plain"})
+	tx.Put(&inventory.ImageVersion{ID: "v1", Image: 3, NoShell: true, Ready: true, Holders: []inventory.ID{4}})
 	inv := tx.Commit(1)
-	for _, tt := range []struct {
-		name, change string
-		warns        bool
-	}{
-		{"disk", `{"root": "tmpfs"}`, true},
-		{"disk", `{"root": "script"}`, false},
-		{"memory", `{"partscript": "mount /dev/sda1 /sysroot"}`, true},
-		{"memory", `{"root": "tmpfs"}`, false},
-		{"new", `{"root": "tmpfs"}`, false},
-		{"new", `{"partscript": "true"}`, false},
+	for _, tt := range []struct{ name, change, want string }{
+		{"disk", `{"root": "tmpfs"}`, "does not run"},
+		{"disk", `{"root": "script"}`, ""},
+		{"disk", `{"partscript": ""}`, "nothing mounts the root"},
+		{"disk", `{"osimage": "plain"}`, "has no dracut"},
+		{"memory", `{"partscript": "mount /dev/sda1 /sysroot"}`, "does not run"},
+		{"memory", `{"postscript": "date"}`, "has no dracut"},
+		{"memory", `{"root": "tmpfs"}`, ""},
+		{"new", `{"osimage": "plain"}`, ""},
+		{"new", `{"partscript": "true"}`, ""},
 	} {
 		got := strings.Join(groupNotice(inv, tt.name, patch[inventory.GroupSpec](t, tt.change)), "")
-		if strings.Contains(got, "root=script") != tt.warns {
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("%+v: got %q", tt, got)
 		}
 	}

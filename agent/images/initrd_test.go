@@ -86,3 +86,11 @@ func TestPackRefusesBootFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestFIPSNeedsDracut(t *testing.T) {
+	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	p.osimage.KernOpts, p.osimage.DracutModules = "fips=1", "fips"
+	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "fips=1 needs dracut") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -206,6 +206,9 @@ func isDynamic(program []byte) bool {
 // packInitrds builds the small initrd and the initrd with all drivers at the same time.
 func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, name string) (err error) {
 	v.NoShell = !initrd.HasDracut(p.osimage.Path)
+	if v.NoShell && bootpath.WantsFIPS(p.osimage.OSImageSettings) {
+		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name, "fips=1 needs dracut with its module fips: install dracut in the image, or remove the kernel option")
+	}
 	var small sync.WaitGroup
 	var smallErr error
 	// The hooks of added dracut modules run only in the complete initrd.
@@ -254,11 +257,15 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 	defer os.RemoveAll(work)
 	addModules, omitModules := split(p.osimage.DracutModules)
 	addDrivers, omitDrivers := p.drivers()
+	var needed []string
+	if bootpath.WantsFIPS(p.osimage.OSImageSettings) {
+		needed = []string{"fips"}
+	}
 	out := filepath.Join(work, "initrd")
 	err = initrd.BuildInitrd(ctx, initrd.InitrdSpec{
 		Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: cfg.Installer, CA: p.mesh.Keys.File.Get().CA, Out: out, WorkDir: work,
 		AddModules: slices.DeleteFunc(addModules, func(m string) bool { return m == "luna" }), OmitModules: omitModules,
-		AddDrivers: addDrivers, OmitDrivers: omitDrivers,
+		NeedModules: needed, AddDrivers: addDrivers, OmitDrivers: omitDrivers,
 		Warn: p.warn,
 		Log:  &lineWriter{line: func(l string) { p.progress(api.JobEvent{Phase: "initrd", Message: l}) }},
 	})

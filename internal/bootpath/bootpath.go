@@ -3,6 +3,7 @@
 package bootpath
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +14,8 @@ import (
 
 // The initrds that a node can load.
 const (
-	None          = "none"
+	None          = "none"           // the node boots from its disk
+	Refused       = "refused"        // the node cannot boot
 	Small         = "small"          // the installer and the driver of one network card
 	SmallComplete = "small+complete" // the small initrd downloads the complete initrd from the swarm
 	Complete      = "complete"       // all drivers and tools, directly from a head
@@ -37,18 +39,12 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	}
 	g, _ := inv.GroupByID(n.Group)
 	image, _ := inv.OSImageByID(v.Image)
-	p := Work(g)
-	var shell string // why the node needs a shell
+	shell := shellReason(g) // why the node needs a shell
 	if n.Service {
 		shell = "the node opens a shell (service)"
-	} else if names := p.Scripts().Names(); names != nil {
-		shell = fmt.Sprintf("group '%s' has a %s", g.Name, strings.Join(names, " and a "))
 	}
-	if shell != "" && v.NoShell {
-		// The command comes first, because installers print only 200 bytes of a refusal.
-		err := inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-			"osimage '%[1]s' has no dracut: install dracut in the tree, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
-		return Path{Initrd: None, Reason: err.Text, Refusal: err}
+	if err := refusal(image, v, shell); err != nil {
+		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
 	}
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(image.KernOpts); {
@@ -65,11 +61,60 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	case shell != "":
 		return Path{Initrd: SmallComplete, Reason: shell}
 	}
-	reason := "the root is a tmpfs, and no script runs"
-	if p.RootType == plan.RootScript {
-		reason = fmt.Sprintf("no script runs; group '%s' needs a partscript, or root=tmpfs", g.Name)
+	return Path{Initrd: Small, Reason: cmp.Or(noRoot(g), "the root is a tmpfs, and no script runs")}
+}
+
+// shellReason returns why the nodes of a group need a shell, or "".
+func shellReason(g *inventory.Group) string {
+	p := Work(g)
+	names := strings.Join(p.Scripts().Names(), " and ")
+	switch {
+	case names == "":
+		return ""
+	case p.RootType == plan.RootScript:
+		return fmt.Sprintf("group '%s' has root=script, and runs its %s", g.Name, names)
 	}
-	return Path{Initrd: Small, Reason: reason}
+	return fmt.Sprintf("group '%s' runs its %s", g.Name, names)
+}
+
+// noRoot returns a message if nothing would mount the root of the nodes of a group, or "".
+func noRoot(g *inventory.Group) string {
+	if p := Work(g); p.RootType == plan.RootTmpfs || p.Scripts().Pre+p.Scripts().Part != "" {
+		return ""
+	}
+	return fmt.Sprintf("nothing mounts the root: group '%s' needs a partscript, or root=tmpfs", g.Name)
+}
+
+// refusal returns an error if the version lacks a part that the boot needs. shell is the reason for a shell, or "". The command
+// comes first, because installers print only 200 bytes of a refusal.
+func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell string) error {
+	switch {
+	case shell != "" && v.NoShell:
+		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
+			"osimage '%[1]s' has no dracut: install dracut in the tree, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
+	// A version with added dracut modules has no small initrd.
+	case WantsFIPS(image.OSImageSettings) && CheckFIPS(image.Name, image.OSImageSettings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
+		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
+			"run 'luna osimage pack %[1]s': osimage '%[1]s' has fips=1, but version %[2]s was packed without the dracut module fips", image.Name, v.ID)
+	}
+	return nil
+}
+
+// Warnings returns what an administrator should know about the root and the scripts of a group, before a node boots.
+func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
+	if skipsPartScript(g.GroupSettings) {
+		all = append(all, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is a tmpfs. To run the partscript: luna group set %[1]s root=script", g.Name))
+	}
+	if text := noRoot(g); text != "" {
+		all = append(all, text)
+	}
+	image, _ := inv.OSImageByID(g.OSImage)
+	if v, ok := inv.BootVersion(g.OSImage); ok {
+		if err := refusal(image, v, shellReason(g)); err != nil {
+			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
+		}
+	}
+	return all
 }
 
 // optionForComplete returns the name of a kernel option that works only in the complete initrd, or "".
@@ -98,13 +143,18 @@ func NoInstallerStarted(inv *inventory.Inventory, n *inventory.Node) bool {
 	return last.Stage == inventory.StageRequest && !last.Failed && last.Message == ""
 }
 
+// WantsFIPS reports whether the kernel options of an osimage select the FIPS mode.
+func WantsFIPS(image inventory.OSImageSettings) bool {
+	value := plan.KernelOption(image.KernOpts, "fips")
+	return value != "" && value != "0"
+}
+
 // CheckFIPS returns an error if the osimage would boot with an incomplete FIPS mode.
 func CheckFIPS(name string, image inventory.OSImageSettings) error {
-	value := plan.KernelOption(image.KernOpts, "fips")
 	hasModule := slices.ContainsFunc(strings.Split(image.DracutModules, ","), func(m string) bool { return strings.TrimSpace(m) == "fips" })
-	if value == "" || value == "0" || hasModule {
+	if !WantsFIPS(image) || hasModule {
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "osimage", name,
-		"osimage '%[1]s' cannot use fips=%[2]s: Luna's initrds do not verify the kernel and do not run the FIPS self-tests, so the FIPS mode would be incomplete. Remove the kernel option, or add the module fips to the dracutmodules", name, value)
+		"osimage '%s' cannot use fips=1: Luna's initrds do not verify the kernel and do not run the FIPS self-tests, so the FIPS mode would be incomplete. Remove the kernel option, or add the module fips to the dracutmodules", name)
 }

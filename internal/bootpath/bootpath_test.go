@@ -50,10 +50,10 @@ func TestOf(t *testing.T) {
 		{"tmpfs with any partscript", func(s *site) { s.group.Root, s.group.PartScript = new("tmpfs"), new("# memory\nfalse") }, Small, "tmpfs"},
 		{"tmpfs without scripts", func(s *site) { s.group.GroupSettings = inventory.GroupSettings{Root: new("tmpfs")} }, Small, "tmpfs"},
 		{"no root", func(s *site) { s.group.GroupSettings = inventory.GroupSettings{} }, Small, "needs a partscript"},
-		{"root=script", func(s *site) { s.group.Root = new("script") }, SmallComplete, "has a partscript and a postscript"},
-		{"own partscript", func(s *site) { s.group.PartScript = new("mount /dev/sda1 /sysroot") }, SmallComplete, "has a partscript"},
-		{"postscript", func(s *site) { s.group.PostScript = new("date") }, SmallComplete, "group 'compute' has a postscript"},
-		{"prescript", func(s *site) { s.group.PreScript = new("date") }, SmallComplete, "has a prescript"},
+		{"root=script", func(s *site) { s.group.Root = new("script") }, SmallComplete, "has root=script, and runs its partscript and postscript"},
+		{"own partscript", func(s *site) { s.group.PartScript = new("mount /dev/sda1 /sysroot") }, SmallComplete, "runs its partscript"},
+		{"postscript", func(s *site) { s.group.PostScript = new("date") }, SmallComplete, "group 'compute' runs its postscript"},
+		{"prescript", func(s *site) { s.group.PreScript = new("date") }, SmallComplete, "runs its prescript"},
 		{"localboot", func(s *site) { s.node.LocalBoot = true }, None, "localboot"},
 		{"service", func(s *site) { s.node.Service = true }, Complete, "service"},
 		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage pack debian"},
@@ -62,9 +62,14 @@ func TestOf(t *testing.T) {
 		{"names of the kernel", func(s *site) { s.image.KernOpts = "net.ifnames=0" }, Complete, "net.ifnames=0"},
 		{"no installer", func(s *site) { s.status.Stage = inventory.StageRequest }, Complete, "has not started"},
 		{"no installer earlier", func(s *site) { s.status.Stage, s.status.CompleteInitrd = inventory.StageSuccess, "v1" }, Complete, "earlier boot"},
+		{"FIPS before a pack", func(s *site) { s.image.KernOpts, s.image.DracutModules = "fips=1", "fips" }, Refused, "without the dracut module fips"},
+		{"FIPS after a pack", func(s *site) {
+			s.image.KernOpts, s.image.DracutModules, s.version.SmallInitrd = "fips=1", "fips", inventory.Artifact{}
+		}, Complete, "no small initrd"},
+		{"FIPS of an earlier release", func(s *site) { s.image.KernOpts = "fips=1" }, Small, "tmpfs"},
 		{"no dracut", func(s *site) { s.version.NoShell = true }, Small, "tmpfs"},
-		{"no dracut, script", func(s *site) { s.version.NoShell, s.group.PostScript = true, new("date") }, None, "install dracut"},
-		{"no dracut, service", func(s *site) { s.version.NoShell, s.node.Service = true, true }, None, "install dracut"},
+		{"no dracut, script", func(s *site) { s.version.NoShell, s.group.PostScript = true, new("date") }, Refused, "install dracut"},
+		{"no dracut, service", func(s *site) { s.version.NoShell, s.node.Service = true, true }, Refused, "install dracut"},
 	} {
 		s := newSite()
 		tt.change(s)
@@ -72,7 +77,7 @@ func TestOf(t *testing.T) {
 		if got.Initrd != tt.initrd || !strings.Contains(got.Reason, tt.reason) || strings.Contains(got.Reason, "secret") {
 			t.Errorf("%s: got %+v, want %s with the reason %q", tt.name, got, tt.initrd, tt.reason)
 		}
-		if refused := tt.reason == "install dracut"; refused != (got.Refusal != nil) {
+		if refused := tt.initrd == Refused; refused != (got.Refusal != nil) {
 			t.Errorf("%s: the refusal is %v", tt.name, got.Refusal)
 		}
 	}
@@ -86,7 +91,7 @@ func TestScriptsForOlderInstallers(t *testing.T) {
 	if p.PartScript != inventory.DefaultPartScript || p.PostScript != inventory.DefaultPostScript || p.Scripts().Names() != nil {
 		t.Errorf("got the plan %+v", p)
 	}
-	if !SkipsPartScript(s.group.GroupSettings) || SkipsPartScript(newSite().group.GroupSettings) {
+	if !skipsPartScript(s.group.GroupSettings) || skipsPartScript(newSite().group.GroupSettings) {
 		t.Error("only an own partscript is skipped")
 	}
 	// An older head sends no root.

@@ -21,8 +21,8 @@ func Root(g inventory.GroupSettings) string {
 	return plan.RootScript
 }
 
-// SkipsPartScript reports whether a group has its own partscript, which does not run.
-func SkipsPartScript(g inventory.GroupSettings) bool {
+// skipsPartScript reports whether a group has its own partscript, which does not run.
+func skipsPartScript(g inventory.GroupSettings) bool {
 	return Root(g) == plan.RootTmpfs && g.PartScript != nil && !isDefault(g.PartScript, inventory.DefaultPartScript)
 }
 

@@ -53,6 +53,8 @@ type InitrdSpec struct {
 	WorkDir string
 	// AddModules and OmitModules are dracut modules.
 	AddModules, OmitModules []string
+	// NeedModules lists the elements of AddModules without which the build fails.
+	NeedModules []string
 	// AddDrivers are kernel modules as dracut accepts them: names, aliases, or directories such as "=drivers/net".
 	// OmitDrivers are regular expressions.
 	AddDrivers, OmitDrivers []string
@@ -99,6 +101,9 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 		spec.AddModules = without(spec.AddModules, missing)
 	}
 	for {
+		if lost := without(spec.NeedModules, spec.AddModules); len(lost) > 0 {
+			return fmt.Errorf("the kernel options need the dracut module '%s', which the image cannot provide", strings.Join(lost, "', '"))
+		}
 		refused, err := spec.runDracut(ctx, drivers, dracut, compress)
 		if len(refused) == 0 {
 			return err
