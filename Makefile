@@ -130,9 +130,14 @@ bench-swarm: ## compare the delivery of images with other programs; METHODS="lun
 bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,000 nodes
 	$(GO) run ./test/internal/scalebench -luna bin/luna
 
-bench-boot: deps build ## measure the stages of a boot, and the boot of 12 nodes over slow links (root)
-	$(GO) run ./test/demo -timeline
-	$(GO) run ./test/demo -storm
+RELEASE ?= 033978d
+
+bench-boot: deps build ## compare the stages of a boot, and the boot of 12 nodes over slow links, with the previous release (root)
+	rm -rf .cache/release && mkdir -p .cache/release && git archive $(RELEASE) | tar -x -C .cache/release
+	$(MAKE) -s -C .cache/release build VERSION=$(RELEASE)
+	@for mode in -timeline -storm; do for bin in .cache/release/bin bin; do \
+		echo "== $$($$bin/luna --version), $$mode" && $(GO) run ./test/demo -bin "$(CURDIR)/$$bin" $$mode || exit 1; \
+	done; done
 
 demo: ## boot a machine from three heads while one head fails (root)
 	@test/lab/deps.sh --demo

@@ -38,10 +38,11 @@ const (
 func main() {
 	timeline := flag.Bool("timeline", false, "boot a single machine and print the duration of each stage")
 	storm := flag.Bool("storm", false, "boot 12 simulated nodes from a single head over slow links")
+	bin := flag.String("bin", "", "use the programs in `DIR`, such as those of an earlier release")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, *timeline, *storm); err != nil {
+	if err := run(ctx, *bin, *timeline, *storm); err != nil {
 		fmt.Fprintln(os.Stderr, "demo:", err)
 		os.Exit(1)
 	}
@@ -64,13 +65,14 @@ func (d *demo) say(format string, args ...any) {
 	fmt.Printf("%6.1f s  %s\n", time.Since(d.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-func run(ctx context.Context, timeline, storm bool) (err error) {
+func run(ctx context.Context, bin string, timeline, storm bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
 	d := &demo{start: time.Now(), nodes: simulated + 1}
-	bin, err := site.Bin()
-	if err != nil {
-		return err
+	if bin == "" {
+		if bin, err = site.Bin(); err != nil {
+			return err
+		}
 	}
 	d.say("the operating system: a small Debian 12 (built once, then cached)")
 	log := slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
