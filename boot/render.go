@@ -13,7 +13,7 @@ import (
 // installed.
 //
 // running is the image version whose kernel the node runs. Kernel and image must match, so the node gets the same
-// version even if a newer version exists. "" selects the newest version.
+// version even if a newer version exists, unless only the newer version can install the node. "" selects the newest version.
 func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 	in, err := s.installation(n, running)
 	if err == nil {
@@ -43,7 +43,7 @@ type installation struct {
 // installation selects the version for a node, as described at [Site.Plan].
 func (s Site) installation(n *inventory.Node, running string) (installation, error) {
 	image, version, err := s.version(n)
-	if v, ok := s.Inventory.Version(running); err == nil && ok && v.Image == image.ID && v.Ready {
+	if v, ok := s.Inventory.Version(running); err == nil && ok && v.Image == image.ID && v.Ready && bootpath.Of(s.Inventory, n, v).Refusal == nil {
 		version = v
 	}
 	return installation{s, n, image, version}, err

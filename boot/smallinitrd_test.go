@@ -107,3 +107,23 @@ func TestSmallInitrd(t *testing.T) {
 		}
 	}
 }
+
+// A version without dracut cannot run the postscript of the group. A node that runs this version continues with a newer one.
+func TestVersionWithoutShell(t *testing.T) {
+	tx := fixture().Begin()
+	v, _ := tx.Version(versionA)
+	plain, newer := *v, *v
+	plain.NoShell = true
+	tx.Put(&plain)
+	site := Site{Inventory: tx.Commit(2)}
+	node := mustNode(t, site.Inventory, "node001")
+	if _, err := site.Plan(node, versionA); err == nil || !strings.Contains(site.BootScript(node, testTicket), "install dracut") {
+		t.Errorf("the node may boot: %v", err)
+	}
+	tx = site.Inventory.Begin()
+	newer.ID, newer.Created = "1111111111111111", v.Created.Add(1)
+	tx.Put(&newer)
+	if p, err := (Site{Inventory: tx.Commit(3)}).Plan(node, versionA); err != nil || p.ImageVersion != newer.ID {
+		t.Errorf("the plan has the version '%s': %v", p.ImageVersion, err)
+	}
+}

@@ -32,7 +32,7 @@ type Path struct {
 // initrd has no driver for the network card in the request.
 func (p Path) StartsSmall() bool { return p.Initrd == Small || p.Initrd == SmallComplete }
 
-// Of returns what a node loads when it boots a version of the osimage of its group.
+// Of returns the path for a boot of a node. v is a version of the osimage of the node.
 func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) Path {
 	if n.LocalBoot {
 		return Path{Initrd: None, Reason: "the node boots from its disk (localboot)"}

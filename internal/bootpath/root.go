@@ -21,7 +21,7 @@ func Root(g inventory.GroupSettings) string {
 	return plan.RootScript
 }
 
-// skipsPartScript reports whether a group has its own partscript, which does not run.
+// skipsPartScript reports whether the installer ignores a partscript that an administrator has set.
 func skipsPartScript(g inventory.GroupSettings) bool {
 	return Root(g) == plan.RootTmpfs && g.PartScript != nil && !isDefault(g.PartScript, inventory.DefaultPartScript)
 }
