@@ -29,7 +29,8 @@ func TestSELinux(t *testing.T) {
 			d := newDistribution(t, labtest.Recipe{Suite: tt.suite, Disk: true, Packages: []string{policy}}.Tree(t, recipesPage))
 			must(t, os.WriteFile(filepath.Join(d.tree, ".autorelabel"), nil, 0o644)) // from selinux-activate
 			if tt.labelled {
-				setfiles := exec.CommandContext(t.Context(), "chroot", d.tree, "setfiles", "-m", "/etc/selinux/default/contexts/files/file_contexts", "/")
+				setfiles := exec.CommandContext(t.Context(), "unshare", "--mount", "chroot", d.tree, "sh", "-ec",
+					"mount -t proc proc /proc; setfiles -m -e /proc /etc/selinux/default/contexts/files/file_contexts /; stat -c %C /usr/sbin/sshd | grep sshd_exec_t")
 				if out, err := setfiles.CombinedOutput(); err != nil {
 					t.Fatalf("setfiles: %v: %s", err, out)
 				}
