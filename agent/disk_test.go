@@ -17,6 +17,7 @@ import (
 
 	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -139,6 +140,10 @@ func TestStartOnFullDisk(t *testing.T) {
 	h.Do(t, network(1))
 	text := strings.Repeat("x", 20000)
 	h.Do(t, kit.ChangeNetwork{Name: network(1).Name, Comment: &text})
+	agenttest.Eventually(t, time.Minute, "the head has recorded the end of the initialization", func() bool {
+		id, err := identity.Load(h.Config.DataDir)
+		return err == nil && id != nil && id.Init == nil
+	})
 	h.Stop(t)
 	free := fillDisk(t, h)
 	h.Run(t)
