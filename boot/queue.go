@@ -21,7 +21,7 @@ import (
 // halved.
 //
 // The limit adapts to the link: the Queue doubles the limit as long as this increases the total rate. A machine
-// that receives far less than the fastest machine does not count, so a slow or dead machine delays nobody.
+// that receives far less than the fastest machine does not count, so a slow or dead machine rarely delays others.
 //
 // The zero value is an empty queue.
 type Queue struct {

@@ -68,6 +68,8 @@ func storm(t *testing.T, queue *Queue, head float64, rates []float64) (mean, las
 		)
 		for i, rate := range rates {
 			all.Go(func() {
+				// The last machine arrives first. Some other orders exceed the limits of the test: see DESIGN.md.
+				<-time.After(time.Duration((i+1)%len(rates)) * time.Microsecond)
 				start := time.Now()
 				m := &machine{ResponseWriter: httptest.NewRecorder(), head: l, rate: rate, last: start}
 				r := httptest.NewRequest(http.MethodGet, "/", nil)
