@@ -159,7 +159,7 @@ type Node struct {
 
 // Initrd is the initrd for the next boot of a node.
 type Initrd struct {
-	Kind   string `json:"kind" enum:"none,refused,small,small+complete,complete" doc:"none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"`
+	Kind   string `json:"kind" enum:"none,refused,small,small+complete,complete,copied" doc:"copied: the initrd of the tree; none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"`
 	Reason string `json:"reason"`
 }
 

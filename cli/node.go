@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -481,7 +482,7 @@ func nodeTable(n api.Node, now time.Time, none string) *table {
 	if len(n.Tags) > 0 {
 		fields["tags"] = strings.Join(n.Tags, ",")
 	}
-	if n.Initrd != nil { // Luna 1.2 did not have the row
+	if n.Initrd != nil && n.Initrd.Kind != bootpath.Copied { // Luna 1.2 had no choice of initrds, and no such row
 		fields["initrd"] = initrdText(n.Initrd)
 	}
 	if n.Status != nil {

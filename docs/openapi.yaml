@@ -1546,13 +1546,14 @@ components:
       additionalProperties: false
       properties:
         kind:
-          description: "none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"
+          description: "copied: the initrd of the tree; none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"
           enum:
             - none
             - refused
             - small
             - small+complete
             - complete
+            - copied
           type: string
         reason:
           type: string

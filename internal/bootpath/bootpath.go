@@ -19,6 +19,7 @@ const (
 	Small         = "small"          // the installer and the driver of one network card
 	SmallComplete = "small+complete" // the small initrd downloads the complete initrd from the swarm
 	Complete      = "complete"       // all drivers and tools, directly from a head
+	Copied        = "copied"         // the initrd of the tree, so Luna has no choice
 )
 
 // Path is what a node loads at a boot.
@@ -48,6 +49,8 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	}
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(image.KernOpts); {
+	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
+		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy_boot, or by release e94f7f4", v.ID)}
 	case n.Service:
 		return Path{Initrd: Complete, Reason: shell}
 	case v.SmallInitrd.SHA256 == "":

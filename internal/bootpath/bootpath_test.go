@@ -20,7 +20,7 @@ type site struct {
 func newSite() *site {
 	s := &site{
 		image:   inventory.OSImage{ID: 1, Name: "debian"},
-		version: inventory.ImageVersion{ID: "v1", Image: 1, SmallInitrd: inventory.Artifact{SHA256: "ab"}},
+		version: inventory.ImageVersion{ID: "v1", Image: 1, TokenInInitrd: true, SmallInitrd: inventory.Artifact{SHA256: "ab"}},
 		group:   inventory.Group{ID: 2, Name: "compute", OSImage: 1},
 		node:    inventory.Node{ID: 3, Name: "node001", Group: 2},
 		status:  inventory.Status{Node: 3},
@@ -57,6 +57,7 @@ func TestOf(t *testing.T) {
 		{"localboot", func(s *site) { s.node.LocalBoot = true }, None, "localboot"},
 		{"service", func(s *site) { s.node.Service = true }, Complete, "service"},
 		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage pack debian"},
+		{"initrd of the tree", func(s *site) { s.version.SmallInitrd, s.version.TokenInInitrd = inventory.Artifact{}, false }, Copied, "--copy_boot"},
 		{"option of dracut", func(s *site) { s.image.KernOpts = "quiet rd.luks.key=secret" }, Complete, "option rd.luks.key"},
 		{"similar option", func(s *site) { s.image.KernOpts = "keyboard.rd.x net.ifnames=0 net.ifnames=1" }, Small, "tmpfs"},
 		{"names of the kernel", func(s *site) { s.image.KernOpts = "net.ifnames=0" }, Complete, "net.ifnames=0"},
