@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 	"dns":              {"inventory", "netguard"},
 	"discovery":        {"inventory"},
 	"api":              {"internal/backup", "internal/bootpath", "internal/e94f7f4", "inventory"},
-	"smallinitrd":      {"internal/image/kmod"},
+	"smallinitrd":      {"internal/image/kmod", "internal/plan"},
 	"boot":             {"internal/bootpath", "internal/plan", "inventory", "smallinitrd"},
 	"boot/dhcp":        {"inventory", "boot"},
 	"cli":              {"api", "bmc", "image", "internal/backup", "internal/bootpath", "internal/e94f7f4", "inventory", "legacy", "netguard"},
@@ -72,7 +72,7 @@ var mayImport = map[string][]string{
 
 	"internal/image/artifact":  {},
 	"internal/image/sandbox":   {},
-	"internal/imagecheck":      {"internal/plan"},
+	"internal/imagecheck":      {"internal/image/kmod", "internal/plan"},
 	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox"},
 	"internal/image/kmod":      {},
 	"internal/image/initrd":    {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},

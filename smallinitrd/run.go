@@ -7,11 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/plan"
 )
 
 const (
@@ -45,11 +45,10 @@ func Run(arguments ...string) {
 	}
 	cmdline, err := os.ReadFile("/proc/cmdline")
 	report(err)
-	parameters := strings.Fields(string(cmdline))
 	go loadDrivers()
 	for range maxInstallers {
-		if err = install(arguments, parameters); err == nil {
-			err = fmt.Errorf("cannot start the system in %s: %w", newRoot, start(parameters))
+		if err = install(arguments, string(cmdline)); err == nil {
+			err = fmt.Errorf("cannot start the system in %s: %w", newRoot, start(string(cmdline)))
 			break // the files of the small initrd are removed
 		}
 		report(fmt.Errorf("luna-install has ended: %w", err))
@@ -87,11 +86,11 @@ func loadDrivers() {
 }
 
 // install runs luna-install. The kernel parameter luna.ctty= can name a second terminal for the output.
-func install(arguments, parameters []string) error {
+func install(arguments []string, cmdline string) error {
 	cmd := exec.Command(installerPath, arguments...)
 	cmd.Env = append(os.Environ(), "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "NEWROOT="+newRoot)
 	cmd.Stdin, cmd.Stdout = os.Stdin, os.Stdout
-	if name := parameter(parameters, "luna.ctty"); name != "" {
+	if name := plan.KernelOption(cmdline, "luna.ctty"); name != "" {
 		if terminal, err := os.OpenFile("/dev/"+filepath.Base(name), os.O_WRONLY|unix.O_NOCTTY, 0); err == nil {
 			defer terminal.Close()
 			cmd.Stdout = io.MultiWriter(console{os.Stdout}, console{terminal})
@@ -109,25 +108,15 @@ func (c console) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// parameter returns the last value of a kernel parameter, or "".
-func parameter(parameters []string, name string) string {
-	for _, p := range slices.Backward(parameters) {
-		if value, ok := strings.CutPrefix(p, name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
-
 // start makes newRoot the root file system and starts its init, as switch_root(8) does. It returns only after an error.
-func start(parameters []string) error {
+func start(cmdline string) error {
 	for _, m := range systemMounts {
 		_ = os.MkdirAll(newRoot+m.path, 0o755) // after an error, the mount fails too
 		if err := unix.Mount(m.path, newRoot+m.path, "", unix.MS_MOVE, ""); err != nil {
 			return fmt.Errorf("move %s: %w", m.path, err)
 		}
 	}
-	programs := []string{parameter(parameters, "init"), "/sbin/init"}
+	programs := []string{plan.KernelOption(cmdline, "init"), "/sbin/init"}
 	if _, err := os.Lstat(newRoot + "/etc/initrd-release"); err == nil {
 		programs = []string{"/init"} // the complete initrd
 	}
@@ -169,7 +158,7 @@ func removeFiles(dir string) {
 	}
 }
 
-// mountedOn reports whether a directory belongs to another file system than its parent.
+// mountedOn reports whether a directory is a mount point.
 func mountedOn(dir string) (bool, error) {
 	var own, parent unix.Stat_t
 	err := errors.Join(unix.Lstat(dir, &own), unix.Lstat(filepath.Dir(dir), &parent))

@@ -466,13 +466,3 @@ func TestOpenFileOfEarlierRelease(t *testing.T) {
 		t.Errorf("got '%s'", got)
 	}
 }
-
-func TestParameter(t *testing.T) {
-	parameters := []string{"root=luna", "init=/bin/sh", "quiet", "init=/sbin/other"}
-	if got := parameter(parameters, "init"); got != "/sbin/other" {
-		t.Errorf("init is '%s', want the last value", got)
-	}
-	if got := parameter(parameters, "quiet"); got != "" {
-		t.Errorf("quiet is '%s', want no value", got)
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -88,8 +89,10 @@ var cards = []struct{ driver, file string }{
 }
 
 func (c checker) firmware() string {
-	// The kernel searches these directories: see fw_path in drivers/base/firmware_loader/main.c.
-	dirs := []string{"/lib/firmware/updates/" + c.KernelVersion, "/lib/firmware/updates", "/lib/firmware/" + c.KernelVersion, "/lib/firmware"}
+	var dirs []string
+	for _, dir := range kmod.FirmwareDirs(c.KernelVersion) {
+		dirs = append(dirs, filepath.Join("/lib/firmware", dir))
+	}
 	if dir := c.option("firmware_class.path"); dir != "" {
 		dirs = append(dirs, dir)
 	}
