@@ -155,8 +155,8 @@ func osimageAdd(a *app) *cobra.Command {
 	c := a.editCommand(&cobra.Command{
 		Use:   "add NAME -p PATH",
 		Short: "Add an osimage from a tree on this head",
-		Long: `Add an osimage from a tree on the answering head. The tree must contain a kernel and
-dracut. Nodes can boot the osimage after luna osimage pack.
+		Long: `Add an osimage from a tree on the answering head. The tree must contain a kernel.
+Scripts and disks also need dracut. Nodes can boot the osimage after luna osimage pack.
 ` + aboutAssignments("osimage"),
 		Example: "  luna osimage add compute -p /opt/luna/os/compute",
 	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error {

@@ -30,7 +30,7 @@ waits until enough heads have a copy and nodes can boot the version. Until then,
 boot the previous version.
 
 The command prints the ID of the new version on stdout, and the kernel version and
-missing drivers and dracut modules on stderr. With --image or --boot, the remaining
+the problems of the tree on stderr. With --image or --boot, the remaining
 files are copied from the newest version. Ctrl-C cancels the pack. After the pack,
 Ctrl-C only ends the wait.`,
 		Example: `  luna osimage pack compute

@@ -17,8 +17,8 @@ import (
 // changed, or if a later step requires a repetition. So after a failed postscript the disk is not partitioned again.
 //
 // Errors of the network, the heads and the download are temporary, so the node tries again forever. Each other stage is
-// tried maxTries times. Then the node waits until the plan changes, or until an administrator leaves the shell on the
-// console.
+// tried maxTries times, and the check of init once. Then the node waits until the plan changes, or until an administrator
+// leaves the shell on the console.
 
 const (
 	// maxTries is the number of failures of a stage after which the node waits for a new plan.

@@ -47,7 +47,7 @@ func TestSELinux(t *testing.T) {
 	}
 }
 
-// checkEnforcing verifies over SSH that a node enforces SELinux, and that its files have the labels of the policy.
+// checkEnforcing verifies over SSH the mode of SELinux, the domains of processes, and the labels of files.
 func checkEnforcing(t *testing.T, run func(command string) string) {
 	t.Helper()
 	for command, want := range map[string]string{

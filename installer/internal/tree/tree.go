@@ -63,8 +63,7 @@ func (t Tree) Enable(unit string) error {
 }
 
 // Write creates or replaces a file. The new file has the SELinux label of the old file or, for a new file, of
-// the directory. Without a label a system in enforcing mode could not read the file, and the initrd has no
-// policy with the labels.
+// the directory. These labels remain on a disk if the installer does not label the system.
 func (t Tree) Write(name, text string, mode fs.FileMode) error {
 	dir := path.Dir(name)
 	if err := t.Root.MkdirAll(dir, 0o755); err != nil {

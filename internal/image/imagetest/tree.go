@@ -158,8 +158,7 @@ func Plant(t testing.TB, names ...string) string {
 	return tree
 }
 
-// AddProgram copies a program of this machine with its libraries into a tree.
-// AddProgram copies a program of this machine into a tree, with its libraries.
+// AddProgram copies a local program and the libraries of the program into a tree.
 func AddProgram(t *testing.T, tree, program string) {
 	t.Helper()
 	path, err := exec.LookPath(program)
