@@ -1796,6 +1796,14 @@ components:
           description: address of the name server; the last address of the network by default
           format: ip
           type: string
+        ntp_servers:
+          description: addresses of the time servers of the nodes
+          items:
+            format: ip
+            type: string
+          type:
+            - array
+            - "null"
         reservedips:
           description: addresses that no object gets automatically
           items:
@@ -1831,6 +1839,7 @@ components:
         - gateway
         - nameservers
         - search
+        - ntp_servers
         - mtu
         - dhcp
         - dhcp_range
@@ -1894,6 +1903,14 @@ components:
           description: address of the name server; the last address of the network by default
           format: ip
           type: string
+        ntp_servers:
+          description: addresses of the time servers of the nodes
+          items:
+            format: ip
+            type: string
+          type:
+            - array
+            - "null"
         reservedips:
           description: addresses that no object gets automatically
           items:
@@ -1917,6 +1934,7 @@ components:
         - gateway
         - nameservers
         - search
+        - ntp_servers
         - mtu
         - dhcp
         - dhcp_range

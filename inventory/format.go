@@ -19,7 +19,8 @@ import (
 //	3: ImageVersion.Features; documents with more than MaxHostlist objects; an undo and a change of interfaces read
 //	   only the affected nodes; the search for free addresses keeps no cache between commands; large commands are compressed
 //	4: GroupSettings.Root, ImageVersion.NoShell
-const FormatVersion = 4
+//	5: the fields with the tag since:"5"
+const FormatVersion = 5
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2

@@ -107,6 +107,10 @@ options:
   search:
     description: "DNS search domains of the nodes; the name of the network by default."
     type: str
+  ntp_servers:
+    description: "Addresses of the time servers of the nodes."
+    type: list
+    elements: str
   mtu:
     description: "Largest packet in bytes. An empty text unsets it."
     type: int

@@ -47,6 +47,7 @@ FIELDS = {
         "gateway": ("str", True, False),
         "nameservers": ("list", False, False),
         "search": ("str", False, False),
+        "ntp_servers": ("list", False, False),
         "mtu": ("int", True, False),
         "dhcp": ("bool", True, False),
         "dhcp_range": ("str", True, False),
