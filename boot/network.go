@@ -89,6 +89,24 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 	return interfaces
 }
 
+// timeServers returns the NTP servers of all networks of the installed system.
+func (s Site) timeServers(g *inventory.Group) (servers []netip.Addr) {
+	for _, i := range g.Interfaces {
+		for _, id := range []inventory.ID{i.Network4, i.Network6} {
+			network, ok := s.Inventory.NetworkByID(id)
+			if !ok || i.Name == inventory.BMC {
+				continue
+			}
+			for _, a := range network.NTP {
+				if !slices.Contains(servers, a) {
+					servers = append(servers, a)
+				}
+			}
+		}
+	}
+	return servers
+}
+
 // keepOneGateway keeps the gateway of the boot interface, or else the first gateway, and deletes the others. The function
 // field returns the field for an address family.
 func keepOneGateway(interfaces []PlanInterface, field func(*PlanInterface) *netip.Addr) {
@@ -108,7 +126,7 @@ func keepOneGateway(interfaces []PlanInterface, field func(*PlanInterface) *neti
 // add adds the settings of a network. An interface can have an IPv4 and an IPv6 network.
 func (p *PlanInterface) add(c NetworkConfig, withDNS bool) {
 	// A node without an address in the network cannot use the gateway, and the gateway needs no default route to itself.
-	usable := func(own netip.Prefix) bool { return own.Contains(c.Gateway) && own.Addr() != c.Gateway }
+	usable := func(own netip.Prefix) bool { return inventory.OnLink(own, c.Gateway) && own.Addr() != c.Gateway }
 	switch {
 	case !slices.ContainsFunc(p.Addresses, usable):
 	case c.Gateway.Is4():

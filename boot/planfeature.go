@@ -18,7 +18,7 @@ type planFeature struct {
 	fields string          // JSON paths in the plan. Each field of the plan belongs to one feature
 	used   func(Plan) bool // nil: no plan needs the feature
 	what   string          // continues the sentence "the installer cannot"
-	// optional marks a feature that plans use with the default settings. The node boots without the feature, and its status
+	// optional marks a feature that a node does not need to be reachable. The node boots without the feature, and its status
 	// has a problem.
 	optional bool
 }
@@ -69,6 +69,10 @@ var planFeatures = []planFeature{
 	},
 	{name: "router", what: "reach the heads through a router", used: behindRouter}, // the kernel argument luna.gateway
 	{name: installerRootType, fields: "root_type default_postscript"},              // older installers run the scripts with the same effect
+	{
+		name: "ntp", fields: "time_servers", optional: true,
+		what: "set the time servers", used: func(p Plan) bool { return len(p.TimeServers) > 0 },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

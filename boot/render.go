@@ -79,6 +79,7 @@ func (in installation) plan() Plan {
 		Interfaces: s.planInterfaces(n, g),
 		BMC:        s.planBMC(n, g),
 	}
+	plan.TimeServers = s.timeServers(g)
 	work := bootpath.Work(g)
 	plan.RootType, plan.DefaultPostScript = work.RootType, work.DefaultPostScript
 	plan.PreScript, plan.PartScript, plan.PostScript = work.PreScript, work.PartScript, work.PostScript

@@ -1804,6 +1804,14 @@ components:
           type:
             - array
             - "null"
+        relays:
+          description: trusted DHCP relays that serve the network from an address outside it, such as a loopback address
+          items:
+            format: ip
+            type: string
+          type:
+            - array
+            - "null"
         reservedips:
           description: addresses that no object gets automatically
           items:
@@ -1824,6 +1832,11 @@ components:
           description: 4 or 6
           format: int64
           type: integer
+        zone:
+          description: the network has DNS zones, as by default. With no, the heads forward all names of the domain that are not in the inventory
+          type:
+            - boolean
+            - "null"
       required:
         - name
         - PREFIX
@@ -1843,7 +1856,9 @@ components:
         - mtu
         - dhcp
         - dhcp_range
+        - relays
         - reservedips
+        - zone
         - include
         - rev_include
         - comment
@@ -1911,6 +1926,14 @@ components:
           type:
             - array
             - "null"
+        relays:
+          description: trusted DHCP relays that serve the network from an address outside it, such as a loopback address
+          items:
+            format: ip
+            type: string
+          type:
+            - array
+            - "null"
         reservedips:
           description: addresses that no object gets automatically
           items:
@@ -1927,6 +1950,11 @@ components:
         search:
           description: DNS search domains of the nodes; the name of the network by default
           type: string
+        zone:
+          description: the network has DNS zones, as by default. With no, the heads forward all names of the domain that are not in the inventory
+          type:
+            - boolean
+            - "null"
       required:
         - network
         - ns_hostname
@@ -1938,7 +1966,9 @@ components:
         - mtu
         - dhcp
         - dhcp_range
+        - relays
         - reservedips
+        - zone
         - include
         - rev_include
         - comment

@@ -149,6 +149,9 @@ type ImageVersion struct {
 	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and no
 	// drivers for disks.
 	NoShell bool `json:"no_shell,omitempty" since:"4"`
+	// NetworkManagers are the programs that configure the network of the tree, and so define the format of params. The
+	// list is empty if they are unknown.
+	NetworkManagers []string `json:"network_managers,omitempty" since:"5"`
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.

@@ -28,7 +28,9 @@ type NetworkSettings struct {
 	MTU        *int         `json:"mtu" minimum:"576" maximum:"65535" doc:"largest packet in bytes"`
 	DHCP       *bool        `json:"dhcp" doc:"answer DHCP requests; by default in networks with a dhcp_range. Without a range, only nodes get an answer"`
 	Range      AddrRanges   `json:"dhcp_range" doc:"addresses for unknown machines, such as 10.30.128.1-10.30.140.255; commas separate several ranges"`
+	Relays     []netip.Addr `json:"relays" since:"5" doc:"trusted DHCP relays that serve the network from an address outside it, such as a loopback address"`
 	Reserved   []netip.Addr `json:"reservedips" doc:"addresses that no object gets automatically"`
+	Zone       *bool        `json:"zone" since:"5" doc:"the network has DNS zones, as by default. With no, the heads forward all names of the domain that are not in the inventory"`
 	Include    *string      `json:"include" text:"long" doc:"additional lines of the forward zone"`
 	RevInclude *string      `json:"rev_include" text:"long" doc:"additional lines of the reverse zone"`
 	Comment    *string      `json:"comment" text:"long" doc:"comment"`
@@ -40,6 +42,15 @@ func (s *NetworkSettings) ServesDHCP() bool {
 		return *s.DHCP
 	}
 	return !s.Range.IsZero()
+}
+
+// HasZone reports whether the heads have the authority for the domain and for the reverse names of the network.
+func (s *NetworkSettings) HasZone() bool { return s.Zone == nil || *s.Zone }
+
+// OnLink reports whether machines in the prefix reach the address without a router. Each IPv6 network also has the
+// link-local addresses.
+func OnLink(p netip.Prefix, a netip.Addr) bool {
+	return p.Contains(a) || p.Addr().Is6() && a.Is6() && !a.Is4In6() && a.Zone() == "" && a.IsLinkLocalUnicast()
 }
 
 // AddrRanges are the DHCP ranges of a network, sorted and without common addresses. In JSON, the ranges are a text such

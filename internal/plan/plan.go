@@ -29,6 +29,8 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	HTTPS        bool        `json:"https,omitempty"` // the heads use TLS
 	Interfaces   []Interface `json:"interfaces"`
 	BMC          *BMC        `json:"bmc,omitempty"` // nil: do not change the node's BMC
+	// TimeServers replace the NTP servers of the image. Nil: the node uses the servers of the image.
+	TimeServers []netip.Addr `json:"time_servers,omitempty"`
 	// Initrd is the complete initrd, for nodes that have booted the small initrd. Nil: the image has no small initrd.
 	Initrd *Artifact `json:"initrd,omitempty"`
 	// Identity contains private keys. Nil: the node uses the keys in the image.

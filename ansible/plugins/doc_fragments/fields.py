@@ -120,10 +120,17 @@ options:
   dhcp_range:
     description: "Addresses for unknown machines, such as 10.30.128.1-10.30.140.255; commas separate several ranges. An empty text unsets it."
     type: str
+  relays:
+    description: "Trusted DHCP relays that serve the network from an address outside it, such as a loopback address."
+    type: list
+    elements: str
   reservedips:
     description: "Addresses that no object gets automatically."
     type: list
     elements: str
+  zone:
+    description: "The network has DNS zones, as by default. With no, the heads forward all names of the domain that are not in the inventory. An empty text unsets it."
+    type: bool
   include:
     description: "Additional lines of the forward zone. An empty text unsets it."
     type: str
