@@ -42,7 +42,6 @@ var mayImport = map[string][]string{
 	"smallinitrd":      {"internal/image/kmod", "internal/plan"},
 	"boot":             {"internal/bootpath", "internal/plan", "inventory", "smallinitrd"},
 	"boot/dhcp":        {"inventory", "boot"},
-	"cli":              {"api", "bmc", "image", "internal/backup", "internal/bootpath", "internal/e94f7f4", "inventory", "legacy", "netguard"},
 	"agent/config":     {"consensus", "inventory", "netguard"},
 	"agent/disk":       {"api"},
 	"agent/identity":   {"agent/disk", "consensus", "inventory", "pki"},
@@ -69,6 +68,16 @@ var mayImport = map[string][]string{
 	},
 	"cmd/luna":         {"agent", "cli", "consensus", "image"},
 	"cmd/luna-install": {"installer", "smallinitrd"},
+
+	"cli": {
+		"api", "bmc", "cli/internal/input", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup",
+		"internal/bootpath", "internal/e94f7f4", "inventory", "legacy", "netguard",
+	},
+	"cli/internal/input":    {"api", "cli/internal/spelling", "inventory"},
+	"cli/internal/spelling": {},
+	"cli/internal/syntax12": {},
+	"cli/internal/terminal": {},
+	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/bootpath", "inventory"},
 
 	"internal/image/artifact":  {},
 	"internal/image/sandbox":   {},
@@ -108,7 +117,7 @@ var fences = map[string][]string{
 	"github.com/miekg/dns":             {"dns"},
 	"github.com/prometheus/":           {"agent/metrics"},
 	"go.mongodb.org/":                  {"legacy"},
-	"github.com/spf13/cobra":           {"cli", "cmd/luna"},
+	"github.com/spf13/cobra":           {"cli", "cli/internal/syntax12", "cmd/luna"},
 }
 
 const (

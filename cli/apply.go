@@ -17,11 +17,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
 func exportCommand(a *app) *cobra.Command {
-	format, file, secrets := formatYAML, "", false
+	format, file, secrets := view.FormatYAML, "", false
 	c := &cobra.Command{
 		Use:   "export [-f FILE]",
 		Short: "Export the inventory as a YAML document",
@@ -59,7 +62,7 @@ masked.`,
 	}
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "output file (default stdout)")
-	f.VarP(choice{&format, []string{formatYAML, formatJSON}}, "output", "o", "format of the document")
+	f.VarP(choice{&format, []string{view.FormatYAML, view.FormatJSON}}, "output", "o", "format of the document")
 	f.BoolVar(&secrets, "secrets", false, "export passwords and SNMP communities in plain text")
 	f.Bool("no-secrets", false, "the default")
 	if err := f.MarkHidden("no-secrets"); err != nil {
@@ -79,10 +82,10 @@ func readableByOthers(w io.Writer) bool {
 }
 
 func writeDocument(w io.Writer, format string, d any) error {
-	if format == formatJSON {
-		return writeJSON(w, d)
+	if format == view.FormatJSON {
+		return view.WriteJSON(w, d)
 	}
-	return writeYAML(w, d)
+	return view.WriteYAML(w, d)
 }
 
 // writeDocumentFile replaces a regular file atomically. A pipe or a device is written directly.
@@ -153,43 +156,43 @@ With --prune, missing objects of all types are deleted.`,
 }
 
 // applyDocument shows the changes, asks for confirmation on a terminal, and applies the document.
-func (p *applying) applyDocument(ctx context.Context, s *session, d *docFile) error {
+func (p *applying) applyDocument(ctx context.Context, s *session, d *input.Document) error {
 	differs, err := p.compare(ctx, s, d)
 	if err != nil || !differs || s.DryRun {
 		return err
 	}
-	if !p.yes && p.file != "-" && isTerminal(s.cmd.InOrStdin()) {
+	if !p.yes && p.file != "-" && terminal.Is(s.cmd.InOrStdin()) {
 		if err := confirm(ctx, s, "Apply this?"); err != nil {
 			return err
 		}
 	}
-	if _, err := d.client(s).Apply(ctx, d.json, p.mode); err != nil {
-		return d.explain(err)
+	if _, err := clientFor(s, d).Apply(ctx, d.JSON, p.mode); err != nil {
+		return d.Explain(err)
 	}
 	return nil
 }
 
-// client returns a client for the document. Without --timeout, the heads get a further second for each 100 KB.
-func (d *docFile) client(s *session) *api.Client {
+// clientFor returns a client for a document. Without --timeout, the heads get a further second for each 100 KB.
+func clientFor(s *session, d *input.Document) *api.Client {
 	t, ok := s.HTTP.Transport.(*transport)
 	if !ok || s.given("timeout") {
 		return s.Client
 	}
 	c := *s.Client
-	c.HTTP = s.within(t.timeout + time.Duration(len(d.json)/(100<<10))*time.Second).HTTP
+	c.HTTP = s.within(t.timeout + time.Duration(len(d.JSON)/(100<<10))*time.Second).HTTP
 	return &c
 }
 
 // compare shows the changes that the document would make, and reports whether any exist.
-func (p *applying) compare(ctx context.Context, s *session, d *docFile) (differs bool, err error) {
+func (p *applying) compare(ctx context.Context, s *session, d *input.Document) (differs bool, err error) {
 	if p.prune {
 		p.mode = inventory.ModePrune
 	}
 	dry := s.dry()
-	dry.HTTP = d.client(s).HTTP
-	w, err := dry.Apply(ctx, d.json, p.mode)
+	dry.HTTP = clientFor(s, d).HTTP
+	w, err := dry.Apply(ctx, d.JSON, p.mode)
 	if err != nil {
-		return false, d.explain(err)
+		return false, d.Explain(err)
 	}
 	if err := s.showChanges(p.out.format, w.Changes); err != nil || p.mode != inventory.ModeApply {
 		return len(w.Changes) > 0, err
@@ -203,12 +206,12 @@ func (p *applying) compare(ctx context.Context, s *session, d *docFile) (differs
 
 // stayingObjects returns a text with the number of objects, group interfaces and otherdev
 // connections that are in the cluster but not in the document.
-func stayingObjects(ctx context.Context, s *session, d *docFile, changes []api.Change) (string, error) {
+func stayingObjects(ctx context.Context, s *session, d *input.Document, changes []api.Change) (string, error) {
 	var doc struct {
 		Groups    map[string]struct{ Interfaces map[string]any } `json:"groups"`
 		OtherDevs map[string]struct{ Connected map[string]any }  `json:"otherdevs"`
 	}
-	if err := json.Unmarshal(d.json, &doc); err != nil {
+	if err := json.Unmarshal(d.JSON, &doc); err != nil {
 		return "", err
 	}
 	staying := map[string]int{} // the present and the new objects, minus the objects of the document
@@ -217,7 +220,7 @@ func stayingObjects(ctx context.Context, s *session, d *docFile, changes []api.C
 			staying[c.Object]++
 		}
 	}
-	for key := range d.lines {
+	for key := range d.Lines {
 		section, _, _ := strings.Cut(key, "/")
 		staying[inventory.ObjectOf(section)]--
 	}
@@ -243,14 +246,14 @@ func stayingObjects(ctx context.Context, s *session, d *docFile, changes []api.C
 			}
 		}
 		if n := staying[of.Object]; n > 0 {
-			parts = append(parts, counted(n, of.Object, of.Section))
+			parts = append(parts, view.Counted(n, of.Object, of.Section))
 		}
 	}
 	if interfaces > 0 {
-		parts = append(parts, counted(interfaces, "interface of a group", "interfaces of groups"))
+		parts = append(parts, view.Counted(interfaces, "interface of a group", "interfaces of groups"))
 	}
 	if connections > 0 {
-		parts = append(parts, counted(connections, "connection of an otherdev", "connections of otherdevs"))
+		parts = append(parts, view.Counted(connections, "connection of an otherdev", "connections of otherdevs"))
 	}
 	return strings.Join(parts, ", "), nil
 }
@@ -322,16 +325,9 @@ func diffEntry(ctx context.Context, s *session, format string) error {
 		return refusef("log", strconv.FormatUint(id, 10), "entry %d is too old: what it changed is not kept any more", id)
 	}
 	if s.name == "" {
-		s.note("%s", described(e))
+		s.note("%s", view.Described(e))
 	}
 	return s.showChanges(format, e.Changes)
-}
-
-func counted(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // confirm asks a question and returns an error unless the answer is yes.

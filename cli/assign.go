@@ -6,28 +6,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
-
-// machinesTable returns the table of luna node list --unknown.
-func machinesTable(machines []api.Machine) *table {
-	t := &table{header: []string{"MAC", "Vendor", "Network", "Address", "Port", "Firmware", "First seen", "Last seen", "Similar"}}
-	for _, m := range machines {
-		address := ""
-		if m.Address.IsValid() {
-			address = m.Address.String()
-		}
-		t.add(string(m.MAC), m.Vendor, m.Network, address, strings.TrimSpace(m.Switch+" "+m.Port), m.Firmware,
-			m.First.Local().Format(time.DateTime), m.Last.Local().Format(time.DateTime), inventory.CompressHostlist(m.Similar))
-	}
-	return t
-}
 
 func nodeAssign(a *app) *cobra.Command {
 	var out output
@@ -74,11 +59,11 @@ The command prints the assignment and asks for a confirmation.
 		if err != nil {
 			return err
 		}
-		if err := out.print(s.stdout(), pairs, func() *table { return pairsTable(pairs) }); err != nil {
+		if err := out.print(s.stdout(), pairs, func() *view.Table { return view.PairsTable(pairs) }); err != nil {
 			return err
 		}
 		if !yes && !s.DryRun {
-			if err := confirm(ctx, s, fmt.Sprintf("Assign %s?", counted(len(pairs), "machine", "machines"))); err != nil {
+			if err := confirm(ctx, s, fmt.Sprintf("Assign %s?", view.Counted(len(pairs), "machine", "machines"))); err != nil {
 				return err
 			}
 		}
@@ -107,23 +92,9 @@ The command prints the assignment and asks for a confirmation.
 	return c
 }
 
-// pair is a node with the unknown machine for it.
-type pair struct {
-	Node    string      `json:"node"`
-	Machine api.Machine `json:"machine"`
-}
-
-func pairsTable(pairs []pair) *table {
-	t := &table{header: []string{"Node", "MAC", "Port", "First seen", "Similar nodes"}}
-	for _, p := range pairs {
-		t.add(p.Node, string(p.Machine.MAC), strings.TrimSpace(p.Machine.Switch+" "+p.Machine.Port), p.Machine.First.Local().Format(time.DateTime), inventory.CompressHostlist(p.Machine.Similar))
-	}
-	return t
-}
-
 // pairMachines assigns the machines to the nodes. Both must have the same number, because a missing or an additional
 // machine would shift all further assignments.
-func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]pair, error) {
+func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]view.Pair, error) {
 	for _, n := range nodes {
 		if n.MAC != "" {
 			return nil, refusef("node", n.Name, "node '%s' has the MAC address %s: name only nodes without an address", n.Name, n.MAC)
@@ -131,7 +102,7 @@ func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]pair, 
 	}
 	if len(nodes) != len(machines) {
 		return nil, refusef("node", "", "%s and %s: the numbers must be equal, see `luna node list --unknown`, --switch and --network",
-			counted(len(nodes), "node", "nodes"), counted(len(machines), "unknown machine", "unknown machines"))
+			view.Counted(len(nodes), "node", "nodes"), view.Counted(len(machines), "unknown machine", "unknown machines"))
 	}
 	order := func(a, b api.Machine) int { return cmp.Or(a.First.Compare(b.First), cmp.Compare(a.MAC, b.MAC)) }
 	if by == "port" {
@@ -145,9 +116,9 @@ func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]pair, 
 		}
 	}
 	slices.SortFunc(machines, order)
-	pairs := make([]pair, len(nodes))
+	pairs := make([]view.Pair, len(nodes))
 	for i, n := range nodes {
-		pairs[i] = pair{n.Name, machines[i]}
+		pairs[i] = view.Pair{n.Name, machines[i]}
 	}
 	return pairs, nil
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -21,10 +23,10 @@ func bmcsetupList(a *app) *cobra.Command {
 		func(ctx context.Context, s *session, _ bool) ([]api.BMCSetup, error) {
 			return s.BMCSetups(ctx, secrets)
 		},
-		func(b api.BMCSetup) []any { return []any{b.Name, b.User, passwordCell(b)} })
+		func(b api.BMCSetup) []any { return []any{b.Name, b.User, view.PasswordCell(b)} })
 	c.Example += " --secrets"
 	c.Flags().BoolVar(&secrets, "secrets", false, "print passwords in plain text")
-	modern(c, "secrets")
+	syntax12.Modern(c, "secrets")
 	return c
 }
 
@@ -46,29 +48,15 @@ masked unless --secrets is given.`,
 				return err
 			}
 			if out.comment {
-				return writeText(s.stdout(), deref(b.Comment))
+				return view.WriteText(s.stdout(), view.Deref(b.Comment))
 			}
-			return out.print(s.stdout(), b, func() *table { return bmcsetupTable(b) })
+			return out.print(s.stdout(), b, func() *view.Table { return view.BMCSetupTable(b) })
 		}),
 	})
 	out.showObject(c)
 	c.Flags().BoolVar(&secrets, "secrets", false, "include the password in JSON and YAML")
-	modern(c, "secrets")
+	syntax12.Modern(c, "secrets")
 	return c
-}
-
-func bmcsetupTable(b api.BMCSetup) *table {
-	return showTable(b.Name, map[string]any{
-		"mgmtchannel": b.MgmtChannel, "netchannel": b.NetChannel, "password": passwordCell(b), "user": b.User, "userid": b.UserID,
-	}, b.Comment)
-}
-
-// passwordCell returns the password of a bmcsetup for a table.
-func passwordCell(b api.BMCSetup) string {
-	if b.Password == "" {
-		return "(one per node)"
-	}
-	return b.Password
 }
 
 func bmcsetupAdd(a *app) *cobra.Command {

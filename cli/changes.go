@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"fmt"
+	"os"
 	"strconv"
-	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,7 +24,7 @@ func (s *session) tellChanges() {
 			s.warn("%s", text)
 		}
 	}
-	if !isTerminal(s.cmd.ErrOrStderr()) {
+	if !terminal.Is(s.cmd.ErrOrStderr()) {
 		return
 	}
 	for _, w := range s.wrote {
@@ -59,8 +59,14 @@ func (s *session) changeID(ctx context.Context) (uint64, error) {
 	return entries[0].ID, nil
 }
 
-// described returns a log entry as one line: ID, action, user, time, objects.
-func described(e api.Entry) string {
-	return fmt.Sprintf("change %d (%s by %s, %s: %s)", e.ID, inWords(e), cmp.Or(e.By, "-"),
-		localTime(e.At), strings.Join(e.Objects, ", "))
+// showChanges prints the differences. Without differences showChanges prints a note on stderr.
+func (s *session) showChanges(format string, changes []api.Change) error {
+	switch {
+	case format == view.FormatJSON || format == view.FormatYAML:
+		return writeDocument(s.stdout(), format, nonNil(changes))
+	case len(changes) == 0:
+		s.note("no difference")
+		return nil
+	}
+	return view.PrintChanges(s.stdout(), changes, terminal.Is(s.stdout()) && os.Getenv("NO_COLOR") == "")
 }

@@ -2,14 +2,13 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
@@ -54,7 +53,7 @@ cluster with one head has all functions, but does not survive the loss of the he
 	}
 	// The command luna cluster change sets the remaining fields.
 	initial := []string{"frontend_address", "nodeprefix", "nodedigits", "user", "path"}
-	ch.declare(c, slices.DeleteFunc(fieldOrder("cluster"), func(name string) bool { return slices.Contains(initial, name) })...)
+	ch.declare(c, slices.DeleteFunc(view.FieldOrder("cluster"), func(name string) bool { return slices.Contains(initial, name) })...)
 	required(c, "frontend_address")
 	return c
 }
@@ -72,40 +71,13 @@ func clusterShow(a *app) *cobra.Command {
 				return err
 			}
 			if out.comment {
-				return writeText(s.stdout(), deref(cluster.Comment))
+				return view.WriteText(s.stdout(), view.Deref(cluster.Comment))
 			}
-			return out.print(s.stdout(), cluster, func() *table { return clusterTable(cluster) })
+			return out.print(s.stdout(), cluster, func() *view.Table { return view.ClusterTable(cluster) })
 		}),
 	}
 	out.showObject(c)
 	return c
-}
-
-// clusterTable returns a table with the rows of Luna 1.2. Each network with DHCP has its own line
-// in the DHCP rows.
-func clusterTable(c api.Cluster) *table {
-	var nets, starts, ends []string
-	for _, d := range c.DHCP {
-		nets, starts, ends = append(nets, "["+d.Network+"]"), append(starts, d.Start.String()), append(ends, d.End.String())
-	}
-	lines := func(l []string) any { return orNil(strings.Join(l, "\n")) }
-	fields := map[string]any{
-		"debug":      0, // debug level of the daemons of 1.2; agents have their own option
-		"nodeprefix": c.NodePrefix, "nodedigits": c.NodeDigits, "user": c.User, "path": c.Path,
-		"frontend_address": c.FrontendAddress, "frontend_port": c.FrontendPort, "frontend_https": c.FrontendHTTPS,
-		"server_port": c.ServerPort, "tracker_interval": c.TrackerInterval, "tracker_min_interval": c.TrackerMinInterval,
-		"tracker_maxpeers": c.TrackerMaxPeers, "torrent_listen_port_min": c.TorrentListenPortMin,
-		"torrent_listen_port_max": c.TorrentListenPortMax, "torrent_pidfile": c.TorrentPidfile,
-		"lweb_pidfile": c.LwebPidfile, "lweb_num_proc": c.LwebNumProc, "cluster_ips": c.ClusterIPs,
-		"named_include_file": c.NamedIncludeFile, "named_zone_dir": c.NamedZoneDir,
-		"dhcp_net": lines(nets), "dhcp_range_start": lines(starts), "dhcp_range_end": lines(ends),
-	}
-	for name, servers := range map[string][]netip.Addr{"dns_forwarders": c.DNSForwarders, "dns_secondaries": c.DNSSecondaries} {
-		if len(servers) > 0 {
-			fields[name] = strings.Trim(fmt.Sprint(servers), "[]")
-		}
-	}
-	return showTable(nil, withModern("cluster", fields, c), c.Comment)
 }
 
 func clusterChange(a *app) *cobra.Command {
@@ -126,7 +98,7 @@ a list, such as dns_forwarders.`,
 		return nil
 	})
 	c.Flags().Int("seed_seconds", 0, "no effect, kept for compatibility with release e94f7f4")
-	modern(c, "seed_seconds")
+	syntax12.Modern(c, "seed_seconds")
 	return c
 }
 

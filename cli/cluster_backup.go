@@ -15,6 +15,8 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/backup"
 	"github.com/clustervision/luna/inventory"
 )
@@ -44,7 +46,7 @@ can make a backup. luna cluster restore restores the backup.`,
 				return err
 			}
 			if len(secret) > maxPassphrase {
-				return badFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphrase, maxPassphrase)
+				return input.BadFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphrase, maxPassphrase)
 			}
 			backup, err := s.within(restoreTime).Backup(ctx)
 			if err == nil && secret != "" {
@@ -98,7 +100,7 @@ old head stops its services when it detects the restored cluster.`,
 			if err != nil {
 				return err
 			}
-			s.note("head '%s' is now the only one of cluster %s, as it was at %s: %d nodes", r.Head, r.UUID, localTime(r.Taken), r.Nodes)
+			s.note("head '%s' is now the only one of cluster %s, as it was at %s: %d nodes", r.Head, r.UUID, view.LocalTime(r.Taken), r.Nodes)
 			if len(r.Missing) > 0 {
 				s.note("nodes can boot %s once it is packed here: luna osimage pack", strings.Join(r.Missing, ", "))
 			}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -72,7 +73,7 @@ For a site with ISC dhcpd, --export writes dhcpd.conf to DIR on this machine. Wi
 	f.BoolVar(&failover, "native_dhcp_ha", false, "with --export: write the files of a failover pair (Luna 1.2)")
 	f.BoolVar(&r.off, "off", false, "stop DHCP on the network")
 	f.StringVar(&export, "export", "", "write dhcpd.conf for ISC dhcpd to this directory")
-	modern(c, "off", "export")
+	syntax12.Modern(c, "off", "export")
 	out.list(c)
 	c.MarkFlagsMutuallyExclusive("off", "start_ip")
 	c.MarkFlagsMutuallyExclusive("off", "end_ip")
@@ -132,13 +133,5 @@ func reportDHCP(ctx context.Context, s *session, out *output, off bool) error {
 			s.warn("no head answers DHCP on network '%s' now: none that is alive has an address in it", n.Name)
 		}
 	}
-	return out.print(s.stdout(), with, func() *table { return dhcpTable(with) })
-}
-
-func dhcpTable(networks []api.Network) *table {
-	t := &table{header: []string{"Network", "Range", "Holder", "Leases"}}
-	for _, n := range networks {
-		t.add(n.Name, n.Range, cmp.Or(n.DHCPHolder, "-"), n.Leases)
-	}
-	return t
+	return out.print(s.stdout(), with, func() *view.Table { return view.DHCPTable(with) })
 }

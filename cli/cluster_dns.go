@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
 )
 
 func clusterMakeDNS(a *app) *cobra.Command {
@@ -42,7 +43,7 @@ command prints the names of the files.`,
 		}),
 	}
 	c.Flags().StringVar(&export, "export", "", "write the files to this directory on this machine")
-	modern(c, "export")
+	syntax12.Modern(c, "export")
 	return c
 }
 

@@ -7,22 +7,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
 // syncPoll is the polling interval of luna cluster sync and luna osimage sync.
 const syncPoll = 200 * time.Millisecond
-
-// headAlive is the state of a head that answers the gossip of the remaining heads.
-const headAlive = "alive"
-
-// headSync is the replication state of a head.
-type headSync struct {
-	Name    string  `json:"name"`
-	State   string  `json:"state"`
-	Applied uint64  `json:"applied_index"`
-	Behind  *uint64 `json:"behind"` // nil if the head does not answer
-}
 
 func clusterSync(a *app) *cobra.Command {
 	var out output
@@ -40,7 +30,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 				return err
 			}
 			committed := self.CommitIndex
-			var heads []headSync
+			var heads []view.HeadSync
 			var late []string
 			done, err := await(ctx, a.timeout, syncPoll, func(ctx context.Context) (bool, error) {
 				all, err := s.Heads(ctx)
@@ -48,7 +38,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 					return false, err
 				}
 				if heads == nil { // a follower may not know the latest commit index
-					committed = max(committed, maxAppliedIndex(all))
+					committed = max(committed, view.MaxAppliedIndex(all))
 				}
 				heads, late = syncStates(all, committed)
 				return len(late) == 0, nil
@@ -57,7 +47,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 				return err
 			}
 			notices(s, []string{"the heads keep one another in step by themselves: there is nothing to copy"})
-			if err := out.print(s.stdout(), nonNil(heads), func() *table { return syncTable(heads) }); err != nil {
+			if err := out.print(s.stdout(), nonNil(heads), func() *view.Table { return view.SyncTable(heads) }); err != nil {
 				return err
 			}
 			if !done {
@@ -71,39 +61,19 @@ command only waits. --timeout sets the maximum waiting time.`,
 	return c
 }
 
-func maxAppliedIndex(all []api.Head) uint64 {
-	var index uint64
-	for _, h := range all {
-		index = max(index, h.AppliedIndex)
-	}
-	return index
-}
-
 // syncStates returns the replication state of each head, and the names of live heads that have not
 // applied the committed index.
-func syncStates(all []api.Head, committed uint64) (heads []headSync, late []string) {
+func syncStates(all []api.Head, committed uint64) (heads []view.HeadSync, late []string) {
 	for _, h := range all {
-		w := headSync{Name: h.Name, State: h.State, Applied: h.AppliedIndex}
+		w := view.HeadSync{Name: h.Name, State: h.State, Applied: h.AppliedIndex}
 		if h.AppliedIndex > 0 {
 			behind := committed - min(committed, h.AppliedIndex)
 			w.Behind = &behind
 		}
-		if h.State == headAlive && h.AppliedIndex < committed {
+		if h.State == view.HeadAlive && h.AppliedIndex < committed {
 			late = append(late, h.Name)
 		}
 		heads = append(heads, w)
 	}
 	return heads, late
-}
-
-func syncTable(heads []headSync) *table {
-	t := &table{header: []string{"Name", "State", "Applied", "Behind"}}
-	for _, h := range heads {
-		var applied, behind any = "-", "-"
-		if h.Behind != nil {
-			applied, behind = h.Applied, *h.Behind
-		}
-		t.add(h.Name, h.State, applied, behind)
-	}
-	return t
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/cli/internal/syntax12"
 )
 
 // This file finds the candidates for shell completion. completion.go prints the scripts for the
@@ -44,7 +45,7 @@ func completeAll(a *app, c *cobra.Command) {
 		completeAll(a, sub)
 	}
 	option := func(f *pflag.Flag) {
-		if !isBool(f) {
+		if !syntax12.IsBool(f) {
 			takes := optionTakes(c, f)
 			// RegisterFlagCompletionFunc returns an error for an option with an existing function.
 			_ = c.RegisterFlagCompletionFunc(f.Name, func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {

@@ -88,37 +88,3 @@ func writeCompletion(w io.Writer, shell, program string) error {
 	_, err := io.WriteString(w, text)
 	return err
 }
-
-// isCompletion reports whether the command line is a completion request of a shell.
-func isCompletion(args []string) bool {
-	return len(args) > 1 && (args[0] == cobra.ShellCompRequestCmd || args[0] == cobra.ShellCompNoDescRequestCmd)
-}
-
-// translateCompletion rewrites the command line of a completion request. The last word is
-// incomplete.
-func translateCompletion(root *cobra.Command, args []string) []string {
-	request, words, typed := args[0], slices.Clone(args[1:len(args)-1]), args[len(args)-1]
-	last := len(words) - 1
-	if last >= 0 && words[last] == "-o" {
-		// If -o has two meanings, only --output takes a value.
-		if cmd, _, err := translate(root, words[:last]); err == nil && outputOr[cmd.CommandPath()] != "" {
-			words[last] = "--output"
-		}
-	}
-	cmd, out, err := translate(root, words)
-	if err != nil {
-		// -i IF is incomplete: the last word is the beginning of the address.
-		if _, out, err = translate(root, append(words, typed)); err == nil && len(out) > 0 {
-			return append([]string{request}, out...)
-		}
-		return args
-	}
-	if n := len(out) - 1; n >= 0 && !strings.HasPrefix(typed, "-") {
-		// The last word is the value of an option with an optional value.
-		f := cmd.Flags().Lookup(strings.TrimPrefix(out[n], "--"))
-		if strings.HasPrefix(out[n], "--") && f != nil && f.NoOptDefVal != "" && !isBool(f) {
-			return append(append([]string{request}, out[:n]...), out[n]+"="+typed)
-		}
-	}
-	return append(append([]string{request}, out...), typed)
-}

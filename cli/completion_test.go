@@ -25,9 +25,9 @@ func needProgram(t testing.TB, programs ...string) {
 	}
 }
 
-// terminal is an interactive shell on a pseudo-terminal. Ctrl-U clears the line and Ctrl-G prints
+// testTerminal is an interactive shell on a pseudo-terminal. Ctrl-U clears the line and Ctrl-G prints
 // the line.
-type terminal struct {
+type testTerminal struct {
 	t      *testing.T
 	in     io.WriteCloser
 	out    io.Reader
@@ -58,7 +58,7 @@ PS1='READY '
 const quickExit = "GORACE=atexit_sleep_ms=0"
 
 // startShell starts a shell in an empty home directory with the startup file rc.
-func startShell(t *testing.T, command, rc, text string) *terminal {
+func startShell(t *testing.T, command, rc, text string) *testTerminal {
 	t.Helper()
 	needProgram(t, "script", strings.Fields(command)[0])
 	home := t.TempDir()
@@ -84,13 +84,13 @@ func startShell(t *testing.T, command, rc, text string) *terminal {
 		_ = cmd.Wait()
 		kill.Stop()
 	})
-	term := &terminal{t: t, in: in, out: out}
+	term := &testTerminal{t: t, in: in, out: out}
 	term.expect(regexp.MustCompile(`READY `))
 	return term
 }
 
 // expect reads until new output of the terminal matches, and returns the submatches.
-func (term *terminal) expect(want *regexp.Regexp) []string {
+func (term *testTerminal) expect(want *regexp.Regexp) []string {
 	term.t.Helper()
 	buf := make([]byte, 4096)
 	for {
@@ -108,7 +108,7 @@ func (term *terminal) expect(want *regexp.Regexp) []string {
 }
 
 // tab types a line and the Tab key, and returns the completed line.
-func (term *terminal) tab(line string) string {
+func (term *testTerminal) tab(line string) string {
 	term.t.Helper()
 	if _, err := io.WriteString(term.in, "\x15"+line+"\t\x07"); err != nil {
 		term.t.Fatal(err)
@@ -148,7 +148,7 @@ func TestShellsComplete(t *testing.T) {
 		"lpower @ra":                               "lpower @rack1 ",
 		"lchroot cen":                              "lchroot centos ",
 	}
-	for shell, term := range map[string]*terminal{
+	for shell, term := range map[string]*testTerminal{
 		"bash": startShell(t, "bash --noprofile -i", ".bashrc", bashrc),
 		"zsh":  startShell(t, "zsh -d -i", ".zshrc", zshrc),
 	} {

@@ -12,6 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
 func nodeConsole(a *app) *cobra.Command {
@@ -46,7 +49,7 @@ ipmitool, the command is refused. --take ends the session of the program.`,
 	f := c.Flags()
 	f.IntVar(&lines, "lines", 0, "print the last lines, at most 500, and exit")
 	f.BoolVar(&take, "take", false, "end the session of another program with the BMC")
-	modern(c, "lines", "take")
+	syntax12.Modern(c, "lines", "take")
 	c.MarkFlagsMutuallyExclusive("lines", "take")
 	return c
 }
@@ -64,7 +67,7 @@ func printConsole(ctx context.Context, s *session, count int) error {
 		s.note("no recorded output of node '%s'. Luna records the consoles of groups with console=yes. `luna node console %s` shows whether the BMC can be reached", s.name, s.name)
 	}
 	for _, l := range lines[max(0, len(lines)-count):] {
-		if _, err := fmt.Fprintln(s.stdout(), printable(l)); err != nil {
+		if _, err := fmt.Fprintln(s.stdout(), terminal.Printable(l)); err != nil {
 			return err
 		}
 	}
@@ -84,7 +87,7 @@ func runConsole(ctx context.Context, s *session, take bool) error {
 		return err
 	}
 	input := s.cmd.InOrStdin()
-	terminal := isTerminal(input)
+	terminal := terminal.Is(input)
 	if terminal {
 		s.note("connected to the console of node '%s'; ~. ends the session", s.name)
 		fd := int(input.(*os.File).Fd())

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +37,7 @@ func (c *credentials) read(file string) error {
 		return err
 	}
 	defer f.Close()
-	b, err := readUpTo(f, file, maxCredential)
+	b, err := input.ReadUpTo(f, file, maxCredential)
 	if err != nil {
 		return err
 	}
@@ -144,7 +146,7 @@ issue and revoke credentials. Root on a head needs no credential.`,
 				if s.name != "" {
 					all = slices.DeleteFunc(all, func(c api.Credential) bool { return c.Name != s.name })
 				}
-				return out.print(s.stdout(), nonNil(all), func() *table { return credentialTable(all) })
+				return out.print(s.stdout(), nonNil(all), func() *view.Table { return view.CredentialTable(all) })
 			case revoke && s.name == "":
 				return usagef("argument --revoke: the NAME of the credential is needed, `luna cluster credential --list` shows them")
 			case revoke:
@@ -170,16 +172,4 @@ issue and revoke credentials. Root on a head needs no credential.`,
 	c.MarkFlagsMutuallyExclusive("list", "revoke", "role")
 	c.MarkFlagsMutuallyExclusive("list", "revoke", "days")
 	return c
-}
-
-func credentialTable(all []api.Credential) *table {
-	t := &table{header: []string{"Name", "Role", "Issued", "Expires", "By"}}
-	for _, c := range all {
-		expires := localTime(c.Expires)
-		if c.Outdated {
-			expires = "not accepted: issue another"
-		}
-		t.add(c.Name, c.Role, localTime(c.Created), expires, cmp.Or(c.By, "-"))
-	}
-	return t
 }

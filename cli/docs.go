@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/clustervision/luna/cli/internal/syntax12"
 )
 
 // This file generates the manual from the command tree: a Markdown page, and a man page for each
@@ -53,8 +55,7 @@ var templateFiles embed.FS
 func render(name string, data any) []byte {
 	t := template.Must(template.New(name).Funcs(template.FuncMap{
 		"roff": roff, "markdown": markdownText, "columns": columns, "passages": passages, "usage": usageOf, "options": options,
-		"examples": exampleLines, "variables": variables, "files": files, "upper": strings.ToUpper, "hosts": someNodes,
-		"printable": printable, "line": singleLine, "counts": countsText,
+		"examples": exampleLines, "variables": variables, "files": files, "upper": strings.ToUpper,
 	}).ParseFS(templateFiles, "templates/"+name))
 	var b bytes.Buffer
 	if err := t.Execute(&b, data); err != nil {
@@ -184,7 +185,7 @@ func optionText(f *pflag.Flag) fact {
 		form = "-" + f.Shorthand + ", " + form
 	}
 	switch {
-	case value != "" && f.NoOptDefVal != "" && !isBool(f):
+	case value != "" && f.NoOptDefVal != "" && !syntax12.IsBool(f):
 		form += " [" + value + "]"
 	case value != "":
 		form += " " + value

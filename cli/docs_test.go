@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/cli/internal/syntax12"
 )
 
 // programOf returns the command tree of a program.
@@ -105,7 +107,7 @@ func TestPagesHaveValidCommands(t *testing.T) {
 // parses returns an error if a command line is not valid.
 func parses(words []string) error {
 	root := programOf(words[0])
-	_, args, err := translate(root, words[1:])
+	_, args, err := syntax12.Translate(root, words[1:])
 	if err != nil {
 		return err
 	}

@@ -2,12 +2,10 @@ package cli
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 )
 
 func doctorCommand(a *app) *cobra.Command {
@@ -39,7 +37,7 @@ answer of a head. Checks without a result do not change the exit status.`,
 			if err != nil {
 				return noAnswer(ctx, err)
 			}
-			err = out.text(s.stdout(), r, doctorText(r))
+			err = out.text(s.stdout(), r, view.DoctorText(r))
 			if err == nil && len(r.Problems) > 0 {
 				return &exitError{code: exitRefused}
 			}
@@ -48,26 +46,4 @@ answer of a head. Checks without a result do not change the exit status.`,
 	}
 	out.list(c)
 	return c
-}
-
-// doctorIndent is the indentation of the texts behind the labels of the checks without a problem.
-const doctorIndent = "           "
-
-// doctorText returns the result of a check for people, the problems first.
-func doctorText(r api.Checkup) string {
-	var b strings.Builder
-	for _, f := range r.Problems {
-		writeFinding(&b, f)
-		b.WriteString("\n")
-	}
-	row := func(label, text string) {
-		paragraph(&b, fmt.Sprintf("%-*s", len(doctorIndent), label), doctorIndent, text)
-	}
-	for i, reason := range r.Unknown {
-		row(labelAt(i, "No result"), reason)
-	}
-	if len(r.Passed) > 0 {
-		row("Passed", strings.Join(r.Passed, ", "))
-	}
-	return b.String()
 }

@@ -10,13 +10,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"unicode/utf8"
 
-	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
 // editor changes a text: --clear deletes the text, stdin replaces the text, and on a terminal an
@@ -25,7 +24,7 @@ type editor struct{ clear bool }
 
 func (e *editor) declare(c *cobra.Command) {
 	c.Flags().BoolVar(&e.clear, "clear", false, "delete the text")
-	modern(c, "clear")
+	syntax12.Modern(c, "clear")
 }
 
 // edit returns the new text. before is the old text, and name is the file name for the editor. A
@@ -34,7 +33,7 @@ func (e *editor) edit(ctx context.Context, s *session, before, name string) (tex
 	switch {
 	case e.clear:
 		return "", nil
-	case !isTerminal(s.cmd.InOrStdin()):
+	case !terminal.Is(s.cmd.InOrStdin()):
 		text, err = readText(s)
 	default:
 		text, err = runEditor(ctx, s, before, name)
@@ -72,32 +71,8 @@ func checkSyntax(ctx context.Context, script string) string {
 	return ""
 }
 
-// trimEnd removes the newlines at the end of a text. After a carriage return one newline stays:
-// otherwise the carriage return would be a part of the last command of a script.
-func trimEnd(text string) string {
-	text = strings.TrimRight(text, "\n")
-	if strings.HasSuffix(text, "\r") {
-		text += "\n"
-	}
-	return text
-}
-
-// readLimited returns a text of at most inventory.MaxScript bytes. The name of the source is for errors.
-func readLimited(r io.Reader, source string) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, inventory.MaxScript+1))
-	switch {
-	case err != nil:
-		return "", badFile("read %s: %v", source, err)
-	case len(b) > inventory.MaxScript:
-		return "", badFile("%s is longer than %d bytes", source, inventory.MaxScript)
-	case !utf8.Valid(b):
-		return "", badFile("%s is no text in UTF-8", source)
-	}
-	return trimEnd(string(b)), nil
-}
-
 func readText(s *session) (string, error) {
-	text, err := readLimited(s.cmd.InOrStdin(), "the text on stdin")
+	text, err := input.ReadLimited(s.cmd.InOrStdin(), "the text on stdin")
 	if err != nil {
 		return "", err
 	}
@@ -135,38 +110,12 @@ func runEditor(ctx context.Context, s *session, old, name string) (string, error
 		return "", fmt.Errorf("read the edited text: %w", err)
 	}
 	defer f.Close()
-	b, err := readUpTo(f, "the edited text", maxFile)
+	b, err := input.ReadUpTo(f, "the edited text", input.MaxFile)
 	if err != nil {
 		return "", err
 	}
 	if string(b) == offered {
 		return old, nil
 	}
-	return trimEnd(string(b)), nil
-}
-
-// isTerminal reports whether a stream is a terminal.
-func isTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && isatty.IsTerminal(f.Fd())
-}
-
-// terminalSize returns the number of columns and lines of a terminal, or 0 if the size is unknown.
-func terminalSize(stream any) (columns, lines int) {
-	f, ok := stream.(*os.File)
-	if !ok {
-		return 0, 0
-	}
-	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil {
-		return 0, 0
-	}
-	return int(size.Col), int(size.Row)
-}
-
-func deref(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
+	return input.TrimEnd(string(b)), nil
 }

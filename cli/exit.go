@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -62,7 +65,7 @@ func refusef(object, name, format string, args ...any) error {
 
 // Run executes a command line and returns the exit code. Errors are printed on the stderr of root.
 func Run(ctx context.Context, root *cobra.Command, args []string) int {
-	cmd, rewritten, err := translate(root, args)
+	cmd, rewritten, err := syntax12.Translate(root, args)
 	if err == nil {
 		root.SetArgs(nonNil(rewritten)) // with nil, the library reads the arguments of the process
 		if cmd, err = root.ExecuteContextC(ctx); cmd == nil {
@@ -96,11 +99,11 @@ func report(cmd *cobra.Command, err error) int {
 	e := inventory.AsError(err)
 	name := logger(cmd, e.Object)
 	lines := append(strings.Split(e.Text, "\n"), e.Users...)
-	if len(e.Users) > 0 && isTerminal(cmd.ErrOrStderr()) {
-		lines = []string{usersText(e)}
+	if len(e.Users) > 0 && terminal.Is(cmd.ErrOrStderr()) {
+		lines = []string{view.UsersText(e)}
 	}
 	for _, line := range lines {
-		fmt.Fprintf(cmd.ErrOrStderr(), "ERROR:%s:%s\n", name, printable(line))
+		fmt.Fprintf(cmd.ErrOrStderr(), "ERROR:%s:%s\n", name, terminal.Printable(line))
 	}
 	return exitCode(e.Kind)
 }

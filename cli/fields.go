@@ -12,23 +12,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
-
-// options12 has the options of Luna 1.2 that set fields, with their short options. The prefixes of
-// these options stay unique, because options for all newer fields are marked as modern.
-var options12 = map[string]string{
-	"cluster": "nodeprefix:p nodedigits:d user path frontend_address frontend_port frontend_https server_port tracker_interval " +
-		"tracker_min_interval tracker_maxpeers torrent_listen_port_min torrent_listen_port_max torrent_pidfile lweb_pidfile lweb_num_proc " +
-		"cluster_ips named_include_file named_zone_dir comment:C",
-	"network":  "ns_hostname ns_ip include rev_include comment:C",
-	"osimage":  "path:p kernver:k kernopts:o dracutmodules:d kernmodules:m grab_exclude_list:e grab_filesystems:f comment:C",
-	"bmcsetup": "user:u password:p userid:I netchannel:N mgmtchannel:M comment:C",
-	"group":    "osimage:o domain:d bmcsetup:b torrent_if prescript partscript postscript comment:C",
-	"switch":   "network:N ip:i read:r rw:w oid:o comment:C",
-	"otherdev": "comment:C",
-	"node":     "group:g mac switch:s port:p localboot:l setupbmc service comment:C",
-}
 
 // fieldChanges has the fields that a command sets. The keys are the field names in documents.
 type fieldChanges struct {
@@ -77,7 +65,7 @@ func (ch *fieldChanges) address(text string) string {
 func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
 	f := c.Flags()
 	known := map[string]string{}
-	for _, option := range strings.Fields(options12[ch.object]) {
+	for _, option := range strings.Fields(syntax12.Options[ch.object]) {
 		name, letter, _ := strings.Cut(option, ":")
 		known[name] = letter
 	}
@@ -97,7 +85,7 @@ func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
 			f.VarP(fieldOption{ch, field}, field.Name, letter, field.Doc)
 		}
 		if !old {
-			modern(c, field.Name)
+			syntax12.Modern(c, field.Name)
 		}
 	}
 	if c.Name() == "change" {
@@ -155,7 +143,7 @@ func currentText(ctx context.Context, s *session, object, field string) (string,
 
 // fieldsIn returns the fields of an object in a document.
 func fieldsIn(d inventory.Document, object, name string) map[string]any {
-	sections := jsonFields(d)
+	sections := view.JSONFields(d)
 	if object == "cluster" {
 		fields, _ := sections[object].(map[string]any)
 		return fields
@@ -195,8 +183,8 @@ func (a *app) editCommand(c *cobra.Command, object, except string, translate fun
 			send = s.Add
 		}
 		w, err := send(ctx, object, s.name, ch.fields, ch.Edit)
-		if err = s.done(w, err); err == nil && adds && object == "node" && !s.DryRun && !(isTerminal(s.stdout()) && isTerminal(s.cmd.ErrOrStderr())) {
-			return writeText(s.stdout(), strings.Join(w.Names, "\n")) // on a terminal the summary names the nodes
+		if err = s.done(w, err); err == nil && adds && object == "node" && !s.DryRun && !(terminal.Is(s.stdout()) && terminal.Is(s.cmd.ErrOrStderr())) {
+			return view.WriteText(s.stdout(), strings.Join(w.Names, "\n")) // on a terminal the summary names the nodes
 		}
 		return err
 	}))

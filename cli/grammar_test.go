@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/clustervision/luna/cli/internal/syntax12"
 )
 
 func TestTranslate(t *testing.T) {
@@ -82,7 +84,7 @@ func TestTranslate(t *testing.T) {
 		{"join h1 --token -", "join h1 --token=-"},
 		{"network show -- -x --raw", "network show -- -x --raw"},
 	} {
-		_, got, err := translate(Root(), split(tc.line))
+		_, got, err := syntax12.Translate(Root(), split(tc.line))
 		if err != nil || strings.Join(got, " ") != tc.want {
 			t.Errorf("%s\n got %s, %v\nwant %s", tc.line, strings.Join(got, " "), err, tc.want)
 		}
@@ -95,7 +97,7 @@ func TestTranslate(t *testing.T) {
 		"group change g --de":       "ambiguous option: --de could match --delete, --delnet",
 		"cluster change --node gpu": "ambiguous option: --node could match --nodedigits, --nodeprefix",
 	} {
-		if cmd, _, err := translate(Root(), split(line)); err == nil || err.Error() != want || !strings.HasPrefix(line, strings.TrimPrefix(cmd.CommandPath(), "luna ")) {
+		if cmd, _, err := syntax12.Translate(Root(), split(line)); err == nil || err.Error() != want || !strings.HasPrefix(line, strings.TrimPrefix(cmd.CommandPath(), "luna ")) {
 			t.Errorf("%s: got %v of %s", line, err, cmd.CommandPath())
 		}
 	}
@@ -108,11 +110,11 @@ func TestTranslateIsIdempotent(t *testing.T) {
 	)
 	rapid.Check(t, func(t *rapid.T) {
 		once, again := rapid.SliceOf(word).Draw(t, "line"), []string(nil)
-		_, out, err := translate(Root(), once)
+		_, out, err := syntax12.Translate(Root(), once)
 		if err != nil {
 			return
 		}
-		if _, again, err = translate(Root(), out); err != nil || !slices.Equal(out, again) {
+		if _, again, err = syntax12.Translate(Root(), out); err != nil || !slices.Equal(out, again) {
 			t.Fatalf("%q\nbecomes %q\nand then %q, %v", once, out, again, err)
 		}
 	})

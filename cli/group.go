@@ -3,14 +3,13 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
@@ -25,49 +24,7 @@ func groupList(a *app) *cobra.Command {
 		func(ctx context.Context, s *session, secrets bool) ([]api.Group, error) {
 			return unlessDenied(func(allowed bool) ([]api.Group, error) { return s.Groups(ctx, secrets && allowed) })
 		},
-		func(g api.Group) []any { return []any{g.Name, ref(g.OSImage), groupInterfacesCell(g)} })
-}
-
-// groupInterfacesCell returns a line [NAME]:[net]:base/prefix for each interface, sorted by name.
-// An interface with IPv4 and IPv6 has two lines. Each setting of the interface, such as the members
-// of a bond, has a further line.
-func groupInterfacesCell(g api.Group) string {
-	values := map[string][]string{}
-	for name, i := range g.Interfaces {
-		for _, net := range [][2]string{{i.Network4, i.Prefix4}, {i.Network6, i.Prefix6}} {
-			if net[0] != "" {
-				values[name] = append(values[name], "["+net[0]+"]:"+net[1])
-			}
-		}
-		settings := jsonFields(i)
-		for _, f := range inventory.FieldsOf("interface") {
-			if v := settings[f.Name]; v != nil && f.Text != "long" {
-				values[name] = append(values[name], f.Name+"="+fmt.Sprint(fieldCell(v)))
-			}
-		}
-		if values[name] == nil {
-			values[name] = []string{"-"}
-		}
-	}
-	return labelled("[%s]:", values)
-}
-
-// labelled returns a line for each value, sorted by name. The first line of a name begins with the
-// name in the given format. The values are aligned.
-func labelled(format string, values map[string][]string) string {
-	width := 0
-	for name := range values {
-		width = max(width, len(fmt.Sprintf(format, name)))
-	}
-	var lines []string
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		label := fmt.Sprintf(format, name)
-		for _, v := range values[name] {
-			lines = append(lines, fmt.Sprintf("%-*s%s", width, label, v))
-			label = ""
-		}
-	}
-	return strings.Join(lines, "\n")
+		func(g api.Group) []any { return []any{g.Name, view.Ref(g.OSImage), view.GroupInterfacesCell(g)} })
 }
 
 func groupShow(a *app) *cobra.Command {
@@ -95,21 +52,21 @@ of each value.`,
 				if !ok {
 					return refusef("group", s.name, "No such interface '%s'", iface)
 				}
-				return writeJSON(s.stdout(), i)
+				return view.WriteJSON(s.stdout(), i)
 			}
 			for option, value := range map[string]string{
-				"osimage": text(ref(g.OSImage), 0), "bmcsetup": text(ref(g.BMCSetup), 0), "prescript": deref(g.PreScript), "partscript": deref(g.PartScript),
-				"postscript": deref(g.PostScript), "comment": deref(g.Comment),
+				"osimage": view.Cell(view.Ref(g.OSImage), 0), "bmcsetup": view.Cell(view.Ref(g.BMCSetup), 0), "prescript": view.Deref(g.PreScript), "partscript": view.Deref(g.PartScript),
+				"postscript": view.Deref(g.PostScript), "comment": view.Deref(g.Comment),
 			} {
 				if s.given(option) {
-					return writeText(s.stdout(), value)
+					return view.WriteText(s.stdout(), value)
 				}
 			}
-			return out.print(s.stdout(), g, func() *table {
-				if isTerminal(s.stdout()) { // in a pipe, an unset root has no row, as in Luna 1.2
+			return out.print(s.stdout(), g, func() *view.Table {
+				if terminal.Is(s.stdout()) { // in a pipe, an unset root has no row, as in Luna 1.2
 					g.Root = new(bootpath.Root(g.GroupSettings))
 				}
-				return groupTable(g)
+				return view.GroupTable(g)
 			})
 		}),
 	})
@@ -123,20 +80,12 @@ of each value.`,
 	f.StringVarP(&iface, "interface", "i", "", "print an interface as JSON")
 	f.BoolP("comment", "C", false, "print the comment")
 	f.BoolVar(&origin, "origin", false, "show the source of each value")
-	modern(c, "origin")
+	syntax12.Modern(c, "origin")
 	c.MarkFlagsMutuallyExclusive("raw", "osimage", "bmcsetup", "prescript", "partscript", "postscript", "interface", "comment")
 	for _, one := range []string{"osimage", "bmcsetup", "prescript", "partscript", "postscript", "interface", "comment"} {
 		c.MarkFlagsMutuallyExclusive("origin", one)
 	}
 	return c
-}
-
-func groupTable(g api.Group) *table {
-	return showTable(g.Name, withModern("group", map[string]any{
-		"osimage": ref(g.OSImage), "domain": ref(g.Domain), "interfaces": groupInterfacesCell(g),
-		"prescript": deref(g.PreScript), "partscript": g.PartScript, "postscript": g.PostScript,
-		"bmcsetup": ref(g.BMCSetup), "torrent_if": g.TorrentIF,
-	}, g), g.Comment)
 }
 
 func groupAdd(a *app) *cobra.Command {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -37,10 +38,10 @@ changes of the inventory, and the networks on which each head answers DHCP.`,
 					s.warn("head '%s': %s", h.Name, w)
 				}
 			}
-			return out.print(s.stdout(), nonNil(all), func() *table {
-				t := &table{header: []string{"Name", "Address", "State", "Role", "Leader", "Behind", "Networks"}}
+			return out.print(s.stdout(), nonNil(all), func() *view.Table {
+				t := &view.Table{Header: []string{"Name", "Address", "State", "Role", "Leader", "Behind", "Networks"}}
 				for _, h := range all {
-					t.add(h.Name, h.Address, headState(h), headRole(h), h.Leader, behind(h, all), strings.Join(h.Networks, ","))
+					t.Add(h.Name, h.Address, view.HeadState(h), view.HeadRole(h), h.Leader, view.Behind(h, all), strings.Join(h.Networks, ","))
 				}
 				return t
 			})
@@ -48,36 +49,6 @@ changes of the inventory, and the networks on which each head answers DHCP.`,
 	}
 	out.list(c)
 	return c
-}
-
-// headState returns the state of a head in the short form for a table, for example "alive,
-// drained".
-func headState(h api.Head) string {
-	state := h.State
-	if h.CutOff > 0 {
-		state += ", cut off"
-	}
-	if h.Drained {
-		state += ", drained"
-	}
-	return state
-}
-
-// behind returns how many changes of the inventory a head has not applied yet, compared with the
-// newest head. The result is "?" if the head reports no index.
-func behind(h api.Head, all []api.Head) any {
-	if h.AppliedIndex == 0 {
-		return "?"
-	}
-	return maxAppliedIndex(all) - h.AppliedIndex
-}
-
-// headRole returns the role of a head and marks witnesses, which also vote.
-func headRole(h api.Head) string {
-	if h.Witness {
-		return h.Role + ", witness"
-	}
-	return h.Role
 }
 
 func headShow(a *app) *cobra.Command {
@@ -94,7 +65,7 @@ func headShow(a *app) *cobra.Command {
 			}
 			for _, h := range all {
 				if h.Name == s.name {
-					return out.print(s.stdout(), h, func() *table { return headTable(h) })
+					return out.print(s.stdout(), h, func() *view.Table { return view.HeadTable(h) })
 				}
 			}
 			return inventory.NotFound("head", s.name)
@@ -102,41 +73,6 @@ func headShow(a *app) *cobra.Command {
 	})
 	out.show(c)
 	return c
-}
-
-func headTable(h api.Head) *table {
-	at := func(t time.Time) any {
-		if t.IsZero() {
-			return nil
-		}
-		return localTime(t)
-	}
-	var addresses []string
-	for _, p := range h.Addresses {
-		addresses = append(addresses, p.String())
-	}
-	cutOff := "no"
-	if h.CutOff > 0 {
-		cutOff = fmt.Sprintf("for %.0f s", h.CutOff)
-	}
-	t := &table{header: []string{"Parameter", "Value"}}
-	t.add("name", h.Name)
-	t.add("address", h.Address)
-	t.add("addresses", strings.Join(addresses, ","))
-	t.add("applied_index", h.AppliedIndex)
-	t.add("cut_off", cutOff)
-	t.add("drained", h.Drained)
-	t.add("joined", at(h.Joined))
-	t.add("leader", h.Leader)
-	t.add("networks", strings.Join(h.Networks, ","))
-	t.add("role", h.Role)
-	t.add("since", at(h.Since))
-	t.add("state", h.State)
-	t.add("version", h.Version)
-	t.add("warnings", strings.Join(h.Warnings, "\n"))
-	t.add("weight", h.Weight)
-	t.add("witness", h.Witness)
-	return t
 }
 
 func headInvite(a *app) *cobra.Command {
@@ -155,7 +91,7 @@ the token can add a head to the cluster: protect the token like a password.`,
 			if err != nil {
 				return err
 			}
-			s.note("good for one head until %s; on it: luna join ADDRESS --token TOKEN", localTime(i.Expires))
+			s.note("good for one head until %s; on it: luna join ADDRESS --token TOKEN", view.LocalTime(i.Expires))
 			_, err = fmt.Fprintln(s.stdout(), i.Token)
 			return err
 		}),
@@ -227,10 +163,10 @@ drained. To wait again, run the command again.`,
   luna cluster safe h2 && ssh h2 reboot
   luna head undrain h2`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
-			p := newProgress(s.cmd.ErrOrStderr(), "drain "+s.name)
+			p := view.NewProgress(s.cmd.ErrOrStderr(), "drain "+s.name)
 			client, wait := s.drainClient(a, wait)
-			err := client.Drain(ctx, s.name, api.DrainRequest{Wait: wait, NoWait: wait == 0}, p.show)
-			p.end()
+			err := client.Drain(ctx, s.name, api.DrainRequest{Wait: wait, NoWait: wait == 0}, p.Show)
+			p.End()
 			return s.explainDrain(ctx, s.name, err)
 		})),
 	})
@@ -348,11 +284,11 @@ LUNA_SERVER is not sufficient.`,
 			if !a.local() && (!s.given("server") || strings.Contains(a.server, ",")) {
 				return refusef("head", self.Name, "'%s' stands for head '%s', which is not on this machine: if that is to leave, name it alone with --server", a.serverName(), self.Name)
 			}
-			p := newProgress(s.cmd.ErrOrStderr(), "leave")
+			p := view.NewProgress(s.cmd.ErrOrStderr(), "leave")
 			client, wait := s.drainClient(a, r.Wait)
 			r.Wait, r.NoWait = wait, wait == 0
-			err = client.Leave(ctx, self.Name, r, p.show)
-			p.end()
+			err = client.Leave(ctx, self.Name, r, p.Show)
+			p.End()
 			return s.explainDrain(ctx, self.Name, err)
 		})),
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/cli/internal/view"
 )
 
 // Group names in the dynamic inventory of Luna 1.2, which playbooks use.
@@ -44,13 +46,13 @@ clustervision.luna.luna returns more data, and stops after an error.`,
 	}
 	show := a.do(func(ctx context.Context, s *session) error {
 		if !list { // --list prints the variables of all hosts
-			return writeJSON(s.stdout(), struct{}{})
+			return view.WriteJSON(s.stdout(), struct{}{})
 		}
 		all, err := ansibleList(ctx, s)
 		if err != nil {
 			return err
 		}
-		return writeJSON(s.stdout(), all)
+		return view.WriteJSON(s.stdout(), all)
 	})
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if list == cmd.Flags().Changed("host") {
@@ -58,7 +60,7 @@ clustervision.luna.luna returns more data, and stops after an error.`,
 		}
 		if err := show(cmd, args); err != nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "WARNING:%s:the inventory is empty: %v\n", logger(cmd, ""), err)
-			return writeJSON(cmd.OutOrStdout(), newAnsibleInventory(map[string]map[string]any{}))
+			return view.WriteJSON(cmd.OutOrStdout(), newAnsibleInventory(map[string]map[string]any{}))
 		}
 		return nil
 	}

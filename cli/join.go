@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -40,7 +41,7 @@ has the newest inventory. The command waits for one minute, or for the time in
 					return fmt.Errorf("read the token from stdin: %w", err)
 				}
 				if len(line) > maxCredential {
-					return badFile("the token on stdin is longer than %d MB: give the line that luna head invite prints", maxCredential>>20)
+					return input.BadFile("the token on stdin is longer than %d MB: give the line that luna head invite prints", maxCredential>>20)
 				}
 				token = line
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/inventory"
 )
@@ -51,7 +52,7 @@ The exit status is the status of the command, or:
   lchroot compute dnf -y install htop
   lchroot compute uname -r`,
 		Args:        cobra.ArbitraryArgs,
-		Annotations: map[string]string{annotationRuns: "IMAGE"},
+		Annotations: map[string]string{syntax12.AnnotationRuns: "IMAGE"},
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			args := s.cmd.Flags().Args()
 			if len(args) == 0 {
@@ -63,10 +64,6 @@ The exit status is the status of the command, or:
 	c.Flags().SetInterspersed(false)
 	return c
 }
-
-// annotationRuns marks a command that starts another program. Arguments after the first belong to
-// the started program.
-const annotationRuns = "runs"
 
 // enter runs a command in an osimage's tree.
 func enter(ctx context.Context, s *session, name string, command []string) error {

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -47,7 +49,7 @@ entries may be deleted earlier.`,
 			if differences {
 				return printDifferences(ctx, s, &out, entries)
 			}
-			return out.print(s.stdout(), nonNil(entries), func() *table { return logTable(entries) })
+			return out.print(s.stdout(), nonNil(entries), func() *view.Table { return view.LogTable(entries) })
 		}),
 	}
 	out.list(c)
@@ -68,23 +70,6 @@ func parseLogArgument(s string) (object, name string, err error) {
 	return object, name, nil
 }
 
-func logTable(entries []api.Entry) *table {
-	t := &table{header: []string{"ID", "Time", "Who", "From", "What", "Objects"}}
-	for _, e := range entries {
-		t.add(e.ID, localTime(e.At), cmp.Or(e.By, "-"), cmp.Or(e.From, "-"), inWords(e), strings.Join(e.Objects, "\n"))
-	}
-	return t
-}
-
-// inWords returns the action of a log entry as text, and whether the action was undone.
-func inWords(e api.Entry) string {
-	words := strings.ReplaceAll(e.Verb, "-", " ")
-	if e.UndoneBy != 0 {
-		words += fmt.Sprintf(" (undone by %d)", e.UndoneBy)
-	}
-	return words
-}
-
 // printDifferences prints each log entry together with the changes.
 func printDifferences(ctx context.Context, s *session, out *output, entries []api.Entry) error {
 	for i := range entries {
@@ -96,11 +81,11 @@ func printDifferences(ctx context.Context, s *session, out *output, entries []ap
 		if !out.isTable() {
 			continue
 		}
-		fmt.Fprintf(s.stdout(), "entry %d, %s, %s from %s: %s\n", e.ID, localTime(e.At),
-			printable(cmp.Or(e.By, "-")), printable(cmp.Or(e.From, "-")), inWords(e))
+		fmt.Fprintf(s.stdout(), "entry %d, %s, %s from %s: %s\n", e.ID, view.LocalTime(e.At),
+			terminal.Printable(cmp.Or(e.By, "-")), terminal.Printable(cmp.Or(e.From, "-")), view.InWords(e))
 		if e.Forgotten {
 			fmt.Fprintf(s.stdout(), "(what it changed is not kept any more: %s)\n", strings.Join(e.Objects, ", "))
-		} else if err := s.showChanges(formatTable, e.Changes); err != nil {
+		} else if err := s.showChanges(view.FormatTable, e.Changes); err != nil {
 			return err
 		}
 		fmt.Fprintln(s.stdout())
@@ -146,7 +131,7 @@ disk space.`,
 				return out.print(s.stdout(), w, nil)
 			}
 			fmt.Fprintln(s.stdout(), w.Entry)
-			s.note("reverted %s", described(e))
+			s.note("reverted %s", view.Described(e))
 			return nil
 		}),
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -123,12 +125,12 @@ type power struct {
 	nodes   []string                    // in the order of the selection
 	results map[string]*api.PowerResult // results of finished nodes, by name
 	printed int                         // number of printed nodes
-	all     results
+	all     view.Results
 }
 
 func (p *power) run(ctx context.Context, s *session, selection string) error {
 	p.DryRun, p.results = s.DryRun, map[string]*api.PowerResult{}
-	terminal, counted := isTerminal(s.cmd.ErrOrStderr()), false
+	terminal, counted := terminal.Is(s.cmd.ErrOrStderr()), false
 	head := s.within(0) // the head limits the time of each BMC
 	head.DryRun = false // PowerRequest has its own DryRun
 	err := head.Power(ctx, selection, p.PowerRequest, func(e api.JobEvent) {
@@ -163,7 +165,7 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 		}
 		p.printFinished(s)
 	}
-	p.all.flush()
+	p.all.Flush()
 	return p.failures()
 }
 
@@ -175,7 +177,7 @@ func (p *power) printFinished(s *session) {
 		w, text := s.stdout(), p.Do // the BMC only confirms that reset and identify were accepted
 		switch {
 		case r.Error != "":
-			w, text = s.cmd.ErrOrStderr(), "Error "+printable(r.Error)
+			w, text = s.cmd.ErrOrStderr(), "Error "+terminal.Printable(r.Error)
 		case p.DryRun:
 			text = fmt.Sprintf("would ask %s for %s", r.Address, p.Do)
 		case p.Do == string(bmc.Status):
@@ -183,7 +185,7 @@ func (p *power) printFinished(s *session) {
 		case p.Do == string(bmc.Cycle) && !r.Verified:
 			text = "cycle accepted"
 		}
-		p.all.add(w, r.Node, r.Address, text)
+		p.all.Add(w, r.Node, r.Address, text)
 	}
 }
 

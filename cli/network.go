@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -43,40 +45,20 @@ func networkShow(a *app) *cobra.Command {
 			case err != nil:
 				return err
 			case out.comment:
-				return writeText(s.stdout(), deref(n.Comment))
+				return view.WriteText(s.stdout(), view.Deref(n.Comment))
 			case reserved:
 				return printOwners(ctx, s, n)
 			}
-			return out.print(s.stdout(), n, func() *table { return networkTable(n, all) })
+			return out.print(s.stdout(), n, func() *view.Table { return view.NetworkTable(n, all) })
 		}),
 	})
 	out.showObject(c)
 	f := c.Flags()
 	f.BoolVarP(&all, "all", "a", false, "also show the DHCP range, the head that answers DHCP, the number of leases, and the settings for nodes")
-	modern(c, "all")
+	syntax12.Modern(c, "all")
 	f.BoolVarP(&reserved, "reservedips", "r", false, "print the used addresses as IP:NAME; reserved addresses have no name")
 	c.MarkFlagsMutuallyExclusive("output", "raw", "reservedips", "comment")
 	return c
-}
-
-// networkTable returns the rows of Luna 1.2 and, if all is set, the rows for DHCP.
-func networkTable(n api.Network, all bool) *table {
-	fields := map[string]any{
-		"NETWORK": n.Base, "PREFIX": n.Length, "version": n.Version,
-		"ns_hostname": orNil(n.NSHostname), "ns_ip": n.NSIP, "include": n.Include, "rev_include": n.RevInclude,
-	}
-	if all {
-		fields["dhcp_range"], fields["dhcp_holder"], fields["dhcp_leases"] = nil, orNil(n.DHCPHolder), n.Leases
-		if !n.Range.IsZero() {
-			fields["dhcp_range"] = n.Range
-		}
-		if len(n.DNS) > 0 {
-			fields["nameservers"] = strings.Trim(fmt.Sprint(n.DNS), "[]")
-		}
-		fields = withModern("network", fields, n)
-		delete(fields, "network") // the rows NETWORK and PREFIX have the value
-	}
-	return showTable(n.Name, fields, n.Comment)
 }
 
 // printOwners prints each used address of the network and the owner, sorted by address.
@@ -262,7 +244,7 @@ free address.`,
 	f.StringSliceVarP(&reserve, "reserve", "R", nil, "reserve these addresses: no object gets them automatically")
 	f.StringSliceVar(&release, "release", nil, "release these reserved addresses")
 	f.BoolVar(&force, "force", false, "also release addresses of nodes")
-	modern(c, "force")
+	syntax12.Modern(c, "force")
 	return c
 }
 

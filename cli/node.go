@@ -3,10 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
-	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -86,7 +85,7 @@ are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 			if err != nil {
 				return err
 			}
-			return l.out.print(s.stdout(), machines, func() *table { return machinesTable(machines) })
+			return l.out.print(s.stdout(), machines, func() *view.Table { return view.MachinesTable(machines) })
 		}),
 	}
 	l.out.list(c)
@@ -96,7 +95,7 @@ are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 	f.BoolVarP(&l.long, "long", "l", false, "print one line for each node, with its state")
 	f.BoolVar(&l.knownHosts, "known-hosts", false, "print the SSH host keys of the nodes in the format of known_hosts")
 	f.BoolVar(&unknown, "unknown", false, "list the unknown machines instead of the nodes")
-	modern(c, "known-hosts", "unknown", "long")
+	syntax12.Modern(c, "known-hosts", "unknown", "long")
 	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "one-line", "long")
 	c.MarkFlagsMutuallyExclusive("unknown", "group")
 	c.MarkFlagsMutuallyExclusive("known-hosts", "output")
@@ -123,7 +122,7 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 	slices.SortStableFunc(all, func(a, b api.Node) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Name, b.Name))
 	})
-	terminal := isTerminal(s.stdout())
+	terminal := terminal.Is(s.stdout())
 	grouped := terminal && !l.oneLine && !l.long && !s.given("output")
 	states := map[string]api.NodeState{}
 	if grouped || l.long || filter != nil {
@@ -141,17 +140,17 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 		for _, n := range all {
 			selected = append(selected, states[n.Name])
 		}
-		text := newScreen(s.stdout())
-		text.nodeStates(selected, time.Now())
+		text := view.NewScreen(s.stdout())
+		text.NodeStates(selected, time.Now())
 		_, err = io.WriteString(s.stdout(), text.String())
 		return err
 	}
-	return l.out.print(s.stdout(), nonNil(all), func() *table {
+	return l.out.print(s.stdout(), nonNil(all), func() *view.Table {
 		if l.long {
-			return statesTable(all, states, time.Now())
+			return view.StatesTable(all, states, time.Now())
 		}
-		t := nodesTable(all, l.oneLine || terminal, noAddress(s))
-		t.tight = terminal
+		t := view.NodesTable(all, l.oneLine || terminal, noAddress(s))
+		t.Tight = terminal
 		return t
 	})
 }
@@ -181,83 +180,13 @@ func listNodes(ctx context.Context, s *session, group string) ([]api.Node, error
 	return s.NodesNamed(ctx, s.name+"&%"+group)
 }
 
-func nodesTable(nodes []api.Node, oneLine bool, none string) *table {
-	t := &table{header: []string{"Name", "Group", "MAC", "IPs"}}
-	var flat []string
-	if oneLine {
-		flat, t.bars = oneLineCells(nodes, none)
-	}
-	for i, n := range nodes {
-		ips := nodeInterfacesCell(n, none)
-		if oneLine {
-			ips = flat[i]
-		}
-		t.add(n.Name, ref(n.Group), orNil(string(n.MAC)), ips)
-	}
-	return t
-}
-
-// nodeInterfacesCell returns NAME:ADDRESS for each interface, sorted by name. An IPv6 address after
-// an IPv4 address has a separate line. The argument none is the text for an interface without an
-// address.
-func nodeInterfacesCell(n api.Node, none string) string {
-	values := map[string][]string{}
-	for name, a := range n.Interfaces {
-		values[name] = addresses(a, none)
-	}
-	return labelled("%s:", values)
-}
-
 // noAddress returns the text for an interface without an address: a dash on a terminal, empty in a
 // pipe.
 func noAddress(s *session) string {
-	if isTerminal(s.stdout()) {
-		return unset
+	if terminal.Is(s.stdout()) {
+		return view.Unset
 	}
 	return ""
-}
-
-func addresses(a inventory.Addresses, none string) []string {
-	var list []string
-	for _, ip := range []netip.Addr{a.V4, a.V6} {
-		if ip.IsValid() {
-			list = append(list, ip.String())
-		}
-	}
-	if list == nil {
-		return []string{none}
-	}
-	return list
-}
-
-// oneLineCells returns the cells of luna node list -1, with the interfaces of all nodes aligned,
-// and the offsets of the bars between the interfaces.
-func oneLineCells(nodes []api.Node, none string) (cells []string, bars []int) {
-	var widths []int
-	split := make([][]string, len(nodes))
-	for i, n := range nodes {
-		for j, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
-			cell := strings.TrimSpace(name + ": " + strings.Join(addresses(n.Interfaces[name], none), " "))
-			split[i] = append(split[i], cell)
-			if j == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[j] = max(widths[j], len(cell))
-		}
-	}
-	at := 0
-	for j := 0; j+1 < len(widths); j++ {
-		at += widths[j] + 1
-		bars = append(bars, at)
-		at += 2
-	}
-	for _, row := range split {
-		for j := range row[:max(0, len(row)-1)] {
-			row[j] = fmt.Sprintf("%-*s", widths[j], row[j])
-		}
-		cells = append(cells, strings.Join(row, " | "))
-	}
-	return cells, bars
 }
 
 func nodeShow(a *app) *cobra.Command {
@@ -295,10 +224,10 @@ credential with the role admin.
 				return printNodeOrigins(ctx, s, &out, nodes)
 			case comment:
 				return printComments(s, nodes, func(n api.Node) *string { return n.Comment })
-			case isTerminal(s.stdout()) && !all && !out.raw && !s.given("output") && len(nodes) == 1:
+			case terminal.Is(s.stdout()) && !all && !out.raw && !s.given("output") && len(nodes) == 1:
 				return printNodeScreen(ctx, s, nodes[0].Name)
 			}
-			return printSelected(s, &out, nodes, func(n api.Node) *table { return nodeTable(n, time.Now(), noAddress(s)) })
+			return printSelected(s, &out, nodes, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now(), noAddress(s)) })
 		}),
 	})
 	out.show(c)
@@ -308,7 +237,7 @@ credential with the role admin.
 	f.BoolVar(&origin, "origin", false, "show the source of each value")
 	f.BoolVar(&bmc, "bmc", false, "show user and password of the BMC")
 	f.BoolVarP(&all, "all", "a", false, "show the table with all settings, as in a pipe")
-	modern(c, "origin", "bmc", "all")
+	syntax12.Modern(c, "origin", "bmc", "all")
 	c.MarkFlagsMutuallyExclusive("raw", "script", "comment")
 	c.MarkFlagsMutuallyExclusive("origin", "script", "comment", "bmc")
 	return c
@@ -344,7 +273,7 @@ names of the new nodes, one on each line.
 	f := c.Flags()
 	f.Var(listOption{&tags}, "tag", "tags of the nodes, comma separated")
 	f.VarP(&interfaces, "interface", "i", "interface and address; a + after the address: address of the first node")
-	modern(c, "tag", "interface")
+	syntax12.Modern(c, "tag", "interface")
 	required(c, "group")
 	return c
 }
@@ -377,7 +306,7 @@ address.
 	f.VarP(&interfaces, "interface", "i", "interface and new address, such as -i BOOTIF 10.30.0.77")
 	f.Var(listOption{&tag}, "tag", "add these tags, comma separated")
 	f.Var(listOption{&untag}, "untag", "remove these tags, comma separated")
-	modern(c, "tag", "untag")
+	syntax12.Modern(c, "tag", "untag")
 	c.MarkFlagsMutuallyExclusive("group", "interface")
 	return c
 }
@@ -397,7 +326,7 @@ func (o listOption) Set(text string) error {
 type interfaceAddresses []string
 
 func (v *interfaceAddresses) String() string { return "" }
-func (v *interfaceAddresses) Type() string   { return "IF IP" }
+func (v *interfaceAddresses) Type() string   { return syntax12.PairType }
 
 // Set accepts any text, because a bad address is a bad value and not wrong usage.
 func (v *interfaceAddresses) Set(s string) error {
@@ -442,8 +371,8 @@ func printBMCs(ctx context.Context, s *session, out *output) error {
 	if !out.isTable() && isPlainName(s.name) {
 		return out.print(s.stdout(), all[0], nil)
 	}
-	return out.print(s.stdout(), all, func() *table {
-		t := &table{header: []string{"Name", "Address", "User", "Password", "State"}}
+	return out.print(s.stdout(), all, func() *view.Table {
+		t := &view.Table{Header: []string{"Name", "Address", "User", "Password", "State"}}
 		for _, b := range all {
 			state := "in use"
 			switch {
@@ -454,7 +383,7 @@ func printBMCs(ctx context.Context, s *session, out *output) error {
 			case b.Pending:
 				state = "in use, replaced when the node boots"
 			}
-			t.add(b.Name, b.Address, b.User, b.Password, state)
+			t.Add(b.Name, b.Address, b.User, b.Password, state)
 		}
 		return t
 	})
@@ -466,60 +395,37 @@ func printScripts(ctx context.Context, s *session, nodes []api.Node, step string
 		if err != nil {
 			return err
 		}
-		if err := writeText(s.stdout(), text); err != nil {
+		if err := view.WriteText(s.stdout(), text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func nodeTable(n api.Node, now time.Time, none string) *table {
-	fields := map[string]any{
-		"group": ref(n.Group), "mac": orNil(string(n.MAC)), "interfaces": nodeInterfacesCell(n, none),
-		"localboot": n.LocalBoot, "setupbmc": n.SetupBMC, "service": n.Service,
-		"switch": ref(n.Switch), "port": n.Port,
-	}
-	if len(n.Tags) > 0 {
-		fields["tags"] = strings.Join(n.Tags, ",")
-	}
-	if n.Initrd != nil && n.Initrd.Kind != bootpath.Copied { // Luna 1.2 had no choice of initrds, and no such row
-		fields["initrd"] = initrdText(n.Initrd)
-	}
-	if n.Status != nil {
-		fields["status"] = statusCell(n.Status, now)
-		if len(n.Status.Problems) > 0 { // Luna 1.2 did not have the row
-			fields["problems"] = strings.Join(n.Status.Problems, "\n")
+// stateFilter splits the arguments of luna node list into states and names.
+func stateFilter(args []string) (states, names []string) {
+	for i, arg := range args {
+		words := strings.Split(arg, ",")
+		if slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(api.NodeStates, w) }) {
+			return states, args[i:]
 		}
+		states = append(states, words...)
 	}
-	return showTable(n.Name, withModern("node", fields, n), n.Comment)
+	return states, nil
 }
 
-// statusCell returns the stage and the duration of the stage, for example "install.unpack -
-// 0:01:10". A download also has the progress and the age of the last report. Negative ages are
-// shown as 0, because the clocks of the head and of the local machine may differ.
-func statusCell(st *api.Status, now time.Time) string {
-	stage := st.Stage
-	switch {
-	case st.Failed:
-		stage += " (failed)"
-	case st.Percent > 0:
-		stage += fmt.Sprintf(" (%.2f%% / last update %.0fsec)", st.Percent, max(0, st.Age))
+// printNodeScreen prints the state and the last two boots of a node.
+func printNodeScreen(ctx context.Context, s *session, name string) error {
+	n, err := s.Node(ctx, name)
+	if err != nil {
+		return err
 	}
-	cell := stage + " - " + elapsed(now.Sub(st.Time))
-	if st.Message != "" {
-		cell += "\n" + strings.TrimRight(st.Message, "\n")
+	states, err := s.States(ctx, name)
+	if err != nil {
+		return err
 	}
-	return cell
-}
-
-func elapsed(d time.Duration) string {
-	s := int64(max(0, d) / time.Second)
-	days := ""
-	switch n := s / 86400; {
-	case n == 1:
-		days = "1 day, "
-	case n > 1:
-		days = fmt.Sprintf("%d days, ", n)
-	}
-	return fmt.Sprintf("%s%d:%02d:%02d", days, s%86400/3600, s%3600/60, s%60)
+	text := view.NewScreen(s.stdout())
+	text.Node(n, states[0], time.Now())
+	_, err = io.WriteString(s.stdout(), text.String())
+	return err
 }

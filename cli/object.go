@@ -2,12 +2,11 @@ package cli
 
 import (
 	"context"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -50,10 +49,10 @@ func listCommand[T any](a *app, object, short string, header []string,
 			if err != nil {
 				return err
 			}
-			return out.print(s.stdout(), nonNil(all), func() *table {
-				t := &table{header: header}
+			return out.print(s.stdout(), nonNil(all), func() *view.Table {
+				t := &view.Table{Header: header}
 				for _, o := range all {
-					t.add(row(o)...)
+					t.Add(row(o)...)
 				}
 				return t
 			})
@@ -65,7 +64,7 @@ func listCommand[T any](a *app, object, short string, header []string,
 
 // showCommand completes the command that shows the objects in a hostlist.
 func showCommand[T any](a *app, c *cobra.Command, get func(ctx context.Context, s *session) ([]T, error),
-	comment func(T) *string, asTable func(T) *table,
+	comment func(T) *string, asTable func(T) *view.Table,
 ) *cobra.Command {
 	var out output
 	c.RunE = a.do(func(ctx context.Context, s *session) error {
@@ -85,7 +84,7 @@ func showCommand[T any](a *app, c *cobra.Command, get func(ctx context.Context, 
 // printComments prints the comments of the selected objects.
 func printComments[T any](s *session, selected []T, comment func(T) *string) error {
 	for _, o := range selected {
-		if err := writeText(s.stdout(), deref(comment(o))); err != nil {
+		if err := view.WriteText(s.stdout(), view.Deref(comment(o))); err != nil {
 			return err
 		}
 	}
@@ -94,11 +93,11 @@ func printComments[T any](s *session, selected []T, comment func(T) *string) err
 
 // printSelected prints the selected objects: a table for each object, a JSON object for a plain
 // name, or a JSON array for a hostlist.
-func printSelected[T any](s *session, out *output, selected []T, asTable func(T) *table) error {
+func printSelected[T any](s *session, out *output, selected []T, asTable func(T) *view.Table) error {
 	switch {
 	case out.isTable():
 		for _, o := range selected {
-			if err := asTable(o).write(s.stdout()); err != nil {
+			if err := asTable(o).Write(s.stdout()); err != nil {
 				return err
 			}
 		}
@@ -107,19 +106,6 @@ func printSelected[T any](s *session, out *output, selected []T, asTable func(T)
 		return out.print(s.stdout(), selected[0], nil)
 	}
 	return out.print(s.stdout(), selected, nil)
-}
-
-// writeText prints a text that can be redirected to a file and read from stdin again without a
-// change. Control characters are replaced on a terminal.
-func writeText(w io.Writer, text string) error {
-	if isTerminal(w) {
-		text = printable(text)
-	}
-	if text != "" && !strings.HasSuffix(text, "\n") {
-		text += "\n"
-	}
-	_, err := io.WriteString(w, text)
-	return err
 }
 
 // nonNil returns an empty list instead of nil, because JSON shows nil as null.

@@ -3,17 +3,18 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -54,24 +55,24 @@ On a terminal, long lists are omitted. Use --all or the option of the list.`,
 			}
 			for option, value := range map[string]string{
 				"path": o.Path, "kernopts": o.KernOpts, "grab_exclude_list": o.GrabExcludeList,
-				"grab_filesystems": o.GrabFilesystems, "comment": deref(o.Comment),
+				"grab_filesystems": o.GrabFilesystems, "comment": view.Deref(o.Comment),
 			} {
 				if s.given(option) {
-					return writeText(s.stdout(), value)
+					return view.WriteText(s.stdout(), value)
 				}
 			}
-			return out.print(s.stdout(), o, func() *table {
-				if !all && isTerminal(s.stdout()) {
-					return osimageSummary(o)
+			return out.print(s.stdout(), o, func() *view.Table {
+				if !all && terminal.Is(s.stdout()) {
+					return view.OSImageSummary(o)
 				}
-				return osimageTable(o, all)
+				return view.OSImageTable(o, all)
 			})
 		}),
 	})
 	out.show(c)
 	f := c.Flags()
 	f.BoolVarP(&all, "all", "a", false, "also show the packed versions")
-	modern(c, "all")
+	syntax12.Modern(c, "all")
 	f.BoolP("path", "p", false, "print the path of the tree")
 	f.BoolP("kernver", "k", false, "print the kernels of the tree on this head; <= marks the packed kernel")
 	f.Bool("kernopts", false, "print the kernel options (alias -o without a format)")
@@ -104,52 +105,6 @@ func printKernels(ctx context.Context, s *session, o api.OSImage) error {
 	_, err = io.WriteString(s.stdout(), b.String())
 	return err
 }
-
-// osimageTable returns the rows of Luna 1.2 and, if all is set, the versions.
-func osimageTable(o api.OSImage, all bool) *table {
-	fields := map[string]any{
-		"path": o.Path, "kernver": o.KernVer, "kernopts": o.KernOpts, "kernmodules": o.KernModules,
-		"dracutmodules": o.DracutModules, "grab_exclude_list": o.GrabExcludeList, "grab_filesystems": o.GrabFilesystems,
-		"kernfile": o.KernFile, "initrdfile": o.InitrdFile,
-	}
-	if o.Tarball != nil {
-		fields["tarball"], fields["torrent"] = o.Tarball, o.Torrent
-	}
-	if all {
-		fields["versions"] = orNil(versionsCell(o.Versions))
-		fields["keep_identity"] = o.KeepIdentity
-	}
-	return showTable(o.Name, withModern("osimage", fields, o), o.Comment)
-}
-
-// osimageSummary returns the table for a terminal, with the versions and without long lists.
-func osimageSummary(o api.OSImage) *table {
-	versions := versionsCell(o.Versions)
-	switch {
-	case versions == "":
-		versions = "none: luna osimage pack " + o.Name
-	case slices.ContainsFunc(o.Versions, func(v api.Version) bool { return v.OldInitrd && v.State == api.VersionBoots }):
-		versions += "\nnodes boot an initrd of an earlier release, or a copied one: luna osimage pack " + o.Name
-	}
-	t := showTable(o.Name, map[string]any{
-		"path": o.Path, "kernver": o.KernVer, "kernopts": o.KernOpts, "kernmodules": o.KernModules, "dracutmodules": o.DracutModules,
-		"grab_exclude_list": oneLine(&o.GrabExcludeList), "grab_filesystems": oneLine(&o.GrabFilesystems), "versions": versions,
-	}, o.Comment)
-	t.tight = true
-	return t
-}
-
-// versionsCell returns a line per version: ID, creation time, size, state, heads.
-func versionsCell(versions []api.Version) string {
-	lines := make([]string, len(versions))
-	for i, v := range versions {
-		lines[i] = fmt.Sprintf("%s  %s  %9s  %-11s  %s", v.ID, localTime(v.Created), size(v.Size), v.State, inventory.CompressHostlist(v.Heads))
-	}
-	return strings.Join(lines, "\n")
-}
-
-// size formats a number of bytes, for example "5.0 MiB".
-func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }
 
 func osimageAdd(a *app) *cobra.Command {
 	c := a.editCommand(&cobra.Command{

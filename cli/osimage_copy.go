@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 )
 
 func osimageGrab(a *app) *cobra.Command {
@@ -25,15 +27,15 @@ changes, --verbose the changes.`,
 			r.DryRun = r.DryRun || s.DryRun
 			head := s.within(0)
 			head.DryRun = false // GrabRequest has its own DryRun
-			p := newProgress(s.cmd.ErrOrStderr(), "grab "+s.name)
+			p := view.NewProgress(s.cmd.ErrOrStderr(), "grab "+s.name)
 			err := head.Grab(ctx, s.name, r, func(e api.JobEvent) {
 				if (r.DryRun || r.Verbose) && e.Message != "" {
-					fmt.Fprintln(s.stdout(), printable(e.Message))
+					fmt.Fprintln(s.stdout(), terminal.Printable(e.Message))
 					return
 				}
-				p.show(e)
+				p.Show(e)
 			})
-			p.end()
+			p.End()
 			return err
 		}),
 	})
@@ -57,9 +59,9 @@ Nodes can boot the copy after luna osimage pack.`,
 			if r.Path, err = a.treePath(r.Path); err != nil {
 				return err
 			}
-			p := newProgress(s.cmd.ErrOrStderr(), "clone "+s.name)
-			err = s.within(0).Clone(ctx, s.name, r, p.show)
-			p.end()
+			p := view.NewProgress(s.cmd.ErrOrStderr(), "clone "+s.name)
+			err = s.within(0).Clone(ctx, s.name, r, p.Show)
+			p.End()
 			return err
 		})),
 	})

@@ -2,13 +2,11 @@ package cli
 
 import (
 	"context"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,16 +18,7 @@ func otherdevCommand(a *app) *cobra.Command {
 func otherdevList(a *app) *cobra.Command {
 	return listCommand(a, "otherdev", "List the other devices", []string{"Name", "IPs"},
 		func(ctx context.Context, s *session, _ bool) ([]api.OtherDev, error) { return s.OtherDevs(ctx) },
-		func(d api.OtherDev) []any { return []any{d.Name, connectedCell(d)} })
-}
-
-// connectedCell returns [NETWORK]:IP for each network, sorted by name.
-func connectedCell(d api.OtherDev) any {
-	var lines []string
-	for _, net := range slices.Sorted(maps.Keys(d.Connected)) {
-		lines = append(lines, "["+net+"]:"+d.Connected[net].String())
-	}
-	return orNil(strings.Join(lines, "\n"))
+		func(d api.OtherDev) []any { return []any{d.Name, view.ConnectedCell(d)} })
 }
 
 func otherdevShow(a *app) *cobra.Command {
@@ -39,7 +28,7 @@ func otherdevShow(a *app) *cobra.Command {
 		Long: `Show other devices. NAME can be a hostlist. With -o json, a single name returns an
 object, and a hostlist returns an array.`,
 		Example: "  luna otherdev show pdu[1-2]",
-	}, otherdevsNamed, func(d api.OtherDev) *string { return d.Comment }, otherdevTable)
+	}, otherdevsNamed, func(d api.OtherDev) *string { return d.Comment }, view.OtherDevTable)
 }
 
 func otherdevsNamed(ctx context.Context, s *session) ([]api.OtherDev, error) {
@@ -48,10 +37,6 @@ func otherdevsNamed(ctx context.Context, s *session) ([]api.OtherDev, error) {
 		return nil, err
 	}
 	return pick(s, "otherdev", all, func(d api.OtherDev) string { return d.Name })
-}
-
-func otherdevTable(d api.OtherDev) *table {
-	return showTable(d.Name, map[string]any{"connected": connectedCell(d)}, d.Comment)
 }
 
 // connection has the values of the options --network and --ip.

@@ -1,23 +1,13 @@
 package cli
 
 import (
-	"encoding/json"
-	"fmt"
 	"io"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-)
 
-// Output formats of the commands list and show.
-const (
-	formatTable = "table"
-	formatJSON  = "json"
-	formatYAML  = "yaml"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 )
-
-var formats = []string{formatTable, formatJSON, formatYAML}
 
 // output has the output options of the commands list and show.
 type output struct {
@@ -28,9 +18,9 @@ type output struct {
 
 // list declares the option --output.
 func (o *output) list(c *cobra.Command) {
-	o.format = formatTable
-	c.Flags().VarP(choice{&o.format, formats}, "output", "o", "output format")
-	modern(c, "output")
+	o.format = view.FormatTable
+	c.Flags().VarP(choice{&o.format, view.Formats}, "output", "o", "output format")
+	syntax12.Modern(c, "output")
 }
 
 // show declares the options --output and --raw.
@@ -48,14 +38,14 @@ func (o *output) showObject(c *cobra.Command) {
 }
 
 // print writes v as JSON, as YAML, or as the table of asTable.
-func (o *output) print(w io.Writer, v any, asTable func() *table) error {
+func (o *output) print(w io.Writer, v any, asTable func() *view.Table) error {
 	switch {
-	case o.raw || o.format == formatJSON:
-		return writeJSON(w, v)
-	case o.format == formatYAML:
-		return writeYAML(w, v)
+	case o.raw || o.format == view.FormatJSON:
+		return view.WriteJSON(w, v)
+	case o.format == view.FormatYAML:
+		return view.WriteYAML(w, v)
 	}
-	return asTable().write(w)
+	return asTable().Write(w)
 }
 
 // text writes the given words, or v if the format is JSON or YAML.
@@ -68,33 +58,4 @@ func (o *output) text(w io.Writer, v any, words string) error {
 }
 
 // isTable reports whether the output format is a table.
-func (o *output) isTable() bool { return !o.raw && o.format == formatTable }
-
-// localTime formats a time for tables and messages.
-func localTime(t time.Time) string { return t.Local().Format(time.DateTime) }
-
-func writeJSON(w io.Writer, v any) error {
-	if isTerminal(w) {
-		w = &escaper{w}
-	}
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "    ")
-	return enc.Encode(v)
-}
-
-// escaper escapes JSON for a terminal. The JSON encoder escapes only some control characters.
-type escaper struct{ io.Writer }
-
-func (e *escaper) Write(b []byte) (int, error) {
-	var out strings.Builder
-	for _, r := range string(b) { // the encoder writes a whole value with each call
-		if isDeceptive(r) {
-			fmt.Fprintf(&out, "\\u%04x", r)
-		} else {
-			out.WriteRune(r)
-		}
-	}
-	_, err := io.WriteString(e.Writer, out.String())
-	return len(b), err
-}
+func (o *output) isTable() bool { return !o.raw && o.format == view.FormatTable }

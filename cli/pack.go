@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -39,9 +41,9 @@ Ctrl-C only ends the wait.`,
 			if r.CopyBoot {
 				s.warn("the initrd is copied from the tree: nodes can install only if the initrd contains the installer of Luna")
 			}
-			p := newProgress(s.cmd.ErrOrStderr(), "pack "+s.name)
-			version, err := s.within(0).Pack(ctx, s.name, r, p.show)
-			p.end()
+			p := view.NewProgress(s.cmd.ErrOrStderr(), "pack "+s.name)
+			version, err := s.within(0).Pack(ctx, s.name, r, p.Show)
+			p.End()
 			if err != nil {
 				return err
 			}
@@ -57,7 +59,7 @@ Ctrl-C only ends the wait.`,
 	f.BoolVarP(&r.Boot, "boot", "b", false, "pack only the kernel and the initrd")
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the tree instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
-	modern(c, "wait")
+	syntax12.Modern(c, "wait")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
 	return c
 }
@@ -116,14 +118,6 @@ func replicationState(ctx context.Context, s *session, version string) (string, 
 	return "", inventory.NotFound("version", version)
 }
 
-// imageSync reports whether a head holds the current version of an osimage.
-type imageSync struct {
-	Name    string `json:"name"`
-	State   string `json:"state"`
-	Version string `json:"version"`
-	Held    bool   `json:"held"`
-}
-
 func osimageSync(a *app) *cobra.Command {
 	var out output
 	c := named(&cobra.Command{
@@ -138,7 +132,7 @@ waits, for ten minutes or for the time in --timeout.`,
 			if s.given("timeout") {
 				limit = a.timeout
 			}
-			var heads []imageSync
+			var heads []view.ImageSync
 			var late []string
 			done, err := await(ctx, limit, replicatePoll, func(ctx context.Context) (bool, error) {
 				var err error
@@ -149,7 +143,7 @@ waits, for ten minutes or for the time in --timeout.`,
 				return err
 			}
 			notices(s, []string{"each head fetches what it lacks by itself: there is nothing to copy"})
-			if err := out.print(s.stdout(), nonNil(heads), func() *table { return imageSyncTable(heads) }); err != nil {
+			if err := out.print(s.stdout(), nonNil(heads), func() *view.Table { return view.ImageSyncTable(heads) }); err != nil {
 				return err
 			}
 			if !done {
@@ -165,7 +159,7 @@ waits, for ten minutes or for the time in --timeout.`,
 
 // versionHolders returns the state of the current version on each head, and the names of the live
 // heads without the version.
-func versionHolders(ctx context.Context, s *session) (heads []imageSync, late []string, err error) {
+func versionHolders(ctx context.Context, s *session) (heads []view.ImageSync, late []string, err error) {
 	o, err := s.OSImage(ctx, s.name)
 	if err != nil {
 		return nil, nil, err
@@ -179,19 +173,11 @@ func versionHolders(ctx context.Context, s *session) (heads []imageSync, late []
 	}
 	all, err := s.Heads(ctx)
 	for _, h := range all {
-		w := imageSync{Name: h.Name, State: h.State, Version: v.ID, Held: slices.Contains(v.Heads, h.Name)}
-		if h.State == headAlive && !w.Held {
+		w := view.ImageSync{Name: h.Name, State: h.State, Version: v.ID, Held: slices.Contains(v.Heads, h.Name)}
+		if h.State == view.HeadAlive && !w.Held {
 			late = append(late, h.Name)
 		}
 		heads = append(heads, w)
 	}
 	return heads, late, err
-}
-
-func imageSyncTable(heads []imageSync) *table {
-	t := &table{header: []string{"Name", "State", "Version", "Held"}}
-	for _, h := range heads {
-		t.add(h.Name, h.State, h.Version, h.Held)
-	}
-	return t
 }

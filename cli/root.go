@@ -16,6 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/spelling"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -36,7 +40,7 @@ type app struct {
 // Root returns the command luna with all subcommands, including extra. The main function starts
 // luna with [Run], which implements the grammar of Luna 1.2 and the exit codes.
 func Root(extra ...*cobra.Command) *cobra.Command {
-	a := &app{format: formatTable}
+	a := &app{format: view.FormatTable}
 	root := &cobra.Command{
 		Use:   "luna OBJECT ACTION",
 		Short: "Provision the nodes of a cluster from operating-system images",
@@ -67,7 +71,7 @@ object does not exist, an object exists already, or a value is invalid.`,
   luna node list -o json`,
 		RunE: overviewOrHelp(a),
 	}
-	root.PersistentFlags().Var(choice{&a.format, formats}, "output", "output format of --dry-run")
+	root.PersistentFlags().Var(choice{&a.format, view.Formats}, "output", "output format of --dry-run")
 	root.AddCommand(clusterCommand(a), networkCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
 		bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
 		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a))
@@ -146,7 +150,7 @@ func chooseCommand(cmd *cobra.Command, args []string) error {
 			names = append(names, sub.Name())
 		}
 	}
-	if len(args) == 0 && isTerminal(cmd.OutOrStdout()) {
+	if len(args) == 0 && terminal.Is(cmd.OutOrStdout()) {
 		return cmd.Help()
 	}
 	if len(args) == 0 {
@@ -154,9 +158,9 @@ func chooseCommand(cmd *cobra.Command, args []string) error {
 	}
 	choices := names
 	if !cmd.HasParent() {
-		choices = slices.Concat(names, []string{"lpower", "lchroot"}, slices.Sorted(maps.Keys(shortcuts)))
+		choices = slices.Concat(names, []string{"lpower", "lchroot"}, slices.Sorted(maps.Keys(syntax12.Shortcuts)))
 	}
-	if near := nearest(args[0], choices); len(near) > 0 {
+	if near := spelling.Nearest(args[0], choices); len(near) > 0 {
 		return usagef("invalid choice: '%s' (did you mean %s?)", args[0], strings.Join(near, " or "))
 	}
 	return usagef("invalid choice: '%s' (choose from %s)", args[0], strings.Join(names, ", "))
@@ -255,12 +259,12 @@ func (s *session) stdout() io.Writer { return s.cmd.OutOrStdout() }
 
 // note prints a message on stderr.
 func (s *session) note(format string, args ...any) {
-	fmt.Fprintln(s.cmd.ErrOrStderr(), printable(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(s.cmd.ErrOrStderr(), terminal.Printable(fmt.Sprintf(format, args...)))
 }
 
 // warn prints a warning on stderr in the log format of Luna 1.2.
 func (s *session) warn(format string, args ...any) {
-	fmt.Fprintf(s.cmd.ErrOrStderr(), "WARNING:%s:%s\n", logger(s.cmd, ""), printable(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(s.cmd.ErrOrStderr(), "WARNING:%s:%s\n", logger(s.cmd, ""), terminal.Printable(fmt.Sprintf(format, args...)))
 }
 
 // given reports whether the option is on the command line.
@@ -269,7 +273,7 @@ func (s *session) given(option string) bool { return s.cmd.Flags().Changed(optio
 // named makes NAME required, as an argument or as the option --name.
 func named(c *cobra.Command) *cobra.Command {
 	takesName(c, "NAME as an option", true)
-	modern(c, "name")
+	syntax12.Modern(c, "name")
 	return c
 }
 
@@ -316,18 +320,6 @@ func required(c *cobra.Command, options ...string) {
 		}
 	}
 }
-
-// modern marks options that Luna 1.2 did not have. A modern option never makes a shortened option
-// of Luna 1.2 ambiguous.
-func modern(c *cobra.Command, options ...string) {
-	for _, o := range options {
-		if err := c.Flags().SetAnnotation(o, annotationModern, nil); err != nil {
-			panic(err) // likewise
-		}
-	}
-}
-
-const annotationModern = "modern"
 
 // choice is the value of an option with a fixed list of words.
 type choice struct {

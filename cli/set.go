@@ -15,6 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/spelling"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -90,10 +94,10 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 	if file, ok := strings.CutPrefix(value, "@"); ok && field.Text == "long" {
 		f, err := os.Open(file)
 		if err != nil {
-			return nil, badFile("%s: %v", key, err)
+			return nil, input.BadFile("%s: %v", key, err)
 		}
 		defer f.Close()
-		if value, err = readLimited(f, file); err != nil {
+		if value, err = input.ReadLimited(f, file); err != nil {
 			return nil, err
 		}
 	}
@@ -118,7 +122,7 @@ func (ch *fieldChanges) assignInside(name, sign, value string) error {
 	name = strings.TrimPrefix(name, "interfaces.")
 	_, err := netip.ParseAddr(strings.TrimSuffix(value, "+"))
 	switch {
-	case len(nearest(name, fieldOrder(ch.object))) > 0: // a misspelt field must not create an interface
+	case len(spelling.Nearest(name, view.FieldOrder(ch.object))) > 0: // a misspelt field must not create an interface
 		return ch.unknownKey(name)
 	case ch.object == "node" && sign == "" && err == nil:
 		ch.setAddress(name, value)
@@ -145,7 +149,7 @@ func (ch *fieldChanges) assignInterface(interfaces map[string]any, name, sign, v
 	if dot := strings.LastIndexByte(name, '.'); dot > 0 && !linkNumber.MatchString(name[dot+1:]+sign) {
 		iface, field = name[:dot], name[dot+1:]
 	}
-	if sign == "" && iface != inventory.BootIF && editDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
+	if sign == "" && iface != inventory.BootIF && spelling.EditDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
 		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "the interface '%s' looks misspelt (did you mean %s?)", iface, inventory.BootIF)
 	}
 	if field == "" && sign != "" {
@@ -174,9 +178,9 @@ func (ch *fieldChanges) assignInterface(interfaces map[string]any, name, sign, v
 }
 
 func (ch *fieldChanges) unknownKey(key string) error {
-	names := fieldOrder(ch.object)
+	names := view.FieldOrder(ch.object)
 	text := fmt.Sprintf("a %s has no field '%s'", ch.object, key)
-	if near := nearest(key, names); len(near) > 0 {
+	if near := spelling.Nearest(key, names); len(near) > 0 {
 		text += fmt.Sprintf(" (did you mean %s?)", strings.Join(near, " or "))
 	}
 	return inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: choose from %s", text, strings.Join(names, ", "))
@@ -210,11 +214,11 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 		return err
 	}
 	if len(keys) == 0 {
-		keys = fieldOrder(object)
+		keys = view.FieldOrder(object)
 	}
 	rows := make([]map[string]any, len(objects))
 	known := map[string]bool{} // a node can lack an interface that a different node has
-	t := &table{header: append([]string{"name"}, keys...), tight: true}
+	t := &view.Table{Header: append([]string{"name"}, keys...), Tight: true}
 	for i, o := range objects {
 		rows[i] = map[string]any{"name": o["name"]}
 		cells := []any{o["name"]}
@@ -222,16 +226,16 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 			v, ok := valueAt(o, key)
 			known[key] = known[key] || ok
 			rows[i][key] = v
-			cells = append(cells, fieldCell(v))
+			cells = append(cells, view.FieldCell(v))
 		}
-		t.add(cells...)
+		t.Add(cells...)
 	}
 	for _, key := range keys {
 		if !known[key] {
 			return (&fieldChanges{object: object}).unknownKey(key)
 		}
 	}
-	return out.print(s.stdout(), rows, func() *table { return t })
+	return out.print(s.stdout(), rows, func() *view.Table { return t })
 }
 
 // objectsNamed returns the selected objects of the command as JSON.
@@ -271,27 +275,6 @@ func valueAt(object map[string]any, key string) (any, bool) {
 	return nil, false
 }
 
-// fieldCell returns a JSON value as a cell of a table.
-func fieldCell(v any) any {
-	switch v := v.(type) {
-	case []any:
-		words := make([]string, len(v))
-		for i := range v {
-			words[i] = fmt.Sprint(v[i])
-		}
-		return strings.Join(words, ",")
-	case map[string]any:
-		var words []string
-		for _, key := range fieldsOf(v, nil) {
-			words = append(words, fmt.Sprint(fieldCell(v[key])))
-		}
-		return strings.Join(words, " ")
-	case string:
-		return oneLine(&v)
-	}
-	return v
-}
-
 func editObjectCommand(a *app, object string) *cobra.Command {
 	return named(&cobra.Command{
 		Use:     "edit NAME",
@@ -304,7 +287,7 @@ func editObjectCommand(a *app, object string) *cobra.Command {
 				return err
 			}
 			var text strings.Builder
-			if err := writeYAML(&text, d); err != nil {
+			if err := view.WriteYAML(&text, d); err != nil {
 				return err
 			}
 			edited, err := (&editor{}).edit(ctx, s, text.String(), s.name+".yaml")
@@ -322,11 +305,11 @@ func editObjectCommand(a *app, object string) *cobra.Command {
 
 // applyEdited applies the edited document of an object. before is the document at the start of the edit.
 func applyEdited(ctx context.Context, s *session, object string, before inventory.Document, edited string) error {
-	doc, err := parseDocument(s.name+".yaml", []byte(edited))
+	doc, err := input.ParseDocument(s.name+".yaml", []byte(edited))
 	if err != nil {
 		return err
 	}
-	for name := range doc.lines {
+	for name := range doc.Lines {
 		if name != inventory.SectionOf(object)+"/"+s.name {
 			return refusef(object, s.name, "the document must contain only %s '%s': luna %s rename changes the name", object, s.name, object)
 		}
@@ -338,7 +321,7 @@ func applyEdited(ctx context.Context, s *session, object string, before inventor
 	if !reflect.DeepEqual(before, now) {
 		return refusef(object, s.name, "%s '%s' was changed during the edit, and nothing was changed now: edit the %s again", object, s.name, object)
 	}
-	p := applying{mode: inventory.ModeReplace, yes: !isTerminal(s.cmd.InOrStdin())}
+	p := applying{mode: inventory.ModeReplace, yes: !terminal.Is(s.cmd.InOrStdin())}
 	return p.applyDocument(ctx, s, doc)
 }
 

@@ -11,63 +11,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clustervision/luna/cli/internal/spelling"
+	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/inventory"
 )
-
-// Explanations of mistakes in names and options, with suggestions.
-
-// maxDistance is the maximum edit distance between a misspelt word and a suggestion.
-const maxDistance = 2
-
-// nearest returns the words with the smallest edit distance to a misspelt word. The edit distance
-// must be at most maxDistance and less than half of the length. The start of a word counts as an
-// edit distance of 1.
-func nearest(typed string, words []string) []string {
-	var near []string
-	least := min(maxDistance, (len(typed)-1)/2)
-	for _, w := range words {
-		d := editDistance(strings.ToLower(typed), strings.ToLower(w))
-		if len(typed) > 1 && strings.HasPrefix(w, typed) {
-			d = min(d, 1)
-		}
-		if d < least {
-			near = nil
-		}
-		if d <= least {
-			least, near = d, append(near, w)
-		}
-	}
-	return near
-}
-
-// editDistance returns the Levenshtein distance: the number of letters to insert, remove or
-// replace.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replaced := diagonal
-			if a[i] != b[j] {
-				replaced++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
-}
 
 // explain rewrites the error for missing or duplicate objects on a terminal. The new text names all
 // missing or duplicate objects of the hostlist and suggests similar names. In a pipe the text stays
 // the same as in Luna 1.2, because scripts match the text.
 func (s *session) explain(ctx context.Context, err error) {
 	e, ok := errors.AsType[*inventory.Error](err)
-	if !ok || !isTerminal(s.cmd.ErrOrStderr()) {
+	if !ok || !terminal.Is(s.cmd.ErrOrStderr()) {
 		return
 	}
 	missing, exists := e.Text == inventory.NotFound(e.Object, e.Name).Text, e.Text == inventory.Exists(e.Object, e.Name).Text
@@ -133,7 +87,7 @@ func similarNames(missing, known []string) []string {
 		}
 	}
 	if len(similar) == 0 && len(missing) == 1 && !strings.ContainsAny(missing[0], "0123456789") {
-		similar = nearest(missing[0], known)
+		similar = spelling.Nearest(missing[0], known)
 	}
 	return similar
 }
@@ -165,7 +119,7 @@ func usageText(cmd *cobra.Command, err error) string {
 	if name, unknown := strings.CutPrefix(text, "unknown flag: --"); unknown {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if near := nearest(name, names); len(near) > 0 {
+		if near := spelling.Nearest(name, names); len(near) > 0 {
 			return fmt.Sprintf("%s (did you mean --%s?)", text, strings.Join(near, " or --"))
 		}
 	}

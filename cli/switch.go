@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -30,7 +31,7 @@ func switchShow(a *app) *cobra.Command {
 		Long: `Show switches. NAME can be a hostlist. With -o json, a single name returns an object,
 and a hostlist returns an array.`,
 		Example: "  luna switch show switch[01-02]",
-	}, switchesNamed, func(w api.Switch) *string { return w.Comment }, switchTable)
+	}, switchesNamed, func(w api.Switch) *string { return w.Comment }, view.SwitchTable)
 }
 
 func switchesNamed(ctx context.Context, s *session) ([]api.Switch, error) {
@@ -39,12 +40,6 @@ func switchesNamed(ctx context.Context, s *session) ([]api.Switch, error) {
 		return nil, err
 	}
 	return pick(s, "switch", all, func(w api.Switch) string { return w.Name })
-}
-
-func switchTable(w api.Switch) *table {
-	return showTable(w.Name, withModern("switch", map[string]any{
-		"ip": w.Addr, "network": ref(w.Network), "oid": w.OID, "read": w.Read, "rw": w.RW,
-	}, w), w.Comment)
 }
 
 func switchAdd(a *app) *cobra.Command {
@@ -134,10 +129,10 @@ func clusterListMACs(a *app) *cobra.Command {
 			if len(macs) == 0 {
 				notices(s, []string{"no switch has reported a MAC address: `luna cluster status` shows whether the switches answer"})
 			}
-			return out.print(s.stdout(), macs, func() *table {
-				t := &table{header: []string{"Switch", "Port", "Portname", "MAC", "Confport", "Node"}}
+			return out.print(s.stdout(), macs, func() *view.Table {
+				t := &view.Table{Header: []string{"Switch", "Port", "Portname", "MAC", "Confport", "Node"}}
 				for _, m := range macs {
-					t.add(m.Switch, m.Port, m.PortName, m.MAC, m.ConfPort, cmp.Or(m.Node, "-"))
+					t.Add(m.Switch, m.Port, m.PortName, m.MAC, m.ConfPort, cmp.Or(m.Node, "-"))
 				}
 				return t
 			})

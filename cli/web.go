@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 )
 
 func webCommand(a *app) *cobra.Command {
@@ -43,7 +44,7 @@ the fingerprint that the command prints.`,
 			if err := out.text(s.stdout(), l, l.URL+"\n"); err != nil || !out.isTable() {
 				return err
 			}
-			s.note("the link is valid until %s", localTime(l.Expires))
+			s.note("the link is valid until %s", view.LocalTime(l.Expires))
 			if l.Fingerprint != "" {
 				s.note("SHA-256 fingerprint of the certificate in the browser:\n%s", l.Fingerprint)
 			}

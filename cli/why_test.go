@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -48,11 +49,11 @@ func TestWhyText(t *testing.T) {
 osimage 'empty' has no version that nodes can boot
   Try     luna osimage pack empty
 `
-	if diff := cmp.Diff(want, whyText(findings)); diff != "" {
+	if diff := cmp.Diff(want, view.WhyText(findings)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	long := api.Finding{Problem: strings.Repeat("a word ", 40), Nodes: []string{"node001"}, Machines: []inventory.MAC{}}
-	for line := range strings.Lines(whyText([]api.Finding{long})) {
+	for line := range strings.Lines(view.WhyText([]api.Finding{long})) {
 		if len(line) > 81 {
 			t.Errorf("the line has %d columns: %s", len(line)-1, line)
 		}

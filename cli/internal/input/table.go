@@ -1,9 +1,8 @@
-package cli
+package input
 
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
@@ -15,75 +14,19 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/spf13/cobra"
-
+	"github.com/clustervision/luna/cli/internal/spelling"
 	"github.com/clustervision/luna/inventory"
 )
 
-func importCommand(a *app) *cobra.Command {
-	var out output
-	var group string
-	c := &cobra.Command{
-		Use:   "import FILE.csv",
-		Short: "Add and change nodes from a CSV file",
-		Long: `Add and change nodes from a CSV file as one change. If one row is refused, nothing is
-changed. FILE can be - for stdin. Fields are separated by commas, semicolons or tabs,
-and can be quoted with '"'. Blank lines and lines that begin with # are ignored. The
-first line contains the names of the columns, in any order:
-  name                            name of the node; a missing node is added
-  group, mac, switch, port, ...   fields of luna node set
-  tags                            all tags of the node, separated by blanks or commas
-  ip, or BOOTIF                   address of the boot interface
-  bmc, bmcip                      address of the BMC
-  any INTERFACE                   address of the interface with this name
-A field can contain an IPv4 and an IPv6 address, separated by a blank. If a field is
-empty, an existing node keeps its value, and a new node gets the next free address.`,
-		Example: `  luna import nodes.csv -g compute
-  luna import nodes.csv --dry-run`,
-		Args: oneArgument("FILE.csv"),
-		RunE: a.do(func(ctx context.Context, s *session) error {
-			content, name, err := readFile(s, s.name, maxDocument)
-			if err != nil {
-				return err
-			}
-			interfaces, err := interfaceNames(ctx, s.Client, "", "")
-			if err != nil {
-				return err
-			}
-			d, err := readTable(name, content, group, interfaces)
-			if err != nil {
-				return err
-			}
-			w, err := d.client(s).Apply(ctx, d.json, inventory.ModeApply)
-			switch {
-			case err != nil:
-				return d.explain(err)
-			case s.DryRun:
-				return s.showChanges(out.format, w.Changes)
-			case !out.isTable():
-				return out.print(s.stdout(), w, nil)
-			case w.Entry == 0:
-				s.note("nothing was changed: %s already as the table says", counted(len(d.lines), "node", "nodes"))
-			default:
-				s.note("imported %s", counted(len(d.lines), "node", "nodes"))
-			}
-			return nil
-		}),
-	}
-	out.list(c)
-	c.Flags().StringVarP(&group, "group", "g", "", "group of the nodes that have no group in the file")
-	return c
-}
-
-// readTable converts a table of nodes to a document. interfaces are the interfaces of all groups.
+// ReadTable converts a table of nodes to a document. interfaces are the interfaces of all groups.
 // Each interface can be a column.
-func readTable(file string, content []byte, group string, interfaces []string) (*docFile, error) {
+func ReadTable(file string, content []byte, group string, interfaces []string) (*Document, error) {
 	if separators(content) > maxAtOnce {
-		return nil, badFile("%s has more than %d values", file, maxAtOnce)
+		return nil, BadFile("%s has more than %d values", file, maxAtOnce)
 	}
 	content = bytes.TrimPrefix(content, []byte("\ufeff"))
 	if !utf8.Valid(content) {
-		return nil, badFile("%s is not in UTF-8: save it so", file)
+		return nil, BadFile("%s is not in UTF-8: save it so", file)
 	}
 	r := tableReader{csv.NewReader(bytes.NewReader(content)), file}
 	r.Comma, r.Comment, r.FieldsPerRecord, r.TrimLeadingSpace = delimiter(content), '#', -1, true
@@ -91,7 +34,7 @@ func readTable(file string, content []byte, group string, interfaces []string) (
 	if err != nil {
 		return nil, err
 	}
-	d := newDocFile(file)
+	d := newDocument(file)
 	doc := inventory.Document{Luna: inventory.DocumentVersion, Nodes: inventory.Objects[inventory.NodeSpec]{}}
 	for {
 		row, err := r.next()
@@ -109,8 +52,8 @@ func readTable(file string, content []byte, group string, interfaces []string) (
 			return nil, err
 		}
 		line, _ := r.FieldPos(0)
-		if first, twice := d.lines["nodes/"+name]; twice {
-			return nil, badFile("%s:%d: node '%s' stands in line %d already", file, line, name, first)
+		if first, twice := d.Lines["nodes/"+name]; twice {
+			return nil, BadFile("%s:%d: node '%s' stands in line %d already", file, line, name, first)
 		}
 		if !node.Has("group") && group != "" {
 			if err := setField(&node, "group", group); err != nil {
@@ -118,17 +61,17 @@ func readTable(file string, content []byte, group string, interfaces []string) (
 			}
 		}
 		if len(doc.Nodes) == inventory.MaxHostlist {
-			return nil, badFile("%s:%d: the table has more than %d nodes", file, line, inventory.MaxHostlist)
+			return nil, BadFile("%s:%d: the table has more than %d nodes", file, line, inventory.MaxHostlist)
 		}
-		d.lines["nodes/"+name], doc.Nodes[name] = line, node
+		d.Lines["nodes/"+name], doc.Nodes[name] = line, node
 		for _, a := range node.Value.Interfaces {
 			d.addresses[a.V4.String()], d.addresses[a.V6.String()] = line, line
 		}
 	}
 	if len(doc.Nodes) == 0 {
-		return nil, badFile("%s has no node in it", file)
+		return nil, BadFile("%s has no node in it", file)
 	}
-	d.json, err = json.Marshal(doc)
+	d.JSON, err = json.Marshal(doc)
 	return d, err
 }
 
@@ -142,14 +85,14 @@ type tableReader struct {
 func (r tableReader) next() ([]string, error) {
 	row, err := r.Read()
 	if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
-		err = badFile("%s:%d:%d: this is no CSV: %v", r.file, malformed.Line, malformed.Column, malformed.Err)
+		err = BadFile("%s:%d:%d: this is no CSV: %v", r.file, malformed.Line, malformed.Column, malformed.Err)
 	}
 	return row, err
 }
 
 func (r tableReader) errorAt(field int, format string, args ...any) error {
 	line, column := r.FieldPos(field)
-	return badFile("%s:%d:%d: %s", r.file, line, column, fmt.Sprintf(format, args...))
+	return BadFile("%s:%d:%d: %s", r.file, line, column, fmt.Sprintf(format, args...))
 }
 
 // delimiter returns the most frequent delimiter in the first line that is neither blank nor a
@@ -179,7 +122,7 @@ func blank(row []string) bool {
 func readHeader(r tableReader, interfaces []string) ([]string, error) {
 	row, err := r.next()
 	if errors.Is(err, io.EOF) {
-		return nil, badFile("%s: there is no line in it that names the columns", r.file)
+		return nil, BadFile("%s: there is no line in it that names the columns", r.file)
 	}
 	if err != nil {
 		return nil, err
@@ -249,7 +192,7 @@ func unknownColumn(name string, interfaces []string) string {
 	interfaces = slices.Compact(slices.Sorted(slices.Values(interfaces)))
 	all := slices.Concat(tableFields(), interfaces)
 	text := fmt.Sprintf("no column can be called '%s'", name)
-	near := nearest(name, all)
+	near := spelling.Nearest(name, all)
 	for _, word := range strings.Fields(strings.ToLower(name)) { // finds "mac" in "MAC address"
 		if slices.Contains(tableFields(), word) {
 			near = []string{word}

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"fmt"
@@ -6,25 +6,23 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
-	"github.com/mattn/go-runewidth"
-
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/inventory"
 )
 
-// table is the output of list and show. The format is exactly the same as in Luna 1.2, because
+// Table is the output of list and show. The format is exactly the same as in Luna 1.2, because
 // scripts parse the output.
-type table struct {
-	header []string
+type Table struct {
+	Header []string
 	rows   [][]any
 	// bars are the offsets of "|" in the text of the last column. The borders mark the bars like
 	// separate columns (luna node list -1).
 	bars []int
-	// tight reduces the padding to fit a terminal with 80 columns. Only for output that Luna 1.2
+	// Tight reduces the padding to fit a terminal with 80 columns. Only for output that Luna 1.2
 	// did not have.
-	tight bool
+	Tight bool
 }
 
 // padding is the number of blanks after the longest line of a column.
@@ -32,23 +30,23 @@ const padding = 4
 
 // showTable returns the table of an object: name, fields sorted by name, comment. The table has no
 // name if name is nil.
-func showTable(name any, fields map[string]any, comment *string) *table {
-	t := &table{header: []string{"Parameter", "Value"}}
+func showTable(name any, fields map[string]any, comment *string) *Table {
+	t := &Table{Header: []string{"Parameter", "Value"}}
 	if name != nil {
-		t.add("name", name)
+		t.Add("name", name)
 	}
 	for _, f := range slices.Sorted(maps.Keys(fields)) {
-		t.add(f, fields[f])
+		t.Add(f, fields[f])
 	}
-	t.add("comment", comment)
+	t.Add("comment", comment)
 	return t
 }
 
 // withModern adds the fields that Luna 1.2 did not have, from the JSON of the object. Fields with the default value are
 // left out.
 func withModern(object string, fields map[string]any, o any) map[string]any {
-	values, defaults := jsonFields(o), jsonFields(inventory.DefaultsOf(object))
-	old := strings.FieldsFunc(options12[object], func(r rune) bool { return r == ' ' || r == ':' })
+	values, defaults := JSONFields(o), JSONFields(inventory.DefaultsOf(object))
+	old := strings.FieldsFunc(syntax12.Options[object], func(r rune) bool { return r == ' ' || r == ':' })
 	for _, f := range inventory.FieldsOf(object) {
 		_, shown := fields[f.Name]
 		if shown || slices.Contains(old, f.Name) || f.Kind() == "object" || f.Kind() == "list" {
@@ -63,14 +61,14 @@ func withModern(object string, fields map[string]any, o any) map[string]any {
 	return fields
 }
 
-func (t *table) add(cells ...any) { t.rows = append(t.rows, cells) }
+func (t *Table) Add(cells ...any) { t.rows = append(t.rows, cells) }
 
-// write prints the table. On a terminal every unset value is a dash.
-func (t *table) write(w io.Writer) error {
-	terminal := isTerminal(w)
+// Write prints the table. On a terminal every unset value is a dash.
+func (t *Table) Write(w io.Writer) error {
+	onTerminal := terminal.Is(w)
 	rows := make([][][]string, 0, len(t.rows)+1) // row, column, line
-	header := make([][]string, len(t.header))
-	for i, h := range t.header {
+	header := make([][]string, len(t.Header))
+	for i, h := range t.Header {
 		header[i] = []string{h}
 	}
 	rows = append(rows, header)
@@ -78,19 +76,19 @@ func (t *table) write(w io.Writer) error {
 		cells := make([][]string, len(r))
 		for i, v := range r {
 			column := i
-			if terminal {
+			if onTerminal {
 				column = 1
 			}
-			cells[i] = strings.Split(printable(text(v, column)), "\n")
+			cells[i] = strings.Split(terminal.Printable(Cell(v, column)), "\n")
 		}
 		rows = append(rows, cells)
 	}
 	padding := padding
-	if t.tight {
+	if t.Tight {
 		padding = 1
 	}
 	widths := columnWidths(rows, padding)
-	if columns, _ := terminalSize(w); terminal && len(t.bars) == 0 {
+	if columns, _ := terminal.Size(w); onTerminal && len(t.bars) == 0 {
 		wrapLast(rows, widths, padding, columns)
 	}
 	border := t.border(widths)
@@ -112,7 +110,7 @@ func columnWidths(rows [][][]string, padding int) []int {
 	for _, r := range rows {
 		for i, lines := range r {
 			for _, line := range lines {
-				widths[i] = max(widths[i], width(line)+padding)
+				widths[i] = max(widths[i], terminal.Width(line)+padding)
 			}
 		}
 	}
@@ -123,47 +121,27 @@ func columnWidths(rows [][][]string, padding int) []int {
 const minWrapped = 30
 
 // wrapLast wraps the lines of the last column, if the table is wider than the terminal.
-func wrapLast(rows [][][]string, widths []int, padding, terminal int) {
+func wrapLast(rows [][][]string, widths []int, padding, columns int) {
 	last := len(widths) - 1
 	total := 1
 	for _, w := range widths {
 		total += w + 2
 	}
-	room := widths[last] - padding - (total - terminal)
-	if terminal == 0 || total <= terminal || room < minWrapped {
+	room := widths[last] - padding - (total - columns)
+	if columns == 0 || total <= columns || room < minWrapped {
 		return
 	}
 	for _, r := range rows {
 		var wrapped []string
 		for _, line := range r[last] {
-			wrapped = append(wrapped, wrapLine(line, room)...)
+			wrapped = append(wrapped, terminal.WrapLine(line, room)...)
 		}
 		r[last] = wrapped
 	}
 	widths[last] = room + padding
 }
 
-// wrapLine splits a line at blanks and after commas into lines of at most room columns. A longer word is cut.
-func wrapLine(line string, room int) []string {
-	var lines []string
-	for width(line) > room {
-		cut := 0
-		for i := range line {
-			if width(line[:i]) > room {
-				break
-			}
-			cut = i
-		}
-		if end := max(strings.LastIndexByte(line[:cut+1], ' '), strings.LastIndexByte(line[:cut], ',')+1); end > cut/2 {
-			cut = end
-		}
-		lines = append(lines, strings.TrimRight(line[:cut], " "))
-		line = strings.TrimLeft(line[cut:], " ")
-	}
-	return append(lines, line)
-}
-
-func (t *table) border(widths []int) string {
+func (t *Table) border(widths []int) string {
 	var b strings.Builder
 	for i, w := range widths {
 		line := []byte("+" + strings.Repeat("-", w+1))
@@ -188,15 +166,15 @@ func writeRow(b *strings.Builder, cells [][]string, widths []int) {
 			if y < len(lines) {
 				line = lines[y]
 			}
-			b.WriteString("| " + line + strings.Repeat(" ", widths[i]-width(line)))
+			b.WriteString("| " + line + strings.Repeat(" ", widths[i]-terminal.Width(line)))
 		}
 		b.WriteString("|\n")
 	}
 }
 
-// text returns the text of a cell. As in Luna 1.2, an unset value is a dash in the second column
+// Cell returns the text of a cell. As in Luna 1.2, an unset value is a dash in the second column
 // and "None" in the remaining columns. An empty value is blank.
-func text(v any, column int) string {
+func Cell(v any, column int) string {
 	switch v := v.(type) {
 	case nil:
 		if column == 1 {
@@ -205,7 +183,7 @@ func text(v any, column int) string {
 		return "None"
 	case *string:
 		if v == nil {
-			return text(nil, column)
+			return Cell(nil, column)
 		}
 		return *v
 	case bool:
@@ -217,40 +195,6 @@ func text(v any, column int) string {
 	return fmt.Sprint(v)
 }
 
-// printable replaces characters that can deceive the reader of a terminal. Comments, scripts and
-// error messages of nodes may contain them.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if isDeceptive(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, s)
-}
-
-// singleLine replaces control characters and line breaks.
-func singleLine(s string) string {
-	return strings.NewReplacer("\n", " ", "\t", " ").Replace(printable(s))
-}
-
-// isDeceptive reports whether a character moves the cursor, changes colours or turns the
-// direction of the text around it.
-func isDeceptive(r rune) bool {
-	return r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
-}
-
-// width returns the number of terminal columns of a line, independent of the locale. A tab counts
-// as 1, as in Luna 1.2.
-func width(line string) int {
-	for i := range len(line) {
-		if line[i] >= utf8.RuneSelf {
-			c := runewidth.Condition{}
-			return c.StringWidth(line) + strings.Count(line, "\t")
-		}
-	}
-	return len(line) // ASCII, the usual case: 100 times faster
-}
-
 // orNil returns nil for an empty string.
 func orNil(s string) any {
 	if s == "" {
@@ -259,8 +203,8 @@ func orNil(s string) any {
 	return s
 }
 
-// ref formats a reference to an object as [NAME].
-func ref(name string) any {
+// Ref formats a reference to an object as [NAME].
+func Ref(name string) any {
 	if name == "" {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"cmp"
@@ -9,29 +9,30 @@ import (
 	"unicode/utf8"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
 // This file prints the states of nodes on terminals: in columns without borders, which fit into 80 characters.
 
-// screen is a text for a terminal.
-type screen struct {
+// Screen is a text for a terminal.
+type Screen struct {
 	strings.Builder
 	width int  // of a line, in characters
 	short bool // print a line for each group, and cut long reasons
 }
 
-func newScreen(stream any) *screen {
-	columns, _ := terminalSize(stream)
-	return &screen{width: max(60, cmp.Or(columns, 80))}
+func NewScreen(stream any) *Screen {
+	columns, _ := terminal.Size(stream)
+	return &Screen{width: max(60, cmp.Or(columns, 80))}
 }
 
 // line prints a line. Control characters are replaced.
-func (s *screen) line(format string, args ...any) {
+func (s *Screen) line(format string, args ...any) {
 	s.row(nil, fmt.Sprintf(format, args...))
 }
 
 // row prints a line with columns. The last column has the remaining width. A long cell is wrapped.
-func (s *screen) row(widths []int, cells ...string) {
+func (s *Screen) row(widths []int, cells ...string) {
 	columns, height, room := make([][]string, len(cells)), 0, s.width
 	for i, cell := range cells {
 		w := room
@@ -39,7 +40,7 @@ func (s *screen) row(widths []int, cells ...string) {
 			w = widths[i] - 1
 			room -= widths[i]
 		}
-		columns[i] = wrapLine(singleLine(cell), w)
+		columns[i] = terminal.WrapLine(terminal.SingleLine(cell), w)
 		height = max(height, len(columns[i]))
 	}
 	for y := range height {
@@ -50,7 +51,7 @@ func (s *screen) row(widths []int, cells ...string) {
 				cell = c[y]
 			}
 			if i < len(widths) {
-				cell += strings.Repeat(" ", widths[i]-width(cell))
+				cell += strings.Repeat(" ", widths[i]-terminal.Width(cell))
 			}
 			line += cell
 		}
@@ -71,8 +72,8 @@ func duration(d time.Duration) string {
 	return fmt.Sprintf("%.0f days", d.Hours()/24)
 }
 
-// countsText returns the number of nodes in each state.
-func countsText(c api.NodeCounts) string {
+// CountsText returns the number of nodes in each state.
+func CountsText(c api.NodeCounts) string {
 	var list []string
 	for _, state := range api.NodeStates {
 		if n := *c.Counter(state); n > 0 {
@@ -84,7 +85,7 @@ func countsText(c api.NodeCounts) string {
 
 // totalText returns the number of nodes, and the number of nodes in each state.
 func totalText(c api.NodeCounts) string {
-	return strings.TrimSuffix(nodesText(c.Total)+": "+countsText(c), ": ")
+	return strings.TrimSuffix(nodesText(c.Total)+": "+CountsText(c), ": ")
 }
 
 func nodesText(n int) string {
@@ -184,14 +185,14 @@ func versionText(id string, outdated bool) string {
 var groupWidths = []int{9, 6, 22, 9}
 
 // groups prints a row for each group.
-func (s *screen) groups(groups []*stateGroup, now time.Time) {
+func (s *Screen) groups(groups []*stateGroup, now time.Time) {
 	s.row(groupWidths, "State", "Count", "Nodes", "Since", "Reason")
 	for _, g := range groups {
 		since := ""
 		if !g.Since.IsZero() {
 			since = duration(now.Sub(g.Since))
 		}
-		text, names := g.text(), someNodes(g.names)
+		text, names := g.text(), SomeNodes(g.names)
 		if s.short {
 			text, names = shorten(text, s.width-46), shorten(names, groupWidths[2]-1) // 46: width of the columns before the text
 		}
@@ -201,19 +202,19 @@ func (s *screen) groups(groups []*stateGroup, now time.Time) {
 
 // shorten cuts a text that begins with a stage.
 func shorten(text string, room int) string {
-	text = strings.TrimPrefix(strings.TrimPrefix(singleLine(text), "install."), "boot.")
-	if width(text) <= room {
+	text = strings.TrimPrefix(strings.TrimPrefix(terminal.SingleLine(text), "install."), "boot.")
+	if terminal.Width(text) <= room {
 		return text
 	}
-	for width(text) >= room {
+	for terminal.Width(text) >= room {
 		_, last := utf8.DecodeLastRuneInString(text)
 		text = text[:len(text)-last]
 	}
 	return text + "…"
 }
 
-// nodeStates prints the screen of luna node list.
-func (s *screen) nodeStates(states []api.NodeState, now time.Time) {
+// NodeStates prints the screen of luna node list.
+func (s *Screen) NodeStates(states []api.NodeState, now time.Time) {
 	groups := groupStates(states)
 	s.line("%s", totalText(countStates(states)))
 	if len(groups) == 0 {
@@ -228,29 +229,17 @@ func (s *screen) nodeStates(states []api.NodeState, now time.Time) {
 	}
 }
 
-// statesTable returns the table of luna node list --long. The most urgent states are the first.
-func statesTable(nodes []api.Node, states map[string]api.NodeState, now time.Time) *table {
+// StatesTable returns the table of luna node list --long. The most urgent states are the first.
+func StatesTable(nodes []api.Node, states map[string]api.NodeState, now time.Time) *Table {
 	nodes = slices.Clone(nodes)
 	slices.SortStableFunc(nodes, func(a, b api.Node) int { return compareStates(states[a.Name].State, states[b.Name].State) })
-	t := &table{header: []string{"Name", "State", "Since", "Image version", "Switch", "Port", "Tags"}, tight: true}
+	t := &Table{Header: []string{"Name", "State", "Since", "Image version", "Switch", "Port", "Tags"}, Tight: true}
 	for _, n := range nodes {
 		s, since := states[n.Name], any(nil)
 		if !s.Since.IsZero() {
 			since = duration(now.Sub(s.Since))
 		}
-		t.add(n.Name, s.State, since, orNil(versionText(s.Version, s.Outdated)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
+		t.Add(n.Name, s.State, since, orNil(versionText(s.Version, s.Outdated)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
 	}
 	return t
-}
-
-// stateFilter splits the arguments of luna node list into states and names.
-func stateFilter(args []string) (states, names []string) {
-	for i, arg := range args {
-		words := strings.Split(arg, ",")
-		if slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(api.NodeStates, w) }) {
-			return states, args[i:]
-		}
-		states = append(states, words...)
-	}
-	return states, nil
 }

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"encoding/json"
@@ -185,7 +185,7 @@ group i
 `},
 	} {
 		var b strings.Builder
-		if err := printChanges(&b, tc.changes, false); err != nil {
+		if err := PrintChanges(&b, tc.changes, false); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(tc.want[1:], b.String()); diff != "" {
@@ -204,7 +204,7 @@ func TestManyNewNodesAreShort(t *testing.T) {
 			i/256, i%256, i/40+1, i%40+1, i/40+1, i*7919)))
 	}
 	var b strings.Builder
-	if err := printChanges(&b, changes, false); err != nil {
+	if err := PrintChanges(&b, changes, false); err != nil {
 		t.Fatal(err)
 	}
 	for _, line := range []string{"+ node node[001-500]\n", "        node[041-080]: 1-40\n", "        node[001-040]: rack1\n"} {
@@ -219,7 +219,7 @@ func TestManyNewNodesAreShort(t *testing.T) {
 
 func TestChangesInColour(t *testing.T) {
 	var b strings.Builder
-	err := printChanges(&b, []api.Change{
+	err := PrintChanges(&b, []api.Change{
 		change(t, "group", "a", "", `{"osimage":"i"}`), change(t, "group", "b", `{}`, ""),
 		change(t, "group", "c", `{"comment":"a\nb"}`, `{"comment":"a\nc"}`),
 	}, true)
@@ -249,10 +249,10 @@ func TestPrintChangesKeepsAllObjects(t *testing.T) {
 			changes[i] = change(t, "node", fmt.Sprintf("node%02d", i), before, after)
 		}
 		var once, again strings.Builder
-		if err := printChanges(&once, changes, false); err != nil {
+		if err := PrintChanges(&once, changes, false); err != nil {
 			rt.Fatal(err)
 		}
-		if err := printChanges(&again, changes, false); err != nil || once.String() != again.String() {
+		if err := PrintChanges(&again, changes, false); err != nil || once.String() != again.String() {
 			rt.Fatalf("%v\n%s\nthen\n%s", err, once.String(), again.String())
 		}
 		printed := 0
@@ -274,7 +274,7 @@ func BenchmarkPrintChanges(b *testing.B) {
 			fmt.Sprintf(doc, "compute", i/256, i%256, "10.30", i/256, i%256), fmt.Sprintf(doc, "gpu", i/256, i%256, "10.31", i/256, i%256))
 	}
 	for b.Loop() {
-		if err := printChanges(io.Discard, changes, false); err != nil {
+		if err := PrintChanges(io.Discard, changes, false); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -1,8 +1,7 @@
-package cli
+package view
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,16 +16,16 @@ func TestTable(t *testing.T) {
 	unset := (*string)(nil)
 	for _, tc := range []struct {
 		name string
-		t    table
+		t    Table
 		want string
 	}{
-		{"empty", table{header: []string{"Name"}}, `
+		{"empty", Table{Header: []string{"Name"}}, `
 +---------+
 | Name    |
 +---------+
 +---------+
 `},
-		{"lines, unset and empty", table{header: []string{"Name", "Value"}, rows: [][]any{{"a", nil}, {nil, ""}, {unset, unset}, {true, "x\nyy\n"}}}, `
+		{"lines, unset and empty", Table{Header: []string{"Name", "Value"}, rows: [][]any{{"a", nil}, {nil, ""}, {unset, unset}, {true, "x\nyy\n"}}}, `
 +---------+----------+
 | Name    | Value    |
 +---------+----------+
@@ -38,7 +37,7 @@ func TestTable(t *testing.T) {
 |         |          |
 +---------+----------+
 `},
-		{"not ASCII", table{header: []string{"Name"}, rows: [][]any{{"größer"}, {"計算"}, {"e\u0301te\u0301"}}}, `
+		{"not ASCII", Table{Header: []string{"Name"}, rows: [][]any{{"größer"}, {"計算"}, {"e\u0301te\u0301"}}}, `
 +-----------+
 | Name      |
 +-----------+
@@ -47,7 +46,7 @@ func TestTable(t *testing.T) {
 | ` + "e\u0301te\u0301" + `       |
 +-----------+
 `},
-		{"control characters", table{header: []string{"Name"}, rows: [][]any{{"a\x1b[2Jb"}, {"c\r"}, {"\td"}}}, `
+		{"control characters", Table{Header: []string{"Name"}, rows: [][]any{{"a\x1b[2Jb"}, {"c\r"}, {"\td"}}}, `
 +-----------+
 | Name      |
 +-----------+
@@ -58,7 +57,7 @@ func TestTable(t *testing.T) {
 `},
 	} {
 		var b strings.Builder
-		if err := tc.t.write(&b); err != nil {
+		if err := tc.t.Write(&b); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(strings.TrimPrefix(tc.want, "\n"), b.String()); diff != "" {
@@ -74,7 +73,7 @@ func TestOneLineCellsOfMixedGroups(t *testing.T) {
 		{Name: "c", Group: "h", Interfaces: map[string]inventory.Addresses{}},
 	}
 	var b strings.Builder
-	if err := nodesTable(nodes, true, "").write(&b); err != nil {
+	if err := NodesTable(nodes, true, "").Write(&b); err != nil {
 		t.Fatal(err)
 	}
 	want := `
@@ -121,7 +120,7 @@ func TestNodeProblems(t *testing.T) {
 	} {
 		var b strings.Builder
 		n := api.Node{Name: "node001", Group: "g", Status: &api.Status{Stage: "install.success", Time: created, Problems: problems}}
-		if err := nodeTable(n, created, "").write(&b); err != nil {
+		if err := NodeTable(n, created, "").Write(&b); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "problems") != (problems != nil) || !strings.Contains(b.String(), "install.success - 0:00:00") {
@@ -133,19 +132,19 @@ func TestNodeProblems(t *testing.T) {
 func TestProgressInALog(t *testing.T) {
 	var b strings.Builder
 	now := created
-	p := &progress{w: &b, job: "pack compute", now: func() time.Time { return now }}
+	p := &Progress{w: &b, job: "pack compute", now: func() time.Time { return now }}
 	for percent := range int64(101) {
-		p.show(api.JobEvent{Phase: "tree", Done: percent << 20, Total: 100 << 20, Message: "/a/file"})
+		p.Show(api.JobEvent{Phase: "tree", Done: percent << 20, Total: 100 << 20, Message: "/a/file"})
 		now = now.Add(300 * time.Millisecond)
 	}
-	p.show(api.JobEvent{Phase: "initrd", Message: "dracut"})
-	p.show(api.JobEvent{Phase: "describe", Done: 5 << 20})
+	p.Show(api.JobEvent{Phase: "initrd", Message: "dracut"})
+	p.Show(api.JobEvent{Phase: "describe", Done: 5 << 20})
 	for range 20 {
 		now = now.Add(time.Second)
-		p.show(api.JobEvent{Phase: "describe", Done: 6 << 20})
+		p.Show(api.JobEvent{Phase: "describe", Done: 6 << 20})
 	}
-	p.show(api.JobEvent{Phase: "done", Version: "v"})
-	p.end()
+	p.Show(api.JobEvent{Phase: "done", Version: "v"})
+	p.End()
 	want := `pack compute: tree 0% (0 B of 100 MiB)
 pack compute: tree 17% (17 MiB of 100 MiB)
 pack compute: tree 34% (34 MiB of 100 MiB)
@@ -166,33 +165,15 @@ pack compute: describe (6.0 MiB)
 
 func TestProgressOnATerminal(t *testing.T) {
 	var b strings.Builder
-	p := &progress{w: &b, job: "pack compute", terminal: true, now: time.Now}
-	p.show(api.JobEvent{Phase: "tree", Done: 1, Total: 2, Message: "/a/file"})
-	p.show(api.JobEvent{Phase: "tree", Done: 2, Total: 2})
-	p.show(api.JobEvent{Phase: "initrd", Message: "dracut"})
-	p.show(api.JobEvent{Phase: "publish"})
-	p.show(api.JobEvent{Phase: "done"})
-	p.end()
+	p := &Progress{w: &b, job: "pack compute", terminal: true, now: time.Now}
+	p.Show(api.JobEvent{Phase: "tree", Done: 1, Total: 2, Message: "/a/file"})
+	p.Show(api.JobEvent{Phase: "tree", Done: 2, Total: 2})
+	p.Show(api.JobEvent{Phase: "initrd", Message: "dracut"})
+	p.Show(api.JobEvent{Phase: "publish"})
+	p.Show(api.JobEvent{Phase: "done"})
+	p.End()
 	want := "\rpack compute: tree 50% (1 B of 2 B)\x1b[K\rpack compute: tree 100% (2 B of 2 B)\x1b[K\rpack compute: initrd: dracut\x1b[K\n\rpack compute: publish\x1b[K\n"
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
-func TestWrapLine(t *testing.T) {
-	for _, tc := range []struct {
-		line string
-		want []string
-	}{
-		{"short", []string{"short"}},
-		{"", []string{""}},
-		{"a line of several words", []string{"a line of", "several", "words"}},
-		{"n001,n002,n003", []string{"n001,n002,", "n003"}},
-		{"0123456789abcdef", []string{"0123456789", "abcdef"}},
-		{"ääääääääää ö", []string{"ääääääääää", "ö"}},
-	} {
-		if got := wrapLine(tc.line, 10); !slices.Equal(got, tc.want) {
-			t.Errorf("%q: %q", tc.line, got)
-		}
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package terminal
 
 import (
 	"io"
@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readKeys returns the keys that the user presses on a terminal. The user does not need to press Enter. The caller must call
+// ReadKeys returns the keys that the user presses on a terminal. The user does not need to press Enter. The caller must call
 // restore at the end. Without a terminal, and for a process in the background, keys is nil.
-func readKeys(input io.Reader) (keys <-chan byte, restore func()) {
-	if !isTerminal(input) {
+func ReadKeys(input io.Reader) (keys <-chan byte, restore func()) {
+	if !Is(input) {
 		return nil, func() {}
 	}
 	f := input.(*os.File)

@@ -1,10 +1,9 @@
-package cli
+package view
 
 import (
 	"io"
 	"maps"
 	"net/netip"
-	"os"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,21 +13,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// showChanges prints the differences. Without differences showChanges prints a note on stderr.
-func (s *session) showChanges(format string, changes []api.Change) error {
-	switch {
-	case format == formatJSON || format == formatYAML:
-		return writeDocument(s.stdout(), format, nonNil(changes))
-	case len(changes) == 0:
-		s.note("no difference")
-		return nil
-	}
-	return printChanges(s.stdout(), changes, isTerminal(s.stdout()) && os.Getenv("NO_COLOR") == "")
-}
-
-// printChanges prints changes as text. Objects with similar changes are one block with a hostlist
+// PrintChanges prints changes as text. Objects with similar changes are one block with a hostlist
 // of their names.
-func printChanges(w io.Writer, changes []api.Change, colour bool) error {
+func PrintChanges(w io.Writer, changes []api.Change, colour bool) error {
 	p := changePrinter{colour: colour}
 	for _, b := range blocksOf(changes) {
 		p.block(b)
@@ -88,7 +75,7 @@ func blocksOf(changes []api.Change) []block {
 			k.action = actionDeleted
 		}
 		if _, ok := orders[c.Object]; !ok {
-			orders[c.Object] = fieldOrder(c.Object)
+			orders[c.Object] = FieldOrder(c.Object)
 		}
 		if k.action != actionDeleted {
 			one.deltas = deltasOf(c, orders[c.Object])
@@ -190,8 +177,8 @@ func namesInOrder(all []objectChange) []string {
 	return names // too many names for a hostlist
 }
 
-// fieldOrder returns the names of an object's fields in the order of documents.
-func fieldOrder(object string) []string {
+// FieldOrder returns the names of an object's fields in the order of documents.
+func FieldOrder(object string) []string {
 	var names []string
 	for _, f := range inventory.FieldsOf(object) {
 		names = append(names, f.Name)
@@ -277,13 +264,13 @@ func listDelta(was, is []any) (removed, added string) {
 	return missing(was, is), missing(is, was)
 }
 
-// unset is the output for a missing value. An empty text is printed as two single quotes.
-const unset = "-"
+// Unset is the output for a missing value. An empty text is printed as two single quotes.
+const Unset = "-"
 
 func valueText(v any) string {
 	switch v := v.(type) {
 	case nil:
-		return unset
+		return Unset
 	case string:
 		if v == "" {
 			return "''"
@@ -294,5 +281,5 @@ func valueText(v any) string {
 	case map[string]any: // an empty map
 		return "(nothing set)"
 	}
-	return text(v, 0)
+	return Cell(v, 0)
 }

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"cmp"
@@ -8,14 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file combines messages about many objects into one line with a hostlist, on terminals.
 
-// results prints a result for each object: NAME: TEXT. In a pipe each line is printed immediately.
+// Results prints a result for each object: NAME: TEXT. In a pipe each line is printed immediately.
 // On a terminal objects with the same text share a line, and flush prints the lines.
-type results struct {
+type Results struct {
 	lines []*resultLine
 }
 
@@ -29,10 +30,10 @@ type resultLine struct {
 
 const ownAddress = "\x00"
 
-// add prints the result of an object, or stores the result for flush. Texts that differ only in
+// Add prints the result of an object, or stores the result for flush. Texts that differ only in
 // the address of the object are treated as equal.
-func (r *results) add(w io.Writer, name string, address netip.Addr, text string) {
-	if !isTerminal(w) {
+func (r *Results) Add(w io.Writer, name string, address netip.Addr, text string) {
+	if !terminal.Is(w) {
 		fmt.Fprintf(w, "%s: %s\n", name, text)
 		return
 	}
@@ -46,8 +47,8 @@ func (r *results) add(w io.Writer, name string, address netip.Addr, text string)
 	r.lines[i].names, r.lines[i].addresses = append(r.lines[i].names, name), append(r.lines[i].addresses, address)
 }
 
-// flush prints the stored lines in the order of their first result.
-func (r *results) flush() {
+// Flush prints the stored lines in the order of their first result.
+func (r *Results) Flush() {
 	for _, l := range r.lines {
 		text := strings.ReplaceAll(l.text, ownAddress, addressesText(l.addresses))
 		fmt.Fprintf(l.w, "%s: %s\n", inventory.CompressHostlist(l.names), text)
@@ -70,8 +71,8 @@ func addressesText(all []netip.Addr) string {
 	return fmt.Sprintf("%s-%s", all[0], all[len(all)-1])
 }
 
-// usersText returns a line with the objects that prevent the deletion of an object.
-func usersText(e *inventory.Error) string {
+// UsersText returns a line with the objects that prevent the deletion of an object.
+func UsersText(e *inventory.Error) string {
 	object, uses := e.Object+" "+e.Name, "is used by"
 	switch e.Object {
 	case "cluster":

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -59,7 +60,7 @@ func (p *changePrinter) block(b block) {
 
 // arrow returns the values before and after on one line.
 func (d delta) arrow(action action) string {
-	was, is := printable(d.was), printable(d.is)
+	was, is := terminal.Printable(d.was), terminal.Printable(d.is)
 	switch {
 	case action == actionCreated:
 		return is
@@ -162,7 +163,7 @@ func (r valueRange) arrow(action action) string {
 }
 
 func countLines(text string) string {
-	return counted(strings.Count(strings.TrimRight(text, "\n"), "\n")+1, "line", "lines")
+	return Counted(strings.Count(strings.TrimRight(text, "\n"), "\n")+1, "line", "lines")
 }
 
 // longText prints the difference of a text with several lines, with some lines of context.
@@ -182,7 +183,7 @@ func (p *changePrinter) longText(action action, d delta) {
 		case line[0] == '-':
 			colour = red
 		}
-		p.line(colour, "        %s", printable(line))
+		p.line(colour, "        %s", terminal.Printable(line))
 	}
 }
 
@@ -190,7 +191,7 @@ func (p *changePrinter) longText(action action, d delta) {
 // equal otherwise.
 func textDiff(was, is string) string {
 	whole := func(s string) []byte {
-		if s == unset || s == "''" {
+		if s == Unset || s == "''" {
 			return nil
 		}
 		return []byte(strings.TrimRight(s, "\n") + "\n")

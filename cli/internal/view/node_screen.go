@@ -1,9 +1,7 @@
-package cli
+package view
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -21,23 +19,7 @@ var bootStages = []string{
 	inventory.StageUp, inventory.StageDown,
 }
 
-// printNodeScreen prints the state and the last two boots of a node.
-func printNodeScreen(ctx context.Context, s *session, name string) error {
-	n, err := s.Node(ctx, name)
-	if err != nil {
-		return err
-	}
-	states, err := s.States(ctx, name)
-	if err != nil {
-		return err
-	}
-	text := newScreen(s.stdout())
-	text.node(n, states[0], time.Now())
-	_, err = io.WriteString(s.stdout(), text.String())
-	return err
-}
-
-func (s *screen) node(n api.Node, state api.NodeState, now time.Time) {
+func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	title := n.Name + ": " + state.State
 	if !state.Since.IsZero() {
 		title += " for " + duration(now.Sub(state.Since))
@@ -69,7 +51,7 @@ func (s *screen) node(n api.Node, state api.NodeState, now time.Time) {
 	if n.Initrd != nil {
 		field("Initrd", initrdText(n.Initrd))
 	}
-	field("Comment", deref(n.Comment))
+	field("Comment", Deref(n.Comment))
 	s.boots(n.Boots)
 	section := func(name string, lines []string) {
 		for i, l := range lines {
@@ -102,7 +84,7 @@ func settingsText(n api.Node) string {
 	}
 	add("tags", strings.Join(n.Tags, ","))
 	add("MAC", string(n.MAC))
-	add("switch", strings.TrimSpace(n.Switch+" "+deref(n.Port)))
+	add("switch", strings.TrimSpace(n.Switch+" "+Deref(n.Port)))
 	if n.LocalBoot {
 		add("", "localboot")
 	}
@@ -116,7 +98,7 @@ func settingsText(n api.Node) string {
 func interfacesText(n api.Node) string {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
-		list = append(list, name+" "+strings.Join(addresses(n.Interfaces[name], unset), " "))
+		list = append(list, name+" "+strings.Join(addresses(n.Interfaces[name], Unset), " "))
 	}
 	return strings.Join(list, ", ")
 }
@@ -138,7 +120,7 @@ func commandsFor(n api.Node, state api.NodeState) []string {
 }
 
 // boots prints the stages of the last two boots side by side.
-func (s *screen) boots(boots []inventory.Boot) {
+func (s *Screen) boots(boots []inventory.Boot) {
 	if len(boots) == 0 {
 		return
 	}

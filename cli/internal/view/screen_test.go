@@ -1,6 +1,7 @@
-package cli
+package view
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net/netip"
@@ -13,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -50,7 +52,7 @@ func sampleStates() []api.NodeState {
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	for line := range strings.Lines(got) {
-		if line = strings.TrimSuffix(line, "\n"); width(line) > 80 || strings.ContainsRune(line, '\x1b') {
+		if line = strings.TrimSuffix(line, "\n"); terminal.Width(line) > 80 || strings.ContainsRune(line, '\x1b') {
 			t.Errorf("%s: bad line %q", name, line)
 		}
 	}
@@ -65,7 +67,7 @@ func golden(t *testing.T, name, got string) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s: go test ./cli -update writes the file\n%s", name, diff)
+		t.Errorf("%s: go test ./cli/internal/view -update writes the file\n%s", name, diff)
 	}
 }
 
@@ -75,8 +77,8 @@ func TestScreens(t *testing.T) {
 	time.Local = time.UTC
 	states := sampleStates()
 
-	list := newScreen(nil)
-	list.nodeStates(states, created)
+	list := NewScreen(nil)
+	list.NodeStates(states, created)
 	golden(t, "node_list", list.String())
 
 	port, comment := "17", "new board\x1b[31m"
@@ -101,15 +103,15 @@ func TestScreens(t *testing.T) {
 			}},
 		},
 	}
-	show := newScreen(nil)
-	show.node(n, api.NodeState{Name: n.Name, State: api.NodeFailed, Since: n.Status.Time, Reason: "+ grub2-install; no such file"}, created)
+	show := NewScreen(nil)
+	show.Node(n, api.NodeState{Name: n.Name, State: api.NodeFailed, Since: n.Status.Time, Reason: "+ grub2-install; no such file"}, created)
 	golden(t, "node_show", show.String())
-	show = newScreen(nil)
-	show.node(api.Node{Name: "node018", Group: "compute", OSImage: "compute"}, api.NodeState{Name: "node018", State: api.NodeNew}, created)
+	show = NewScreen(nil)
+	show.Node(api.Node{Name: "node018", Group: "compute", OSImage: "compute"}, api.NodeState{Name: "node018", State: api.NodeNew}, created)
 	golden(t, "node_show_new", show.String())
 
-	overview := newScreen(nil)
-	overview.overview(api.ClusterStatus{
+	overview := NewScreen(nil)
+	overview.Overview(api.ClusterStatus{
 		Leader: "h1", Heads: []api.Head{{State: "alive"}, {State: "alive"}, {State: "failed"}}, Nodes: countStates(states),
 		Warnings: []string{"h3: does not answer since 2026-01-02 15:04:05"},
 		Problems: []api.NodeProblem{
@@ -120,15 +122,15 @@ func TestScreens(t *testing.T) {
 	}, 1, created)
 	golden(t, "overview", overview.String())
 
-	v := &bootView{begin: created.Add(-72 * time.Second), selected: true, boots: map[string]time.Time{}, again: map[string]int{}, racks: map[string]string{}, sizes: map[string]int64{"8facd5aaaaaaaaaa": 412 << 20}}
+	v := &Boots{begin: created.Add(-72 * time.Second), selected: true, boots: map[string]time.Time{}, again: map[string]int{}, racks: map[string]string{}, sizes: map[string]int64{"8facd5aaaaaaaaaa": 412 << 20}}
 	for i, s := range states {
 		v.racks[s.Name] = fmt.Sprintf("rack%d", 1+i/40)
 	}
-	if v.update(states, created) {
+	if v.Update(states, created) {
 		t.Error("luna boot ends while nodes boot")
 	}
-	golden(t, "boot", v.text(io.Discard, created, false))
-	golden(t, "boot_live", v.text(io.Discard, created, true))
+	golden(t, "boot", v.Text(io.Discard, created, false))
+	golden(t, "boot_live", v.Text(io.Discard, created, true))
 }
 
 // TestEndOfBoot verifies when luna boot ends. Each list has the states of node001 in consecutive seconds.
@@ -153,17 +155,17 @@ func TestEndOfBoot(t *testing.T) {
 		"installed, pings are blocked": {0, true, []api.NodeState{state(api.NodeBooted, 0)}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v := &bootView{begin: created, selected: tt.selected, boots: map[string]time.Time{}, again: map[string]int{}}
+			v := &Boots{begin: created, selected: tt.selected, boots: map[string]time.Time{}, again: map[string]int{}}
 			if tt.since > 0 {
 				v.since = created.Add(-tt.since)
 			}
 			now, end := created, false
 			for _, s := range tt.states {
-				end = v.update([]api.NodeState{s}, now)
+				end = v.Update([]api.NodeState{s}, now)
 				now = now.Add(time.Second)
 			}
 			if !tt.up { // a failure must last
-				end = v.update(tt.states[len(tt.states)-1:], now.Add(settleTime))
+				end = v.Update(tt.states[len(tt.states)-1:], now.Add(settleTime))
 			}
 			if end != tt.end || v.up > 0 != tt.up {
 				t.Errorf("end %t, %d up", end, v.up)
@@ -171,3 +173,8 @@ func TestEndOfBoot(t *testing.T) {
 		})
 	}
 }
+
+var (
+	update  = flag.Bool("update", false, "write the files in testdata anew")
+	created = time.Date(2026, 1, 2, 15, 4, 5, 0, time.UTC)
+)

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"bytes"
@@ -10,9 +10,9 @@ import (
 	"unicode"
 )
 
-// writeYAML writes v as YAML, with the names and the order of the JSON fields. yaml.v3 needs
+// WriteYAML writes v as YAML, with the names and the order of the JSON fields. yaml.v3 needs
 // seconds for a cluster of 10,000 nodes, and quotes strings only for YAML 1.2.
-func writeYAML(w io.Writer, v any) error {
+func WriteYAML(w io.Writer, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return err

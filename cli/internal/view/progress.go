@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"fmt"
@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
-// progress shows the progress of a long job: on a terminal in a line that changes, in a log in a
+// Progress shows the progress of a long job: on a terminal in a line that changes, in a log in a
 // few lines.
-type progress struct {
+type Progress struct {
 	w        io.Writer
 	job      string // for example "pack compute"
 	terminal bool
@@ -24,11 +25,11 @@ type progress struct {
 // logEvery is the minimum time between two lines with the same phase in a log.
 const logEvery = 5 * time.Second
 
-func newProgress(w io.Writer, job string) *progress {
-	return &progress{w: w, job: job, terminal: isTerminal(w), now: time.Now}
+func NewProgress(w io.Writer, job string) *Progress {
+	return &Progress{w: w, job: job, terminal: terminal.Is(w), now: time.Now}
 }
 
-func (p *progress) show(e api.JobEvent) {
+func (p *Progress) Show(e api.JobEvent) {
 	if e.Done > 0 || e.Total > 0 {
 		e.Message = "" // the name of the current file changes too fast to read
 	}
@@ -40,7 +41,7 @@ func (p *progress) show(e api.JobEvent) {
 		line += fmt.Sprintf(" (%s)", size(e.Done))
 	}
 	if e.Message != "" {
-		line += ": " + printable(e.Message)
+		line += ": " + terminal.Printable(e.Message)
 	}
 	switch {
 	case e.Phase == api.JobDone && e.Message == "":
@@ -57,7 +58,7 @@ func (p *progress) show(e api.JobEvent) {
 
 // due reports whether a log needs a new line: at once for a new phase or a message, otherwise after
 // another tenth and at least logEvery.
-func (p *progress) due(e api.JobEvent) bool {
+func (p *Progress) due(e api.JobEvent) bool {
 	tenth, now := int64(0), p.now()
 	if e.Total > 0 {
 		tenth = e.Done * 10 / e.Total
@@ -70,8 +71,8 @@ func (p *progress) due(e api.JobEvent) bool {
 	return true
 }
 
-// end finishes the changing line on a terminal.
-func (p *progress) end() {
+// End finishes the changing line on a terminal.
+func (p *Progress) End() {
 	if p.terminal && p.phase != "" {
 		fmt.Fprintln(p.w)
 	}

@@ -1,9 +1,21 @@
-package cli
+package input
 
 import (
 	"bytes"
 	"regexp"
+
+	"go.yaml.in/yaml/v3"
 )
+
+// continues reports whether the part continues the last section of the part before.
+func (p yamlPart) continues(before *yaml.Node) bool {
+	n := len(before.Content)
+	if before.Kind != yaml.MappingNode || n < 2 {
+		return false
+	}
+	section, objects := before.Content[n-2], before.Content[n-1]
+	return bytes.HasPrefix(p.header, []byte(section.Value+":")) && objects.Kind == yaml.MappingNode && objects.Column == p.indent+1 && objects.Style == 0
+}
 
 // The YAML library needs some hundred bytes of memory for each value. This file counts the values before the library
 // reads them, and divides a large document between two objects.

@@ -1,4 +1,4 @@
-package cli
+package view
 
 import (
 	"bytes"
@@ -48,10 +48,10 @@ func TestYAMLEqualsJSON(t *testing.T) {
 		}
 		v := map[string]any{"v": value.Draw(t, "value")}
 		var j, y bytes.Buffer
-		if err := writeJSON(&j, v); err != nil {
+		if err := WriteJSON(&j, v); err != nil {
 			t.Fatal(err)
 		}
-		if err := writeYAML(&y, v); err != nil {
+		if err := WriteYAML(&y, v); err != nil {
 			t.Fatal(err)
 		}
 		var fromJSON, fromYAML any
@@ -98,7 +98,7 @@ func TestYAMLFormat(t *testing.T) {
 		}, "localboot")},
 	}
 	var b strings.Builder
-	if err := writeYAML(&b, doc); err != nil {
+	if err := WriteYAML(&b, doc); err != nil {
 		t.Fatal(err)
 	}
 	want := `luna: 1
@@ -136,7 +136,7 @@ func BenchmarkYAML(b *testing.B) {
 		})
 	}
 	for b.Loop() {
-		if err := writeYAML(io.Discard, d); err != nil {
+		if err := WriteYAML(io.Discard, d); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package syntax12
 
 import (
 	"fmt"
@@ -8,11 +8,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
-
-// This file rewrites command lines in the grammar of Luna 1.2 for cobra: --option=value and NAME.
-// The grammar has unique prefixes of long options, options with two names, -bn and -ti, options
-// with two values or an optional value, and two meanings of -o. The command tree does not know the
-// old grammar.
 
 // aliases maps spellings that are not a prefix of the option to option names. The first name that
 // the command supports is used.
@@ -34,8 +29,8 @@ var outputOr = map[string]string{
 	"luna group show":   "osimage",
 }
 
-// shortcuts are short names for commands, valid directly after luna.
-var shortcuts = map[string][]string{
+// Shortcuts are short names for commands, valid directly after luna.
+var Shortcuts = map[string][]string{
 	"status": {"cluster", "status"},
 	"power":  {"lpower"},
 	"chroot": {"lchroot"},
@@ -48,9 +43,9 @@ type translator struct {
 	out []string
 }
 
-// translate rewrites a command line and returns the command as far as the words identify a
+// Translate rewrites a command line and returns the command as far as the words identify a
 // command. Unknown words stay unchanged, and cobra reports the error.
-func translate(root *cobra.Command, args []string) (*cobra.Command, []string, error) {
+func Translate(root *cobra.Command, args []string) (*cobra.Command, []string, error) {
 	root.InitDefaultVersionFlag()
 	if isCompletion(args) {
 		return root, translateCompletion(root, args), nil
@@ -70,7 +65,7 @@ func translate(root *cobra.Command, args []string) (*cobra.Command, []string, er
 		case len(tok) > 1 && tok[0] == '-':
 			err = t.short(tok)
 		case t.cmd.HasSubCommands():
-			if words := shortcuts[tok]; words != nil && t.cmd == root {
+			if words := Shortcuts[tok]; words != nil && t.cmd == root {
 				tok, t.in = words[0], append(slices.Clone(words[1:]), t.in...)
 			}
 			i := slices.IndexFunc(t.cmd.Commands(), func(c *cobra.Command) bool { return c.Name() == tok || c.HasAlias(tok) })
@@ -79,7 +74,7 @@ func translate(root *cobra.Command, args []string) (*cobra.Command, []string, er
 				return t.cmd, append(t.out, t.in...), nil
 			}
 			t.cmd = t.cmd.Commands()[i]
-		case t.cmd.Annotations[annotationRuns] != "": // the remaining words belong to a different program
+		case t.cmd.Annotations[AnnotationRuns] != "": // the remaining words belong to a different program
 			return t.cmd, append(append(t.out, tok), t.in...), nil
 		default:
 			t.out = append(t.out, tok)
@@ -181,10 +176,10 @@ func (t *translator) short(tok string) error {
 			return nil
 		}
 		rest := strings.TrimPrefix(tok[i+1:], "=")
-		if old, ok := outputOr[t.cmd.CommandPath()]; ok && f.Name == "output" && !slices.Contains(formats, t.peek(rest)) {
+		if old, ok := outputOr[t.cmd.CommandPath()]; ok && f.Name == "output" && !slices.Contains(strings.Split(f.Value.Type(), "|"), t.peek(rest)) {
 			f = t.cmd.Flags().Lookup(old)
 		}
-		if !isBool(f) {
+		if !IsBool(f) {
 			return t.emit(f, rest, rest != "")
 		}
 		if err := t.emit(f, "", false); err != nil {
@@ -217,7 +212,7 @@ func (t *translator) emit(f *pflag.Flag, value string, has bool) error {
 	option := "--" + f.Name
 	if !has {
 		switch {
-		case isBool(f):
+		case IsBool(f):
 			t.out = append(t.out, option)
 			return nil
 		case f.NoOptDefVal != "" && (len(t.in) == 0 || strings.HasPrefix(t.in[0], "-")):
@@ -241,9 +236,15 @@ func (t *translator) emit(f *pflag.Flag, value string, has bool) error {
 	return nil
 }
 
-func isBool(f *pflag.Flag) bool { return f.Value.Type() == "bool" }
+func IsBool(f *pflag.Flag) bool { return f.Value.Type() == "bool" }
+
+// PairType is the type of an option with two values: an interface and an address.
+const PairType = "IF IP"
 
 func isPair(f *pflag.Flag) bool {
-	_, pair := f.Value.(*interfaceAddresses)
-	return pair
+	return f.Value.Type() == PairType
 }
+
+// AnnotationRuns marks a command that starts another program. Arguments after the first belong to
+// the started program.
+const AnnotationRuns = "runs"

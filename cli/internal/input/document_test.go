@@ -1,4 +1,4 @@
-package cli
+package input
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -53,14 +54,14 @@ func TestExportRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		var file bytes.Buffer
-		if err := writeYAML(&file, d); err != nil {
+		if err := view.WriteYAML(&file, d); err != nil {
 			t.Fatal(err)
 		}
-		got, err := parseDocument("f", file.Bytes())
+		got, err := ParseDocument("f", file.Bytes())
 		if err != nil {
 			t.Fatalf("%v in:\n%s", err, file.String())
 		}
-		if diff := cmp.Diff(asAny(t, want), asAny(t, got.json)); diff != "" {
+		if diff := cmp.Diff(asAny(t, want), asAny(t, got.JSON)); diff != "" {
 			t.Fatalf("(-written +read):\n%s\nin:\n%s", diff, file.String())
 		}
 	})
@@ -95,7 +96,7 @@ func TestInvalidDocuments(t *testing.T) {
 		"syntax error":       {"luna: 1\n\tnodes: {}\n", "f:2: this is no YAML: found a tab character that violates indentation"},
 		"control character":  {"luna: \x01\n", "f: this is no YAML: control characters are not allowed"},
 	} {
-		if _, err := parseDocument("f", []byte(tc.file)); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if _, err := ParseDocument("f", []byte(tc.file)); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want %s", name, err, tc.want)
 		}
 	}
@@ -107,7 +108,19 @@ func FuzzDocument(f *testing.F) {
 	f.Add(`{"luna": 1}`)
 	f.Add("a: &a {<<: *a}\n? [b]\n: c\n")
 	f.Fuzz(func(_ *testing.T, file string) {
-		_, _ = parseDocument("f", []byte(file))
-		_, _ = readTable("f", []byte(file), "g", []string{"BMC", "BOOTIF"})
+		_, _ = ParseDocument("f", []byte(file))
+		_, _ = ReadTable("f", []byte(file), "g", []string{"BMC", "BOOTIF"})
 	})
 }
+
+// nasty generates texts with a special meaning in YAML.
+var nasty = rapid.OneOf(
+	rapid.String(),
+	rapid.StringOf(rapid.SampledFrom([]rune("ab \t\n\r\u0085\u2028\u00a0\ufeff\x7f\x00\U0001F600:#-|>'\"\\%@`{}[],&*!?=<~019.+_eExX"))),
+	rapid.SampledFrom([]string{
+		"", "yes", "No", "y", "N", "on", "OFF", "true", "null", "~", "NULL", "=", "<<", "---", "...", "- a", "? a", ": a", "a: b", "a :b", "a #b", "#",
+		"1", "-1", "+1", "1.", ".5", "1e3", "1_000", "0x1F", "0o7", "0b1", "017", ".inf", "-.INF", ".nan", "12:30", "1:2:3", "190:20:30", "52:54:00:12:34:56",
+		"2026-01-02", "2026-01-02T15:04:05Z", "2026-01-02 15:04:05", "10.30.0.1", "10.30.0.0/16", "fd00::", "::1", "2001:e::1",
+		" x", "x ", "\tx", "a\n", "\n", "\n\n", "\n\nb", "a\n\n", " a\nb", "a\n  b\n", "a\n \n", "  \na", "\ta\nb", "a\r\nb\r\n", "#!/bin/bash\n# a\n", "key:\n  - a\n",
+	}),
+)

@@ -1,4 +1,4 @@
-package cli
+package input
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"pgregory.net/rapid"
+
+	"github.com/clustervision/luna/cli/internal/view"
 )
 
 // yamlObjects are lines of a section, with forms that can mislead the division and the count.
@@ -32,11 +34,11 @@ func TestDocumentInParts(t *testing.T) {
 		file := []byte("luna: 1\nnodes:\n" + strings.Join(rapid.SliceOfN(rapid.SampledFrom(yamlObjects), 1, 5).Draw(t, "objects"), ""))
 		want, wantErr := parseYAMLDocument("f", file, len(file))
 		got, err := parseYAMLDocument("f", file, 1)
-		if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got.json, want.json) {
+		if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got.JSON, want.JSON) {
 			t.Fatalf("got %+v, %v\nwant %+v, %v", got, err, want, wantErr)
 		}
-		if err == nil && !bytes.Contains(file, []byte("\r ")) && !maps.Equal(got.lines, want.lines) {
-			t.Fatalf("lines %v, want %v", got.lines, want.lines)
+		if err == nil && !bytes.Contains(file, []byte("\r ")) && !maps.Equal(got.Lines, want.Lines) {
+			t.Fatalf("lines %v, want %v", got.Lines, want.Lines)
 		}
 		whole := splitYAML(file, len(file))[0]
 		if root, err := parseYAML("f", whole); err == nil && nodes(root) > 3*whole.values {
@@ -50,7 +52,7 @@ func TestTextsCountOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var file bytes.Buffer
 		fields := map[string]any{"a": nasty.Draw(t, "text"), "b": "x,[y,{z", "c": "- - a,b\n\n[[\n", "d": []string{"1", "x"}}
-		if err := writeYAML(&file, map[string]any{"groups": map[string]any{"1": fields, "g": fields}}); err != nil {
+		if err := view.WriteYAML(&file, map[string]any{"groups": map[string]any{"1": fields, "g": fields}}); err != nil {
 			t.Fatal(err)
 		}
 		if parts := splitYAML(file.Bytes(), 1); len(parts) != 2 || parts[0].values != 8 || parts[1].values != 7 {
@@ -63,7 +65,7 @@ func TestTextsCountOnce(t *testing.T) {
 func TestLimitsBeforeParsing(t *testing.T) {
 	for _, nested := range []string{"- ", "? ", "-\t", "[", "a\r", "a\u2028"} {
 		file := "a: b: c\n" + strings.Repeat(strings.Repeat(nested, 40)+"x\n", maxAtOnce/40+1)
-		if _, err := parseDocument("f", []byte(file)); err == nil || !strings.Contains(err.Error(), "more than 2000000 values") {
+		if _, err := ParseDocument("f", []byte(file)); err == nil || !strings.Contains(err.Error(), "more than 2000000 values") {
 			t.Errorf("%q: %v", nested, err)
 		}
 	}

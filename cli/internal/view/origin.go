@@ -1,0 +1,152 @@
+package view
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/inventory"
+)
+
+// originDefault is the origin of default values.
+const originDefault = "default"
+
+// parameter is an effective value of an object and the origin of the value.
+type parameter struct {
+	Parameter string `json:"parameter"`
+	Value     any    `json:"value"`
+	Origin    string `json:"origin"` // "node", "group compute", "cluster", ...
+}
+
+// Origins is the output of show --origin for an object.
+type Origins struct {
+	Name       string      `json:"name"`
+	Parameters []parameter `json:"parameters"`
+}
+
+func (o *Origins) add(name string, value any, origin string) {
+	o.Parameters = append(o.Parameters, parameter{name, value, origin})
+}
+
+// addOrDefault adds a value. The origin is originDefault if the value is not set.
+func (o *Origins) addOrDefault(name string, value any, isSet bool, origin string) {
+	if !isSet {
+		origin = originDefault
+	}
+	o.add(name, value, origin)
+}
+
+func (o Origins) Table() *Table {
+	t := &Table{Header: []string{"Parameter", "Value", "Origin"}}
+	t.Add("name", o.Name, "")
+	for _, p := range o.Parameters {
+		t.Add(p.Parameter, oneLine(p.Value), p.Origin)
+	}
+	return t
+}
+
+// ValueSources has the objects from which nodes and groups get values, by name.
+type ValueSources struct {
+	Cluster   api.Cluster
+	OSImages  map[string]api.OSImage
+	BMCSetups map[string]api.BMCSetup
+	Groups    map[string]api.Group
+}
+
+// addFields adds the fields of an object, except the fields in except. The prefix is added to the
+// names.
+func (o *Origins) addFields(prefix, object, from string, of any, except ...string) {
+	values := JSONFields(of)
+	defaults := JSONFields(inventory.DefaultsOf(object))
+	for _, f := range inventory.FieldsOf(object) {
+		v := values[f.Name]
+		if f.Kind() == "object" || slices.Contains(except, f.Name) {
+			continue
+		}
+		isSet := fmt.Sprint(v) != fmt.Sprint(defaults[f.Name]) && !slices.Contains([]any{nil, ""}, v)
+		switch words, isList := v.([]any); {
+		case isList:
+			v, isSet = orNil(fmt.Sprint(FieldCell(words))), len(words) > 0
+		case v == "":
+			v = nil
+		case f.Ref != "" && v != nil:
+			v = Ref(fmt.Sprint(v))
+		}
+		o.addOrDefault(prefix+f.Name, v, isSet, from)
+	}
+}
+
+// OfNode returns the effective values of a node: first the values of the node, then the values of
+// the group.
+func (t *ValueSources) OfNode(n api.Node) Origins {
+	o, g := Origins{Name: n.Name}, t.Groups[n.Group]
+	domain := "node"
+	if n.Hostname != n.Name {
+		domain = "node, network " + g.Domain
+	}
+	o.add("hostname", n.Hostname, domain)
+	o.addFields("", "node", "node", n)
+	for _, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
+		a := n.Interfaces[name]
+		if a.V4.IsValid() {
+			o.add("interfaces."+name+".4", a.V4, "node")
+		}
+		if a.V6.IsValid() {
+			o.add("interfaces."+name+".6", a.V6, "node")
+		}
+		o.addInterface(name, g.Interfaces[name], "group "+g.Name)
+	}
+	version := "osimage " + n.OSImage
+	if boots := t.OSImages[n.OSImage].Torrent; boots == nil || *boots != n.OSImageVersion {
+		version = "node" // the node has booted a different version
+	}
+	o.addOrDefault("osimage_version", orNil(n.OSImageVersion), n.OSImageVersion != "", version)
+	t.addShared(&o, g, "group "+g.Name)
+	return o
+}
+
+// OfGroup returns the effective values for the nodes of a group.
+func (t *ValueSources) OfGroup(g api.Group) Origins {
+	o := Origins{Name: g.Name}
+	for _, name := range slices.Sorted(maps.Keys(g.Interfaces)) {
+		o.addInterface(name, g.Interfaces[name], "group")
+	}
+	image := t.OSImages[g.OSImage]
+	o.addOrDefault("osimage_version", image.Torrent, image.Torrent != nil, "osimage "+g.OSImage)
+	t.addShared(&o, g, "group")
+	return o
+}
+
+func (o *Origins) addInterface(name string, i api.GroupInterface, from string) {
+	for _, family := range [][3]string{{"4", i.Network4, i.Prefix4}, {"6", i.Network6, i.Prefix6}} {
+		if family[1] != "" {
+			o.add("interfaces."+name+".network"+family[0], Ref(family[1]), from)
+			o.add("interfaces."+name+".prefix"+family[0], family[2], "network "+family[1])
+		}
+	}
+	settings := JSONFields(i)
+	for _, f := range inventory.FieldsOf("interface") {
+		if v := settings[f.Name]; v != nil {
+			o.add("interfaces."+name+"."+f.Name, FieldCell(v), from)
+		}
+	}
+}
+
+// addShared adds the values of the group, and of the osimage, the bmcsetup and the cluster.
+func (t *ValueSources) addShared(o *Origins, g api.Group, from string) {
+	except := []string{}
+	if from != "group" {
+		except = append(except, "comment")
+	}
+	o.addFields("", "group", from, g, append(except, "root")...)
+	o.addOrDefault("root", bootpath.Root(g.GroupSettings), g.Root != nil, from)
+	o.addFields("", "osimage", "osimage "+g.OSImage, t.OSImages[g.OSImage], "path", "grab_exclude_list", "grab_filesystems", "comment")
+	if b, ok := t.BMCSetups[g.BMCSetup]; ok {
+		o.addFields("bmcsetup.", "bmcsetup", "bmcsetup "+b.Name, b, "comment")
+	}
+	o.add("seed_seconds", t.Cluster.SeedSeconds, "cluster")
+	o.add("frontend_port", t.Cluster.FrontendPort, "cluster")
+	o.add("frontend_https", t.Cluster.FrontendHTTPS, "cluster")
+}

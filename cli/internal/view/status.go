@@ -1,0 +1,120 @@
+package view
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/inventory"
+)
+
+//go:embed templates/status
+var statusSource string
+
+var statusTemplate = template.Must(template.New("status").Funcs(template.FuncMap{
+	"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText,
+}).Parse(statusSource))
+
+// StatusText returns the text of luna cluster status.
+func StatusText(s api.ClusterStatus) string {
+	data := struct {
+		api.ClusterStatus
+		Release, Tables string
+		Hidden          int // number of the problems after maxProblems
+		HiddenNodes     []string
+	}{ClusterStatus: s}
+	for _, p := range s.Problems[min(maxProblems, len(s.Problems)):] {
+		data.Hidden, data.HiddenNodes = data.Hidden+1, append(data.HiddenNodes, p.Nodes...)
+	}
+	data.Problems = s.Problems[:len(s.Problems)-data.Hidden]
+	release, mixed := releases(s.Heads)
+	var tables strings.Builder
+	section := func(title string, t *Table) {
+		if t.Tight = true; len(t.rows) > 0 {
+			fmt.Fprintf(&tables, "\n%s\n", title)
+			_ = t.Write(&tables) // a Builder returns no errors
+		}
+	}
+	heads := &Table{Header: []string{"Name", "Address", "State", "Since", "Role", "Behind"}}
+	if mixed {
+		heads.Header = append(heads.Header, "Version")
+	}
+	for _, h := range s.Heads {
+		role := HeadRole(h)
+		if h.Leader {
+			role += ", leads"
+		}
+		cells := []any{h.Name, h.Address, HeadState(h), shortTime(h.Since), role, Behind(h, s.Heads), h.Version}
+		heads.Add(cells[:len(heads.Header)]...)
+	}
+	section("Heads", heads)
+	duties := &Table{Header: []string{"Duty", "On", "Holder"}}
+	for _, d := range s.Duties {
+		holder := cmp.Or(d.Holder, "NOBODY")
+		for _, h := range s.Heads {
+			if h.Name == d.Holder && h.State != "alive" { // without a leader the duty cannot move
+				holder += ", " + HeadState(h)
+			}
+		}
+		duties.Add(d.Duty, d.On, holder)
+	}
+	section("Duties", duties)
+	images := &Table{Header: []string{"Osimage", "Version", "Held by", "Missing on"}}
+	for _, i := range s.Images {
+		images.Add(i.Name, cmp.Or(i.Version, "none"), inventory.CompressHostlist(i.Heads), inventory.CompressHostlist(i.Missing))
+	}
+	section("Images", images)
+	data.Release, data.Tables = release, tables.String()
+	var b strings.Builder
+	if err := statusTemplate.Execute(&b, data); err != nil {
+		panic(err) // the template does not match its data: a bug that the tests find
+	}
+	return strings.TrimRight(b.String(), "\n") + "\n"
+}
+
+// maxProblems is the maximum number of node problems in the output.
+const maxProblems = 20
+
+// maxHostlist is the maximum length of a hostlist in characters.
+const maxHostlist = 100
+
+// SomeNodes returns the nodes as a hostlist. A long hostlist is shortened to the first nodes and
+// the number of further nodes.
+func SomeNodes(nodes []string) string {
+	all := inventory.CompressHostlist(nodes)
+	if len(all) <= maxHostlist {
+		return all
+	}
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
+	const shown = 5
+	return fmt.Sprintf("%s and %d more nodes", inventory.CompressHostlist(nodes[:shown]), len(nodes)-shown)
+}
+
+// releases returns the release of luna on the heads, and reports whether the heads run different
+// releases.
+func releases(heads []api.Head) (words string, mixed bool) {
+	var all []string
+	for _, h := range heads {
+		all = append(all, h.Version)
+	}
+	slices.Sort(all)
+	if all = slices.Compact(all); len(all) == 1 {
+		return "luna " + all[0], false
+	}
+	return fmt.Sprintf("%d releases of luna", len(all)), true
+}
+
+// shortTime returns a time without seconds. luna head show prints the full time.
+func shortTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Local().Format("2006-01-02 15:04")
+}
