@@ -2931,13 +2931,27 @@ components:
           maxLength: 255
           type: string
         snmp_auth:
-          description: authentication password of the SNMP user (SHA)
+          description: authentication password of the SNMP user
           maxLength: 255
+          type: string
+        snmp_auth_type:
+          description: algorithm for snmp_auth; sha (SHA-1) by default
+          type:
+            - string
+            - "null"
+        snmp_context:
+          description: context for SNMP version 3; by default none, and on Cisco switches the contexts of all VLANs
+          maxLength: 32
           type: string
         snmp_priv:
-          description: encryption password of the SNMP user (AES)
+          description: encryption password of the SNMP user
           maxLength: 255
           type: string
+        snmp_priv_type:
+          description: algorithm for snmp_priv; aes (AES-128) by default. The keys of aes192c and aes256c are those of Cisco
+          type:
+            - string
+            - "null"
         snmp_user:
           description: user for SNMP version 3, instead of a community
           maxLength: 32
@@ -2953,6 +2967,9 @@ components:
         - snmp_user
         - snmp_auth
         - snmp_priv
+        - snmp_auth_type
+        - snmp_priv_type
+        - snmp_context
         - comment
       type: object
     SwitchSpec:
@@ -2982,13 +2999,27 @@ components:
           maxLength: 255
           type: string
         snmp_auth:
-          description: authentication password of the SNMP user (SHA)
+          description: authentication password of the SNMP user
           maxLength: 255
+          type: string
+        snmp_auth_type:
+          description: algorithm for snmp_auth; sha (SHA-1) by default
+          type:
+            - string
+            - "null"
+        snmp_context:
+          description: context for SNMP version 3; by default none, and on Cisco switches the contexts of all VLANs
+          maxLength: 32
           type: string
         snmp_priv:
-          description: encryption password of the SNMP user (AES)
+          description: encryption password of the SNMP user
           maxLength: 255
           type: string
+        snmp_priv_type:
+          description: algorithm for snmp_priv; aes (AES-128) by default. The keys of aes192c and aes256c are those of Cisco
+          type:
+            - string
+            - "null"
         snmp_user:
           description: user for SNMP version 3, instead of a community
           maxLength: 32
@@ -3002,6 +3033,9 @@ components:
         - snmp_user
         - snmp_auth
         - snmp_priv
+        - snmp_auth_type
+        - snmp_priv_type
+        - snmp_context
         - comment
       type: object
     Version:

@@ -43,9 +43,13 @@ type SwitchSettings struct {
 	RW       string     `json:"rw" maxLength:"255" secret:"true" doc:"SNMP community for writing"`
 	OID      string     `json:"oid" doc:"OID of the bridge table"`
 	SNMPUser string     `json:"snmp_user" maxLength:"32" doc:"user for SNMP version 3, instead of a community"`
-	SNMPAuth string     `json:"snmp_auth" maxLength:"255" secret:"true" doc:"authentication password of the SNMP user (SHA)"`
-	SNMPPriv string     `json:"snmp_priv" maxLength:"255" secret:"true" doc:"encryption password of the SNMP user (AES)"`
-	Comment  *string    `json:"comment" text:"long" doc:"comment"`
+	SNMPAuth string     `json:"snmp_auth" maxLength:"255" secret:"true" doc:"authentication password of the SNMP user"`
+	SNMPPriv string     `json:"snmp_priv" maxLength:"255" secret:"true" doc:"encryption password of the SNMP user"`
+	// Unset algorithms are those of RFC 3414 and RFC 3826: SHA-1 and AES-128.
+	SNMPAuthType *string `json:"snmp_auth_type" choices:"md5 sha sha224 sha256 sha384 sha512" since:"5" doc:"algorithm for snmp_auth; sha (SHA-1) by default"`
+	SNMPPrivType *string `json:"snmp_priv_type" choices:"des aes aes192 aes256 aes192c aes256c" since:"5" doc:"algorithm for snmp_priv; aes (AES-128) by default. The keys of aes192c and aes256c are those of Cisco"`
+	SNMPContext  string  `json:"snmp_context" maxLength:"32" since:"5" doc:"context for SNMP version 3; by default none, and on Cisco switches the contexts of all VLANs"`
+	Comment      *string `json:"comment" text:"long" doc:"comment"`
 }
 
 // HasLogin reports whether the heads can read the bridge table of the switch.

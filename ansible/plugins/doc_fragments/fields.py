@@ -250,10 +250,19 @@ options:
     description: "User for SNMP version 3, instead of a community."
     type: str
   snmp_auth:
-    description: "Authentication password of the SNMP user (SHA)."
+    description: "Authentication password of the SNMP user."
     type: str
   snmp_priv:
-    description: "Encryption password of the SNMP user (AES)."
+    description: "Encryption password of the SNMP user."
+    type: str
+  snmp_auth_type:
+    description: "Algorithm for snmp_auth; sha (SHA-1) by default. An empty text unsets it."
+    type: str
+  snmp_priv_type:
+    description: "Algorithm for snmp_priv; aes (AES-128) by default. The keys of aes192c and aes256c are those of Cisco. An empty text unsets it."
+    type: str
+  snmp_context:
+    description: "Context for SNMP version 3; by default none, and on Cisco switches the contexts of all VLANs."
     type: str
   comment:
     description: "Comment. An empty text unsets it."

@@ -98,6 +98,9 @@ FIELDS = {
         "snmp_user": ("str", False, False),
         "snmp_auth": ("str", False, True),
         "snmp_priv": ("str", False, True),
+        "snmp_auth_type": ("str", True, False),
+        "snmp_priv_type": ("str", True, False),
+        "snmp_context": ("str", False, False),
         "comment": ("str", True, False),
     },
     "otherdev": {
