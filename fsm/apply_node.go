@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -243,8 +244,12 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			}
 			earlier = *known
 		}
-		status = status.Replacing(earlier)
-		status.Boots = status.AddBoot(earlier)
+		if tx.Format() >= boothistory.Format {
+			status = boothistory.Record(n, earlier, status)
+		} else {
+			status = status.Replacing(earlier)
+			status.Boots = status.AddBoot(earlier)
+		}
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 	}

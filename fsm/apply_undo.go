@@ -10,6 +10,13 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+// CheckUndo returns the error with which the state machine would refuse the undo of a log entry. The state does not change.
+func CheckUndo(inv *inventory.Inventory, entry uint64) error {
+	tx := inv.Fork()
+	defer tx.Abort()
+	return undoChange(tx, inventory.UndoChange{Entry: entry})
+}
+
 // undoChange restores the objects of a log entry. The objects must not have changed since the entry. undoChange
 // releases the addresses of the objects before the first address is claimed, and verifies the final state with Check.
 func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {

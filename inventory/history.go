@@ -29,7 +29,7 @@ const (
 
 	maxBoots       = 10  // in the history of a node
 	maxBootMessage = 300 // bytes of the message of a boot
-	maxBootStages  = 20  // of a boot. Later stages replace the last one
+	maxBootStages  = 20  // of a boot. Before format 5, later stages replace the last one
 )
 
 // Boot is a boot in the history of a node.
@@ -39,6 +39,8 @@ type Boot struct {
 	Version string      `json:"version,omitempty"` // image version
 	Failed  bool        `json:"failed,omitempty"`  // the last stage failed
 	Message string      `json:"message,omitempty"` // end of the output of a failed stage, or a note
+	// Ordered reports that an administrator has started the machine with lpower.
+	Ordered bool `json:"ordered,omitempty" since:"5"`
 }
 
 // BootStage is a stage of a boot.

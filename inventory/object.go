@@ -294,6 +294,9 @@ type Status struct {
 	SwitchedOn time.Time `json:"switched_on,omitzero"`
 	// Boots has the last boots, the newest last. Only the state machine sets this field.
 	Boots []Boot `json:"boots,omitempty"`
+	// Installed is the image version of the last installation, which may be older than all Boots. It is empty if this
+	// installation has failed. Only the state machine sets this field.
+	Installed string `json:"installed,omitempty" since:"5"`
 }
 
 // Before reports whether s is an earlier report than t of the same boot. Reports through different heads can arrive in the wrong
