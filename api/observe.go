@@ -77,7 +77,7 @@ type NodeState struct {
 	Slower   float64   `json:"slower,omitempty" doc:"slow download: the median speed of the nodes divided by the speed of the node"`
 	Queued   float64   `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd"`
 	Boots    int       `json:"boots,omitempty" doc:"looping: number of boots since the start of the state"`
-	Version  string    `json:"version,omitempty" doc:"image version of the last boot"`
+	Version  string    `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
 	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not the newest"`
 }
 

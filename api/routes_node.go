@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -55,7 +56,7 @@ func (s *server) nodes() {
 		one := []Node{newNodeRenderer(inv).node(n)}
 		one[0].Initrd = initrdOf(inv, n)
 		if status, ok := inv.Status(n.ID); ok {
-			one[0].Boots = status.Boots
+			one[0].Boots = boothistory.Boots(status)
 		}
 		s.fillProgress(ctx, one)
 		hideOutput(ctx, one)

@@ -102,6 +102,7 @@ type target struct {
 	silent    bool      // the node has not answered since its last boot, or has never booted
 	changed   time.Time // last report
 	installed time.Time
+	from      time.Time // earlier answers come from the firmware
 	next      time.Time // time of the next ping
 	waiting   bool      // the last ping has no answer yet
 	missed    int       // consecutive pings without an answer
@@ -235,7 +236,7 @@ func (p *pinger) answered(from netip.Addr, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t, ok := p.targets[from]
-	if !ok {
+	if !ok || now.Before(t.from) {
 		return
 	}
 	t.waiting, t.missed = false, 0

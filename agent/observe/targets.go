@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -81,8 +82,12 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 		status = &inventory.Status{}
 	}
 	var address netip.Addr
+	var from time.Time
 	n, ok := p.inv.NodeByID(id)
-	if ok && status.MayRun() {
+	if ok {
+		from, ok = boothistory.RunsFrom(n, status)
+	}
+	if ok && (status.MayRun() || p.inv.Format() >= boothistory.Format) { // earlier formats would ignore the answer
 		address = n.Interfaces[p.pinged[n.Group]].V4
 	}
 	t := p.byNode[id]
@@ -103,6 +108,7 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 		heap.Push(&p.queue, t)
 	}
 	t.node, t.installed, t.storedUp, t.silent = n.Name, status.Time, status.Up, status.UpSince.IsZero()
+	t.from = from
 	t.adoptStored(now)
 	if interval := p.interval(t, now); t.next.IsZero() || t.next.Sub(now) > interval {
 		t.next = now.Add(rand.N(interval))

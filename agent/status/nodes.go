@@ -12,14 +12,11 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
 const (
-	// A node with at least loopBoots boots within loopTime is looping, unless the node was up for stableTime after a boot.
-	loopBoots  = 3
-	loopTime   = time.Hour
-	stableTime = 10 * time.Minute
 	// firmwareTimeout is the longest time between lpower on and the first DHCP request: the self-test of some machines takes minutes.
 	firmwareTimeout = 10 * time.Minute
 	// A download is slow if the median speed for the same image version is slowFactor times higher. The median needs minSpeeds
@@ -85,6 +82,7 @@ func (r *Reporter) LastNodes() (api.NodeCounts, []api.NodeProblem) {
 // nodeReview has the states and the problems of all nodes.
 type nodeReview struct {
 	now      time.Time
+	loops    *boothistory.Loops
 	progress map[string]api.Progress // of running downloads
 	groups   map[inventory.ID]groupReview
 	speeds   map[string]float64 // median speed of the downloads of the last hour, by image version
@@ -111,7 +109,7 @@ func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]ap
 func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
 	r := &nodeReview{
 		now: now, progress: progress, groups: map[inventory.ID]groupReview{}, states: []api.NodeState{}, service: []string{},
-		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{},
+		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{}, loops: boothistory.NewLoops(inv, now),
 	}
 	speeds := map[string][]float64{}
 	for n := range compared {
@@ -187,21 +185,24 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status) {
 
 // state returns the state of a node.
 func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState {
-	progress, newest := r.progress[n.Name], r.groups[n.Group].version
+	progress, newest, version := r.progress[n.Name], r.groups[n.Group].version, boothistory.Version(n, s)
 	state := api.NodeState{
 		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
-		Version: s.Version, Outdated: s.Version != "" && newest != "" && s.Version != newest,
+		Version: version, Outdated: version != "" && newest != "" && version != newest,
 	}
 	if s.Stage == boot.StageDownload {
 		state.Percent = progress.Percent
 	}
-	if len(s.Boots) > 0 {
-		state.Boot = s.Boots[len(s.Boots)-1].Start
+	if boots := boothistory.Boots(s); len(boots) > 0 {
+		state.Boot = boots[len(boots)-1].Start
 	}
 	set := func(name string, since time.Time, reason string) {
 		state.State, state.Since, state.Reason = name, since, oneLine(reason)
 	}
-	boots, stalled := loopOf(s.Boots, r.now), r.stalled(n, s)
+	boots, isLocal, stalled := r.loops.Of(n, s), boothistory.BootsLocally(n, s), r.stalled(n, s)
+	if isLocal {
+		stalled = r.stalledLocally(n, s)
+	}
 	switch {
 	case s.Off:
 		set(api.NodeOff, s.UpSince, "")
@@ -210,8 +211,8 @@ func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState
 		state.Stage, state.Up = "", false
 	case s.Failed:
 		set(api.NodeFailed, s.Time, cmp.Or(inventory.LastLine(s.Message), "no reason was given"))
-	case len(boots) >= loopBoots:
-		set(api.NodeLooping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), lastStage(boots[len(boots)-2])))
+	case len(boots) > 0:
+		set(api.NodeLooping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), boothistory.LastStage(boots[len(boots)-2])))
 		state.Boots = len(boots)
 	case s.Up:
 		set(api.NodeUp, s.UpSince, "")
@@ -223,9 +224,13 @@ func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState
 		set(api.NodeNew, time.Time{}, "")
 	case s.Stage == boot.StageBootRequest && s.Message == boot.MessageService:
 		set(api.NodeService, s.Time, s.Message)
+	case isLocal && stalled != "":
+		set(api.NodeStalled, cmp.Or(state.Boot, s.Time), stalled)
+	case isLocal:
+		set(api.NodeBooted, s.Time, boot.MessageLocalBoot)
 	case stalled != "":
 		set(api.NodeStalled, stageStart(s), stalled)
-	case s.Stage == boot.StageSuccess || bootsLocally(s):
+	case s.Stage == boot.StageSuccess:
 		set(api.NodeBooted, s.Time, cmp.Or(s.Message, "installed, no answer to pings yet"))
 	default:
 		set(api.NodeBooting, cmp.Or(state.Boot, s.Time), "")
@@ -236,46 +241,27 @@ func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState
 	return state
 }
 
-// bootsLocally reports whether the node was sent to its own disk. Such a node sends no further reports.
-func bootsLocally(s *inventory.Status) bool {
-	return s.Stage == boot.StageBootRequest && s.Message == boot.MessageLocalBoot
-}
-
-// loopOf returns the boots of a node without a stable operating system between them. Two consecutive boots are at most
-// loopTime apart. The result is empty if the last loopBoots boots took longer than loopTime.
-func loopOf(boots []inventory.Boot, now time.Time) []inventory.Boot {
-	first, end := len(boots), now
-	for first > 0 && end.Sub(boots[first-1].Start) <= loopTime && upTime(boots[first-1], end) < stableTime {
-		first--
-		end = boots[first].Start
-	}
-	loop := boots[first:]
-	if len(loop) < loopBoots || now.Sub(loop[len(loop)-loopBoots].Start) > loopTime {
-		return nil
-	}
-	return loop
-}
-
-// lastStage returns the last stage of a boot without the answers to pings: some nodes restart before the first ping.
-func lastStage(b inventory.Boot) string {
-	for _, s := range slices.Backward(b.Stages) {
-		if s.Stage != inventory.StageUp && s.Stage != inventory.StageDown {
-			return s.Stage
+// stalledLocally is stalled for a node that boots from its own disk. If the disk does not boot, the machine is silent, or its
+// firmware returns to the network.
+func (r *nodeReview) stalledLocally(n *inventory.Node, s *inventory.Status) string {
+	silent := r.now.Sub(s.Time)
+	if boots := boothistory.Boots(s); len(boots) > 0 && silent < boothistory.FirmwareTime {
+		if b := boots[len(boots)-1]; boothistory.End(b).Sub(b.Start) > boothistory.FirmwareTime {
+			return "sent to its own disk, but the machine has returned to the network for " + inWords(r.now.Sub(b.Start))
 		}
 	}
-	return b.Last()
+	if r.groups[n.Group].pings && silent > stageTimeout(boot.StageSuccess) { // otherwise a firewall may block the pings
+		return "sent to its own disk, but no answer to pings for " + inWords(silent)
+	}
+	return ""
 }
 
-// upTime returns the time for which a node answered pings after a boot. The argument end is the start of the next boot.
-func upTime(b inventory.Boot, end time.Time) time.Duration {
-	up, ok := b.At(inventory.StageUp)
-	if !ok {
-		return 0
+// inWords returns a duration in minutes or hours.
+func inWords(d time.Duration) string {
+	if d >= 2*time.Hour {
+		return fmt.Sprintf("%.0f hours", d.Hours())
 	}
-	if down, ok := b.At(inventory.StageDown); ok {
-		end = down
-	}
-	return end.Sub(up)
+	return fmt.Sprintf("%.0f min", d.Minutes())
 }
 
 // stageStart returns the start of the last stage of a node.
@@ -292,13 +278,9 @@ func (r *nodeReview) stalled(n *inventory.Node, s *inventory.Status) string {
 	if p, ok := r.progress[n.Name]; ok {
 		silent = min(silent, time.Duration(p.Age*float64(time.Second)))
 	}
-	late := silent > stageTimeout(s.Stage)
-	minutes := fmt.Sprintf("%.0f min", silent.Minutes())
-	if silent >= 2*time.Hour {
-		minutes = fmt.Sprintf("%.0f hours", silent.Hours())
-	}
+	late, minutes := silent > stageTimeout(s.Stage), inWords(silent)
 	switch {
-	case bootsLocally(s), s.Stage == boot.StageSuccess && !r.groups[n.Group].pings: // a firewall may block the pings
+	case s.Stage == boot.StageSuccess && !r.groups[n.Group].pings: // a firewall may block the pings
 		return ""
 	case late && s.Stage == boot.StageSuccess:
 		return fmt.Sprintf("installed, but no answer to pings for %s", minutes)
