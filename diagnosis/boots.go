@@ -8,21 +8,22 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
 // bootRules explain nodes by the history of their boots, and by the switches. The last rule applies to each node.
 var bootRules = []rule{
 	{
-		name: "restarts-after-installation", fields: softwareFields, node: restartsInstalled,
-		cause: "the installation succeeds, and the machine restarts soon after: the operating system crashes, or a service or the BMC restarts the machine",
+		name: "restarts-after-installation", system: true, fields: softwareFields, node: restartsInstalled,
+		cause: "the installation succeeds, and the machine restarts soon after. Possible causes: the operating system crashes or hangs, or a service, the BMC or a person restarts the machine",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the postscript",
 			"luna osimage show {image} --all", "check whether the problem began with a new version",
 			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot"),
 	},
 	{
-		name: "restarts-during-installation", fields: softwareFields, node: restarts,
+		name: "restarts-during-installation", system: true, fields: softwareFields, node: restarts,
 		cause: "the machine restarts before the installation is complete, last at {stage}",
 		remedies: try(
 			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot",
@@ -35,11 +36,11 @@ var bootRules = []rule{
 			"luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port"),
 	},
 	{
-		name: "boots-from-disk", node: bootsFromDisk,
+		name: "boots-from-disk", manual: setBootOrder, node: bootsFromDisk,
 		cause: "an operating system on the machine requests an address, but the firmware does not: the machine has not restarted, or the network is not first in the boot order",
 		remedies: try(
 			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
-			"lpower {nodes} cycle", "restart the machine. The partscript can erase the disk"),
+			"lpower {nodes} cycle", "restart the machine"),
 	},
 	{
 		name: "wrong-mac", fields: "mac", apart: true, node: hasOtherMAC,
@@ -55,7 +56,7 @@ var bootRules = []rule{
 			"luna node assign {node} MAC", "assign the right machine to the node"),
 	},
 	{
-		name: "no-request", node: hasLinkOnly,
+		name: "no-request", manual: setBootOrder, node: hasLinkOnly,
 		cause: "the machine is connected to switch {switch}, port {port}, and has sent no DHCP request: the network is not in the boot order of the firmware, or the machine does not restart",
 		remedies: try(
 			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
@@ -70,25 +71,18 @@ var bootRules = []rule{
 			"luna node list --unknown", "check whether the machine has a different MAC address"),
 	},
 	{
-		name: "network-silent", fields: networkFields, node: networkIsSilent,
+		name: "network-silent", system: true, fields: networkFields, node: networkIsSilent,
 		cause: "no node in network {network} answers any longer: the head that answers DHCP has lost its link to the network, or the network or the power has failed",
 		remedies: try(
 			"luna cluster status", "find the head that answers DHCP, and check its link",
 			"lpower {nodes} status", "check whether the machines are on"),
 	},
 	{
-		name: "stopped-answering", fields: networkFields, node: stoppedAnswering,
+		name: "stopped-answering", system: true, fields: networkFields, node: stoppedAnswering,
 		cause: "the operating system was up, and has stopped to answer: the system has crashed, is overloaded, or has lost its network",
 		remedies: try(
 			"lpower {nodes} status", "check whether the machine is on",
 			"lpower {nodes} cycle", "restart the machine, if nobody can log in"),
-	},
-	{
-		name: "never-up", fields: softwareFields, node: neverAnswered,
-		cause: "the installation was successful, and the operating system does not answer: an interface of group {group} has a wrong name, or the system does not start from its disk",
-		remedies: try(
-			"luna group show {group}", "compare the names of the interfaces with the names in the operating system",
-			"luna node show {node}", "show failed commands of the scripts in the row problems"),
 	},
 	{
 		name: "script-hangs", fields: scriptFields, node: runsScript,
@@ -107,12 +101,12 @@ var bootRules = []rule{
 			"lpower {nodes} reset", "try again"),
 	},
 	{
-		name: "booting", node: isBootingNormally,
+		name: "booting", system: true, node: isBootingNormally,
 		cause:    "the node is booting, and no problem is known yet",
 		remedies: try("luna node show {node}", "show the progress"),
 	},
 	{
-		name: "unexplained", fields: softwareFields, node: unexplained,
+		name: "unexplained", system: true, fields: softwareFields, node: unexplained,
 		cause: "no known cause fits the observations",
 		remedies: try(
 			"luna node show {node}", "show the state of the node",
@@ -124,7 +118,7 @@ var bootRules = []rule{
 // recentBoots returns the last three boots as evidence.
 func (n *node) recentBoots() []string {
 	var list []string
-	for _, b := range slices.Backward(n.status.Boots) {
+	for _, b := range slices.Backward(n.boots) {
 		if len(list) == shownLines {
 			break
 		}
@@ -137,17 +131,18 @@ func (n *node) recentBoots() []string {
 	return list
 }
 
-func restartsInstalled(n *node) *match {
+// loop returns the boots since the start of the state looping.
+func (n *node) loop() []inventory.Boot {
 	if n.state.State != api.NodeLooping {
 		return nil
 	}
-	installed := 0
-	for _, b := range n.status.Boots {
-		if _, ok := b.At(boot.StageSuccess); ok {
-			installed++
-		}
-	}
-	if installed < 2 { // the present boot may not be complete, and an earlier boot may belong to better times
+	return n.boots[max(0, len(n.boots)-n.state.Boots):]
+}
+
+// restartsInstalled decides by the previous boot, because the present boot may not be complete.
+func restartsInstalled(n *node) *match {
+	loop := n.loop()
+	if len(loop) < 2 || !boothistory.Reached(loop[len(loop)-2], boot.StageSuccess) {
 		return nil
 	}
 	return n.withGroup(because(n.recentBoots()...))
@@ -157,7 +152,11 @@ func restarts(n *node) *match {
 	if n.state.State != api.NodeLooping {
 		return nil
 	}
-	return n.withGroup(because(n.recentBoots()...))
+	m := n.withGroup(because(n.recentBoots()...))
+	if loop := n.loop(); len(loop) >= 2 {
+		m = m.with("stage", boothistory.LastStage(loop[len(loop)-2]))
+	}
+	return m
 }
 
 func isSlow(n *node) *match {
@@ -215,20 +214,23 @@ func stoppedAnswering(n *node) *match {
 		return nil
 	}
 	m := because("the state has been down for " + spoken(n.site.Now.Sub(n.state.Since)))
+	if n.stoppedAtStart() {
+		m.fields = softwareFields
+		m.evidence = append(m.evidence, "the answers ended soon after the boot: the system may hang during its start, or may replace its network settings")
+	}
 	if n.power() == "on" {
 		m.evidence = append(m.evidence, "the BMC reports that the machine is on")
 	}
 	return n.withGroup(m)
 }
 
-// startTimeout is the time in which an installed operating system starts.
-const startTimeout = 5 * time.Minute
-
-func neverAnswered(n *node) *match {
-	if n.status.Stage != boot.StageSuccess || n.site.Now.Sub(n.status.Time) < startTimeout {
-		return nil
+// stoppedAtStart reports whether a node that is down has answered pings only during the start of its system.
+func (n *node) stoppedAtStart() bool {
+	if len(n.boots) == 0 || n.status.Stage == "" {
+		return false
 	}
-	return n.withGroup(because("installed " + n.site.ago(n.status.Time)))
+	b := n.boots[len(n.boots)-1]
+	return boothistory.Reached(b, inventory.StageUp) && n.state.Since.Sub(n.status.Time) < startTimeout
 }
 
 func installerStopped(n *node) *match {
@@ -371,8 +373,9 @@ func hasWrongPort(n *node) *match {
 	return because(fmt.Sprintf("the inventory has switch %s, port %s", w.Name, *n.Port)).with("switch", p.Switch).with("port", p.PortName)
 }
 
+// isOutdated leaves out nodes with localboot: these nodes are meant to keep their version.
 func isOutdated(n *node) *match {
-	if n.state.State != api.NodeUp || !n.state.Outdated {
+	if n.state.State != api.NodeUp || !n.state.Outdated || n.LocalBoot || n.isLocal {
 		return nil
 	}
 	return n.withGroup(because()).with("version", n.state.Version)

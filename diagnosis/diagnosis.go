@@ -28,6 +28,8 @@ type Facts struct {
 	Power     map[string]api.PowerResult // answers of the BMCs, by node
 	Console   map[string][]string        // last lines of the consoles, by node
 	Cluster   api.ClusterStatus          // heads and warnings
+
+	RefusesSSH map[string]bool // nodes that answer pings, and refuse connections to port 22
 }
 
 // Explain returns the problems of the selected nodes, or of the whole cluster. The worst problem is the first. Nodes with the
@@ -59,13 +61,14 @@ func Explain(f Facts) []api.Finding {
 }
 
 // explain adds the findings for a node: the cause of a failed boot, and further problems. The first rule that applies has the
-// cause. A running node has only further problems. Without pings, Luna does not know whether an installed node is up, so an
+// cause. A running node has only further problems, unless it refuses SSH. Without pings, Luna does not know whether an installed node is up, so an
 // installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off.
 func (s *site) explain(n *node) {
-	explained := n.state.State == api.NodeUp || !s.selected[n.Name] && (n.state.State == api.NodeBooted || n.state.State == api.NodeOff)
+	isUp := n.state.State == api.NodeUp
+	explained := isUp && !s.RefusesSSH[n.Name] || !s.selected[n.Name] && (n.state.State == api.NodeBooted || n.state.State == api.NodeOff)
 	for i := range rules {
 		r := &rules[i]
-		if r.node == nil || !r.further && explained {
+		if r.node == nil || !r.further && (explained || (isUp || n.isLocal) && !r.system) {
 			continue
 		}
 		if m := r.node(n); m != nil {
@@ -85,7 +88,7 @@ type finding struct {
 
 // add adds a node to the finding with the same cause, or to a new finding.
 func (s *site) add(r *rule, n *node, m *match) {
-	key := r.name + " " + n.state.State + " " + api.Pattern(m.fill(r.cause))
+	key := fmt.Sprint(r.name, " ", n.state.State, " ", api.Pattern(m.fill(r.cause)), n.isLocal, n.LocalBoot, n.bootErases())
 	if r.apart {
 		key += n.Name
 	}
@@ -130,22 +133,13 @@ func (s *site) complete(f *finding) api.Finding {
 	if total := s.Inventory.Count("node"); s.selected != nil && !r.apart && len(s.nodes) >= maxCompared && len(s.nodes) < total {
 		out.Evidence = append(out.Evidence, fmt.Sprintf("%d of %d nodes were compared: luna why lists all nodes with this problem", len(s.nodes), total))
 	}
-	out.Remedies = m.remedies(r)
-	if !f.first.hasBMC() {
-		out.Remedies = slices.DeleteFunc(out.Remedies, func(r api.Remedy) bool {
-			return strings.HasPrefix(r.Command, "lpower ") || strings.HasPrefix(r.Command, "ipmitool ") || strings.HasPrefix(r.Command, "luna node console ")
-		})
+	remedies := append(f.first.byHand(r), m.remedies(r)...)
+	if changes := s.relatedChanges(f.first, r.fields+" "+m.fields, f.Since); len(changes) > 0 {
+		out.Change = &changes[0].RelatedChange
+		undo, evidence := s.undo(changes)
+		remedies, out.Evidence = append(remedies, undo...), append(out.Evidence, evidence...)
 	}
-	if change := s.change(r, f.first, f.Since); change != nil {
-		out.Change = &change.RelatedChange
-		if change.canUndo {
-			undo := api.Remedy{Command: fmt.Sprintf("luna undo %d", change.ID), Effect: "revert the last change before the problem"}
-			if change.all > len(change.Objects) {
-				undo.Effect += fmt.Sprintf(". The change has %d objects: check them with --dry-run", change.all)
-			}
-			out.Remedies = append(out.Remedies, undo)
-		}
-	}
+	out.Remedies = f.first.advise(remedies)
 	if out.Evidence == nil {
 		out.Evidence = []string{}
 	}
@@ -159,7 +153,13 @@ func (n *node) problem() string {
 		return "failed at " + cmp.Or(n.state.Stage, n.status.Stage)
 	case api.NodeLooping:
 		return fmt.Sprintf("boots again and again: %d boots", n.state.Boots)
-	case api.NodeStalled:
+	case api.NodeStalled, api.NodeBooted:
+		if n.isLocal {
+			return "was sent to its own disk, and has not answered a ping"
+		}
+		if n.state.State == api.NodeBooted || n.status.Stage == inventory.StageSuccess {
+			return "is installed, and has not answered a ping"
+		}
 		return "sends no reports since " + cmp.Or(n.state.Stage, n.status.Stage)
 	case api.NodeDown:
 		return "was up, and does not answer pings"
@@ -169,8 +169,6 @@ func (n *node) problem() string {
 		return "has never booted from a head"
 	case api.NodeOff:
 		return "was switched off by an administrator"
-	case api.NodeBooted:
-		return "is installed, and has not answered a ping"
 	case api.NodeUp:
 		return "is up, with a problem"
 	}

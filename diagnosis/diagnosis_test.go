@@ -132,6 +132,13 @@ func console(lines ...string) func(*Facts) {
 	return func(f *Facts) { f.Console = map[string][]string{"node001": lines} }
 }
 
+func refusesPort22(consoleLines ...string) func(*Facts) {
+	return func(f *Facts) {
+		console(consoleLines...)(f)
+		f.RefusesSSH = map[string]bool{"node001": true}
+	}
+}
+
 func warning(text string) func(*Facts) {
 	return func(f *Facts) { f.Cluster.Warnings = []string{text} }
 }
@@ -152,11 +159,15 @@ var (
 	loader   = api.Event{Type: api.EventFile, Network: "cluster", Address: address, File: "undionly.kpxe", Sent: 70_000, Size: 70_000}
 	ipxe     = api.Event{Type: api.EventDHCP, Network: "cluster", Address: address, Firmware: "iPXE, BIOS", File: "tftp://10.30.255.255/first/TICKET", Accepted: true}
 	dhcpOnly = stages(inventory.StageAddress)
+	fromDisk = inventory.Status{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot}
+
+	httpOffer = api.Event{Type: api.EventDHCP, Network: "cluster", Address: address, Firmware: "HTTP, UEFI x86-64", File: "http://10.30.255.254:7050/ipxe.efi"}
 )
+
+const localBoot = `{"nodes": {"node001": {"localboot": true}}}`
 
 var scenes = []scene{
 	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageService}}, state: api.NodeService},
-	{rule: "local-boot", document: `{"nodes": {"node001": {"localboot": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageLocalBoot}}, state: api.NodeBooting},
 	{rule: "no-mac", document: `{"nodes": {"node001": {"mac": null}}}`, state: api.NodeNew, facts: stranger("52:54:00:aa:bb:cc")},
 	{rule: "no-boot-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": ""}}}}}`, state: api.NodeNew},
 	{rule: "unreachable-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": "storage"}}}}}`, reports: failed(boot.StageBootRequest, "the nodes of group 'compute' boot from …"), state: api.NodeFailed},
@@ -202,6 +213,7 @@ var scenes = []scene{
 	{rule: "file-refused", reports: dhcpOnly, events: []api.Event{offer, loader, {Type: api.EventFile, File: "/status", Failed: true, Message: "node 'node001': the boot token has expired"}}},
 	{rule: "file-incomplete", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventFile, File: "undionly.kpxe", Sent: 1400, Size: 70_000, Failed: true}}},
 	{rule: "loader-not-started", reports: dhcpOnly, events: []api.Event{offer, loader}},
+	{rule: "loader-not-started", document: `{"groups": {"compute": {"bmcsetup": ""}}}`, reports: dhcpOnly, events: []api.Event{offer, loader, httpOffer}},
 	{rule: "script-not-requested", reports: dhcpOnly, events: []api.Event{offer, loader, ipxe}},
 	{rule: "script-not-requested", reports: dhcpOnly, events: []api.Event{offer, loader, ipxe, {Type: api.EventFile, File: "first/TICKET", Sent: 300, Size: 300}, ipxe}},
 	{rule: "installer-silent", reports: stages(inventory.StageAddress, boot.StageBootRequest)},
@@ -217,6 +229,14 @@ var scenes = []scene{
 	{rule: "boots-from-disk", state: api.NodeNew, facts: stranger("52:54:00:00:00:10"), events: []api.Event{{Type: api.EventDHCP, Network: "cluster", Address: address, Accepted: true}}},
 	{rule: "stopped-answering", state: api.NodeDown, reports: stages(boot.StageSuccess)},
 	{rule: "never-up", reports: stages(boot.StageSuccess)},
+	{rule: "never-up", document: `{"groups": {"compute": {"bmcsetup": "", "interfaces": {"ib0": {"4": "storage"}}}}}`, reports: stages(boot.StageSuccess)},
+	{rule: "no-ssh", state: api.NodeUp, reports: stages(boot.StageSuccess), facts: refusesPort22()},
+	{rule: "emergency-mode", state: api.NodeUp, reports: stages(boot.StageSuccess), facts: refusesPort22("You are in emergency mode. After logging in, type")},
+	{rule: "disk-silent", document: localBoot, reports: append(stages(boot.StageSuccess), fromDisk)},
+	{rule: "disk-silent", document: localBoot, reports: []inventory.Status{fromDisk}, facts: console("grub rescue>", "Luna: node001 boots from its own disk", "PXE-E61: Media test failure")},
+	{rule: "disk-not-bootable", document: localBoot, reports: []inventory.Status{fromDisk}, facts: console("Luna: node001 boots from its own disk", "grub rescue>")},
+	{rule: "kernel-panic", document: localBoot, reports: []inventory.Status{fromDisk}, facts: console("Kernel panic - not syncing: VFS: Unable to mount root fs")},
+	{rule: "power-off", document: `{"groups": {"compute": {"partscript": "mkfs.ext4 /dev/sda"}}}`, state: api.NodeOff, selected: []string{"node001"}},
 	{rule: "script-hangs", reports: stages(boot.StageBootRequest, boot.StageRequest, boot.StagePartScript)},
 	{rule: "installer-stopped", reports: stages(boot.StageBootRequest, boot.StageRequest, boot.StageUnpack)},
 	{rule: "unexplained", reports: dhcpOnly},
@@ -299,8 +319,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// testedApart lists the rules with a test of their own.
-var testedApart = []string{"installer-too-old", "image-not-replicated", "address-retired", "slow-download", "booting", "network-silent"}
+// testedApart lists the rules with a test of their own, here or in agent/status.
+var testedApart = []string{"installer-too-old", "image-not-replicated", "address-retired", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
 
 func writeFinding(b *strings.Builder, f api.Finding) {
 	fmt.Fprintf(b, "== %s (%s) %v %v\n%s\n%s\n", f.Rule, f.State, f.Nodes, f.Machines, f.Problem, f.Cause)

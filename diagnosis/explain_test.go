@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -239,5 +240,33 @@ func TestNodeWithoutBMC(t *testing.T) {
 		if strings.HasPrefix(r.Command, "lpower") {
 			t.Errorf("proposed command %s", r.Command)
 		}
+	}
+}
+
+// TestAdviceThatErases verifies for each scene with a group that installs on a disk: a command that leads to an installation
+// names the danger, and is not the first command.
+func TestAdviceThatErases(t *testing.T) {
+	installs := regexp.MustCompile(`^lpower \S+ (on|cycle|reset)|reboot|bootdev|service=no|localboot=no|node assign`)
+	warned := 0
+	for _, c := range scenes {
+		if c.document != "" && c.document != localBoot {
+			continue
+		}
+		isLocal := c.document == localBoot
+		c.document = fmt.Sprintf(`{"groups": {"compute": {"partscript": "mkfs.ext4 /dev/sda"}}, "nodes": {"node001": {"localboot": %t}}}`, isLocal)
+		for _, f := range c.findings(t) {
+			for i, r := range f.Remedies {
+				harms := installs.MatchString(r.Command) && (!isLocal || strings.Contains(r.Command, "localboot=no"))
+				if says := strings.Contains(r.Effect, "erase the disk"); says != harms || says && i == 0 {
+					t.Errorf("%s: command %d is %q: %s", f.Rule, i+1, r.Command, r.Effect)
+				}
+				if harms {
+					warned++
+				}
+			}
+		}
+	}
+	if warned < 20 {
+		t.Errorf("only %d commands lead to an installation", warned)
 	}
 }

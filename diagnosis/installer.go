@@ -18,7 +18,7 @@ func hasOldInstaller(n *node) *match {
 		return m
 	}
 	return beforeInstaller(func(n *node) *match {
-		if reason := boot.OldInstaller(n.site.Inventory, n.Node); reason != "" {
+		if reason := boot.OldInstaller(n.site.Inventory, n.Node); reason != "" && !n.LocalBoot {
 			return because(reason)
 		}
 		return nil

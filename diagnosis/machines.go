@@ -21,7 +21,7 @@ var machineRules = []rule{
 		cause: "a machine gets an osimage only if a node has its MAC address",
 		remedies: try(
 			"luna node list --unknown", "list the unknown machines with their switch ports",
-			"luna node assign NODE {mac}", "assign the machine to a node"),
+			"luna node assign NODE {mac}", "assign the machine to a node"+erases),
 	},
 }
 

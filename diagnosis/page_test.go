@@ -35,6 +35,7 @@ rules. The page is generated from the rules (` + "`make generate`" + `).
 		{"Images from an older release", installerRules},
 		{"Messages of the node", messageRules},
 		{"Requests of the machine", requestRules},
+		{"The start of the operating system", systemRules},
 		{"Boots and connections", bootRules},
 		{"Problems that do not stop a boot", furtherRules},
 		{"Unknown machines", machineRules},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 // requestRules find the step after which the machine has sent no further request.
 var requestRules = []rule{
 	{
-		name: "power-off", node: isOff,
+		name: "power-off", system: true, node: isOff,
 		cause:    "the machine is off",
 		remedies: try("lpower {nodes} on", "switch the machine on"),
 	},
@@ -64,6 +65,13 @@ var requestRules = []rule{
 		remedies: try("luna network show {network} --all", "check the addresses of the network"),
 	},
 	{
+		name: "loader-not-started", node: lacksIPXE,
+		manual: "restart the machine, and disable Secure Boot in the firmware settings",
+		cause:  "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on, or the boot loader has no driver for the network card",
+		remedies: try(
+			"lpower {nodes} reset", "restart the machine, and disable Secure Boot in the firmware settings"),
+	},
+	{
 		name: "offer-ignored", node: ignoresOffers,
 		cause: "the machine requests an address again and again, and does not accept the offers of the heads: the answers do not reach the machine, because of a DHCP relay, a firewall or DHCP snooping on the switch",
 		remedies: try(
@@ -91,12 +99,6 @@ var requestRules = []rule{
 		remedies: try(
 			"luna network show {network}", "compare the MTU of the network with the switches",
 			"lpower {nodes} reset", "try again"),
-	},
-	{
-		name: "loader-not-started", node: lacksIPXE,
-		cause: "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on, or the boot loader has no driver for the network card",
-		remedies: try(
-			"lpower {nodes} reset", "restart the machine, and disable Secure Boot in the firmware settings"),
 	},
 	{
 		name: "script-not-requested", node: waitsForScript,
@@ -264,12 +266,31 @@ func stoppedReading(n *node) *match {
 	return n.request(last)
 }
 
+// lacksIPXE finds a boot loader of the present boot that was read completely, and has sent no request. The firmware may try its
+// further network entries in the meantime.
 func lacksIPXE(n *node) *match {
-	last, ok := n.waits(requestTimeout)
-	if !ok || last.Type != api.EventFile || !isLoader(last.File) {
+	var read api.Event
+	for _, e := range slices.Backward(n.events) {
+		isFile := e.Type == api.EventFile
+		if e.Type == api.EventReport || isIPXE(e) || isFile && !isLoader(e.File) || n.site.end(e).Before(n.state.Boot) {
+			break
+		}
+		if isFile && !e.Failed && e.Sent >= e.Size {
+			read = e
+		}
+	}
+	if read.Time.IsZero() || n.site.Now.Sub(n.firstRead(read)) < requestTimeout || n.status.Stage != inventory.StageAddress && n.status.Time.After(read.Time) {
 		return nil
 	}
-	return n.request(last)
+	return n.request(read)
+}
+
+// firstRead returns the first time of an event in the present boot: the head counts equal requests of two boots as one event.
+func (n *node) firstRead(e api.Event) time.Time {
+	if e.Time.Before(n.state.Boot) {
+		return n.site.end(e)
+	}
+	return e.Time
 }
 
 // isLoader reports whether a file is a boot loader.

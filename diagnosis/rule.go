@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,6 +21,11 @@ type rule struct {
 	node func(*node) *match
 	// further marks a rule for problems that do not stop a boot. Explain also checks running nodes.
 	further bool
+	// system marks a rule that applies to a node with a local boot, and to a node that answers pings. The remaining causes are in the
+	// network boot and in the installation.
+	system bool
+	// manual is the first step for a node without a BMC.
+	manual string
 	// apart marks a rule whose commands are different for each node. Each node has a separate finding.
 	apart bool
 	// fields lists the settings whose change can have this cause, separated by blanks. Explain proposes luna undo only for a
@@ -35,6 +41,7 @@ type match struct {
 	evidence []string
 	output   []string        // last lines of a script or of the console, which may contain passwords
 	machines []inventory.MAC // unknown machines that belong to the finding
+	fields   string          // in addition to rule.fields
 }
 
 // Settings that determine the same part of a boot: see rule.fields.
@@ -42,6 +49,7 @@ const (
 	scriptFields   = "group osimage root prescript partscript postscript"
 	softwareFields = scriptFields + " interfaces kernver kernopts kernmodules dracutmodules"
 	networkFields  = "group interfaces network gateway mtu"
+	addressFields  = "interfaces network" // the only settings that matter for a system on a disk
 )
 
 // because returns a match with evidence.
@@ -97,6 +105,9 @@ func says(pattern string) func(*node) *match {
 		console := n.site.Console[n.Name]
 		console = console[max(0, len(console)-freshLines):] // earlier lines are from earlier problems
 		for i := len(console) - 1; i >= 0; i-- {
+			if n.isLocal && strings.Contains(console[i], boot.MessageLocalBoot) { // iPXE prints this line before the disk boots
+				break
+			}
 			if m := named(re, console[i]); m != nil {
 				m.output = []string{"console: " + strings.TrimSpace(console[i])}
 				return n.withGroup(m)

@@ -9,7 +9,9 @@ import (
 
 // rules has all rules. For each node, the first rule that applies has the cause. So a rule with strong evidence comes before a
 // rule with weak evidence.
-var rules = slices.Concat(settingRules, installerRules, messageRules, requestRules, bootRules, furtherRules, machineRules, warningRules)
+var rules = slices.Concat(settingRules, installerRules, messageRules, requestRules, systemRules, bootRules, furtherRules, machineRules, warningRules)
+
+const setBootOrder = "check the boot order in the firmware settings"
 
 // messageRules recognize a cause by the message of a failed stage, or by the console.
 var messageRules = []rule{
@@ -55,7 +57,7 @@ var messageRules = []rule{
 			"luna log group/{group} --diff", "show the changes of the partscript: if nobody needs the data, add wipefs -a, or the option -f or -F of mkfs"),
 	},
 	{
-		name: "disk-error", node: says(`(?i)the disk has lost data|input/output error|I/O error|medium error|read-only file system`),
+		name: "disk-error", system: true, node: says(`(?i)the disk has lost data|input/output error|I/O error|medium error|read-only file system`),
 		cause:    "the disk of the machine has errors",
 		remedies: try("luna node set {nodes} service=yes", "start a shell at the next boot, to check the disk with smartctl"),
 	},
@@ -110,21 +112,21 @@ var messageRules = []rule{
 			"luna cluster listmacs", "find the switch port of the machine"),
 	},
 	{
-		name: "kernel-panic", fields: softwareFields, node: says(`Kernel panic - not syncing: (?P<panic>.*?)( \]---)?$`),
+		name: "kernel-panic", system: true, fields: softwareFields, node: says(`Kernel panic - not syncing: (?P<panic>.*?)( \]---)?$`),
 		cause: "the kernel has stopped: {panic}",
 		remedies: try(
 			"luna osimage show {image}", "check the kernel version and the kernel options",
 			"lpower {nodes} reset", "try again"),
 	},
 	{
-		name: "boot-order", node: says(`(?i)no bootable device|no boot device|insert boot media|select proper boot device|operating system not found|grub rescue>`),
+		name: "boot-order", manual: setBootOrder, node: says(`(?i)no bootable device|no boot device|insert boot media|select proper boot device|operating system not found|grub rescue>`),
 		cause: "the firmware boots from a disk without an operating system: the network must be first in the boot order",
 		remedies: try(
 			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
-		name: "emergency-mode", fields: softwareFields, node: says(`emergency mode|Give root password for maintenance|Control-D to continue`),
+		name: "emergency-mode", system: true, fields: softwareFields, node: says(`emergency mode|Give root password for maintenance|Control-D to continue`),
 		cause: "the operating system has stopped in emergency mode: a file system in /etc/fstab is missing, or a service failed",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the postscript, which writes /etc/fstab",
@@ -138,12 +140,12 @@ var messageRules = []rule{
 			"luna osimage show {image}", "check the kernel modules of the osimage"),
 	},
 	{
-		name: "killed", fields: scriptFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
+		name: "killed", system: true, fields: scriptFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
 		cause:    "the machine has too little memory: the kernel has killed {process}",
 		remedies: try("luna osimage show {image} --all", "show the size of the osimage"),
 	},
 	{
-		name: "hardware", node: says(`(?i)\[Hardware Error\]|machine check exception|uncorrected error`),
+		name: "hardware", system: true, node: says(`(?i)\[Hardware Error\]|machine check exception|uncorrected error`),
 		cause:    "the hardware of the machine reports an error",
 		remedies: try("ipmitool -H BMC sel list", "show the log of the BMC"),
 	},

@@ -20,12 +20,6 @@ var settingRules = []rule{
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
-		name: "local-boot", fields: "localboot", node: bootsLocally,
-		cause: "the node has the setting localboot: it starts the operating system on its own disk, and sends no reports",
-		remedies: try(
-			"luna node set {nodes} localboot=no", "install the node at the next boot. The partscript can erase the disk"),
-	},
-	{
 		name: "no-mac", fields: "mac", node: beforeInstaller(lacksMAC),
 		cause: "the node has no MAC address, so the heads do not recognize the machine",
 		remedies: try(
@@ -102,13 +96,6 @@ func inService(n *node) *match {
 	return because("the node received its boot script " + n.site.ago(n.status.Time))
 }
 
-func bootsLocally(n *node) *match {
-	if n.state.State == api.NodeDown || n.status.Stage != boot.StageBootRequest || n.status.Message != boot.MessageLocalBoot || n.power() == "off" {
-		return nil
-	}
-	return because("the node received its boot script "+n.site.ago(n.status.Time), "its operating system does not answer pings")
-}
-
 func lacksMAC(n *node) *match {
 	if n.MAC != "" {
 		return nil
@@ -157,7 +144,7 @@ func lacksHolder(n *node) *match {
 
 // lacksVersion returns a match if the nodes cannot boot any version of the osimage. packed selects an osimage with a version.
 func (n *node) lacksVersion(packed bool) *match {
-	if n.image == nil {
+	if n.image == nil || n.LocalBoot {
 		return nil
 	}
 	if _, ok := n.site.Inventory.BootVersion(n.image.ID); ok {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -23,6 +24,7 @@ type site struct {
 	ports     map[string]api.PortMAC   // place of each node in the bridge tables of the switches, by name
 	explained map[inventory.MAC]bool   // unknown machines that the finding of a node contains
 	changes   []change                 // newest first
+	undoErrs  map[uint64]error         // results of fsm.CheckUndo, by log entry
 	atPort    map[place][]string       // nodes with the switch port in the inventory
 
 	findings []*finding
@@ -44,6 +46,8 @@ type node struct {
 	site    *site
 	state   api.NodeState
 	status  inventory.Status // zero if the node has never reported
+	boots   []inventory.Boot // the newest last
+	isLocal bool             // the present boot is from the disk of the node
 	group   *inventory.Group
 	network *inventory.Network // of the boot interface; nil if there is none
 	image   *inventory.OSImage // nil if the group has none
@@ -54,7 +58,7 @@ type node struct {
 
 func newSite(f Facts) *site {
 	s := &site{
-		Facts: f, byName: map[string]*node{}, works: map[inventory.ID]bool{},
+		Facts: f, undoErrs: map[uint64]error{}, byName: map[string]*node{}, works: map[inventory.ID]bool{},
 		explained: map[inventory.MAC]bool{}, byCause: map[string]*finding{}, atPort: map[place][]string{},
 		booting: booting(f), bootingIn: map[string][]api.Machine{}, ports: map[string]api.PortMAC{}, answers: map[inventory.ID]bool{}, silent: map[inventory.ID]int{},
 	}
@@ -85,7 +89,7 @@ func newSite(f Facts) *site {
 			n.image, _ = f.Inventory.OSImageByID(n.group.OSImage)
 		}
 		if status, ok := f.Inventory.Status(of.ID); ok {
-			n.status = *status
+			n.status, n.boots, n.isLocal = *status, boothistory.Boots(status), boothistory.BootsLocally(of, status)
 			last := status.Reported().Stage
 			s.works[of.Group] = s.works[of.Group] || last != "" && !strings.HasPrefix(last, "boot.")
 		}
@@ -245,7 +249,7 @@ func (s *site) describe(e api.Event) string {
 func fileName(path string) string {
 	path, _, _ = strings.Cut(path, "?")
 	if strings.Contains(path, "first/") {
-		return "boot script"
+		return "first/TICKET"
 	}
 	return path
 }

@@ -51,6 +51,8 @@ type Explainer struct {
 
 	mu    sync.Mutex // held while BMCs and consoles are asked, so concurrent requests share the answers
 	known map[string]machine
+
+	ssh sshChecks
 }
 
 // machine has the answers of the BMC and the console of a node.
@@ -83,6 +85,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 	parts.Go(func() {
 		f.States = e.sources.States(ctx, related)
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
+		parts.Go(func() { f.RefusesSSH = e.ssh.refusing(ctx, sshTargets(f, isNeighbour)) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
 			asked, maxAge = withProblem(f.States), clusterAge

@@ -1,0 +1,183 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/inventory"
+)
+
+// startTimeout is the time in which an installed operating system starts.
+const startTimeout = 5 * time.Minute
+
+const lookAtConsole = "look at the console of the machine"
+
+// diskRemedies are the commands for a disk that does not boot.
+var diskRemedies = try(
+	"luna node console {node}", "show where the boot stops",
+	"luna node show {node}", "show the installed version and the last boots",
+	"luna node set {node} service=yes", "start a shell at the next boot, to examine the disk",
+	"luna node set {nodes} localboot=no", "install the node again at the next boot")
+
+// systemRules explain nodes whose operating system does not start, after an installation or from the disk. The heads see only pings
+// and the port of SSH, so most of these rules name several causes.
+var systemRules = []rule{
+	{
+		name: "disk-not-bootable", manual: lookAtConsole, system: true, node: saysNotBootable,
+		cause:    "the disk does not boot: the boot loader is missing or damaged, or was installed for a different firmware (BIOS or UEFI)",
+		remedies: diskRemedies,
+	},
+	{
+		name: "disk-skipped", manual: lookAtConsole, system: true, node: returnsToNetwork,
+		cause:    "the machine returns to the network again and again. Possible causes: the disk has no boot loader, the disk is not in the boot order, or the system on the disk crashes before its network starts",
+		remedies: diskRemedies,
+	},
+	{
+		name: "disk-silent", manual: lookAtConsole, system: true, fields: addressFields, node: isSilentOnDisk,
+		cause:    "the system on the disk does not answer. Possible causes: the disk does not boot, the system hangs before its network starts, or the system has a different address or blocks pings",
+		remedies: diskRemedies,
+	},
+	{
+		name: "restarts-from-disk", system: true, node: restartsFromDisk,
+		cause: "the system on the disk starts, and the machine restarts soon after. Possible causes: the system crashes, or a service, the BMC or a person restarts the machine",
+		remedies: try(
+			"ssh {node} journalctl -b -1 -e", "while the node is up: show the end of the previous boot",
+			"luna node console {node}", "show the last messages before a restart"),
+	},
+	{
+		name: "never-up", manual: lookAtConsole, fields: softwareFields, node: neverAnswered,
+		cause: "osimage {image} is installed, and its system does not answer. Possible causes: the system hangs before its network starts, or does not configure the network{others}",
+		remedies: try(
+			"luna node console {node}", "show where the system stops",
+			"lchroot {image}", "check the services and the network configuration of the osimage",
+			"luna node show {node}", "show failed commands of the scripts in the row problems"),
+	},
+	{
+		name: "no-ssh", manual: lookAtConsole, system: true, fields: softwareFields, node: refusesSSH,
+		cause: "{system} answers pings, but not on port 22. Possible causes: the start hangs after the network, for example at a mount or a service, or the system has no SSH server on this port",
+		remedies: try(
+			"luna node console {node}", "show the job for which the system waits",
+			"ssh {node} true", "check port 22 again",
+			"lchroot {image}", "check /etc/fstab and the SSH server of the osimage"),
+	},
+}
+
+var saysNoBootLoader = says(`(?i)no bootable|no boot device|insert boot media|select proper boot device|operating system not found|missing operating system|grub( rescue)?>|boot from san device 0x80 failed`)
+
+func saysNotBootable(n *node) *match {
+	if !n.isLocal || n.status.Up {
+		return nil
+	}
+	m := saysNoBootLoader(n)
+	if m != nil {
+		m.evidence = n.diskEvidence()
+	}
+	return m
+}
+
+// returnsToNetwork needs more time between the requests than the network entries of a firmware take.
+func returnsToNetwork(n *node) *match {
+	if !n.isLocal || n.state.State != api.NodeStalled || len(n.boots) == 0 {
+		return nil
+	}
+	b := n.boots[len(n.boots)-1]
+	if boothistory.End(b).Sub(b.Start) <= boothistory.FirmwareTime {
+		return nil
+	}
+	m := because("the first request of this boot came " + n.site.ago(b.Start))
+	m.evidence = append(m.evidence, n.diskEvidence()...)
+	return n.withGroup(m)
+}
+
+func isSilentOnDisk(n *node) *match {
+	if !n.isLocal || !n.isSilent() {
+		return nil
+	}
+	return n.withGroup(because(n.diskEvidence()...))
+}
+
+// isSilent reports whether the operating system has had the time to start, and has not answered a ping.
+func (n *node) isSilent() bool {
+	return (n.state.State == api.NodeStalled || n.state.State == api.NodeBooted) && n.site.Now.Sub(n.status.Time) >= startTimeout
+}
+
+// diskEvidence describes what the heads know about the disk of a node with a local boot.
+func (n *node) diskEvidence() []string {
+	list := []string{"the node has localboot, and was sent to its disk " + n.site.ago(n.status.Time)}
+	switch version := boothistory.Installed(&n.status); {
+	case version == "":
+		list = append(list, "the heads know no complete installation of the node")
+	case !n.installsOnDisk():
+		list = append(list, fmt.Sprintf("the last installation had version %s, but the group installs into memory and not on a disk", version))
+	default:
+		list = append(list, "the last installation had version "+version)
+	}
+	return append(list, n.pingEvidence()...)
+}
+
+// pingEvidence names the last boot in which the node has answered pings.
+func (n *node) pingEvidence() []string {
+	for _, b := range slices.Backward(n.boots) {
+		if boothistory.Reached(b, inventory.StageUp) {
+			return []string{"the node has answered pings after an earlier boot, " + n.site.ago(b.Start)}
+		}
+	}
+	return nil
+}
+
+func restartsFromDisk(n *node) *match {
+	loop := n.loop()
+	if len(loop) < 2 || !boothistory.IsLocal(loop[len(loop)-2]) {
+		return nil
+	}
+	return n.withGroup(because(n.recentBoots()...))
+}
+
+func neverAnswered(n *node) *match {
+	if n.status.Stage != boot.StageSuccess || !n.isSilent() {
+		return nil
+	}
+	others := ""
+	if names := n.namedInterfaces(); len(names) > 0 {
+		others += ", or has no interface " + strings.Join(names, " or ")
+	}
+	if n.pingEvidence() == nil {
+		others += ", or blocks pings"
+	}
+	m := because("installed " + n.site.ago(n.status.Time))
+	if n.status.Version != "" {
+		m.evidence[0] += ", version " + n.status.Version
+	}
+	m.evidence = append(m.evidence, n.pingEvidence()...)
+	return n.withGroup(m).with("others", others)
+}
+
+// namedInterfaces returns the interfaces that the system finds by name. The system finds BOOTIF by the MAC address.
+func (n *node) namedInterfaces() (names []string) {
+	if n.group == nil {
+		return nil
+	}
+	for _, i := range n.group.Interfaces {
+		if i.Name != inventory.BootIF && i.Name != inventory.BMC {
+			names = append(names, i.Name)
+		}
+	}
+	return names
+}
+
+func refusesSSH(n *node) *match {
+	if !n.site.RefusesSSH[n.Name] || n.state.State != api.NodeUp {
+		return nil
+	}
+	system := "the system on the disk"
+	if !n.isLocal && n.image != nil {
+		system = "the system of osimage " + n.image.Name
+	}
+	m := because("the node has answered pings for "+spoken(n.site.Now.Sub(n.state.Since)), "the node refuses connections to port 22")
+	return n.withGroup(m).with("system", system)
+}
