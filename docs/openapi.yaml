@@ -236,6 +236,8 @@ components:
           type: boolean
         message:
           type: string
+        ordered:
+          type: boolean
         stages:
           items:
             $ref: "#/components/schemas/BootStage"
@@ -2014,7 +2016,7 @@ components:
         osimage:
           type: string
         osimage_version:
-          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot
+          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; with localboot, the installed version, or empty if it is unknown
           type: string
         port:
           description: name or number of the switch port
@@ -2283,7 +2285,7 @@ components:
           description: the operating system answers pings; a looping node can be up for some minutes
           type: boolean
         version:
-          description: image version of the last boot
+          description: image version of the last boot; for a local boot, the installed version
           type: string
       required:
         - name
