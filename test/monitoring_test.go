@@ -66,6 +66,7 @@ func TestMonitoring(t *testing.T) {
 	}
 	shell(t, s.Lab.Dir(), "cp -r tree unpacked")
 	luna(t, h1, "osimage", "add", "-n", "unpacked", "-p", filepath.Join(s.Lab.Dir(), "unpacked"))
+	luna(t, h1, "cluster", "change", "replicas=3")
 	shell(t, fmt.Sprintf("/proc/%d/root%s", h2.Agent.Pid(), h2.Dir()), "head -c 185M /dev/zero >ballast")
 	h3.Agent.Kill9()
 
@@ -198,6 +199,9 @@ func (p prometheus) checkAlerts(ctx context.Context, h *site.Head) error {
 	for _, a := range data.Alerts {
 		if a.State != "firing" {
 			continue
+		}
+		if a.Labels["osimage"] == "unpacked" {
+			return errors.New("an osimage without a version raises " + a.Labels["alertname"])
 		}
 		firing = append(firing, a.Labels["alertname"])
 		var failure *site.Failure

@@ -23,6 +23,7 @@ var (
 	clusterNodes       = describe("cluster_nodes", "Number of nodes in each state.", "state")
 	clusterNodeProblem = describe("cluster_node_problem", "1 for each node that failed, loops, stalled or is down, with the last reported stage. At most 100 nodes.", "node", "state", "stage")
 	clusterCopies      = describe("cluster_osimage_copies", "Number of live heads with the newest version of the osimage.", "osimage")
+	clusterVersions    = describe("cluster_osimage_versions", "Number of versions of the osimage. 0: the osimage is not packed.", "osimage")
 	clusterRequired    = describe("cluster_osimage_required_copies", "Number of heads that must have a version before nodes boot it.", "osimage")
 	clusterCredential  = describe("cluster_credential_expiry_timestamp_seconds", "Expiry of the newest credential of each name, as Unix time.", "name")
 
@@ -40,7 +41,7 @@ var (
 	raftCommitted = describe("raft_commit_index", "Index of the last committed Raft log entry that this head knows.")
 	raftContact   = describe("raft_last_contact_seconds", "Time since the last message of the leader; 0 on the leader.")
 	raftVoters    = describe("raft_voters", "Number of heads with a vote.")
-	raftMargin    = describe("raft_quorum_margin", "Number of voters that can fail before the cluster refuses changes. Negative: the cluster has no quorum.")
+	raftMargin    = describe("raft_quorum_margin", "Number of voters that can fail before the cluster refuses changes. Negative: this head does not reach a quorum.")
 
 	boots     = describe("boots_total", "Number of boots that finished or failed at this head. A node that repeats a failed installation counts again.", "result")
 	sent      = describe("sent_bytes_total", "Bytes of files sent to nodes and heads.", "protocol")
@@ -177,7 +178,9 @@ func (c collector) collectImages(o output, inv *inventory.Inventory) {
 	alive := c.mesh.Alive()
 	for image := range inv.OSImages() {
 		var newest *inventory.ImageVersion
+		versions := 0
 		for v := range inv.VersionsOf(image.ID) {
+			versions++
 			if newest == nil || v.Created.After(newest.Created) {
 				newest = v
 			}
@@ -189,6 +192,7 @@ func (c collector) collectImages(o output, inv *inventory.Inventory) {
 			}
 		}
 		o.gauge(clusterCopies, float64(copies), image.Name)
+		o.gauge(clusterVersions, float64(versions), image.Name)
 		o.gauge(clusterRequired, float64(inv.Replicas()), image.Name)
 	}
 }

@@ -22,11 +22,11 @@ groups:
           summary: "{{ if $labels.head }}The other heads cannot reach head {{ $labels.head }}.{{ else }}No head answers Prometheus.{{ end }}"
           command: luna head list
 
-      # With one or two heads, the margin is always 0.
+      # With one or two heads, the margin is always 0. A head that is cut off has a negative margin: the best view counts.
       - alert: LunaQuorumAtRisk
         expr: >-
-          min without (instance) (luna_raft_quorum_margin) < 0 or
-          (min without (instance) (luna_raft_quorum_margin) == 0 and max without (instance) (luna_raft_voters) > 2)
+          max without (instance) (luna_raft_quorum_margin) < 0 or
+          (max without (instance) (luna_raft_quorum_margin) == 0 and max without (instance) (luna_raft_voters) > 2)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -48,8 +48,11 @@ groups:
           summary: "The disk of {{ $labels.path }} on head {{ $labels.head }} is {{ $value | humanizePercentage }} full."
           command: luna head show {{ $labels.head }}
 
+      # There is nothing to copy before the first pack.
       - alert: LunaImageNotReplicated
-        expr: max without (instance) (luna_cluster_osimage_copies) < max without (instance) (luna_cluster_osimage_required_copies)
+        expr: >-
+          max without (instance) (luna_cluster_osimage_copies) < max without (instance) (luna_cluster_osimage_required_copies)
+          unless max without (instance) (luna_cluster_osimage_versions) == 0
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -87,6 +87,31 @@ tests:
           - exp_labels: {job: luna-b, severity: critical}
             exp_annotations: {summary: "The cluster has no quorum, and refuses changes.", command: luna cluster status}
 
+  # h3 is cut off from the other heads, but Prometheus reaches it. One osimage was never packed, and one has lost all copies.
+  - interval: 1m
+    input_series:
+      - {series: 'luna_raft_voters{job="luna", instance="a"}', values: '3x60'}
+      - {series: 'luna_raft_voters{job="luna", instance="c"}', values: '3x60'}
+      - {series: 'luna_raft_quorum_margin{job="luna", instance="a"}', values: '0x60'}
+      - {series: 'luna_raft_quorum_margin{job="luna", instance="c"}', values: '-1x60'}
+      - {series: 'luna_cluster_osimage_versions{job="luna", instance="a", osimage="new"}', values: '0x60'}
+      - {series: 'luna_cluster_osimage_copies{job="luna", instance="a", osimage="new"}', values: '0x60'}
+      - {series: 'luna_cluster_osimage_required_copies{job="luna", instance="a", osimage="new"}', values: '2x60'}
+      - {series: 'luna_cluster_osimage_versions{job="luna", instance="a", osimage="lost"}', values: '1x60'}
+      - {series: 'luna_cluster_osimage_copies{job="luna", instance="a", osimage="lost"}', values: '0x60'}
+      - {series: 'luna_cluster_osimage_required_copies{job="luna", instance="a", osimage="lost"}', values: '2x60'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: LunaQuorumAtRisk
+        exp_alerts:
+          - exp_labels: {job: luna, severity: critical}
+            exp_annotations: {summary: The failure of one more head stops all changes., command: luna cluster status}
+      - eval_time: 40m
+        alertname: LunaImageNotReplicated
+        exp_alerts:
+          - exp_labels: {job: luna, severity: warning, osimage: lost}
+            exp_annotations: {summary: "Live heads with the newest version of osimage lost: 0. More copies are required.", command: luna osimage show lost --all}
+
   # All heads are off.
   - interval: 1m
     input_series:
