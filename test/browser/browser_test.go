@@ -123,7 +123,8 @@ type view struct {
 var views = []view{
 	{"nodes", "#/", fmt.Sprintf(`[...document.querySelectorAll("#grid .squares")].reduce((sum, e) => sum + e.textContent.length, 0) === %d && document.body.innerText.includes("luna doctor")`, nodes)},
 	{"boot", "#/boot", `document.body.innerText.includes("Longest boots") && document.querySelectorAll("progress").length === 6`},
-	{"node", "#/node/" + nameOf(1), `document.body.innerText.includes("install.download") && document.body.innerText.includes("ipxe.efi")`},
+	{"node", "#/node/" + nameOf(1), `document.querySelector("#state b")?.innerText === "up" && document.body.innerText.includes("This node has no problem") && ` +
+		`document.body.innerText.includes("install.download") && document.body.innerText.includes("ipxe.efi")`},
 	{"heads", "#/heads", `document.body.innerText.includes("h3: does not answer")`},
 	{"images", "#/images", `document.body.innerText.includes("6.1.0-9-amd64")`},
 	{"machines", "#/machines", `document.body.innerText.includes("luna node assign node00002 52:54:00:00:01:02")`},
@@ -137,6 +138,8 @@ func TestPage(t *testing.T) {
 	b.wait(t, views[0].shown)
 	evaluate[bool](t, b, `document.querySelector("#by").value = "tag", document.querySelector("#by").dispatchEvent(new Event("change"))`)
 	b.wait(t, `document.querySelectorAll("#grid .row").length === 250`)
+	b.wait(t, `document.querySelector(".card").offsetWidth > 550`)
+	b.wait(t, `new Set(["i", "u"].map(s => getComputedStyle(document.querySelector(".counts ." + s)).backgroundColor)).size === 2`)
 	for _, v := range views {
 		evaluate[string](t, b, fmt.Sprintf("location.hash = %q", v.hash))
 		b.wait(t, v.shown)

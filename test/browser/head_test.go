@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -141,7 +142,7 @@ func (*fakeHead) Self(context.Context) (api.HeadStatus, error) {
 func (*fakeHead) Progress(context.Context, []string) map[string]api.Progress { return nil }
 
 // States returns six kinds of problems, racks that boot, and nodes that are up.
-func (h *fakeHead) States(context.Context, []string) []api.NodeState {
+func (h *fakeHead) States(_ context.Context, names []string) []api.NodeState {
 	all := make([]api.NodeState, nodes)
 	for i := range all {
 		s := api.NodeState{Name: nameOf(i), State: api.NodeUp, Stage: "install.success", Since: h.start.Add(-72 * time.Hour)}
@@ -154,6 +155,8 @@ func (h *fakeHead) States(context.Context, []string) []api.NodeState {
 			s.State, s.Stage, s.Boots = api.NodeLooping, "install.request", 7
 		case i%2503 == 11:
 			s.State = api.NodeDown
+		case i%1999 == 150:
+			s.State = api.NodeBooted
 		case i == 77:
 			s.State = api.NodeService
 		case rack >= 5 && rack < 40:
@@ -166,7 +169,7 @@ func (h *fakeHead) States(context.Context, []string) []api.NodeState {
 		}
 		all[i] = s
 	}
-	return all
+	return slices.DeleteFunc(all, func(s api.NodeState) bool { return names != nil && !slices.Contains(names, s.Name) })
 }
 
 func (h *fakeHead) Why(_ context.Context, names []string) []api.Finding {

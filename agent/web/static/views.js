@@ -49,13 +49,13 @@ function nodesPanel(page) {
 }
 
 const problemsPanel = names => panel("Problems", "/v1/why" + (names ? "?names=" + encodeURIComponent(names) : ""), findings =>
-	findings.length === 0 ? none("No node has a problem.") : findings.map(f => el("div", {class: "card"},
+	findings.length === 0 ? none(names ? "This node has no problem." : "No node has a problem.") : findings.map(f => el("div", {class: "card"},
 		el("h3", {}, f.problem),
 		el("p", {}, f.nodes?.length > 0 && [badge(f.state), " ", ...nodeLinks(f.nodes)], (f.machines ?? []).join(", "), f.since && ` since ${time(f.since)}`),
 		f.cause !== f.problem && el("p", {}, f.cause),
 		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.problem}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
 		f.change && el("p", {}, `Change ${f.change.id} by ${f.change.by} at ${time(f.change.time)}: ${f.change.objects.join(", ")}`),
-		(f.remedies ?? []).map(r => command(r.command, r.effect)))));
+		(f.remedies ?? []).map(r => command(r.command, r.effect)))), "wide");
 
 const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?limit=" + limit, entries =>
 	entries.length === 0 ? none("There are no changes.") : table(["Number", "Time", "User", "Change", "Objects", "Command"], entries.map(e => [
@@ -103,11 +103,17 @@ function boots(list) {
 	});
 }
 
-const nodePanel = name => panel(name, "/v1/nodes/" + encodeURIComponent(name), n => {
+const imageOf = n => n.localboot ? `${n.osimage}, installed version: ${n.osimage_version || "unknown"}` : `${n.osimage} ${n.osimage_version}`;
+
+// statePanel shows the state that a node has in the grid.
+const statePanel = name => panel(name, "/v1/states?names=" + encodeURIComponent(name), list => list.map(s =>
+	el("p", {id: "state"}, badge(s.state), " ", el("b", {}, s.state), s.since && ` since ${time(s.since)}`, s.reason && ": " + s.reason)), "full");
+
+const nodePanel = name => panel("Settings and boots", "/v1/nodes/" + encodeURIComponent(name), n => {
 	const addresses = Object.entries(n.interfaces).map(([i, a]) => `${i} ${Object.values(a).filter(Boolean).join(" ")}`);
 	const fields = {
-		"State": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "no report yet",
-		"Message": n.status?.message, "Group": n.group, "MAC": n.mac, "Addresses": addresses.join(", "), "Image": `${n.osimage} ${n.osimage_version}`,
+		"Last report": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "none",
+		"Message": n.status?.message, "Group": n.group, "MAC": n.mac, "Addresses": addresses.join(", "), "Image": imageOf(n),
 		"Switch": [n.switch, n.port].filter(Boolean).join(" "), "Tags": n.tags.join(", "), "Comment": n.comment,
 	};
 	return [
@@ -154,12 +160,12 @@ const machinesPanel = () => panel("Unknown machines", "/v1/machines", machines =
 // the data of the panels at once.
 export function panelsOf(path, page) {
 	const node = path.startsWith("node/") && decodeURIComponent(path.slice(5));
-	if (node) return [node, [nodePanel(node), problemsPanel(node), eventsPanel(node)]];
+	if (node) return [node, [statePanel(node), nodePanel(node), problemsPanel(node), eventsPanel(node)]];
 	return {
 		boot: ["Boot", [bootPanel(), problemsPanel()]],
 		heads: ["Heads", [headsPanel()]],
 		images: ["Images", [imagesPanel()]],
 		machines: ["Unknown machines", [machinesPanel()]],
 		changes: ["Changes", [changesPanel(100, "full")]],
-	}[path] ?? ["Nodes", [nodesPanel(page), problemsPanel(), quorumPanel(), changesPanel(5, "wide")]];
+	}[path] ?? ["Nodes", [nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
 }
