@@ -55,8 +55,8 @@ shows the groups, MAC addresses and IP addresses.
 
 STATES selects nodes by state, for example failed,stalled. These are the states:
   failed    a stage of the boot failed
-  looping   at least three boots within an hour, and never up for ten minutes
-  stalled   no report for longer than the timeout of the stage
+  looping   three unintended boots within an hour, and never up for ten minutes
+  stalled   no report, or no answer to pings, within the timeout of the stage
   down      the node was up, and no longer answers pings
   booting   the node boots at the moment
   service   the node has started a shell instead of an installation

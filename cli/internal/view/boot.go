@@ -112,9 +112,9 @@ func (v *Boots) progressOf(s api.NodeState, now time.Time) int {
 		return nodeFailed
 	case s.Up:
 		return nodeIsUp
-	case s.State == api.NodeBooted && s.Stage == "install.success" && now.Sub(s.Since) >= pingTime:
+	case s.State == api.NodeBooted && now.Sub(s.Since) >= pingTime:
 		return nodeIsUp // no node of the group has ever answered a ping, so a firewall blocks pings
-	case s.State == api.NodeBooting, s.State == api.NodeBooted && now.Sub(s.Since) < pingTime:
+	case s.State == api.NodeBooting, s.State == api.NodeBooted:
 		return nodeBoots
 	case s.State == api.NodeLooping: // an administrator may have booted the node several times
 		return nodeBoots

@@ -43,11 +43,7 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	}
 	field("Node", settingsText(n))
 	field("Addresses", interfacesText(n))
-	image := n.OSImage
-	if n.OSImageVersion != "" {
-		image += " " + versionText(n.OSImageVersion, state.Outdated)
-	}
-	field("Image", image)
+	field("Image", imageText(n, state))
 	if n.Initrd != nil {
 		field("Initrd", initrdText(n.Initrd))
 	}
@@ -69,6 +65,17 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 		}
 	}
 	section("Commands", commandsFor(n, state))
+}
+
+// imageText returns the osimage and the version of a node. A node with localboot keeps the version of its installation.
+func imageText(n api.Node, state api.NodeState) string {
+	switch {
+	case n.LocalBoot && n.OSImageVersion == "":
+		return n.OSImage + ", the version on the disk is unknown"
+	case n.LocalBoot:
+		return n.OSImage + ", installed version " + versionText(n.OSImageVersion, state.Outdated)
+	}
+	return strings.TrimSpace(n.OSImage + " " + versionText(n.OSImageVersion, state.Outdated && n.OSImageVersion != ""))
 }
 
 // initrdText returns the initrd for the next boot of a node, with the reason.
@@ -103,7 +110,7 @@ func interfacesText(n api.Node) string {
 	return strings.Join(list, ", ")
 }
 
-// commandsFor returns commands for a node in a state.
+// commandsFor returns commands for a node in a state. A restart can erase a disk, so only luna why proposes it, with a warning.
 func commandsFor(n api.Node, state api.NodeState) []string {
 	all := fmt.Sprintf("luna node show %s --all", n.Name)
 	switch state.State {
@@ -111,12 +118,10 @@ func commandsFor(n api.Node, state api.NodeState) []string {
 		return []string{all}
 	case api.NodeNew:
 		return []string{"luna node list --unknown", fmt.Sprintf("lpower %s status", n.Name), all}
-	case api.NodeOff:
-		return []string{fmt.Sprintf("lpower %s on", n.Name), all}
-	case api.NodeDown, api.NodeService:
-		return []string{fmt.Sprintf("lpower %s status", n.Name), all}
+	case api.NodeOff, api.NodeDown, api.NodeService:
+		return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("lpower %s status", n.Name), all}
 	}
-	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), fmt.Sprintf("lpower %s reset", n.Name), all}
+	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), all}
 }
 
 // boots prints the stages of the last two boots side by side.
