@@ -26,6 +26,9 @@ func page() string {
 ` + "`luna why NODE`" + ` compares the observations of all heads with the rules on this page. The first rule that applies has the
 probable cause. Words in capitals stand for names and values. The field ` + "`rule`" + ` of ` + "`luna why -o json`" + ` has the names of the
 rules. The page is generated from the rules (` + "`make generate`" + `).
+
+The answer leaves out commands that do not work for the node. Commands that lead to an installation on a disk come last, with
+a warning.
 `)
 	for _, section := range []struct {
 		title string

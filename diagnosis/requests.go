@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -316,9 +317,12 @@ func waitsForScript(n *node) *match {
 	return n.request(last).with("port", port)
 }
 
-// waitsForInstaller leaves out nodes that restart after their installation: their installer works.
+// waitsForInstaller leaves out looping nodes whose installer has started in the previous boot.
 func waitsForInstaller(n *node) *match {
-	if restartsInstalled(n) != nil || n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == api.NodeBooting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
+	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(boothistory.LastStage(loop[len(loop)-2]), "boot.") {
+		return nil
+	}
+	if n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == api.NodeBooting && n.site.Now.Sub(n.status.Time) < kernelTimeout {
 		return nil
 	}
 	m := because(fmt.Sprintf("the machine received its boot script from head %s %s", n.status.Head, n.site.ago(n.status.Time)))

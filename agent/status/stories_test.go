@@ -193,6 +193,8 @@ func TestStatesAfterTheInstaller(t *testing.T) {
 		"lpower before each boot":         {events: "15:good 13:lpower 12:good 10:lpower 9:good 7:lpower 6:good 4:lpower 3:good", state: api.NodeUp, isNew: true},
 		"lpower during each boot":         {events: "9:crash 7:lpower 6:crash 4:lpower 3:crash", state: api.NodeBooting, isNew: true},
 		"a loop after lpower":             {events: "15:good 10:lpower 9:crash 6:crash 3:crash", state: api.NodeLooping, rule: "restarts-during-installation"},
+		"a loop in the kernel":            {events: "9:kernel 6:kernel 1:kernel", state: api.NodeLooping, rule: "installer-silent"},
+		"a loop in the installer":         {events: "9:crash 6:crash 1:kernel", state: api.NodeLooping, rule: "restarts-during-installation"},
 		"a comment is no reason":          {events: "9:crash 6:crash 5:comment 3:crash", state: api.NodeLooping, rule: "restarts-during-installation"},
 		"a system that crashes":           {events: "12:good 9:good 6:good 3:good", state: api.NodeLooping, rule: "restarts-after-installation"},
 		"a system that runs longer":       {events: "12:good 10:good 8:good 6:good", state: api.NodeUp},

@@ -1,0 +1,71 @@
+package why
+
+import (
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/inventory"
+)
+
+// TestRefusing verifies that a closed port is a finding, and that an open port is checked only once after a boot.
+func TestRefusing(t *testing.T) {
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	var checks sshChecks
+	check := func(since int64, want bool) {
+		t.Helper()
+		target := sshTarget{"node001", netip.MustParseAddrPort(server.Addr().String()), since}
+		if got := checks.refusing(t.Context(), []sshTarget{target})["node001"]; got != want {
+			t.Errorf("boot %d: refuses: %t", since, got)
+		}
+	}
+	check(1, false)
+	server.Close()
+	check(1, false)
+	check(2, true)
+}
+
+func TestSSHTargets(t *testing.T) {
+	now := time.Now()
+	states := map[string]api.NodeState{
+		"recent":    {State: api.NodeUp, Stage: inventory.StageSuccess, Since: now.Add(-time.Hour)},
+		"old":       {State: api.NodeUp, Stage: inventory.StageSuccess, Since: now.Add(-9 * time.Hour)},
+		"starting":  {State: api.NodeUp, Stage: inventory.StageSuccess, Since: now.Add(-time.Second)},
+		"no-boot":   {State: api.NodeUp, Since: now.Add(-time.Hour)},
+		"not-there": {State: api.NodeDown, Stage: inventory.StageSuccess, Since: now.Add(-time.Hour)},
+	}
+	tx := inventory.Empty().Begin()
+	tx.Put(&inventory.Network{ID: 1, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: netip.MustParsePrefix("10.30.0.0/16")}})
+	tx.Put(&inventory.Group{ID: 2, Name: "compute", Interfaces: []inventory.Interface{{ID: 3, Name: inventory.BootIF, Network4: 1}}})
+	f, all := diagnosis.Facts{Now: now}, slices.Sorted(maps.Keys(states))
+	for i, name := range all {
+		s := states[name]
+		s.Name = name
+		f.States = append(f.States, s)
+		addresses := map[inventory.ID]inventory.Addresses{3: {V4: netip.AddrFrom4([4]byte{10, 30, 0, byte(i + 1)})}}
+		tx.Put(&inventory.Node{ID: inventory.ID(10 + i), Name: name, Group: 2, Interfaces: addresses})
+	}
+	f.Inventory = tx.Commit(1)
+	for _, tt := range []struct {
+		selected, want []string
+		isNeighbour    bool
+	}{{nil, []string{"recent"}, true}, {all, []string{"recent", "old"}, true}, {all, nil, false}} {
+		f.Selected = tt.selected
+		var got []string
+		for _, target := range sshTargets(f, func(netip.Addr) bool { return tt.isNeighbour }) {
+			got = append(got, target.node)
+		}
+		if !slices.Equal(got, tt.want) {
+			t.Errorf("selected %q: %q, want %q", tt.selected, got, tt.want)
+		}
+	}
+}
