@@ -3,6 +3,7 @@ package test
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -149,6 +151,36 @@ func checkDiskBoot(t *testing.T, h *site.Head, node string, run func(command str
 	key := strings.Fields(run("cat /etc/ssh/ssh_host_ed25519_key.pub; ls /etc/ssh"))
 	if len(key) < 2 || !strings.Contains(known, " "+key[0]+" "+key[1]) || slices.Contains(key, "ssh_host_rsa_key") {
 		t.Errorf("the node has the host keys %v, but luna publishes\n%s", key, known)
+	}
+	checkLocalBootState(t, h, node)
+}
+
+// checkLocalBootState verifies that a node is up after its first local boot. The network entries of the firmware are a single boot,
+// and the node has the version of its installation.
+func checkLocalBootState(t *testing.T, h *site.Head, node string) {
+	t.Helper()
+	must(t, site.Until(t.Context(), time.Minute, node+" is up", func() error {
+		out, err := h.Luna(t.Context(), "why", node)
+		if err != nil && !strings.Contains(out, "an error did not stop the boot") {
+			return fmt.Errorf("%s: %w", out, err)
+		}
+		if !strings.Contains(out, "No problem") && !strings.HasPrefix(out, node+": is up") || strings.Contains(out, "localboot=no") {
+			return errors.New(out)
+		}
+		return nil
+	}))
+	var n struct {
+		Version string `json:"osimage_version"`
+		Boots   []inventory.Boot
+	}
+	must(t, h.JSON(t.Context(), &n, "node", "show", node))
+	t.Logf("boots: %+v", n.Boots)
+	if len(n.Boots) < 2 {
+		t.Fatalf("the node has %d boots", len(n.Boots))
+	}
+	installation, local := n.Boots[len(n.Boots)-2], n.Boots[len(n.Boots)-1]
+	if _, ok := installation.At(inventory.StageSuccess); !ok || n.Version != installation.Version || local.Last() != inventory.StageUp {
+		t.Errorf("the node has version %s after the boots %+v", n.Version, n.Boots)
 	}
 }
 

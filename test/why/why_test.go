@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -49,6 +50,8 @@ var faults = []fault{
 	{name: "nobmc", rule: "bmc-silent", group: "managed", run: (*cluster).install},
 	{name: "sameport", rule: "shared-port", command: "node set sameport,nobmc switch=sw1 port=7", run: (*cluster).install},
 	{name: "notftp", rule: "loader-not-requested", run: (*cluster).bootWithoutTFTP},
+	{name: "deaf", rule: "offer-ignored", run: (*cluster).bootWithoutOffers},
+	{name: "closed", rule: "script-not-requested", run: (*cluster).bootWithoutHTTP},
 	{name: "wrongnet", rule: "unreachable-network", group: "wrongnet", run: (*cluster).boot},
 	{name: "slow", rule: "slow-download", rate: 2, run: (*cluster).install},
 	{name: "memory", rule: "memory", run: (*cluster).installWithLittleMemory},
@@ -60,7 +63,7 @@ var faults = []fault{
 
 // TestWhy provokes typical faults at the same time, and asks the heads for the causes.
 func TestWhy(t *testing.T) {
-	c := newCluster(t)
+	c := newCluster(t, "why")
 	ctx := labtest.Context(t, 4*time.Minute)
 	booting, stop := context.WithCancel(ctx)
 	var nodes sync.WaitGroup
@@ -100,8 +103,8 @@ func TestWhy(t *testing.T) {
 }
 
 // newCluster creates the heads and the objects. Before the network has a DHCP range, luna why must name this cause.
-func newCluster(t *testing.T) *cluster {
-	l := labtest.New(t, "why")
+func newCluster(t *testing.T, name string) *cluster {
+	l := labtest.New(t, name)
 	bin, err := site.Bin()
 	must(t, err)
 	s, err := site.New(t.Context(), l, bin, 3)
@@ -183,20 +186,21 @@ func (c *cluster) why(ctx context.Context, h *site.Head, args ...string) (string
 	return out, err
 }
 
+func (c *cluster) findings(ctx context.Context, h *site.Head, nodes ...string) (all []api.Finding, err error) {
+	out, err := c.why(ctx, h, append(nodes, "-o", "json")...)
+	if err == nil {
+		err = json.Unmarshal([]byte(out), &all)
+	}
+	return all, err
+}
+
 // explains waits until luna why names a rule for the node.
 func (c *cluster) explains(ctx context.Context, t *testing.T, h *site.Head, node, rule string) {
 	t.Helper()
 	begin := time.Now()
 	must(t, site.Until(ctx, within, "luna why "+node+" finds "+rule, func() error {
-		out, err := c.why(ctx, h, node, "-o", "json")
+		findings, err := c.findings(ctx, h, node)
 		if err != nil {
-			return err
-		}
-		var findings []struct {
-			Rule  string   `json:"rule"`
-			Nodes []string `json:"nodes"`
-		}
-		if err := json.Unmarshal([]byte(out), &findings); err != nil {
 			return err
 		}
 		for _, f := range findings {
@@ -204,7 +208,7 @@ func (c *cluster) explains(ctx context.Context, t *testing.T, h *site.Head, node
 				return nil
 			}
 		}
-		return errors.New(out)
+		return fmt.Errorf("%+v", findings)
 	}))
 	out, err := c.why(ctx, h, node)
 	must(t, err)
@@ -300,6 +304,22 @@ func (c *cluster) bootWithoutTFTP(ctx context.Context, _ *testing.T, n *lab.Node
 		case <-ctx.Done():
 		}
 	}
+}
+
+// bootWithoutOffers boots behind a switch that drops the answers of the heads.
+func (c *cluster) bootWithoutOffers(ctx context.Context, t *testing.T, n *lab.Node) {
+	if err := n.Deafen(ctx); err != nil {
+		t.Error(err)
+	}
+	c.boot(ctx, t, n)
+}
+
+// bootWithoutHTTP boots behind a firewall that closes the port for boot scripts.
+func (c *cluster) bootWithoutHTTP(ctx context.Context, t *testing.T, n *lab.Node) {
+	if out, err := n.Command(ctx, "ip", "rule", "add", "ipproto", "tcp", "dport", "7050", "prohibit").CombinedOutput(); err != nil {
+		t.Errorf("ip rule: %v: %s", err, out)
+	}
+	c.boot(ctx, t, n)
 }
 
 // littleMemory starts luna-install on a tmpfs, on a machine with 100 MiB of free memory.
