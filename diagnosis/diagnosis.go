@@ -198,6 +198,9 @@ func urgency(f api.Finding) int {
 		stateNoLeader, api.NodeFailed, api.NodeLooping, api.NodeStalled, api.NodeDown, stateHead, stateMachine,
 		api.NodeBooting, api.NodeService, api.NodeNew, api.NodeOff, api.NodeBooted, api.NodeUp,
 	}
+	if f.Rule == ruleNoSSH { // the node is up, but nobody can use it
+		return slices.Index(order, api.NodeDown)
+	}
 	return slices.Index(order, f.State)
 }
 

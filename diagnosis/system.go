@@ -15,7 +15,10 @@ import (
 // startTimeout is the time in which an installed operating system starts.
 const startTimeout = 5 * time.Minute
 
-const lookAtConsole = "look at the console of the machine"
+const (
+	ruleNoSSH     = "no-ssh"
+	lookAtConsole = "look at the console of the machine"
+)
 
 // diskRemedies are the commands for a disk that does not boot.
 var diskRemedies = try(
@@ -58,7 +61,7 @@ var systemRules = []rule{
 			"luna node show {node}", "show failed commands of the scripts in the row problems"),
 	},
 	{
-		name: "no-ssh", manual: lookAtConsole, system: true, fields: softwareFields, node: refusesSSH,
+		name: ruleNoSSH, manual: lookAtConsole, system: true, fields: softwareFields, node: refusesSSH,
 		cause: "{system} answers pings, but not on port 22. Possible causes: the start hangs after the network, for example at a mount or a service, or the system has no SSH server on this port",
 		remedies: try(
 			"luna node console {node}", "show the job for which the system waits",
