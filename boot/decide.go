@@ -69,16 +69,7 @@ func Decide(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m M
 		prefix = network.Prefix
 	}
 	spec := Spec{Server: addressOf(self, prefix)}
-	if n, ok := inv.NodeByMAC(m.MAC); ok {
-		if a, ok := inv.BootAddress(n, m.Network); ok {
-			spec.Node, spec.Address = n, a
-		}
-	}
-	for _, a := range inv.DevicesByMAC(m.MAC, m.Network) {
-		if spec.Node == nil && a.IsValid() {
-			spec.Address = a
-		}
-	}
+	spec.Address, spec.Node = OwnAddress(inv, m.MAC, m.Network)
 	base := Scheme(inv) + "://" + hostPort(spec.Server, self)
 	loader, found := loaders.For(m.Arch)
 	switch {
@@ -106,6 +97,25 @@ func Decide(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m M
 		spec.NoLoader = true
 	}
 	return spec
+}
+
+// OwnAddress returns the IPv4 address of the node, the BMC or the otherdev with the MAC address in a network, or zero. The
+// second result is nil unless the machine is a node.
+func OwnAddress(inv *inventory.Inventory, mac inventory.MAC, network inventory.ID) (netip.Addr, *inventory.Node) {
+	if mac == "" {
+		return netip.Addr{}, nil
+	}
+	if n, ok := inv.NodeByMAC(mac); ok {
+		if a, ok := inv.BootAddress(n, network); ok {
+			return a, n
+		}
+	}
+	for _, a := range inv.DevicesByMAC(mac, network) {
+		if a.IsValid() {
+			return a, nil
+		}
+	}
+	return netip.Addr{}, nil
 }
 
 // menuPath returns the path of the boot menu for the machine.

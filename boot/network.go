@@ -14,6 +14,7 @@ type NetworkConfig struct {
 	Gateway netip.Addr   // zero: the network has none
 	DNS     []netip.Addr // at most maxNameServers
 	Search  []string
+	NTP     []netip.Addr
 	MTU     int // 0: the default of the device
 }
 
@@ -22,7 +23,10 @@ const maxNameServers = 3
 
 // NetworkConfig returns the settings of a machine for a network. No setting depends on a single head.
 func (s Site) NetworkConfig(n *inventory.Network, mac inventory.MAC) NetworkConfig {
-	c := NetworkConfig{DNS: n.DNS, Search: strings.Fields(n.Search)}
+	c := NetworkConfig{DNS: n.DNS, NTP: n.NTP}
+	for domain := range strings.FieldsSeq(n.Search) {
+		c.Search = append(c.Search, strings.TrimSuffix(domain, ".")) // DHCP would encode the dot as a further, empty name
+	}
 	if n.Gateway != nil {
 		c.Gateway = *n.Gateway
 	}

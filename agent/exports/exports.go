@@ -7,12 +7,15 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
@@ -108,9 +111,20 @@ func reloadBIND(ctx context.Context) []string {
 // DHCPConfig returns the inventory as a configuration of ISC's dhcpd.
 func (e *Exporter) DHCPConfig(failover bool) (api.Exported, error) {
 	out := api.Exported{Files: []api.ExportedFile{}, Notices: []string{}}
-	files, err := dhcp.ExportDHCPD(e.mesh.View(), failover)
+	files, err := dhcp.ExportDHCPDFor(e.mesh.View(), failover, devices())
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		out.Files = append(out.Files, api.ExportedFile{Path: name, Content: files[name]})
 	}
 	return out, err
+}
+
+// devices returns the addresses of each network device of the local head.
+func devices() [][]netip.Addr {
+	byIndex := map[int][]netip.Addr{}
+	for a, i := range identity.Interfaces() {
+		if i.Flags&net.FlagLoopback == 0 {
+			byIndex[i.Index] = append(byIndex[i.Index], a)
+		}
+	}
+	return slices.Collect(maps.Values(byIndex))
 }

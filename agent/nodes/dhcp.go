@@ -13,9 +13,9 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-func (s *Server) openDHCP(device string, addr netip.Addr) (runner, error) {
+func (s *Server) openDHCP(device string, addresses []netip.Addr) (runner, error) {
 	return dhcp.New(dhcp.Config{
-		Device: device, Address: addr, Self: s.mesh.Name, View: s.mesh.View, Live: s.mesh.Serves,
+		Device: device, Address: addresses[0], MoreAddresses: addresses[1:], Self: s.mesh.Name, View: s.mesh.View, Live: s.mesh.Serves,
 		Answers: s.dhcpDuty, Lease: s.leases.commit, LeaseTime: mesh.LeaseTime, Loaders: s.loaders.installed, Logger: s.mesh.Log,
 		FirstScript: s.firstScriptByTFTP(), Unbootable: s.loaders.report, Observe: s.observeDHCP, Count: s.metrics.CountDHCP,
 		Probed: func() { s.events.AddProbe(device) },

@@ -4,6 +4,7 @@ package nodes
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -139,6 +140,7 @@ type service struct {
 	name   string // for people
 	addr   netip.Addr
 	device device // of DHCP
+	wire   string // of DHCP: the addresses of the head on the device
 }
 
 // device is a network device. Sockets do not follow a device after a deletion and a new creation with the same
@@ -244,7 +246,7 @@ func (s *Server) keep(ctx context.Context, name string, open func() (runner, err
 func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 	cfg := s.mesh.Config
 	wanted := map[service]func() (runner, error){}
-	served := map[device]bool{}
+	served := map[device][]netip.Addr{}
 	self := s.mesh.Describe()
 	s.addDNS(wanted, self.Addresses)
 	interfaces := identity.Interfaces()
@@ -276,13 +278,15 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 				})
 			}
 		}
-		i, ok := interfaces[addr]
-		d := device{i.Name, i.Index}
-		if cfg.DHCPPort < 0 || !ok || served[d] {
-			continue
+		if i, ok := interfaces[addr]; ok && cfg.DHCPPort >= 0 {
+			d := device{i.Name, i.Index}
+			served[d] = append(served[d], addr)
 		}
-		served[d] = true
-		wanted[service{name: "DHCP on " + d.name, addr: addr, device: d}] = func() (runner, error) { return s.openDHCP(d.name, addr) }
+	}
+	for d, addresses := range served {
+		slices.SortFunc(addresses, netip.Addr.Compare)
+		addresses = slices.Compact(addresses)
+		wanted[service{name: "DHCP on " + d.name, device: d, wire: fmt.Sprint(addresses)}] = func() (runner, error) { return s.openDHCP(d.name, addresses) }
 	}
 	return wanted
 }

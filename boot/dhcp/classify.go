@@ -27,6 +27,7 @@ type request struct {
 	client    netip.Addr   // ciaddr: the address that the machine is using
 	requested netip.Addr   // option 50, or else ciaddr
 	serverID  netip.Addr   // option 54: the server to which the machine answers
+	override  netip.Addr   // the server identifier that the relay demands, so that renewals pass the relay (RFC 5107)
 	unicast   bool         // the packet was sent to the address of this head
 }
 
@@ -63,6 +64,9 @@ func classify(p *dhcpv4.DHCPv4, unicast bool) (request, error) {
 		// The address of the relay may be in another network than the machine (RFC 3527).
 		if a := addr(info.Get(dhcpv4.LinkSelectionSubOption)); a.IsValid() {
 			r.link = a
+		}
+		if r.relay.IsValid() {
+			r.override = addr(info.Get(dhcpv4.ServerIdentifierOverrideSubOption))
 		}
 	}
 	return r, nil

@@ -35,6 +35,12 @@ const (
 // Machines without a reservation get no ticket and cannot boot. The files contain no leases, and must be exported
 // again after each change of the inventory.
 func ExportDHCPD(inv *inventory.Inventory, failover bool) (files map[string]string, err error) {
+	return ExportDHCPDFor(inv, failover, nil)
+}
+
+// ExportDHCPDFor is ExportDHCPD for a site in which several networks can share a wire. devices has the addresses of each
+// network device of a head. The networks of one device become a shared network.
+func ExportDHCPDFor(inv *inventory.Inventory, failover bool, devices [][]netip.Addr) (files map[string]string, err error) {
 	peers := map[string]dhcpdPeer{PrimaryFile: {}}
 	if failover {
 		a, b, err := failoverPair(inv)
@@ -46,7 +52,7 @@ func ExportDHCPD(inv *inventory.Inventory, failover bool) (files map[string]stri
 	}
 	files = map[string]string{}
 	for name, peer := range peers {
-		if files[name], err = dhcpdConf(inv, peer); err != nil {
+		if files[name], err = dhcpdConf(inv, peer, wiresOf(inv, devices)); err != nil {
 			return nil, err
 		}
 	}
@@ -118,6 +124,10 @@ type dhcpdSubnet struct {
 	Config boot.NetworkConfig
 	Menu   string // URL of the boot menu
 	HTTP   string // URL of the loaders, without the name
+
+	Opens, Closes bool         // the first and the last subnet of a shared network
+	HasPool       bool         // unknown machines on the wire get addresses of this subnet
+	Trusted       []netip.Addr // relays that get boot tickets
 }
 
 // dhcpdHost is the reservation of a node.
@@ -154,17 +164,21 @@ func (d *dhcpdData) addDevice(inv *inventory.Inventory, name string, mac invento
 	}
 }
 
-func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer) (string, error) {
+func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (string, error) {
 	data := dhcpdData{Platforms: boot.Platforms, OPAL: []boot.Arch{boot.ArchOPAL}, Peer: peer, PoolLease: 600, NodeLease: int(nodeLease / time.Second)}
-	for n := range inv.Networks() {
-		if !n.Prefix.Addr().Is4() || !n.ServesDHCP() {
-			continue
+	for _, w := range wires {
+		for i, n := range w {
+			head, ok := bootHead(inv, n, peer.Own)
+			if !ok {
+				return "", refused("no head is a member yet to which the machines on network '%s' could be sent", n.Name)
+			}
+			s := subnetOf(inv, n, head)
+			s.Opens, s.Closes, s.HasPool = len(w) > 1 && i == 0, len(w) > 1 && i == len(w)-1, i == 0 && !n.Range.IsZero()
+			for _, member := range w {
+				s.Trusted = append(s.Trusted, member.Relays...)
+			}
+			data.Subnets = append(data.Subnets, s)
 		}
-		head, ok := bootHead(inv, n, peer.Own)
-		if !ok {
-			return "", refused("no head is a member yet to which the machines on network '%s' could be sent", n.Name)
-		}
-		data.Subnets = append(data.Subnets, subnetOf(inv, n, head))
 	}
 	if len(data.Subnets) == 0 {
 		return "", refused("no network has a range of addresses for DHCP: set one with luna cluster makedhcp -N NETWORK -s FIRST -e LAST")
@@ -195,6 +209,7 @@ func subnetOf(inv *inventory.Inventory, n *inventory.Network, head *inventory.He
 	base, _, _ := strings.Cut(spec.File, "/luna?")
 	config := boot.Site{Inventory: inv}.NetworkConfig(n, "")
 	config.DNS = slices.DeleteFunc(slices.Clone(config.DNS), netip.Addr.Is6) // DHCPv4 has no option for IPv6 addresses
+	config.NTP = slices.DeleteFunc(slices.Clone(config.NTP), netip.Addr.Is6)
 	return dhcpdSubnet{
 		Network: n, Base: n.Prefix.Masked().Addr(), Mask: net.IP(net.CIDRMask(n.Prefix.Bits(), 32)),
 		Server: spec.Server, Menu: spec.File, HTTP: base + "/boot/",
@@ -209,7 +224,11 @@ func hostOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet) 
 	name := n.Name
 	for _, s := range subnets {
 		if a, ok := inv.BootAddress(n, s.ID); ok {
-			addresses = append(addresses, a.String())
+			at := len(addresses)
+			if s.ID == bootNetwork(inv, n.Group) {
+				at = 0 // dhcpd uses the first address of the wire
+			}
+			addresses = slices.Insert(addresses, at, a.String())
 			name = inventory.ShortName(name, s.Name)
 		}
 	}
@@ -242,5 +261,6 @@ var dhcpdTemplate = template.Must(template.New("dhcpd").Funcs(template.FuncMap{
 		}
 		return strings.Join(tests, " or ")
 	},
+	"octets":       func(a netip.Addr) string { return net.HardwareAddr(a.AsSlice()).String() },
 	"configPrefix": func() string { return boot.ConfigPrefix },
 }).Parse(dhcpdText))

@@ -1,6 +1,7 @@
 package dhcp
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net"
 	"net/netip"
@@ -37,7 +38,7 @@ func (x exchange) leaseReply(kind dhcpv4.MessageType, l lease) response {
 	}
 	p.Options[dhcpv4.OptionIPAddressLeaseTime.Code()] = binary.BigEndian.AppendUint32(nil, uint32(l.duration/time.Second))
 	x.configure(p, l.addr)
-	return response{exchange: x, reply: p, to: x.destination(l.addr)}
+	return response{exchange: x, reply: p, to: x.destination(l.addr), problem: x.noTicket}
 }
 
 // inform returns the ACK for a machine with a manually configured address.
@@ -62,7 +63,7 @@ func (x exchange) nak(why string) response {
 	case x.relay.IsValid():
 		p.SetBroadcast()
 		to = destination{addr: netip.AddrPortFrom(x.relay, serverPort)}
-	case !x.network.Prefix.Contains(x.address): // the machine renews its lease through a router
+	case x.isRouted(x.request):
 		to = destination{addr: netip.AddrPortFrom(x.client, clientPort)}
 	}
 	return response{exchange: x, reply: p, to: to, problem: "refused an address: " + why}
@@ -73,10 +74,7 @@ func (x exchange) newReply(kind dhcpv4.MessageType) *dhcpv4.DHCPv4 {
 	q := x.packet
 	// A machine that accepts an offer expects the server identifier of the offer, which may come from a different
 	// head. iPXE, for example, drops an ACK with a new identifier.
-	id := x.spec.Server
-	if x.serverID.IsValid() {
-		id = x.serverID
-	}
+	id := cmp.Or(x.serverID, x.override, x.spec.Server)
 	p := &dhcpv4.DHCPv4{
 		OpCode:        dhcpv4.OpcodeBootReply,
 		HWType:        q.HWType,
@@ -115,15 +113,8 @@ func (x exchange) configure(p *dhcpv4.DHCPv4, own netip.Addr) {
 	if c.Gateway.Is4() && c.Gateway != own {
 		p.Options[dhcpv4.OptionRouter.Code()] = c.Gateway.AsSlice()
 	}
-	var servers []byte
-	for _, a := range c.DNS {
-		if a.Is4() {
-			servers = append(servers, a.AsSlice()...)
-		}
-	}
-	if servers != nil {
-		p.Options[dhcpv4.OptionDomainNameServer.Code()] = servers
-	}
+	setAddresses(p, dhcpv4.OptionDomainNameServer, c.DNS)
+	setAddresses(p, dhcpv4.OptionNTPServers, c.NTP)
 	if c.MTU > 0 {
 		p.Options[dhcpv4.OptionInterfaceMTU.Code()] = binary.BigEndian.AppendUint16(nil, uint16(c.MTU))
 	}
@@ -160,6 +151,15 @@ func (x exchange) configure(p *dhcpv4.DHCPv4, own netip.Addr) {
 	}
 	if requested.Has(dhcpv4.OptionTFTPServerName) {
 		p.Options[dhcpv4.OptionTFTPServerName.Code()] = x.text(x.spec.Server.String())
+	}
+}
+
+// setAddresses sets an option to the IPv4 addresses in the list, if there are any.
+func setAddresses(p *dhcpv4.DHCPv4, o dhcpv4.OptionCode, list []netip.Addr) {
+	for _, a := range list {
+		if a.Is4() {
+			p.Options[o.Code()] = append(p.Options[o.Code()], a.AsSlice()...)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package dhcp
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -39,7 +40,7 @@ const (
 type state struct {
 	inv       *inventory.Inventory
 	self      *inventory.Head
-	address   netip.Addr // of this head on the device
+	addresses []netip.Addr // of this head on the device
 	dutyOn    func(network inventory.ID) Duty
 	live      func(head string) bool // nil: all heads are alive
 	loaders   boot.Loaders
@@ -60,6 +61,8 @@ type exchange struct {
 	network *inventory.Network
 	duty    Duty // of this head on the network
 	spec    boot.Spec
+	// noTicket is the reason why a machine that needs a boot ticket gets none.
+	noTicket string
 }
 
 // response says what to do about a request.
@@ -85,25 +88,27 @@ type destination struct {
 // respond decides what to do about a request, without side effects. committed is the lease that was committed for the
 // request, or zero at the first call.
 func (s state) respond(r request, committed lease) response {
-	network, ok := s.networkOf(r)
-	if !ok {
+	w := s.wireOf(r)
+	if len(w) == 0 {
 		if _, known := s.inv.NetworkOf(r.link); r.relay.IsValid() && !known {
 			return response{exchange: exchange{request: r}, problem: fmt.Sprintf("the DHCP relay %s is in no network of Luna", r.link)}
 		}
 		return response{}
 	}
+	network := w.networkOf(s.inv, r)
 	duty := s.dutyOn(network.ID)
 	if duty == Silent {
 		return response{}
 	}
 	r.machine.Network = network.ID
-	r.machine.Ticket = s.ticket(r)
-	x := exchange{state: s, request: r, network: network, duty: duty, spec: boot.Decide(s.inv, s.self, s.loaders, r.machine)}
+	var refusal string
+	r.machine.Ticket, refusal = s.ticket(r, w, network)
+	x := exchange{state: s, request: r, network: network, duty: duty, noTicket: refusal, spec: boot.Decide(s.inv, s.self, s.loaders, r.machine)}
 	if !x.spec.Server.Is4() {
 		return response{exchange: x, problem: "this head has no IPv4 address that the network can reach"}
 	}
 	switch {
-	case !x.spec.Address.IsValid() && duty != Everyone:
+	case !x.spec.Address.IsValid() && duty != Everyone, x.isForOtherHolder():
 		return response{}
 	case !x.spec.Address.IsValid() && network.Range.IsZero():
 		return response{exchange: x} // only nodes and devices get an address
@@ -133,32 +138,20 @@ func (s state) respond(r request, committed lease) response {
 // firmware that runs boot scripts, and not for an operating system that already has an address.
 //
 // An attacker can choose the address of the relay in a request, and so the destination of the reply. Therefore a
-// ticket is sent only in a frame on the device's own link, or to a relay in a network with DHCP.
-func (s state) ticket(r request) string {
+// ticket is sent only in a frame on the device's own link, to a relay in a network with DHCP, or to a relay that a network
+// of the wire lists. For a different relay, refusal has the remedy.
+func (s state) ticket(r request, w sharedWire, network *inventory.Network) (ticket, refusal string) {
 	runsScripts := r.machine.Firmware == boot.IPXE || r.machine.Firmware == boot.PXE && r.machine.Arch == boot.ArchOPAL
 	c, ok := s.inv.Cluster()
 	if !ok || !runsScripts || r.client.IsValid() {
-		return ""
+		return "", ""
 	}
-	if r.relay.IsValid() {
+	if r.relay.IsValid() && !slices.ContainsFunc(w, func(n *inventory.Network) bool { return slices.Contains(n.Relays, r.relay) }) {
 		if n, ok := s.inv.NetworkOf(r.relay); !ok || !n.ServesDHCP() {
-			return ""
+			return "", fmt.Sprintf("the machine gets no boot ticket, because the DHCP relay %[1]s is not trusted. If the relay is yours: luna network set %[2]s relays+=%[1]s", r.relay, network.Name)
 		}
 	}
-	return boot.NewTicket(c.Secrets, r.machine.MAC, s.now)
-}
-
-// networkOf returns the network of the machine. A relay specifies the network. A machine that renews a lease through
-// a router sends from its own address. Otherwise the machine is on the network of the device. ok is false if DHCP is
-// off on the network.
-func (s state) networkOf(r request) (n *inventory.Network, ok bool) {
-	n, ok = s.inv.NetworkOf(s.address)
-	if r.link.IsValid() {
-		n, ok = s.inv.NetworkOf(r.link)
-	} else if r.unicast && r.client.IsValid() && ok && !n.Prefix.Contains(r.client) {
-		n, ok = s.inv.NetworkOf(r.client)
-	}
-	return n, ok && n.ServesDHCP()
+	return boot.NewTicket(c.Secrets, r.machine.MAC, s.now), ""
 }
 
 // assign answers DISCOVER and REQUEST (RFC 2131 §4.3.1, §4.3.2).
@@ -203,7 +196,7 @@ func (x exchange) decline(committed lease) response {
 // forHeads reports whether a REQUEST is meant for the heads. A REQUEST that accepts an offer names the server of the
 // offer. This can be any head, because the network may have a new holder, which assigns the same address.
 func (x exchange) forHeads() bool {
-	if !x.serverID.IsValid() {
+	if !x.serverID.IsValid() || x.serverID == x.override {
 		return true
 	}
 	_, ours := x.inv.HeadAt(x.serverID)

@@ -89,7 +89,7 @@ func TestReplacedNetwork(t *testing.T) {
 func newState(inv *inventory.Inventory, duty Duty) state {
 	self, _ := inv.Head("h2")
 	return state{
-		inv: inv, self: self, address: self.Address, loaders: loaders, leaseTime: 10 * time.Minute, // without a time, tickets are permanent
+		inv: inv, self: self, addresses: []netip.Addr{self.Address}, loaders: loaders, leaseTime: 10 * time.Minute, // without a time, tickets are permanent
 		dutyOn: func(inventory.ID) Duty { return duty },
 	}
 }

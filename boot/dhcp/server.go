@@ -32,7 +32,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Config connects a Server to its head. Only Live, Observe, Count, Probed and FirstScript are optional.
+// Config connects a Server to its head. Only MoreAddresses, Live, Observe, Count, Probed and FirstScript are optional.
 type Config struct {
 	// Device is the network device to listen on. Run one Server for each device.
 	Device string
@@ -40,6 +40,8 @@ type Config struct {
 	// address. Relays, and machines that renew a lease through a router, specify a different network in their
 	// packets.
 	Address netip.Addr
+	// MoreAddresses are further addresses of the head on the device. The networks of all addresses share the wire.
+	MoreAddresses []netip.Addr
 	// Self is the name of this head.
 	Self string
 	// View returns the current state of this head.
@@ -72,12 +74,13 @@ type Config struct {
 // Server answers DHCP on one device.
 type Server struct {
 	Config
-	link     link
-	hardware net.HardwareAddr // of the device
-	leases   *leaser
-	now      func() time.Time
-	warnings rate.Sometimes // limits the log messages of limited
-	reloads  reloads
+	link      link
+	addresses []netip.Addr     // Address and MoreAddresses
+	hardware  net.HardwareAddr // of the device
+	leases    *leaser
+	now       func() time.Time
+	warnings  rate.Sometimes // limits the log messages of limited
+	reloads   reloads
 
 	closing sync.Once
 }
@@ -101,6 +104,7 @@ func New(c Config) (*Server, error) {
 
 func newServer(c Config, l link, hardware net.HardwareAddr) *Server {
 	s := &Server{Config: c, link: l, hardware: hardware, leases: newLeaser(), now: time.Now, warnings: rate.Sometimes{First: 5, Interval: 10 * time.Second}}
+	s.addresses = append([]netip.Addr{c.Address}, c.MoreAddresses...)
 	s.leases.commit = c.Lease
 	s.leases.answer = s.handle
 	s.leases.failed = func(c claim, err error) {
@@ -180,7 +184,7 @@ func (s *Server) handle(r request, committed lease) {
 	r.machine.BroadcastTFTP = s.FirstScript && !r.relay.IsValid()
 	r.machine.Reloaded = s.reloads.useless(r.machine.MAC, s.now())
 	v := state{
-		inv: inv, self: self, address: s.Address, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
+		inv: inv, self: self, addresses: s.addresses, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
 	}.respond(r, committed)
 	if o, ok := v.observation(); ok {
 		s.observe(o)
