@@ -170,7 +170,7 @@ func newAllocator(tx *inventory.Tx) *allocator {
 		if n.Gateway != nil {
 			a.used[*n.Gateway] = true
 		}
-		for _, server := range n.DNS {
+		for _, server := range slices.Concat(n.DNS, n.NTP, n.Relays) {
 			a.used[server] = true
 		}
 	}

@@ -194,10 +194,12 @@ func (m renumbering) moveAddresses(tx *inventory.Tx, from netip.Prefix, taken []
 	if n.Gateway != nil && from.Contains(*n.Gateway) {
 		n.Gateway = new(place(*n.Gateway))
 	}
-	n.DNS = slices.Clone(n.DNS)
-	for i, a := range n.DNS {
-		if from.Contains(a) {
-			n.DNS[i] = place(a)
+	for _, servers := range []*[]netip.Addr{&n.DNS, &n.NTP, &n.Relays} {
+		*servers = slices.Clone(*servers)
+		for i, a := range *servers {
+			if from.Contains(a) {
+				(*servers)[i] = place(a)
+			}
 		}
 	}
 	n.Reserved = slices.Clone(n.Reserved)

@@ -317,6 +317,12 @@ func (d *documentAddresses) setRanges() error {
 		if p.Has("nameservers") {
 			n.DNS = append([]netip.Addr(nil), p.Value.DNS...) // moveAddresses may have moved the addresses
 		}
+		if p.Has("ntp_servers") {
+			n.NTP = append([]netip.Addr(nil), p.Value.NTP...)
+		}
+		if p.Has("relays") {
+			n.Relays = append([]netip.Addr(nil), p.Value.Relays...)
+		}
 		newGateway := n.Gateway == nil && p.Value.Gateway != nil && p.Value.Gateway.IsValid()
 		if newGateway {
 			n.Gateway = p.Value.Gateway
@@ -355,6 +361,9 @@ func (d *documentAddresses) checkGateway(n *inventory.Network) error {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "the gateway cannot be "+format, args...)
 	}
 	a := *n.Gateway
+	if d.tx.Format() >= 5 && !n.Prefix.Contains(a) && inventory.OnLink(n.Prefix, a) {
+		return nil // a link-local address of IPv6
+	}
 	if err := checkHostAddress(n, a); err != nil {
 		return refuse("%s: %v", a, err)
 	}

@@ -1,7 +1,9 @@
 package inventory
 
 import (
+	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 )
@@ -164,8 +166,31 @@ func (n NetworkSettings) check(name string, p Patch[NetworkSettings]) error {
 			return invalid(tNetwork, name, "'%s' cannot be the address of a name server", a)
 		}
 	}
+	if err := n.checkServers(name, p); err != nil {
+		return err
+	}
 	added, removed := p.Elements("reservedips")
 	return checkCount(tNetwork, name, "reserved addresses", len(n.Reserved)+len(added)+len(removed), maxAddresses)
+}
+
+// checkServers checks the time servers and the DHCP relays.
+func (n NetworkSettings) checkServers(name string, p Patch[NetworkSettings]) error {
+	isMachine := func(a netip.Addr) bool { return a.IsGlobalUnicast() && !a.Is4In6() && a.Zone() == "" }
+	servers, _ := p.Elements("ntp_servers")
+	servers = append(servers, n.NTP...)
+	for _, a := range servers {
+		if !isMachine(a) {
+			return invalid(tNetwork, name, "'%s' cannot be the address of a time server: use an address that the nodes can reach", a)
+		}
+	}
+	relays, _ := p.Elements("relays")
+	relays = append(relays, n.Relays...)
+	for _, a := range relays {
+		if !isMachine(a) || !a.Is4() {
+			return invalid(tNetwork, name, "'%s' cannot be the address of a DHCP relay: use the IPv4 address from which the relay sends (giaddr)", a)
+		}
+	}
+	return cmp.Or(checkCount(tNetwork, name, "time servers", len(servers), maxTimeServers), checkCount(tNetwork, name, "relays", len(relays), maxRelays))
 }
 
 func (g GroupSpec) check(name string) error {

@@ -55,6 +55,8 @@ const (
 	maxAddresses  = 10_000
 	// maxNameServers is MAXNS in resolv.conf(5).
 	maxNameServers = 3
+	maxTimeServers = 8
+	maxRelays      = 256
 )
 
 // MaxCompared is the largest number of networks, and the largest number of osimages. A change compares each of
