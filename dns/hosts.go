@@ -16,6 +16,8 @@ type host struct {
 	addr netip.Addr
 	what string       // description of the object, for messages
 	node inventory.ID // node whose operating system has the address; 0 for BMCs and other objects
+	// spare marks a further name of an address. It has no PTR record, and yields to all records with the same name.
+	spare bool
 }
 
 // hostsOf returns the hosts in each network, sorted by name, without the name servers.
@@ -25,6 +27,18 @@ func hostsOf(inv *inventory.Inventory) map[inventory.ID][]host {
 
 // hostsWith is hostsOf with only the given nodes.
 func hostsWith(inv *inventory.Inventory, nodes []*inventory.Node) map[inventory.ID][]host {
+	return objects{nodes, slices.Collect(inv.Switches()), slices.Collect(inv.OtherDevs())}.hosts(inv, namingsOf(inv))
+}
+
+// objects are objects with names in the zones.
+type objects struct {
+	nodes     []*inventory.Node
+	switches  []*inventory.Switch
+	otherDevs []*inventory.OtherDev
+}
+
+// hosts is hostsOf for the objects.
+func (o objects) hosts(inv *inventory.Inventory, names namings) map[inventory.ID][]host {
 	all := map[inventory.ID][]host{}
 	// The name of a host is the short name of the object and a suffix.
 	put := func(network inventory.ID, object, suffix string, h host) {
@@ -33,29 +47,19 @@ func hostsWith(inv *inventory.Inventory, nodes []*inventory.Node) map[inventory.
 			all[network] = append(all[network], h)
 		}
 	}
-	suffix := map[placed]string{}
-	for g := range inv.Groups() {
-		nameInterfaces(g, suffix)
-	}
-	for _, n := range nodes {
-		g, ok := inv.GroupByID(n.Group)
-		if !ok {
-			continue
-		}
-		for _, i := range g.Interfaces {
-			what := "interface '" + i.Name + "' of node '" + n.Name + "'"
-			own, node := n.Interfaces[i.ID], n.ID
-			if i.Name == inventory.BMC {
-				node = 0
+	for _, n := range o.nodes {
+		for _, of := range names[n.Group] {
+			h := host{addr: of.address(n), what: "interface '" + of.ifaceName + "' of node '" + n.Name + "'", node: n.ID, spare: of.spare}
+			if of.ifaceName == inventory.BMC {
+				h.node = 0
 			}
-			put(i.Network4, n.Name, suffix[placed{g.ID, i.ID, i.Network4}], host{addr: own.V4, what: what, node: node})
-			put(i.Network6, n.Name, suffix[placed{g.ID, i.ID, i.Network6}], host{addr: own.V6, what: what, node: node})
+			put(of.networkID, n.Name, of.suffix, h)
 		}
 	}
-	for s := range inv.Switches() {
+	for _, s := range o.switches {
 		put(s.Network, s.Name, "", host{addr: s.Addr, what: "switch '" + s.Name + "'"})
 	}
-	for d := range inv.OtherDevs() {
+	for _, d := range o.otherDevs {
 		for network, a := range d.Connected {
 			put(network, d.Name, "", host{addr: a, what: "otherdev '" + d.Name + "'"})
 		}
@@ -64,6 +68,64 @@ func hostsWith(inv *inventory.Inventory, nodes []*inventory.Node) map[inventory.
 		slices.SortStableFunc(hosts, func(x, y host) int { return cmp.Compare(x.name, y.name) })
 	}
 	return all
+}
+
+// naming has everything that a group and a network contribute to the records of an interface.
+type naming struct {
+	iface, networkID           inventory.ID
+	ifaceName, network, suffix string
+	prefix                     netip.Prefix // of the address
+	spare                      bool         // see host
+}
+
+func (of naming) address(n *inventory.Node) netip.Addr {
+	if of.prefix.Addr().Is6() {
+		return n.Interfaces[of.iface].V6
+	}
+	return n.Interfaces[of.iface].V4
+}
+
+// namings contains the namings of each group.
+type namings map[inventory.ID][]naming
+
+func namingsOf(inv *inventory.Inventory) namings {
+	all, suffix := namings{}, map[placed]string{}
+	for g := range inv.Groups() {
+		nameInterfaces(g, suffix)
+		var list []naming
+		for _, i := range g.Interfaces {
+			for _, id := range []inventory.ID{i.Network4, i.Network6} {
+				if n, ok := inv.NetworkByID(id); ok {
+					list = append(list, naming{i.ID, id, i.Name, n.Name, suffix[placed{g.ID, i.ID, id}], n.Prefix, false})
+				}
+			}
+		}
+		domain, _ := inv.NetworkByID(g.Domain)
+		all[g.ID] = withPlainNames(list, domain)
+	}
+	return all
+}
+
+// withPlainNames adds the name without a suffix in each network in which the node has only names with suffixes, and in its
+// domain. So the host name of a node always resolves. The name belongs to the boot interface, or else to the first
+// interface. domain may be nil.
+func withPlainNames(list []naming, domain *inventory.Network) []naming {
+	system := slices.DeleteFunc(slices.Clone(list), func(of naming) bool { return of.ifaceName == inventory.BMC })
+	if at := slices.IndexFunc(system, func(of naming) bool { return of.ifaceName == inventory.BootIF }); at > 0 {
+		system = slices.Concat(system[at:], system[:at])
+	}
+	if domain != nil && len(system) > 0 {
+		inDomain := system[0]
+		inDomain.networkID, inDomain.network = domain.ID, domain.Name
+		system = append(system, inDomain)
+	}
+	for _, of := range system {
+		if !slices.ContainsFunc(list, func(has naming) bool { return has.networkID == of.networkID && has.suffix == "" }) {
+			of.suffix, of.spare = "", true
+			list = append(list, of)
+		}
+	}
+	return list
 }
 
 // placed identifies an interface of a group in a network.

@@ -146,6 +146,7 @@ func (b *builder) check(d *draft) {
 		}
 		if why != "" {
 			b.fault(r.from, "%s", why)
+			d.rejected = append(d.rejected, r)
 			continue
 		}
 		kept = append(kept, r)

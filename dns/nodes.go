@@ -19,6 +19,7 @@ type nodeRecord struct {
 	host    string // absolute name of the interface
 	addr    netip.Addr
 	reverse bool
+	spare   bool // see host
 }
 
 // nodeKey returns the part of a canonical name before the zone, backwards. The key of a name is then a prefix of the
@@ -51,14 +52,15 @@ func (r nodeRecord) rr() miekg.RR {
 type nodeZones map[string]*btree.BTreeG[nodeRecord]
 
 // find returns the records of a canonical name in the zone. exists is also true for a name above other names.
-func (z nodeZones) find(zone, name string) (records []miekg.RR, exists bool) {
+// With spare, find returns only the spare records, and otherwise only the others.
+func (z nodeZones) find(zone, name string, spare bool) (records []miekg.RR, exists bool) {
 	tree := z[zone]
 	if tree == nil {
 		return nil, false
 	}
 	key := nodeKey(zone, name)
 	tree.Ascend(nodeRecord{key: key}, func(r nodeRecord) bool {
-		if r.key == key {
+		if r.key == key && r.spare == spare {
 			records = append(records, r.rr())
 		}
 		return r.key == key
@@ -73,11 +75,13 @@ func (z nodeZones) find(zone, name string) (records []miekg.RR, exists bool) {
 	return nil, exists
 }
 
-// all returns the records in a zone.
-func (z nodeZones) all(zone string) (records []miekg.RR) {
+// all returns the records in a zone. isFree reports whether a canonical name has only spare records.
+func (z nodeZones) all(zone string, isFree func(name string) bool) (records []miekg.RR) {
 	if tree := z[zone]; tree != nil {
 		tree.Scan(func(r nodeRecord) bool {
-			records = append(records, r.rr())
+			if !r.spare || isFree(strings.ToLower(r.host)) {
+				records = append(records, r.rr())
+			}
 			return true
 		})
 	}
@@ -129,52 +133,24 @@ type zonedRecord struct {
 	nodeRecord
 }
 
-// naming has everything that a group and a network contribute to the records of an interface.
-type naming struct {
-	iface           inventory.ID
-	network, suffix string
-	prefix          netip.Prefix
-}
-
-// namings contains the namings of each group.
-type namings map[inventory.ID][]naming
-
-func namingsOf(inv *inventory.Inventory) namings {
-	all, suffix := namings{}, map[placed]string{}
-	for g := range inv.Groups() {
-		nameInterfaces(g, suffix)
-		all[g.ID] = nil
-		for _, i := range g.Interfaces {
-			for _, id := range []inventory.ID{i.Network4, i.Network6} {
-				if n, ok := inv.NetworkByID(id); ok {
-					all[g.ID] = append(all[g.ID], naming{i.ID, n.Name, suffix[placed{g.ID, i.ID, id}], n.Prefix})
-				}
-			}
-		}
-	}
-	return all
-}
-
 // records returns the records of a node. A nil node has none.
 func (all namings) records(n *inventory.Node) (records []zonedRecord) {
 	if n == nil {
 		return nil
 	}
 	for _, of := range all[n.Group] {
-		a := n.Interfaces[of.iface].V4
-		if of.prefix.Addr().Is6() {
-			a = n.Interfaces[of.iface].V6
-		}
+		a := of.address(n)
 		host := inventory.ShortName(n.Name, of.network) + of.suffix + "." + of.network + "."
 		if !a.IsValid() || !plain(host) {
 			continue
 		}
 		name := strings.ToLower(host)
 		zone := name[len(name)-len(of.network)-1:]
-		owner, reverse := cut(a, of.prefix.Bits())
-		records = append(records,
-			zonedRecord{zone, name, nodeRecord{nodeKey(zone, name), host, a, false}},
-			zonedRecord{reverse, owner, nodeRecord{nodeKey(reverse, owner), host, a, true}})
+		records = append(records, zonedRecord{zone, name, nodeRecord{nodeKey(zone, name), host, a, false, of.spare}})
+		if !of.spare {
+			owner, reverse := cut(a, of.prefix.Bits())
+			records = append(records, zonedRecord{reverse, owner, nodeRecord{nodeKey(reverse, owner), host, a, true, false}})
+		}
 	}
 	return records
 }

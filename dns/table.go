@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ const maxAliases = 8
 type table struct {
 	zones       map[string]*zoneTable // by canonical name
 	clients     []netip.Prefix        // networks of the cluster, and addresses of heads
+	withZone    []netip.Prefix        // networks whose reverse names belong to the heads
 	forwarders  []netip.Addr
 	secondaries []netip.Addr
 }
@@ -83,12 +85,20 @@ func (t *zoneTable) at(name string) (records []miekg.RR, exists bool) {
 	if name == t.apex {
 		return append([]miekg.RR{t.soa}, others...), true
 	}
-	records, exists = t.nodes.find(t.apex, name)
+	records, exists = t.nodes.find(t.apex, name, false)
+	if len(records)+len(others) == 0 {
+		records, exists = t.nodes.find(t.apex, name, true)
+	}
 	return append(records, others...), exists || known
 }
 
 // records returns all records except the SOA record.
-func (t *zoneTable) records() []miekg.RR { return slices.Concat(t.Records, t.nodes.all(t.apex)) }
+func (t *zoneTable) records() []miekg.RR {
+	return slices.Concat(t.Records, t.nodes.all(t.apex, func(name string) bool {
+		records, _ := t.nodes.find(t.apex, name, false)
+		return len(records)+len(t.names[name]) == 0
+	}))
+}
 
 // parent returns the name without the first label, and "" for a name with one label.
 func parent(name string) string {
@@ -98,7 +108,20 @@ func parent(name string) string {
 
 // isClient reports whether the server forwards queries of the address.
 func (t *table) isClient(a netip.Addr) bool {
-	return a.IsLoopback() || slices.ContainsFunc(t.clients, func(p netip.Prefix) bool { return p.Contains(a) })
+	return a.IsLoopback() || contains(t.clients, a)
+}
+
+func contains(networks []netip.Prefix, a netip.Addr) bool {
+	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// answers reports whether the records of a name in a partial zone decide a query. A name with an address has no further
+// addresses: the name servers of the site may not know the name, and their NXDOMAIN would cancel the known address.
+func answers(records []miekg.RR, rrtype uint16) bool {
+	return slices.ContainsFunc(records, func(rr miekg.RR) bool {
+		has := rr.Header().Rrtype
+		return has != miekg.TypeSOA && (has == rrtype || has == miekg.TypeCNAME || isAddress(rr) && (rrtype == miekg.TypeA || rrtype == miekg.TypeAAAA))
+	})
 }
 
 // zoneOf returns the zone with the longest name that contains the canonical name, or nil.
@@ -137,9 +160,12 @@ func (t *table) resolve(m *miekg.Msg, name string) remainder {
 			}
 			return remainder{name, servers, false}
 		}
-		m.Authoritative = m.Authoritative || len(m.Answer) == 0 // the flag refers to the first name
 		records, exists := z.find(name)
-		if rrtype == miekg.TypeANY && len(records) > 0 { // the records of one type are enough (RFC 8482 §4.1)
+		if z.partial && !answers(records, rrtype) {
+			return remainder{name, t.forwarders, true}
+		}
+		m.Authoritative = m.Authoritative || len(m.Answer) == 0 // the flag refers to the first name
+		if rrtype == miekg.TypeANY && len(records) > 0 {        // the records of one type are enough (RFC 8482 §4.1)
 			rrtype = records[0].Header().Rrtype
 		}
 		found := ofType(records, rrtype)
@@ -154,10 +180,12 @@ func (t *table) resolve(m *miekg.Msg, name string) remainder {
 				continue
 			}
 		}
-		if a := addressOf(name); !exists && a.IsValid() && !t.isClient(a) {
+		if a := addressOf(name); !exists && a.IsValid() && !contains(t.withZone, a) {
 			return remainder{name, t.forwarders, true} // a reverse zone can contain addresses of other networks
 		}
-		m.Ns = []miekg.RR{z.soa} // the SOA record limits the time in caches (RFC 2308)
+		if !z.partial {
+			m.Ns = []miekg.RR{z.soa} // the SOA record limits the time in caches (RFC 2308)
+		}
 		if !exists {
 			m.Rcode = miekg.RcodeNameError
 		}
@@ -167,9 +195,18 @@ func (t *table) resolve(m *miekg.Msg, name string) remainder {
 	return remainder{}
 }
 
-// addressOf returns the IPv4 address of a name in a reverse zone, such as 5.200.141.10.in-addr.arpa. The result is zero for
+// addressOf returns the address of a name in a reverse zone, such as 5.200.141.10.in-addr.arpa. The result is zero for
 // other names.
 func addressOf(name string) netip.Addr {
+	if nibbles, ok := strings.CutSuffix(name, ".ip6.arpa."); ok && len(nibbles) == 63 {
+		digits := []byte(strings.ReplaceAll(nibbles, ".", ""))
+		slices.Reverse(digits)
+		octets, _ := hex.DecodeString(string(digits)) // too short after an error
+		a, _ := netip.AddrFromSlice(octets)
+		if a.Is6() {
+			return a
+		}
+	}
 	reversed, ok := strings.CutSuffix(name, ".in-addr.arpa.")
 	labels := strings.Split(reversed, ".")
 	if !ok || len(labels) != 4 {

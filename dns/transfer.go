@@ -23,7 +23,7 @@ const (
 func (t *table) transfer(w miekg.ResponseWriter, q *miekg.Msg, c client) bool {
 	z := t.zones[miekg.CanonicalName(q.Question[0].Name)]
 	incremental := q.Question[0].Qtype == miekg.TypeIXFR
-	if z == nil || !slices.Contains(t.secondaries, c.addr) || c.network == "udp" && !incremental {
+	if z == nil || z.partial || !slices.Contains(t.secondaries, c.addr) || c.network == "udp" && !incremental {
 		return false
 	}
 	rest := []miekg.RR{z.soa}
@@ -62,6 +62,9 @@ func (s *Server) notify(ctx context.Context, t *table) {
 	for _, a := range t.secondaries {
 		all.Go(func() {
 			for _, z := range t.zones {
+				if z.partial {
+					continue
+				}
 				if err := s.notifyZone(ctx, a, z); err != nil {
 					s.Logger.Warn("secondary name server does not acknowledge a change", "addr", a, "zone", z.Name, "err", err)
 					return

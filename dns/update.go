@@ -101,6 +101,9 @@ func (u *updater) build() *table {
 	}
 	for n := range u.inv.Networks() {
 		t.clients = append(t.clients, n.Prefix)
+		if n.HasZone() {
+			t.withZone = append(t.withZone, n.Prefix)
+		}
 	}
 	for h := range u.inv.Heads() {
 		t.clients = append(t.clients, netip.PrefixFrom(h.Address, h.Address.BitLen()))

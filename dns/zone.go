@@ -7,6 +7,9 @@
 // The names are the same as in Luna 1.2. A node has its short name, or node-interface if its group has several
 // interfaces in the network. Switches, other devices and name servers have names too. The addresses of a node in
 // different networks are in the zones of these networks. Leases get no names.
+//
+// A network with zone=no has partial zones. A [Server] answers the names in them, and forwards all other queries. Partial
+// zones are neither exported nor transferred. [Faults] lists the names that do not resolve as intended.
 package dns
 
 import (
@@ -38,6 +41,8 @@ const (
 type Zone struct {
 	Name    string     // absolute: "cluster.", "30.10.in-addr.arpa."
 	Records []miekg.RR // first the SOA and NS records; the order depends only on the inventory
+
+	partial bool // the zone belongs to the name servers of the site, and the SOA record is not served
 }
 
 // Notice is a message about a zone for the administrator.
@@ -52,16 +57,22 @@ type Notice struct {
 // Zones returns the forward zones, sorted by the name of the network, and then the reverse zones. Networks can share
 // a reverse zone, which has the name server of the first network.
 func Zones(inv *inventory.Inventory) ([]Zone, []Notice) {
-	return new(builder).build(inv, hostsOf(inv), nil)
+	zones, notices := new(builder).build(inv, hostsOf(inv), slices.Collect(inv.Heads()))
+	return slices.DeleteFunc(zones, func(z Zone) bool { return z.partial }), notices
 }
 
-// build is Zones for the given hosts, with additional names for heads.
+// build is Zones for the given hosts and heads, with the partial zones.
 func (b *builder) build(inv *inventory.Inventory, hosts map[inventory.ID][]host, heads []*inventory.Head) ([]Zone, []Notice) {
 	b.serial, b.named = serialOfZones(inv), map[string]*draft{}
 	var networks []served
-	for n := range inv.Networks() {
-		if s, ok := b.network(inv, n, hosts[n.ID]); ok {
-			networks = append(networks, s)
+	for _, hasZone := range []bool{true, false} { // a shared zone is partial only if all of its networks have no zone
+		for n := range inv.Networks() {
+			if n.HasZone() != hasZone {
+				continue
+			}
+			if s, ok := b.network(inv, n, hosts[n.ID]); ok {
+				networks = append(networks, s)
+			}
 		}
 	}
 	for _, s := range networks {
@@ -83,7 +94,8 @@ func (b *builder) build(inv *inventory.Inventory, hosts map[inventory.ID][]host,
 	zones := make([]Zone, 0, len(b.drafts))
 	for _, d := range b.drafts {
 		b.check(d)
-		z := Zone{Name: d.name, Records: make([]miekg.RR, len(d.records))}
+		d.addSpares()
+		z := Zone{Name: d.name, partial: d.partial, Records: make([]miekg.RR, len(d.records))}
 		for i, r := range d.records {
 			z.Records[i] = r.rr
 		}
@@ -107,6 +119,8 @@ type builder struct {
 	drafts  []*draft
 	named   map[string]*draft // by canonical name
 	notices []Notice
+	// skipsDefaults leaves out the notices about a default that works.
+	skipsDefaults bool
 
 	// A Server keeps the records of nodes outside of the drafts. Both fields are nil for complete zones.
 	nodes nodeZones
@@ -120,17 +134,36 @@ func (b *builder) ofNodes(d *draft, name string) []miekg.RR {
 	}
 	name = miekg.CanonicalName(name)
 	b.asked[name] = true
-	records, _ := b.nodes.find(miekg.CanonicalName(d.name), name)
+	records, _ := b.nodes.find(miekg.CanonicalName(d.name), name, false)
 	return records
 }
 
 // draft is an unfinished zone.
 type draft struct {
-	name    string
-	network string // name of the first network in the zone
-	records []record
-	first   map[key]source  // source of the first record with the name and type
-	texts   map[string]bool // the records as text; nil before the first include
+	name     string
+	network  string // name of the first network in the zone
+	partial  bool   // see Zone
+	records  []record
+	rejected []record        // removed by check
+	spares   []record        // see host
+	first    map[key]source  // source of the first record with the name and type
+	texts    map[string]bool // the records as text; nil before the first include
+}
+
+// addSpares adds the spare records whose names are still free.
+func (d *draft) addSpares() {
+	if d.spares == nil {
+		return
+	}
+	taken := map[string]bool{}
+	for _, r := range d.records {
+		taken[keyOf(r.rr).name] = true
+	}
+	for _, r := range d.spares {
+		if !taken[keyOf(r.rr).name] {
+			d.records = append(d.records, r)
+		}
+	}
 }
 
 type record struct {
@@ -165,9 +198,10 @@ func keyOf(rr miekg.RR) key {
 // served is a network with the hosts in its zones.
 type served struct {
 	*inventory.Network
-	zone  string // absolute
-	ns    host   // the name server
-	hosts []host // sorted by name, without the name server
+	zone   string // absolute
+	ns     host   // the name server
+	hosts  []host // sorted by name, without the name server and the spare names
+	spares []host
 }
 
 // network returns the hosts for the zones of a network. ok is false if the name of the network is no valid domain name.
@@ -178,15 +212,18 @@ func (b *builder) network(inv *inventory.Inventory, n *inventory.Network, hosts 
 		return s, false
 	}
 	var notice string
-	if s.ns, notice = nameServer(inv, n); notice != "" {
+	if s.ns, notice = nameServer(inv, n); notice != "" && n.HasZone() && !b.skipsDefaults {
 		b.notice(n, "%s", notice)
 	}
 	for _, h := range hosts {
-		if !plain(h.name + "." + s.zone) {
+		switch valid := plain(h.name + "." + s.zone); {
+		case valid && h.spare:
+			s.spares = append(s.spares, h)
+		case valid:
+			s.hosts = append(s.hosts, h)
+		case !h.spare:
 			b.notice(n, "%s has no name in network '%s': %s.%s is no domain name", h.what, n.Name, h.name, n.Name)
-			continue
 		}
-		s.hosts = append(s.hosts, h)
 	}
 	return s, true
 }
@@ -210,7 +247,7 @@ func (b *builder) open(name string, s served) (d *draft, isNew bool) {
 	if d, ok := b.named[id]; ok {
 		return d, false
 	}
-	d = &draft{name: name, network: s.Name, first: map[key]source{}}
+	d = &draft{name: name, network: s.Name, partial: !s.HasZone(), first: map[key]source{}}
 	b.named[id] = d
 	b.drafts = append(b.drafts, d)
 	ns, from := s.ns.name+"."+s.zone, source{network: s.Name, what: s.ns.what}
@@ -218,7 +255,9 @@ func (b *builder) open(name string, s served) (d *draft, isNew bool) {
 		Hdr: header(name, miekg.TypeSOA), Ns: ns, Mbox: "hostmaster." + s.zone,
 		Serial: b.serial, Refresh: refresh, Retry: retry, Expire: expire, Minttl: minimum,
 	}, from)
-	b.add(d, &miekg.NS{Hdr: header(name, miekg.TypeNS), Ns: ns}, from)
+	if !d.partial {
+		b.add(d, &miekg.NS{Hdr: header(name, miekg.TypeNS), Ns: ns}, from)
+	}
 	return d, true
 }
 
@@ -255,9 +294,15 @@ func (b *builder) forward(s served) {
 	if !isNew {
 		b.notice(s.Network, "networks '%s' and '%s' share a zone, because DNS ignores the case of letters: rename one with luna network rename", d.network, s.Name)
 	}
-	b.add(d, address(s.zone, s.ns.addr), source{network: s.Name, what: s.ns.what})
-	for _, h := range append([]host{s.ns}, s.hosts...) {
+	if s.HasZone() {
+		b.add(d, address(s.zone, s.ns.addr), source{network: s.Name, what: s.ns.what})
+		b.add(d, address(s.ns.name+"."+s.zone, s.ns.addr), source{network: s.Name, what: s.ns.what})
+	}
+	for _, h := range s.hosts {
 		b.add(d, address(h.name+"."+s.zone, h.addr), source{network: s.Name, what: h.what})
+	}
+	for _, h := range s.spares {
+		d.spares = append(d.spares, record{address(h.name+"."+s.zone, h.addr), source{network: s.Name, what: h.what}})
 	}
 }
 
@@ -281,7 +326,7 @@ func (b *builder) reverse(s served) {
 		}
 	}
 	hosts := slices.Clone(s.hosts)
-	if s.Prefix.Contains(s.ns.addr) { // a name server can be in another network
+	if s.HasZone() && s.Prefix.Contains(s.ns.addr) { // a name server can be in another network
 		hosts = append(hosts, s.ns)
 	}
 	slices.SortStableFunc(hosts, func(x, y host) int { return x.addr.Compare(y.addr) })
@@ -298,7 +343,7 @@ func (b *builder) addHead(s served, h *inventory.Head) {
 	short, _, _ := strings.Cut(h.Name, ".")
 	name := short + "." + s.zone
 	addr, ok := h.AddressIn(s.Prefix)
-	if !ok || !plain(name) {
+	if !ok || !plain(name) || !s.HasZone() {
 		return
 	}
 	if b.addIfFree(s.zone, s, address(name, addr)) {

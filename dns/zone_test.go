@@ -220,7 +220,7 @@ func TestNamesWithDomain(t *testing.T) {
 	}
 	want := map[string]string{
 		"cluster.": "10.30.0.254", "master.cluster.": "10.30.0.254", "sw1.cluster.": "10.30.0.3",
-		"node001-bmc.cluster.": "10.30.0.1", "node001-bootif.cluster.": "10.30.0.2",
+		"node001-bmc.cluster.": "10.30.0.1", "node001-bootif.cluster.": "10.30.0.2", "node001.cluster.": "10.30.0.2",
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(notices) > 0 {
 		t.Errorf("the zone differs (-want +got), notices %v:\n%s", notices, diff)

@@ -75,7 +75,7 @@ var serveChecks = []check{
 		z := d.zones()
 		z.want(d, "node001-bootif.cluster.", dns.TypeA, "10.30.0.1")
 		z.want(d, "node001-eth1.cluster.", dns.TypeA, "10.30.0.2")
-		z.want(d, "node001.cluster.", dns.TypeA)
+		z.want(d, "node001.cluster.", dns.TypeA, "10.30.0.1") // the host name; Luna 1.2 has no such record
 		z.want(d, "node001.ipmi.", dns.TypeA, "10.31.0.1")
 	}},
 	{"check 61: names of interfaces keep the case if only the case differs", fixture, func(d *shell) {
