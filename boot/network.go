@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/netconf"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -67,10 +68,14 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 	boot, _ := g.Interface(inventory.BootIF)
 	bonded := boot.Network4+boot.Network6 == 0 // the bond of the boot interface has the network
 	for _, i := range g.Interfaces {
-		if i.Name == inventory.BMC {
+		link := i.Resolve(i.Name)
+		// Earlier releases stored any text as parent and as value of an option, and their installers write the text into scripts.
+		if i.Name == inventory.BMC || link.Parent != "" && inventory.CheckName("interface", link.Parent) != nil {
 			continue
 		}
-		link := i.Resolve(i.Name)
+		if usable, faults := netconf.ParseOptions(i.Options); faults != nil {
+			i.Options = usable.String()
+		}
 		p := PlanInterface{
 			Name: i.Name, Addresses: s.addresses(n, i), Params: i.Params, Members: i.Members, Options: i.Options, Routes: i.Routes,
 			Type: link.Type, Parent: link.Parent, VLAN: link.VLAN,

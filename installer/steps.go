@@ -157,7 +157,12 @@ func (in *installation) configure(ctx context.Context) error {
 		return err
 	}
 	in.host.SetHostname(in.plan.Hostname)
-	return system.Configure(in.target.Path, in.plan, in.host.Interface(), in.log)
+	problems, err := system.Configure(in.target.Path, in.plan, in.host.Interface(), in.log)
+	for _, p := range problems {
+		in.log.Warn("a setting has no effect", "problem", p)
+		in.begun.problem(script.Shorten(p, script.MaxProblem))
+	}
+	return err
 }
 
 // finish completes the tree after the postscript.

@@ -74,7 +74,7 @@ func TestLinkInit(t *testing.T) {
 	nodetest.Plant(t, dir, []string{"usr/sbin/", "sbin -> usr/sbin"})
 	nodetest.StaticProgram(t, dir+"/usr/lib/systemd/systemd")
 	for range 2 {
-		if err := Configure(dir, goodPlan(), network.Interface{}, nodetest.Quiet()); err != nil {
+		if _, err := Configure(dir, goodPlan(), network.Interface{}, nodetest.Quiet()); err != nil {
 			t.Fatal(err)
 		}
 	}

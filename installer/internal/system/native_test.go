@@ -96,7 +96,7 @@ func TestIfupdown(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer tr.Close()
-	if err := setnet(tr, p, network.Interface{Name: "boot0"}, nodetest.Quiet()); err != nil {
+	if _, err := setnet(tr, p, network.Interface{Name: "boot0"}, nodetest.Quiet()); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // a second start of the service must not fail

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/netconf"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -19,95 +20,65 @@ type file struct {
 	mode fs.FileMode
 }
 
-// manager is a program that configures the network of the installed system.
+// manager writes the files for a network manager.
 type manager struct {
 	name string
-	// unit is the systemd unit of the manager. "": the manager is used if installed is true.
-	unit string
-	// installed reports whether the tree has the manager.
-	installed func(tree.Tree) bool
 	// own is a pattern for files of earlier installations. Without a pattern the file names never change.
 	own string
 	// render returns the files for all interfaces.
 	render func(tree.Tree, plan.Plan, network.Interface) []file
 	// resolv is true if luna-install must write /etc/resolv.conf.
 	resolv bool
+	// parser returns a command of the tree that checks the first file of render, below a root directory. Only managers with
+	// one file for all interfaces have a parser.
+	parser func(t tree.Tree, root, file string) []string
 }
 
-// managers returns the supported managers. If the image enables none, the first installed manager is used.
-func managers() []manager {
-	return []manager{
-		{
-			name: "ifcfg", installed: legacyIfcfg, render: renderIfcfg,
-		},
-		{
-			name: "NetworkManager", unit: "NetworkManager.service",
-			installed: func(t tree.Tree) bool {
-				// Up to RHEL 8 NetworkManager also reads ifcfg files. Two profiles for an interface would
-				// conflict.
-				return t.Has("usr/sbin/NetworkManager", "usr/bin/NetworkManager") && !legacyIfcfg(t)
-			},
-			own: "etc/NetworkManager/system-connections/luna-*.nmconnection", render: renderKeyfiles,
-		},
-		{
-			name: "ifupdown", unit: "networking.service",
-			// ifup alone is also on RHEL.
-			installed: func(t tree.Tree) bool { return t.Has("usr/sbin/ifup", "sbin/ifup") && t.Has("etc/network") },
-			render:    renderInterfaces, resolv: true,
-		},
-		{
-			name: "wicked", unit: "wicked.service", installed: func(t tree.Tree) bool { return t.Has("usr/sbin/wicked") }, render: renderWicked,
-		},
-		{
-			name: "netplan", unit: networkd, installed: func(t tree.Tree) bool { return hasNetworkd(t) && hasNetplan(t) },
-			own: "etc/systemd/network/10-luna-*", render: renderNetplan, resolv: true,
-		},
-		{
-			name: "systemd-networkd", unit: networkd, installed: func(t tree.Tree) bool { return hasNetworkd(t) && !hasNetplan(t) },
-			own: "etc/systemd/network/10-luna-*", render: renderNetworkd, resolv: true,
-		},
-	}
+var managers = []manager{
+	{name: netconf.Ifcfg, render: renderIfcfg},
+	{name: netconf.NetworkManager, own: "etc/NetworkManager/system-connections/luna-*.nmconnection", render: renderKeyfiles},
+	{name: netconf.Ifupdown, render: renderInterfaces, resolv: true, parser: ifupdownParser},
+	{name: netconf.Wicked, render: renderWicked},
+	{name: netconf.Netplan, own: "etc/systemd/network/10-luna-*", render: renderNetplan, resolv: true, parser: netplanParser},
+	{name: netconf.Networkd, own: "etc/systemd/network/10-luna-*", render: renderNetworkd, resolv: true},
 }
 
-const networkd = "systemd-networkd.service"
-
-func hasNetworkd(t tree.Tree) bool {
-	return t.Has("usr/lib/systemd/systemd-networkd", "lib/systemd/systemd-networkd")
-}
-
-// hasNetplan reports whether the tree has netplan, as Ubuntu. netplan writes the configuration of networkd at boot.
-func hasNetplan(t tree.Tree) bool { return t.Has("usr/sbin/netplan") && t.Has("etc/netplan") }
-
-// legacyIfcfg reports whether the tree uses ifcfg files, as RHEL up to version 8. RHEL 9 has the same directory
-// with a readme. The NetworkManager of RHEL 10 has no plugin for the files, but other packages can create the directory.
-func legacyIfcfg(t tree.Tree) bool {
-	const dir = "etc/sysconfig/network-scripts"
-	plugins, _ := fs.Glob(t.Root.FS(), "usr/lib*/NetworkManager/*/libnm-settings-plugin-ifcfg-rh.so")
-	isRead := len(plugins) > 0 || t.Has(dir+"/ifup-eth") || !t.Has("usr/sbin/NetworkManager", "usr/bin/NetworkManager")
-	return isRead && t.Has(dir) && !t.Has(dir+"/readme-ifcfg-rh.txt")
-}
-
-// setnet writes the hostname and the network configuration of the node into the tree.
-func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger) error {
+// setnet writes the hostname and the network configuration of the node into the tree. The problems name the settings that
+// are left out.
+func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []string, err error) {
 	if err := t.Write("etc/hostname", p.Hostname+"\n", 0o644); err != nil {
-		return err
+		return nil, err
 	}
 	p.Interfaces = configurable(p.Interfaces, booted)
-	used, err := inUse(t, log)
-	if err != nil {
-		return err
+	hasPartition := false
+	for _, i := range p.Interfaces {
+		hasPartition = hasPartition || i.Type == plan.TypeInfiniBand && i.Parent != ""
+		_, faults := netconf.ParseOptions(i.Options)
+		for _, why := range faults {
+			problems = append(problems, fmt.Sprintf("interface %s: %s. The option is left out", i.Name, why))
+		}
 	}
+	used, disabled := netconf.Managers(t.Root.FS())
 	if len(used) == 0 {
 		log.Warn("the image has no supported network manager: its network is not configured",
 			"supported", "NetworkManager, systemd-networkd, netplan, ifcfg, ifupdown, wicked")
 	}
-	for _, m := range used {
-		if err := m.write(t, p, booted); err != nil {
-			return err
+	if disabled {
+		log.Info("enabling a network manager, because the image has enabled none", "manager", used[0].Name)
+		if err := t.Enable(used[0].Unit); err != nil {
+			return nil, err
 		}
-		log.Info("network configured", "manager", m.name)
 	}
-	return nil
+	for _, u := range used {
+		m := managers[slices.IndexFunc(managers, func(m manager) bool { return m.name == netconf.Format(u.Name, hasPartition) })]
+		usable, more := m.withUsableParams(t, p, booted)
+		if err := m.write(t, usable, booted); err != nil {
+			return nil, err
+		}
+		problems = append(problems, more...)
+		log.Info("network configured", "manager", u.Name)
+	}
+	return problems, nil
 }
 
 // write writes the files of the manager and removes files of earlier installations.
@@ -139,26 +110,6 @@ func configurable(all []plan.Interface, booted network.Interface) []plan.Interfa
 	return slices.DeleteFunc(slices.Clone(all), func(i plan.Interface) bool {
 		return i.Name == "BMC" || i.Name == bootif && i.MAC == "" && booted.Name == ""
 	})
-}
-
-// inUse returns the managers that the tree starts at boot. If the tree starts none, for example after
-// debootstrap, inUse enables the first installed manager.
-func inUse(t tree.Tree, log *slog.Logger) ([]manager, error) {
-	var installed, used []manager
-	for _, m := range managers() {
-		if !m.installed(t) {
-			continue
-		}
-		installed = append(installed, m)
-		if m.unit == "" || t.Enabled(m.unit) {
-			used = append(used, m)
-		}
-	}
-	if len(used) > 0 || len(installed) == 0 {
-		return used, nil
-	}
-	log.Info("enabling a network manager, because the image has enabled none", "manager", installed[0].name)
-	return installed[:1], t.Enable(installed[0].unit)
 }
 
 // bootif is the name of the boot interface in the inventory.

@@ -99,16 +99,12 @@ func renderNetworkd(_ tree.Tree, p plan.Plan, booted network.Interface) (files [
 	return files
 }
 
-// renderNetplan returns one file for all interfaces: netplan(5). netplan does not support partitions of InfiniBand, so
-// the result for a node with partitions is the configuration for networkd. networkd reads both.
-func renderNetplan(t tree.Tree, p plan.Plan, booted network.Interface) []file {
+// renderNetplan returns one file for all interfaces: netplan(5).
+func renderNetplan(_ tree.Tree, p plan.Plan, booted network.Interface) []file {
 	sections := map[string][]*settings{}
 	for _, s := range settingsOf(p, booted) {
 		section := "ethernets"
-		switch {
-		case s.Type == plan.TypeInfiniBand && s.Created():
-			return renderNetworkd(t, p, booted)
-		case s.Created():
+		if s.Created() {
 			section = s.Type + "s"
 		}
 		sections[section] = append(sections[section], s)
@@ -144,7 +140,11 @@ func renderIfcfg(_ tree.Tree, p plan.Plan, booted network.Interface) (files []fi
 		for i, name := range []string{"route-", "route6-"} {
 			routes := ""
 			for _, r := range s.Families[i].Static {
-				routes += fmt.Sprintf("%s via %s\n", r.To, r.Via)
+				routes += fmt.Sprintf("%s via %s", r.To, r.Via)
+				if r.Via.Is6() && r.Via.IsLinkLocalUnicast() {
+					routes += " dev " + s.Device
+				}
+				routes += "\n"
 			}
 			if routes != "" {
 				files = append(files, file{dir + name + s.Device, header(p) + routes, 0o644})

@@ -5,10 +5,10 @@ import (
 	"crypto/sha256"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/network"
+	"github.com/clustervision/luna/internal/netconf"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -48,7 +48,7 @@ type route struct {
 }
 
 // option is an option of a bond with the name and the value of the kernel.
-type option struct{ Key, Value string }
+type option netconf.Option
 
 // settingsOf returns the settings of all interfaces. An interface follows its members and its parent, because some
 // managers configure interfaces in the order of the file.
@@ -75,6 +75,9 @@ func settingsOf(p plan.Plan, booted network.Interface) []*settings {
 	}
 	for _, s := range all {
 		add(s)
+	}
+	for _, s := range slices.Backward(ordered) {
+		s.raiseParent()
 	}
 	for _, s := range all {
 		s.DHCP = s.DHCP && len(s.Addresses) == 0
@@ -151,11 +154,11 @@ func newSettings(node string, i plan.Interface, booted network.Interface) *setti
 			s.Type = plan.TypeInfiniBand
 		}
 	}
-	switch options := strings.Fields(i.Options); s.Type {
+	switch options, _ := netconf.ParseOptions(i.Options); s.Type {
 	case plan.TypeBond:
 		s.Bonding = bondOptions(options)
 	case plan.TypeBridge:
-		s.STP = slices.Contains(options, "stp=yes") || slices.Contains(options, "stp=on") || slices.Contains(options, "stp=1")
+		s.STP = slices.Contains([]string{"yes", "on", "1"}, options.Get("stp"))
 	}
 	return s
 }
@@ -191,6 +194,23 @@ func (s *settings) takeFrom(member *settings) {
 	member.Gateway, member.Gateway6 = netip.Addr{}, netip.Addr{}
 }
 
+// raiseParent gives the MTU of a VLAN or a partition to a parent with a smaller MTU, because the kernel would refuse the
+// value. The other VLANs of the parent keep their MTU, which they would inherit.
+func (s *settings) raiseParent() {
+	if s.Lower == nil {
+		return
+	}
+	parent := s.Lower.top()
+	before := cmp.Or(parent.MTU, netconf.DefaultMTU(s.Lower.Type))
+	if s.top().MTU <= before {
+		return
+	}
+	parent.MTU = s.top().MTU
+	for _, other := range s.Lower.Upper {
+		other.top().MTU = cmp.Or(other.top().MTU, before)
+	}
+}
+
 // Gateways returns the routers for the default routes: at most one router of each address family.
 func (s *settings) Gateways() []netip.Addr {
 	return slices.DeleteFunc([]netip.Addr{s.Gateway, s.Gateway6}, func(a netip.Addr) bool { return !a.IsValid() })
@@ -206,22 +226,14 @@ func (s *settings) family(name string, other func(netip.Addr) bool) family {
 }
 
 // bondOptions returns the options of a bond. The defaults work with every switch and detect a link without carrier.
-func bondOptions(words []string) []option {
-	options := []option{{"mode", "active-backup"}}
-	monitored := false
-	for _, word := range words {
-		key, value, _ := strings.Cut(word, "=")
-		if n, err := strconv.Atoi(value); err == nil && n >= 0 && n < len(plan.LinkValues[key]) {
-			value = plan.LinkValues[key][n]
-		}
-		monitored = monitored || key == "miimon" || key == "arp_interval"
-		if key == "mode" {
-			options[0].Value = value
-		} else {
-			options = append(options, option{key, value})
+func bondOptions(given netconf.Options) []option {
+	options := []option{{"mode", cmp.Or(given.Get("mode"), netconf.DefaultMode)}}
+	for _, o := range given {
+		if o.Key != "mode" {
+			options = append(options, option(o))
 		}
 	}
-	if !monitored {
+	if given.Get("miimon")+given.Get("arp_interval") == "" {
 		options = append(options, option{"miimon", "100"})
 	}
 	return options

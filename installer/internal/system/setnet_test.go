@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/netconf"
 	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
@@ -216,11 +217,11 @@ func TestSetNetGolden(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer tr.Close()
-			if err := setnet(tr, tt.p, tt.booted, nodetest.Quiet()); err != nil {
+			if _, err := setnet(tr, tt.p, tt.booted, nodetest.Quiet()); err != nil {
 				t.Fatal(err)
 			}
 			once := snapshot(t, dir)
-			if err := setnet(tr, tt.p, tt.booted, nodetest.Quiet()); err != nil {
+			if _, err := setnet(tr, tt.p, tt.booted, nodetest.Quiet()); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(once, snapshot(t, dir)); diff != "" {
@@ -313,7 +314,7 @@ func TestTreeStaysInside(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer tr.Close()
-	if err := setnet(tr, netPlan(""), network.Interface{Name: "eth0"}, nodetest.Quiet()); err == nil || !strings.Contains(err.Error(), "write /etc/hostname") {
+	if _, err := setnet(tr, netPlan(""), network.Interface{Name: "eth0"}, nodetest.Quiet()); err == nil || !strings.Contains(err.Error(), "write /etc/hostname") {
 		t.Errorf("got error %v", err)
 	}
 	if left, _ := os.ReadDir(outside); len(left) > 0 {
@@ -330,7 +331,8 @@ func TestBondOptions(t *testing.T) {
 		"arp_interval=200 arp_ip_target=10.1.0.1,10.1.0.2 primary=eno1": "Mode=active-backup ARPIntervalSec=200ms ARPIPTargets=10.1.0.1 10.1.0.2",
 	} {
 		var lines []string
-		for _, o := range bondOptions(strings.Fields(options)) {
+		given, _ := netconf.ParseOptions(options)
+		for _, o := range bondOptions(given) {
 			if line := o.networkd(); line != "" {
 				lines = append(lines, line)
 			}

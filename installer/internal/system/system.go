@@ -1,4 +1,4 @@
-// Package system turns the unpacked image into the system of one node: host name, network files, identity and SELinux labels.
+// Package system turns the unpacked image into the system of one node: host name, network files, time servers, identity and SELinux labels.
 // The package also checks that the system can start.
 package system
 
@@ -11,17 +11,22 @@ import (
 )
 
 // Configure writes the network configuration and the identity of the node into the tree in dir. booted is the boot interface.
-func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) error {
+// The problems name the settings that have no effect.
+func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []string, err error) {
 	t, err := tree.Open(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer t.Close()
-	if err := setnet(t, p, booted, log); err != nil {
-		return err
+	if problems, err = setnet(t, p, booted, log); err != nil {
+		return nil, err
+	}
+	more, err := setTimeServers(t, p)
+	if err != nil {
+		return nil, err
 	}
 	if err := identify(t, p, log); err != nil {
-		return err
+		return nil, err
 	}
-	return linkInit(t)
+	return append(problems, more...), linkInit(t)
 }

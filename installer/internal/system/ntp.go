@@ -1,0 +1,95 @@
+package system
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/plan"
+)
+
+// timeClient is a program that sets the clock by NTP.
+type timeClient struct {
+	program string
+	files   []string // with lines "server ADDRESS"; nil: systemd-timesyncd
+	units   []string // the first existing unit starts the program
+}
+
+var timeClients = []timeClient{
+	{"usr/sbin/chronyd", []string{"etc/chrony/chrony.conf", "etc/chrony.conf"}, []string{"chrony.service", "chronyd.service"}},
+	{"usr/sbin/ntpd", []string{"etc/ntpsec/ntp.conf", "etc/ntp.conf"}, []string{"ntpsec.service", "ntp.service", "ntpd.service"}},
+	{"usr/lib/systemd/systemd-timesyncd", nil, []string{"systemd-timesyncd.service"}},
+	{"lib/systemd/systemd-timesyncd", nil, []string{"systemd-timesyncd.service"}},
+}
+
+const timesyncdFile = "etc/systemd/timesyncd.conf.d/90-luna.conf"
+
+// setTimeServers gives the time servers of the plan to each NTP client in the tree, and enables the first client if the
+// image has enabled none. A node has a static address, so it cannot get the servers by DHCP.
+func setTimeServers(t tree.Tree, p plan.Plan) (problems []string, err error) {
+	var units []string
+	enabled := false
+	for _, c := range timeClients {
+		if !t.Has(c.program) {
+			continue
+		}
+		if err := c.configure(t, p); err != nil {
+			return nil, err
+		}
+		enabled = enabled || slices.ContainsFunc(c.units, t.Enabled)
+		for _, unit := range c.units {
+			if t.Has("usr/lib/systemd/system/"+unit, "lib/systemd/system/"+unit) {
+				units = append(units, unit)
+			}
+		}
+	}
+	switch {
+	case len(p.TimeServers) == 0 || enabled:
+		return nil, nil
+	case units == nil:
+		return []string{"the ntp_servers of the network have no effect: install chrony or systemd-timesyncd in osimage '" + p.OSImage + "'"}, nil
+	}
+	return nil, t.Enable(units[0])
+}
+
+// Marks in the file of a client. They let an installation undo the changes in a tree that was grabbed from a node.
+const (
+	replacedMark = "# replaced by luna-install: "
+	addedMark    = "# added by luna-install:\n"
+)
+
+var (
+	sourceRE = regexp.MustCompile(`(?m)^[ \t]*(server|pool)[ \t]`)
+	markRE   = regexp.MustCompile(`(?m)^(` + replacedMark + `|` + addedMark + `.*\n)`)
+)
+
+// configure replaces the servers of the client. Without servers in the plan, the client has those of the image.
+func (c timeClient) configure(t tree.Tree, p plan.Plan) error {
+	if c.files == nil {
+		if len(p.TimeServers) == 0 {
+			return t.RemoveOthers(timesyncdFile, nil)
+		}
+		text := header(p) + "[Time]\nNTP=\n" // the empty value clears the list
+		for _, a := range p.TimeServers {
+			text += "NTP=" + a.String() + "\n"
+		}
+		return t.Write(timesyncdFile, text, 0o644)
+	}
+	at := slices.IndexFunc(c.files, func(name string) bool { return t.Has(name) })
+	if at < 0 { // the package has no configuration file: use the path of RHEL
+		at = len(c.files) - 1
+	}
+	old, _ := t.Root.ReadFile(c.files[at]) // empty without the file
+	text := markRE.ReplaceAllString(string(old), "")
+	if len(p.TimeServers) > 0 {
+		text = strings.TrimSuffix(sourceRE.ReplaceAllString(text, replacedMark+"$0"), "\n") + "\n"
+		for _, a := range p.TimeServers {
+			text += addedMark + "server " + a.String() + " iburst\n"
+		}
+	}
+	if text == string(old) {
+		return nil
+	}
+	return t.Replace(c.files[at], text)
+}
