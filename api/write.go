@@ -110,10 +110,16 @@ type StateBackend interface {
 	ReadIndex(ctx context.Context) (uint64, error)
 }
 
+// reviewer is a StateBackend that examines the result of each command.
+type reviewer interface {
+	// Review returns an error to refuse the command, or warnings.
+	Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error)
+}
+
 type dryRunKey struct{}
 
-// preview returns an error if a command would exceed the capacity of the cluster. For a dry run, preview also returns the result
-// and the expected changes. Otherwise the leader decides about all other errors, because the local state may be old.
+// preview returns an error if a command would exceed the capacity of the cluster, or fails the review. For a dry run, preview also
+// returns the result and the expected changes. Otherwise the leader decides about all other errors, because the local state may be old.
 func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool) (r inventory.Result, out Written, err error) {
 	now := b.View()
 	r, changes, then, err := b.Preview(caller(ctx).asker(), c)
@@ -123,22 +129,31 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 	if then == nil {
 		return r, out, nil
 	}
-	if err = inventory.CheckGrowth(c, now, then); err == nil && dry {
+	var warnings []string
+	err = inventory.CheckGrowth(c, now, then)
+	if judge, ok := b.(reviewer); ok && err == nil {
+		warnings, err = judge.Review(c, now, then)
+	}
+	if err == nil && dry {
 		out.Describe(c, changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)
 	}
+	out.Warnings = append(out.Warnings, warnings...)
 	return r, out, err
 }
 
 // commit applies a command within the capacity of the cluster. Propose is the last use of the command, so the memory of a large
 // document is free while the state machine applies its own copy.
 func commit(ctx context.Context, b StateBackend, c inventory.Command) (inventory.Result, Written, error) {
-	if r, out, err := preview(ctx, b, c, false); err != nil {
-		return r, out, err
+	r, previewed, err := preview(ctx, b, c, false)
+	if err != nil {
+		return r, previewed, err
 	}
 	intent := inventory.IntentOf(c)
-	r, err := b.Propose(ctx, caller(ctx).asker(), c)
-	return r, writtenOf(b.View(), intent, r), err
+	r, err = b.Propose(ctx, caller(ctx).asker(), c)
+	out := writtenOf(b.View(), intent, r)
+	out.Warnings = append(out.Warnings, previewed.Warnings...)
+	return r, out, err
 }
 
 // write applies a command, or returns the expected changes if the request is a dry run.

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/faults"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -56,23 +56,18 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 		}
 		a.Document.OSImages[name] = p
 	}
-	var included []string
 	for name, p := range a.Document.Networks {
-		old, exists := k.machine.View().Network(name)
-		if !exists {
-			old = &inventory.Network{}
+		if _, exists := k.machine.View().Network(name); !exists {
 			a.Document.Networks[name] = p.Or(inventory.Given(inventory.NetworkSettings{NSHostname: hostname()}))
 		}
-		if isNewText(p.Value.Include, old.Include) || isNewText(p.Value.RevInclude, old.RevInclude) {
-			included = append(included, name)
-		}
 	}
-	return a, k.zones(a, included...)
+	return a, nil
 }
 
-// isNewText reports whether a command sets a text that differs from the stored text. A stored include stays valid in an export,
-// also if a later node has the name of an alias.
-func isNewText(text, stored *string) bool { return text != nil && (stored == nil || *text != *stored) }
+// Review returns an error if a command adds a setting that cannot work, and warnings about its other new faults.
+func (*Checker) Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
+	return faults.Review(c, before, after)
+}
 
 // osimage checks the tree of an osimage, and completes a new osimage.
 func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) (inventory.Patch[inventory.OSImageSettings], error) {
@@ -142,24 +137,6 @@ func userAndPath(p inventory.Patch[inventory.ClusterSettings]) error {
 func isDir(path string) bool {
 	st, err := os.Stat(path)
 	return err == nil && st.IsDir()
-}
-
-// zones refuses invalid zone lines of the given networks.
-func (k *Checker) zones(c inventory.Command, networks ...string) error {
-	if len(networks) == 0 {
-		return nil
-	}
-	r, _, then := k.machine.Preview(inventory.Envelope{Command: c})
-	if r.Error != nil {
-		return r.Error
-	}
-	_, notices := dns.Zones(then)
-	for _, n := range notices {
-		if n.Fault && slices.Contains(networks, n.Network) {
-			return inventory.Errorf(inventory.KindInvalid, "network", n.Network, "%s", n.Text)
-		}
-	}
-	return nil
 }
 
 // anyKernel is the kernel version for the newest kernel, as in Luna 1.2.

@@ -24,8 +24,10 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/faults"
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/imagecheck"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/swarm"
@@ -73,7 +75,7 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		p.warnings = nil
 		v, err = p.pack(ctx)
 	}
-	for _, w := range p.warnings { // last, so that people see them
+	for _, w := range append(p.warnings, faults.OfParams(i.mesh.View(), o.ID, v.NetworkManagers)...) { // last, so that people see them
 		progress(api.JobEvent{Phase: "warning", Message: w})
 	}
 	if err != nil {
@@ -163,7 +165,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 		return v, err
 	}
 	if old := p.oldTree; old != nil {
-		v.Root, v.UnpackedSize = old.Root, old.UnpackedSize
+		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
 	} else if err := p.packTree(ctx, &v); err != nil {
 		return v, err
 	}
@@ -238,7 +240,7 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	if err != nil {
 		return err
 	}
-	v.UnpackedSize = s.Unpacked
+	v.UnpackedSize, v.NetworkManagers = s.Unpacked, imagecheck.NetworkManagers(p.osimage.Path)
 	p.progress(api.JobEvent{Phase: "describe", Message: fmt.Sprintf("describing %d MiB for the swarm", s.Packed>>20)})
 	v.Root, err = p.describe(ctx, s.SHA256, p.osimage.Name+".tar.zst")
 	return err

@@ -19,10 +19,13 @@ import (
 )
 
 // Reporter answers the requests for the status.
-type Reporter struct{ mesh *mesh.Mesh }
+type Reporter struct {
+	mesh   *mesh.Mesh
+	faults *faultList
+}
 
 // New returns a Reporter.
-func New(m *mesh.Mesh) *Reporter { return &Reporter{m} }
+func New(m *mesh.Mesh) *Reporter { return &Reporter{m, new(faultList)} }
 
 // Self returns the status of the local head.
 func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh.Status(), nil }
@@ -146,7 +149,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("osimage '%s' has no version that nodes can boot: luna osimage pack %s", i.Name, i.Name))
 		}
 	}
-	s.Warnings = append(s.Warnings, slices.Concat(bootNetworks(inv), expiringCredentials(inv, now))...)
+	s.Warnings = append(s.Warnings, slices.Concat(bootNetworks(inv), r.faults.of(inv), expiringCredentials(inv, now))...)
 	return s, nil
 }
 

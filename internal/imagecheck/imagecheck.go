@@ -6,11 +6,13 @@ package imagecheck
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/image/kmod"
+	"github.com/clustervision/luna/internal/netconf"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -38,6 +40,20 @@ func Check(image Image) (warnings []string, err error) {
 		}
 	}
 	return warnings, nil
+}
+
+// NetworkManagers returns the names of the programs that configure the network of a node with the tree.
+func NetworkManagers(dir string) (names []string) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil // the pack reports the error
+	}
+	defer root.Close()
+	used, _ := netconf.Managers(root.FS())
+	for _, m := range used {
+		names = append(names, m.Name)
+	}
+	return names
 }
 
 // checker has one method for each check. A method returns the warning, or "".
