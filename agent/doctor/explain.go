@@ -13,10 +13,12 @@ import (
 const noPartner = "the check needs two heads with addresses in the same network"
 
 // checks lists the checks in the order of the output. missing is the reason for a check without results.
+// Without a reason, such a check is left out.
 var checks = []struct{ test, title, missing string }{
 	{testHeads, "answers of the heads", ""},
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: luna cluster makedhcp"},
 	{testRequests, "DHCP between heads", noPartner},
+	{testWire, "networks on one wire", ""},
 	{testTFTP, "TFTP between heads", noPartner},
 	{testHTTP, "HTTP between heads", noPartner},
 	{testMTU, "MTU", noPartner},
@@ -44,6 +46,9 @@ func explain(all []result, ports []api.PortMAC) api.Checkup {
 			if r.Error != "" {
 				c.Unknown = append(c.Unknown, fmt.Sprintf("%s: head %s: %s", check.title, r.Head, r.Error))
 			}
+		}
+		if results == 0 && check.missing == "" {
+			continue
 		}
 		if results == 0 {
 			c.Unknown = append(c.Unknown, check.title+": "+check.missing)
@@ -91,6 +96,10 @@ func describe(r result) api.Finding {
 		return finding(fmt.Sprintf("head %s receives no DHCP requests in network %s", r.Head, r.Network),
 			"a firewall or DHCP snooping on a switch blocks UDP port 67, or the head cannot open the port",
 			openPorts(r.Head), showHead(r.Head))
+	case testWire:
+		return finding(fmt.Sprintf("the machines of network %s do not get their own addresses", r.Network),
+			"the network shares its wire with a network that has a DHCP range, but has no DHCP itself",
+			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes", Effect: "answer the known machines of the network"})
 	case testTFTP, testHTTP:
 		problem := fmt.Sprintf("%s to head %s fails in network %s", strings.ToUpper(r.Test), r.To, r.Network)
 		if r.Answered {

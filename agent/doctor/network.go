@@ -40,6 +40,7 @@ const (
 	testHeads    = "heads"
 	testDHCP     = "dhcp"
 	testRequests = "dhcp-requests"
+	testWire     = "wire"
 	testTFTP     = "tftp"
 	testHTTP     = "http"
 	testMTU      = "mtu"
@@ -94,25 +95,20 @@ func (d *Doctor) test(ctx context.Context) []result {
 			all.add(r)
 		})
 	}
-	accepted := map[result]bool{}
-	for _, e := range d.sources.Events(ctx, api.EventQuery{Since: m.Clocks.Now().Add(-foreignPeriod), Local: true}) {
-		if _, isHead := inv.HeadAt(e.Server); e.Type == api.EventForeign && !isHead && len(accepted) < maxForeign {
-			accepted[result{Test: testDHCP, Head: m.Name, Network: e.Network, Addr: e.Server, Problem: "machines have accepted offers of the server in the last hour"}] = true
-		}
-	}
-	all.add(slices.Collect(maps.Keys(accepted))...)
+	all.add(d.acceptedOffers(ctx)...)
+	wires := wiresOf(inv, self.AddressIn, interfaces)
 	for n := range inv.Networks() {
 		addr, on := self.AddressIn(n.Prefix)
 		device, up := interfaces[addr]
 		if !on || !up || !addr.Is4() {
 			continue
 		}
-		r := result{Head: m.Name, Network: n.Name, Device: device.Name, MTU: device.MTU}
-		if n.MTU != nil {
-			r.NodeMTU = *n.MTU
-		}
-		r.Test = testInterface
+		wire := wires[device.Index]
+		r := result{Test: testInterface, Head: m.Name, Network: n.Name, Device: device.Name, MTU: device.MTU, NodeMTU: nodeMTU(n, wire)}
 		all.add(r)
+		if len(wire) > 1 {
+			all.add(result{Test: testWire, Head: m.Name, Network: n.Name, Problem: wireProblem(inv, n, wire)})
+		}
 		run(r, testSTP, func(r *result) error { return forwardDelay(&device, r) })
 		servesDHCP := n.ServesDHCP() && m.Config.DHCPPort >= 0
 		if servesDHCP {
@@ -146,6 +142,17 @@ func (d *Doctor) test(ctx context.Context) []result {
 	}
 	wg.Wait()
 	return all.list
+}
+
+// acceptedOffers returns a problem for each foreign DHCP server whose offers machines have accepted.
+func (d *Doctor) acceptedOffers(ctx context.Context) []result {
+	m, accepted := d.mesh, map[result]bool{}
+	for _, e := range d.sources.Events(ctx, api.EventQuery{Since: m.Clocks.Now().Add(-foreignPeriod), Local: true}) {
+		if _, isHead := m.View().HeadAt(e.Server); e.Type == api.EventForeign && !isHead && len(accepted) < maxForeign {
+			accepted[result{Test: testDHCP, Head: m.Name, Network: e.Network, Addr: e.Server, Problem: "machines have accepted offers of the server in the last hour"}] = true
+		}
+	}
+	return slices.Collect(maps.Keys(accepted))
 }
 
 // awaitProbe checks that the DHCP server of the local head receives the test request of any remote head.
