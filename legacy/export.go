@@ -8,6 +8,8 @@ import (
 	"io"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // export reads the documents of a collection in MongoDB's extended JSON, version 1 or 2, as a JSON array or as a
@@ -18,7 +20,7 @@ func (b *builder) export(r io.Reader, collection string) error {
 	if err != nil {
 		return err
 	}
-	text = bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")), " \t\r\n")
+	text = bytes.TrimLeft(textfile.Decode(text), " \t\r\n")
 	dec := json.NewDecoder(bytes.NewReader(text))
 	if bytes.HasPrefix(text, []byte("[")) {
 		if err := b.exportedList(dec, collection); err != nil {

@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/agent"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // settings is the configuration of the agent. Each setting is a flag, an environment variable LUNA_* and a key of
@@ -175,7 +176,7 @@ func readLimited(file string) ([]byte, error) {
 	if len(b) > maxConfig {
 		return nil, fmt.Errorf("%s is longer than %d MB: name a file such as %s", file, maxConfig>>20, packagedFile)
 	}
-	return b, err
+	return textfile.Decode(b), err
 }
 
 // readConfig returns the settings of the configuration file by their keys. A missing default file is no error.
@@ -234,7 +235,7 @@ func readConfig(flags *pflag.FlagSet, file string) (map[string]setting, error) {
 // parseLevel returns the log level with the name, or nil for an unknown name.
 func parseLevel(name string) *slog.Level {
 	var l slog.Level
-	if !slices.Contains([]string{"debug", "info", "warn", "error"}, name) || l.UnmarshalText([]byte(name)) != nil {
+	if !slices.Contains([]string{"debug", "info", "warn", "error"}, strings.ToLower(name)) || l.UnmarshalText([]byte(name)) != nil {
 		return nil
 	}
 	return &l

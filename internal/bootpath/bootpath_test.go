@@ -120,3 +120,12 @@ func TestCheckFIPS(t *testing.T) {
 		}
 	}
 }
+
+// TestStoredScriptsRunWithoutMarks verifies the scripts that Ansible or an earlier release has stored as they were in a file.
+func TestStoredScriptsRunWithoutMarks(t *testing.T) {
+	g := &inventory.Group{}
+	g.PreScript, g.PartScript, g.PostScript = new("a\rb\r"), new("\ufeffset -e\r\nfalse\r\n"), new("\ufeff"+inventory.DefaultPostScript)
+	if p := Work(g); p.PreScript != "a\nb\n" || p.PartScript != "set -e\nfalse\n" || p.PostScript != inventory.DefaultPostScript {
+		t.Errorf("got %q, %q, %q", p.PreScript, p.PartScript, p.PostScript)
+	}
+}

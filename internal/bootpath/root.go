@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -41,12 +42,13 @@ func Work(g *inventory.Group) (p plan.Plan) {
 
 // isDefault reports whether a script has its default value. Editors and YAML add a line end.
 func isDefault(script *string, value string) bool {
-	return strings.TrimSpace(strings.ReplaceAll(text(script), "\r\n", "\n")) == value
+	return strings.TrimSpace(text(script)) == value
 }
 
+// text returns a script as the node runs it.
 func text(s *string) string {
 	if s == nil {
 		return ""
 	}
-	return *s
+	return textfile.Plain(*s)
 }

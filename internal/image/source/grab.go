@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // Exit statuses of rsync, from its manual.
@@ -126,7 +127,7 @@ func (spec *GrabSpec) check() error {
 // grab runs rsync once.
 func (spec *GrabSpec) grab(ctx context.Context, fs string) error {
 	cmd := exec.CommandContext(ctx, "rsync", spec.arguments(fs)...)
-	cmd.Stdin = strings.NewReader(strings.ReplaceAll(spec.Exclude, "\r\n", "\n"))
+	cmd.Stdin = strings.NewReader(textfile.Plain(spec.Exclude))
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	var output bytes.Buffer
 	cmd.Stdout = io.MultiWriter(&output, spec.Log)
