@@ -119,6 +119,8 @@ func TestInvalidDocument(t *testing.T) {
 		`{"luna":1,"cluster":{"nodedigits":"3"}}`:                         "the document cannot be read: field 'nodedigits': a number is needed, not a JSON string",
 		`{"luna":1,"nodes":["a"]}`:                                        "nodes of the document: an object with fields is needed, not a JSON array",
 		`{"luna":1,"nodes":{"a":"x"}}`:                                    "node 'a': an object with fields is needed, not a JSON string",
+		`{"luna":"1"}`:                                                    "the document cannot be read: luna cannot be a JSON string",
+		`[]`:                                                              "the document cannot be read: a document cannot be a JSON array",
 		`{"luna":1,"colours":{}}`:                                         `the document cannot be read: unknown field "colours"`,
 		`{"luna":1`:                                                       "the document cannot be read: ",
 	} {

@@ -2,9 +2,11 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -131,6 +133,9 @@ func readDocument(b []byte, d *inventory.Document) error {
 	}
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
+	}
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok { // the text of the library names Go types
+		err = fmt.Errorf("%s cannot be a JSON %s", cmp.Or(wrong.Field, "a document"), wrong.Value)
 	}
 	if _, known := errors.AsType[*inventory.Error](err); err == nil || known {
 		return err
