@@ -26,6 +26,7 @@ func nodeCommand(a *app) *cobra.Command {
 const aboutSelections = `
 NAME selects nodes with these expressions, evaluated from left to right:
   node001, node[001-003,007]   nodes by name, as a hostlist
+  *                            all nodes
   %GROUP, %rack[1-4]           all nodes of a group or of several groups
   @TAG                         all nodes with a tag
   A,B                          nodes in A or in B
@@ -33,10 +34,10 @@ NAME selects nodes with these expressions, evaluated from left to right:
   A&B                          nodes in A and in B
 For example, %compute,-node007 selects the group compute without node007, and
 '%compute&@gpu,login1' selects the nodes of compute with the tag gpu, and login1.
-'!' and '&' must be quoted in a shell.`
+'*', '!' and '&' must be quoted in a shell.`
 
 // isPlainName reports whether a selection can only be the name of a single node.
-func isPlainName(selection string) bool { return !strings.ContainsAny(selection, "[,%@!&") }
+func isPlainName(selection string) bool { return !strings.ContainsAny(selection, "[,%@!&*") }
 
 func nodeList(a *app) *cobra.Command {
 	var l nodeListing

@@ -48,6 +48,9 @@ func (s *session) explain(ctx context.Context, err error) {
 	if e.Object != "node" {
 		return
 	}
+	if strings.EqualFold(e.Name, "all") {
+		e.Text += "; all nodes are '*'"
+	}
 	if groups, err := objectNames(ctx, client, "group"); err == nil && slices.Contains(groups, e.Name) {
 		e.Text += fmt.Sprintf("; group %s is %%%s", e.Name, e.Name)
 	}

@@ -12,6 +12,7 @@ import (
 // A selection contains terms with operators, which are evaluated from left to right:
 //
 //	node[001-003,007]   names, as a hostlist: see ExpandHostlist
+//	*                   all nodes, sorted by name
 //	%GROUP              nodes of a group, sorted by name; %rack[1-4] selects four groups
 //	@TAG                nodes with a tag, sorted by name
 //	A,B                 nodes in A or B
@@ -19,7 +20,7 @@ import (
 //	A&B                 nodes in both A and B
 //
 // For example, %compute,-node007 selects the group without node007. %compute&@gpu,login1 selects the nodes of the
-// group with the tag, and login1. In a shell, '!' and '&' need quotes.
+// group with the tag, and login1. In a shell, '*', '!' and '&' need quotes.
 //
 // SelectNodes does not check whether nodes with plain names exist. An unknown group is ErrNotFound. A malformed
 // selection, an unused tag and an empty result are ErrInvalid.
@@ -98,6 +99,14 @@ func applyTerm(selected map[string]int, op byte, names []string, end int) {
 func termNames(text string, limit int, inv *Inventory) ([]string, error) {
 	if text[0] == '-' {
 		return nil, fmt.Errorf("the name '%s' begins with '-', which takes away only after a comma", text)
+	}
+	if text == "*" && inv != nil {
+		var all []string
+		for n := range inv.Nodes() {
+			all = append(all, n.Name)
+		}
+		slices.Sort(all)
+		return all, nil
 	}
 	sigil := text[0]
 	if sigil != '%' && sigil != '@' {
