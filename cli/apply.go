@@ -348,3 +348,12 @@ func confirm(ctx context.Context, s *session, question string) error {
 		return nil
 	}
 }
+
+// readDocument reads a document in YAML or JSON.
+func readDocument(s *session, file string) (*input.Document, error) {
+	b, name, err := input.ReadFile(file, s.cmd.InOrStdin(), input.MaxFile)
+	if err != nil {
+		return nil, err
+	}
+	return input.ParseDocument(name, b)
+}

@@ -118,7 +118,7 @@ func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]view.P
 	slices.SortFunc(machines, order)
 	pairs := make([]view.Pair, len(nodes))
 	for i, n := range nodes {
-		pairs[i] = view.Pair{n.Name, machines[i]}
+		pairs[i] = view.Pair{Node: n.Name, Machine: machines[i]}
 	}
 	return pairs, nil
 }

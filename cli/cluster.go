@@ -15,7 +15,7 @@ import (
 
 func clusterCommand(a *app) *cobra.Command {
 	return noun("cluster", "Create and manage the cluster", "  luna cluster show",
-		clusterInit(a), clusterShow(a), clusterChange(a), clusterSync(a), clusterMakeDHCP(a), clusterMakeDNS(a),
+		clusterInit(a), clusterShow(a), clusterChange(a), setCommand(a, "cluster"), getCommand(a, "cluster"), clusterSync(a), clusterMakeDHCP(a), clusterMakeDNS(a),
 		clusterListMACs(a), clusterImport(a), clusterDelete(a), clusterCredential(a),
 		clusterStatus(a), clusterSafe(a), clusterBackup(a), clusterRestore(a), clusterRecover(a), clusterRotate(a))
 }

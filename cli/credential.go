@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -43,7 +44,7 @@ func (c *credentials) read(file string) error {
 	}
 	var cas []*x509.Certificate
 	var chain, key []byte
-	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(textfile.Decode(b)); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			key = append(key, pem.EncodeToMemory(block)...)
 			continue

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // editor changes a text: --clear deletes the text, stdin replaces the text, and on a terminal an
@@ -38,14 +40,32 @@ func (e *editor) edit(ctx context.Context, s *session, before, name string) (tex
 	default:
 		text, err = runEditor(ctx, s, before, name)
 	}
-	if err != nil || !strings.HasSuffix(name, "script") {
-		return text, err
+	if err != nil {
+		return "", err
 	}
-	if complaint := checkSyntax(ctx, text); complaint != "" {
-		s.warn("%s is stored, but bash finds an error in it: %s", name, complaint)
+	if complaint := scriptError(ctx, name, text); complaint != "" {
+		s.warn("%s", complaint)
 	}
 	return text, nil
 }
+
+// scriptError returns a warning about a script that cannot run as intended, or "". name is the name of the field.
+func scriptError(ctx context.Context, name, text string) string {
+	if !strings.HasSuffix(name, "script") {
+		return ""
+	}
+	if complaint := checkSyntax(ctx, text); complaint != "" {
+		return fmt.Sprintf("%s is stored, but bash finds an error in it: %s", name, complaint)
+	}
+	if m := pastedCommand.FindStringIndex(text); m != nil {
+		return fmt.Sprintf("%s is stored, but line %d has a code fence, a colour code, a no-break space or a typographic quote outside of quotes: bash reads it as a part of a word",
+			name, 1+strings.Count(text[:m[0]], "\n"))
+	}
+	return ""
+}
+
+// pastedCommand matches what comes with a copy from a web page or a terminal, before the first quote or comment of a line.
+var pastedCommand = regexp.MustCompile("(?m)^(```|[^#'\"\n]*[\x1b\u00a0“”‘’])")
 
 // checkSyntax returns the errors that bash finds in a script. The result is "" for a valid script
 // or without bash. Windows line endings are accepted, because the installer removes them.
@@ -56,7 +76,7 @@ func checkSyntax(ctx context.Context, script string) string {
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
-	if _, err := f.WriteString(strings.ReplaceAll(script, "\r\n", "\n")); err != nil {
+	if _, err := f.WriteString(textfile.Plain(script)); err != nil {
 		return ""
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
@@ -117,5 +137,5 @@ func runEditor(ctx context.Context, s *session, old, name string) (string, error
 	if string(b) == offered {
 		return old, nil
 	}
-	return input.TrimEnd(string(b)), nil
+	return input.TrimEnd(string(textfile.Decode(b))), nil
 }

@@ -25,6 +25,9 @@ type fieldChanges struct {
 	fields map[string]any
 	texts  []string // fields to edit as text
 	editor editor
+	// networks has the networks in INTERFACE=NETWORK, by interface.
+	networks map[string][]string
+	warnings []string
 }
 
 // fieldOption is an option that sets a field.
@@ -182,7 +185,7 @@ func (a *app) editCommand(c *cobra.Command, object, except string, translate fun
 		if adds {
 			send = s.Add
 		}
-		w, err := send(ctx, object, s.name, ch.fields, ch.Edit)
+		w, err := ch.send(ctx, s, send)
 		if err = s.done(w, err); err == nil && adds && object == "node" && !s.DryRun && !(terminal.Is(s.stdout()) && terminal.Is(s.cmd.ErrOrStderr())) {
 			return view.WriteText(s.stdout(), strings.Join(w.Names, "\n")) // on a terminal the summary names the nodes
 		}
@@ -257,7 +260,7 @@ func withAssignments(c *cobra.Command, ch *fieldChanges, run func(*cobra.Command
 	check := c.Args
 	c.Args = func(cmd *cobra.Command, args []string) error {
 		names, assignments := split(args)
-		if len(assignments) > 0 && cmd.Name() == "change" && ch.object != "cluster" { // there is no luna cluster set
+		if len(assignments) > 0 && cmd.Name() == "change" && ch.object != "cluster" { // the word can be the text of an option, such as --comment
 			return fmt.Errorf("unrecognized arguments: %s (luna %s set takes KEY=VALUE)", strings.Join(assignments, " "), ch.object)
 		}
 		if len(assignments) > 0 { // assignments can replace required options, so the command checks the fields

@@ -6,44 +6,48 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
 func importCommand(a *app) *cobra.Command {
 	var out output
-	var group string
+	var options input.TableOptions
 	c := &cobra.Command{
-		Use:   "import FILE.csv",
-		Short: "Add and change nodes from a CSV file",
-		Long: `Add and change nodes from a CSV file as one change. If one row is refused, nothing is
-changed. FILE can be - for stdin. Fields are separated by commas, semicolons or tabs,
-and can be quoted with '"'. Blank lines and lines that begin with # are ignored. The
-first line contains the names of the columns, in any order:
+		Use:   "import FILE",
+		Short: "Add and change nodes from a table in CSV or xlsx",
+		Long: `Add and change nodes from a table as one change. If one row is refused, nothing is
+changed. FILE is an xlsx workbook, or a text with cells separated by commas, semicolons,
+tabs or '|'. FILE can be - for stdin. Title rows, empty rows and lines that begin with #
+are ignored. One row contains the titles of the columns, in any order:
   name                            name of the node; a missing node is added
   group, mac, switch, port, ...   fields of luna node set
   tags                            all tags of the node, separated by blanks or commas
   ip, or BOOTIF                   address of the boot interface
   bmc, bmcip                      address of the BMC
   any INTERFACE                   address of the interface with this name
-A field can contain an IPv4 and an IPv6 address, separated by a blank. If a field is
+Usual titles such as Hostname, MAC Address, BMC MAC and IPMI IP work too. Of LAN1 MAC and
+LAN2 MAC, the first is the mac. Other columns are skipped, and a message names them.
+
+A cell can contain an IPv4 and an IPv6 address, separated by a blank. If a cell is
 empty, an existing node keeps its value, and a new node gets the next free address.`,
 		Example: `  luna import nodes.csv -g compute
-  luna import nodes.csv --dry-run`,
-		Args: oneArgument("FILE.csv"),
+  luna import delivery.xlsx -g compute --column 'LAN2 MAC=mac' --dry-run`,
+		Args: oneArgument("FILE"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			content, name, err := readFile(s, s.name, input.MaxDocument)
+			content, name, err := input.ReadFile(s.name, s.cmd.InOrStdin(), input.MaxDocument)
 			if err != nil {
 				return err
 			}
-			interfaces, err := interfaceNames(ctx, s.Client, "", "")
+			if options.Interfaces, err = interfaceNames(ctx, s.Client, "", ""); err != nil {
+				return err
+			}
+			d, notes, err := input.ReadTable(name, content, options)
 			if err != nil {
 				return err
 			}
-			d, err := input.ReadTable(name, content, group, interfaces)
-			if err != nil {
-				return err
-			}
+			notices(s, notes)
 			w, err := clientFor(s, d).Apply(ctx, d.JSON, inventory.ModeApply)
 			switch {
 			case err != nil:
@@ -61,6 +65,9 @@ empty, an existing node keeps its value, and a new node gets the next free addre
 		}),
 	}
 	out.list(c)
-	c.Flags().StringVarP(&group, "group", "g", "", "group of the nodes that have no group in the file")
+	c.Flags().StringVarP(&options.Group, "group", "g", "", "group of the nodes that have no group in the file")
+	c.Flags().StringArrayVar(&options.Columns, "column", nil, "read the column TITLE as FIELD: TITLE=FIELD. TITLE= skips the column. TITLE can be a letter, such as C; repeatable")
+	c.Flags().StringVar(&options.Sheet, "sheet", "", "sheet of the workbook, if several sheets have nodes")
+	syntax12.Modern(c, "column", "sheet")
 	return c
 }

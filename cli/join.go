@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -43,7 +44,7 @@ has the newest inventory. The command waits for one minute, or for the time in
 				if len(line) > maxCredential {
 					return input.BadFile("the token on stdin is longer than %d MB: give the line that luna head invite prints", maxCredential>>20)
 				}
-				token = line
+				token = string(textfile.Decode([]byte(line)))
 			}
 			if token = strings.TrimSpace(token); token == "" {
 				return inventory.Errorf(inventory.KindInvalid, "", "", "there is no token: luna head invite on the head at %s prints one", s.name)

@@ -24,6 +24,7 @@ var pages = []struct {
 	{"nodes.md", 13},
 	{"switches.md", 4},
 	{"inventory.md", 7},
+	{"import.md", 3},
 	{"networks.md", 13},
 	{"power.md", 4},
 	{"services.md", 2},
@@ -114,6 +115,7 @@ func (p *page) newSite(name string) {
 		"luna node change 'node[201-240]' --tag rack6",
 		"echo name,mac,BOOTIF >$D/nodes.csv",
 		"echo login1,52:54:00:00:00:99,10.30.7.1 >>$D/nodes.csv",
+		`printf 'Delivery note\n\nPos,Serial No,Hostname,LAN1 MAC,LAN2 MAC\n1,S1,login2,0C42A1220001,0C42A1220002\n' >$D/delivery.csv`,
 		"luna cluster credential typist >$D/admin.pem",
 		"echo sesame >$D/luna.secret && mkdir $D/backups $D/bin",
 	)

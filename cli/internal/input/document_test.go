@@ -109,7 +109,7 @@ func FuzzDocument(f *testing.F) {
 	f.Add("a: &a {<<: *a}\n? [b]\n: c\n")
 	f.Fuzz(func(_ *testing.T, file string) {
 		_, _ = ParseDocument("f", []byte(file))
-		_, _ = ReadTable("f", []byte(file), "g", []string{"BMC", "BOOTIF"})
+		_, _, _ = ReadTable("f", []byte(file), TableOptions{Group: "g", Interfaces: []string{"BMC", "BOOTIF"}})
 	})
 }
 

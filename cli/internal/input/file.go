@@ -3,10 +3,11 @@ package input
 import (
 	"bytes"
 	"io"
+	"os"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -64,16 +65,47 @@ func TrimEnd(text string) string {
 	return text
 }
 
-// ReadLimited returns a text of at most inventory.MaxScript bytes. The name of the source is for errors.
+// ReadLimited returns a text of at most inventory.MaxScript bytes, such as a script. The name of the source is for errors.
 func ReadLimited(r io.Reader, source string) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, inventory.MaxScript+1))
-	switch {
-	case err != nil:
+	const widest = 4*inventory.MaxScript + 4 // in UTF-32
+	b, err := io.ReadAll(io.LimitReader(r, widest+1))
+	if err != nil {
 		return "", BadFile("read %s: %v", source, err)
-	case len(b) > inventory.MaxScript:
-		return "", BadFile("%s is longer than %d bytes", source, inventory.MaxScript)
-	case !utf8.Valid(b):
-		return "", BadFile("%s is no text in UTF-8", source)
 	}
-	return TrimEnd(string(b)), nil
+	text := textfile.Decode(b)
+	if len(b) > widest || len(text) > inventory.MaxScript {
+		return "", BadFile("%s is longer than %d bytes", source, inventory.MaxScript)
+	}
+	if err := textfile.Check(source, text); err != nil {
+		return "", BadFile("%v", err)
+	}
+	return TrimEnd(string(text)), nil
+}
+
+// ReadFile returns the content of a file and its name for messages. "-" is stdin.
+func ReadFile(file string, stdin io.Reader, limit int64) (content []byte, name string, err error) {
+	in, name := stdin, "stdin"
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, file, BadFile("%v", err)
+		}
+		defer f.Close()
+		in, name = f, file
+	}
+	b, err := ReadUpTo(in, name, limit)
+	if err == nil && len(bytes.TrimSpace(b)) == 0 {
+		err = BadFile("%s is empty", name)
+	}
+	return b, name, err
+}
+
+// ReadText is [ReadLimited] for a file.
+func ReadText(file string) (string, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return ReadLimited(f, file)
 }

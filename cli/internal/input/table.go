@@ -3,225 +3,248 @@ package input
 import (
 	"bytes"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/clustervision/luna/cli/internal/spelling"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/clustervision/luna/inventory"
 )
 
-// ReadTable converts a table of nodes to a document. interfaces are the interfaces of all groups.
-// Each interface can be a column.
-func ReadTable(file string, content []byte, group string, interfaces []string) (*Document, error) {
-	if separators(content) > maxAtOnce {
-		return nil, BadFile("%s has more than %d values", file, maxAtOnce)
+// TableOptions control how a table of nodes is read.
+type TableOptions struct {
+	Group      string   // of the nodes without a group in the table
+	Interfaces []string // of all groups; each can be a column
+	Columns    []string // TITLE=KEY, or TITLE= to skip a column
+	Sheet      string   // of a workbook
+
+	fields  []string
+	choices []choice
+}
+
+// ReadTable converts a table of nodes in CSV, TSV or xlsx to a document. The notes tell the user how the table was understood.
+func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes []string, err error) {
+	if err := o.parseChoices(); err != nil {
+		return nil, nil, err
 	}
-	content = bytes.TrimPrefix(content, []byte("\ufeff"))
-	if !utf8.Valid(content) {
-		return nil, BadFile("%s is not in UTF-8: save it so", file)
+	var s *sheet
+	switch {
+	case bytes.HasPrefix(content, []byte(zipMagic)), bytes.HasPrefix(content, []byte(compoundMagic)):
+		s, err = o.workbookSheet(file, content)
+	case o.Sheet != "":
+		err = BadFile("%s is no workbook: leave out --sheet", file)
+	default:
+		s, err = o.csvSheet(file, content)
 	}
-	r := tableReader{csv.NewReader(bytes.NewReader(content)), file}
-	r.Comma, r.Comment, r.FieldsPerRecord, r.TrimLeadingSpace = delimiter(content), '#', -1, true
-	columns, err := readHeader(r, interfaces)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	d := newDocument(file)
-	doc := inventory.Document{Luna: inventory.DocumentVersion, Nodes: inventory.Objects[inventory.NodeSpec]{}}
+	t := tableReader{sheet: s, Document: newDocument(file), nodes: inventory.Objects[inventory.NodeSpec]{}, filled: map[int]bool{}}
+	if t.columns, err = o.columnsOf(s); err != nil {
+		return nil, nil, err
+	}
 	for {
-		row, err := r.next()
+		r, err := s.next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
+		if err == nil {
+			err = t.add(r, o.Group)
+		}
 		if err != nil {
-			return nil, err
-		}
-		if blank(row) {
-			continue
-		}
-		name, node, err := readRow(r, row, columns)
-		if err != nil {
-			return nil, err
-		}
-		line, _ := r.FieldPos(0)
-		if first, twice := d.Lines["nodes/"+name]; twice {
-			return nil, BadFile("%s:%d: node '%s' stands in line %d already", file, line, name, first)
-		}
-		if !node.Has("group") && group != "" {
-			if err := setField(&node, "group", group); err != nil {
-				return nil, err
-			}
-		}
-		if len(doc.Nodes) == inventory.MaxHostlist {
-			return nil, BadFile("%s:%d: the table has more than %d nodes", file, line, inventory.MaxHostlist)
-		}
-		d.Lines["nodes/"+name], doc.Nodes[name] = line, node
-		for _, a := range node.Value.Interfaces {
-			d.addresses[a.V4.String()], d.addresses[a.V6.String()] = line, line
+			return nil, nil, err
 		}
 	}
-	if len(doc.Nodes) == 0 {
-		return nil, BadFile("%s has no node in it", file)
+	if len(t.nodes) == 0 {
+		return nil, nil, BadFile("%s has no node in it", file)
 	}
-	d.JSON, err = json.Marshal(doc)
-	return d, err
+	t.JSON, err = json.Marshal(inventory.Document{Luna: inventory.DocumentVersion, Nodes: t.nodes})
+	return t.Document, append(o.describeColumns(t.columns, t.filled), t.notes()...), err
 }
 
-// tableReader reads a table, and returns errors for the user that begin with the file name and the
-// position.
+// tableReader collects the nodes of a sheet.
 type tableReader struct {
-	*csv.Reader
-	file string
+	*Document
+	sheet   *sheet
+	columns []column
+	nodes   inventory.Objects[inventory.NodeSpec]
+
+	filled    map[int]bool // the skipped columns with values
+	skipped   []string     // the numbers of the skipped lines with values
+	converted int          // the first line with a value that is not in UTF-8
 }
 
-func (r tableReader) next() ([]string, error) {
-	row, err := r.Read()
-	if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
-		err = BadFile("%s:%d:%d: this is no CSV: %v", r.file, malformed.Line, malformed.Column, malformed.Err)
+func (t *tableReader) notes() (notes []string) {
+	if len(t.skipped) > 0 {
+		notes = append(notes, "skipped lines without a node: "+strings.Join(t.skipped[:min(len(t.skipped), 20)], ", ")+strings.Repeat(", ...", min(1, len(t.skipped)/21)))
 	}
-	return row, err
+	if t.converted > 0 {
+		notes = append(notes, fmt.Sprintf("line %d is not in UTF-8, and is read as Windows-1252. If the letters are wrong, save the table as xlsx or as CSV UTF-8", t.converted))
+	}
+	return notes
 }
 
-func (r tableReader) errorAt(field int, format string, args ...any) error {
-	line, column := r.FieldPos(field)
-	return BadFile("%s:%d:%d: %s", r.file, line, column, fmt.Sprintf(format, args...))
-}
+// totalRow matches the name in a row with sums.
+var totalRow = regexp.MustCompile(`(?i)^((grand|sub) ?)?(totals?|sum|summe|gesamt):?$`)
 
-// delimiter returns the most frequent delimiter in the first line that is neither blank nor a
-// comment.
-func delimiter(content []byte) rune {
-	for line := range bytes.Lines(content) {
-		if line = bytes.TrimSpace(line); len(line) == 0 || line[0] == '#' {
-			continue
-		}
-		most := ','
-		for _, d := range ";\t" {
-			if bytes.Count(line, []byte(string(d))) > bytes.Count(line, []byte(string(most))) {
-				most = d
+// add adds the node in a row. Rows without a node are skipped: empty rows, repeated headers, sums, and rows with values in skipped
+// columns only.
+func (t *tableReader) add(r row, group string) error {
+	if r.blank() {
+		return nil
+	}
+	used, titles, name := 0, 0, ""
+	for i, c := range t.columns {
+		if v := r.cell(i); c.key != "" && v != "" {
+			if used++; v == t.sheet.header.cell(i) {
+				titles++
+			}
+			if c.key == "name" {
+				name = v
 			}
 		}
-		return most
 	}
-	return ','
-}
-
-// blank reports whether all fields of a row are empty. Spreadsheets write such rows.
-func blank(row []string) bool {
-	return !slices.ContainsFunc(row, func(v string) bool { return strings.TrimSpace(v) != "" })
-}
-
-// readHeader returns the key of each column.
-func readHeader(r tableReader, interfaces []string) ([]string, error) {
-	row, err := r.next()
-	if errors.Is(err, io.EOF) {
-		return nil, BadFile("%s: there is no line in it that names the columns", r.file)
+	if used == 0 && len(r.cells) <= max(len(t.sheet.header.cells), len(t.columns)) || used > 1 && used == titles || totalRow.MatchString(name) && !t.hasAddress(r) {
+		t.skipped = append(t.skipped, strconv.Itoa(r.line))
+		return nil
 	}
+	name, node, err := t.readRow(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var keys []string
-	seen := map[string]bool{}
-	for i, name := range row {
-		key := columnKey(strings.TrimSpace(name))
-		switch {
-		case key == "" && i == len(row)-1: // the line ends in a delimiter
-			continue
-		case key == "":
-			return nil, r.errorAt(i, "this column has no name")
-		case seen[key]:
-			return nil, r.errorAt(i, "column '%s' is there for the second time", strings.TrimSpace(name))
-		}
-		keys, seen[key] = append(keys, key), true
+	if first, twice := t.Lines["nodes/"+name]; twice {
+		return BadFile("%s:%d: node '%s' stands in line %d already", t.name, r.line, name, first)
 	}
-	if !seen["name"] {
-		return nil, r.errorAt(0, "no column is called 'name'")
-	}
-	for i, key := range keys {
-		if !slices.Contains(tableFields(), key) && !slices.Contains(interfaces, key) {
-			return nil, r.errorAt(i, "%s", unknownColumn(key, interfaces))
+	if !node.Has("group") && group != "" {
+		if err := setField(&node, "group", group); err != nil {
+			return err
 		}
 	}
-	return keys, nil
+	if len(t.nodes) == inventory.MaxHostlist {
+		return BadFile("%s:%d: the table has more than %d nodes", t.name, r.line, inventory.MaxHostlist)
+	}
+	t.Lines["nodes/"+name], t.nodes[name] = r.line, node
+	for _, a := range node.Value.Interfaces {
+		t.addresses[a.V4.String()], t.addresses[a.V6.String()] = r.line, r.line
+	}
+	return nil
+}
+
+// hasAddress reports whether a row has a MAC address or an IP address.
+func (t *tableReader) hasAddress(r row) bool {
+	return slices.ContainsFunc(r.cells, func(v string) bool {
+		_, errMAC := inventory.ParseMAC(v)
+		_, errIP := netip.ParseAddr(strings.TrimSpace(v))
+		return errMAC == nil || errIP == nil
+	})
 }
 
 // readRow returns the node in a row.
-func readRow(r tableReader, row, columns []string) (name string, n inventory.Patch[inventory.NodeSpec], err error) {
-	for i, v := range row {
-		v = strings.TrimSpace(v)
+func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.NodeSpec], err error) {
+	for i := range r.cells {
+		v := r.cell(i)
 		switch {
 		case v == "":
 			continue
-		case i >= len(columns):
-			return "", n, r.errorAt(i, "'%s' stands in no column: the first line names %d", v, len(columns))
-		case columns[i] == "name":
+		case i >= len(t.sheet.header.cells) && r.columns != nil: // a delimiter in a cell without quotes has moved the cells
+			return "", n, r.errorAt(t.name, i, "'%s' stands in no column: the header names %d", v, len(t.columns))
+		case i >= len(t.columns) || t.columns[i].key == "":
+			t.columns = append(t.columns, make([]column, max(0, i+1-len(t.columns)))...)
+			t.filled[i] = true
+			continue
+		}
+		c := t.columns[i]
+		if !utf8.ValidString(v) {
+			t.converted = cmp.Or(t.converted, r.line)
+		}
+		switch v, err = cellValue(c.key, v); {
+		case err != nil, v == "":
+		case c.key == "name":
 			name, err = v, inventory.CheckName("node", v)
 		default:
-			err = setField(&n, columns[i], v)
+			err = setField(&n, c.key, v)
 		}
 		if err != nil {
-			return "", n, r.errorAt(i, "column '%s': %v", columns[i], err)
+			return "", n, r.errorAt(t.name, i, "column '%s': %v", c.label(), err)
 		}
 	}
 	if name == "" {
-		return "", n, r.errorAt(0, "this row has no name")
+		return "", n, r.errorAt(t.name, 0, "this row has no name")
 	}
 	return name, n, nil
 }
 
-// tableFields returns the columns that are fields of a node. All further columns are interfaces.
-func tableFields() []string {
-	names := []string{"name"}
-	for _, f := range inventory.FieldsOf("node") {
-		if f.Kind() != "object" {
-			names = append(names, f.Name)
-		}
+// What spreadsheets and their users write instead of a value.
+var (
+	formulaError = regexp.MustCompile(`^#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|#+)$`)
+	noValue      = regexp.MustCompile(`(?i)^([-–—]+|n/a)$`)
+	forcedText   = regexp.MustCompile(`^="(.*)"$`)
+	wholeNumber  = regexp.MustCompile(`^([0-9]+)\.0$`)
+	// A spreadsheet converts the port 1/1 to a date, and a MAC address of digits to a number.
+	date       = regexp.MustCompile(`(?i)^([0-9]{1,2}[-. ]+)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-. ]+[0-9]{1,4})?$|^[0-9]{1,2}[-./][0-9]{1,2}[-./](19|20)[0-9]{2}$|^(20)?[0-9]{2}-[0-9]{2}-[0-9]{2}$`)
+	damagedMAC = regexp.MustCompile(`^[0-9]{5,11}$|^[0-9][.,][0-9]+[eE]\+?[0-9]+$`)
+)
+
+// cellValue returns the value that a cell means for a key. "" is no value.
+func cellValue(key, cell string) (string, error) {
+	if !isWestern(cell) {
+		return "", errors.New("the text is not in UTF-8: save the table as xlsx or as CSV UTF-8")
 	}
-	return names
+	cell = forcedText.ReplaceAllString(western(cell), "$1")
+	if formulaError.MatchString(cell) {
+		return "", fmt.Errorf("'%s' is an error of the spreadsheet: correct the cell", cell)
+	}
+	if key == "comment" {
+		return norm.NFC.String(strings.ReplaceAll(cell, "\u00a0", " ")), nil
+	}
+	switch cell = norm.NFKC.String(cell); {
+	case noValue.MatchString(cell):
+		return "", nil
+	case key == "port" && date.MatchString(cell):
+		return "", fmt.Errorf("'%s' is a date, which the spreadsheet has made of the port: format the column as text, and type the ports again", cell)
+	case strings.HasSuffix(key, "mac") && damagedMAC.MatchString(cell):
+		return "", fmt.Errorf("Invalid MAC address '%s': the spreadsheet has made a number of it. Format the column as text, and type the addresses again", cell) //nolint:staticcheck // the message of Luna 1.2
+	case key == "port":
+		return wholeNumber.ReplaceAllString(cell, "$1"), nil
+	}
+	return cell, nil
 }
 
-// unknownColumn returns the error text for an unknown column, with the list of valid columns.
-func unknownColumn(name string, interfaces []string) string {
-	interfaces = slices.Compact(slices.Sorted(slices.Values(interfaces)))
-	all := slices.Concat(tableFields(), interfaces)
-	text := fmt.Sprintf("no column can be called '%s'", name)
-	near := spelling.Nearest(name, all)
-	for _, word := range strings.Fields(strings.ToLower(name)) { // finds "mac" in "MAC address"
-		if slices.Contains(tableFields(), word) {
-			near = []string{word}
+// isWestern reports whether a text is in UTF-8, or probably in Windows-1252, in which Excel saves CSV in America and Western Europe.
+// Such text has few accented letters in a row, unlike Cyrillic or Asian text.
+func isWestern(text string) bool {
+	if utf8.ValidString(text) {
+		return true
+	}
+	run := 0
+	for i := range len(text) {
+		if run++; text[i] < utf8.RuneSelf {
+			run = 0
+		}
+		if run > 2 {
+			return false
 		}
 	}
-	if len(near) > 0 {
-		text += fmt.Sprintf(" (did you mean %s?)", strings.Join(near, " or "))
-	}
-	text += ": choose from " + strings.Join(tableFields(), ", ")
-	if len(interfaces) > 0 {
-		text += ", and the interfaces of the groups: " + strings.Join(interfaces, ", ")
-	}
-	return text
+	return true
 }
 
-// columnKey returns the field or interface for the name of a column. Several names can have the
-// same key.
-func columnKey(name string) string {
-	key := strings.ToLower(name)
-	if slices.Contains(tableFields(), key) {
-		return key
+// western converts a text from Windows-1252, unless the text is in UTF-8.
+func western(text string) string {
+	if utf8.ValidString(text) {
+		return text
 	}
-	switch key {
-	case "ip", "bootif":
-		return inventory.BootIF
-	case "bmc", "bmcip", "bmc_ip":
-		return inventory.BMC
-	}
-	return name
+	converted, _ := charmap.Windows1252.NewDecoder().String(text) // every byte has a character
+	return converted
 }
 
 // setField sets the field or interface of a column.

@@ -49,11 +49,17 @@ func withModern(object string, fields map[string]any, o any) map[string]any {
 	old := strings.FieldsFunc(syntax12.Options[object], func(r rune) bool { return r == ' ' || r == ':' })
 	for _, f := range inventory.FieldsOf(object) {
 		_, shown := fields[f.Name]
-		if shown || slices.Contains(old, f.Name) || f.Kind() == "object" || f.Kind() == "list" {
+		if shown || slices.Contains(old, f.Name) || f.Kind() == "object" {
 			continue
 		}
 		v := values[f.Name]
+		if list, ok := v.([]any); ok {
+			v = FieldCell(list)
+		}
 		normal, known := defaults[f.Name]
+		if f.Kind() == "list" {
+			normal, known = nil, false
+		}
 		if known && v != normal || !known && !slices.Contains([]any{nil, "", false, 0.0}, v) {
 			fields[f.Name] = v
 		}

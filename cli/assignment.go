@@ -1,0 +1,277 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/spelling"
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file converts arguments KEY=VALUE to the fields of a request.
+
+// assign adds a KEY=VALUE to the changes.
+func (ch *fieldChanges) assign(text string) error {
+	key, value, _ := strings.Cut(text, "=")
+	base := strings.TrimRight(key, "+-")
+	sign := key[len(base):]
+	field, ok := findField(ch.object, base)
+	if !ok || len(sign) > 1 {
+		return ch.assignInside(base, sign, value)
+	}
+	return ch.put(ch.fields, field, base, sign, value)
+}
+
+func findField(object, name string) (inventory.Field, bool) {
+	fields := settableFields(object)
+	if at := slices.IndexFunc(fields, func(f inventory.Field) bool { return f.Name == name }); at >= 0 {
+		return fields[at], true
+	}
+	return inventory.Field{}, false
+}
+
+// put stores the value of a field in an object of the request. key is the key of the argument without its sign. Repeated changes of
+// a list add up.
+func (ch *fieldChanges) put(object map[string]any, field inventory.Field, key, sign, text string) error {
+	v, err := ch.parse(field, key+sign, text)
+	if err != nil {
+		return err
+	}
+	earlier, repeated := object[field.Name+sign]
+	switch words, _ := earlier.([]string); {
+	case !repeated:
+	case sign == "":
+		if !reflect.DeepEqual(earlier, v) {
+			ch.warnings = append(ch.warnings, fmt.Sprintf("%s is given more than once: only the last value counts", key))
+		}
+	case field.Kind() == "list":
+		more, _ := v.([]string)
+		v = append(words, more...)
+	default:
+		v = fmt.Sprint(earlier, field.Words, v)
+	}
+	object[field.Name+sign] = v
+	return nil
+}
+
+// parse converts the value of KEY=VALUE to a value for JSON.
+func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, error) {
+	if file, ok := strings.CutPrefix(value, "@"); ok && field.Text == "long" {
+		var err error
+		if value, err = input.ReadText(file); err != nil {
+			return nil, input.BadFile("%s: %v", key, err)
+		}
+		if strings.TrimSpace(value) == "" {
+			return nil, input.BadFile("%s: %s is empty, and nothing was changed: %[1]s= erases the text", key, file)
+		}
+		if complaint := scriptError(context.Background(), key, value); complaint != "" {
+			ch.warnings = append(ch.warnings, complaint)
+		}
+	}
+	if field.Type == reflect.TypeFor[netip.Addr]() {
+		value = ch.address(value)
+	}
+	v, err := field.Parse(value)
+	if err != nil {
+		return nil, inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: %v", key, err)
+	}
+	return v, nil
+}
+
+// inside returns the interfaces or the connections of the request.
+func (ch *fieldChanges) inside(field string) map[string]any {
+	if ch.fields[field] == nil {
+		ch.fields[field] = map[string]any{}
+	}
+	return ch.fields[field].(map[string]any)
+}
+
+// addressLike matches a value that was meant as an IP address.
+var addressLike = regexp.MustCompile(`^[0-9]+\.[0-9.]|^[0-9a-fA-F]*:[0-9a-fA-F]*:`)
+
+// assignInside sets an interface or a connection by name. A name that is nearly a field, or a field of another object, is a mistake,
+// unless the key begins with "interfaces." or "connected.".
+func (ch *fieldChanges) assignInside(key, sign, value string) error {
+	name := strings.TrimPrefix(strings.TrimPrefix(key, "interfaces."), "connected.")
+	_, err := netip.ParseAddr(strings.TrimSuffix(value, "+"))
+	isAddress := err == nil && sign == ""
+	switch {
+	case name == key && len(spelling.Nearest(name, fieldNames(ch.object))) > 0:
+		return unknownKey(ch.object, name)
+	case ch.object == "node" && isAddress:
+		ch.setAddress(name, value)
+	case ch.object == "otherdev" && (isAddress || sign == "" && value == ""):
+		ch.inside("connected")[name] = ch.address(value)
+	case ch.object == "group" && (name != key || len(ownersOf(name)) == 0):
+		return ch.assignInterface(name, sign, value)
+	case (ch.object == "node" || ch.object == "otherdev") && sign == "" && (addressLike.MatchString(value) || name == inventory.BootIF || name == inventory.BMC):
+		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: '%s' is no IP address", name, value)
+	default:
+		return unknownKey(ch.object, name)
+	}
+	return nil
+}
+
+// linkNumber matches the number and the sign at the end of keys such as eno1.100, eno1.100- and ib0.80a1. The fields 4 and
+// 6 of an interface do not match.
+var linkNumber = regexp.MustCompile(`^([0-35789]|[46]-|[0-9]{2,}|[0-9a-f]{4})-?$`)
+
+// splitInterfaceKey splits INTERFACE.FIELD. The field is "" if the key names only an interface.
+func splitInterfaceKey(key, sign string) (iface, field string) {
+	if dot := strings.LastIndexByte(key, '.'); dot > 0 && !linkNumber.MatchString(key[dot+1:]+sign) {
+		return key[:dot], key[dot+1:]
+	}
+	return key, ""
+}
+
+// interfaceKeys are the keys of an interface that are no settings.
+var interfaceKeys = []string{"4", "6", "network", "name", "implicit"}
+
+// assignInterface sets the field in INTERFACE.FIELD. Without a field, assignInterface sets the network, or deletes the
+// interface if the sign is '-'.
+func (ch *fieldChanges) assignInterface(key, sign, value string) error {
+	iface, name := splitInterfaceKey(key, sign)
+	if sign == "" && iface != inventory.BootIF && spelling.EditDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
+		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "the interface '%s' looks misspelt (did you mean %s?)", iface, inventory.BootIF)
+	}
+	interfaces := ch.inside("interfaces")
+	if name == "" && sign != "" {
+		if sign != "-" {
+			return unknownKey(ch.object, key+sign)
+		}
+		interfaces[iface] = nil
+		return nil
+	}
+	of, _ := interfaces[iface].(map[string]any)
+	if of == nil {
+		of = map[string]any{}
+	}
+	interfaces[iface] = of
+	if field, ok := findField("interface", name); ok {
+		return ch.put(of, field, key, sign, value)
+	}
+	if name = cmp.Or(name, "network"); !slices.Contains(interfaceKeys, name) {
+		return unknownKey("interface", name)
+	}
+	if of[name+sign] = value; name == "network" && value != "" {
+		if ch.networks == nil {
+			ch.networks = map[string][]string{}
+		}
+		ch.networks[iface] = append(ch.networks[iface], value)
+	}
+	return nil
+}
+
+// send sends the changes with a method of the client, and prints the warnings about the arguments.
+func (ch *fieldChanges) send(ctx context.Context, s *session, method func(context.Context, string, string, map[string]any, api.Edit) (api.Written, error)) (api.Written, error) {
+	if err := ch.splitFamilies(ctx, s); err != nil {
+		return api.Written{}, err
+	}
+	w, err := method(ctx, ch.object, s.name, ch.fields, ch.Edit)
+	if err != nil {
+		return w, ch.explainKey(err)
+	}
+	for _, warning := range ch.warnings {
+		s.warn("%s", warning)
+	}
+	return w, nil
+}
+
+// splitFamilies gives an interface both networks after INTERFACE=NETWORK4 INTERFACE=NETWORK6.
+func (ch *fieldChanges) splitFamilies(ctx context.Context, s *session) error {
+	for _, iface := range slices.Sorted(maps.Keys(ch.networks)) {
+		of, _ := ch.inside("interfaces")[iface].(map[string]any)
+		if len(ch.networks[iface]) < 2 || of == nil {
+			continue
+		}
+		delete(of, "network")
+		for _, name := range ch.networks[iface] {
+			n, err := s.Network(ctx, name)
+			if err != nil {
+				return err
+			}
+			family := fmt.Sprint(n.Version)
+			if earlier, repeated := of[family]; repeated && earlier != name {
+				ch.warnings = append(ch.warnings, fmt.Sprintf("%s has more than one IPv%s network: only the last network counts", iface, family))
+			}
+			of[family] = name
+		}
+	}
+	return nil
+}
+
+// explainKey explains the error for a missing network or interface whose name was a key. The user may have meant a field.
+func (ch *fieldChanges) explainKey(err error) error {
+	e, ok := errors.AsType[*inventory.Error](err)
+	if !ok || e.Kind != inventory.KindNotFound || e.Object != "network" {
+		return err
+	}
+	explained := *e
+	if connected, _ := ch.fields["connected"].(map[string]any); connected[e.Name] != nil {
+		explained.Text += "\n" + inventory.AsError(unknownKey(ch.object, e.Name)).Text
+	}
+	for _, iface := range slices.Sorted(maps.Keys(ch.networks)) {
+		if slices.Contains(ch.networks[iface], e.Name) && iface != inventory.BootIF && iface != inventory.BMC && !strings.ContainsAny(iface, "0123456789") {
+			explained.Text += fmt.Sprintf("\n'%s' was read as an interface, because %s", iface, inventory.AsError(unknownKey(ch.object, iface)).Text)
+		}
+	}
+	return &explained
+}
+
+func fieldNames(object string) []string {
+	var names []string
+	for _, f := range settableFields(object) {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// ownersOf returns the types of objects that have a field.
+func ownersOf(key string) []string {
+	objects := []string{"cluster", "interface"}
+	for _, s := range inventory.Sections {
+		objects = append(objects, s.Object)
+	}
+	return slices.DeleteFunc(objects, func(object string) bool { return !slices.Contains(fieldNames(object), key) })
+}
+
+// unknownKey returns the error for a key that an object does not have. The error names similar keys, and other objects with the key.
+func unknownKey(object, key string) error {
+	names := fieldNames(object)
+	text := fmt.Sprintf("%s has no field '%s'", withArticle(object), key)
+	if owners := ownersOf(key); len(owners) > 0 {
+		for i, o := range owners {
+			owners[i] = withArticle(o)
+		}
+		text += fmt.Sprintf(" (it is a field of %s)", strings.Join(owners, " or "))
+	} else if near := spelling.Nearest(key, names); len(near) > 0 {
+		text += fmt.Sprintf(" (did you mean %s?)", strings.Join(near, " or "))
+	}
+	text += ": choose from " + strings.Join(names, ", ") + map[string]string{
+		"node": ", or INTERFACE", "group": ", INTERFACE, or INTERFACE.FIELD", "otherdev": ", or NETWORK",
+	}[object]
+	if object == "interface" {
+		object = "group"
+	}
+	return inventory.Errorf(inventory.KindInvalid, object, "", "%s", text)
+}
+
+func withArticle(object string) string {
+	switch {
+	case object == "cluster":
+		return "the cluster"
+	case strings.ContainsAny(object[:1], "aeiou"):
+		return "an " + object
+	}
+	return "a " + object
+}

@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/inventory"
+)
+
+// getCommand returns the command that prints fields of objects, or of the cluster.
+func getCommand(a *app, object string) *cobra.Command {
+	var out output
+	c := &cobra.Command{Use: "get [KEY...]", Short: "Print fields of the cluster as columns"}
+	names := 0 // number of arguments before the keys
+	if c.Long = c.Short + "."; object != "cluster" {
+		c.Use, c.Short, names = "get NAME [KEY...]", "Print fields of "+cmp.Or(inventory.SectionOf(object), object+"s")+" as columns", 1
+		c.Long = c.Short + ". NAME can be a hostlist."
+	}
+	c.Long += "\nKEY is a key of luna " + object + " set, or a field in luna " + object + " show -o json.\nWithout KEY, all fields are printed."
+	c.Example = "  luna " + object + " get " + cmp.Or(map[string]string{
+		"node": "@rack3 mac BMC port", "group": "compute osimage BOOTIF.mtu", "cluster": "nodeprefix dns_forwarders", "head": "h1 weight state",
+	}[object], "old comment")
+	c.Args = func(_ *cobra.Command, args []string) error {
+		if len(args) < names {
+			return errors.New("the following arguments are required: NAME")
+		}
+		return nil
+	}
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.do(func(ctx context.Context, s *session) error { return printFields(ctx, s, &out, object, args[names:]) })(cmd, args[:names])
+	}
+	out.list(c)
+	return c
+}
+
+// printFields prints fields of the selected objects.
+func printFields(ctx context.Context, s *session, out *output, object string, keys []string) error {
+	objects, err := objectsNamed(ctx, s, object)
+	if err != nil {
+		return err
+	}
+	if len(keys) == 0 {
+		keys = fieldNames(object)
+	}
+	rows := make([]map[string]any, len(objects))
+	known := map[string]bool{} // a node can lack an interface that a different node has
+	t := &view.Table{Header: append([]string{"name"}, keys...), Tight: true}
+	for i, o := range objects {
+		rows[i] = map[string]any{"name": o["name"]}
+		cells := []any{o["name"]}
+		for _, key := range keys {
+			v, ok := valueAt(object, o, key)
+			known[key] = known[key] || ok
+			rows[i][key] = v
+			cells = append(cells, view.FieldCell(v))
+		}
+		t.Add(cells...)
+	}
+	for _, key := range keys {
+		if known[key] {
+			continue
+		}
+		if _, field := splitInterfaceKey(key, ""); object == "group" && field != "" && !isInterfaceKey(field) {
+			return unknownKey("interface", field)
+		}
+		return unknownKey(object, key)
+	}
+	return out.print(s.stdout(), rows, func() *view.Table { return t })
+}
+
+// objectsNamed returns the selected objects of the command as JSON.
+func objectsNamed(ctx context.Context, s *session, object string) ([]map[string]any, error) {
+	var all any
+	var err error
+	switch object {
+	case "cluster":
+		cluster, err := s.Cluster(ctx)
+		fields := view.JSONFields(cluster)
+		fields["name"] = "cluster"
+		return []map[string]any{fields}, err
+	case "node":
+		all, err = s.NodesNamed(ctx, s.name)
+	default:
+		all, err = listObjects(ctx, s.Client, object)
+	}
+	if err != nil {
+		return nil, err
+	}
+	b, err := json.Marshal(all)
+	if err != nil {
+		return nil, err
+	}
+	var objects []map[string]any
+	if err := json.Unmarshal(b, &objects); err != nil || object == "node" {
+		return objects, err
+	}
+	return pick(s, object, objects, func(o map[string]any) string { return o["name"].(string) })
+}
+
+// valueAt returns the value of a key in the JSON of an object: a field, an interface, a field of an interface, or a connection.
+func valueAt(object string, fields map[string]any, key string) (any, bool) {
+	if v, ok := fields[key]; ok || slices.Contains(fieldNames(object), key) {
+		return v, true
+	}
+	for _, list := range []string{"interfaces", "connected"} {
+		inside, _ := fields[list].(map[string]any)
+		name := strings.TrimPrefix(key, list+".")
+		if v, ok := inside[name]; ok {
+			return v, true
+		}
+		dot := strings.LastIndexByte(name, '.')
+		iface, ok := inside[name[:max(0, dot)]].(map[string]any)
+		if field := name[dot+1:]; ok {
+			if field == "network" && object == "group" {
+				return cmp.Or(iface["4"], iface["6"]), true
+			}
+			v, set := iface[field]
+			return v, set || field == "4" || field == "6" || object == "group" && isInterfaceKey(field)
+		}
+	}
+	return nil, false
+}
+
+func isInterfaceKey(name string) bool {
+	return slices.Contains(interfaceKeys, name) || slices.Contains(fieldNames("interface"), name)
+}

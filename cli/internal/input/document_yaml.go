@@ -1,0 +1,138 @@
+package input
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// parseYAMLDocument reads a document in parts of about size bytes. If the parts are not independent, for example because of an
+// alias, parseYAMLDocument reads the whole document at once.
+func parseYAMLDocument(name string, b []byte, size int) (*Document, error) {
+	if exceedsText(b, MaxDocument) {
+		return nil, BadFile("%s is longer than %d MB without its indentation", name, MaxDocument>>20)
+	}
+	parts, whole := splitYAML(b, size), yamlPart{text: b}
+	for _, p := range parts {
+		if p.values > maxAtOnce {
+			return nil, BadFile("%s has more than %d values or more than %d levels. Only YAML in the style of luna export, and JSON, can have more values", name, maxAtOnce, maxDepth)
+		}
+		whole.values += p.values
+	}
+	if whole.values > maxValues {
+		return nil, BadFile("%s has more than %d values", name, maxValues)
+	}
+	d, malformed, err := parseParts(name, parts)
+	switch {
+	case !malformed || len(parts) == 1:
+	case whole.values > maxAtOnce:
+		err = BadFile("%v (with more than %d values, each object must be valid YAML on its own, without aliases)", err, maxAtOnce)
+	default:
+		d, _, err = parseParts(name, []yamlPart{whole})
+	}
+	return d, err
+}
+
+// parseParts converts the parts of a document to JSON. malformed reports an error that a wrong cut can cause.
+func parseParts(name string, parts []yamlPart) (_ *Document, malformed bool, err error) {
+	r := newDocumentReader(name)
+	for i, p := range parts {
+		root, err := parseYAML(name, p)
+		if err != nil {
+			return nil, true, err
+		}
+		if i+1 < len(parts) && !parts[i+1].continues(root) {
+			return nil, true, BadFile("%s:%d: this line is not in a section", name, parts[i+1].line+1)
+		}
+		if err := r.add(root, i > 0); err != nil {
+			return nil, false, err
+		}
+	}
+	d, err := r.document()
+	return d, false, err
+}
+
+// parseYAML parses a part of a file with exactly one YAML document.
+func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
+	shift := max(0, p.line-1) // the header is the first line
+	dec := yaml.NewDecoder(io.MultiReader(bytes.NewReader(p.header), bytes.NewReader(p.text)))
+	var root, more yaml.Node
+	err := dec.Decode(&root)
+	if errors.Is(err, io.EOF) {
+		return nil, BadFile("%s is empty", name)
+	}
+	if err == nil {
+		if err = dec.Decode(&more); err == nil {
+			return nil, BadFile("%s:%d: a second document begins here: a file holds one", name, more.Line+shift)
+		}
+		if errors.Is(err, io.EOF) {
+			shiftLines(&root, shift)
+			return root.Content[0], nil
+		}
+	}
+	if strings.Contains(err.Error(), "exceeded max depth") {
+		return nil, BadFile("%s is too deep: at most %d levels are possible", name, maxDepth)
+	}
+	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
+		line, _ := strconv.Atoi(m[1]) // digits
+		return nil, BadFile("%s:%d: this is no YAML: %s", name, line+shift, m[2])
+	}
+	return nil, BadFile("%s: this is no YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))
+}
+
+// yamlLine matches the errors of yaml.v3 that contain a line number.
+var yamlLine = regexp.MustCompile(`(?s)^yaml: line ([0-9]+): (.*)$`)
+
+func shiftLines(n *yaml.Node, shift int) {
+	n.Line += shift
+	for _, inner := range n.Content {
+		shiftLines(inner, shift)
+	}
+}
+
+// looksLikeJSON matches the beginning of a JSON document, also after a comment, which JSON does not allow.
+var looksLikeJSON = regexp.MustCompile(`^\s*(\{\s*["/]|/[/*])`)
+
+// pasted are texts that come with a copy from a web page or a word processor, and that are hard to see in an error of the parser.
+var pasted = []struct {
+	pattern *regexp.Regexp
+	advice  string
+}{
+	{regexp.MustCompile("^```"), "a code fence: delete the line"},
+	{regexp.MustCompile(`^[^:#]*:?[\x{a0}\x{2007}\x{202f}\x{3000}]`), "a no-break space: replace it with a blank"},
+	{regexp.MustCompile(`^[^:#]*[“”]`), `typographic quotes: replace them with "`},
+	{regexp.MustCompile(`^ *\t[^"{}\[\]]*$`), "a tab in its indentation: YAML needs blanks"},
+}
+
+// withCause returns a better error for a file that is neither YAML nor JSON.
+func withCause(name string, text []byte, err error) error {
+	if strings.Contains(err.Error(), "this is no YAML") && looksLikeJSON.Match(text) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &struct{}{})); ok {
+			line := 1 + bytes.Count(bytes.TrimRight(text[:syntax.Offset], "\n"), []byte("\n"))
+			err = BadFile("%s:%d: this is no JSON: %s", name, line, strings.Replace(syntax.Error(), "'/'", "'/' (JSON has no comments)", 1))
+		}
+	}
+	var named int // the parser can name the beginning of the object with the cause, or the line after the cause
+	if _, scanned := fmt.Sscanf(strings.TrimPrefix(err.Error(), name), ":%d:", &named); scanned != nil {
+		named = 1
+	}
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; number > named+20 {
+			break
+		}
+		for _, cause := range pasted {
+			if number >= named-1 && cause.pattern.Match(line[:min(len(line), 1000)]) {
+				return BadFile("%v. Line %d has %s", err, number, cause.advice)
+			}
+		}
+	}
+	return err
+}

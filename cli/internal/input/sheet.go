@@ -1,0 +1,193 @@
+package input
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clustervision/luna/internal/textfile"
+)
+
+// row is a row of a sheet.
+type row struct {
+	cells []string
+	line  int
+	// columns has the position of each cell in its line. A workbook has no positions.
+	columns []int
+}
+
+// cell returns a cell without the blanks around it, or "" beyond the end of the row.
+func (r row) cell(i int) string {
+	if i >= len(r.cells) {
+		return ""
+	}
+	return strings.Trim(strings.TrimSpace(r.cells[i]), " \u200b\ufeff") // invisible characters from web pages
+}
+
+// blank reports whether all cells are empty. Spreadsheets write such rows.
+func (r row) blank() bool {
+	return !slices.ContainsFunc(r.cells, func(v string) bool { return strings.TrimSpace(v) != "" })
+}
+
+// errorAt returns an error that begins with the position of a cell.
+func (r row) errorAt(file string, i int, format string, args ...any) error {
+	place := columnLetters(i)
+	if i < len(r.columns) {
+		place = strconv.Itoa(r.columns[i])
+	}
+	return BadFile("%s:%d:%s: %s", file, r.line, place, fmt.Sprintf(format, args...))
+}
+
+// columnLetters returns the name of a column in a spreadsheet: A for 0, AA for 26.
+func columnLetters(i int) string {
+	if i < 26 {
+		return string(rune('A' + i))
+	}
+	return columnLetters(i/26-1) + columnLetters(i%26)
+}
+
+// sheet is a table with its header row.
+type sheet struct {
+	name          string // for messages
+	above, header row
+	next          func() (row, error) // io.EOF after the last row
+}
+
+// maxTitleRows limits the rows above the header.
+const maxTitleRows = 100
+
+// findHeader returns the index of the row that names the columns best, with its score. The score is 0 if no row has a
+// column for the names of nodes.
+func (o *TableOptions) findHeader(rows []row) (at, best int) {
+	for i, r := range rows[:min(len(rows), maxTitleRows+1)] {
+		if score := o.headerScore(r); score > best {
+			at, best = i, score
+		}
+	}
+	return at, best
+}
+
+// noHeader returns the error for a sheet without a column for the names of nodes. The message quotes the probable header.
+func noHeader(file string, rows []row) error {
+	filled := func(r row) int {
+		return len(slices.DeleteFunc(slices.Clone(r.cells), func(v string) bool { return v == "" }))
+	}
+	if rows = slices.DeleteFunc(slices.Clone(rows[:min(len(rows), maxTitleRows)]), row.blank); len(rows) == 0 {
+		return BadFile("%s: there is no line in it that names the columns", file)
+	}
+	r := slices.MaxFunc(rows, func(a, b row) int { return filled(a) - filled(b) })
+	return r.errorAt(file, 0, "no column is called 'name' or 'hostname' in '%.80s': add a line with the names of the columns, or give --column 'TITLE=name'",
+		strings.ToValidUTF8(strings.Join(r.cells, ", "), "?"))
+}
+
+// separatorLine matches the first line with which a file tells Excel its delimiter.
+var separatorLine = regexp.MustCompile(`^"?sep=([,;\t|])"?[,;\t]*\n`)
+
+// csvSheet finds the delimiter and the header of a table in a text file. The best header determines the delimiter.
+func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {
+	text := textfile.UnixLines(textfile.Decode(content))
+	if separators(text) > maxAtOnce {
+		return nil, BadFile("%s has more than %d values", file, maxAtOnce)
+	}
+	delimiters := ",;\t|"
+	if m := separatorLine.FindSubmatch(text); m != nil {
+		delimiters = string(m[1])
+	}
+	var widest []row
+	for _, comment := range []rune{'#', 0} { // the header itself begins with # if its first column has the numbers of the rows
+		var found *sheet
+		most := 0
+		for _, delimiter := range delimiters {
+			r := newCSVReader(file, text, delimiter, comment)
+			rows := r.firstRows(maxTitleRows + 1)
+			if comment != 0 && cellCount(rows) > cellCount(widest) {
+				widest = rows
+			}
+			if at, score := o.findHeader(rows); score > most {
+				r = newCSVReader(file, text, delimiter, comment)
+				r.firstRows(at + 1)
+				if rows[at].cell(0) != "#" {
+					r.Comment = '#'
+				}
+				most, found = score, &sheet{name: file, header: rows[at], next: r.next}
+				if at > 0 {
+					found.above = rows[at-1]
+				}
+			}
+		}
+		if found != nil {
+			return found, nil
+		}
+	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, BadFile("%s is neither a text nor a workbook: save the table as CSV or xlsx", file)
+	}
+	return nil, noHeader(file, widest)
+}
+
+func cellCount(rows []row) (n int) {
+	for _, r := range rows {
+		n += len(r.cells)
+	}
+	return n
+}
+
+// csvReader reads the rows of a text.
+type csvReader struct {
+	*csv.Reader
+	file string
+	text []byte
+}
+
+func newCSVReader(file string, text []byte, delimiter, comment rune) *csvReader {
+	r := &csvReader{csv.NewReader(bytes.NewReader(text)), file, text}
+	r.Comma, r.Comment, r.FieldsPerRecord = delimiter, comment, -1
+	r.TrimLeadingSpace = delimiter != '\t' // the library would take the tab after an empty cell for a blank
+	return r
+}
+
+// firstRows returns up to n rows. A malformed row is empty, because a title can have any text.
+func (r *csvReader) firstRows(n int) (rows []row) {
+	for range n {
+		next, err := r.next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		rows = append(rows, next)
+	}
+	return rows
+}
+
+func (r *csvReader) next() (row, error) {
+	cells, err := r.Read()
+	positions := r.Reader
+	malformed, isMalformed := errors.AsType[*csv.ParseError](err)
+	if isMalformed && errors.Is(err, csv.ErrBareQuote) && malformed.StartLine == malformed.Line {
+		// A quote within a cell is text, as in: 19" rack. LazyQuotes on the whole file would hide a missing closing quote.
+		read := bytes.TrimSuffix(r.text[:r.InputOffset()], []byte("\n"))
+		positions = newCSVReader(r.file, read[bytes.LastIndexByte(read, '\n')+1:], r.Comma, 0).Reader
+		positions.LazyQuotes = true
+		cells, err = positions.Read()
+	}
+	switch {
+	case isMalformed && err != nil:
+		return row{}, BadFile("%s:%d:%d: this is no CSV: a cell that begins with a quote must end with a quote. Write a quote within the cell twice",
+			r.file, malformed.StartLine, malformed.Column)
+	case err != nil:
+		return row{}, err
+	}
+	next := row{cells: cells, columns: make([]int, len(cells))}
+	for i := range cells {
+		_, next.columns[i] = positions.FieldPos(i)
+	}
+	if next.line, _ = positions.FieldPos(0); isMalformed {
+		next.line = malformed.Line
+	}
+	return next, nil
+}

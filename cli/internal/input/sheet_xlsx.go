@@ -1,0 +1,188 @@
+package input
+
+import (
+	"bytes"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// The first bytes of an xlsx or ods file, and of an xls file or an encrypted workbook.
+const (
+	zipMagic      = "PK\x03\x04"
+	compoundMagic = "\xd0\xcf\x11\xe0"
+)
+
+// workbookSheet returns the sheet of a workbook that has nodes. Cells have the text that the spreadsheet shows.
+func (o *TableOptions) workbookSheet(file string, content []byte) (_ *sheet, err error) {
+	unreadable := func(cause any) error {
+		return BadFile("%s cannot be read as xlsx (%v): save the table as xlsx without a password, or as CSV", file, cause)
+	}
+	defer func() {
+		if recover() != nil { // the library trusts the indexes in a file
+			err = unreadable("the file is damaged")
+		}
+	}()
+	if bytes.HasPrefix(content, []byte(compoundMagic)) {
+		return nil, unreadable("the file has the old format xls, or a password")
+	}
+	book, err := excelize.OpenReader(bytes.NewReader(content), excelize.Options{UnzipSizeLimit: MaxDocument, UnzipXMLSizeLimit: MaxDocument})
+	if err != nil {
+		return nil, unreadable(err)
+	}
+	defer book.Close()
+	names := book.GetSheetList()
+	if len(names) == 0 {
+		return nil, unreadable("the file has another format")
+	}
+	if o.Sheet != "" && !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, o.Sheet) }) {
+		return nil, BadFile("%s has no sheet '%s': choose from '%s'", file, o.Sheet, strings.Join(names, "', '"))
+	}
+	var found *sheet
+	var withNodes []string
+	var largest []row
+	room := maxAtOnce
+	for _, name := range names {
+		if visible, _ := book.GetSheetVisible(name); !strings.EqualFold(name, o.Sheet) && (o.Sheet != "" || !visible) {
+			continue
+		}
+		rows, err := workbookRows(book, name, &room)
+		if err != nil {
+			return nil, unreadable(err)
+		}
+		if cellCount(rows) > cellCount(largest) {
+			largest = rows
+		}
+		if at, score := o.findHeader(rows); score > 0 && cellCount(rows[at+1:]) > 0 {
+			found, withNodes = sheetOf(file, rows, at), append(withNodes, name)
+		}
+	}
+	if at, score := o.findHeader(largest); found == nil && score > 0 {
+		return sheetOf(file, largest, at), nil
+	}
+	switch {
+	case found == nil:
+		return nil, noHeader(file, largest)
+	case len(withNodes) > 1:
+		return nil, BadFile("%s has nodes in the sheets '%s': choose one with --sheet", file, strings.Join(withNodes, "', '"))
+	}
+	return found, nil
+}
+
+// sheetOf returns the sheet whose header is the row with the index at.
+func sheetOf(file string, rows []row, at int) *sheet {
+	s, rest := &sheet{name: file, header: rows[at]}, rows[at+1:]
+	if at > 0 {
+		s.above = rows[at-1]
+	}
+	s.next = func() (next row, _ error) {
+		for len(rest) > 0 {
+			if next, rest = rest[0], rest[1:]; !isComment(next.cell(0)) || s.header.cell(0) == "#" {
+				return next, nil
+			}
+		}
+		return row{}, io.EOF
+	}
+	return s
+}
+
+// isComment reports whether the first cell makes a row a comment.
+func isComment(cell string) bool {
+	return strings.HasPrefix(cell, "#") && !formulaError.MatchString(cell)
+}
+
+// workbookRows returns the rows of a sheet up to the last row with a value. room is the number of cells that may still be read.
+func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
+	merged, err := mergedCells(book, name)
+	if err != nil {
+		return nil, err
+	}
+	stream, err := book.Rows(name)
+	if err != nil {
+		return nil, err
+	}
+	defer stream.Close()
+	var rows []row
+	spend := func(cells int) error {
+		if *room -= cells; *room < 0 {
+			return fmt.Errorf("more than %d cells", maxAtOnce)
+		}
+		return nil
+	}
+	for line := 1; stream.Next(); line++ {
+		cells, err := stream.Columns()
+		if err != nil {
+			return nil, err
+		}
+		if err := spend(len(cells)); err != nil {
+			return nil, err
+		}
+		if len(cells) > 0 {
+			rows = append(rows, row{cells: cells, line: line})
+		}
+	}
+	// A cell that spans several rows, such as the switch of a rack, has its value in each row.
+	for _, m := range merged {
+		first, exists := slices.BinarySearchFunc(rows, m.top, func(r row, line int) int { return r.line - line })
+		for i := first + 1; exists && i < len(rows) && rows[i].line <= m.bottom; i++ {
+			missing := max(0, m.column+1-len(rows[i].cells))
+			if err := spend(missing + 1); err != nil {
+				return nil, err
+			}
+			rows[i].cells = append(rows[i].cells, make([]string, missing)...)
+			rows[i].cells[m.column] = rows[first].cell(m.column)
+		}
+	}
+	return rows, stream.Error()
+}
+
+// span is the first column of merged cells, with their first and last line.
+type span struct{ column, top, bottom int }
+
+// mergedCells returns the merged cells of a sheet, and an error for damaged XML. GetMergeCells of the library allocates all cells up to
+// the last cell with a format, which can be billions.
+func mergedCells(book *excelize.File, name string) ([]span, error) {
+	part := func(file string, v any) error {
+		content, _ := book.Pkg.Load(file)
+		b, _ := content.([]byte)
+		return xml.Unmarshal(b, v)
+	}
+	var relations struct {
+		All []struct {
+			ID     string `xml:"Id,attr"`
+			Target string `xml:"Target,attr"`
+		} `xml:"Relationship"`
+	}
+	if err := part("xl/_rels/workbook.xml.rels", &relations); err != nil {
+		return nil, err
+	}
+	var cells struct {
+		Merged []struct {
+			Ref string `xml:"ref,attr"`
+		} `xml:"mergeCells>mergeCell"`
+	}
+	for _, s := range book.WorkBook.Sheets.Sheet {
+		for _, r := range relations.All {
+			if s.Name != name || s.ID != r.ID {
+				continue
+			}
+			if err := part(path.Join("xl", strings.TrimPrefix(r.Target, "/xl/")), &cells); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var spans []span
+	for _, m := range cells.Merged {
+		first, last, _ := strings.Cut(m.Ref, ":")
+		column, top, err := excelize.CellNameToCoordinates(first)
+		if _, bottom, errLast := excelize.CellNameToCoordinates(last); err == nil && errLast == nil {
+			spans = append(spans, span{column - 1, top, bottom})
+		}
+	}
+	return spans, nil
+}
