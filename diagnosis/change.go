@@ -210,7 +210,7 @@ func (n *node) wasGood(i int, bad inventory.Boot) bool {
 		return !boothistory.Reached(bad, inventory.StageUp) || boothistory.UpTime(b, end) >= boothistory.Stable
 	}
 	installed, ok := b.At(inventory.StageSuccess)
-	if !ok || !boothistory.Reached(bad, inventory.StageSuccess) && !boothistory.IsLocal(bad) {
+	if !ok || !boothistory.Reached(bad, inventory.StageSuccess) {
 		return ok
 	}
 	// Without answers to pings in any boot, the time is the only sign of a working system.

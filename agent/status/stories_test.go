@@ -36,6 +36,7 @@ var documents = map[string]string{
 	"localboot":  `{"nodes": {"node001": {"localboot": true}}}`,
 	"netboot":    `{"nodes": {"node001": {"localboot": false}}}`,
 	"comment":    `{"nodes": {"node001": {"comment": "x"}}}`,
+	"address":    `{"nodes": {"node001": {"interfaces": {"BOOTIF": {"4": "10.30.0.77"}}}}}`,
 	"console":    `{"osimages": {"compute": {"kernopts": "console=ttyS0"}}}`,
 	"quiet":      `{"osimages": {"compute": {"kernopts": "quiet"}}}`,
 	"note":       `{"osimages": {"compute": {"comment": "x"}}}`,
@@ -238,6 +239,8 @@ func TestProposedUndo(t *testing.T) {
 		"already reverted":               {"40:good 35:console 30:postscript" + loop + " 1:undo-postscript", "postscript", false},
 		"reverted before the first boot": {"40:good 35:console 30:postscript 20:undo-postscript" + loop, "console", true},
 		"a pack":                         {"40:good 35:console 30:pack" + loop, "pack", false},
+		"an address before installation": {"90:address 20:install 19:localboot 18:entry 13:entry 8:entry 6:entry", "", false},
+		"an address after installation":  {"90:good 80:localboot 70:address 10:uefi", "address", true},
 		"no option reaches a disk":       {"90:good 80:localboot 70:console 10:uefi", "", false},
 	} {
 		inFormats(t, name, false, func(t *testing.T, format int) {
