@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"slices"
 	"sync"
@@ -28,6 +29,9 @@ type Consoles struct {
 	mu   sync.Mutex
 	last int32
 	open map[int32]*Console
+	// abandoned has the sessions that have ended without contact to their BMC. Such a session blocks the serial port until its
+	// timeout.
+	abandoned map[netip.AddrPort]uint32
 }
 
 // NewConsoles returns a Consoles. The caller must call Run.
@@ -39,7 +43,7 @@ func NewConsoles() (*Consoles, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create an epoll instance: %w", err)
 	}
-	return &Consoles{epoll: os.NewFile(uintptr(fd), "epoll"), fd: fd, open: map[int32]*Console{}}, nil
+	return &Consoles{epoll: os.NewFile(uintptr(fd), "epoll"), fd: fd, open: map[int32]*Console{}, abandoned: map[netip.AddrPort]uint32{}}, nil
 }
 
 // Open connects to the serial port of a machine. With take, Open ends the session of another client. Run calls output
@@ -50,7 +54,10 @@ func (a *Consoles) Open(ctx context.Context, t Target, take bool, output func([]
 	if err != nil {
 		return nil, err
 	}
-	if err := s.activate(ctx, take); err != nil {
+	a.mu.Lock()
+	own, exists := a.abandoned[s.addr()]
+	a.mu.Unlock()
+	if err := s.activate(ctx, take || exists && s.owner(ctx) == own); err != nil {
 		s.close()
 		return nil, err
 	}
@@ -84,7 +91,15 @@ func (a *Consoles) add(c *Console) error {
 		return fmt.Errorf("wait for packets of %s: %w", c.session.addr(), err)
 	}
 	a.open[c.id] = c
+	delete(a.abandoned, c.session.addr())
 	return nil
+}
+
+// abandon lets the next Open end the session of the console.
+func (a *Consoles) abandon(c *Console) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.abandoned[c.session.addr()] = c.owner
 }
 
 func (a *Consoles) remove(id int32) {

@@ -45,22 +45,30 @@ var controls = map[Op]chassis.ChassisControl{
 	Reset: chassis.ChassisControlHardReset, Cycle: chassis.ChassisControlPowerCycle,
 }
 
-// command sends the command for the operation.
+// command sends the command for the operation. A reset or a cycle without an answer is not sent again: a BMC should
+// recognize the repeated sequence number (§6.12.13), but OpenBMC and others restart the machine a second time.
 func (s *session) command(ctx context.Context) error {
+	if s.op == Reset || s.op == Cycle {
+		s.client.WithRetry(0).WithTimeout((commandRetries + 1) * commandTimeout)
+		defer func() { s.client.WithRetry(commandRetries).WithTimeout(commandTimeout) }()
+	}
 	return s.try(ctx, func() (err error) {
 		if control, ok := controls[s.op]; ok {
 			_, err = s.client.ChassisControl(ctx, control)
-		} else if s.op == Identify {
-			_, err = s.client.ChassisIdentify(ctx, identifyTime, false)
-		} else {
-			_, err = s.client.ChassisIdentify(ctx, 0, false)
+			return err
 		}
+		// Chassis Identify (§28.5). The library adds an optional second byte, which some BMCs refuse.
+		seconds := []byte{0}
+		if s.op == Identify {
+			seconds[0] = identifyTime
+		}
+		c := types.CommandChassisIdentify
+		_, err = s.client.RawCommand(ctx, c.NetFn, c.ID, seconds, c.Name)
 		return err
 	})
 }
 
-// try sends a command, and repeats the command while the BMC is busy. The library repeats requests without an answer
-// under the same sequence number, so that the BMC executes the command only once (§6.12.13).
+// try sends a command, and repeats the command while the BMC answers that it is busy.
 func (s *session) try(ctx context.Context, send func() error) error {
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := send()

@@ -27,8 +27,13 @@ const (
 	// maxBuffered limits the input that the BMC has not accepted yet.
 	maxBuffered = 4 << 10
 
-	resendInterval = 500 * time.Millisecond
-	maxSends       = 6 // of a packet; then the input is lost
+	// resendInterval doubles up to maxResendInterval while the BMC is silent, because a BMC refuses the packets of a session after
+	// 16 lost packets (§6.12.13).
+	resendInterval    = 500 * time.Millisecond
+	maxResendInterval = 4 * time.Second
+	// maxIgnored is the number of times that a BMC ignores a packet, although it answers other requests. Then the BMC expects a
+	// different sequence number, and only a new session helps: OpenBMC drops all other numbers without an answer.
+	maxIgnored = 6
 
 	// keepAliveInterval is shorter than the session timeout of BMCs, 60 seconds (§6.12.15).
 	keepAliveInterval = 10 * time.Second
@@ -63,10 +68,11 @@ type Console struct {
 	outSeq  uint8     // sequence number of packet
 	packet  []byte    // input without an acknowledgement; nil if there is none
 	sent    time.Time
-	sends   int
-	input   []byte // input after packet
-	inSeq   uint8  // last sequence number of the BMC
-	inCount uint8  // accepted bytes of the packet with the number inSeq
+	pause   time.Duration // until packet is sent again
+	ignored int           // sends of packet after which the BMC has answered only other requests
+	input   []byte        // input after packet
+	inSeq   uint8         // last sequence number of the BMC
+	inCount uint8         // accepted bytes of the packet with the number inSeq
 }
 
 // activate connects the session with the serial port (§24.1). With take, activate ends the session of another client.
@@ -137,9 +143,13 @@ func (c *Console) Send(input []byte) int {
 func (c *Console) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
-		return
+	if !c.closed {
+		c.end()
 	}
+}
+
+// end ends the session in the BMC, and closes the socket. The caller holds the lock.
+func (c *Console) end() {
 	c.write(&transport.DeactivatePayloadRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: solInstance})
 	c.write(&app.CloseSessionRequest{SessionID: c.session.id})
 	c.close()
@@ -179,33 +189,41 @@ func (c *Console) next() {
 
 // start sends the packet with a new sequence number.
 func (c *Console) start() {
-	c.outSeq, c.sends = c.outSeq%15+1, 0
+	c.outSeq, c.ignored, c.pause = c.outSeq%15+1, 0, resendInterval
 	c.resend()
 }
 
 func (c *Console) resend() {
 	c.sent = time.Now()
-	c.sends++
 	c.write(&types.SOLPayloadRequest{SOLPayloadPacket: types.SOLPayloadPacket{SequenceNumber: c.outSeq, CharacterData: c.packet}})
 }
 
-// tick repeats lost packets, keeps the session alive, and ends the console of a silent BMC.
+// tick repeats lost packets, keeps the session alive, and ends the console of a silent BMC. During an outage, the input waits.
 func (c *Console) tick(now time.Time) {
 	c.mu.Lock()
 	var err error
+	overdue := c.packet != nil && now.Sub(c.sent) > c.pause
 	switch {
 	case c.closed:
 	case now.Sub(c.heard) > silenceTimeout:
 		err = fmt.Errorf("%w: %s stopped answering", ErrNoAnswer, c.session.addr())
-		c.close()
-	case c.packet != nil && now.Sub(c.sent) > resendInterval && c.sends < maxSends:
+	case !overdue:
+		c.next()
+	case c.ignored < maxIgnored:
+		if c.pause = min(2*c.pause, maxResendInterval); c.heard.After(c.sent) {
+			c.ignored, c.pause = c.ignored+1, resendInterval
+		}
 		c.resend()
-	case c.packet != nil && now.Sub(c.sent) > resendInterval:
+	case len(c.packet) == 0: // the first packet, which some BMCs do not acknowledge
 		c.packet = nil
 	default:
-		c.next()
+		err = fmt.Errorf("the BMC at %s does not accept input any more", c.session.addr())
 	}
-	if !c.closed && now.Sub(c.alive) > keepAliveInterval {
+	if err != nil {
+		c.all.abandon(c)
+		c.end()
+	}
+	if !c.closed && (overdue || now.Sub(c.alive) > keepAliveInterval) {
 		c.alive = now
 		c.write(&transport.GetPayloadInstanceInfoRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: solInstance})
 	}
