@@ -3,6 +3,7 @@ package bmc
 import (
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -27,6 +28,7 @@ cd '%s' || exit 1
 echo "$*" >>calls
 [ ! -e hook ] || . ./hook
 get() { cat "$1" 2>/dev/null || echo "$2"; }
+parameter() { printf ' %%02x' 17 $(get "$1" 0.0.0.0 | tr . ' '); }
 case "$*" in
 "lan print 1")
 	echo "Set in Progress         : Set Complete"
@@ -51,6 +53,15 @@ case "$*" in
 "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4") echo enabled >ipmi; echo ADMINISTRATOR >privilege ;;
 "exec "*) cat >>input ;;
 "user enable 3") ;;
+"raw 0x0c 0x02 0x01 0x04 "*) [ -e ipsrc ] && echo " 11 01" || echo " 11 02" ;;
+"raw 0x0c 0x02 0x01 0x03 "*) parameter ipaddr ;;
+"raw 0x0c 0x02 0x01 0x06 "*) parameter netmask ;;
+"raw 0x0c 0x02 0x01 0x0c "*) parameter defgw ;;
+"raw 0x06 0x41 0x01 "*) [ -e access ] && echo " 22 04" || echo " 20 04" ;;
+"raw 0x0c 0x22 0x01 0x01 0x00 0x00") get sol " 11 00" ;;
+"sol set enabled true 1") echo " 11 01" >sol ;;
+"raw 0x06 0x4d 0x01 0x03") get payload " 00 00 00 00" ;;
+"sol payload enable 1 3") echo " 02 00 00 00" >payload ;;
 "mc reset cold") ;;
 *) echo "Invalid command: $*" >&2; exit 1 ;;
 esac
@@ -113,22 +124,24 @@ func TestSetupBMC(t *testing.T) {
 	p := planBMC()
 	const password = "exec /proc/self/fd/0"
 	load := []string{"modprobe ipmi_msghandler", "modprobe ipmi_devintf", "modprobe ipmi_si", "modprobe ipmi_ssif"}
+	const lan, user, sol, payload = "lan print 1", "channel getaccess 1 3", "raw 0x0c 0x22 0x01 0x01 0x00 0x00", "raw 0x06 0x4d 0x01 0x03"
+	const stored, active = "raw 0x06 0x41 0x01 0x40", "raw 0x06 0x41 0x01 0x80"
+	unchanged := []string{lan, user, password, "user enable 3", user, stored, active, sol, payload}
 	for _, step := range []struct {
 		name   string
 		change func()
 		want   []string
 	}{
 		{"a new machine", func() {}, append(load,
-			"lan print 1", "lan set 1 ipsrc static", "lan set 1 ipaddr 10.148.0.1", "lan set 1 netmask 255.255.0.0", "lan set 1 defgw ipaddr 10.148.255.254",
-			"channel getaccess 1 3", "user set name 3 ladmin", password, "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4", "user enable 3",
+			lan, "lan set 1 ipsrc static", "lan set 1 ipaddr 10.148.0.1", "lan set 1 netmask 255.255.0.0", "lan set 1 defgw ipaddr 10.148.255.254", lan,
+			user, "user set name 3 ladmin", user, password, "user enable 3", user, "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4", user,
+			stored, active, "lan set 1 access on", stored, active, sol, "sol set enabled true 1", sol, payload, "sol payload enable 1 3", payload,
 			"mc reset cold")},
-		{"again", func() {}, []string{"lan print 1", "channel getaccess 1 3", password, "user enable 3"}},
-		{"another password", func() { p.Password = "20 bytes of password" }, []string{"lan print 1", "channel getaccess 1 3", password, "user enable 3"}},
-		{"no gateway in the plan", func() { p.Gateway = netip.Addr{} }, []string{"lan print 1", "channel getaccess 1 3", password, "user enable 3"}},
-		{"another name", func() { p.User = "root" }, []string{
-			"lan print 1", "channel getaccess 1 3", "user set name 3 root", password, "user enable 3", "mc reset cold",
-		}},
-		{"no BMC interface", func() { p.Address = netip.Prefix{} }, []string{"channel getaccess 1 3", password, "user enable 3"}},
+		{"again", func() {}, unchanged},
+		{"another password", func() { p.Password = "20 bytes of password" }, unchanged},
+		{"no gateway in the plan", func() { p.Gateway = netip.Addr{} }, unchanged},
+		{"another name", func() { p.User = "root" }, slices.Concat([]string{lan, user, "user set name 3 root"}, unchanged[1:], []string{"mc reset cold"})},
+		{"no BMC interface", func() { p.Address = netip.Prefix{} }, unchanged[1:]},
 	} {
 		step.change()
 		if login, err := b.run(t.Context(), p); err != nil || !login {
@@ -179,7 +192,7 @@ func TestSetupBMCFails(t *testing.T) {
 		},
 		{
 			name:  "another channel",
-			hook:  `[ "$1" != lan ] || { echo "Invalid channel: 8" >&2; exit 1; }`,
+			hook:  `[ "$1" != lan -a "$3" != 0x02 ] || { echo "Invalid channel: 8" >&2; exit 1; }`,
 			want:  []string{"ipmitool lan print 1: Invalid channel: 8 (exit status 1)"},
 			calls: []string{"user set name 3 ladmin", "user enable 3", "mc reset cold"}, // the user is made all the same
 			login: true,
@@ -210,8 +223,32 @@ func TestSetupBMCFails(t *testing.T) {
 		},
 		{
 			name:  "busy at first",
-			hook:  `n=$(cat n 2>/dev/null || echo 0); echo $((n + 1)) >n; [ $((n % 3)) = 2 ] || exit 1`,
+			hook:  `n=$(cat n 2>/dev/null || echo 0); echo $((n + 1)) >n; [ $((n % 3)) = 2 -o "$1" = mc ] || exit 1`,
 			calls: []string{"mc reset cold"},
+			login: true,
+		},
+		{
+			name:  "ignores the address",
+			hook:  `[ "$4" != ipaddr ] || exit 0`,
+			want:  []string{`the BMC has accepted "10.148.0.1" for "IP Address", but still has "192.168.0.120"`},
+			login: true,
+		},
+		{
+			name:  "ignores the access",
+			hook:  `[ "$4" != access -a "$1" != sol ] || exit 0`,
+			want:  []string{`"IPMI over LAN", but still has "off"`, `"serial over LAN", but still has "off"`},
+			login: true,
+		},
+		{
+			name:  "has no serial console",
+			hook:  `[ "$3" != 0x22 ] || { echo "Unable to send RAW command (channel=0x0 netfn=0xc lun=0x0 cmd=0x22 rsp=0xc1): Invalid command" >&2; exit 1; }`,
+			calls: []string{"lan set 1 access on"},
+			login: true,
+		},
+		{
+			name:  "fails during its reset",
+			hook:  `[ "$1" != mc ] || { [ ! -e reset ] || exit 0; : >reset; exit 1; }`,
+			want:  []string{"ipmitool mc reset cold"}, // and no second reset
 			login: true,
 		},
 	} {
@@ -247,11 +284,39 @@ func TestSetupBMCFails(t *testing.T) {
 	}
 }
 
+// TestIncompleteLANPrint: release 1.8.19 of ipmitool ends "lan print" at the first optional parameter that the BMC lacks.
+func TestIncompleteLANPrint(t *testing.T) {
+	t.Parallel()
+	for _, lines := range []int{0, 1, 7} {
+		b, dir := fakeBMC(t)
+		hook := fmt.Sprintf(`[ "$2" != print -o -n "$INNER" ] || { INNER=1 "$0" "$@" | head -n %d; exit 1; }`, lines)
+		if err := os.WriteFile(filepath.Join(dir, "hook"), []byte(hook), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, isNew := range []bool{true, false} {
+			if _, err := b.run(t.Context(), planBMC()); err != nil {
+				t.Errorf("after %d lines: %v", lines, err)
+			}
+			calls := told(t, dir)
+			for _, call := range []string{"lan set 1 ipsrc static", "lan set 1 ipaddr 10.148.0.1", "lan set 1 defgw ipaddr 10.148.255.254", "mc reset cold"} {
+				if slices.Contains(calls, call) != isNew {
+					t.Errorf("after %d lines, new BMC %t: %q in %q", lines, isNew, call, calls)
+				}
+			}
+		}
+	}
+}
+
 // TestSetupRealBMC configures a simulated BMC with the real ipmitool, over the network.
 func TestSetupRealBMC(t *testing.T) {
 	t.Parallel()
 	nodetest.Needs(t, "ipmitool", "ipmi_sim")
-	sim := bmcsim.Start(t, netip.MustParseAddrPort("127.0.0.1:0"), "factory", "default")
+	serial, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer serial.Close()
+	sim := bmcsim.StartConsole(t, bmcsim.Local, netip.MustParseAddrPort("127.0.0.1:0"), "factory", "default", serial.Addr().String())
 	dir := t.TempDir()
 	remote := func(user, password string) string {
 		return fmt.Sprintf("IPMI_PASSWORD='%s' exec ipmitool -I lanplus -C 3 -H %s -p %d -U %s -E",
@@ -271,6 +336,9 @@ func TestSetupRealBMC(t *testing.T) {
 	if out, err := ask("power status"); err == nil {
 		t.Fatalf("the new user can log in before the setup: %q", out)
 	}
+	if _, err := b.call(t.Context(), "sol", "set", "enabled", "false", "1"); err != nil {
+		t.Fatal(err)
+	}
 	for _, password := range []string{p.Password, "another one"} {
 		p.Password = password
 		if _, err := b.run(t.Context(), p); err != nil {
@@ -284,6 +352,9 @@ func TestSetupRealBMC(t *testing.T) {
 			if !strings.Contains(out, want) {
 				t.Errorf("no %q in:\n%s", want, out)
 			}
+		}
+		if out, err := ask("raw 0x0c 0x22 1 1 0 0"); err != nil || strings.TrimSpace(out) != "11 01" {
+			t.Errorf("serial over LAN is not enabled: %q, %v", out, err)
 		}
 		if out, err := ask("power on"); err != nil || !sim.Power() {
 			t.Errorf("the user may not switch on: %q, %v", out, err)
