@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -22,8 +23,9 @@ type Place struct {
 // so most ports of an address are uplinks. A port is an uplink if
 //
 //  1. the LLDP neighbour of the port is another switch of the tables,
-//  2. the port shows an address of another switch of the tables, or
-//  3. the port shows machines of two ports of another switch. These ports have at most as many addresses as the uplink.
+//  2. the port shows an address of another switch of the tables,
+//  3. the port shows machines of two ports of another switch. These ports have at most as many addresses as the uplink, or
+//  4. the port shows more addresses than one machine has.
 //
 // The ports that can have the machine come first, and then the uplinks with the fewest addresses. Several ports can have the
 // machine if a bond leads to two switches, if the tables have too few machines for the third rule, or if a switch is faulty.
@@ -95,7 +97,49 @@ func (p Place) uplink(names map[string]string, owners map[inventory.MAC]string, 
 			}
 		}
 	}
-	return ""
+	return p.Crowded()
+}
+
+// maxPerMachine is the number of addresses that the port of a booting machine can show: those of the machine and of its BMC,
+// before and after a replacement of the mainboard.
+const maxPerMachine = 4
+
+// Crowded describes a port with more addresses than one machine has. For other ports, the result is "".
+func (p *Port) Crowded() string {
+	if p.Count <= maxPerMachine {
+		return ""
+	}
+	return fmt.Sprintf("the port shows %d addresses, like an uplink", p.Count)
+}
+
+// Find returns the port with the name or the number. The error says that the switch has no such port, or several. Without
+// a port and an error, the table does not show the answer.
+func (t Table) Find(name string) (*Port, error) {
+	var found []*Port
+	var example string
+	for _, ports := range [][]Port{t.Ports, t.Empty} {
+		for i := range ports {
+			p := &ports[i]
+			if p.Is(name) {
+				found = append(found, p)
+			}
+			if p.Number > 0 && example == "" {
+				example = p.Name
+			}
+		}
+	}
+	if slices.ContainsFunc(found, func(p *Port) bool { return p.Number > 0 }) {
+		found = slices.DeleteFunc(found, func(p *Port) bool { return p.Number == 0 })
+	}
+	switch {
+	case len(found) > 1 && found[0].Number > 0:
+		return nil, fmt.Errorf("the switch has several such ports: %s (number %d) and %s (number %d)", found[0].Name, found[0].Number, found[1].Name, found[1].Number)
+	case len(found) > 0:
+		return found[0], nil
+	case example == "" || t.Empty == nil: // older heads list only the ports with addresses
+		return nil, nil
+	}
+	return nil, fmt.Errorf("the switch shows no such port: its ports have names such as %s", example)
 }
 
 // Is reports whether the port has the name or the number.
@@ -103,5 +147,5 @@ func (p *Port) Is(name string) bool {
 	if _, err := strconv.Atoi(p.Name); err == nil {
 		return p.Name == name // the number of the bridge port can be the name of a different port
 	}
-	return strings.EqualFold(p.Name, name) || strconv.Itoa(p.Number) == name
+	return strings.EqualFold(p.Name, name) || p.Number > 0 && strconv.Itoa(p.Number) == name
 }

@@ -2,11 +2,10 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -20,33 +19,35 @@ import (
 
 const (
 	// readTimeout bounds the time for all tables of a switch.
-	readTimeout = 20 * time.Second
-	// requestTimeout bounds the time for an answer. A request without an answer is sent a second time.
-	requestTimeout = 2 * time.Second
-	// repetitions is the number of rows in an answer. Some switches do not answer requests for more rows.
-	repetitions = 16
-	// maxRows and maxPorts limit the memory for the answers of a faulty switch.
-	maxRows, maxPorts = 100_000, 4096
-	// maxAddresses limits the number of MAC addresses that are stored for a port. A port with more addresses is an
-	// uplink.
+	readTimeout = time.Minute
+	// maxPorts limits the memory for the answers of a faulty switch.
+	maxPorts = 4096
+	// maxAddresses limits the number of MAC addresses that are stored for a port.
 	maxAddresses = 1000
-	// maxText limits the length of names and errors in bytes.
-	maxText = 100
+	// maxFailedVLANs is the number of VLANs in a row without an answer after which the rest is not tried.
+	maxFailedVLANs = 2
 	// macLength is the number of bytes of a MAC address.
 	macLength = 6
 )
 
-// The standard objects of the SNMPv2-MIB, IF-MIB, BRIDGE-MIB, RSTP-MIB, Q-BRIDGE-MIB and LLDP-MIB.
+// The objects of the SNMPv2-MIB, IF-MIB, BRIDGE-MIB, RSTP-MIB, Q-BRIDGE-MIB, LLDP-MIB and CISCO-VTP-MIB.
 const (
+	sysDescr                 = ".1.3.6.1.2.1.1.1.0"
 	sysName                  = ".1.3.6.1.2.1.1.5.0"
+	ifDescr                  = ".1.3.6.1.2.1.2.2.1.2"
+	ifType                   = ".1.3.6.1.2.1.2.2.1.3"
 	ifPhysAddress            = ".1.3.6.1.2.1.2.2.1.6"
+	ifOperStatus             = ".1.3.6.1.2.1.2.2.1.8"
 	ifName                   = ".1.3.6.1.2.1.31.1.1.1.1"
+	dot1dBasePort            = ".1.3.6.1.2.1.17.1.4.1.1"
 	dot1dBasePortIfIndex     = ".1.3.6.1.2.1.17.1.4.1.2"
 	dot1dStpPortOperEdgePort = ".1.3.6.1.2.1.17.2.19.1.3"
+	dot1dTpFdbAddress        = ".1.3.6.1.2.1.17.4.3.1.1"
 	dot1dTpFdbPort           = ".1.3.6.1.2.1.17.4.3.1.2"
 	dot1qTpFdbPort           = inventory.DefaultSwitchOID
 	lldpLocPortID            = ".1.0.8802.1.1.2.1.3.7.1.3"
 	lldpRemSysName           = ".1.0.8802.1.1.2.1.4.1.1.9"
+	vtpVlanState             = ".1.3.6.1.4.1.9.9.46.1.3.1.1.2"
 )
 
 // Switch has the address and the login of a switch.
@@ -60,11 +61,19 @@ type Table struct {
 	SysName string          `json:"sysname"`
 	Own     []inventory.MAC `json:"own"`   // addresses of the switch itself, sorted
 	Ports   []Port          `json:"ports"` // ports that show addresses, sorted by number
+	Empty   []Port          `json:"empty"` // the remaining ports, sorted by number
+	// Unread lists the parts that the switch has not sent: VLANs, and tables that only describe ports.
+	Unread []string `json:"unread,omitempty"`
+}
+
+// LacksAddresses reports whether the switch can have addresses in a VLAN that was not read.
+func (t Table) LacksAddresses() bool {
+	return slices.ContainsFunc(t.Unread, func(part string) bool { return strings.Contains(part, "VLAN") })
 }
 
 // Port is a port of a switch.
 type Port struct {
-	Number   int    `json:"number"` // of the bridge port
+	Number   int    `json:"number"` // of the bridge port; 0: an interface outside of the bridge
 	Name     string `json:"name"`   // name of the interface, or the number
 	Neighbor string `json:"neighbor,omitempty"`
 	// Edge reports whether the port is an edge port of the spanning tree. Nil: the switch does not report edge ports.
@@ -72,246 +81,232 @@ type Port struct {
 	// Count is the number of addresses on the port. MACs has the addresses, sorted, if there are at most maxAddresses.
 	Count int             `json:"count"`
 	MACs  []inventory.MAC `json:"macs,omitempty"`
+	// Doubt is the reason why the machines with these addresses may be on a different port.
+	Doubt string `json:"doubt,omitempty"`
 }
 
-// Read reads the bridge table, the names of the ports and the LLDP neighbours. A switch without names or neighbours
-// has an incomplete Table.
+// Read reads the bridge table, the names and states of the ports, and the LLDP neighbours. A table that the switch does not
+// have counts as empty. A table that the switch does not send completely causes an error, or an entry in Table.Unread.
 func Read(ctx context.Context, s Switch) (Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	r := reader{client: s.client(ctx), ports: map[int]*Port{}}
-	if err := r.client.Connect(); err != nil {
-		return Table{}, explain(err)
+	r := reader{agent: &agent{GoSNMP: s.client(ctx)}, ports: map[int]*Port{}}
+	if err := r.Connect(); err != nil {
+		return Table{}, r.explain(err)
 	}
-	conn := r.client.Conn
+	conn := r.Conn
 	defer conn.Close()
 	stop := context.AfterFunc(ctx, func() { conn.Close() }) // the library does not notice the end of ctx while it waits
 	defer stop()
-
-	name, err := r.client.Get([]string{sysName})
-	if err != nil { // also without an answer
-		return Table{}, explain(err)
+	if err := cmp.Or(r.read(s), ctx.Err()); err != nil {
+		return Table{}, r.explain(err)
 	}
-	t := Table{Own: []inventory.MAC{}, Ports: []Port{}}
-	for _, v := range name.Variables {
-		t.SysName = text(v)
-	}
-	if err := r.bridgeTable(s.OID); err != nil {
-		return Table{}, explain(err)
-	}
-	t.Own = r.interfaces()
-	for _, number := range slices.Sorted(maps.Keys(r.ports)) {
-		t.Ports = append(t.Ports, r.ports[number].without(t.Own))
-	}
-	if ctx.Err() != nil {
-		return Table{}, explain(ctx.Err())
-	}
-	return t, nil
-}
-
-// client returns an SNMP client. A client must not be used concurrently.
-func (s Switch) client(ctx context.Context) *gosnmp.GoSNMP {
-	c := &gosnmp.GoSNMP{
-		Context: ctx, Target: s.Addr.Addr().String(), Port: s.Addr.Port(), Version: gosnmp.Version2c, Community: s.Read,
-		Timeout: requestTimeout, Retries: 1, MaxRepetitions: repetitions,
-	}
-	if s.SNMPUser == "" {
-		return c
-	}
-	login := &gosnmp.UsmSecurityParameters{UserName: s.SNMPUser}
-	c.Version, c.SecurityModel, c.SecurityParameters, c.MsgFlags = gosnmp.Version3, gosnmp.UserSecurityModel, login, gosnmp.NoAuthNoPriv
-	if s.SNMPAuth != "" {
-		login.AuthenticationProtocol, login.AuthenticationPassphrase, c.MsgFlags = gosnmp.SHA, s.SNMPAuth, gosnmp.AuthNoPriv
-	}
-	if s.SNMPPriv != "" {
-		login.PrivacyProtocol, login.PrivacyPassphrase, c.MsgFlags = gosnmp.AES, s.SNMPPriv, gosnmp.AuthPriv
-	}
-	return c
-}
-
-// explain returns an error for administrators. After a panic, an error of the library contains the stacks of all
-// goroutines.
-func explain(err error) error {
-	switch {
-	case errors.Is(err, gosnmp.ErrMaxRetriesExceeded), errors.Is(err, context.DeadlineExceeded):
-		return errors.New("no answer by SNMP in time: check the address, the SNMP community or user, and the access list of the switch")
-	case errors.Is(err, gosnmp.ErrUnknownUsername), errors.Is(err, gosnmp.ErrWrongDigest), errors.Is(err, gosnmp.ErrDecryption), errors.Is(err, gosnmp.ErrUnknownSecurityLevel):
-		return fmt.Errorf("the switch refuses the SNMP login: %w", err)
-	}
-	line, _, _ := strings.Cut(err.Error(), "\n")
-	return fmt.Errorf("the switch sends no valid table: %s", line[:min(len(line), maxText)])
+	return r.result(), nil
 }
 
 // reader reads the tables of a switch.
 type reader struct {
-	client *gosnmp.GoSNMP
-	rows   int
-	ports  map[int]*Port // by number
+	*agent
+	table       Table
+	description string
+	interfaces  interfaces
+	ports       map[int]*Port // by the index of the interface, or else by the negative number
 }
 
-var errTooLarge = fmt.Errorf("the tables have more than %d rows or %d ports", maxRows, maxPorts)
-
-// walk calls f with the index and the value of each row of a column. The library returns an error if the OIDs do not
-// increase, so a faulty switch cannot cause an endless walk.
-func (r *reader) walk(column string, f func(index []int, value gosnmp.SnmpPDU)) error {
-	return r.client.BulkWalk(column, func(v gosnmp.SnmpPDU) error {
-		if r.rows++; r.rows > maxRows || len(r.ports) > maxPorts {
-			return errTooLarge
-		}
-		rest, ok := strings.CutPrefix(v.Name, column+".")
-		if !ok {
-			return nil
-		}
-		var index []int
-		for word := range strings.SplitSeq(rest, ".") {
-			n, _ := strconv.Atoi(word) // the library has parsed the number
-			index = append(index, n)
-		}
-		f(index, v)
-		return nil
-	})
-}
-
-// bridgeTable reads the first table with addresses: the configured table, or else a table of the standards. The last six
-// numbers of an index are a MAC address, and the value is the number of a port.
-func (r *reader) bridgeTable(configured string) error {
-	columns := []string{"." + strings.Trim(configured, "."), dot1qTpFdbPort, dot1dTpFdbPort}
-	for _, standard := range columns[1:] {
-		if strings.HasPrefix(standard, columns[0]+".") {
-			columns[0] = standard // the whole table is configured
+func (r *reader) read(s Switch) error {
+	system, err := r.Get([]string{sysName, sysDescr})
+	if err != nil { // also without an answer
+		return err
+	}
+	for _, v := range system.Variables {
+		if v.Name == sysName {
+			r.table.SysName = text(v)
+		} else {
+			r.description = text(v)
 		}
 	}
-	for i, column := range columns {
-		if slices.Contains(columns[:i], column) {
-			continue
+	first, err := r.bridge(tableColumns(s.OID)...)
+	if err == nil {
+		err = r.readInterfaces()
+	}
+	if err != nil {
+		return err
+	}
+	r.add(first)
+	// A table of the Q-BRIDGE-MIB has all VLANs. With a context or COMMUNITY@VLAN, the administrator has selected one VLAN.
+	hasAll := len(first.macs) > 0 && first.column != dot1dTpFdbPort
+	if selected := s.SNMPUser != "" && s.SNMPContext != "" || s.SNMPUser == "" && strings.Contains(s.Read, "@"); !hasAll && !selected {
+		r.readVLANs(s)
+	}
+	r.optional("the edge ports", r.readEdges())
+	r.optional("the LLDP neighbours", r.readNeighbors())
+	return nil
+}
+
+// optional records the failure of a part without which the table is still useful.
+func (r *reader) optional(part string, err error) {
+	if err != nil {
+		r.table.Unread = append(r.table.Unread, part)
+	}
+}
+
+// readInterfaces reads the interfaces and the MAC addresses of the switch.
+func (r *reader) readInterfaces() (err error) {
+	f := &r.interfaces
+	if f.states, err = column(r.agent, ifOperStatus, number); err != nil {
+		return err
+	}
+	if f.names, err = column(r.agent, ifName, text); err == nil && len(f.names) == 0 {
+		f.names, err = column(r.agent, ifDescr, text)
+	}
+	if err != nil {
+		return err
+	}
+	if f.types, err = column(r.agent, ifType, number); err != nil {
+		return err
+	}
+	own, err := column(r.agent, ifPhysAddress, macValue)
+	r.table.Own = slices.Compact(slices.Sorted(maps.Values(own)))
+	r.table.Own = slices.DeleteFunc(append([]inventory.MAC{}, r.table.Own...), func(mac inventory.MAC) bool { return mac == "" })
+	return err
+}
+
+// readVLANs reads the bridge tables of the VLANs of a Cisco switch. The table without a context is that of VLAN 1.
+func (r *reader) readVLANs(s Switch) {
+	const operational, firstReserved, lastReserved = 1, 1002, 1005 // reserved for FDDI and Token Ring
+	var vlans []int
+	r.optional("the list of VLANs", r.walk(vtpVlanState, func(index []int, v gosnmp.SnmpPDU) {
+		if vlan := index[len(index)-1]; number(v) == operational && vlan != 1 && (vlan < firstReserved || vlan > lastReserved) {
+			vlans = append(vlans, vlan)
 		}
-		err := r.walk(column, func(index []int, v gosnmp.SnmpPDU) {
-			if mac, ok := macOf(index); ok {
-				r.port(number(v)).add(mac)
+	}))
+	defer func() { r.Community, r.ContextName = s.Read, "" }()
+	silent := 0
+	for _, vlan := range vlans {
+		if silent < maxFailedVLANs {
+			r.Community, r.ContextName = fmt.Sprintf("%s@%d", s.Read, vlan), fmt.Sprint("vlan-", vlan)
+			b, err := r.bridge(dot1dTpFdbPort)
+			if err == nil {
+				silent = 0
+				r.add(b)
+				continue
 			}
-		})
-		delete(r.ports, 0) // addresses without a known port
-		if err != nil || len(r.ports) > 0 {
-			return err
+			silent += count(isSilence(err))
+		}
+		r.table.Unread = append(r.table.Unread, fmt.Sprint("VLAN ", vlan))
+	}
+}
+
+// add adds the ports of a bridge table with their addresses.
+func (r *reader) add(b bridge) {
+	layout, doubt := b.layout(r.interfaces, r.description)
+	port := func(number int) *Port {
+		key := layout[number]
+		if key <= 0 {
+			key = -number
+		}
+		p := r.ports[key]
+		if p == nil {
+			p = &Port{Number: number, Name: cmp.Or(r.interfaces.names[key], strconv.Itoa(number))}
+			r.ports[key] = p
+		}
+		return p
+	}
+	for _, number := range slices.Sorted(maps.Keys(b.macs)) {
+		p := port(number)
+		p.MACs = append(p.MACs, b.macs[number]...)
+		switch index := layout[number]; {
+		case doubt != "":
+			p.Doubt = doubt
+		case index <= 0 && len(layout) > 0:
+			p.Doubt = fmt.Sprintf("the switch does not say which of its interfaces is port %d", number)
+		case index > 0 && r.interfaces.isDown(index):
+			p.Doubt = "the switch says that the port is down"
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(layout)) {
+		if number > 0 && len(r.ports) < maxPorts && (len(b.macs) > 0 || len(b.interfaces) > 0) {
+			port(number)
+		}
+	}
+}
+
+// readEdges reads which ports are edge ports.
+func (r *reader) readEdges() error {
+	edges, err := column(r.agent, dot1dStpPortOperEdgePort, number)
+	for _, p := range r.ports {
+		if value, ok := edges[p.Number]; ok {
+			edge := value == 1 // 2 is false (SNMPv2-TC, TruthValue)
+			p.Edge = &edge
+		}
+	}
+	return err
+}
+
+// readNeighbors adds the system names of the LLDP neighbours to the ports. LLDP has port numbers of its own. If the ID of a
+// port is not the name of an interface, the number is the number of the bridge port (IEEE 802.1AB, LldpPortNumber).
+func (r *reader) readNeighbors() error {
+	found := map[int]string{} // by LLDP port
+	err := r.walk(lldpRemSysName, func(index []int, v gosnmp.SnmpPDU) {
+		if len(index) == 3 && text(v) != "" { // time, port, neighbour
+			found[index[1]] = text(v)
+		}
+	})
+	if err != nil || len(found) == 0 {
+		return err
+	}
+	ids, err := column(r.agent, lldpLocPortID, text)
+	if err != nil {
+		return err
+	}
+	byName, byNumber := map[string]*Port{}, map[int]*Port{}
+	for index, name := range r.interfaces.names {
+		byName[name] = cmp.Or(r.ports[index], byName[name], &Port{}) // also a member of a bond, which is no bridge port
+	}
+	delete(byName, "")
+	for _, p := range r.ports {
+		byNumber[p.Number] = p
+	}
+	for number, neighbor := range found {
+		if p := cmp.Or(byName[ids[number]], byNumber[number]); p != nil {
+			p.Neighbor = neighbor
 		}
 	}
 	return nil
 }
 
-// port returns the port with the number.
-func (r *reader) port(number int) *Port {
-	p, ok := r.ports[number]
-	if !ok {
-		p = &Port{Number: number, Name: strconv.Itoa(number)}
-		r.ports[number] = p
-	}
-	return p
-}
-
-// interfaces adds the names and the neighbours to the ports, and returns the MAC addresses of the switch. Missing tables
-// are ignored.
-func (r *reader) interfaces() []inventory.MAC {
-	own, names, byName := []inventory.MAC{}, map[int]string{}, map[string]int{}
-	_ = r.walk(ifPhysAddress, func(_ []int, v gosnmp.SnmpPDU) {
-		if b, ok := v.Value.([]byte); ok && len(b) == macLength {
-			if mac, err := inventory.ParseMAC(net.HardwareAddr(b).String()); err == nil {
-				own = append(own, mac)
-			}
-		}
-	})
-	_ = r.walk(ifName, func(index []int, v gosnmp.SnmpPDU) { names[index[0]] = text(v) })
-	_ = r.walk(dot1dBasePortIfIndex, func(index []int, v gosnmp.SnmpPDU) {
-		if name := names[number(v)]; name != "" {
-			byName[name] = index[0]
-			if p, ok := r.ports[index[0]]; ok {
-				p.Name = name
-			}
-		}
-	})
-	_ = r.walk(dot1dStpPortOperEdgePort, func(index []int, v gosnmp.SnmpPDU) {
-		if p, ok := r.ports[index[0]]; ok {
-			edge := number(v) == 1 // 2 is false (SNMPv2-TC, TruthValue)
-			p.Edge = &edge
-		}
-	})
-	r.neighbors(byName)
-	slices.Sort(own)
-	return slices.Compact(own)
-}
-
-// neighbors adds the system names of the LLDP neighbours to the ports. LLDP has port numbers of its own. If the ID of a
-// port is not the name of an interface, the number is the number of the bridge port (IEEE 802.1AB, LldpPortNumber).
-func (r *reader) neighbors(byName map[string]int) {
-	found := map[int]string{} // by LLDP port
-	_ = r.walk(lldpRemSysName, func(index []int, v gosnmp.SnmpPDU) {
-		if len(index) == 3 && text(v) != "" { // time, port, neighbour
-			found[index[1]] = text(v)
-		}
-	})
-	if len(found) == 0 {
-		return
-	}
-	ports := map[int]int{}
-	_ = r.walk(lldpLocPortID, func(index []int, v gosnmp.SnmpPDU) { ports[index[0]] = byName[text(v)] })
-	for port, neighbor := range found {
-		if ports[port] != 0 {
-			port = ports[port]
-		}
-		if p, ok := r.ports[port]; ok {
-			p.Neighbor = neighbor
+// result returns the table. Some switches list only ports with a link as bridge ports, so each interface counts as a port.
+func (r *reader) result() Table {
+	t := r.table
+	t.Ports, t.Empty = []Port{}, []Port{}
+	for _, p := range r.ports {
+		if len(p.MACs) == 0 {
+			t.Empty = append(t.Empty, *p)
+		} else {
+			t.Ports = append(t.Ports, p.without(t.Own))
 		}
 	}
-}
-
-// add adds an address to the port.
-func (p *Port) add(mac inventory.MAC) {
-	if p.Count++; p.Count > maxAddresses {
-		p.MACs = nil
-		return
+	for index, name := range r.interfaces.names {
+		if r.ports[index] == nil && r.interfaces.canBePort(index) && len(t.Empty) < maxPorts {
+			t.Empty = append(t.Empty, Port{Name: name})
+		}
 	}
-	p.MACs = append(p.MACs, mac)
+	for _, ports := range [][]Port{t.Ports, t.Empty} {
+		slices.SortFunc(ports, func(a, b Port) int { return cmp.Or(cmp.Compare(a.Number, b.Number), strings.Compare(a.Name, b.Name)) })
+	}
+	return t
 }
 
 // without returns the port with sorted addresses, and without the given addresses. A switch has an entry for each VLAN
 // of an address.
-func (p *Port) without(own []inventory.MAC) Port {
-	if p.Count <= maxAddresses {
-		slices.Sort(p.MACs)
-		p.MACs = slices.DeleteFunc(slices.Compact(p.MACs), func(mac inventory.MAC) bool {
-			_, found := slices.BinarySearch(own, mac)
-			return found
-		})
-		p.MACs, p.Count = slices.Clip(p.MACs), len(p.MACs)
+func (p Port) without(own []inventory.MAC) Port {
+	slices.Sort(p.MACs)
+	p.MACs = slices.Clone(slices.DeleteFunc(slices.Compact(p.MACs), func(mac inventory.MAC) bool {
+		_, found := slices.BinarySearch(own, mac)
+		return found
+	}))
+	if p.Count = len(p.MACs); p.Count > maxAddresses {
+		p.MACs = nil
 	}
-	return *p
-}
-
-// macOf returns the MAC address in the last six numbers of an index.
-func macOf(index []int) (inventory.MAC, bool) {
-	if len(index) < macLength {
-		return "", false
-	}
-	b := make(net.HardwareAddr, 0, macLength)
-	for _, n := range index[len(index)-macLength:] {
-		if n > 255 {
-			return "", false
-		}
-		b = append(b, byte(n))
-	}
-	mac, err := inventory.ParseMAC(b.String())
-	return mac, err == nil
-}
-
-// number returns a value of a number type, or 0.
-func number(v gosnmp.SnmpPDU) int { return int(gosnmp.ToBigInt(v.Value).Int64()) }
-
-// text returns a value of a text type, or "". Control characters are replaced.
-func text(v gosnmp.SnmpPDU) string {
-	b, _ := v.Value.([]byte)
-	return strings.TrimSpace(strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(string(b[:min(len(b), maxText)]), "")))
+	return p
 }

@@ -51,7 +51,7 @@ func TestRead(t *testing.T) {
 	want := Table{SysName: "leaf", Own: []inventory.MAC{own}, Ports: []Port{
 		{Number: 1, Name: "eth1", Edge: &yes, Count: 2, MACs: []inventory.MAC{a, b}},
 		{Number: 3, Name: "eth3", Neighbor: "spine", Edge: &no, Count: 1, MACs: []inventory.MAC{"52:54:00:00:00:0c"}},
-	}}
+	}, Empty: []Port{{Number: 2, Name: "eth2"}}}
 	v3 := v2
 	v3.Community, v3.User, v3.Auth, v3.Priv = "", "luna", "authentication", "encryption"
 	bridge := v2

@@ -47,7 +47,17 @@ type Switch struct {
 	// BridgeMIB moves the bridge table to the BRIDGE-MIB. Otherwise the table is in the Q-BRIDGE-MIB.
 	BridgeMIB bool
 	Fault     Fault
+
+	// Recording replaces Name, MAC and Ports with a walk in the format snmprec. The switch keeps the order of the lines.
+	Recording string
+	// VLANs has the recordings for COMMUNITY@VLAN and for the context vlan-VLAN. Requests for other VLANs get no answer.
+	VLANs map[int]string
+	// Refuse returns the error status for a request with the OID and the number of rows, or Drop. Nil: no errors.
+	Refuse func(oid string, rows int) gosnmp.SNMPError
 }
+
+// Drop is the result of [Switch.Refuse] for a request that gets no answer.
+const Drop gosnmp.SNMPError = 255
 
 // Server is a running switch.
 type Server struct {
@@ -164,11 +174,21 @@ func (s *Server) answer(packet []byte) []byte {
 		if err := login.InitSecurityKeys(); err != nil {
 			return nil
 		}
-	} else if p.Community != s.sw.Community {
+	} else if community, _, _ := strings.Cut(p.Community, "@"); community != s.sw.Community && p.Community != s.sw.Community {
 		return nil
 	}
 	if reply.PDUType == gosnmp.GetResponse {
-		reply.Variables = s.values(p)
+		rows, ok := s.rowsFor(p)
+		if s.sw.Refuse != nil {
+			reply.Error = s.sw.Refuse(p.Variables[0].Name, int(p.MaxRepetitions))
+		}
+		if !ok || reply.Error == Drop {
+			return nil
+		}
+		reply.ContextName, reply.Variables = p.ContextName, p.Variables
+		if reply.Error == gosnmp.NoError {
+			reply.Variables = s.values(rows, p)
+		}
 	}
 	out, err := reply.MarshalMsg()
 	if err != nil {
@@ -177,27 +197,46 @@ func (s *Server) answer(packet []byte) []byte {
 	return out
 }
 
-// values returns the values for a request with one OID.
-func (s *Server) values(p *gosnmp.SnmpPacket) (list []gosnmp.SnmpPDU) {
-	oid := numbers(p.Variables[0].Name)
-	at, found := slices.BinarySearchFunc(s.rows, oid, func(r row, oid []int) int { return slices.Compare(r.oid, oid) })
-	if p.PDUType == gosnmp.GetRequest {
-		if !found {
-			return []gosnmp.SnmpPDU{{Name: p.Variables[0].Name, Type: gosnmp.NoSuchInstance}}
-		}
-		return []gosnmp.SnmpPDU{s.rows[at].value}
+// rowsFor returns the objects of the VLAN that a request names.
+func (s *Server) rowsFor(p *gosnmp.SnmpPacket) ([]row, bool) {
+	name := strings.TrimPrefix(p.ContextName, "vlan-")
+	if p.Version != gosnmp.Version3 && p.Community != s.sw.Community {
+		_, name, _ = strings.Cut(p.Community, "@")
 	}
-	if found {
-		at++
+	if name == "" {
+		return s.rows, true
+	}
+	vlan, _ := strconv.Atoi(name)
+	text, ok := s.sw.VLANs[vlan]
+	return recorded(text), ok
+}
+
+// values returns the values for a request. The rows of a column can have any order.
+func (s *Server) values(rows []row, p *gosnmp.SnmpPacket) (list []gosnmp.SnmpPDU) {
+	find := func(name string) int { return slices.IndexFunc(rows, func(r row) bool { return r.value.Name == name }) }
+	if p.PDUType == gosnmp.GetRequest {
+		for _, v := range p.Variables {
+			if v.Type = gosnmp.NoSuchInstance; find(v.Name) >= 0 {
+				v = rows[find(v.Name)].value
+			}
+			list = append(list, v)
+		}
+		return list
+	}
+	oid, at := numbers(p.Variables[0].Name), find(p.Variables[0].Name)+1
+	if at == 0 {
+		for at < len(rows) && slices.Compare(rows[at].oid, oid) < 0 {
+			at++
+		}
 	}
 	if s.sw.Fault == Endless {
-		at = min(at, len(s.rows)/2)
+		at = min(at, len(rows)/2)
 	}
 	for range max(1, int(p.MaxRepetitions)) {
-		if at >= len(s.rows) {
+		if at >= len(rows) {
 			return append(list, gosnmp.SnmpPDU{Name: p.Variables[0].Name, Type: gosnmp.EndOfMibView})
 		}
-		list = append(list, s.rows[at].value)
+		list = append(list, rows[at].value)
 		at++
 	}
 	return list
@@ -205,6 +244,9 @@ func (s *Server) values(p *gosnmp.SnmpPacket) (list []gosnmp.SnmpPDU) {
 
 // rows returns the objects of the switch, sorted by OID.
 func (sw Switch) rows() (list []row) {
+	if sw.Recording != "" {
+		return recorded(sw.Recording)
+	}
 	add := func(value any, format string, args ...any) {
 		v := gosnmp.SnmpPDU{Name: fmt.Sprintf(format, args...), Type: gosnmp.OctetString, Value: value}
 		if _, ok := value.(int); ok {
