@@ -168,6 +168,7 @@ func (s *server) heads() {
 }
 
 func (s *server) switches() {
+	s.nodePorts()
 	on(s, RoleReader, "GET", "/v1/macs", "List the MAC addresses on the ports of the switches", func(ctx context.Context, _ *none) (*body[[]PortMAC], error) {
 		r, err := s.b.MACs(ctx)
 		return &body[[]PortMAC]{r}, err

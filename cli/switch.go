@@ -29,9 +29,24 @@ func switchShow(a *app) *cobra.Command {
 		Use:   "show NAME",
 		Short: "Show switches",
 		Long: `Show switches. NAME can be a hostlist. With -o json, a single name returns an object,
-and a hostlist returns an array.`,
+and a hostlist returns an array. Notices on standard error name the nodes whose ports
+the switch does not have, and the names of ports that are set by number.`,
 		Example: "  luna switch show switch[01-02]",
-	}, switchesNamed, func(w api.Switch) *string { return w.Comment }, view.SwitchTable)
+	}, switchesWithPorts, func(w api.Switch) *string { return w.Comment }, view.SwitchTable)
+}
+
+// switchesWithPorts returns the named switches, and prints notices about the ports of their nodes.
+func switchesWithPorts(ctx context.Context, s *session) ([]api.Switch, error) {
+	switches, err := switchesNamed(ctx, s)
+	for _, w := range switches {
+		ports, _ := s.NodePorts(ctx, w.Name) // older heads lack the route
+		for _, p := range ports {
+			if text := p.Notice(); text != "" {
+				notices(s, []string{text})
+			}
+		}
+	}
+	return switches, err
 }
 
 func switchesNamed(ctx context.Context, s *session) ([]api.Switch, error) {

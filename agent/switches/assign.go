@@ -94,9 +94,11 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 	}
 	cluster, _ := inv.Cluster()
 	status, reported := inv.Status(n.ID)
-	switch {
+	switch doubt := t.doubt(inv, n, mac, d.place); {
 	case d.place.Uplink != "":
 		return refuse("this is the port of node %s, but not the port of a machine: %s", n.Name, d.place.Uplink)
+	case doubt != "":
+		return refuse("this is the port of node %s, but %s. If the machine is the node: luna node change %s --mac %s", n.Name, doubt, n.Name, mac)
 	case n.MAC == "":
 	case len(t.places[n.MAC]) > 0 || reported && now.Sub(status.Time) < activeTimeout:
 		return refuse("this is the port of node %s, but the machine of the node is still running (%s)", n.Name, n.MAC)
@@ -104,10 +106,31 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 		return refuse("this is the port of node %s, which has the MAC address %s. If the mainboard was replaced: luna node change %s --mac %s", n.Name, n.MAC, n.Name, mac)
 	}
 	if silent := t.silent(inv); n.MAC != "" && silent != "" {
-		return refuse("switch %s does not answer, so the machine of node %s may still be running (%s)", silent, n.Name, n.MAC)
+		return refuse("switch %s does not answer completely, so the machine of node %s may still be running (%s)", silent, n.Name, n.MAC)
 	}
 	d.ClaimNode = inventory.ClaimNode{Node: n.Name, MAC: mac, Replaces: n.MAC}
 	return d
+}
+
+// doubt returns the reason why the machine at the place may not be the node of the place, or "".
+func (t *snapshot) doubt(inv *inventory.Inventory, n *inventory.Node, mac inventory.MAC, at discovery.Place) string {
+	if at.Doubt != "" {
+		return at.Doubt
+	}
+	if _, err := t.tables[at.Switch].Find(*n.Port); err != nil {
+		return err.Error()
+	}
+	for _, p := range discovery.WithoutUplinks(t.places[mac]) {
+		if p.Switch == at.Switch && p.Port != at.Port {
+			return "the switch also shows the address on port " + p.Name
+		}
+	}
+	for _, other := range at.MACs {
+		if owner, ok := inv.NodeByMAC(other); ok && owner.ID != n.ID {
+			return fmt.Sprintf("the port also shows the machine of node %s (%s)", owner.Name, other)
+		}
+	}
+	return ""
 }
 
 // nodesAt returns the nodes with a port at the switches of the places, sorted by name.
@@ -121,10 +144,10 @@ func nodesAt(inv *inventory.Inventory, places []discovery.Place) (nodes []*inven
 	return slices.Compact(nodes)
 }
 
-// silent returns a switch without a recent table, or "".
+// silent returns a switch without a recent table of all VLANs, or "".
 func (t *snapshot) silent(inv *inventory.Inventory) string {
 	for w := range inv.Switches() {
-		if w.HasLogin() && t.at.Sub(t.read[w.Name]) > tableTimeout {
+		if w.HasLogin() && (t.at.Sub(t.read[w.Name]) > tableTimeout || t.tables[w.Name].LacksAddresses()) {
 			return w.Name
 		}
 	}

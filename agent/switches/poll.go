@@ -3,10 +3,12 @@ package switches
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -100,9 +102,9 @@ func (s *Switches) poll(ctx context.Context, p *poll) {
 		if ctx.Err() != nil {
 			return
 		}
-		p.store(t, err)
-		if err == nil && len(t.Ports) == 0 {
-			s.mesh.Warnings.Set(subject, errNoAddresses)
+		err = p.store(t, err)
+		if err == nil && problemOf(t) != nil {
+			s.mesh.Warnings.Set(subject, problemOf(t))
 		} else if s.mesh.Warnings.Set(subject, err) {
 			if err != nil {
 				s.mesh.Log.Warn("cannot read the bridge table of a switch", "switch", p.Name, "addr", p.Addr, "err", err)
@@ -118,15 +120,39 @@ func (s *Switches) poll(ctx context.Context, p *poll) {
 	}
 }
 
-// store records the result of a read. After a failure, the last table remains.
-func (p *poll) store(t discovery.Table, err error) {
+// problemOf returns the reason why machines can be missing in a table, or nil.
+func problemOf(t discovery.Table) error {
+	const shown = 5
+	parts := strings.Join(t.Unread[:min(shown, len(t.Unread))], ", ")
+	if len(t.Unread) > shown {
+		parts += fmt.Sprintf(" and %d more", len(t.Unread)-shown)
+	}
+	switch {
+	case t.LacksAddresses():
+		return fmt.Errorf("the switch has not sent %s: give access to the contexts of all VLANs, or select one VLAN with --read COMMUNITY@VLAN or --snmp_context vlan-VLAN", parts)
+	case parts != "":
+		return fmt.Errorf("the switch has not sent %s: check its SNMP view", parts)
+	case len(t.Ports) == 0:
+		return errNoAddresses
+	}
+	return nil
+}
+
+// store records the result of a read, and returns the reason if the last table remains. The last table remains after a failure.
+// Until its timeout, it also remains if the new table lacks one of its parts.
+func (p *poll) store(t discovery.Table, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	isLost := func(part string) bool { return !slices.Contains(p.table.Unread, part) }
+	if time.Since(p.at) < tableTimeout && slices.ContainsFunc(t.Unread, isLost) {
+		err = problemOf(t)
+	}
 	if p.failed = err != nil; !p.failed {
 		p.table, p.at = t, time.Now()
 	}
 	close(p.done)
 	p.done = make(chan struct{})
+	return err
 }
 
 // refresh requests a read. The result is closed at the end of the read. The result is nil after too many requests, or if the

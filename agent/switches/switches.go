@@ -41,7 +41,9 @@ type Switches struct {
 // New returns a Switches. The caller must call Run.
 func New(m *mesh.Mesh) *Switches {
 	s := &Switches{mesh: m, polls: map[inventory.ID]*poll{}}
-	m.ReportStatus(func(h *api.HeadStatus) { h.Warnings = append(h.Warnings, s.reports.warnings(m.View())...) })
+	m.ReportStatus(func(h *api.HeadStatus) {
+		h.Warnings = slices.Concat(h.Warnings, s.reports.warnings(m.View()), s.portWarnings(m.View()))
+	})
 	return s
 }
 
@@ -49,6 +51,7 @@ func New(m *mesh.Mesh) *Switches {
 type snapshot struct {
 	at     time.Time
 	read   map[string]time.Time                // time of the table, by switch
+	tables map[string]discovery.Table          // by switch
 	places map[inventory.MAC][]discovery.Place // see discovery.Locate
 }
 
@@ -103,7 +106,7 @@ func newSnapshot(inv *inventory.Inventory, all []reading, now time.Time) *snapsh
 			tables[w.Name], n.read[w.Name] = r.Table, now.Add(-r.Age)
 		}
 	}
-	n.places = discovery.Locate(tables)
+	n.tables, n.places = tables, discovery.Locate(tables)
 	return n
 }
 
@@ -145,7 +148,7 @@ func (s *Switches) MACs(ctx context.Context) ([]api.PortMAC, error) {
 func (s *Switches) Locate(ctx context.Context, machines []api.Machine) {
 	places := s.collect(ctx).places
 	for i, m := range machines {
-		if at := discovery.WithoutUplinks(places[m.MAC]); len(at) == 1 {
+		if at := discovery.WithoutUplinks(places[m.MAC]); len(at) == 1 && at[0].Doubt == "" {
 			machines[i].Switch, machines[i].Port = at[0].Switch, at[0].Name
 		}
 	}
