@@ -62,6 +62,11 @@ func (d *Download) announce(ctx context.Context, tracker string, parameters url.
 		"numwant":    {strconv.Itoa(wantPeers)},
 	}
 	maps.Copy(q, parameters)
+	d.mu.Lock()
+	if d.ownNetwork {
+		q.Set("own_network", "1")
+	}
+	d.mu.Unlock()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, tracker+"?"+q.Encode(), nil)
 	if err != nil {
 		return r, err

@@ -44,6 +44,10 @@ type listener struct {
 	ctx     context.Context // ends dials and handshakes
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+
+	serve   func(net.Conn) // answers and closes the connection of a relay successor
+	mu      sync.Mutex
+	further map[netip.Addr]net.Listener // see also
 }
 
 // listen opens the first free port of the range.
@@ -60,7 +64,7 @@ func listen(cfg Config) (*listener, error) {
 		}
 		l := &listener{
 			Listener: nl, dialer: net.Dialer{LocalAddr: localAddr(cfg.Listen)},
-			slots: make(chan struct{}, uploadSlots), torrents: make(chan net.Conn),
+			slots: make(chan struct{}, uploadSlots), torrents: make(chan net.Conn), further: map[netip.Addr]net.Listener{},
 		}
 		l.ctx, l.cancel = context.WithCancel(context.Background())
 		return l, nil
@@ -82,16 +86,36 @@ func (l *listener) port() int { return l.Addr().(*net.TCPAddr).Port }
 func (l *listener) close() {
 	l.cancel()
 	_ = l.Listener.Close()
+	l.mu.Lock()
+	for _, nl := range l.further {
+		_ = nl.Close()
+	}
+	l.mu.Unlock()
 	l.running.Wait()
 }
 
-// run accepts connections until close is called. serve answers and closes the connections of relay successors.
-func (l *listener) run(serve func(net.Conn)) {
+// also opens the port at a further address, if the listener has only one address. After an error, the peers at this address use
+// HTTP.
+func (l *listener) also(a netip.Addr) {
+	own := l.Addr().(*net.TCPAddr).AddrPort()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if own.Addr().IsUnspecified() || own.Addr().Unmap() == a || l.further[a] != nil || l.ctx.Err() != nil {
+		return
+	}
+	if nl, err := netguard.Listen(netip.AddrPortFrom(a, own.Port()).String(), maxConnections, nil); err == nil {
+		l.further[a] = nl
+		l.running.Go(func() { l.run(nl) })
+	}
+}
+
+// run accepts connections until close is called.
+func (l *listener) run(nl net.Listener) {
 	for {
-		c, err := l.Listener.Accept()
+		c, err := nl.Accept()
 		switch {
 		case err == nil:
-			l.running.Go(func() { l.route(c, serve) })
+			l.running.Go(func() { l.route(c) })
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -101,7 +125,7 @@ func (l *listener) run(serve func(net.Conn)) {
 }
 
 // route reads the first byte of a connection, which differs between the protocols.
-func (l *listener) route(c net.Conn, serve func(net.Conn)) {
+func (l *listener) route(c net.Conn) {
 	defer context.AfterFunc(l.ctx, func() { c.Close() })()
 	first := make([]byte, 1)
 	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout))
@@ -110,7 +134,7 @@ func (l *listener) route(c net.Conn, serve func(net.Conn)) {
 		return
 	}
 	if first[0] == relayGreeting[0] {
-		serve(l.limitBuffer(c))
+		l.serve(l.limitBuffer(c))
 		return
 	}
 	peer := l.wrap(c)

@@ -32,6 +32,8 @@ type Source struct {
 	Trackers []string
 	// HTTP are URLs of the whole artifact in order of preference. The servers must support range requests.
 	HTTP []string
+	// OwnNetwork asks the trackers for peers in the network of the local address only. See [TrackerConfig.Location].
+	OwnNetwork bool
 }
 
 // Progress is the state of a download.
@@ -62,11 +64,12 @@ type Download struct {
 	wg     sync.WaitGroup
 	closed sync.Once
 
-	mu       sync.Mutex
-	trackers map[string]context.CancelFunc // ends the announces, by tracker URL
-	heads    []string                      // tracker URLs in order of preference
-	fromHTTP int64
-	lastErr  error
+	mu         sync.Mutex
+	trackers   map[string]context.CancelFunc // ends the announces, by tracker URL
+	heads      []string                      // tracker URLs in order of preference
+	ownNetwork bool                          // see Source
+	fromHTTP   int64
+	lastErr    error
 }
 
 var errClosed = errors.New("the download was closed")
@@ -106,7 +109,7 @@ func (d *Download) SetSource(src Source) {
 	if d.ctx.Err() != nil {
 		return
 	}
-	d.heads = slices.Clone(src.Trackers)
+	d.heads, d.ownNetwork = slices.Clone(src.Trackers), src.OwnNetwork
 	for url, stop := range d.trackers {
 		if !slices.Contains(src.Trackers, url) {
 			stop()

@@ -55,14 +55,15 @@ type sample struct {
 
 // report is the state of a node.
 type report struct {
-	addr     netip.AddrPort
-	id       string         // random name of the process
-	network  string         // the network of the node, or ""
-	location string         // the switch or rack of the node, or ""
-	position int            // index of the first missing piece
-	oldest   int            // index of the first piece that is not deleted
-	from     netip.AddrPort // the present predecessor, if any. In a member: the assigned predecessor
-	failed   netip.AddrPort // the assigned predecessor, if the node cannot use this predecessor. In a member: the last one
+	addr       netip.AddrPort
+	id         string         // random name of the process
+	network    string         // the network of the node, or ""
+	location   string         // the switch or rack of the node, or ""
+	ownNetwork bool           // the node wants only predecessors and successors in its network
+	position   int            // index of the first missing piece
+	oldest     int            // index of the first piece that is not deleted
+	from       netip.AddrPort // the present predecessor, if any. In a member: the assigned predecessor
+	failed     netip.AddrPort // the assigned predecessor, if the node cannot use this predecessor. In a member: the last one
 }
 
 // update records a report and returns the predecessors for the node, the best first. The node uses the first predecessor
@@ -158,7 +159,7 @@ func (o *order) choose(now time.Time, m *member) (best netip.AddrPort) {
 	consider(localHead, o.pieces, false)
 	connected := map[netip.AddrPort]bool{localHead: true, m.addr: false}
 	for addr, c := range o.members {
-		isReachable := !m.isIsolated && !c.isIsolated || c.network == m.network
+		isReachable := !m.isIsolated && !c.isIsolated && m.accepts(c) || c.network == m.network
 		if c != m && isReachable && (!c.slow || m.slow) && c.oldest <= m.position && o.isConnected(addr, connected) {
 			consider(addr, c.position, m.location != "" && c.location == m.location)
 		}
@@ -184,6 +185,11 @@ func (o *order) isConnected(addr netip.AddrPort, known map[netip.AddrPort]bool) 
 	return known[addr]
 }
 
+// accepts reports whether the networks of two nodes allow a transfer between them.
+func (m *member) accepts(other *member) bool {
+	return m.network == other.network || !m.ownNetwork && !other.ownNetwork
+}
+
 // insert returns a node in the location of m whose successor is in a different location, and moves the successor behind m.
 // So the data passes each link between two locations about once. It returns nil if all such successors started too long
 // ago.
@@ -193,7 +199,8 @@ func (o *order) insert(now time.Time, m *member) *member {
 	}
 	for _, s := range o.members {
 		c := o.members[s.from]
-		if s != m && c != nil && c != m && c.oldest == 0 && c.network == m.network && c.location == m.location && s.location != m.location && now.Sub(s.joined) < regroupTime {
+		if s != m && c != nil && c != m && c.oldest == 0 && c.network == m.network && c.location == m.location && s.location != m.location && now.Sub(s.joined) < regroupTime &&
+			s.accepts(m) {
 			o.assign(s, m.addr)
 			return c
 		}

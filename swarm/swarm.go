@@ -19,7 +19,8 @@ import (
 
 // Config configures a [Swarm]. With the zero value a swarm listens on a free port of all addresses.
 type Config struct {
-	// Listen is the local address of incoming and outgoing connections. Default: all addresses.
+	// Listen is the local address of incoming and outgoing connections. The swarm also listens at the addresses at which
+	// its [Tracker] gets requests. Default: all addresses.
 	Listen netip.Addr
 	// PortMin and PortMax are the range of TCP ports. The swarm uses the first free port. Default: any port.
 	PortMin, PortMax int
@@ -80,7 +81,8 @@ func New(cfg Config) (*Swarm, error) {
 		l.close()
 		return nil, err
 	}
-	l.running.Go(func() { l.run(s.serveRelay) })
+	l.serve = s.serveRelay
+	l.running.Go(func() { l.run(l.Listener) })
 	return s, nil
 }
 

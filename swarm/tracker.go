@@ -123,16 +123,18 @@ func (t *Tracker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // announcement is a parsed announce request.
 type announcement struct {
 	peer
-	hash    string // in hex
-	stopped bool
-	want    int // maximum of peers in the answer
-	compact bool
-	report  *report // nil if the peer does not use the relay
+	hash       string // in hex
+	stopped    bool
+	want       int // maximum of peers in the answer
+	compact    bool
+	ownNetwork bool    // the peer wants only peers in its own network
+	report     *report // nil if the peer does not use the relay
 }
 
 func (t *Tracker) parseAnnounce(r *http.Request, maxWant int) (a announcement, err error) {
 	q := r.URL.Query()
 	a.stopped, a.compact = q.Get("event") == "stopped", q.Get("compact") == "1"
+	a.ownNetwork = q.Get("own_network") == "1"
 	if a.hash, err = hexHash(q.Get("info_hash")); err != nil {
 		return a, err
 	}
@@ -215,7 +217,7 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 	} else {
 		a.seen = now
 		s.put(a.peer)
-		found = append(t.self(r, a), s.choose(a)...)
+		found = append(t.self(r, a), s.choose(a, t.network)...)
 	}
 	out := answer(a, interval, found)
 	switch {
@@ -252,7 +254,7 @@ func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers)
 	if s.relay == nil {
 		s.relay = &order{pieces: d.desc.count(), members: map[netip.AddrPort]*member{}}
 	}
-	a.report.addr, a.report.id = a.addr, a.id
+	a.report.addr, a.report.id, a.report.ownNetwork = a.addr, a.id, a.ownNetwork
 	if t.cfg.Location != nil {
 		a.report.network, a.report.location = t.cfg.Location(a.addr.Addr())
 	}
@@ -271,6 +273,14 @@ func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers)
 	return out
 }
 
+// network returns the network of a peer, or "".
+func (t *Tracker) network(addr netip.AddrPort) (name string) {
+	if t.cfg.Location != nil {
+		name, _ = t.cfg.Location(addr.Addr())
+	}
+	return name
+}
+
 // own returns the address of the swarm of this head. The IP address is the address on which the request arrived, because
 // the peer can certainly reach this address.
 func (t *Tracker) own(r *http.Request) netip.AddrPort {
@@ -282,7 +292,9 @@ func (t *Tracker) own(r *http.Request) netip.AddrPort {
 	if err != nil {
 		return netip.AddrPort{}
 	}
-	return netip.AddrPortFrom(at.Addr().Unmap().WithZone(""), uint16(t.cfg.Swarm.Port()))
+	addr := at.Addr().Unmap().WithZone("")
+	t.cfg.Swarm.engine.listener.also(addr)
+	return netip.AddrPortFrom(addr, uint16(t.cfg.Swarm.Port()))
 }
 
 // self returns the local head as a peer if the swarm of the head has the artifact.
@@ -384,7 +396,7 @@ func (s *torrentPeers) expire(now time.Time, lifetime time.Duration) {
 // choose returns up to a.want peers for an incomplete peer. A complete peer needs no addresses, because
 // incomplete peers connect to complete peers. The choice is random: Go starts each iteration over a map at a
 // random element.
-func (s *torrentPeers) choose(a announcement) []peer {
+func (s *torrentPeers) choose(a announcement, network func(netip.AddrPort) string) []peer {
 	var found []peer
 	if a.left == 0 {
 		return nil
@@ -393,7 +405,7 @@ func (s *torrentPeers) choose(a announcement) []peer {
 		if len(found) == a.want {
 			break
 		}
-		if addr != a.addr {
+		if addr != a.addr && (!a.ownNetwork || network(addr) == network(a.addr)) {
 			found = append(found, p)
 		}
 	}
