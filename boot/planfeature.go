@@ -73,6 +73,10 @@ var planFeatures = []planFeature{
 		name: "ntp", fields: "time_servers", optional: true,
 		what: "set the time servers", used: func(p Plan) bool { return len(p.TimeServers) > 0 },
 	},
+	{
+		name: "torrent", fields: "torrent_if torrent_heads", optional: true,
+		what: "receive the image over the torrent_if", used: func(p Plan) bool { return p.TorrentIF != "" },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

@@ -38,8 +38,8 @@ type delivery struct {
 	running sync.WaitGroup // the swarm
 }
 
-// deliver starts the download of the artifact. window is the maximum size of the file in bytes, or 0.
-func deliver(ctx context.Context, a plan.Artifact, workDir string, window int64, from *heads, log *slog.Logger) (*delivery, error) {
+// deliver starts the download of the artifact from src. window is the maximum size of the file in bytes, or 0.
+func deliver(ctx context.Context, a plan.Artifact, workDir string, window int64, from *heads, src swarm.Source, log *slog.Logger) (*delivery, error) {
 	var desc swarm.Descriptor
 	if err := json.Unmarshal(a.Descriptor, &desc); err != nil {
 		return nil, fmt.Errorf("the descriptor in the plan is damaged: %w", err)
@@ -66,17 +66,21 @@ func deliver(ctx context.Context, a plan.Artifact, workDir string, window int64,
 	}
 	ctx, d.end = context.WithCancel(ctx)
 	d.running.Go(func() { _ = s.Run(ctx) }) // always returns nil
-	var src swarm.Source
-	for _, head := range from.list() {
-		src.Trackers = append(src.Trackers, from.scheme+"://"+head+"/announce")
-		src.HTTP = append(src.HTTP, from.scheme+"://"+head+"/artifacts/"+a.SHA256)
-	}
 	d.Download, err = s.Fetch(ctx, desc, filepath.Join(workDir, "artifact"), src)
 	if err != nil {
 		d.close()
 		return nil, err
 	}
 	return d, nil
+}
+
+// source returns the URLs of an artifact at addresses of the heads.
+func (h *heads) source(addrs []string, a plan.Artifact) (src swarm.Source) {
+	for _, head := range addrs {
+		src.Trackers = append(src.Trackers, h.scheme+"://"+head+"/announce")
+		src.HTTP = append(src.HTTP, h.scheme+"://"+head+"/artifacts/"+a.SHA256)
+	}
+	return src
 }
 
 // close leaves the swarm and removes the artifact. d may be nil.
@@ -104,7 +108,7 @@ func (in *installation) fetch(ctx context.Context) error {
 		// The partscript succeeded, but did not mount a suitable file system.
 		return &stageError{stage: plan.StagePartScript, err: err}
 	}
-	in.artifact, err = deliver(ctx, root, workDir, window, in.heads, in.log)
+	in.artifact, err = deliver(ctx, root, workDir, window, in.heads, in.imageSource(ctx), in.log)
 	if err != nil {
 		return err
 	}
@@ -160,7 +164,7 @@ func (in *installation) watch(ctx context.Context, cancel context.CancelCauseFun
 	tick := time.NewTicker(reportInterval / 10)
 	defer tick.Stop()
 	start := time.Now()
-	done, changed, reported, logged := int64(0), start, start, 0
+	done, changed, reported, checked, logged := int64(0), start, start, start, 0
 	for {
 		p := in.artifact.Progress()
 		percent := 100 * float64(p.Done) / float64(p.Total)
@@ -174,6 +178,9 @@ func (in *installation) watch(ctx context.Context, cancel context.CancelCauseFun
 		case time.Since(changed) > stallTimeout:
 			cancel(fmt.Errorf("no data received for %s, at %.0f %% (last error: %s)", stallTimeout, percent, p.LastError))
 			return
+		case in.torrent && time.Since(changed) > torrentStall && time.Since(checked) > torrentStall:
+			in.checkTorrent(ctx)
+			checked = time.Now()
 		case time.Since(reported) >= reportInterval:
 			reported = time.Now()
 			in.report(plan.Report{Stage: plan.StageDownload, Percent: percent})

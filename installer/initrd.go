@@ -16,9 +16,10 @@ import (
 const initrdTimeout = 10 * time.Minute
 
 // needsCompleteInitrd reports whether the installation must begin again in the complete initrd. Scripts need its shell. After a
-// failure, its shell and its drivers may help.
+// failure, its shell and its drivers may help. A torrent_if needs its driver, and its name from udev.
 func (in *Installer) needsCompleteInitrd() bool {
-	return !in.host.HasTools() && (in.plan.Scripts().Names() != nil || in.hasFailed && in.plan.Initrd != nil)
+	_, noTorrent := torrentInterface(in.plan)
+	return !in.host.HasTools() && (in.plan.Scripts().Names() != nil || (in.hasFailed || noTorrent == nil) && in.plan.Initrd != nil)
 }
 
 // installCompleteInitrd makes the complete initrd the system on the target.
@@ -47,7 +48,7 @@ func (in *Installer) unpackInitrd(ctx context.Context) error {
 	if err := errors.Join(in.host.MountTmpfs("size=90%"), os.MkdirAll(workDir, 0o700)); err != nil {
 		return err
 	}
-	d, err := deliver(ctx, *in.plan.Initrd, workDir, 0, in.heads, in.log)
+	d, err := deliver(ctx, *in.plan.Initrd, workDir, 0, in.heads, in.heads.source(in.heads.list(), *in.plan.Initrd), in.log)
 	if err != nil {
 		return err
 	}

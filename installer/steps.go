@@ -26,6 +26,7 @@ type installation struct {
 	plan     plan.Plan
 	begun    history
 	artifact *delivery // nil before the download
+	torrent  bool      // the download uses the torrent_if
 	unpacked bool      // the tree is complete
 	bmc      *plan.BMC // the user and the password of the BMC are as in this setup; nil: not configured
 }

@@ -42,6 +42,10 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	RootType string `json:"root_type,omitempty"`
 	// DefaultPostScript means that PostScript is only for older installers, because the installer does the same work.
 	DefaultPostScript bool `json:"default_postscript,omitempty"`
+	// TorrentIF is the interface for the transfer of the image. "": the boot interface.
+	TorrentIF string `json:"torrent_if,omitempty"`
+	// TorrentHeads is like Heads, for the heads with an address in the network of TorrentIF.
+	TorrentHeads []string `json:"torrent_heads,omitempty"`
 	// SeedSeconds limits the uploads after the download. Only the installer of release e94f7f4 gets the field.
 	SeedSeconds int `json:"seed_seconds,omitempty"`
 }

@@ -41,6 +41,19 @@ func (d *dracut) Connect(ctx context.Context) error {
 	return err
 }
 
+// ConnectAlso loads the drivers for IP over InfiniBand first, because udev loads only the driver of the card.
+func (d *dracut) ConnectAlso(ctx context.Context, i plan.Interface) error {
+	if i.Type == plan.TypeInfiniBand {
+		for _, module := range []string{"mlx4_ib", "mlx5_ib", "ib_ipoib"} {
+			if out, err := exec.CommandContext(ctx, "modprobe", module).CombinedOutput(); err != nil {
+				d.Log.Warn("cannot load a driver for InfiniBand", "module", module, "err", err, "output", string(out))
+			}
+		}
+	}
+	d.settle(ctx)
+	return d.machine.ConnectAlso(ctx, i)
+}
+
 func (d *dracut) Run(ctx context.Context, s Script) (script.Result, error) {
 	d.settle(ctx)
 	d.order.Remember()

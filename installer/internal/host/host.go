@@ -27,6 +27,8 @@ type Host interface {
 	Begin() error
 	// Connect configures the boot interface. The error wraps ErrRestart if another attempt would be useless.
 	Connect(context.Context) error
+	// ConnectAlso configures a further network card until Leave, without routes.
+	ConnectAlso(context.Context, plan.Interface) error
 	// Interface returns the boot interface. After Prepare, the interface has its name in the installed system.
 	Interface() network.Interface
 	// SetHostname sets the host name, which only scripts and logs show.

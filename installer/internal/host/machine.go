@@ -54,6 +54,10 @@ func (m *machine) Connect(ctx context.Context) (err error) {
 	return nil
 }
 
+func (m *machine) ConnectAlso(ctx context.Context, i plan.Interface) error {
+	return m.network.Add(ctx, i.Name, i.Addresses, i.MTU)
+}
+
 func (m *machine) SetHostname(name string) {
 	if err := unix.Sethostname([]byte(name)); err != nil {
 		m.Log.Warn("cannot set the hostname", "hostname", name, "err", err)

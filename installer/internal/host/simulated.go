@@ -35,6 +35,7 @@ func (*simulated) HasTools() bool                                      { return 
 func (*simulated) Kernel() string                                      { return "" }
 func (*simulated) Begin() error                                        { return nil }
 func (*simulated) Connect(context.Context) error                       { return nil }
+func (*simulated) ConnectAlso(context.Context, plan.Interface) error   { return nil }
 func (*simulated) Interface() network.Interface                        { return network.Interface{} }
 func (*simulated) SetHostname(string)                                  {}
 func (*simulated) Shell(context.Context, string, []string) error       { return errors.ErrUnsupported }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -150,9 +151,47 @@ func (n *Network) configure(ctx context.Context, link netlink.Link) (Interface, 
 	return n.assign(link, addr, n.boot.Gateway)
 }
 
-// assign sets the address of an interface, and the default route if there is a gateway.
-func (n *Network) assign(link netlink.Link, addr netip.Prefix, gateway netip.Addr) (Interface, error) {
-	name := link.Attrs().Name
+// Add activates a further interface, and sets its addresses until Down. An mtu of 0 is the default of the driver. Add does not
+// wait long for the interface, because the drivers are loaded.
+func (n *Network) Add(ctx context.Context, name string, addrs []netip.Prefix, mtu int) error {
+	var link netlink.Link
+	var names []string
+	_, err := wait.For(ctx, n.appear/6, n.poll, func() (bool, error) {
+		links, err := listLinks()
+		names = nil
+		for _, l := range links {
+			if names = append(names, l.Attrs().Name); l.Attrs().Name == name || slices.Contains(l.Attrs().AltNames, name) {
+				link = l
+			}
+		}
+		return link != nil, err
+	})
+	switch {
+	case err != nil:
+		return err
+	case link == nil:
+		return fmt.Errorf("the machine has no such interface, only %s", strings.Join(names, ", "))
+	case link.Attrs().Index == n.index:
+		return errors.New("it is the boot interface")
+	}
+	if mtu > 0 {
+		if err := netlink.LinkSetMTU(link, mtu); err != nil {
+			n.log.Warn("the interface keeps its MTU", "interface", name, "mtu", mtu, "err", err)
+		}
+	}
+	if err = netlink.LinkSetUp(link); err == nil {
+		err = n.awaitCarrier(ctx, link)
+	}
+	for _, addr := range addrs {
+		if err == nil {
+			err = n.setAddress(link, addr)
+		}
+	}
+	return err
+}
+
+// setAddress adds an address to an interface until Down.
+func (n *Network) setAddress(link netlink.Link, addr netip.Prefix) error {
 	a := &netlink.Addr{IPNet: &net.IPNet{
 		IP:   addr.Addr().AsSlice(),
 		Mask: net.CIDRMask(addr.Bits(), addr.Addr().BitLen()),
@@ -161,10 +200,19 @@ func (n *Network) assign(link netlink.Link, addr netip.Prefix, gateway netip.Add
 		a.Flags = unix.IFA_F_NODAD // no duplicate address detection, because it takes a second
 	}
 	if err := netlink.AddrReplace(link, a); err != nil {
-		return Interface{}, fmt.Errorf("%s: set address %s: %w", name, addr, err)
+		return fmt.Errorf("%s: set address %s: %w", link.Attrs().Name, addr, err)
+	}
+	n.used[link.Attrs().Index] = true
+	return nil
+}
+
+// assign sets the address of the boot interface, and the default route if there is a gateway.
+func (n *Network) assign(link netlink.Link, addr netip.Prefix, gateway netip.Addr) (Interface, error) {
+	name := link.Attrs().Name
+	if err := n.setAddress(link, addr); err != nil {
+		return Interface{}, err
 	}
 	n.index = link.Attrs().Index
-	n.used[n.index] = true
 	if gateway.IsValid() {
 		route := &netlink.Route{LinkIndex: link.Attrs().Index, Gw: gateway.AsSlice()}
 		if err := netlink.RouteReplace(route); err != nil {
