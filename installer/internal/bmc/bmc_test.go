@@ -344,13 +344,9 @@ func TestSetupRealBMC(t *testing.T) {
 		if _, err := b.run(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
-		out, err := ask("lan print 1")
-		if err != nil {
-			t.Errorf("the user cannot log in: %v", err)
-		}
-		for _, want := range []string{"IP Address Source       : Static Address\n", "IP Address              : 10.148.0.1\n", "Subnet Mask             : 255.255.0.0\n", "Default Gateway IP      : 10.148.255.254\n"} {
-			if !strings.Contains(out, want) {
-				t.Errorf("no %q in:\n%s", want, out)
+		for parameter, want := range map[int]string{4: "01", 3: "0a 94 00 01", 6: "ff ff 00 00", 12: "0a 94 ff fe"} { // static, address, mask, gateway
+			if out, err := ask(fmt.Sprintf("raw 0x0c 0x02 1 %d 0 0", parameter)); err != nil || strings.TrimSpace(out) != "11 "+want {
+				t.Errorf("LAN parameter %d is %q, want %s: %v", parameter, out, want, err)
 			}
 		}
 		if out, err := ask("raw 0x0c 0x22 1 1 0 0"); err != nil || strings.TrimSpace(out) != "11 01" {

@@ -192,3 +192,32 @@ func TestWithMAC(t *testing.T) {
 		}
 	}
 }
+
+// TestAdd: a further interface has its address and its MTU until Down.
+func TestAdd(t *testing.T) {
+	if !nodetest.InNamespaces(t) {
+		return
+	}
+	nodetest.Cable(t)
+	n := New(Config{MAC: nodetest.BootMAC, Address: netip.MustParsePrefix("10.141.0.1/16")}, slog.Default())
+	nodetest.Command(t, "ip", strings.Fields("link add head1 up type veth peer name fast0")...)
+	nodetest.Command(t, "ip", strings.Fields("link add head2 type veth peer name fast1")...)
+	if _, err := n.Up(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	addrs := []netip.Prefix{netip.MustParsePrefix("10.40.0.1/24")}
+	err := n.Add(t.Context(), "fast0", addrs, 9000)
+	link, _ := netlink.LinkByName("fast0")
+	if got := strings.Join(nodetest.Addresses(t, "fast0"), " "); err != nil || got != "10.40.0.1/24" || link.Attrs().MTU != 9000 || n.Name() != "boot0" {
+		t.Errorf("addresses %s, MTU %d, boot interface %s, %v", got, link.Attrs().MTU, n.Name(), err)
+	}
+	n.appear, n.carrier = 0, 0
+	for name, want := range map[string]string{"ib0": "no such interface, only lo, ", "fast1": "fast1 has no link", "boot0": "it is the boot interface"} {
+		if err := n.Add(t.Context(), name, addrs, 0); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", name, err, want)
+		}
+	}
+	if err := n.Down(""); err != nil || len(nodetest.Addresses(t, "fast0")) > 0 {
+		t.Errorf("after Down: %v, %v", nodetest.Addresses(t, "fast0"), err)
+	}
+}
