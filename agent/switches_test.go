@@ -110,6 +110,15 @@ func TestSwitchPorts(t *testing.T) {
 	}
 	unknown := "leaf 1 eth1 " + first + " false \nleaf 1 eth1 " + bmc + " false \nleaf 2 eth2 " + second + " false "
 	all("unknown machines", unknown)
+	applyJSON(t, heads[0], map[string]any{"nodes": map[string]any{"node003": map[string]any{"group": "compute", "switch": "leaf", "port": "eth9"}}})
+	ports, err := heads[1].Client.NodePorts(t.Context(), "leaf")
+	if err != nil || len(ports) != 3 || ports[0].Notice() != "" || ports[1].Name != "eth2" || !strings.Contains(ports[2].Problem, "no such port") {
+		t.Errorf("ports of the nodes: %+v, %v", ports, err)
+	}
+	agenttest.Eventually(t, timeout, "the status names the missing port", func() bool {
+		status, err := heads[2].Client.Status(t.Context())
+		return err == nil && strings.Contains(fmt.Sprint(status), "node node003 has port eth9 of switch leaf, but the switch shows no such port")
+	})
 
 	// boots requests the boot script of a machine, and returns the status of the answer.
 	boots := func(h *agenttest.Head, mac inventory.MAC) int {
