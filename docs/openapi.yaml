@@ -2129,6 +2129,29 @@ components:
         - service
         - silent
       type: object
+    NodePort:
+      additionalProperties: false
+      properties:
+        name:
+          description: name of the port in the switch; missing if the switch has no such port
+          type: string
+        node:
+          description: name of the node
+          type: string
+        port:
+          description: setting of the node
+          type: string
+        problem:
+          description: reason why no machine on this port becomes the node
+          type: string
+        switch:
+          description: name of the switch
+          type: string
+      required:
+        - node
+        - switch
+        - port
+      type: object
     NodeProblem:
       additionalProperties: false
       properties:
@@ -2929,7 +2952,7 @@ components:
           maxLength: 255
           type: string
         rw:
-          description: SNMP community for writing
+          description: "no effect, kept for compatibility with Luna 1.2: Luna never writes to a switch"
           maxLength: 255
           type: string
         snmp_auth:
@@ -2997,7 +3020,7 @@ components:
           maxLength: 255
           type: string
         rw:
-          description: SNMP community for writing
+          description: "no effect, kept for compatibility with Luna 1.2: Luna never writes to a switch"
           maxLength: 255
           type: string
         snmp_auth:
@@ -6622,6 +6645,38 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Add switches
+      tags:
+        - switches
+  /v1/switches/{name}/ports:
+    get:
+      description: "Role: reader"
+      operationId: get-switches-name-ports
+      parameters:
+        - description: name of the switch
+          in: path
+          name: name
+          required: true
+          schema:
+            description: name of the switch
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/NodePort"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Compare the ports of the nodes at a switch with the table of the switch
       tags:
         - switches
   /v1/versions/{name}:

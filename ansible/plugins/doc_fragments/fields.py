@@ -241,7 +241,7 @@ options:
     description: "SNMP community for reading."
     type: str
   rw:
-    description: "SNMP community for writing."
+    description: "No effect, kept for compatibility with Luna 1.2: Luna never writes to a switch."
     type: str
   oid:
     description: "OID of the bridge table."
