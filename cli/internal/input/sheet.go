@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/inventory"
 )
 
 // row is a row of a sheet.
@@ -33,6 +35,15 @@ func (r row) cell(i int) string {
 // blank reports whether all cells are empty. Spreadsheets write such rows.
 func (r row) blank() bool {
 	return !slices.ContainsFunc(r.cells, func(v string) bool { return strings.TrimSpace(v) != "" })
+}
+
+// hasAddress reports whether a row has a MAC address or an IP address.
+func (r row) hasAddress() bool {
+	return slices.ContainsFunc(r.cells, func(v string) bool {
+		_, errMAC := inventory.ParseMAC(v)
+		_, errIP := netip.ParseAddr(strings.TrimSpace(v))
+		return errMAC == nil || errIP == nil
+	})
 }
 
 // errorAt returns an error that begins with the position of a cell.
@@ -66,7 +77,10 @@ const maxTitleRows = 100
 // column for the names of nodes.
 func (o *TableOptions) findHeader(rows []row) (at, best int) {
 	for i, r := range rows[:min(len(rows), maxTitleRows+1)] {
-		if score := o.headerScore(r); score > best {
+		switch score := o.headerScore(r); {
+		case best > 0 && r.hasAddress(): // the nodes have begun
+			return at, best
+		case score > best && !r.hasAddress():
 			at, best = i, score
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -114,7 +113,7 @@ func (t *tableReader) add(r row, group string) error {
 			}
 		}
 	}
-	if used == 0 && len(r.cells) <= max(len(t.sheet.header.cells), len(t.columns)) || used > 1 && used == titles || totalRow.MatchString(name) && !t.hasAddress(r) {
+	if used == 0 && len(r.cells) <= max(len(t.sheet.header.cells), len(t.columns)) || used > 1 && used == titles || totalRow.MatchString(name) && !r.hasAddress() {
 		t.skipped = append(t.skipped, strconv.Itoa(r.line))
 		return nil
 	}
@@ -138,15 +137,6 @@ func (t *tableReader) add(r row, group string) error {
 		t.addresses[a.V4.String()], t.addresses[a.V6.String()] = r.line, r.line
 	}
 	return nil
-}
-
-// hasAddress reports whether a row has a MAC address or an IP address.
-func (t *tableReader) hasAddress(r row) bool {
-	return slices.ContainsFunc(r.cells, func(v string) bool {
-		_, errMAC := inventory.ParseMAC(v)
-		_, errIP := netip.ParseAddr(strings.TrimSpace(v))
-		return errMAC == nil || errIP == nil
-	})
 }
 
 // readRow returns the node in a row.

@@ -128,21 +128,23 @@ func TestAmbiguousTables(t *testing.T) {
 		file, refusal string
 		columns       []string // with this option, the table gives withMAC
 	}{
-		"two kinds of cards": {"name,Onboard MAC,LOM MAC\nn1,M2,M1\n", "f:1:18: the columns 'Onboard MAC' and 'LOM MAC' both mean mac", []string{"lom mac=mac"}},
-		"unknown card":       {"name,Mgmt MAC\nn1,M1\n", "f:1:6: column 'Mgmt MAC' can have the addresses of", []string{"Mgmt MAC=MAC"}},
-		"same titles":        {"name,MAC,MAC\nn1,M2,M1\n", "f:1:10: column 'MAC' is there for the second time", []string{"B="}},
-		"two names":          {"Name,Hostname,MAC\nR650,n1,M1\n", "the columns 'Name' and 'Hostname' both mean name", []string{"Name="}},
-		"another language":   {"Lieferung\nRechner,MAC\nn1,M1\n", "f:2:1: no column is called 'name' or 'hostname' in 'Rechner, MAC'", []string{"Rechner=name"}},
-		"no header":          {"n1,M1\n", "f:1:1: no column is called 'name'", nil},
-		"open quote":         {"name,comment\nn1,\"a\nn2,b\n", "f:2:", nil},
-		"moved cells":        {"name,comment\nn1,a, b\n", "f:2:7: 'b' stands in no column", nil},
-		"date":               {"name,port\nn1,01-Jan\n", "f:2:4: column 'port': '01-Jan' is a date", nil},
-		"number":             {"name,MAC Address\nn1,5.254E+11\n", "f:2:4: column 'MAC Address': Invalid MAC address '5.254E+11': the spreadsheet", nil},
-		"formula":            {"name,port\nn1,#REF!\n", "f:2:4: column 'port': '#REF!' is an error of the spreadsheet", nil},
-		"other encoding":     {"name,comment\nn1,\xd1\xef\xe8\xf1\n", "f:2:4: column 'comment': the text is not in UTF-8", nil},
-		"xls":                {compoundMagic + "rest", "the old format xls", nil},
-		"cut workbook":       {sample(t, "delivery.xlsx")[:3000], "f cannot be read as xlsx", nil},
-		"binary":             {"\x7fELF\x00\x00\x01", "f is neither a text nor a workbook", nil},
+		"two kinds of cards":   {"name,Onboard MAC,LOM MAC\nn1,M2,M1\n", "f:1:18: the columns 'Onboard MAC' and 'LOM MAC' both mean mac", []string{"lom mac=mac"}},
+		"unknown card":         {"name,Mgmt MAC\nn1,M1\n", "f:1:6: column 'Mgmt MAC' can have the addresses of", []string{"Mgmt MAC=MAC"}},
+		"same titles":          {"name,MAC,MAC\nn1,M2,M1\n", "f:1:10: column 'MAC' is there for the second time", []string{"B="}},
+		"two names":            {"Name,Hostname,MAC\nR650,n1,M1\n", "the columns 'Name' and 'Hostname' both mean name", []string{"Name="}},
+		"another language":     {"Lieferung\nRechner,MAC\nn1,M1\n", "f:2:1: no column is called 'name' or 'hostname' in 'Rechner, MAC'", []string{"Rechner=name"}},
+		"no header":            {"n1,M1\n", "f:1:1: no column is called 'name'", nil},
+		"a value like a title": {"Rechner,Typ,MAC\nn1,Server,M1\nn2,Storage,M2\n", "f:1:1: no column is called 'name'", nil},
+		"a second table":       {"name,mac\nn1,M1\n\nname,bmc_mac,mac\nn2,M3,M2\n", "f:4:6: column 'mac': Invalid MAC address 'bmc_mac'", nil},
+		"open quote":           {"name,comment\nn1,\"a\nn2,b\n", "f:2:", nil},
+		"moved cells":          {"name,comment\nn1,a, b\n", "f:2:7: 'b' stands in no column", nil},
+		"date":                 {"name,port\nn1,01-Jan\n", "f:2:4: column 'port': '01-Jan' is a date", nil},
+		"number":               {"name,MAC Address\nn1,5.254E+11\n", "f:2:4: column 'MAC Address': Invalid MAC address '5.254E+11': the spreadsheet", nil},
+		"formula":              {"name,port\nn1,#REF!\n", "f:2:4: column 'port': '#REF!' is an error of the spreadsheet", nil},
+		"other encoding":       {"name,comment\nn1,\xd1\xef\xe8\xf1\n", "f:2:4: column 'comment': the text is not in UTF-8", nil},
+		"xls":                  {compoundMagic + "rest", "the old format xls", nil},
+		"cut workbook":         {sample(t, "delivery.xlsx")[:3000], "f cannot be read as xlsx", nil},
+		"binary":               {"\x7fELF\x00\x00\x01", "f is neither a text nor a workbook", nil},
 	} {
 		file := macs.Replace(tc.file)
 		if got, _, err := readNodes(t, file, TableOptions{}); err == nil || !strings.Contains(err.Error(), tc.refusal) {
