@@ -3,6 +3,7 @@ package test
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -169,18 +171,15 @@ func checkLocalBootState(t *testing.T, h *site.Head, node string) {
 		}
 		return nil
 	}))
-	var n struct {
-		Version string `json:"osimage_version"`
-		Boots   []inventory.Boot
-	}
-	must(t, h.JSON(t.Context(), &n, "node", "show", node))
+	var n api.Node // only the API has the boots
+	must(t, json.Unmarshal([]byte(shell(t, ".", "curl -fsS --unix-socket "+h.Socket()+" http://luna/v1/nodes/"+node)), &n))
 	t.Logf("boots: %+v", n.Boots)
 	if len(n.Boots) < 2 {
 		t.Fatalf("the node has %d boots", len(n.Boots))
 	}
 	installation, local := n.Boots[len(n.Boots)-2], n.Boots[len(n.Boots)-1]
-	if _, ok := installation.At(inventory.StageSuccess); !ok || n.Version != installation.Version || local.Last() != inventory.StageUp {
-		t.Errorf("the node has version %s after the boots %+v", n.Version, n.Boots)
+	if _, ok := installation.At(inventory.StageSuccess); !ok || n.OSImageVersion != installation.Version || local.Last() != inventory.StageUp {
+		t.Errorf("the node has version %s after the boots %+v", n.OSImageVersion, n.Boots)
 	}
 }
 
