@@ -17,7 +17,7 @@ const (
 	// repetitions is the number of rows in an answer. Some switches do not answer requests for more rows.
 	repetitions = 16
 	// maxRows limits the memory for the answers of a faulty switch.
-	maxRows = 200_000
+	maxRows = 100_000
 	// maxText limits the length of names and errors in bytes.
 	maxText = 100
 )

@@ -18,9 +18,16 @@ func TestAlgorithms(t *testing.T) {
 	t.Parallel()
 	// The longer keys for AES need a short hash to differ between the variants.
 	users := [][4]string{
-		{"md5", "des", "MD5", "DES"}, {"sha", "aes", "SHA", "AES"}, {"sha224", "aes", "SHA-224", "AES"}, {"sha256", "aes256", "SHA-256", "AES-256"},
-		{"sha384", "aes", "SHA-384", "AES"}, {"sha512", "aes", "SHA-512", "AES"}, {"sha", "aes192", "SHA", "AES-192"}, {"sha", "aes256", "SHA", "AES-256"},
-		{"sha", "aes192c", "SHA", "AES-192-C"}, {"sha", "aes256c", "SHA", "AES-256-C"},
+		{"md5", "des", "MD5", "DES"},
+		{"sha", "aes", "SHA", "AES"},
+		{"sha224", "aes", "SHA-224", "AES"},
+		{"sha256", "aes256", "SHA-256", "AES-256"},
+		{"sha384", "aes", "SHA-384", "AES"},
+		{"sha512", "aes", "SHA-512", "AES"},
+		{"sha", "aes192", "SHA", "AES-192"},
+		{"sha", "aes256", "SHA", "AES-256"},
+		{"sha", "aes192c", "SHA", "AES-192-C"},
+		{"sha", "aes256c", "SHA", "AES-256-C"},
 	}
 	dir, config := t.TempDir(), "sysName leaf\n"
 	for i, u := range users {
