@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -85,8 +86,10 @@ func NetworkTable(n api.Network, all bool) *Table {
 		if !n.Range.IsZero() {
 			fields["dhcp_range"] = n.Range
 		}
-		if len(n.DNS) > 0 {
-			fields["nameservers"] = strings.Trim(fmt.Sprint(n.DNS), "[]")
+		for name, list := range map[string][]netip.Addr{"nameservers": n.DNS, "ntp_servers": n.NTP, "relays": n.Relays} {
+			if len(list) > 0 {
+				fields[name] = strings.Trim(fmt.Sprint(list), "[]")
+			}
 		}
 		fields = withModern("network", fields, n)
 		delete(fields, "network") // the rows NETWORK and PREFIX have the value
