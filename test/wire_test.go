@@ -176,6 +176,8 @@ func TestBootOnSharedWire(t *testing.T) {
 		if !strings.Contains(line, "hostname=node001") || !strings.Contains(line, "10.30.0.1/16") {
 			t.Errorf("the machine reports %q", line)
 		}
+		must(t, machine.Send("\n")) // the first prompt may already be gone
+		must(t, machine.Login(ctx, "root"))
 		routes, err := machine.Run(ctx, `timeout 30 sh -c 'until ip -6 route | grep default; do sleep 1; done'`)
 		must(t, err)
 		if !strings.Contains(routes, "default via fe80::1 ") {
