@@ -55,7 +55,7 @@ type relatedChange struct {
 // relatedChanges returns the changes of the fields that can be the cause, the newest first: changes of objects on which the node depends,
 // after the last good boot and before the first boot with the problem. since is the start of the state.
 func (s *site) relatedChanges(n *node, names string, since time.Time) (list []relatedChange) {
-	fields := n.effective(strings.Fields(names))
+	fields := effectiveFields(n, strings.Fields(names))
 	from, to := n.period(cmp.Or(since, s.Now))
 	depends := append(boothistory.Dependencies(s.Inventory, n.Node), 0) // the ID of the cluster is 0
 	for _, c := range s.changes {
@@ -85,8 +85,8 @@ func (s *site) relatedChanges(n *node, names string, since time.Time) (list []re
 	return list
 }
 
-// effective returns the fields that have an effect on the present stage of the node.
-func (n *node) effective(fields []string) []string {
+// effectiveFields returns the fields that have an effect on the present stage of the node.
+func effectiveFields(n *node, fields []string) []string {
 	if n.isLocal {
 		return slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(strings.Fields(addressFields), f) })
 	}

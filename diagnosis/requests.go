@@ -280,14 +280,14 @@ func lacksIPXE(n *node) *match {
 			read = e
 		}
 	}
-	if read.Time.IsZero() || n.site.Now.Sub(n.firstRead(read)) < requestTimeout || n.status.Stage != inventory.StageAddress && n.status.Time.After(read.Time) {
+	if read.Time.IsZero() || n.site.Now.Sub(firstRead(n, read)) < requestTimeout || n.status.Stage != inventory.StageAddress && n.status.Time.After(read.Time) {
 		return nil
 	}
 	return n.request(read)
 }
 
 // firstRead returns the first time of an event in the present boot: the head counts equal requests of two boots as one event.
-func (n *node) firstRead(e api.Event) time.Time {
+func firstRead(n *node, e api.Event) time.Time {
 	if e.Time.Before(n.state.Boot) {
 		return n.site.end(e)
 	}

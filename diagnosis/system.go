@@ -146,7 +146,7 @@ func neverAnswered(n *node) *match {
 		return nil
 	}
 	others := ""
-	if names := n.namedInterfaces(); len(names) > 0 {
+	if names := namedInterfaces(n); len(names) > 0 {
 		others += ", or has no interface " + strings.Join(names, " or ")
 	}
 	if n.pingEvidence() == nil {
@@ -161,7 +161,7 @@ func neverAnswered(n *node) *match {
 }
 
 // namedInterfaces returns the interfaces that the system finds by name. The system finds BOOTIF by the MAC address.
-func (n *node) namedInterfaces() (names []string) {
+func namedInterfaces(n *node) (names []string) {
 	if n.group == nil {
 		return nil
 	}
