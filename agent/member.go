@@ -32,6 +32,7 @@ import (
 	"github.com/clustervision/luna/agent/why"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/netguard"
 )
 
@@ -82,6 +83,11 @@ func (b backend) Machines(ctx context.Context) []api.Machine {
 	all := b.Reporter.Machines(ctx)
 	b.Locate(ctx, all)
 	return all
+}
+
+// Notices returns warnings about a valid command, also from the tables of the switches.
+func (b backend) Notices(c inventory.Command) []string {
+	return append(b.Checker.Notices(c), b.PortNotices(c)...)
 }
 
 // openMember opens the ports and files of a member. After an error, openMember closes the ports again.

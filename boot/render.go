@@ -80,6 +80,7 @@ func (in installation) plan() Plan {
 		BMC:        s.planBMC(n, g),
 	}
 	plan.TimeServers = s.timeServers(g)
+	plan.TorrentIF, plan.TorrentHeads = in.torrent(g)
 	work := bootpath.Work(g)
 	plan.RootType, plan.DefaultPostScript = work.RootType, work.DefaultPostScript
 	plan.PreScript, plan.PartScript, plan.PostScript = work.PreScript, work.PartScript, work.PostScript

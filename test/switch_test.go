@@ -69,6 +69,12 @@ func testSwitchPorts(t *testing.T, s *site.Site) {
 		t.Errorf("%d nodes are on their ports, want %d", n, nodes)
 	}
 
+	show := h.Command(ctx, "sh", "-c", "luna node change node004 --port swp9 && luna switch show rack && luna node change node004 --port m4.0")
+	show.Env = append(show.Environ(), "PATH="+s.Bin+":/usr/bin", "LUNA_SOCKET="+h.Socket())
+	if out, err := show.CombinedOutput(); err != nil || strings.Count(string(out), "node node004 has port swp9 of switch rack, but the switch shows no such port") != 2 {
+		t.Errorf("both commands must name the missing port: %v\n%s", err, out)
+	}
+
 	testForeignDHCP(ctx, t, h, first, nodeName(1), "m1.0")
 
 	// A machine on another port stays its node.

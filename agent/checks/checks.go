@@ -215,7 +215,7 @@ func (k *Checker) Notices(c inventory.Command) []string {
 	for _, name := range a.Document.Groups.Names() {
 		all = append(all, groupNotice(inv, name, a.Document.Groups[name])...)
 	}
-	return all
+	return append(all, k.torrentNotices(a)...)
 }
 
 // groupNotice warns about a changed group whose scripts do not run, or whose nodes cannot boot.
