@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/netconf"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -77,7 +78,7 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 			i.Options = usable.String()
 		}
 		p := PlanInterface{
-			Name: i.Name, Addresses: s.addresses(n, i), Params: i.Params, Members: i.Members, Options: i.Options, Routes: i.Routes,
+			Name: i.Name, Addresses: s.addresses(n, i), Params: textfile.Plain(i.Params), Members: i.Members, Options: i.Options, Routes: i.Routes,
 			Type: link.Type, Parent: link.Parent, VLAN: link.VLAN,
 		}
 		if i.Name == inventory.BootIF {

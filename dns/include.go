@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	miekg "github.com/miekg/dns"
+
+	"github.com/clustervision/luna/internal/textfile"
 )
 
 // maxIncluded limits the records of one include, because $GENERATE can create many records from one line.
@@ -21,7 +23,7 @@ func (b *builder) include(s served, zone string, text *string, field string) {
 	d, _ := b.open(zone, s)
 	from := source{network: s.Name, what: "the " + field + " of network '" + s.Name + "'"}
 	// The first line sets the default TTL. It does not count in the line numbers of messages.
-	whole := fmt.Sprintf("$TTL %d\n%s\n", ttl, *text)
+	whole := fmt.Sprintf("$TTL %d\n%s\n", ttl, textfile.Plain(*text))
 	rest := strings.NewReader(whole)
 	parser := miekg.NewZoneParser(rest, d.name, "")
 	line := func() int { // number of the last line that the parser has read

@@ -98,6 +98,7 @@ func TestSharedWire(t *testing.T) {
 	stranger, err := s.Lab.Node(ctx, lab.NodeConfig{Name: "stranger"})
 	must(t, err)
 	luna(t, h, "node", "set", "node001", "mac="+node.MAC().String())
+	luna(t, h, "group", "set", "compute", "BOOTIF.params=CONNECTED_MODE=yes") // before the first pack, the format is unknown
 	luna(t, h, "osimage", "pack", "compute", "--copy_boot")
 
 	if found := diagnose(ctx, t, h, 1); len(found.Problems) != 1 || found.Problems[0].Problem != "the machines of network bmc do not get their own addresses" {
@@ -128,7 +129,8 @@ func testSettings(ctx context.Context, t *testing.T, h *site.Head, node *lab.Nod
 	luna(t, h, "network", "add", "six", "-N", "fd00:6::/64")
 	luna(t, h, "network", "set", "six", "gateway=fe80::1")
 	luna(t, h, "group", "change", "compute", "-i", "BOOTIF", "--setnet", "six")
-	luna(t, h, "group", "set", "compute", "BOOTIF.params=CONNECTED_MODE=yes")
+	_, err = h.Luna(ctx, "group", "set", "compute", "BOOTIF.params=ONBOOT=yes")
+	refused(t, err, 255, "line 1 of the params is not in the format of systemd-networkd")
 	luna(t, h, "network", "set", "cluster", "include=gw CNAME node001")
 	root, err := installOn(ctx, s, node)
 	must(t, err)

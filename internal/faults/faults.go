@@ -29,10 +29,11 @@ type fault struct {
 type severity int
 
 const (
-	warning  severity = iota
-	invalid           // each change of fields
-	entered           // each change of the object. A change of a different object may be the first of two steps
-	zoneLine          // each change of the include or rev_include
+	warning    severity = iota
+	invalid             // each change of fields
+	entered             // each change of the object. A change of a different object may be the first of two steps
+	zoneLine            // each change of the include or rev_include
+	paramsLine          // each change of the params. A change of the osimage may be the first of two steps
 )
 
 // scope limits a list to the faults that a command can have changed.
@@ -152,6 +153,10 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 		was, existed := before.Network(f.name)
 		is, _ := after.Network(f.name)
 		return !existed || linesOf(was) != linesOf(is)
+	case paramsLine:
+		was, existed := before.Group(f.name)
+		is, _ := after.Group(f.name)
+		return !existed || !slices.EqualFunc(was.Interfaces, is.Interfaces, func(a, b inventory.Interface) bool { return a.Params == b.Params })
 	case warning, invalid:
 	}
 	return f.severity == invalid

@@ -83,7 +83,7 @@ func TestReview(t *testing.T) {
 		{set(`"BMC":{"mtu":1400}`), refused, "in a BMC"},
 		{set(`"ib0":{"routes":["10.50.0.0/16=10.0.0.9"]}`), refused, "in no network of the interface"},
 		{set(`"ib0":{"routes":["fd01::/64=fe80::1"]}`), refused, "in no network of the interface"},
-		{set(`"ib0":{"params":"CONNECTED_MODE=yes"}`), warned, "interface 'ib0' of group 'g': line 1 of the params is not in the format of netplan"},
+		{set(`"ib0":{"params":"CONNECTED_MODE=yes"}`), refused, "interface 'ib0' of group 'g': line 1 of the params is not in the format of netplan"},
 		{`"networks":{"data":{"mtu":65520}}`, refused, "datagram mode"},
 		{`"networks":{"six":{"mtu":1000}}`, refused, "at least 1280"},
 		{`"networks":{"six":{"gateway":"fe80::1"}}`, accepted, ""},
@@ -151,5 +151,22 @@ func TestCostOfOneNode(t *testing.T) {
 	}
 	if few, many := cost(10), cost(5000); many > 1.2*few {
 		t.Errorf("%.0f allocations with 10 nodes, but %.0f with 5,000", few, many)
+	}
+}
+
+// TestParamsOfAnotherImage verifies that a group can get its new osimage before its new params.
+func TestParamsOfAnotherImage(t *testing.T) {
+	m := site(t)
+	store(t, m, document(t, "", `"osimages":{"rhel":{"path":"/rhel"}},"groups":{"g":{"osimage":"rhel","interfaces":{"ib0":{"params":"CONNECTED_MODE=yes"}}}}`))
+	if got := review(t, m, document(t, "", `"groups":{"g":{"osimage":"o"}}`)); !strings.HasPrefix(got, "interface 'ib0' of group 'g': line 1 of the params") {
+		t.Errorf("got %q, want a warning", got)
+	}
+}
+
+// TestTextsAsFilesHaveThem verifies texts that Ansible stores with a byte order mark and the line ends of Windows.
+func TestTextsAsFilesHaveThem(t *testing.T) {
+	change := `"networks":{"data":{"include":"\ufeffa A 10.31.9.1\rb A 10.31.9.2\r"}},"groups":{"g":{"interfaces":{"ib0":{"params":"\ufeffoptional: true\r\n"}}}}`
+	if got := review(t, site(t), document(t, "", change)); got != "" {
+		t.Errorf("got %q", got)
 	}
 }

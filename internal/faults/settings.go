@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/netconf"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -184,20 +185,19 @@ func (g *group) checkRoutes(l *link) {
 	}
 }
 
-// checkParams adds the entries that none of the network managers can use. They are only warnings, because a group may get
-// its new osimage and its new params in two commands.
+// checkParams adds the entries that none of the network managers can use.
 func (g *group) checkParams(managers []string) {
 	hasPartition := slices.ContainsFunc(g.links, func(l *link) bool { return l.Type == inventory.TypeInfiniBand && l.Parent != "" })
 	for _, l := range g.links {
 		refusals := map[int]int{}
 		for _, m := range managers {
-			for _, e := range netconf.ParseParams(netconf.Format(m, hasPartition), l.Params) {
+			for _, e := range netconf.ParseParams(netconf.Format(m, hasPartition), textfile.Plain(l.Params)) {
 				if e.Fault == "" || l.Name == inventory.BMC {
 					continue
 				}
 				// Params can contain secrets, so the message does not quote them.
 				if refusals[e.Line]++; refusals[e.Line] == len(managers) {
-					g.add(l, warning, e.Describe(), "line %d of the params %s, so nodes leave it out: luna group change %s -i %s --edit", e.Line, e.Fault, g.Name, l.Name)
+					g.add(l, paramsLine, e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or pack the osimage if its network manager has changed", e.Line, e.Fault)
 				}
 			}
 		}
