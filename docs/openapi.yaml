@@ -452,7 +452,7 @@ components:
           minimum: 1
           type: integer
         tracker_min_interval:
-          description: shortest time between two requests to the tracker, in seconds
+          description: no effect, kept for compatibility with Luna 1.2
           format: int64
           maximum: 86400
           minimum: 1
@@ -615,7 +615,7 @@ components:
           minimum: 1
           type: integer
         tracker_min_interval:
-          description: shortest time between two requests to the tracker, in seconds
+          description: no effect, kept for compatibility with Luna 1.2
           format: int64
           maximum: 86400
           minimum: 1

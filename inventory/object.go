@@ -37,7 +37,7 @@ type ClusterSettings struct {
 	Replicas             int        `json:"replicas" minimum:"1" maximum:"99" doc:"number of heads that must have an image version before nodes boot it"`
 	ServerPort           int        `json:"server_port" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"`
 	TrackerInterval      int        `json:"tracker_interval" minimum:"1" maximum:"86400" doc:"seconds between two requests of a node to the tracker"`
-	TrackerMinInterval   int        `json:"tracker_min_interval" minimum:"1" maximum:"86400" doc:"shortest time between two requests to the tracker, in seconds"`
+	TrackerMinInterval   int        `json:"tracker_min_interval" minimum:"1" maximum:"86400" doc:"no effect, kept for compatibility with Luna 1.2"`
 	TrackerMaxPeers      int        `json:"tracker_maxpeers" minimum:"1" maximum:"10000" doc:"largest number of peers in an answer of the tracker"`
 	TorrentListenPortMin int        `json:"torrent_listen_port_min" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see swarm-port-min in agent.yaml"`
 	TorrentListenPortMax int        `json:"torrent_listen_port_max" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see swarm-port-max in agent.yaml"`

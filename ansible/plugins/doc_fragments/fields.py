@@ -38,7 +38,7 @@ options:
     description: "Seconds between two requests of a node to the tracker."
     type: int
   tracker_min_interval:
-    description: "Shortest time between two requests to the tracker, in seconds."
+    description: "No effect, kept for compatibility with Luna 1.2."
     type: int
   tracker_maxpeers:
     description: "Largest number of peers in an answer of the tracker."
