@@ -117,8 +117,12 @@ func TestHostNameResolves(t *testing.T) {
 		{aliased, "fast1.cluster.", "fast1-bmc.cluster. 10.30.0.1; fast1.cluster. fast1-bmc.cluster."},
 	} {
 		s, _ := newServer(test.inv, inventory.ClusterSettings{})
-		if got := texts(s.answerTo("10.30.0.1", query(test.name, miekg.TypeA)).Answer); got != test.want || Faults(test.inv) != nil {
-			t.Errorf("got %s, want %s; faults: %v", got, test.want, Faults(test.inv))
+		if got := texts(s.answerTo("10.30.0.1", query(test.name, miekg.TypeA)).Answer); got != test.want {
+			t.Errorf("got %s, want %s", got, test.want)
+		}
+		// The sample has the interfaces Eth0 and eth0, whose names are the same in DNS.
+		if faults := Faults(test.inv); len(faults) != 1 || !strings.HasPrefix(faults[0].Text, "odd1-eth0.cluster. has A records") {
+			t.Errorf("%s: faults: %v", test.name, faults)
 		}
 	}
 }

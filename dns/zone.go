@@ -94,7 +94,7 @@ func (b *builder) build(inv *inventory.Inventory, hosts map[inventory.ID][]host,
 	zones := make([]Zone, 0, len(b.drafts))
 	for _, d := range b.drafts {
 		b.check(d)
-		d.addSpares()
+		b.addSpares(d)
 		z := Zone{Name: d.name, partial: d.partial, Records: make([]miekg.RR, len(d.records))}
 		for i, r := range d.records {
 			z.Records[i] = r.rr
@@ -150,18 +150,24 @@ type draft struct {
 	texts    map[string]bool // the records as text; nil before the first include
 }
 
-// addSpares adds the spare records whose names are still free.
-func (d *draft) addSpares() {
+// addSpares adds the spare records whose names are still free. An include may take a name. Another object gives a notice.
+func (b *builder) addSpares(d *draft) {
 	if d.spares == nil {
 		return
 	}
-	taken := map[string]bool{}
+	taken := map[string]record{}
 	for _, r := range d.records {
-		taken[keyOf(r.rr).name] = true
+		taken[keyOf(r.rr).name] = r
 	}
 	for _, r := range d.spares {
-		if !taken[keyOf(r.rr).name] {
+		switch other, isTaken := taken[keyOf(r.rr).name]; {
+		case !isTaken:
 			d.records = append(d.records, r)
+		case other.from.line == 0 && keyOf(other.rr) == keyOf(r.rr) && !miekg.IsDuplicate(other.rr, r.rr):
+			b.notices = append(b.notices, Notice{
+				Network: r.from.network,
+				Text:    fmt.Sprintf("%s leads to %s, and not to %s: rename one of them", r.rr.Header().Name, other.from, r.from),
+			})
 		}
 	}
 }

@@ -85,6 +85,8 @@ func TestReview(t *testing.T) {
 		{set(`"ib0":{"routes":["fd01::/64=fe80::1"]}`), refused, "in no network of the interface"},
 		{set(`"ib0":{"params":"CONNECTED_MODE=yes"}`), refused, "interface 'ib0' of group 'g': line 1 of the params is not in the format of netplan"},
 		{`"networks":{"data":{"mtu":65520}}`, refused, "datagram mode"},
+		{`"networks":{"data":{"ntp_servers":["10.31.255.255"]}}`, refused, "no machine can have the address"},
+		{`"networks":{"data":{"search":"a..b"}}`, refused, "empty label"},
 		{`"networks":{"six":{"mtu":1000}}`, refused, "at least 1280"},
 		{`"networks":{"six":{"gateway":"fe80::1"}}`, accepted, ""},
 		{`"networks":{"data":{"include":"www A"}}`, refused, "line 1 of the include of network 'data'"},
@@ -168,5 +170,14 @@ func TestTextsAsFilesHaveThem(t *testing.T) {
 	change := `"networks":{"data":{"include":"\ufeffa A 10.31.9.1\rb A 10.31.9.2\r"}},"groups":{"g":{"interfaces":{"ib0":{"params":"\ufeffoptional: true\r\n"}}}}`
 	if got := review(t, site(t), document(t, "", change)); got != "" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestHostNameOfAnotherMachine(t *testing.T) {
+	m := site(t)
+	store(t, m, document(t, "", `"groups":{"g":{"interfaces":{"BMC":{"4":"cluster"}}}}`))
+	const want = "n1-bmc.cluster. leads to interface 'BMC' of node 'n1', and not to interface 'BOOTIF' of node 'n1-bmc'"
+	if got := review(t, m, document(t, "", `"nodes":{"n1-bmc":{"group":"g"}}`)); !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

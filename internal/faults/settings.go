@@ -26,6 +26,17 @@ func ofNetwork(n *inventory.Network) (all []fault) {
 	if n.Prefix.Addr().Is6() && n.MTU != nil && *n.MTU < minMTU6 {
 		add(fmt.Sprint(" mtu ", *n.MTU), "IPv6 needs an MTU of at least %d, not %d", minMTU6, *n.MTU)
 	}
+	first, last := inventory.Hosts(n.Prefix)
+	for _, a := range slices.Concat(n.NTP, n.Relays) {
+		if n.Prefix.Contains(a) && !(inventory.AddrRange{Start: first, End: last}).Contains(a) {
+			add(" server "+a.String(), "no machine can have the address %s: use the address of the time server or the relay", a)
+		}
+	}
+	for domain := range strings.FieldsSeq(n.Search) {
+		if strings.Contains(domain, "..") {
+			add(" search "+domain, "the search domain '%s' has an empty label: remove a dot", domain)
+		}
+	}
 	if n.Prefix.Addr().Is6() && len(n.Relays) > 0 {
 		add(" relays", "relays have no effect, because the heads serve DHCP only in IPv4 networks")
 	}
