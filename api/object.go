@@ -150,7 +150,7 @@ type Node struct {
 	Switch     string                         `json:"switch"`
 	inventory.NodeSettings
 	OSImage        string  `json:"osimage"`
-	OSImageVersion string  `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; with localboot, the installed version, or empty if it is unknown"`
+	OSImageVersion string  `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown"`
 	Status         *Status `json:"status"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
 	Initrd *Initrd `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
@@ -378,12 +378,9 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	for _, i := range g.interfaces {
 		out.Interfaces[i.Name] = n.Interfaces[i.ID]
 	}
-	if n.LocalBoot { // the node does not boot the version of its group
-		out.OSImageVersion = ""
-	}
 	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
-		if version := boothistory.Version(n, s); version != "" || boothistory.BootsLocally(n, s) {
+		if version := boothistory.Version(n, s); version != "" || n.LocalBoot || boothistory.BootsLocally(n, s) {
 			out.OSImageVersion = version
 		}
 	}

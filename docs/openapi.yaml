@@ -2016,7 +2016,7 @@ components:
         osimage:
           type: string
         osimage_version:
-          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; with localboot, the installed version, or empty if it is unknown
+          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown
           type: string
         port:
           description: name or number of the switch port

@@ -70,7 +70,7 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 // imageText returns the osimage and the version of a node. A node with localboot keeps the version of its installation.
 func imageText(n api.Node, state api.NodeState) string {
 	switch {
-	case n.LocalBoot && n.OSImageVersion == "":
+	case n.LocalBoot && (n.OSImageVersion == "" || n.Status == nil):
 		return n.OSImage + ", the version on the disk is unknown"
 	case n.LocalBoot:
 		return n.OSImage + ", installed version " + versionText(n.OSImageVersion, state.Outdated)
