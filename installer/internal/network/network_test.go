@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -41,7 +42,7 @@ func serveDHCP(t *testing.T, ignore int32) (heard *atomic.Int32) {
 		} else {
 			reply.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeOffer))
 		}
-		if _, err := conn.WriteTo(reply.ToBytes(), peer); err != nil {
+		if _, err := conn.WriteTo(reply.ToBytes(), peer); err != nil && !errors.Is(err, net.ErrClosed) { // a renewal can arrive at the end of the test
 			t.Error(err)
 		}
 	})
