@@ -68,7 +68,7 @@ func (ch *fieldChanges) put(object map[string]any, field inventory.Field, key, s
 func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, error) {
 	if file, ok := strings.CutPrefix(value, "@"); ok && field.Text == "long" {
 		var err error
-		if value, err = input.ReadText(file); err != nil {
+		if value, err = input.ReadText(file, ch.stdin); err != nil {
 			return nil, input.BadFile("%s: %v", key, err)
 		}
 		if strings.TrimSpace(value) == "" {

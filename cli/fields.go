@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -28,6 +29,7 @@ type fieldChanges struct {
 	// networks has the networks in INTERFACE=NETWORK, by interface.
 	networks map[string][]string
 	warnings []string
+	stdin    io.Reader // for KEY=@-
 }
 
 // fieldOption is an option that sets a field.
@@ -270,6 +272,7 @@ func withAssignments(c *cobra.Command, ch *fieldChanges, run func(*cobra.Command
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		names, assignments := split(args)
+		ch.stdin = cmd.InOrStdin()
 		for _, text := range assignments {
 			if err := ch.assign(text); err != nil {
 				return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
@@ -67,6 +68,11 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 		if known[key] {
 			continue
 		}
+		if object == "otherdev" {
+			if _, err := s.Network(ctx, strings.TrimPrefix(key, "connected.")); err == nil {
+				continue
+			}
+		}
 		if _, field := splitInterfaceKey(key, ""); object == "group" && field != "" && !isInterfaceKey(field) {
 			return unknownKey("interface", field)
 		}
@@ -87,6 +93,8 @@ func objectsNamed(ctx context.Context, s *session, object string) ([]map[string]
 		return []map[string]any{fields}, err
 	case "node":
 		all, err = s.NodesNamed(ctx, s.name)
+	case "group": // with the scripts, as in show
+		all, err = unlessDenied(func(secrets bool) ([]api.Group, error) { return s.Groups(ctx, secrets) })
 	default:
 		all, err = listObjects(ctx, s.Client, object)
 	}

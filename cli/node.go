@@ -360,6 +360,9 @@ func (ch *fieldChanges) setAddress(name, ip string) {
 	if interfaces[name] == nil {
 		interfaces[name] = map[string]string{}
 	}
+	if earlier := interfaces[name][family]; earlier != "" && earlier != ch.address(ip) {
+		ch.warnings = append(ch.warnings, name+" is given more than once: only the last address counts")
+	}
 	interfaces[name][family] = ch.address(ip)
 }
 

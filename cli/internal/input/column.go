@@ -49,12 +49,12 @@ var usualTitles = []struct {
 }{
 	{regexp.MustCompile(`^(host|node|server|computer|machine)?names?$`), "name", certain},
 	{regexp.MustCompile(`^(host|node|server|systemname|devicename|fqdn)s?$`), "name", likely},
-	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(lan|nic|port)?mac(address|addr|id)?$|^mac(address|addr)?(` + bmcWords + `)+$`), "bmc_mac", certain},
-	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(ip|ipv4)?(address|addr)?$|^ip(address|addr)?(` + bmcWords + `)+$`), inventory.BMC, certain},
-	{regexp.MustCompile(`^(` + bootWords + `)?(mac(address|addr|adresse|id)?|hwaddr|hardwareaddress)(` + bootWords + `)?$`), "mac", certain},
-	{regexp.MustCompile(`^` + cardWords + `mac(address|addr|id)?[0-9]*$|^mac(address|addr)?` + cardWords + `$`), "mac", likely},
-	{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address|addr|adresse)?$|^bootif$`), inventory.BootIF, certain},
-	{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address|addr)?$`), inventory.BootIF, likely},
+	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(lan|nic|port)?1?mac(address|id)?$|^mac(address)?(` + bmcWords + `)+$`), "bmc_mac", certain},
+	{regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+(ip|ipv4)?(address)?$|^ip(address)?(` + bmcWords + `)+$`), inventory.BMC, certain},
+	{regexp.MustCompile(`^(` + bootWords + `)?(mac(address|id)?|hwaddress|hardwareaddress)(` + bootWords + `)?$`), "mac", certain},
+	{regexp.MustCompile(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
+	{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
+	{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
 	{regexp.MustCompile(`^switchname$`), "switch", certain},
 	{regexp.MustCompile(`^switchport$`), "port", certain},
 	{regexp.MustCompile(`^nodegroup$|^groupname$`), "group", certain},
@@ -62,15 +62,19 @@ var usualTitles = []struct {
 
 var (
 	punctuation = regexp.MustCompile(`[^\pL\pN]+`)
+	addressWord = regexp.MustCompile(`add?r(ess(es|e|en)?)?`)
 	digits      = regexp.MustCompile(`[0-9]+`)
 	macWord     = regexp.MustCompile(`(?i)(^|[^a-z])mac($|[^a-z])`)
 	bmcWord     = regexp.MustCompile(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
-	bmcTitle    = regexp.MustCompile(`^((` + bmcWords + `)[0-9]*)+$`)
+	// The two parts of a title in a header of two rows.
+	addressTitle = regexp.MustCompile(`^(mac|ip|ipv4)(address)?$`)
+	cardTitle    = regexp.MustCompile(`^(` + bmcWords + `|` + bootWords + `|(lan|nic|eth|eno|lom|port)[0-9]*)[0-9]*$`)
+	otherDevice  = regexp.MustCompile(`(?i)(^|[^a-z])(mgmt|management|ib|infiniband|hca|switch|pdu)($|[^a-z])`)
 )
 
-// squash returns a title in lower case, without blanks and punctuation.
+// squash returns a title in lower case, without blanks and punctuation, and with one spelling of "address".
 func squash(title string) string {
-	return punctuation.ReplaceAllString(strings.ToLower(norm.NFKC.String(title)), "")
+	return addressWord.ReplaceAllString(punctuation.ReplaceAllString(strings.ToLower(norm.NFKC.String(title)), ""), "address")
 }
 
 // tableFields returns the columns that are fields of a node. All further columns are interfaces.
@@ -157,10 +161,11 @@ func (o *TableOptions) columnsOf(s *sheet) ([]column, error) {
 	columns, group := make([]column, count), ""
 	for i := range columns {
 		columns[i] = o.meaning(western(s.header.cell(i)))
-		// In a header of two rows, "BMC" stands above "MAC" and "IP".
-		group = cmp.Or(s.above.cell(i), group)
-		if c := columns[i]; bmcTitle.MatchString(squash(group)) && c.rank != chosen && (c.key == "mac" || c.key == inventory.BootIF) {
-			columns[i] = o.meaning(group + " " + c.title)
+		if group = cmp.Or(western(s.above.cell(i)), group); columns[i].key == "name" {
+			group = "" // the title of the sheet, or of the columns before
+		}
+		if group != "" && columns[i].rank != chosen {
+			columns[i] = o.below(group, columns[i])
 		}
 	}
 	for _, choice := range o.choices {
@@ -177,6 +182,20 @@ func (o *TableOptions) columnsOf(s *sheet) ([]column, error) {
 		columns[i].key, columns[i].rank = choice.key, chosen
 	}
 	return columns, chooseColumns(s, columns)
+}
+
+// below returns the meaning of a column below the title of a group of columns, such as MAC below BMC, or LAN1 below MAC.
+func (o *TableOptions) below(group string, c column) column {
+	isAddress := addressTitle.MatchString(squash(c.title))
+	switch {
+	case isAddress && bmcWord.MatchString(group):
+		return o.meaning("BMC " + c.title)
+	case isAddress && (cardTitle.MatchString(squash(group)) || otherDevice.MatchString(group)):
+		return o.meaning(group + " " + c.title)
+	case cardTitle.MatchString(squash(c.title)) && addressTitle.MatchString(squash(group)):
+		return o.meaning(c.title + " " + group)
+	}
+	return c
 }
 
 // chooseColumns keeps the best column for each key, and returns an error if the best column is not clear.

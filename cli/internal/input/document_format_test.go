@@ -15,7 +15,7 @@ func TestWaysToSaveADocument(t *testing.T) {
 	const want = `{"luna":1,"networks":{"a":{"dhcp":true,"mtu":9000}},"nodes":{"n":{"comment":"größer\nb","port":"11"}}}`
 	for _, text := range []string{
 		"luna: 1\nnetworks:\n  a: {mtu: 9000, dhcp: true}\nnodes:\n  n:\n    port: 11\n    comment: |-\n      größer\n      b\n",
-		"luna: '1'\nnetworks:\n  a: {mtu: 09000, dhcp: On}\nnodes:\n  n: {port: '11', comment: \"größer\\nb\"}\n",
+		"luna: '1'\nnetworks:\n  a: {mtu: 09000, dhcp: On}\nnodes:\n  n: {port: '11', comment: \"größer\\nb\"}\n---\n",
 		"{\n\t\"luna\": 1.0,\n\t\"nodes\": {\"n\": {\"port\": 11, \"comment\": \"gr\\u00f6ßer\\nb\"}},\n\t\"networks\": {\"a\": {\"mtu\": \"9000\", \"dhcp\": true}}\n}\n",
 		"{\"luna\": 1, \"nodes\": {\"n\": {\"port\": \"11\", \"comment\": \"größer\\nb\",}},\n\"networks\": {\"a\": {\"mtu\": 9000, \"dhcp\": true}},}",
 	} {
@@ -99,7 +99,7 @@ func TestJSONInParts(t *testing.T) {
 }
 
 func TestScriptWithByteOrderMark(t *testing.T) {
-	if got, err := ReadText("testdata/partscript-bom.sh"); got != "set -e\r\nfalse\r\necho continued\r\n" {
+	if got, err := ReadText("testdata/partscript-bom.txt", nil); got != "set -e\r\nfalse\r\necho continued\r\n" {
 		t.Errorf("got %q, %v", got, err)
 	}
 }

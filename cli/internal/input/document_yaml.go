@@ -69,7 +69,10 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 		return nil, BadFile("%s is empty", name)
 	}
 	if err == nil {
-		if err = dec.Decode(&more); err == nil {
+		if err = dec.Decode(&more); err == nil && more.Content[0].Tag == "!!null" { // a line --- at the end
+			err = dec.Decode(&more)
+		}
+		if err == nil {
 			return nil, BadFile("%s:%d: a second document begins here: a file holds one", name, more.Line+shift)
 		}
 		if errors.Is(err, io.EOF) {

@@ -100,8 +100,11 @@ func ReadFile(file string, stdin io.Reader, limit int64) (content []byte, name s
 	return b, name, err
 }
 
-// ReadText is [ReadLimited] for a file.
-func ReadText(file string) (string, error) {
+// ReadText is [ReadLimited] for a file. "-" is stdin.
+func ReadText(file string, stdin io.Reader) (string, error) {
+	if file == "-" {
+		return ReadLimited(stdin, "stdin")
+	}
 	f, err := os.Open(file)
 	if err != nil {
 		return "", err

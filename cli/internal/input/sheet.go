@@ -2,6 +2,7 @@ package input
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ type row struct {
 	line  int
 	// columns has the position of each cell in its line. A workbook has no positions.
 	columns []int
+	// marked reports whether the row begins with #. heading marks a row whose first value spans several columns.
+	marked, heading bool
 }
 
 // cell returns a cell without the blanks around it, or "" beyond the end of the row.
@@ -68,6 +71,33 @@ type sheet struct {
 	name          string // for messages
 	above, header row
 	next          func() (row, error) // io.EOF after the last row
+}
+
+// joinHeader makes the next row the header, if it has the titles below groups such as BMC. The titles of the first row stay in
+// the columns that have no second title.
+func (s *sheet) joinHeader(o *TableOptions) {
+	next := s.next
+	second, err := next()
+	hasName, hasTitle := false, false
+	for i := range min(len(second.cells), maxColumns) {
+		if below := second.cell(i); below != "" {
+			isAddress := addressTitle.MatchString(squash(below)) // also below "Host"
+			hasName = hasName || !isAddress && o.meaning(s.header.cell(i)).key == "name"
+			hasTitle = hasTitle || isAddress || cardTitle.MatchString(squash(below))
+		}
+	}
+	if hasName || !hasTitle || second.hasAddress() {
+		s.next = func() (row, error) {
+			s.next = next
+			return second, err
+		}
+		return
+	}
+	second.cells = append(second.cells, make([]string, max(0, len(s.header.cells)-len(second.cells)))...)
+	for i := range second.cells {
+		second.cells[i] = cmp.Or(second.cell(i), s.header.cell(i))
+	}
+	s.above, s.header = s.header, second
 }
 
 // maxTitleRows limits the rows above the header.
@@ -126,9 +156,7 @@ func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {
 			if at, score := o.findHeader(rows); score > most {
 				r = newCSVReader(file, text, delimiter, comment)
 				r.firstRows(at + 1)
-				if rows[at].cell(0) != "#" {
-					r.Comment = '#'
-				}
+				r.Comment = 0 // the reader of the table decides about further comments
 				most, found = score, &sheet{name: file, header: rows[at], next: r.next}
 				if at > 0 {
 					found.above = rows[at-1]
@@ -179,6 +207,7 @@ func (r *csvReader) firstRows(n int) (rows []row) {
 }
 
 func (r *csvReader) next() (row, error) {
+	marked := r.Comment == 0 && bytes.HasPrefix(bytes.TrimLeft(r.text[r.InputOffset():], "\n"), []byte("#"))
 	cells, err := r.Read()
 	positions := r.Reader
 	malformed, isMalformed := errors.AsType[*csv.ParseError](err)
@@ -190,13 +219,15 @@ func (r *csvReader) next() (row, error) {
 		cells, err = positions.Read()
 	}
 	switch {
+	case isMalformed && err != nil && marked && malformed.StartLine == malformed.Line:
+		return row{}, nil // a comment
 	case isMalformed && err != nil:
 		return row{}, BadFile("%s:%d:%d: this is no CSV: a cell that begins with a quote must end with a quote. Write a quote within the cell twice",
 			r.file, malformed.StartLine, malformed.Column)
 	case err != nil:
 		return row{}, err
 	}
-	next := row{cells: cells, columns: make([]int, len(cells))}
+	next := row{cells: cells, marked: marked, columns: make([]int, len(cells))}
 	for i := range cells {
 		_, next.columns[i] = positions.FieldPos(i)
 	}

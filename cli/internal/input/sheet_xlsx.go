@@ -81,24 +81,18 @@ func sheetOf(file string, rows []row, at int) *sheet {
 		s.above = rows[at-1]
 	}
 	s.next = func() (next row, _ error) {
-		for len(rest) > 0 {
-			if next, rest = rest[0], rest[1:]; !isComment(next.cell(0)) || s.header.cell(0) == "#" {
-				return next, nil
-			}
+		if len(rest) == 0 {
+			return row{}, io.EOF
 		}
-		return row{}, io.EOF
+		next, rest = rest[0], rest[1:]
+		return next, nil
 	}
 	return s
 }
 
-// isComment reports whether the first cell makes a row a comment.
-func isComment(cell string) bool {
-	return strings.HasPrefix(cell, "#") && !formulaError.MatchString(cell)
-}
-
 // workbookRows returns the rows of a sheet up to the last row with a value. room is the number of cells that may still be read.
 func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
-	merged, err := mergedCells(book, name)
+	merged, formulas, err := specialCells(book, name)
 	if err != nil {
 		return nil, err
 	}
@@ -122,13 +116,21 @@ func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
 		if err := spend(len(cells)); err != nil {
 			return nil, err
 		}
+		for _, column := range formulas[line] {
+			if column < len(cells) {
+				cells[column] = uncomputed
+			}
+		}
 		if len(cells) > 0 {
-			rows = append(rows, row{cells: cells, line: line})
+			rows = append(rows, row{cells: cells, line: line, marked: strings.HasPrefix(cells[0], "#")})
 		}
 	}
 	// A cell that spans several rows, such as the switch of a rack, has its value in each row.
 	for _, m := range merged {
 		first, exists := slices.BinarySearchFunc(rows, m.top, func(r row, line int) int { return r.line - line })
+		if exists && m.wide && strings.Join(rows[first].cells, "") == rows[first].cell(m.column) {
+			rows[first].heading = true
+		}
 		for i := first + 1; exists && i < len(rows) && rows[i].line <= m.bottom; i++ {
 			missing := max(0, m.column+1-len(rows[i].cells))
 			if err := spend(missing + 1); err != nil {
@@ -142,11 +144,17 @@ func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
 }
 
 // span is the first column of merged cells, with their first and last line.
-type span struct{ column, top, bottom int }
+type span struct {
+	column, top, bottom int
+	wide                bool // several columns
+}
 
-// mergedCells returns the merged cells of a sheet, and an error for damaged XML. GetMergeCells of the library allocates all cells up to
-// the last cell with a format, which can be billions.
-func mergedCells(book *excelize.File, name string) ([]span, error) {
+// uncomputed is the text of a cell whose formula has no stored result. Programs that write workbooks do not compute formulas.
+const uncomputed = "\x00formula"
+
+// specialCells returns the merged cells of a sheet, and the columns of formulas without a result by line. GetMergeCells of the library
+// allocates all cells up to the last cell with a format, which can be billions. The library also ignores damaged XML.
+func specialCells(book *excelize.File, name string) (spans []span, formulas map[int][]int, _ error) {
 	part := func(file string, v any) error {
 		content, _ := book.Pkg.Load(file)
 		b, _ := content.([]byte)
@@ -159,12 +167,18 @@ func mergedCells(book *excelize.File, name string) ([]span, error) {
 		} `xml:"Relationship"`
 	}
 	if err := part("xl/_rels/workbook.xml.rels", &relations); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var cells struct {
 		Merged []struct {
 			Ref string `xml:"ref,attr"`
 		} `xml:"mergeCells>mergeCell"`
+		All []struct {
+			Ref     string    `xml:"r,attr"`
+			Type    string    `xml:"t,attr"`
+			Formula *struct{} `xml:"f"`
+			Value   string    `xml:"v"`
+		} `xml:"sheetData>row>c"`
 	}
 	for _, s := range book.WorkBook.Sheets.Sheet {
 		for _, r := range relations.All {
@@ -172,17 +186,25 @@ func mergedCells(book *excelize.File, name string) ([]span, error) {
 				continue
 			}
 			if err := part(path.Join("xl", strings.TrimPrefix(r.Target, "/xl/")), &cells); err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 		}
 	}
-	var spans []span
 	for _, m := range cells.Merged {
 		first, last, _ := strings.Cut(m.Ref, ":")
 		column, top, err := excelize.CellNameToCoordinates(first)
-		if _, bottom, errLast := excelize.CellNameToCoordinates(last); err == nil && errLast == nil {
-			spans = append(spans, span{column - 1, top, bottom})
+		if right, bottom, errLast := excelize.CellNameToCoordinates(last); err == nil && errLast == nil {
+			spans = append(spans, span{column - 1, top, bottom, right > column})
 		}
 	}
-	return spans, nil
+	formulas = map[int][]int{}
+	for _, c := range cells.All {
+		if c.Formula == nil || c.Value != "" || c.Type == "str" { // "str": the result is an empty text
+			continue
+		}
+		if column, line, err := excelize.CellNameToCoordinates(c.Ref); err == nil {
+			formulas[line] = append(formulas[line], column-1)
+		}
+	}
+	return spans, formulas, nil
 }

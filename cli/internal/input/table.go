@@ -48,6 +48,7 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 	if err != nil {
 		return nil, nil, err
 	}
+	s.joinHeader(&o)
 	t := tableReader{sheet: s, Document: newDocument(file), nodes: inventory.Objects[inventory.NodeSpec]{}, filled: map[int]bool{}}
 	if t.columns, err = o.columnsOf(s); err != nil {
 		return nil, nil, err
@@ -80,12 +81,16 @@ type tableReader struct {
 
 	filled    map[int]bool // the skipped columns with values
 	skipped   []string     // the numbers of the skipped lines with values
+	bare      []string     // the nodes whose rows have only a name
 	converted int          // the first line with a value that is not in UTF-8
 }
 
 func (t *tableReader) notes() (notes []string) {
 	if len(t.skipped) > 0 {
-		notes = append(notes, "skipped lines without a node: "+strings.Join(t.skipped[:min(len(t.skipped), 20)], ", ")+strings.Repeat(", ...", min(1, len(t.skipped)/21)))
+		notes = append(notes, "skipped lines: "+strings.Join(t.skipped[:min(len(t.skipped), 20)], ", ")+strings.Repeat(", ...", min(1, len(t.skipped)/21)))
+	}
+	if len(t.bare) > 0 && len(t.bare) < len(t.nodes) {
+		notes = append(notes, fmt.Sprintf("rows with only a name are nodes, too: %.200s. Begin a heading with #", inventory.CompressHostlist(t.bare)))
 	}
 	if t.converted > 0 {
 		notes = append(notes, fmt.Sprintf("line %d is not in UTF-8, and is read as Windows-1252. If the letters are wrong, save the table as xlsx or as CSV UTF-8", t.converted))
@@ -96,15 +101,23 @@ func (t *tableReader) notes() (notes []string) {
 // totalRow matches the name in a row with sums.
 var totalRow = regexp.MustCompile(`(?i)^((grand|sub) ?)?(totals?|sum|summe|gesamt):?$`)
 
-// add adds the node in a row. Rows without a node are skipped: empty rows, repeated headers, sums, and rows with values in skipped
-// columns only.
-func (t *tableReader) add(r row, group string) error {
-	if r.blank() {
-		return nil
-	}
-	used, titles, name := 0, 0, ""
+// rowNumber matches a first cell that begins with #, but is no comment.
+var rowNumber = regexp.MustCompile(`^#[0-9]+$`)
+
+// isComment reports whether a row is a comment. In a skipped column, #1 is a number.
+func (t *tableReader) isComment(r row) bool {
+	return r.marked && !formulaError.MatchString(r.cell(0)) && (t.columns[0].key != "" || !rowNumber.MatchString(r.cell(0)))
+}
+
+// hasNoNode reports whether a row with values is a repeated header, a sum, a heading or a remark.
+func (t *tableReader) hasNoNode(r row) bool {
+	read, used, titles, name := 0, 0, 0, ""
 	for i, c := range t.columns {
-		if v := r.cell(i); c.key != "" && v != "" {
+		if c.key == "" {
+			continue
+		}
+		read++
+		if v := r.cell(i); v != "" {
 			if used++; v == t.sheet.header.cell(i) {
 				titles++
 			}
@@ -113,7 +126,26 @@ func (t *tableReader) add(r row, group string) error {
 			}
 		}
 	}
-	if used == 0 && len(r.cells) <= max(len(t.sheet.header.cells), len(t.columns)) || used > 1 && used == titles || totalRow.MatchString(name) && !r.hasAddress() {
+	switch {
+	case used == 0:
+		return r.columns == nil || len(r.cells) <= len(t.sheet.header.cells)
+	case used > 1 && used == titles, r.heading:
+		return true
+	case r.hasAddress():
+		return false
+	}
+	// A sentence is a remark. A row with a different delimiter is an error.
+	words := row{cells: strings.Fields(name)}
+	isRemark := read > 1 && strings.Join(r.cells, "") == name && len(words.cells) > 1 && !words.hasAddress() && !strings.ContainsAny(name, ",;\t|")
+	return isRemark || totalRow.MatchString(name)
+}
+
+// add adds the node in a row, if the row has one.
+func (t *tableReader) add(r row, group string) error {
+	if r.blank() || t.isComment(r) && !r.hasAddress() {
+		return nil
+	}
+	if t.isComment(r) || t.hasNoNode(r) {
 		t.skipped = append(t.skipped, strconv.Itoa(r.line))
 		return nil
 	}
@@ -123,6 +155,9 @@ func (t *tableReader) add(r row, group string) error {
 	}
 	if first, twice := t.Lines["nodes/"+name]; twice {
 		return BadFile("%s:%d: node '%s' stands in line %d already", t.name, r.line, name, first)
+	}
+	if len(node.Names()) == 0 {
+		t.bare = append(t.bare, name)
 	}
 	if !node.Has("group") && group != "" {
 		if err := setField(&node, "group", group); err != nil {
@@ -187,6 +222,9 @@ var (
 
 // cellValue returns the value that a cell means for a key. "" is no value.
 func cellValue(key, cell string) (string, error) {
+	if cell == uncomputed {
+		return "", errors.New("the formula has no stored result: open the workbook in a spreadsheet, and save it")
+	}
 	if !isWestern(cell) {
 		return "", errors.New("the text is not in UTF-8: save the table as xlsx or as CSV UTF-8")
 	}
@@ -204,6 +242,8 @@ func cellValue(key, cell string) (string, error) {
 		return "", fmt.Errorf("'%s' is a date, which the spreadsheet has made of the port: format the column as text, and type the ports again", cell)
 	case strings.HasSuffix(key, "mac") && damagedMAC.MatchString(cell):
 		return "", fmt.Errorf("Invalid MAC address '%s': the spreadsheet has made a number of it. Format the column as text, and type the addresses again", cell) //nolint:staticcheck // the message of Luna 1.2
+	case strings.HasSuffix(key, "mac") && len(strings.Fields(cell)) == 6:
+		return strings.Join(strings.Fields(cell), ":"), nil
 	case key == "port":
 		return wholeNumber.ReplaceAllString(cell, "$1"), nil
 	}

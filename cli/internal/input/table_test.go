@@ -3,6 +3,7 @@ package input
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -69,7 +70,7 @@ func TestSheetsOfVendors(t *testing.T) {
 		"delivery.xlsx": {
 			"v01 BMC=10.31.0.11 bmc_mac=3c:ec:ef:22:00:01 mac=0c:42:a1:22:00:01 port=11 switch=sw1 | " +
 				"v02 bmc_mac=3c:ec:ef:22:00:02 mac=52:54:00:12:34:56 port=12 switch=sw1 | v03 mac=00:25:90:12:34:56 port=Eth1/3 switch=sw2",
-			"reading 'Hostname' as name\nskipped columns: 'Pos', K (no title). --column 'TITLE=FIELD' reads a column\nskipped lines without a node: 10",
+			"reading 'Hostname' as name, 'LAN1 MAC' as mac\nskipped columns: 'Pos', K (no title). --column 'TITLE=FIELD' reads a column\nskipped lines: 10",
 		},
 	} {
 		if nodes, notes, err := readNodes(t, sample(t, file), TableOptions{}); nodes != tc.nodes || notes != tc.notes {
@@ -102,6 +103,11 @@ func TestWaysToSaveATable(t *testing.T) {
 		"empty first cell":       {"mac\tname\tbmc_mac\n\tn1\tM3\n", "n1 bmc_mac=" + mac3},
 		"header of two lines":    {"Hostname,\"PXE\nMAC\",\"IPMI\nMAC address\"\nn1,M1,M3\n", withBoth},
 		"header of two rows":     {",Host,iDRAC,\nName,MAC,MAC,IP\nn1,M1,M3,10.31.0.1\n", "n1 BMC=10.31.0.1 bmc_mac=" + mac3 + " mac=" + mac1},
+		"words above the titles": {"BMC passwords,,BMC Information,\nHostname,MAC,MAC-Adresse,Password\nn1,M1,M3,x\n", withBoth},
+		"name in the first row":  {"Hostname,BMC,,Host,\n,MAC,IP,MAC,IP\nn1,M3,,M1,\n", withBoth},
+		"cards below MAC":        {",MAC Address,,\nHostname,BMC,LAN1,LAN2\nn1,M3,M1,M2\n", withBoth},
+		"numbers of racks":       {"Rack,Hostname,MAC\n#1,n1,M1\n# 2,n2,M2\n#REF!,n3,\n# \"a\",\"b\" c\n", withMAC + " | n3"},
+		"footer":                 {"name,mac,BMC LAN1 MAC\nn1,0C 42 A1 00 00 01,M3\nNotes: all nodes tested\n", withBoth},
 		"repeated header":        {"name,mac\nn1,M1\nname,mac\nn2,\n", withMAC + " | n2"},
 		"sums and remarks":       {"name,mac,price\nn1,M1,5\n,,net\nTotal,,5\n", withMAC},
 		"the first card":         {"Node,NIC2 MAC,NIC1 MAC,iLO MAC,IB MAC\nn1,M2,M1,M3,x\n", withBoth},
@@ -136,6 +142,9 @@ func TestAmbiguousTables(t *testing.T) {
 		"no header":            {"n1,M1\n", "f:1:1: no column is called 'name'", nil},
 		"a value like a title": {"Rechner,Typ,MAC\nn1,Server,M1\nn2,Storage,M2\n", "f:1:1: no column is called 'name'", nil},
 		"a second table":       {"name,mac\nn1,M1\n\nname,bmc_mac,mac\nn2,M3,M2\n", "f:4:6: column 'mac': Invalid MAC address 'bmc_mac'", nil},
+		"unknown card above":   {",Management\nname,MAC\nn1,M1\n", "column 'Management MAC' can have the addresses of", []string{"B=mac"}},
+		"other delimiter":      {"name,mac\nn1,M1\nn2 M2\n", "f:3:1: column 'name'", nil},
+		"error as name":        {"name,mac\n#N/A,M1\n", "f:2:1: column 'name': '#N/A' is an error", nil},
 		"open quote":           {"name,comment\nn1,\"a\nn2,b\n", "f:2:", nil},
 		"moved cells":          {"name,comment\nn1,a, b\n", "f:2:7: 'b' stands in no column", nil},
 		"date":                 {"name,port\nn1,01-Jan\n", "f:2:4: column 'port': '01-Jan' is a date", nil},
@@ -193,5 +202,24 @@ func TestSheetsOfAWorkbook(t *testing.T) {
 		if got, _, err := readNodes(t, two, TableOptions{Sheet: sheet}); !strings.Contains(fmt.Sprint(got, err), want) {
 			t.Errorf("sheet %q: got %s, %v, want %s", sheet, got, err, want)
 		}
+	}
+}
+
+func TestHeadingsAndFormulas(t *testing.T) {
+	book := excelize.NewFile()
+	read := func(errs ...error) string {
+		b, err := book.WriteToBuffer()
+		if err := errors.Join(append(errs, err)...); err != nil {
+			t.Fatal(err)
+		}
+		nodes, notes, err := readNodes(t, b.String(), TableOptions{})
+		return fmt.Sprint(nodes, "; ", notes, "; ", err)
+	}
+	got := read(book.SetSheetCol("Sheet1", "A1", &[]string{"name", "Rack1", "n1", "n2"}), book.SetSheetCol("Sheet1", "B1", &[]string{"mac", "", mac1}), book.MergeCell("Sheet1", "A2", "B2"))
+	if want := withMAC + " | n2; skipped lines: 2\nrows with only a name are nodes, too: n2. Begin a heading with #; <nil>"; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	if _, _, err := readNodes(t, sample(t, "formula.xlsx"), TableOptions{}); err == nil || !strings.Contains(err.Error(), "f:2:B: column 'mac': the formula has no stored result") {
+		t.Errorf("got %v", err)
 	}
 }
