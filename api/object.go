@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

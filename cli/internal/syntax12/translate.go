@@ -236,6 +236,7 @@ func (t *translator) emit(f *pflag.Flag, value string, has bool) error {
 	return nil
 }
 
+// IsBool reports whether an option takes no value.
 func IsBool(f *pflag.Flag) bool { return f.Value.Type() == "bool" }
 
 // PairType is the type of an option with two values: an interface and an address.

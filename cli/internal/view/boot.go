@@ -42,7 +42,7 @@ type Boots struct {
 	settled time.Time       // since this time no node boots
 }
 
-// interact draws the view, and draws the view again after each key. After a second, the states are old, and interact returns false.
+// Interact draws the view, and draws the view again after each key. After a second, the states are old, and Interact returns false.
 // Interact returns true if the user quits.
 func (v *Boots) Interact(ctx context.Context, draw func()) (quit bool) {
 	for old := time.After(time.Second); ; {
@@ -148,6 +148,7 @@ func (v *Boots) Update(states []api.NodeState, now time.Time) bool {
 	return count[nodeFailed] == 0 && v.up > 0 || now.Sub(v.settled) >= settleTime
 }
 
+// Summary returns the counts of the nodes in one line.
 func (v *Boots) Summary() string {
 	text := totalText(countStates(v.active))
 	if len(v.waiting) > 0 && v.selected {

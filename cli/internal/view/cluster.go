@@ -36,6 +36,7 @@ func ClusterTable(c api.Cluster) *Table {
 	return showTable(nil, withModern("cluster", fields, c), c.Comment)
 }
 
+// DHCPTable returns the DHCP ranges and their holders.
 func DHCPTable(networks []api.Network) *Table {
 	t := &Table{Header: []string{"Network", "Range", "Holder", "Leases"}}
 	for _, n := range networks {
@@ -52,6 +53,7 @@ type HeadSync struct {
 	Behind  *uint64 `json:"behind"` // nil if the head does not answer
 }
 
+// SyncTable returns how current the inventory of each head is.
 func SyncTable(heads []HeadSync) *Table {
 	t := &Table{Header: []string{"Name", "State", "Applied", "Behind"}}
 	for _, h := range heads {
@@ -64,6 +66,7 @@ func SyncTable(heads []HeadSync) *Table {
 	return t
 }
 
+// CredentialTable returns the list of credentials.
 func CredentialTable(all []api.Credential) *Table {
 	t := &Table{Header: []string{"Name", "Role", "Issued", "Expires", "By"}}
 	for _, c := range all {

@@ -11,6 +11,7 @@ import (
 // HeadAlive is the state of a head that answers the gossip of the remaining heads.
 const HeadAlive = "alive"
 
+// MaxAppliedIndex returns the newest log entry that a head has applied.
 func MaxAppliedIndex(all []api.Head) uint64 {
 	var index uint64
 	for _, h := range all {
@@ -49,6 +50,7 @@ func HeadRole(h api.Head) string {
 	return h.Role
 }
 
+// HeadTable returns the rows of luna head show.
 func HeadTable(h api.Head) *Table {
 	at := func(t time.Time) any {
 		if t.IsZero() {

@@ -14,6 +14,7 @@ func Described(e api.Entry) string {
 		LocalTime(e.At), strings.Join(e.Objects, ", "))
 }
 
+// LogTable returns the rows of luna log.
 func LogTable(entries []api.Entry) *Table {
 	t := &Table{Header: []string{"ID", "Time", "Who", "From", "What", "Objects"}}
 	for _, e := range entries {

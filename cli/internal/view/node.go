@@ -33,6 +33,7 @@ type Pair struct {
 	Machine api.Machine `json:"machine"`
 }
 
+// PairsTable returns the machine for each node.
 func PairsTable(pairs []Pair) *Table {
 	t := &Table{Header: []string{"Node", "MAC", "Port", "First seen", "Similar nodes"}}
 	for _, p := range pairs {
@@ -41,6 +42,7 @@ func PairsTable(pairs []Pair) *Table {
 	return t
 }
 
+// NodesTable returns the rows of luna node list. none is the text for a missing address.
 func NodesTable(nodes []api.Node, oneLine bool, none string) *Table {
 	t := &Table{Header: []string{"Name", "Group", "MAC", "IPs"}}
 	var flat []string
@@ -111,6 +113,7 @@ func oneLineCells(nodes []api.Node, none string) (cells []string, bars []int) {
 	return cells, bars
 }
 
+// NodeTable returns the rows of luna node show. none is the text for a missing address.
 func NodeTable(n api.Node, now time.Time, none string) *Table {
 	fields := map[string]any{
 		"group": Ref(n.Group), "mac": orNil(string(n.MAC)), "interfaces": nodeInterfacesCell(n, none),

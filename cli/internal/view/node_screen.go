@@ -19,6 +19,7 @@ var bootStages = []string{
 	inventory.StageUp, inventory.StageDown,
 }
 
+// Node prints the screen of luna node show.
 func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	title := n.Name + ": " + state.State
 	if !state.Since.IsZero() {

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+// BMCSetupTable returns the rows of luna bmcsetup show.
 func BMCSetupTable(b api.BMCSetup) *Table {
 	return showTable(b.Name, map[string]any{
 		"mgmtchannel": b.MgmtChannel, "netchannel": b.NetChannel, "password": PasswordCell(b), "user": b.User, "userid": b.UserID,
@@ -67,6 +68,7 @@ func labelled(format string, values map[string][]string) string {
 	return strings.Join(lines, "\n")
 }
 
+// GroupTable returns the rows of luna group show.
 func GroupTable(g api.Group) *Table {
 	return showTable(g.Name, withModern("group", map[string]any{
 		"osimage": Ref(g.OSImage), "domain": Ref(g.Domain), "interfaces": GroupInterfacesCell(g),
@@ -106,10 +108,12 @@ func ConnectedCell(d api.OtherDev) any {
 	return orNil(strings.Join(lines, "\n"))
 }
 
+// OtherDevTable returns the rows of luna otherdev show.
 func OtherDevTable(d api.OtherDev) *Table {
 	return showTable(d.Name, map[string]any{"connected": ConnectedCell(d)}, d.Comment)
 }
 
+// SwitchTable returns the rows of luna switch show.
 func SwitchTable(w api.Switch) *Table {
 	return showTable(w.Name, withModern("switch", map[string]any{
 		"ip": w.Addr, "network": Ref(w.Network), "oid": w.OID, "read": w.Read, "rw": w.RW,

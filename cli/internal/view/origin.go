@@ -38,6 +38,7 @@ func (o *Origins) addOrDefault(name string, value any, isSet bool, origin string
 	o.add(name, value, origin)
 }
 
+// Table returns each value with its origin.
 func (o Origins) Table() *Table {
 	t := &Table{Header: []string{"Parameter", "Value", "Origin"}}
 	t.Add("name", o.Name, "")

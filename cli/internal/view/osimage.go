@@ -60,6 +60,7 @@ type ImageSync struct {
 	Held    bool   `json:"held"`
 }
 
+// ImageSyncTable returns which heads have a version.
 func ImageSyncTable(heads []ImageSync) *Table {
 	t := &Table{Header: []string{"Name", "State", "Version", "Held"}}
 	for _, h := range heads {

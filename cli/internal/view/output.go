@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
+// Counted returns a number with its noun.
 func Counted(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -19,6 +20,7 @@ func Counted(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
+// Deref returns a text, or "" if it is not set.
 func Deref(s *string) string {
 	if s == nil {
 		return ""
@@ -73,11 +75,13 @@ const (
 	FormatYAML  = "yaml"
 )
 
+// Formats lists the output formats.
 var Formats = []string{FormatTable, FormatJSON, FormatYAML}
 
 // LocalTime formats a time for tables and messages.
 func LocalTime(t time.Time) string { return t.Local().Format(time.DateTime) }
 
+// WriteJSON writes v as indented JSON.
 func WriteJSON(w io.Writer, v any) error {
 	if terminal.Is(w) {
 		w = &escaper{w}

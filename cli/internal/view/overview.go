@@ -11,6 +11,7 @@ import (
 // maxOverview is the maximum number of problems in the overview.
 const maxOverview = 10
 
+// Overview prints the screen of luna without arguments.
 func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 	leader := "no head leads: changes are impossible"
 	if c.Leader != "" {

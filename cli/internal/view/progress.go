@@ -25,10 +25,12 @@ type Progress struct {
 // logEvery is the minimum time between two lines with the same phase in a log.
 const logEvery = 5 * time.Second
 
+// NewProgress returns the progress of a job, such as "pack compute".
 func NewProgress(w io.Writer, job string) *Progress {
 	return &Progress{w: w, job: job, terminal: terminal.Is(w), now: time.Now}
 }
 
+// Show prints an event of the job.
 func (p *Progress) Show(e api.JobEvent) {
 	if e.Done > 0 || e.Total > 0 {
 		e.Message = "" // the name of the current file changes too fast to read

@@ -21,6 +21,7 @@ type Screen struct {
 	short bool // print a line for each group, and cut long reasons
 }
 
+// NewScreen returns an empty screen with the width of a terminal.
 func NewScreen(stream any) *Screen {
 	columns, _ := terminal.Size(stream)
 	return &Screen{width: max(60, cmp.Or(columns, 80))}

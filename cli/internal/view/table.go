@@ -67,6 +67,7 @@ func withModern(object string, fields map[string]any, o any) map[string]any {
 	return fields
 }
 
+// Add adds a row.
 func (t *Table) Add(cells ...any) { t.rows = append(t.rows, cells) }
 
 // Write prints the table. On a terminal every unset value is a dash.
