@@ -88,6 +88,17 @@ type sshChecks struct {
 	accepted map[sshTarget]time.Time
 }
 
+// findings is refusing for a diagnosis. While no node accepts a connection, the site may use no SSH. Then only selected nodes count.
+func (c *sshChecks) findings(ctx context.Context, targets []sshTarget, selected bool) map[string]bool {
+	refusing := c.refusing(ctx, targets)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !selected && len(c.accepted) == 0 {
+		return nil
+	}
+	return refusing
+}
+
 // refusing returns the nodes that refuse a connection.
 func (c *sshChecks) refusing(ctx context.Context, targets []sshTarget) map[string]bool {
 	c.mu.Lock()

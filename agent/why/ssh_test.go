@@ -32,6 +32,14 @@ func TestRefusing(t *testing.T) {
 	server.Close()
 	check(1, false)
 	check(2, true)
+
+	closed := []sshTarget{{"node002", netip.MustParseAddrPort(server.Addr().String()), 1}}
+	if !checks.findings(t.Context(), closed, false)["node002"] || !new(sshChecks).findings(t.Context(), closed, true)["node002"] {
+		t.Error("a node without SSH has no finding")
+	}
+	if new(sshChecks).findings(t.Context(), closed, false)["node002"] {
+		t.Error("a site without SSH has a finding")
+	}
 }
 
 func TestSSHTargets(t *testing.T) {

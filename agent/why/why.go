@@ -85,7 +85,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 	parts.Go(func() {
 		f.States = e.sources.States(ctx, related)
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
-		parts.Go(func() { f.RefusesSSH = e.ssh.refusing(ctx, sshTargets(f, isNeighbour)) })
+		parts.Go(func() { f.RefusesSSH = e.ssh.findings(ctx, sshTargets(f, isNeighbour), names != nil) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
 			asked, maxAge = withProblem(f.States), clusterAge

@@ -44,6 +44,7 @@ func joinAll(boots []inventory.Boot) (all []inventory.Boot) {
 
 // continues reports whether next is a further attempt of the local boot b.
 func continues(b, next inventory.Boot) bool {
+	b = withoutLoaderAnswer(b, next)
 	return IsLocal(b) && !Reached(b, inventory.StageUp) && !next.Ordered && next.Start.Sub(End(b)) < entryGap &&
 		(IsLocal(next) || hasOnlyAddress(next))
 }
@@ -54,9 +55,21 @@ func hasOnlyAddress(b inventory.Boot) bool {
 	return len(b.Stages) == 1 && b.Last() == inventory.StageAddress
 }
 
+// iPXE answers pings for up to loaderAnswer seconds after its script. The next entry of the firmware follows within nextEntry.
+const loaderAnswer, nextEntry = 5, 30 * time.Second
+
+// withoutLoaderAnswer returns b without a last stage node.up that was the answer of iPXE.
+func withoutLoaderAnswer(b, next inventory.Boot) inventory.Boot {
+	if n := len(b.Stages); n > 1 && b.Stages[n-1].Stage == inventory.StageUp && b.Stages[n-2].Stage == inventory.StageRequest &&
+		b.Stages[n-1].After-b.Stages[n-2].After < loaderAnswer && next.Start.Sub(End(b)) < nextEntry {
+		b.Stages = b.Stages[:n-1]
+	}
+	return b
+}
+
 // join appends the stages of next to a copy of b.
 func join(b, next inventory.Boot) inventory.Boot {
-	b.Stages = slices.Clone(b.Stages)
+	b.Stages = slices.Clone(withoutLoaderAnswer(b, next).Stages)
 	for _, s := range next.Stages {
 		s.After = (next.Start.Sub(b.Start) + seconds(s.After)).Round(100 * time.Millisecond).Seconds()
 		b.Stages = append(b.Stages, s)

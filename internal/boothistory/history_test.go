@@ -1,0 +1,25 @@
+package boothistory
+
+import (
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// TestAnswerOfTheLoader verifies that a ping between two entries of a firmware does not end a local boot.
+func TestAnswerOfTheLoader(t *testing.T) {
+	local := func(start, up float64) inventory.Boot {
+		return inventory.Boot{Start: time.Unix(0, 0).Add(seconds(start)), Message: inventory.MessageLocalBoot, Stages: []inventory.BootStage{
+			{Stage: inventory.StageAddress}, {Stage: inventory.StageRequest, After: 2.3}, {Stage: inventory.StageUp, After: up},
+		}}
+	}
+	for _, test := range []struct {
+		up, next float64
+		boots    int
+	}{{3.2, 8.5, 1}, {40, 50, 2}, {3.2, 60, 2}} {
+		if got := Boots(&inventory.Status{Boots: []inventory.Boot{local(0, test.up), local(test.next, 66)}}); len(got) != test.boots {
+			t.Errorf("%+v: %+v", test, got)
+		}
+	}
+}
