@@ -18,7 +18,7 @@ import (
 
 const (
 	sshPort = 22
-	// sshDelay is the time in which a system that answers pings starts its SSH server.
+	// sshDelay is the longest time between the first answer to a ping and the start of the SSH server.
 	sshDelay = time.Minute
 	// sshTimeout is the timeout of a connection. Without an answer, the head may have no route to the node: this is no finding.
 	sshTimeout = time.Second

@@ -25,7 +25,7 @@ type fault struct {
 	severity
 }
 
-// severity says which commands with a new fault are refused. All other commands get a warning.
+// severity selects the commands that a head refuses for a new fault. The remaining commands get a warning.
 type severity int
 
 const (

@@ -111,7 +111,7 @@ func (g *group) add(l *link, s severity, key, format string, args ...any) {
 	g.faults = append(g.faults, fault{"group", g.Name, text, fmt.Sprint(g.ID, l.ID, " ", key), s})
 }
 
-// joined returns the interfaces that form one device with the interface: the top first, then its members.
+// joined returns the top bond or bridge of an interface, and then all members.
 func (g *group) joined(l *link) []*link {
 	top := l.top()
 	return append([]*link{top}, slices.DeleteFunc(slices.Clone(g.links), func(o *link) bool { return o == top || o.top() != top })...)
