@@ -128,7 +128,8 @@ type Group struct {
 	Domain     string                    `json:"domain"`
 	Interfaces map[string]GroupInterface `json:"interfaces"`
 	inventory.GroupSettings
-	Nodes int `json:"nodes" doc:"number of nodes in the group"`
+	Vars  inventory.Vars `json:"vars"`
+	Nodes int            `json:"nodes" doc:"number of nodes in the group"`
 }
 
 // GroupInterface is an interface of a group, with its networks by family.
@@ -316,7 +317,7 @@ func credentialOf(c *inventory.Credential) Credential {
 func groupOf(inv *inventory.Inventory, g *inventory.Group) Group {
 	r := Group{
 		Name: g.Name, OSImage: nameOf(inv.OSImageByID(g.OSImage)), BMCSetup: nameOf(inv.BMCSetupByID(g.BMCSetup)),
-		Domain: nameOf(inv.NetworkByID(g.Domain)), Interfaces: map[string]GroupInterface{}, GroupSettings: g.GroupSettings,
+		Domain: nameOf(inv.NetworkByID(g.Domain)), Interfaces: map[string]GroupInterface{}, GroupSettings: g.GroupSettings, Vars: g.Vars,
 	}
 	for _, i := range g.Interfaces {
 		w := GroupInterface{InterfaceSettings: i.InterfaceSettings}

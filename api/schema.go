@@ -54,6 +54,8 @@ func describeTypes(r huma.Registry) {
 	describePatch[inventory.SwitchSpec](r)
 	describePatch[inventory.OtherDevSpec](r)
 	describePatch[inventory.NodeSpec](r)
+	describePatch[inventory.AccountSettings](r)
+	describePatch[inventory.FileSettings](r)
 	r.RegisterTypeAlias(reflect.TypeFor[inventory.AddrRanges](), reflect.TypeFor[*string]())
 }
 

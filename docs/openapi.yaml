@@ -1,5 +1,81 @@
 components:
   schemas:
+    AccountSettings:
+      additionalProperties: false
+      properties:
+        comment:
+          description: comment
+          type:
+            - string
+            - "null"
+        fullname:
+          description: full name of the user
+          maxLength: 255
+          type:
+            - string
+            - "null"
+        gid:
+          description: ID of the group with this name; unset for a user without an own group, or for a group of the osimage
+          format: int64
+          maximum: 2147483647
+          minimum: 0
+          type:
+            - integer
+            - "null"
+        group:
+          description: name of the primary group of the user; the name of the account by default
+          type:
+            - string
+            - "null"
+        home:
+          description: home directory; /home/NAME by default
+          maxLength: 1024
+          type:
+            - string
+            - "null"
+        members:
+          description: users in the group
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        password:
+          description: hash of the password, as in /etc/shadow; no login with a password by default
+          maxLength: 512
+          type: string
+        shell:
+          description: login shell; /bin/bash by default
+          maxLength: 1024
+          type:
+            - string
+            - "null"
+        ssh_keys:
+          description: public keys that may log in, as lines of authorized_keys
+          maxLength: 65536
+          type:
+            - string
+            - "null"
+        uid:
+          description: ID of the user; unset for a group, or for a user of the osimage
+          format: int64
+          maximum: 2147483647
+          minimum: 0
+          type:
+            - integer
+            - "null"
+      required:
+        - uid
+        - gid
+        - group
+        - members
+        - fullname
+        - home
+        - shell
+        - password
+        - ssh_keys
+        - comment
+      type: object
     Addresses:
       additionalProperties: false
       properties:
@@ -462,6 +538,11 @@ components:
           type: string
         uuid:
           type: string
+        vars:
+          additionalProperties:
+            type: string
+          description: variables for the templates of files
+          type: object
       required:
         - uuid
         - dhcp
@@ -491,6 +572,7 @@ components:
         - dns_forwarders
         - dns_secondaries
         - comment
+        - vars
       type: object
     ClusterSettings:
       additionalProperties: false
@@ -623,6 +705,11 @@ components:
         user:
           description: owner of the cluster's directory
           type: string
+        vars:
+          additionalProperties:
+            type: string
+          description: variables for the templates of files
+          type: object
       required:
         - nodeprefix
         - nodedigits
@@ -649,6 +736,7 @@ components:
         - dns_forwarders
         - dns_secondaries
         - comment
+        - vars
       type: object
     ClusterStatus:
       additionalProperties: false
@@ -838,12 +926,20 @@ components:
     Document:
       additionalProperties: false
       properties:
+        accounts:
+          additionalProperties:
+            $ref: "#/components/schemas/AccountSettings"
+          type: object
         bmcsetups:
           additionalProperties:
             $ref: "#/components/schemas/BMCSettings"
           type: object
         cluster:
           $ref: "#/components/schemas/ClusterSettings"
+        files:
+          additionalProperties:
+            $ref: "#/components/schemas/FileSettings"
+          type: object
         groups:
           additionalProperties:
             $ref: "#/components/schemas/GroupSpec"
@@ -1005,6 +1101,55 @@ components:
         - path
         - content
       type: object
+    FileSettings:
+      additionalProperties: false
+      properties:
+        comment:
+          description: comment
+          type:
+            - string
+            - "null"
+        content:
+          description: text of the file, or any bytes as base64:DATA
+          type: string
+        link:
+          description: target of a symbolic link, instead of a content
+          maxLength: 1024
+          type:
+            - string
+            - "null"
+        mode:
+          description: permissions as an octal number; 0644 by default, and 0600 for a secret file
+          type:
+            - string
+            - "null"
+        owner:
+          description: USER or USER:GROUP on the node, as names or numbers; root by default
+          type:
+            - string
+            - "null"
+        reload:
+          description: shell command that luna node sync runs on a node after a change of the file
+          maxLength: 4096
+          type:
+            - string
+            - "null"
+        secret:
+          description: the content is masked like a password
+          type: boolean
+        template:
+          description: the content is a Go template, which the heads render for each node
+          type: boolean
+      required:
+        - content
+        - link
+        - owner
+        - mode
+        - template
+        - secret
+        - reload
+        - comment
+      type: object
     Finding:
       additionalProperties: false
       properties:
@@ -1108,6 +1253,9 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/GroupInterface"
           type: object
+        kernopts:
+          description: kernel options, after those of the osimage
+          type: string
         name:
           type: string
         nodes:
@@ -1141,12 +1289,23 @@ components:
           type:
             - string
             - "null"
+        vars:
+          additionalProperties:
+            type: string
+          type: object
+        version:
+          description: ID of the version of the osimage that the nodes boot; the newest version by default
+          maxLength: 16
+          type:
+            - string
+            - "null"
       required:
         - name
         - osimage
         - bmcsetup
         - domain
         - interfaces
+        - vars
         - nodes
         - torrent_if
         - prescript
@@ -1155,6 +1314,8 @@ components:
         - comment
         - console
         - root
+        - version
+        - kernopts
       type: object
     GroupInterface:
       additionalProperties: false
@@ -1234,6 +1395,9 @@ components:
             $ref: "#/components/schemas/InterfaceSpec"
           description: network interfaces, by name
           type: object
+        kernopts:
+          description: kernel options, after those of the osimage
+          type: string
         osimage:
           description: osimage that the nodes boot
           type: string
@@ -1262,11 +1426,23 @@ components:
           type:
             - string
             - "null"
+        vars:
+          additionalProperties:
+            type: string
+          description: variables for the templates of files, with priority over those of the cluster
+          type: object
+        version:
+          description: ID of the version of the osimage that the nodes boot; the newest version by default
+          maxLength: 16
+          type:
+            - string
+            - "null"
       required:
         - osimage
         - bmcsetup
         - domain
         - interfaces
+        - vars
         - torrent_if
         - prescript
         - partscript
@@ -1274,6 +1450,8 @@ components:
         - comment
         - console
         - root
+        - version
+        - kernopts
       type: object
     Head:
       additionalProperties: false
@@ -2006,6 +2184,9 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/Addresses"
           type: object
+        kernopts:
+          description: kernel options, after those of the osimage and the group
+          type: string
         localboot:
           description: boot from the local disk
           type: boolean
@@ -2041,6 +2222,17 @@ components:
           type:
             - array
             - "null"
+        vars:
+          additionalProperties:
+            type: string
+          description: variables for the templates of files, with priority over those of the group
+          type: object
+        version:
+          description: ID of the version of the osimage that the node boots; the version of the group by default
+          maxLength: 16
+          type:
+            - string
+            - "null"
       required:
         - name
         - group
@@ -2058,6 +2250,9 @@ components:
         - tags
         - bmc_mac
         - comment
+        - version
+        - kernopts
+        - vars
       type: object
     NodeCounts:
       additionalProperties: false
@@ -2204,6 +2399,9 @@ components:
             $ref: "#/components/schemas/Addresses"
           description: addresses, by interface and family
           type: object
+        kernopts:
+          description: kernel options, after those of the osimage and the group
+          type: string
         localboot:
           description: boot from the local disk
           type: boolean
@@ -2236,6 +2434,17 @@ components:
           type:
             - array
             - "null"
+        vars:
+          additionalProperties:
+            type: string
+          description: variables for the templates of files, with priority over those of the group
+          type: object
+        version:
+          description: ID of the version of the osimage that the node boots; the version of the group by default
+          maxLength: 16
+          type:
+            - string
+            - "null"
       required:
         - group
         - mac
@@ -2248,6 +2457,9 @@ components:
         - tags
         - bmc_mac
         - comment
+        - version
+        - kernopts
+        - vars
       type: object
     NodeState:
       additionalProperties: false
@@ -2322,6 +2534,12 @@ components:
           type:
             - string
             - "null"
+        digest:
+          description: digest of the source, recorded by luna osimage import
+          maxLength: 200
+          type:
+            - string
+            - "null"
         dracutmodules:
           description: dracut modules of the initrd, comma separated; -NAME excludes a module
           type: string
@@ -2354,6 +2572,12 @@ components:
         path:
           description: directory of the tree, on the heads with a tree
           type: string
+        source:
+          description: origin of the tree, recorded by luna osimage import
+          maxLength: 4096
+          type:
+            - string
+            - "null"
         tarball:
           description: SHA-256 of the root file system for the next boot of nodes
           type:
@@ -2370,6 +2594,9 @@ components:
           type:
             - array
             - "null"
+        withdrawn:
+          description: IDs of the versions that luna osimage rollback has withdrawn, comma separated
+          type: string
       required:
         - name
         - kernfile
@@ -2386,12 +2613,21 @@ components:
         - grab_filesystems
         - keep_identity
         - comment
+        - source
+        - digest
+        - withdrawn
       type: object
     OSImageSettings:
       additionalProperties: false
       properties:
         comment:
           description: comment
+          type:
+            - string
+            - "null"
+        digest:
+          description: digest of the source, recorded by luna osimage import
+          maxLength: 200
           type:
             - string
             - "null"
@@ -2419,6 +2655,15 @@ components:
         path:
           description: directory of the tree, on the heads with a tree
           type: string
+        source:
+          description: origin of the tree, recorded by luna osimage import
+          maxLength: 4096
+          type:
+            - string
+            - "null"
+        withdrawn:
+          description: IDs of the versions that luna osimage rollback has withdrawn, comma separated
+          type: string
       required:
         - path
         - kernver
@@ -2429,6 +2674,9 @@ components:
         - grab_filesystems
         - keep_identity
         - comment
+        - source
+        - digest
+        - withdrawn
       type: object
     OtherDev:
       additionalProperties: false
@@ -2744,6 +2992,8 @@ components:
             - node
             - switch
             - otherdev
+            - account
+            - file
           type: string
       required:
         - object

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
@@ -56,8 +57,12 @@ func deleteCluster(tx *inventory.Tx, c inventory.DeleteCluster) error {
 	return nil
 }
 
-// remove deletes an object with the addresses and the data of the object.
+// remove deletes an object with the addresses, the files and the data of the object.
 func remove(tx *inventory.Tx, o any) {
+	files, _ := filesOf(&tx.Inventory, o)
+	for _, f := range files {
+		tx.Delete(f)
+	}
 	releaseAll(tx, o)
 	deleteObject(tx, o, true)
 }
@@ -125,6 +130,12 @@ func rename(tx *inventory.Tx, c inventory.Rename) error {
 		return inventory.Errorf(inventory.KindRefused, c.Object, c.Name, "Object '%s' exists already", c.NewName)
 	}
 	tx.Put(inventory.Renamed(o, c.NewName))
+	renameFiles(tx, o, c.NewName)
+	if c.Object == "file" || c.Object == "account" {
+		if err := cmp.Or(checkFiles(&tx.Inventory), checkAccounts(&tx.Inventory)); err != nil {
+			return inventory.Errorf(inventory.KindRefused, c.Object, c.Name, "%v", err)
+		}
+	}
 	return checkDNSName(tx, c.Object, c.NewName) // after Put: the old name of the object is free
 }
 

@@ -31,7 +31,7 @@ func (d *document) setGroups() error {
 			old = &inventory.Group{ID: id, Name: name, Interfaces: []inventory.Interface{}, GroupSettings: defaultGroup()}
 		}
 		g := *old
-		p.Into(&g.GroupSettings)
+		p.Drop("osimage", "bmcsetup", "domain", "interfaces").Into(&g)
 		if err := d.setReferences(&g, p); err != nil {
 			return err
 		}

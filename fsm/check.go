@@ -13,6 +13,7 @@ import (
 func Check(inv *inventory.Inventory) error {
 	for _, check := range []func(*inventory.Inventory) error{
 		checkDeleted, (*inventory.Inventory).Doubles, checkNetworks, checkReferences, checkNodeReferences, checkNodes, checkOwners, checkDevices,
+		checkFiles, checkAccounts,
 	} {
 		if err := check(inv); err != nil {
 			return err

@@ -10,6 +10,9 @@ import (
 // objects. validAfterUndo reads only the nodes that depend on these objects. If the result is false, Check decides.
 // The names and the addresses of the restored objects need no check, because restore has claimed them.
 func validAfterUndo(inv *inventory.Inventory, restored, removed []any) bool {
+	if checkFiles(inv) != nil || checkAccounts(inv) != nil {
+		return false
+	}
 	var nodes []*inventory.Node
 	onlyNodes := true
 	for _, o := range restored {

@@ -73,10 +73,10 @@ func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &documentAddresses{document: d, moved: map[string]hostPart{}}
+	a, setup := &documentAddresses{document: d, moved: map[string]hostPart{}}, documentSetup{d}
 	for _, step := range []func() error{
 		d.cluster, d.prune, a.free, d.networks, d.osimages, d.bmcsetups, d.setGroups, d.switches, d.otherdevs, d.nodes,
-		a.freeMoved, a.claimAll, a.setRanges, a.assign, d.pruneGroups, d.checkFrontend, d.checkDevices, d.checkFamilies,
+		a.freeMoved, a.claimAll, a.setRanges, a.assign, d.pruneGroups, setup.accounts, setup.files, d.checkFrontend, d.checkDevices, d.checkFamilies,
 	} {
 		if err := step(); err != nil {
 			return nil, err

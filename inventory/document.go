@@ -31,6 +31,8 @@ type Document struct {
 	Switches  Objects[SwitchSpec]      `json:"switches,omitempty"`
 	OtherDevs Objects[OtherDevSpec]    `json:"otherdevs,omitempty"`
 	Nodes     Objects[NodeSpec]        `json:"nodes,omitempty"`
+	Accounts  Objects[AccountSettings] `json:"accounts,omitempty" since:"6"`
+	Files     Objects[FileSettings]    `json:"files,omitempty" since:"6"`
 }
 
 // GroupSpec is a group in a Document.
@@ -41,6 +43,7 @@ type GroupSpec struct {
 	// null deletes an interface.
 	Interfaces map[string]*Patch[InterfaceSpec] `json:"interfaces" doc:"network interfaces, by name"`
 	GroupSettings
+	Vars Vars `json:"vars" since:"6" doc:"variables for the templates of files, with priority over those of the cluster"`
 }
 
 // InterfaceSpec is an interface of a group in a Document.
@@ -79,9 +82,6 @@ type NodeSpec struct {
 	NodeSettings
 }
 
-// Masked replaces a secret in the output. In a document, Masked keeps the secret of the object.
-const Masked = "********"
-
 // section is a part of a Document: the [Objects] of a type.
 type section interface {
 	Names() []string
@@ -100,6 +100,8 @@ var Sections = []struct{ Object, Section string }{
 	{tSwitch, "switches"},
 	{tOtherDev, "otherdevs"},
 	{tNode, "nodes"},
+	{tAccount, "accounts"},
+	{tFile, "files"},
 }
 
 // SectionOf returns the section of a document for a type of objects.
@@ -120,6 +122,7 @@ var specs = map[string]reflect.Type{
 	tCluster: reflect.TypeFor[ClusterSettings](), tNetwork: reflect.TypeFor[NetworkSettings](),
 	tOSImage: reflect.TypeFor[OSImageSettings](), tBMCSetup: reflect.TypeFor[BMCSettings](), tGroup: reflect.TypeFor[GroupSpec](),
 	tSwitch: reflect.TypeFor[SwitchSpec](), tOtherDev: reflect.TypeFor[OtherDevSpec](), tNode: reflect.TypeFor[NodeSpec](),
+	tAccount: reflect.TypeFor[AccountSettings](), tFile: reflect.TypeFor[FileSettings](),
 }
 
 func objectOf(spec reflect.Type) string {
@@ -134,7 +137,7 @@ func objectOf(spec reflect.Type) string {
 // sections yields the sections of the document with the type of their objects.
 func (d *Document) sections() iter.Seq2[string, section] {
 	return func(yield func(string, section) bool) {
-		for i, s := range []section{d.Networks, d.OSImages, d.BMCSetups, d.Groups, d.Switches, d.OtherDevs, d.Nodes} {
+		for i, s := range []section{d.Networks, d.OSImages, d.BMCSetups, d.Groups, d.Switches, d.OtherDevs, d.Nodes, d.Accounts, d.Files} {
 			if !yield(Sections[i].Object, s) {
 				return
 			}
@@ -213,6 +216,7 @@ func DocumentOf(inv *Inventory) Document {
 	d := Document{
 		Luna: DocumentVersion, Networks: Objects[NetworkSettings]{}, OSImages: Objects[OSImageSettings]{}, BMCSetups: Objects[BMCSettings]{},
 		Groups: Objects[GroupSpec]{}, Switches: Objects[SwitchSpec]{}, OtherDevs: Objects[OtherDevSpec]{}, Nodes: make(Objects[NodeSpec], inv.Count(tNode)),
+		Accounts: Objects[AccountSettings]{}, Files: Objects[FileSettings]{},
 	}
 	if c, ok := inv.Cluster(); ok && !c.Deleted {
 		d.Cluster = new(wholeIn(inv, c.ClusterSettings))
@@ -237,6 +241,12 @@ func DocumentOf(inv *Inventory) Document {
 	}
 	for o := range inv.Nodes() {
 		d.Nodes[o.Name] = wholeIn(inv, o.spec(inv))
+	}
+	for o := range inv.Accounts() {
+		d.Accounts[o.Name] = wholeIn(inv, o.AccountSettings)
+	}
+	for o := range inv.Files() {
+		d.Files[o.Name] = wholeIn(inv, o.FileSettings)
 	}
 	return d
 }
@@ -282,6 +292,10 @@ func patchOf(inv *Inventory, o any) any {
 		return wholeIn(inv, o.spec(inv))
 	case *Node:
 		return wholeIn(inv, o.spec(inv))
+	case *Account:
+		return wholeIn(inv, o.AccountSettings)
+	case *File:
+		return wholeIn(inv, o.FileSettings)
 	}
 	return nil
 }
@@ -289,7 +303,7 @@ func patchOf(inv *Inventory, o any) any {
 func (g *Group) spec(inv *Inventory) GroupSpec {
 	s := GroupSpec{
 		OSImage: nameOf(inv, tOSImage, g.OSImage), BMCSetup: ref(inv, tBMCSetup, g.BMCSetup), Domain: ref(inv, tNetwork, g.Domain),
-		Interfaces: map[string]*Patch[InterfaceSpec]{}, GroupSettings: g.GroupSettings,
+		Interfaces: map[string]*Patch[InterfaceSpec]{}, GroupSettings: g.GroupSettings, Vars: g.Vars,
 	}
 	for _, i := range g.Interfaces {
 		of := InterfaceSpec{InterfaceSettings: i.InterfaceSettings, Implicit: i.Implicit}
@@ -384,88 +398,4 @@ func (d *Document) Only(object, name string) bool {
 		return true
 	}
 	return false
-}
-
-// Mask replaces every secret by Masked: passwords of BMCs and SNMP communities.
-func (d *Document) Mask() {
-	for _, s := range d.sections() {
-		s.mask()
-	}
-}
-
-func (o Objects[T]) mask() {
-	if !slices.ContainsFunc(fieldsOf(reflect.TypeFor[T]()).fields, func(f Field) bool { return f.Secret }) {
-		return
-	}
-	for name, p := range o {
-		o[name] = p.masked(nil).(Patch[T])
-	}
-}
-
-// masked returns the patch with masked secrets. The text of a masked secret shows whether the secret differs from
-// the secret in before.
-func (p Patch[T]) masked(before any) any {
-	was, changed := before.(Patch[T])
-	value, old := reflect.ValueOf(&p.Value).Elem(), reflect.ValueOf(was.Value)
-	for i, f := range p.table().fields {
-		if !f.Secret || p.given&(1<<i) == 0 {
-			continue
-		}
-		switch secret := value.FieldByIndex(f.index); {
-		case secret.String() == "":
-		case changed && old.FieldByIndex(f.index).String() != secret.String():
-			secret.SetString(Masked + " (another)")
-		default:
-			secret.SetString(Masked)
-		}
-	}
-	return p
-}
-
-// MaskChange masks the secrets of an object before and after a change.
-func MaskChange(was, is any) (any, any) {
-	mask := func(doc, before any) any {
-		if p, ok := doc.(interface{ masked(any) any }); ok {
-			return p.masked(before)
-		}
-		return doc
-	}
-	return mask(was, nil), mask(is, was)
-}
-
-// Hide masks the secrets of an object. Hide also masks scripts, because scripts often contain passwords. o points
-// to a struct with fields of documents.
-func Hide(o any) {
-	v := reflect.ValueOf(o).Elem()
-	for _, f := range fieldsOf(v.Type()).fields {
-		if !f.Secret && !strings.HasSuffix(f.Name, "script") {
-			continue
-		}
-		switch secret := v.FieldByIndex(f.index); s := secret.Interface().(type) {
-		case string:
-			if s != "" {
-				secret.SetString(Masked)
-			}
-		case *string:
-			if s != nil && *s != "" {
-				secret.Set(reflect.ValueOf(new(Masked)))
-			}
-		}
-	}
-}
-
-// DropMasked removes masked secrets from a patch, so the object keeps the secrets. For a new object, DropMasked
-// returns an error that names the field.
-func DropMasked[T any](p Patch[T], exists bool, name string) (Patch[T], error) {
-	value := reflect.ValueOf(p.Value)
-	for i, f := range p.table().fields {
-		if !f.Secret || p.given&(1<<i) == 0 || !strings.HasPrefix(value.FieldByIndex(f.index).String(), Masked) {
-			continue
-		}
-		if p.given &^= 1 << i; !exists {
-			object := objectOf(reflect.TypeFor[T]())
-			return p, invalid(object, name, "the document masks the %s of %s '%s', which is new: write the %s into the document, or export it with --secrets", f.Name, object, name, f.Name)
-		}
-	}
-	return p, nil
 }

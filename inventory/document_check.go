@@ -80,6 +80,10 @@ func (p Patch[T]) checkRules(name string) error {
 	case OSImageSettings:
 		return CheckKernopts(name, strings.Join(append(p.words("kernopts"), v.KernOpts), " "))
 	case GroupSpec:
+		return cmp.Or(v.check(name), checkKernopts(tGroup, name, strings.Join(append(p.words("kernopts"), v.KernOpts), " ")))
+	case AccountSettings:
+		return v.check(name, any(p).(Patch[AccountSettings]))
+	case FileSettings:
 		return v.check(name)
 	case SwitchSpec:
 		has := any(p).(Patch[SwitchSpec])
@@ -99,6 +103,9 @@ func (p Patch[T]) checkRules(name string) error {
 			if err := v.BMCMAC.check(name); err != nil {
 				return err
 			}
+		}
+		if err := checkKernopts(tNode, name, strings.Join(append(p.words("kernopts"), v.KernOpts), " ")); err != nil {
+			return err
 		}
 		return checkTags(name, append(p.words("tags"), v.Tags...))
 	case OtherDevSpec:

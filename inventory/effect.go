@@ -13,7 +13,7 @@ import (
 // plurals maps the types of objects to their plurals for summaries.
 var plurals = map[string]string{
 	tNetwork: "networks", tOSImage: "osimages", tVersion: "image versions", tBMCSetup: "bmcsetups", tGroup: "groups",
-	tSwitch: "switches", tOtherDev: "otherdevs", tNode: "nodes", tHead: "heads", tCredential: "credentials",
+	tSwitch: "switches", tOtherDev: "otherdevs", tNode: "nodes", tHead: "heads", tCredential: "credentials", tAccount: "accounts", tFile: "files",
 }
 
 // Undoable reports whether an undo can revert the changes. The log contains only parts of heads, credentials and

@@ -111,7 +111,9 @@ func (f Field) Optional() bool {
 }
 
 // IsList reports whether a patch can add and remove elements of the field.
-func (f Field) IsList() bool { return f.Kind() == "list" || f.Words != "" }
+func (f Field) IsList() bool {
+	return f.Kind() == "list" || f.Words != "" || f.Type == reflect.TypeFor[Vars]()
+}
 
 // Kind returns the type of the values for messages: "text", "number", "yes or no", "list" or "object".
 func (f Field) Kind() string { return KindOf(f.plain()) }
@@ -173,6 +175,8 @@ func (f Field) check(object, name string, v reflect.Value) error {
 		v = v.Elem()
 	}
 	switch {
+	case f.Type == reflect.TypeFor[Vars]():
+		return v.Interface().(Vars).check(object, name)
 	case v.Kind() == reflect.Int:
 		if n := int(v.Int()); f.Max > 0 && (n < f.Min || n > f.Max) {
 			return invalid(object, name, "%s should be in the range [%d..%d], not %d", f.Name, f.Min, f.Max, n)
@@ -209,6 +213,10 @@ func (f Field) normal(v reflect.Value) reflect.Value {
 	case string:
 		if f.Text == "path" && text != "" {
 			return reflect.ValueOf(path.Clean(text))
+		}
+	case Vars:
+		if text != nil {
+			return reflect.ValueOf(text.with(nil, false))
 		}
 	case *MAC:
 		if text != nil && *text == "" {

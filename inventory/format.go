@@ -20,7 +20,8 @@ import (
 //	   only the affected nodes; the search for free addresses keeps no cache between commands; large commands are compressed
 //	4: GroupSettings.Root, ImageVersion.NoShell
 //	5: the fields with the tag since:"5"
-const FormatVersion = 5
+//	6: files and accounts; the fields with the tag since:"6"
+const FormatVersion = 6
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2

@@ -10,12 +10,14 @@ import (
 const maxKernopts = 1700
 
 // CheckKernopts returns an error if nodes cannot boot with the kernel options.
-func CheckKernopts(image, opts string) error {
+func CheckKernopts(image, opts string) error { return checkKernopts(tOSImage, image, opts) }
+
+func checkKernopts(object, name, opts string) error {
 	if strings.ContainsFunc(opts, isControl) {
-		return invalid("osimage", image, "the kernel options must be one line without control characters")
+		return invalid(object, name, "the kernel options must be one line without control characters")
 	}
 	if _, faults := SplitKernopts(opts); len(faults) > 0 {
-		return invalid("osimage", image, "bad kernel option: %s", faults[0])
+		return invalid(object, name, "bad kernel option: %s", faults[0])
 	}
 	return nil
 }

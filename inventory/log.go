@@ -46,7 +46,7 @@ const (
 )
 
 // logged lists the tables with objects of administrators. Objects refer to objects in earlier tables only.
-var logged = []string{tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tHead, tCredential}
+var logged = []string{tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tAccount, tFile, tHead, tCredential}
 
 // recorded returns the part of an object for the log. Secrets of the heads and automatic changes are left out.
 func recorded(o any) any {

@@ -35,6 +35,10 @@ func CheckName(object, name string) error {
 	switch {
 	case name == "":
 		return invalid(object, name, "a name for the %s is needed", object)
+	case object == tFile:
+		return checkFileName(name)
+	case object == tAccount:
+		return checkAccountName(name, name)
 	case len(name) > longest:
 		return invalid(object, shorten(name), "'%s' is too long for a %s name: at most %d characters", shorten(name), object, longest)
 	case !nameRE.MatchString(name):

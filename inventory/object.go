@@ -54,6 +54,7 @@ type ClusterSettings struct {
 	DNSSecondaries []netip.Addr `json:"dns_secondaries" doc:"addresses of secondary name servers, which may transfer the zones and get NOTIFY after a change"`
 
 	Comment *string `json:"comment" text:"long" doc:"comment"`
+	Vars    Vars    `json:"vars" since:"6" doc:"variables for the templates of files"`
 }
 
 // DefaultClusterSettings are the settings of a new cluster, as in Luna 1.2.
@@ -124,6 +125,9 @@ type OSImageSettings struct {
 	GrabFilesystems string  `json:"grab_filesystems" words:"," doc:"file systems that grab copies, comma separated"`
 	KeepIdentity    bool    `json:"keep_identity" doc:"nodes keep the machine-id, the SSH host keys and the storage names of the tree"`
 	Comment         *string `json:"comment" text:"long" doc:"comment"`
+	Source          *string `json:"source" maxLength:"4096" since:"6" doc:"origin of the tree, recorded by luna osimage import"`
+	Digest          *string `json:"digest" maxLength:"200" since:"6" doc:"digest of the source, recorded by luna osimage import"`
+	Withdrawn       string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that luna osimage rollback has withdrawn, comma separated"`
 }
 
 // ImageVersion is a packed, immutable version of an osimage: the root file system, the kernel and the initrd. A
@@ -152,6 +156,9 @@ type ImageVersion struct {
 	// NetworkManagers are the programs that configure the network of the tree, and so define the format of params. The
 	// list is empty if they are unknown.
 	NetworkManagers []string `json:"network_managers,omitempty" since:"5"`
+	// UIDs and GIDs have the IDs of the users and the groups in the tree, by name. Both are empty if they are unknown.
+	UIDs map[string]int `json:"uids,omitempty" since:"6"`
+	GIDs map[string]int `json:"gids,omitempty" since:"6"`
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.
@@ -177,6 +184,7 @@ type Group struct {
 	Domain     ID          `json:"domain,omitempty"` // the network whose name is the domain of the nodes
 	Interfaces []Interface `json:"interfaces"`       // sorted by name
 	GroupSettings
+	Vars Vars `json:"vars" since:"6"` // GroupSettings must remain comparable
 }
 
 // GroupSettings are the settings of a group that do not refer to other objects.
@@ -188,6 +196,8 @@ type GroupSettings struct {
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
 	Root       *string `json:"root" choices:"tmpfs script" since:"4" doc:"place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
+	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; the newest version by default"`
+	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.
@@ -245,6 +255,9 @@ type NodeSettings struct {
 	Tags      []string `json:"tags" doc:"tags, by which commands select nodes: @TAG"`
 	BMCMAC    *MAC     `json:"bmc_mac" doc:"hardware address of the BMC; a BMC that uses DHCP gets the address of the interface BMC"`
 	Comment   *string  `json:"comment" text:"long" doc:"comment"`
+	Version   *string  `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the node boots; the version of the group by default"`
+	KernOpts  string   `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage and the group"`
+	Vars      Vars     `json:"vars" since:"6" doc:"variables for the templates of files, with priority over those of the group"`
 }
 
 // DefaultNodeSettings are the settings of a new node.

@@ -134,6 +134,8 @@ func (l listChange) apply(f Field, list any) any {
 		return changed(list, l.items.([]string), l.remove)
 	case []netip.Addr:
 		return changed(list, l.items.([]netip.Addr), l.remove)
+	case Vars:
+		return list.with(l.items.(Vars), l.remove)
 	case string:
 		words := func(s string) []string {
 			return strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(f.Words, r) })

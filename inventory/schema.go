@@ -110,6 +110,20 @@ func nodeIndexes() []*index {
 	})
 }
 
+// setupIndexes returns the indexes of accounts and files.
+func setupIndexes() []*index {
+	return slices.Concat(
+		table(tAccount, map[string]indexer[Account]{
+			"id":   {func(o *Account) []byte { return idKey(o.ID) }},
+			"name": {func(o *Account) []byte { return nameKey(o.Name) }},
+		}),
+		table(tFile, map[string]indexer[File]{
+			"id":   {func(o *File) []byte { return idKey(o.ID) }},
+			"name": {func(o *File) []byte { return nameKey(o.Name) }},
+		}),
+	)
+}
+
 func schema() (byTable map[string][]*index, count int) {
 	all := slices.Concat(
 		table(tDerived, map[string]indexer[ID]{"journal": {}, "trait": {}}),
@@ -148,6 +162,7 @@ func schema() (byTable map[string][]*index, count int) {
 			"device": {func(o *OtherDev) []byte { return deviceKey(o.MAC) }},
 		}),
 		nodeIndexes(),
+		setupIndexes(),
 		table(tStatus, map[string]indexer[Status]{"id": {func(o *Status) []byte { return idKey(o.Node) }}}),
 		table(tHead, map[string]indexer[Head]{
 			"id":   {func(o *Head) []byte { return idKey(o.ID) }},

@@ -145,6 +145,9 @@ func CheckGrowth(c Command, before, after *Inventory) error {
 			return checkCount(object, "", plurals[object], n, MaxCompared)
 		}
 	}
+	if n := after.Count(tAccount); n > max(before.Count(tAccount), maxAccounts) {
+		return checkCount(tAccount, "", plurals[tAccount], n, maxAccounts)
+	}
 	apply, ok := c.(Apply)
 	if !ok {
 		return nil

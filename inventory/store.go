@@ -33,6 +33,8 @@ const (
 	tSequence = "sequence"
 
 	tCredential = "credential"
+	tAccount    = "account"
+	tFile       = "file"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was

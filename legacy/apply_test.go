@@ -61,7 +61,7 @@ func TestCleanStoreStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := inventory.DocumentOf(inv)
-	*now.Cluster = now.Cluster.Drop("dns", "dns_forwarders", "dns_secondaries", "replicas", "replace_mac") // not in 1.2
+	*now.Cluster = now.Cluster.Drop("dns", "dns_forwarders", "dns_secondaries", "replicas", "replace_mac", "vars") // not in 1.2
 	for name, n := range now.Nodes {
 		if name[:4] == "node" {
 			delete(n.Value.Interfaces, "eth1") // without a network it has no address

@@ -166,6 +166,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	}
 	if old := p.oldTree; old != nil {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
+		v.UIDs, v.GIDs = old.UIDs, old.GIDs
 	} else if err := p.packTree(ctx, &v); err != nil {
 		return v, err
 	}
@@ -241,6 +242,7 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 		return err
 	}
 	v.UnpackedSize, v.NetworkManagers = s.Unpacked, imagecheck.NetworkManagers(p.osimage.Path)
+	v.UIDs, v.GIDs = imagecheck.IDs(p.osimage.Path, "/etc/passwd"), imagecheck.IDs(p.osimage.Path, "/etc/group")
 	p.progress(api.JobEvent{Phase: "describe", Message: fmt.Sprintf("describing %d MiB for the swarm", s.Packed>>20)})
 	v.Root, err = p.describe(ctx, s.SHA256, p.osimage.Name+".tar.zst")
 	return err

@@ -38,6 +38,8 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	PreScript  string    `json:"prescript"`
 	PartScript string    `json:"partscript"`
 	PostScript string    `json:"postscript"`
+	// Setup can contain secret files and the hashes of passwords. Nil: the node has no files and no accounts.
+	Setup *Setup `json:"setup,omitempty"`
 	// RootType is RootTmpfs or RootScript. "" means RootScript. With RootTmpfs, PartScript is only for older installers.
 	RootType string `json:"root_type,omitempty"`
 	// DefaultPostScript means that PostScript is only for older installers, because the installer does the same work.

@@ -171,6 +171,15 @@ options:
   comment:
     description: "Comment. An empty text unsets it."
     type: str
+  source:
+    description: "Origin of the tree, recorded by luna osimage import. An empty text unsets it."
+    type: str
+  digest:
+    description: "Digest of the source, recorded by luna osimage import. An empty text unsets it."
+    type: str
+  withdrawn:
+    description: "IDs of the versions that luna osimage rollback has withdrawn, comma separated."
+    type: str
 """
 
     BMCSETUP = r"""
@@ -226,6 +235,12 @@ options:
     type: bool
   root:
     description: "Place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
+    type: str
+  version:
+    description: "ID of the version of the osimage that the nodes boot; the newest version by default. An empty text unsets it."
+    type: str
+  kernopts:
+    description: "Kernel options, after those of the osimage."
     type: str
 """
 
@@ -308,6 +323,75 @@ options:
     elements: str
   bmc_mac:
     description: "Hardware address of the BMC; a BMC that uses DHCP gets the address of the interface BMC. An empty text unsets it."
+    type: str
+  comment:
+    description: "Comment. An empty text unsets it."
+    type: str
+  version:
+    description: "ID of the version of the osimage that the node boots; the version of the group by default. An empty text unsets it."
+    type: str
+  kernopts:
+    description: "Kernel options, after those of the osimage and the group."
+    type: str
+"""
+
+    ACCOUNT = r"""
+options:
+  uid:
+    description: "ID of the user; unset for a group, or for a user of the osimage. An empty text unsets it."
+    type: int
+  gid:
+    description: "ID of the group with this name; unset for a user without an own group, or for a group of the osimage. An empty text unsets it."
+    type: int
+  group:
+    description: "Name of the primary group of the user; the name of the account by default. An empty text unsets it."
+    type: str
+  members:
+    description: "Users in the group."
+    type: list
+    elements: str
+  fullname:
+    description: "Full name of the user. An empty text unsets it."
+    type: str
+  home:
+    description: "Home directory; /home/NAME by default. An empty text unsets it."
+    type: str
+  shell:
+    description: "Login shell; /bin/bash by default. An empty text unsets it."
+    type: str
+  password:
+    description: "Hash of the password, as in /etc/shadow; no login with a password by default."
+    type: str
+  ssh_keys:
+    description: "Public keys that may log in, as lines of authorized_keys. An empty text unsets it."
+    type: str
+  comment:
+    description: "Comment. An empty text unsets it."
+    type: str
+"""
+
+    FILE = r"""
+options:
+  content:
+    description: "Text of the file, or any bytes as base64:DATA."
+    type: str
+  link:
+    description: "Target of a symbolic link, instead of a content. An empty text unsets it."
+    type: str
+  owner:
+    description: "USER or USER:GROUP on the node, as names or numbers; root by default. An empty text unsets it."
+    type: str
+  mode:
+    description: "Permissions as an octal number; 0644 by default, and 0600 for a secret file. An empty text unsets it."
+    type: str
+  template:
+    description: "The content is a Go template, which the heads render for each node."
+    type: bool
+  secret:
+    description: "The content is masked like a password."
+    type: bool
+  reload:
+    description: "Shell command that luna node sync runs on a node after a change of the file. An empty text unsets it."
     type: str
   comment:
     description: "Comment. An empty text unsets it."

@@ -1,0 +1,100 @@
+package inventory
+
+import (
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+)
+
+// Account is a user, a group of users, or both with one name. Every node merges the accounts by name into those of its
+// osimage.
+type Account struct {
+	ID   ID     `json:"id"`
+	Name string `json:"name"`
+	AccountSettings
+}
+
+// AccountSettings are the settings of an account. A field without a value keeps the value of the osimage.
+type AccountSettings struct {
+	UID      *int     `json:"uid" minimum:"0" maximum:"2147483647" doc:"ID of the user; unset for a group, or for a user of the osimage"`
+	GID      *int     `json:"gid" minimum:"0" maximum:"2147483647" doc:"ID of the group with this name; unset for a user without an own group, or for a group of the osimage"`
+	Group    *string  `json:"group" doc:"name of the primary group of the user; the name of the account by default"`
+	Members  []string `json:"members" doc:"users in the group"`
+	FullName *string  `json:"fullname" maxLength:"255" doc:"full name of the user"`
+	Home     *string  `json:"home" text:"path" maxLength:"1024" doc:"home directory; /home/NAME by default"`
+	Shell    *string  `json:"shell" text:"path" maxLength:"1024" doc:"login shell; /bin/bash by default"`
+	Password string   `json:"password" maxLength:"512" secret:"true" doc:"hash of the password, as in /etc/shadow; no login with a password by default"`
+	SSHKeys  *string  `json:"ssh_keys" text:"long" maxLength:"65536" doc:"public keys that may log in, as lines of authorized_keys"`
+	Comment  *string  `json:"comment" text:"long" doc:"comment"`
+}
+
+// maxAccounts limits the number of accounts, because the plan of each node contains all accounts.
+const maxAccounts = 10_000
+
+// accountName matches the names and the numbers of users and groups. 32 bytes is the limit of utmp.
+const accountName = `[A-Za-z0-9_][A-Za-z0-9_.@-]{0,30}[A-Za-z0-9_.$-]?`
+
+var (
+	accountRE = regexp.MustCompile(`^` + accountName + `$`)
+	// hashRE matches the hashes of crypt(5) with a prefix, and locked passwords. So a plain password is refused.
+	hashRE = regexp.MustCompile(`^[!*]*(\$[0-9a-z]+\$[!-9;-~]+)?$`)
+)
+
+// Account returns the account with the given name.
+func (inv *Inventory) Account(name string) (*Account, bool) {
+	return get[Account](inv, tAccount, "name", nameKey(name))
+}
+
+// Accounts returns all accounts, sorted by name.
+func (inv *Inventory) Accounts() iter.Seq[*Account] { return each[Account](inv, tAccount, "name") }
+
+// Keys returns the lines of SSHKeys, without empty lines and comments.
+func (a AccountSettings) Keys() (keys []string) {
+	if a.SSHKeys == nil {
+		return nil
+	}
+	for line := range strings.Lines(*a.SSHKeys) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			keys = append(keys, line)
+		}
+	}
+	return keys
+}
+
+// checkAccountName returns an error if no user and no group can have the name. account is the object for the error.
+func checkAccountName(account, name string) error {
+	if !accountRE.MatchString(name) || strings.Trim(name, "0123456789") == "" {
+		return invalid(tAccount, account, "'%s' cannot name a user or a group: use at most 32 letters, digits, '.', '_', '@' and '-', not only digits, and begin with a letter, a digit or '_'", shorten(name))
+	}
+	return nil
+}
+
+// check checks each field alone. No error contains a password or a key.
+func (a AccountSettings) check(name string, p Patch[AccountSettings]) error {
+	names := slices.Concat(p.words("members"), a.Members)
+	if a.Group != nil && *a.Group != "" {
+		names = append(names, *a.Group)
+	}
+	for _, other := range names {
+		if err := checkAccountName(name, other); err != nil {
+			return err
+		}
+	}
+	for _, text := range []*string{a.FullName, a.Home, a.Shell} {
+		if text != nil && strings.Contains(*text, ":") {
+			return invalid(tAccount, name, "account '%s': '%s' has a colon, which separates the fields of /etc/passwd", name, shorten(*text))
+		}
+	}
+	if !hashRE.MatchString(a.Password) && !strings.HasPrefix(a.Password, Masked) {
+		return invalid(tAccount, name, "the password of account '%s' must be a hash as in /etc/shadow: `openssl passwd -6` makes one", name)
+	}
+	for i, key := range a.Keys() {
+		if _, _, _, _, err := ssh.ParseAuthorizedKey([]byte(key)); err != nil || hasBreak(strings.ReplaceAll(key, "\t", " ")) {
+			return invalid(tAccount, name, "key %d in the ssh_keys of account '%s' is no public key: use a file such as id_ed25519.pub, with one key in each line", i+1, name)
+		}
+	}
+	return checkCount(tAccount, name, "members", len(a.Members), maxAccounts)
+}
