@@ -1,0 +1,210 @@
+package nodefiles
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+const (
+	maxLinks = 40       // in one path, as in Linux
+	maxRead  = 64 << 20 // bytes of a file that is merged or compared line by line
+)
+
+// disk is a System with the rules for paths. It remembers what it has seen and written, so a dry run sees its own changes.
+type disk struct {
+	sys     System
+	known   map[string]Info
+	targets map[string]string // of links
+	mounts  map[string]string // see System.Mounts
+	lost    error             // the System has failed
+}
+
+// check remembers the failure of the System.
+func (d *disk) check(err error) error {
+	if d.lost == nil && errors.Is(err, ErrLost) {
+		d.lost = err
+	}
+	return err
+}
+
+// look describes resolved paths with one request.
+func (d *disk) look(paths ...string) {
+	var ask []string
+	for _, p := range paths {
+		if _, ok := d.known[p]; ok {
+			continue
+		}
+		if parent, ok := d.known[path.Dir(p)]; !ok || parent.Kind == Directory {
+			ask = append(ask, p)
+		}
+		d.known[p] = Info{}
+	}
+	if len(ask) > 0 && d.lost == nil {
+		var found map[string]Info
+		found, d.lost = d.sys.Stat(ask) // after an error, every path would seem to be missing
+		maps.Copy(d.known, found)
+	}
+}
+
+// stat describes a resolved path.
+func (d *disk) stat(p string) Info {
+	d.look(p)
+	return d.known[p]
+}
+
+func (d *disk) target(link string) (target string, err error) {
+	if target = d.targets[link]; target == "" {
+		target, err = d.sys.Readlink(link)
+		d.targets[link] = target
+	}
+	return target, d.check(err)
+}
+
+// localTypes are the file systems that belong to one node. Luna does not even look at other file systems: many nodes would write
+// the same file, a server may not answer or may refuse root, and autofs would mount every home.
+var localTypes = strings.Fields("rootfs tmpfs ramfs overlay ext2 ext3 ext4 xfs btrfs zfs f2fs jfs bcachefs vfat")
+
+// elsewhere is the error for a path on a file system that is not local, or not mounted.
+type elsewhere struct{ error }
+
+// resolve returns a path without symbolic links in its directory. With last, the file itself is followed, too. A link cannot lead
+// above "/", and only links of root in directories of root are followed.
+func (d *disk) resolve(p string, last bool) (string, error) {
+	d.prefetch([]string{p}, last)
+	p, _, err := d.walk(p, last)
+	return p, cmp.Or(d.lost, err)
+}
+
+// prefetch describes all parts of paths, with one request for each level.
+func (d *disk) prefetch(paths []string, last bool) {
+	for len(paths) > 0 && d.lost == nil {
+		var ask, open []string
+		for _, p := range paths {
+			if at, known, _ := d.walk(p, last); !known {
+				ask, open = append(ask, at), append(open, p)
+			}
+		}
+		d.look(ask...)
+		paths = open
+	}
+}
+
+// walk resolves a path as far as its parts are known. Otherwise it returns the first unknown part.
+func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
+	at, rest := "/", strings.Split(p, "/")
+	link, links, given := "", 0, len(rest) // given counts the names in rest that are from p, and not from a link
+	for len(rest) > 0 {
+		next, fromLink := path.Join(at, rest[0]), len(rest) > given
+		rest = rest[1:]
+		given = min(given, len(rest))
+		if kind, ok := d.mounts[next]; ok && next != "/" && !slices.Contains(localTypes, kind) {
+			return "", true, elsewhere{fmt.Errorf("%s is no local file system with write access (%s)", next, kind)}
+		}
+		switch info, ok := d.known[next]; {
+		case !ok:
+			return next, false, nil
+		case len(rest) == 0 && !last:
+		case info.Kind == Missing && fromLink:
+			return "", true, elsewhere{fmt.Errorf("the link %s leads to a missing directory", link)}
+		case info.Kind == Link:
+			if !d.ofRoot(next) || !d.ofRoot(at) {
+				return "", true, fmt.Errorf("%s is a symbolic link that a user can change, and Luna does not follow such links", next)
+			}
+			target, err := d.target(next)
+			if link, links = next, links+1; links > maxLinks {
+				err = fmt.Errorf("%s is a loop of symbolic links", next)
+			}
+			if err != nil {
+				return "", true, err
+			}
+			if rest, next = append(strings.Split(target, "/"), rest...), at; path.IsAbs(target) {
+				next = "/"
+			}
+		case len(rest) > 0 && info.Kind != Directory && info.Kind != Missing:
+			return "", true, fmt.Errorf("%s is not a directory", next)
+		}
+		at = next
+	}
+	return at, true, nil
+}
+
+// ofRoot reports whether a path belongs to root, or to the user who has built the image.
+func (d *disk) ofRoot(p string) bool {
+	return d.stat(p).UID == 0 || d.stat(p).UID == d.stat("/").UID
+}
+
+// missing returns the missing parents of a resolved path, from the top.
+func (d *disk) missing(p string) []string {
+	dir := path.Dir(p)
+	if dir == "/" || d.stat(dir).Kind != Missing {
+		return nil
+	}
+	return append(d.missing(dir), dir)
+}
+
+// put writes to a resolved path, and creates the missing parents.
+func (d *disk) put(p Put) error {
+	for _, dir := range d.missing(p.Path) {
+		if err := d.put(Put{Path: dir, Info: Info{Kind: Directory, Mode: 0o755}}); err != nil {
+			return err
+		}
+	}
+	if d.lost != nil {
+		return d.lost
+	}
+	if err := d.check(d.sys.Put(p)); err != nil {
+		return err
+	}
+	if p.Size = int64(len(p.Content)); p.CopyOf != "" {
+		p.Info = d.stat(p.CopyOf)
+	}
+	d.known[p.Path] = p.Info
+	if delete(d.targets, p.Path); p.Kind == Link {
+		d.targets[p.Path] = cmp.Or(d.targets[p.CopyOf], string(p.Content))
+	}
+	return nil
+}
+
+// remove removes a resolved path if it exists.
+func (d *disk) remove(p string) error {
+	if d.stat(p).Kind == Missing || d.lost != nil {
+		return d.lost
+	}
+	if err := d.check(d.sys.Remove(p)); err != nil {
+		return err
+	}
+	d.known[p] = Info{}
+	return nil
+}
+
+// read returns the text of a resolved path. A missing file is empty.
+func (d *disk) read(p string, limit int64) (string, error) {
+	switch info := d.stat(p); {
+	case info.Kind == Missing || d.lost != nil:
+		return "", d.lost
+	case info.Kind != Regular:
+		return "", fmt.Errorf("%s is not a regular file", p)
+	case info.Size > limit:
+		return "", fmt.Errorf("%s is larger than %d MiB", p, limit>>20)
+	}
+	text, err := d.sys.Read(p, limit)
+	return string(text), d.check(err)
+}
+
+// rewrite replaces the text of a file that others write, too. The file keeps its owner and mode.
+func (d *disk) rewrite(p, old, text string) error {
+	info := d.stat(p)
+	return d.put(Put{Path: p, Info: info, Content: []byte(text), Was: &Version{info.UID, info.Mode, sum([]byte(old))}})
+}
+
+func sum(content []byte) string {
+	s := sha256.Sum256(content)
+	return hex.EncodeToString(s[:])
+}

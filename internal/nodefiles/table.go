@@ -1,0 +1,233 @@
+package nodefiles
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The tables with the accounts, in the order in which they are written: a new user appears in passwd last.
+const (
+	tGroup = iota
+	tGshadow
+	tShadow
+	tPasswd
+)
+
+var tablePaths = [...]string{"/etc/group", "/etc/gshadow", "/etc/shadow", "/etc/passwd"}
+
+// The fields of the tables.
+const (
+	fPassword = 1
+	fID       = 2 // of passwd and group
+	fMembers  = 3 // of group and gshadow
+	fGID      = 3
+	fFullName = 4
+	fHome     = 5
+	fShell    = 6
+)
+
+type tables [len(tablePaths)]*table
+
+// lineRecord has the changes of Luna to the line of an account.
+type lineRecord struct {
+	Added   bool           `json:"added,omitempty"`
+	Fields  map[int]string `json:"fields,omitempty"`  // the earlier values of the fields that Luna has set
+	Members []string       `json:"members,omitempty"` // that Luna has added
+}
+
+// lineRecords has the changed lines by "PATH:NAME".
+type lineRecords map[string]lineRecord
+
+// with returns records that take back the changes of both l and other.
+func (l lineRecords) with(other lineRecords) lineRecords {
+	both := maps.Clone(l)
+	for key, o := range other {
+		b := both[key]
+		fields := map[int]string{}
+		maps.Copy(fields, o.Fields)
+		maps.Copy(fields, b.Fields)
+		members := slices.Clone(b.Members)
+		for _, m := range o.Members {
+			if !slices.Contains(members, m) {
+				members = append(members, m)
+			}
+		}
+		both[key] = lineRecord{b.Added || o.Added, fields, members}
+	}
+	return both
+}
+
+// table is a file with lines of fields, such as /etc/passwd. A new table has the lines without the changes of Luna.
+type table struct {
+	name, path string // as in tablePaths, and resolved
+	text       string // the file before the merge; "": the node has no such file
+	lines      [][]string
+	byName     map[string][]string // shares the fields with lines and added
+	// former has the lines that Luna had added. They keep the changes of others, such as a password that was set on the node.
+	// Their places in lines are nil.
+	former  map[string][]string
+	added   [][]string
+	changes lineRecords
+}
+
+// parseTable parses a file, and takes back the recorded changes. The new changes go to changes.
+func parseTable(name, text string, recorded, changes lineRecords) *table {
+	t := &table{name: name, text: text, byName: map[string][]string{}, former: map[string][]string{}, changes: changes}
+	for line := range strings.Lines(text) {
+		fields := strings.Split(strings.TrimSuffix(line, "\n"), ":")
+		if account := fields[0]; len(fields) > fMembers && t.byName[account] == nil && t.former[account] == nil && !isNIS(fields) {
+			was := recorded[name+":"+account]
+			for i, value := range was.Fields {
+				if i >= 0 && i < len(fields) {
+					fields[i] = value
+				}
+			}
+			if len(was.Members) > 0 {
+				fields[fMembers] = without(fields[fMembers], func(m string) bool { return slices.Contains(was.Members, m) })
+			}
+			if was.Added {
+				t.former[account], fields = fields, nil
+			} else {
+				t.byName[account] = fields
+			}
+		}
+		t.lines = append(t.lines, fields)
+	}
+	return t
+}
+
+func isNIS(fields []string) bool {
+	return len(fields) > 0 && (strings.HasPrefix(fields[0], "+") || strings.HasPrefix(fields[0], "-"))
+}
+
+// without returns a list with commas without some of its names.
+func without(list string, drop func(string) bool) string {
+	return strings.Join(slices.DeleteFunc(strings.Split(list, ","), drop), ",")
+}
+
+func (t *table) has(name string) bool { return t.byName[name] != nil }
+
+func (t *table) get(name string, field int) string {
+	if fields := t.byName[name]; field < len(fields) {
+		return fields[field]
+	}
+	return ""
+}
+
+func (t *table) record(name string, change func(*lineRecord)) {
+	l := t.changes[t.name+":"+name]
+	change(&l)
+	t.changes[t.name+":"+name] = l
+}
+
+// add adds a line, if the node has the table and the name has no line. defaults are the fields after the name.
+func (t *table) add(name, defaults string) {
+	if t.text == "" || t.has(name) {
+		return
+	}
+	fields := t.former[name]
+	if fields == nil {
+		fields = strings.Split(name+":"+defaults, ":")
+	}
+	t.byName[name], t.added = fields, append(t.added, fields)
+	t.record(name, func(l *lineRecord) { l.Added = true })
+}
+
+// set sets a field. An empty value keeps the field.
+func (t *table) set(name string, field int, value string) {
+	fields := t.byName[name]
+	if value == "" || field >= len(fields) || fields[field] == value {
+		return
+	}
+	t.record(name, func(l *lineRecord) {
+		if l.Fields == nil {
+			l.Fields = map[int]string{}
+		}
+		l.Fields[field] = fields[field]
+	})
+	fields[field] = value
+}
+
+// join adds a member to a group.
+func (t *table) join(name, member string) {
+	if fields := t.byName[name]; fields != nil && !strings.Contains(","+fields[fMembers]+",", ","+member+",") {
+		fields[fMembers] = strings.TrimPrefix(fields[fMembers]+","+member, ",")
+		t.record(name, func(l *lineRecord) { l.Members = append(l.Members, member) })
+	}
+}
+
+// String returns the file. The added lines take the places of the former ones, so the order of the lines does not depend on the
+// history of the node. Further lines come before the lines for NIS.
+func (t *table) String() string {
+	var b strings.Builder
+	added := t.added
+	write := func(lines ...[]string) {
+		for _, fields := range lines {
+			b.WriteString(strings.Join(fields, ":") + "\n")
+		}
+	}
+	for _, fields := range t.lines {
+		switch {
+		case isNIS(fields):
+			write(added...)
+			write(fields)
+			added = nil
+		case fields != nil:
+			write(fields)
+		case len(added) > 0:
+			write(added[0])
+			added = added[1:]
+		}
+	}
+	write(added...)
+	if b.String() == t.text+"\n" {
+		return t.text
+	}
+	return b.String()
+}
+
+// ids returns the first name of each ID.
+func (t *table) ids() map[string]string {
+	names := map[string]string{}
+	for _, fields := range slices.Backward(slices.Concat(t.lines, t.added)) {
+		if len(fields) > fMembers && !isNIS(fields) {
+			names[fields[fID]] = fields[0]
+		}
+	}
+	return names
+}
+
+// id returns the number for a name or a number.
+func (t *table) id(name string) (uint32, bool) {
+	if t.has(name) {
+		name = t.get(name, fID)
+	} else if name == "root" {
+		name = "0"
+	}
+	id, err := strconv.ParseUint(name, 10, 32)
+	return uint32(id), err == nil && id < 1<<32-1 // chown ignores the last number
+}
+
+// owner returns the numbers for the owner of a file. Without a group, the file gets the primary group of the user.
+func (t tables) owner(user, group string) (uid, gid uint32, _ error) {
+	const unknown = "the node has no %s '%s' in %s: add the account, or write the number"
+	uid, ok := t[tPasswd].id(user)
+	if !ok {
+		return 0, 0, fmt.Errorf(unknown, "user", user, t[tPasswd].name)
+	}
+	if group == "" {
+		if !t[tPasswd].has(user) {
+			user = t[tPasswd].ids()[fmt.Sprint(uid)]
+		}
+		if group = t[tPasswd].get(user, fGID); group == "" {
+			return uid, 0, nil
+		}
+	}
+	if gid, ok = t[tGroup].id(group); !ok {
+		return 0, 0, fmt.Errorf(unknown, "group", group, t[tGroup].name)
+	}
+	return uid, gid, nil
+}
