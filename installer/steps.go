@@ -54,6 +54,7 @@ func (in *installation) steps() []step {
 		// The image must be unpacked to an empty file system.
 		{stage: plan.StageDownload, run: in.fetch, input: func(p plan.Plan) any { return p.Root.SHA256 }, repeatFrom: plan.StagePartScript, undo: in.discard},
 		{stage: plan.StageSetNet, run: in.configure, input: func(p plan.Plan) any { return []any{p.Hostname, p.Interfaces} }},
+		{run: in.applySetup, input: func(p plan.Plan) any { return p.Setup }},
 		{stage: plan.StagePostScript, run: in.postScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Post) }},
 		{run: in.finish},
 		// A corrected postscript must not find the tree that the earlier postscript has damaged.
@@ -164,6 +165,16 @@ func (in *installation) configure(ctx context.Context) error {
 		in.begun.problem(script.Shorten(p, script.MaxProblem))
 	}
 	return err
+}
+
+// applySetup writes the files and accounts of the node into the tree. Faults are only problems, because a node that runs can be
+// repaired with `luna node sync`.
+func (in *installation) applySetup(context.Context) error {
+	for _, p := range system.ApplySetup(in.target.Path, in.plan.Setup, in.log) {
+		in.log.Warn("a file or an account is missing", "problem", p)
+		in.begun.problem(script.Shorten(p, script.MaxProblem))
+	}
+	return nil
 }
 
 // finish completes the tree after the postscript.

@@ -1,5 +1,5 @@
-// Package system turns the unpacked image into the system of one node: host name, network files, time servers, identity and SELinux labels.
-// The package also checks that the system can start.
+// Package system turns the unpacked image into the system of one node: host name, network files, time servers, identity, files,
+// accounts and SELinux labels. The package also checks that the system can start.
 package system
 
 import (
