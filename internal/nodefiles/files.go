@@ -96,7 +96,7 @@ func (r *run) wanted(f plan.File, p string) (Put, error) {
 }
 
 // compare names the attributes in which an existing file differs, and reports whether the content is new.
-func (r *run) compare(old Info, want Put) (details []string, content bool, err error) {
+func (d *disk) compare(old Info, want Put) (details []string, content bool, err error) {
 	has := ""
 	switch {
 	case old.Kind == Missing:
@@ -104,12 +104,12 @@ func (r *run) compare(old Info, want Put) (details []string, content bool, err e
 	case old.Kind != want.Kind:
 		return []string{"type"}, false, nil
 	case old.Kind == Link:
-		if has, err = r.target(want.Path); has != string(want.Content) {
+		if has, err = d.target(want.Path); has != string(want.Content) {
 			details = append(details, fmt.Sprintf("link %s -> %s", has, want.Content))
 		}
 	default:
 		if old.Size == int64(len(want.Content)) {
-			has, err = r.sys.Sum(want.Path)
+			has, err = d.sys.Sum(want.Path)
 		}
 		if content = has != sum(want.Content); content {
 			details = append(details, "content")
@@ -121,7 +121,7 @@ func (r *run) compare(old Info, want Put) (details []string, content bool, err e
 	if old.UID != want.UID || old.GID != want.GID {
 		details = append(details, fmt.Sprintf("owner %d:%d -> %d:%d", old.UID, old.GID, want.UID, want.GID))
 	}
-	return details, content, r.check(err)
+	return details, content, d.check(err)
 }
 
 func (r *run) diff(old Info, want Put) string {
