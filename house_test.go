@@ -49,7 +49,7 @@ var mayImport = map[string][]string{
 	"agent/mesh":        {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
 	"agent/checks":      {"fsm", "image", "internal/bootpath", "internal/faults", "inventory"},
 	"agent/exports":     {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/bootpath", "internal/faults", "internal/image/artifact", "internal/image/initrd", "internal/image/source", "internal/imagecheck", "inventory", "smallinitrd", "swarm"},
+	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/bootpath", "internal/faults", "internal/image/artifact", "internal/image/initrd", "internal/image/oci", "internal/image/source", "internal/imagecheck", "inventory", "smallinitrd", "swarm"},
 	"agent/power":       {"agent/mesh", "api", "bmc", "inventory"},
 	"agent/console":     {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":    {"agent/mesh", "api", "discovery", "inventory"},
@@ -71,7 +71,7 @@ var mayImport = map[string][]string{
 	"cmd/luna-install": {"installer", "smallinitrd"},
 
 	"cli": {
-		"api", "bmc", "cli/internal/input", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup",
+		"api", "bmc", "cli/internal/input", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
 		"internal/bootpath", "internal/e94f7f4", "internal/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/textfile", "inventory"},
@@ -84,6 +84,7 @@ var mayImport = map[string][]string{
 	"internal/image/sandbox":   {},
 	"internal/imagecheck":      {"internal/image/kmod", "internal/netconf", "internal/plan"},
 	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox", "internal/textfile"},
+	"internal/image/oci":       {"internal/image/sandbox", "internal/textfile"},
 	"internal/image/kmod":      {},
 	"internal/image/initrd":    {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},
 	"internal/image/imagetest": {"internal/image/artifact", "internal/image/initrd", "test/lab"},
@@ -123,6 +124,8 @@ var fences = map[string][]string{
 	"github.com/miekg/dns":             {"dns"},
 	"github.com/prometheus/":           {"agent/metrics"},
 	"github.com/xuri/excelize":         {"cli/internal/input"},
+	"github.com/google/go-container":   {"internal/image/oci"},
+	"github.com/opencontainers/":       {"internal/image/oci"},
 	"go.mongodb.org/":                  {"legacy"},
 	"github.com/spf13/cobra":           {"cli", "cli/internal/syntax12", "cmd/luna"},
 }

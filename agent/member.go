@@ -65,6 +65,7 @@ type backend struct {
 	*membership.Authority
 	*membership.Manager
 	*images.Images
+	images.Trees
 	*power.Controller
 	*exports.Exporter
 	*switches.Switches
@@ -133,7 +134,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	authority := membership.NewAuthority(m.mesh, reporter)
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
-		m.images, power.New(m.mesh, m.logins), exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
+		m.images, images.NewTrees(m.images), power.New(m.mesh, m.logins), exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
 	}
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)
 	b.Doctor = doctor.New(m.mesh, b)

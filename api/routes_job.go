@@ -44,6 +44,7 @@ func (s *server) jobs() {
 		func(ctx context.Context, _ inventory.Asker, image string, r GrabRequest, progress func(JobEvent)) error {
 			return s.b.Grab(ctx, image, r, progress)
 		})
+	treeJobs(s)
 }
 
 // headJobs registers the long operations on heads.

@@ -75,7 +75,11 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 		return err
 	}
 	if _, err := os.Stat(img.Path); errors.Is(err, fs.ErrNotExist) {
-		return refusef("osimage", name, "its tree %s is not on this machine: run lchroot on the head that has it", img.Path)
+		remedy := "run lchroot on the head that has it"
+		if len(img.Versions) > 0 {
+			remedy += ", or recreate it on a head with luna osimage unpack " + name
+		}
+		return refusef("osimage", name, "its tree %s is not on this machine: %s", img.Path, remedy)
 	}
 	fmt.Fprintf(s.stdout(), "IMAGE PATH: %s\n", img.Path)
 	if s.DryRun {

@@ -6168,6 +6168,114 @@ paths:
       summary: Copy the files of a running host to the tree of an osimage on this head
       tags:
         - osimages
+  /v1/osimages/{name}/import:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-import
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                ca:
+                  description: further trusted certificates, in PEM
+                  type: string
+                force:
+                  description: also replace a directory with files that no version has
+                  type: boolean
+                http_proxy:
+                  description: proxy for plain HTTP
+                  type: string
+                https_proxy:
+                  description: proxy for HTTPS; without any of the three proxy fields, the environment of the agent applies
+                  type: string
+                identity_token:
+                  description: identity token, in place of the password
+                  type: string
+                if_changed:
+                  description: do nothing if the osimage has the digest of the source already, and has a version or needs none
+                  type: boolean
+                insecure:
+                  description: allow plain HTTP, and any certificate
+                  type: boolean
+                no_pack:
+                  description: do not pack the tree
+                  type: boolean
+                no_proxy:
+                  description: hosts that need no proxy, comma separated
+                  type: string
+                password:
+                  description: password of the user
+                  type: string
+                path:
+                  description: directory for the tree; by default the path of the osimage, or os/NAME in the directory of the cluster
+                  type: string
+                platform:
+                  description: platform of the image, such as linux/amd64/v2; by default the platform of the head
+                  type: string
+                source:
+                  description: docker://REGISTRY/IMAGE:TAG, or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the answering head
+                  type: string
+                username:
+                  description: user of the registry
+                  type: string
+              required:
+                - source
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Make a container image or a tar file the tree of an osimage on this head, and pack it
+      tags:
+        - osimages
   /v1/osimages/{name}/kernels:
     get:
       description: "Role: reader"
@@ -6269,6 +6377,79 @@ paths:
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
       summary: Pack the tree of an osimage on this head
+      tags:
+        - osimages
+  /v1/osimages/{name}/unpack:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-unpack
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                force:
+                  description: also replace a directory with files that no version has
+                  type: boolean
+                path:
+                  description: directory for the tree, which becomes the path of the osimage; by default the present path
+                  type: string
+                version:
+                  description: ID of the version; by default the newest version that no rollback has withdrawn
+                  type: string
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Recreate the tree of an osimage on this head from a version
       tags:
         - osimages
   /v1/otherdevs:

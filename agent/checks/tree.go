@@ -42,6 +42,9 @@ func resolve(path string) string {
 	return real
 }
 
+// Contains reports whether a path is dir or lies in dir, after following symbolic links.
+func Contains(dir, path string) bool { return contains(resolve(dir), resolve(path)) }
+
 // contains reports whether a path is dir or lies in dir.
 func contains(dir, path string) bool {
 	rel, err := filepath.Rel(dir, path)

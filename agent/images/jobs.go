@@ -34,8 +34,8 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	if result, _, _, _ := i.mesh.Preview(by, add); result.Error != nil {
 		return result.Error
 	}
-	if checks.Directory(name, from.Path) != nil {
-		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "'%s' is not a valid directory on this head: clone on a head that has the tree", from.Path)
+	if err := needTree(i.mesh.View(), from); err != nil {
+		return err
 	}
 	if err := i.checker.Tree(name, from.Path); err != nil {
 		return err
@@ -54,6 +54,19 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 		return inventory.Errorf(inventory.KindInternal, "osimage", name, "clone osimage '%s': %v", name, err)
 	}
 	return i.finish(ctx, by, add, progress, api.JobEvent{Message: "osimage '" + r.To + "' must be packed before nodes can boot it"})
+}
+
+// needTree refuses an osimage whose tree is missing on the local head, and names the remedy.
+func needTree(inv *inventory.Inventory, o *inventory.OSImage) error {
+	err := checks.Directory(o.Name, o.Path)
+	if err == nil {
+		return nil
+	}
+	remedy := "use a head that has the tree"
+	if _, packed := newestVersion(inv, o); packed {
+		remedy += ", or recreate the tree here with luna osimage unpack " + o.Name
+	}
+	return inventory.Errorf(inventory.KindInvalid, "osimage", o.Name, "%v: %s", err, remedy)
 }
 
 // finish proposes the change of a job, and sends the last event of the job.
@@ -88,7 +101,7 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 	if !ok {
 		return inventory.NotFound("osimage", name)
 	}
-	err := checks.Directory(name, o.Path)
+	err := needTree(i.mesh.View(), o)
 	if err == nil {
 		err = i.checker.Tree(name, o.Path)
 	}

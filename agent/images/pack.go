@@ -43,10 +43,10 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	if err := i.checker.Tree(name, o.Path); err != nil {
 		return err
 	}
-	if err := bootpath.CheckFIPS(name, o.OSImageSettings); err != nil {
+	if err := needTree(i.mesh.View(), o); err != nil {
 		return err
 	}
-	k, err := checks.Kernel(name, o.Path, o.KernVer)
+	p, err := newPacker(i, o, progress)
 	if err != nil {
 		return err
 	}
@@ -54,39 +54,54 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is packing an image already: wait until it is done", i.mesh.Name)
 	}
 	defer i.packing.Unlock()
-	message := k.Version
-	if newest, err := checks.Kernel(name, o.Path, ""); err == nil && newest.Version != k.Version {
-		message += fmt.Sprintf(", as set; the tree also has %[2]s: luna osimage change %[1]s --kernver %[2]s", name, newest.Version)
+	return p.run(ctx, r, func(publish inventory.PublishVersion) error {
+		return i.finish(ctx, by, publish, progress, api.JobEvent{Version: publish.Version.ID})
+	})
+}
+
+// newPacker checks the settings of an osimage, and finds the kernel in its tree.
+func newPacker(i *Images, o *inventory.OSImage, progress func(api.JobEvent)) (*packer, error) {
+	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
+		return nil, err
 	}
-	progress(api.JobEvent{Phase: "kernel", Message: message})
-	p := packer{Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress, copyBoot: r.CopyBoot}
+	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
+	return &packer{Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress}, err
+}
+
+// run packs the tree, and calls publish with the command for the new version. The caller must hold the lock packing.
+func (p *packer) run(ctx context.Context, r api.PackRequest, publish func(inventory.PublishVersion) error) error {
+	o, message := p.osimage, p.kernel.Version
+	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && newest.Version != p.kernel.Version {
+		message += fmt.Sprintf(", as set; the tree also has %[2]s: luna osimage change %[1]s --kernver %[2]s", o.Name, newest.Version)
+	}
+	p.progress(api.JobEvent{Phase: "kernel", Message: message})
+	p.copyBoot = r.CopyBoot
 	if r.Tree || r.Boot {
 		if err := p.reuse(r); err != nil {
 			return err
 		}
 	}
-	before, err := i.store.List()
+	before, err := p.store.List()
 	if err != nil {
-		return fmt.Errorf("pack osimage '%s': %w", name, err)
+		return fmt.Errorf("pack osimage '%s': %w", o.Name, err)
 	}
 	v, err := p.pack(ctx)
-	if errors.Is(err, unix.ENOSPC) && i.removeDeleted(ctx, func() bool { return false }) {
-		i.discard(v, before)
+	if errors.Is(err, unix.ENOSPC) && p.removeDeleted(ctx, func() bool { return false }) {
+		p.discard(v, before)
 		p.warnings = nil
 		v, err = p.pack(ctx)
 	}
-	for _, w := range append(p.warnings, faults.OfParams(i.mesh.View(), o.ID, v.NetworkManagers)...) { // last, so that people see them
-		progress(api.JobEvent{Phase: "warning", Message: w})
+	for _, w := range append(p.warnings, faults.OfParams(p.mesh.View(), o.ID, v.NetworkManagers)...) { // last, so that people see them
+		p.progress(api.JobEvent{Phase: "warning", Message: w})
 	}
 	if err != nil {
-		i.discard(v, before)
-		return fmt.Errorf("pack osimage '%s': %w", name, err)
+		p.discard(v, before)
+		return fmt.Errorf("pack osimage '%s': %w", o.Name, err)
 	}
-	progress(api.JobEvent{Phase: "publish", Message: "publishing version " + v.ID})
-	publish := inventory.PublishVersion{OSImage: name, Version: v, Head: i.mesh.Name}
-	err = i.finish(ctx, by, publish, progress, api.JobEvent{Version: v.ID})
+	p.progress(api.JobEvent{Phase: "publish", Message: "publishing version " + v.ID})
+	err = publish(inventory.PublishVersion{OSImage: o.Name, Version: v, Head: p.mesh.Name})
 	if err != nil && !errors.Is(err, inventory.ErrUnknown) { // otherwise the version may be published
-		i.discard(v, before)
+		p.discard(v, before)
 	}
 	return err
 }

@@ -2,12 +2,14 @@ package imagecheck
 
 import (
 	"cmp"
+	"runtime"
 	"strings"
 )
 
 // packages has the names that differ between distributions.
 type packages struct {
 	init           string
+	kernel         string
 	allFirmware    string            // for the drivers that are not in driverFirmware
 	driverFirmware map[string]string // by driver
 	firmwareSource string
@@ -23,7 +25,7 @@ func (p packages) firmware(driver string) string {
 // family, which are the names of the upstream projects.
 func packagesOf(t tree) packages {
 	release := t.read("/etc/os-release", "/usr/lib/os-release")
-	p := packages{init: "systemd", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
+	p := packages{init: "systemd", kernel: "kernel", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
 	for _, id := range strings.Fields(setting(release, "ID") + " " + setting(release, "ID_LIKE")) {
 		switch id {
 		case "debian":
@@ -34,9 +36,11 @@ func packagesOf(t tree) packages {
 			p.driverFirmware = map[string]string{"bnx2": "firmware-bnx2", "bnx2x": "firmware-bnx2x", "qed": "firmware-qlogic"}
 			fallthrough
 		case "ubuntu":
+			p.kernel = map[string]string{"debian": "linux-image-" + runtime.GOARCH, "ubuntu": "linux-image-generic"}[id]
 			p.init, p.selinux = "systemd-sysv", "selinux-policy-default policycoreutils"
 			return p
 		case "suse":
+			p.kernel = "kernel-default"
 			p.init, p.allFirmware, p.selinuxOptions = "systemd-sysvinit", "kernel-firmware-all", "security=selinux selinux=1"
 			return p
 		}

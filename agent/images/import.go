@@ -1,0 +1,152 @@
+package images
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/clustervision/luna/agent/checks"
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/image/oci"
+	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Trees creates the trees of osimages on the local head.
+type Trees struct{ images *Images }
+
+// NewTrees returns the Trees of a head.
+func NewTrees(i *Images) Trees { return Trees{i} }
+
+var _ api.TreeBackend = Trees{}
+
+// ImportImage replaces the tree of an osimage with a container image or a tar file, and packs it. The tree and the inventory
+// change only after all other steps have succeeded.
+func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string, r api.ImportImageRequest, progress func(api.JobEvent)) error {
+	from, err := oci.Parse(r.Source)
+	if err == nil && from.Path != "" && !filepath.IsAbs(from.Path) {
+		err = fmt.Errorf("'%s' is a relative path: name the absolute path on the head", from.Path)
+	}
+	if err != nil {
+		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "%v", err)
+	}
+	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
+	if err != nil {
+		return err
+	}
+	last, err := j.importFrom(ctx, from, r)
+	j.end()
+	if err != nil {
+		return j.explain("import "+from.String(), err)
+	}
+	progress(last)
+	return nil
+}
+
+// explain adds the job to an error. An error without a kind is a fault of the source or the disk.
+func (j *treeJob) explain(job string, err error) error {
+	kind := inventory.KindRefused
+	if e, ok := errors.AsType[*inventory.Error](err); ok {
+		kind = e.Kind
+	}
+	return inventory.Errorf(kind, "osimage", j.name, "%s: %s", job, j.rename(err.Error()))
+}
+
+// importFrom does the steps of an import, and returns the last event.
+func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportImageRequest) (last api.JobEvent, err error) {
+	if from.Path != "" && checks.Contains(j.path, from.Path) {
+		return last, j.refuse("the source is in '%s', which the import replaces: move it, or choose another directory with --path", j.path)
+	}
+	j.progress(api.JobEvent{Phase: "source", Message: "reading " + from.String()})
+	image, err := oci.Open(ctx, from, oci.Options{Platform: r.Platform, Scratch: j.Scratch, Access: oci.Access{
+		Username: r.Username, Password: r.Password, Token: r.Token, CA: r.CA, Insecure: r.Insecure,
+		HTTPSProxy: r.HTTPSProxy, HTTPProxy: r.HTTPProxy, NoProxy: r.NoProxy,
+	}})
+	if err != nil {
+		return last, err
+	}
+	defer image.Close()
+	j.progress(api.JobEvent{Phase: "digest", Message: image.Digest})
+	if o := j.before; r.IfChanged && o != nil && o.Digest != nil && *o.Digest == image.Digest && o.Path == j.path {
+		if _, packed := newestVersion(j.mesh.View(), o); packed || r.NoPack {
+			return api.JobEvent{Phase: api.JobDone, Message: "the osimage has this digest already"}, nil
+		}
+	}
+	settings := inventory.OSImageSettings{Source: new(from.String()), Digest: &image.Digest}
+	if _, _, err = j.plan(ctx, settings); err == nil && !r.Force {
+		err = j.protect(ctx)
+	}
+	if err == nil {
+		err = image.Unpack(ctx, j.Draft, j.meter("unpack"))
+	}
+	if err == nil {
+		err = removeMarker(j.Draft)
+	}
+	if err != nil {
+		return last, err
+	}
+	settings.KernVer = j.kernel("")
+	change, o, err := j.plan(ctx, settings)
+	if err != nil {
+		return last, err
+	}
+	warnings, noKernel := imagecheck.Imported(j.Draft, j.hasKernel(), r.NoPack)
+	for _, w := range warnings {
+		j.progress(api.JobEvent{Phase: "warning", Message: w})
+	}
+	if r.NoPack {
+		last, err = j.commit(ctx, change, nil)
+		last.Message = "the tree is in " + j.path + "; nodes get it after luna osimage pack " + j.name
+		return last, err
+	}
+	if noKernel != nil {
+		return last, noKernel
+	}
+	return j.packAndCommit(ctx, *o, change)
+}
+
+func (j *treeJob) hasKernel() bool {
+	_, err := checks.Kernel(j.name, j.Draft, "")
+	return err == nil
+}
+
+// packAndCommit packs the draft with the settings of o, and then commits it.
+func (j *treeJob) packAndCommit(ctx context.Context, o inventory.OSImage, change inventory.Command) (last api.JobEvent, err error) {
+	o.Path = j.Draft
+	p, err := newPacker(j.Images, &o, j.progress)
+	if err != nil {
+		return last, err
+	}
+	for !j.packing.TryLock() { // a refusal would waste the download
+		j.progress(api.JobEvent{Phase: "wait for another pack"})
+		if !mesh.Sleep(ctx, 200*time.Millisecond) {
+			return last, context.Cause(ctx)
+		}
+	}
+	defer j.packing.Unlock()
+	err = p.run(ctx, api.PackRequest{}, func(publish inventory.PublishVersion) error {
+		last, err = j.commit(ctx, change, publish)
+		last.Version = publish.Version.ID
+		return err
+	})
+	return last, err
+}
+
+// removeMarker removes /.dockerenv, which makes systemd skip the services for hardware.
+func removeMarker(tree string) error {
+	root, err := os.Stat(tree)
+	if err == nil {
+		err = os.Remove(filepath.Join(tree, ".dockerenv"))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return os.Chtimes(tree, root.ModTime(), root.ModTime()) // the same image must give the same artifact
+}

@@ -1,0 +1,186 @@
+package images
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/agent/checks"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/inventory"
+)
+
+// treeJob replaces the tree of an osimage on the local head: for an import, or with a version.
+type treeJob struct {
+	*Images
+	*source.Replacement
+	by       inventory.Asker
+	progress func(api.JobEvent)
+	before   *inventory.OSImage // nil for a new osimage
+	name     string
+	path     string // of the osimage after the job
+}
+
+// startTreeJob checks the directory of the tree, and locks it. path is "" for the default. The caller must call end.
+func startTreeJob(ctx context.Context, i *Images, by inventory.Asker, name, path string, progress func(api.JobEvent)) (*treeJob, error) {
+	inv := i.mesh.View()
+	j := &treeJob{Images: i, by: by, name: name, path: path}
+	if o, ok := inv.OSImage(name); ok {
+		j.before, j.path = o, cmp.Or(path, o.Path)
+	} else if c, ok := inv.Cluster(); ok {
+		j.path = cmp.Or(path, filepath.Join(c.Path, "os", name))
+	}
+	if _, _, err := j.plan(ctx, inventory.OSImageSettings{}); err != nil {
+		return nil, err
+	}
+	j.path = filepath.Clean(j.path)
+	for o := range inv.OSImages() {
+		if o.Name != name && (checks.Contains(o.Path, j.path) || checks.Contains(j.path, o.Path)) {
+			return nil, j.refuse("'%s' overlaps '%s', the tree of osimage '%s': choose another directory with --path", j.path, o.Path, o.Name)
+		}
+	}
+	if err := checkWritable(name, filepath.Dir(j.path)); err != nil {
+		return nil, err
+	}
+	var err error
+	if j.Replacement, err = source.Replace(ctx, j.path, by.By); err != nil {
+		return nil, j.refuse("osimage '%s': %v", name, err)
+	}
+	j.progress = func(e api.JobEvent) {
+		e.Message = j.rename(e.Message)
+		progress(e)
+	}
+	return j, nil
+}
+
+func (j *treeJob) refuse(format string, args ...any) error {
+	return inventory.Errorf(inventory.KindRefused, "osimage", j.name, format, args...)
+}
+
+// rename replaces the directory of the draft in a message, because the user can only work with the final tree.
+func (j *treeJob) rename(message string) string { return strings.ReplaceAll(message, j.Draft, j.path) }
+
+// end removes the draft or the old tree, and unlocks the tree.
+func (j *treeJob) end() {
+	if err := j.Close(); err != nil {
+		j.progress(api.JobEvent{Phase: "warning", Message: fmt.Sprintf("cannot remove %s: %v", j.Scratch, err)})
+	}
+}
+
+// plan returns the command that gives the osimage the path and the non-zero settings, and the osimage after the command.
+// The command is nil if it would change nothing.
+func (j *treeJob) plan(ctx context.Context, s inventory.OSImageSettings) (inventory.Command, *inventory.OSImage, error) {
+	s.Path = j.path
+	document, err := inventory.Edit([]string{j.name}, inventory.Given(s), false)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := j.checker.Prepare(ctx, inventory.Apply{Document: document})
+	if err == nil {
+		err = j.mesh.View().CheckRequest(c)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	result, changes, then, _ := j.mesh.Preview(j.by, c)
+	if result.Error != nil {
+		return nil, nil, result.Error
+	}
+	o, _ := then.OSImage(j.name)
+	if len(changes) == 0 {
+		c = nil
+	}
+	return c, o, nil
+}
+
+// protect refuses to replace a directory whose files would be lost. A tree is safe if it is unchanged since the last import
+// or unpack, or if a version has the same files.
+func (j *treeJob) protect(ctx context.Context) error {
+	if j.Untouched() {
+		return nil
+	}
+	if j.before == nil || j.before.Path != j.path {
+		return j.refuse("'%s' has files, and is not the tree of osimage '%s': choose another directory with --path, or delete the files with --force", j.path, j.name)
+	}
+	if versions := slices.Collect(j.mesh.View().VersionsOf(j.before.ID)); len(versions) > 0 {
+		s, err := artifact.Pack(ctx, j.Tree, io.Discard, j.meter("compare"))
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return v.Root.SHA256 == s.SHA256 }) {
+			return nil
+		}
+	}
+	return j.refuse("'%s' has changes that no version of osimage '%s' contains: keep them with luna osimage pack or luna osimage clone, or discard them with --force", j.path, j.name)
+}
+
+// meter returns a function that reports the progress of a phase.
+func (j *treeJob) meter(phase string) func(done, total int64) {
+	return func(done, total int64) { j.progress(api.JobEvent{Phase: phase, Done: done, Total: total}) }
+}
+
+// kernel returns the kernel version for the draft: the version of the osimage if the draft has it, else the given version or
+// the newest one. The result is "" if the setting stays.
+func (j *treeJob) kernel(otherwise string) string {
+	if j.before != nil && j.before.KernVer != "" {
+		if _, err := checks.Kernel(j.name, j.Draft, j.before.KernVer); err == nil {
+			return ""
+		}
+	}
+	k, _ := checks.Kernel(j.name, j.Draft, otherwise) // the pack reports a missing kernel
+	return k.Version
+}
+
+// commit makes the draft the tree, and proposes the commands that are not nil. If one is refused, the old tree and the old
+// settings return. If the outcome is unknown, the new tree stays. commit returns the last event of the job.
+func (j *treeJob) commit(ctx context.Context, settings, publish inventory.Command) (api.JobEvent, error) {
+	last := api.JobEvent{Phase: api.JobDone}
+	var unknown error
+	err := j.Commit(ctx, func() error {
+		// Ctrl-C must not end the job between two commands.
+		ctx := context.WithoutCancel(ctx)
+		for _, c := range []inventory.Command{settings, publish} {
+			if c == nil {
+				continue
+			}
+			result, err := j.mesh.Propose(ctx, j.by, c)
+			if err == nil {
+				err = result.Into(nil)
+			}
+			switch {
+			case errors.Is(err, inventory.ErrUnknown):
+				unknown = err
+				return nil
+			case err != nil && last.Written != nil:
+				return errors.Join(err, j.revert(ctx))
+			case err != nil:
+				return err
+			case last.Written == nil:
+				last.Written = new(api.WrittenOf(j.mesh.View(), c, result))
+			}
+		}
+		return nil
+	})
+	return last, cmp.Or(err, unknown)
+}
+
+// revert restores the settings from before the job.
+func (j *treeJob) revert(ctx context.Context) error {
+	patch, mode := inventory.Patch[inventory.OSImageSettings]{}, inventory.ModeAbsent
+	if o := j.before; o != nil {
+		old := inventory.OSImageSettings{Path: o.Path, KernVer: o.KernVer, Source: o.Source, Digest: o.Digest}
+		patch, mode = inventory.Given(old, "kernver", "source", "digest"), inventory.ModeChange
+	}
+	document, err := inventory.Edit([]string{j.name}, patch, false)
+	if err != nil {
+		return err
+	}
+	return j.mesh.Do(ctx, j.by, inventory.Apply{Document: document, Mode: mode})
+}

@@ -1,0 +1,126 @@
+package images
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/inventory"
+)
+
+// UnpackImage replaces the tree of an osimage with the files of a version. An artifact has everything of a tree except
+// sockets, so a pack of the new tree gives the same artifact.
+func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string, r api.UnpackImageRequest, progress func(api.JobEvent)) error {
+	v, err := versionToUnpack(t.images, name, r.Version)
+	if err != nil {
+		return err
+	}
+	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
+	if err != nil {
+		return err
+	}
+	last, err := j.unpack(ctx, v, r.Force)
+	j.end()
+	if err != nil {
+		return j.explain("unpack version "+v.ID, err)
+	}
+	last.Version, last.Message = v.ID, "the tree is in "+j.path
+	progress(last)
+	return nil
+}
+
+// newestVersion returns the newest version of an osimage that no rollback has withdrawn.
+func newestVersion(inv *inventory.Inventory, o *inventory.OSImage) (newest *inventory.ImageVersion, ok bool) {
+	for v := range inv.VersionsOf(o.ID) {
+		if !slices.Contains(strings.Split(o.Withdrawn, ","), v.ID) && (newest == nil || v.Created.After(newest.Created)) {
+			newest = v
+		}
+	}
+	return newest, newest != nil
+}
+
+// versionToUnpack returns a version whose tree the local head holds. id is "" for the newest version.
+func versionToUnpack(i *Images, name, id string) (*inventory.ImageVersion, error) {
+	inv := i.mesh.View()
+	o, ok := inv.OSImage(name)
+	if !ok {
+		return nil, inventory.NotFound("osimage", name)
+	}
+	var all, here []string
+	for v := range inv.VersionsOf(o.ID) {
+		if all = append(all, v.ID); i.store.Has(v.Root.SHA256) {
+			here = append(here, v.ID)
+		}
+	}
+	v, ok := newestVersion(inv, o)
+	if id != "" {
+		v, ok = inv.Version(id)
+	}
+	refuse := func(kind inventory.Kind, format string, args ...any) (*inventory.ImageVersion, error) {
+		return nil, inventory.Errorf(kind, "osimage", name, format, args...)
+	}
+	switch {
+	case all == nil:
+		return refuse(inventory.KindRefused, "osimage '%s' was never packed, so no version has its tree: use the head that has the tree, or luna osimage import", name)
+	case !ok || v.Image != o.ID:
+		return refuse(inventory.KindNotFound, "osimage '%s' has no such version: choose one of [%s] with --version", name, strings.Join(all, ", "))
+	case i.mesh.Config.Witness:
+		return refuse(inventory.KindRefused, "head '%s' is a witness and holds no images: use another head", i.mesh.Name)
+	case !slices.Contains(here, v.ID):
+		return refuse(inventory.KindUnavailable, "head '%s' does not hold version %s of osimage '%s' yet: wait with luna osimage sync, or choose one of [%s] with --version",
+			i.mesh.Name, v.ID, name, strings.Join(here, ", "))
+	}
+	return v, nil
+}
+
+// unpack does the steps of UnpackImage, and returns the last event.
+func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, force bool) (last api.JobEvent, err error) {
+	file, err := os.Open(j.store.Path(v.Root.SHA256))
+	if err != nil {
+		return last, err
+	}
+	defer file.Close()
+	if !force {
+		if err := j.protect(ctx); err != nil {
+			return last, err
+		}
+	}
+	in := &meteredReader{r: file, total: v.Root.Size, report: j.meter("unpack")}
+	s, err := artifact.Unpack(ctx, in, j.Draft, artifact.UnpackOptions{Unprivileged: os.Geteuid() != 0})
+	switch {
+	case err != nil:
+		return last, err
+	case s.SHA256 != v.Root.SHA256:
+		return last, fmt.Errorf("the copy on head '%s' is damaged: use another head", j.mesh.Name)
+	case s.LostXattrs > 0:
+		return last, fmt.Errorf("the file system of '%s' cannot store %d capabilities, ACLs or other attributes: choose a directory on a local file system with --path", j.path, s.LostXattrs)
+	}
+	change, _, err := j.plan(ctx, inventory.OSImageSettings{KernVer: j.kernel(v.KernVer)})
+	if err != nil {
+		return last, err
+	}
+	return j.commit(ctx, change, nil)
+}
+
+// meteredReader reports the number of read bytes ten times a second.
+type meteredReader struct {
+	r           io.Reader
+	report      func(done, total int64)
+	done, total int64
+	last        time.Time
+}
+
+func (m *meteredReader) Read(b []byte) (int, error) {
+	n, err := m.r.Read(b)
+	if m.done += int64(n); time.Since(m.last) >= 100*time.Millisecond || n > 0 && m.done == m.total {
+		m.last = time.Now()
+		m.report(m.done, m.total)
+	}
+	return n, err
+}

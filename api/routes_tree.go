@@ -1,0 +1,71 @@
+package api
+
+import (
+	"context"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// TreeBackend creates the trees of osimages on the local head. It is an optional part of a [Backend].
+type TreeBackend interface {
+	// ImportImage replaces the tree of an osimage with a container image or a tar file, and packs it. A missing osimage is added.
+	ImportImage(ctx context.Context, by inventory.Asker, image string, r ImportImageRequest, progress func(JobEvent)) error
+	// UnpackImage replaces the tree of an osimage with the files of a version.
+	UnpackImage(ctx context.Context, by inventory.Asker, image string, r UnpackImageRequest, progress func(JobEvent)) error
+}
+
+// ImportImageRequest names the source of an import. The head neither stores nor logs the credentials.
+type ImportImageRequest struct {
+	Source    string `json:"source" doc:"docker://REGISTRY/IMAGE:TAG, or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the answering head"`
+	Path      string `json:"path,omitempty" doc:"directory for the tree; by default the path of the osimage, or os/NAME in the directory of the cluster"`
+	Platform  string `json:"platform,omitempty" doc:"platform of the image, such as linux/amd64/v2; by default the platform of the head"`
+	NoPack    bool   `json:"no_pack,omitempty" doc:"do not pack the tree"`
+	Force     bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
+	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the osimage has the digest of the source already, and has a version or needs none"`
+
+	Username   string `json:"username,omitempty" doc:"user of the registry"`
+	Password   string `json:"password,omitempty" doc:"password of the user"`
+	Token      string `json:"identity_token,omitempty" doc:"identity token, in place of the password"`
+	HTTPSProxy string `json:"https_proxy,omitempty" doc:"proxy for HTTPS; without any of the three proxy fields, the environment of the agent applies"`
+	HTTPProxy  string `json:"http_proxy,omitempty" doc:"proxy for plain HTTP"`
+	NoProxy    string `json:"no_proxy,omitempty" doc:"hosts that need no proxy, comma separated"`
+	CA         string `json:"ca,omitempty" doc:"further trusted certificates, in PEM"`
+	Insecure   bool   `json:"insecure,omitempty" doc:"allow plain HTTP, and any certificate"`
+}
+
+// UnpackImageRequest selects the version that becomes the tree.
+type UnpackImageRequest struct {
+	Version string `json:"version,omitempty" doc:"ID of the version; by default the newest version that no rollback has withdrawn"`
+	Path    string `json:"path,omitempty" doc:"directory for the tree, which becomes the path of the osimage; by default the present path"`
+	Force   bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
+}
+
+// treeJobs registers the jobs that create trees.
+func treeJobs(s *server) {
+	job(s, RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the tree of an osimage on this head, and pack it",
+		treeJob(s.b, TreeBackend.ImportImage))
+	job(s, RoleAdmin, "/v1/osimages/{name}/unpack", "Recreate the tree of an osimage on this head from a version",
+		treeJob(s.b, TreeBackend.UnpackImage))
+}
+
+// treeJob binds a method of TreeBackend to a backend that may lack it.
+func treeJob[R any](b Backend, do func(TreeBackend, context.Context, inventory.Asker, string, R, func(JobEvent)) error,
+) func(context.Context, inventory.Asker, string, R, func(JobEvent)) error {
+	return func(ctx context.Context, by inventory.Asker, image string, r R, progress func(JobEvent)) error {
+		trees, ok := b.(TreeBackend)
+		if !ok {
+			return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot create trees")
+		}
+		return do(trees, ctx, by, image, r, progress)
+	}
+}
+
+// ImportImage imports an osimage on the head behind the client. It returns the ID of the new version, or "" without a pack.
+func (c *Client) ImportImage(ctx context.Context, image string, r ImportImageRequest, progress func(JobEvent)) (version string, err error) {
+	return c.job(ctx, p("/v1/osimages/%s/import", image), r, progress)
+}
+
+// UnpackImage recreates the tree of an osimage on the head behind the client, and returns the ID of the unpacked version.
+func (c *Client) UnpackImage(ctx context.Context, image string, r UnpackImageRequest, progress func(JobEvent)) (version string, err error) {
+	return c.job(ctx, p("/v1/osimages/%s/unpack", image), r, progress)
+}

@@ -1,0 +1,71 @@
+package imagecheck
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Imported finds what a container image lacks as the system of a node. The error is a missing kernel. If no pack follows,
+// the warnings include the error and a missing init, which [Check] would report.
+func Imported(dir string, hasKernel, noPack bool) (warnings []string, err error) {
+	c := checker{Image: Image{Tree: dir}, tree: tree(dir)}
+	c.packages = packagesOf(c.tree)
+	if !hasKernel {
+		err = fmt.Errorf("the image has no kernel with modules, so nodes cannot boot it: install %s in the image, or use --no-pack and lchroot", c.packages.kernel)
+		if entries, _ := os.ReadDir(dir); len(entries) == 1 && entries[0].IsDir() && tree(filepath.Join(dir, entries[0].Name())).hasProgram("/bin/sh") {
+			return nil, fmt.Errorf("all files are below the directory '%s', so the tree has no kernel: create the tar file with tar -C TREE .", entries[0].Name()) //nolint:revive,staticcheck // the dot is an argument
+		}
+	}
+	checks := []func() string{c.sshServer, c.maskedUnits, c.excludes}
+	if noPack || err != nil {
+		checks = append(checks, c.initProgram)
+	}
+	if noPack && err != nil {
+		warnings = append(warnings, fmt.Sprintf("the image has no kernel with modules, so it cannot be packed: install %s in the image", c.packages.kernel))
+	}
+	for _, check := range checks {
+		if warning := check(); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings, err
+}
+
+func (c checker) sshServer() string {
+	if c.tree.hasCommand("sshd", "dropbear") {
+		return ""
+	}
+	return "the image has no SSH server, so users cannot log in over the network, and luna node sync cannot reach the nodes: install openssh-server in the image"
+}
+
+// maskedUnits finds units that the base images of distributions mask, because a container has no hardware and no console.
+func (c checker) maskedUnits() string {
+	dir, _ := c.tree.find("/etc/systemd/system")
+	var masked []string
+	for _, unit := range []string{"getty.target", "systemd-logind.service", "systemd-remount-fs.service", "systemd-udevd.service", "systemd-udev-trigger.service", "dev-hugepages.mount"} {
+		if target, _ := os.Readlink(filepath.Join(dir, unit)); dir != "" && target == os.DevNull {
+			masked = append(masked, unit)
+		}
+	}
+	if masked == nil {
+		return ""
+	}
+	return "the image masks units that a machine normally runs, so nodes may lack login prompts, sessions or devices: run systemctl unmask " + strings.Join(masked, " ") + " in the image"
+}
+
+// excludes finds the list of files that Warewulf omits from the image for nodes. Luna packs the whole tree, because a
+// version must be able to recreate it. The list usually has /boot, with the kernel.
+func (c checker) excludes() string {
+	var patterns []string
+	for line := range strings.Lines(c.tree.read("/etc/warewulf/excludes")) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' && strings.Trim(line, "/*") != "boot" {
+			patterns = append(patterns, line)
+		}
+	}
+	if patterns == nil {
+		return ""
+	}
+	return "Luna does not apply /etc/warewulf/excludes, so nodes also get " + strings.Join(patterns, " ") + ": delete these files in the image if nodes must not have them"
+}
