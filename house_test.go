@@ -92,7 +92,7 @@ var mayImport = map[string][]string{
 	"internal/plan":               {},
 	"internal/boothistory":        {"internal/plan", "inventory"},
 	"internal/render":             {"internal/plan", "inventory"},
-	"internal/faults":             {"dns", "internal/netconf", "internal/textfile", "inventory"},
+	"internal/faults":             {"dns", "internal/bootpath", "internal/netconf", "internal/textfile", "inventory"},
 	"internal/netconf":            {"internal/plan"},
 	"internal/nodefiles":          {"internal/plan"},
 	"internal/bootpath":           {"internal/plan", "internal/textfile", "inventory"},

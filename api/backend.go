@@ -201,6 +201,7 @@ type ImageStatus struct {
 	Heads    []string `json:"heads" doc:"heads with a copy of the version"`
 	Missing  []string `json:"missing" doc:"heads without a copy of the version"`
 	Replicas int      `json:"replicas" doc:"required number of copies"`
+	Outdated []string `json:"outdated,omitempty" doc:"nodes that run a version of the osimage, and whose wanted version is a different one"`
 }
 
 // NodeCounts has the number of nodes in each state: see NodeState.

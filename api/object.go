@@ -75,10 +75,14 @@ type Version struct {
 	Size         int64     `json:"size" doc:"download size in bytes: root file system, kernel and initrd"`
 	UnpackedSize int64     `json:"unpacked_size" doc:"size on the node in bytes"`
 	KernVer      string    `json:"kernver" doc:"version of the kernel"`
-	State        string    `json:"state" enum:"replicating,ready,boots" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes"`
+	State        string    `json:"state" enum:"replicating,ready,boots,withdrawn" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"`
 	Heads        []string  `json:"heads" doc:"heads with a verified copy"`
 	SHA256       string    `json:"sha256" doc:"SHA-256 of the packed root file system"`
 	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd is from an earlier release of Luna, or was copied from the tree: pack the osimage again"`
+	PinnedGroups string    `json:"pinned_groups,omitempty" doc:"hostlist of the groups whose field version has this ID"`
+	PinnedNodes  string    `json:"pinned_nodes,omitempty" doc:"hostlist of the nodes whose field version has this ID"`
+	Running      string    `json:"running,omitempty" doc:"hostlist of the nodes of the osimage that install or run the version"`
+	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose wanted version is a different one"`
 }
 
 // States of a Version.
@@ -86,6 +90,7 @@ const (
 	VersionReplicating = "replicating"
 	VersionReady       = "ready"
 	VersionBoots       = "boots"
+	VersionWithdrawn   = "withdrawn"
 )
 
 // Credential is the access of a person or a program to the API.
@@ -152,6 +157,7 @@ type Node struct {
 	inventory.NodeSettings
 	OSImage        string  `json:"osimage"`
 	OSImageVersion string  `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown"`
+	WantedVersion  string  `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
 	Status         *Status `json:"status"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
 	Initrd *Initrd `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
@@ -165,14 +171,14 @@ type Initrd struct {
 	Reason string `json:"reason"`
 }
 
-// initrdOf returns the initrd for the next boot of a node, or nil if the osimage has no version.
+// initrdOf returns the initrd for the next boot of a node, or nil if the node has no wanted version.
 func initrdOf(inv *inventory.Inventory, n *inventory.Node) *Initrd {
 	g, ok := inv.GroupByID(n.Group)
 	if !ok {
 		return nil
 	}
-	v, ok := inv.BootVersion(g.OSImage)
-	if !ok {
+	v, err := inv.WantedVersion(g, n)
+	if err != nil {
 		return nil
 	}
 	path := bootpath.Of(inv, n, v)
@@ -253,10 +259,14 @@ func networkOf(inv *inventory.Inventory, n *inventory.Network) Network {
 func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 	r := OSImage{Name: o.Name, OSImageSettings: o.OSImageSettings, Versions: []Version{}}
 	boots, _ := inv.BootVersion(o.ID)
+	uses := usesOf(inv, o.ID)
 	for v := range inv.VersionsOf(o.ID) {
+		use := uses[v.ID]
 		w := Version{
 			ID: v.ID, Created: v.Created, KernVer: v.KernVer, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
 			State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd,
+			PinnedGroups: inventory.CompressHostlist(use.Groups), PinnedNodes: inventory.CompressHostlist(use.Nodes),
+			Running: inventory.CompressHostlist(use.Running), Outdated: inventory.CompressHostlist(use.Outdated),
 		}
 		for _, a := range v.Artifacts() {
 			w.Size += a.Size
@@ -264,6 +274,8 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 		switch {
 		case boots != nil && boots.ID == v.ID:
 			w.State = VersionBoots
+		case o.IsWithdrawn(v.ID):
+			w.State = VersionWithdrawn
 		case v.Ready:
 			w.State = VersionReady
 		}
@@ -337,16 +349,17 @@ func groupOf(inv *inventory.Inventory, g *inventory.Group) Group {
 type nodeRenderer struct {
 	inv    *inventory.Inventory
 	groups map[inventory.ID]*groupOfNodes
+	wanted boothistory.Wanted
 }
 
 // groupOfNodes has the common data of a group's nodes.
 type groupOfNodes struct {
-	name, domain, osimage, version string
-	interfaces                     []inventory.Interface
+	name, domain, osimage string
+	interfaces            []inventory.Interface
 }
 
 func newNodeRenderer(inv *inventory.Inventory) *nodeRenderer {
-	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}}
+	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, boothistory.NewWanted(inv)}
 }
 
 func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
@@ -357,9 +370,6 @@ func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
 	if g, ok := r.inv.GroupByID(id); ok {
 		c.name, c.interfaces = g.Name, g.Interfaces
 		c.osimage, c.domain = nameOf(r.inv.OSImageByID(g.OSImage)), nameOf(r.inv.NetworkByID(g.Domain))
-		if v, ok := r.inv.BootVersion(g.OSImage); ok {
-			c.version = v.ID
-		}
 	}
 	r.groups[id] = c
 	return c
@@ -368,9 +378,9 @@ func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
 // node renders a node with its replicated status. Only the head with the report of a running download knows the
 // percentage: see fillProgress.
 func (r *nodeRenderer) node(n *inventory.Node) Node {
-	g := r.group(n.Group)
+	g, wanted := r.group(n.Group), r.wanted.Of(n)
 	out := Node{
-		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: g.version,
+		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: wanted, WantedVersion: wanted,
 		Interfaces: make(map[string]inventory.Addresses, len(g.interfaces)), Switch: nameOf(r.inv.SwitchByID(n.Switch)), NodeSettings: n.NodeSettings,
 	}
 	if out.Tags == nil {

@@ -220,7 +220,5 @@ func (s *server) objects() {
 		k, err := s.b.Kernels(in.Name)
 		return &body[[]string]{k}, err
 	})
-	on(s, RoleAdmin, "DELETE", "/v1/versions/{name}", "Delete a version of an osimage, unless nodes boot the version", func(ctx context.Context, in *named) (*body[Written], error) {
-		return s.write(ctx, inventory.DeleteVersion{Version: in.Name})
-	})
+	versionRoutes(s)
 }

@@ -13,7 +13,7 @@ import (
 // installed.
 //
 // running is the image version whose kernel the node runs. Kernel and image must match, so the node gets the same
-// version even if a newer version exists, unless only the newer version can install the node. "" selects the newest version.
+// version even if the wanted version has changed, unless only the wanted version can install the node. "" selects the wanted version.
 func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 	in, err := s.installation(n, running)
 	if err == nil {

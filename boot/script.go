@@ -205,25 +205,13 @@ func (s Site) version(n *inventory.Node) (*inventory.OSImage, *inventory.ImageVe
 	if why := inventory.Unreachable(s.Inventory, g); why != "" {
 		return refused("group", g.Name, "%s", why)
 	}
-	image, ok := s.Inventory.OSImageByID(g.OSImage)
-	if !ok {
-		return refused("group", g.Name, "group '%s' has no osimage: luna group change %s --osimage IMAGE", g.Name, g.Name)
-	}
-	if v, ok := s.Inventory.BootVersion(image.ID); ok {
-		return image, v, nil
-	}
-	held := 0
-	for v := range s.Inventory.VersionsOf(image.ID) {
-		held = max(held, len(v.Holders))
-	}
-	if held == 0 {
-		return refused("osimage", image.Name, "osimage '%s' is not packed: luna osimage pack %s", image.Name, image.Name)
-	}
-	return refused("osimage", image.Name, "osimage '%s' is packed and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, s.Inventory.Replicas())
+	version, err := s.Inventory.WantedVersion(g, n)
+	image, _ := s.Inventory.OSImageByID(g.OSImage) // exists if a version does
+	return image, version, err
 }
 
 // kernelArgs returns the kernel command line: the arguments of Luna 1.2 in their order, then the new arguments of
-// luna-install, then the options of the osimage, which can override the others.
+// luna-install, then the options of the osimage, the group and the node. A later option can override an earlier one.
 func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *inventory.ImageVersion, ticket string) (string, error) {
 	at, args := s.networkOf(n), []string{"root=luna"}
 	var gateway []string // DHCP has the gateway too
@@ -257,10 +245,11 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 		args = append(args, "luna.token="+token)
 	}
 	args = append(args, "luna.heads="+strings.Join(heads[:min(len(heads), maxListed)], ","))
-	line := strings.Join(append(args, strings.Fields(image.KernOpts)...), " ")
+	g, _ := s.Inventory.GroupByID(n.Group) // exists, because the node has a version
+	line := strings.Join(append(args, strings.Fields(s.Inventory.KernelOptions(g, n))...), " ")
 	if len(line) > maxCmdline {
 		return "", inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-			"the kernel command line of node '%s' would be %d bytes long and the kernel takes %d: shorten the kernel options of osimage '%s'", n.Name, len(line), maxCmdline, image.Name)
+			"the kernel command line of node '%s' would be %d bytes long and the kernel takes %d: shorten the kernel options of osimage '%s', of the group or of the node", n.Name, len(line), maxCmdline, image.Name)
 	}
 	return line, nil
 }

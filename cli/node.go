@@ -96,7 +96,9 @@ are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 	f.BoolVarP(&l.long, "long", "l", false, "print one line for each node, with its state")
 	f.BoolVar(&l.knownHosts, "known-hosts", false, "print the SSH host keys of the nodes in the format of known_hosts")
 	f.BoolVar(&unknown, "unknown", false, "list the unknown machines instead of the nodes")
-	syntax12.Modern(c, "known-hosts", "unknown", "long")
+	f.BoolVar(&l.outdated, "outdated", false, "only the nodes whose image version is not the wanted one")
+	syntax12.Modern(c, "known-hosts", "unknown", "long", "outdated")
+	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "outdated")
 	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "one-line", "long")
 	c.MarkFlagsMutuallyExclusive("unknown", "group")
 	c.MarkFlagsMutuallyExclusive("known-hosts", "output")
@@ -105,9 +107,9 @@ are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 
 // nodeListing has the options of luna node list.
 type nodeListing struct {
-	out                       output
-	group                     string
-	oneLine, long, knownHosts bool
+	out                                 output
+	group                               string
+	oneLine, long, knownHosts, outdated bool
 }
 
 func (l *nodeListing) run(ctx context.Context, s *session) error {
@@ -126,7 +128,7 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 	terminal := terminal.Is(s.stdout())
 	grouped := terminal && !l.oneLine && !l.long && !s.given("output")
 	states := map[string]api.NodeState{}
-	if grouped || l.long || filter != nil {
+	if grouped || l.long || l.outdated || filter != nil {
 		list, err := s.States(ctx, s.name)
 		if err != nil {
 			return err
@@ -134,7 +136,9 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 		for _, state := range list {
 			states[state.Name] = state
 		}
-		all = slices.DeleteFunc(all, func(n api.Node) bool { return filter != nil && !slices.Contains(filter, states[n.Name].State) })
+		all = slices.DeleteFunc(all, func(n api.Node) bool {
+			return filter != nil && !slices.Contains(filter, states[n.Name].State) || l.outdated && !states[n.Name].Outdated
+		})
 	}
 	if grouped {
 		var selected []api.NodeState

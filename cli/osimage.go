@@ -21,7 +21,7 @@ import (
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage pack compute",
 		osimageList(a), osimageShow(a), osimageAdd(a), osimageChange(a),
-		osimagePack(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a))
+		osimagePack(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
 }
 
 func osimageList(a *app) *cobra.Command {
@@ -40,7 +40,9 @@ func osimageShow(a *app) *cobra.Command {
 newest first. The states of a version are:
   replicating   not enough heads have a copy
   ready         enough heads have a copy
-  boots         nodes boot this version
+  boots         nodes boot this version, unless they or their group have a pin
+  withdrawn     luna osimage rollback has withdrawn the version
+The lines below a version name the pins, and the nodes that run the version.
 On a terminal, long lists are omitted. Use --all or the option of the list.`,
 		Example: `  luna osimage show compute
   luna osimage show compute --all

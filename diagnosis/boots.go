@@ -327,8 +327,8 @@ var furtherRules = []rule{
 	},
 	{
 		name: "old-version", further: true, node: isOutdated,
-		cause:    "the node runs version {version} of osimage {image}, and a newer version exists",
-		remedies: try("lpower {nodes} reset", "when no job runs: the next boot installs the newest version"),
+		cause:    "the node runs version {version} of osimage {image}, and its wanted version is {wanted}",
+		remedies: try("lpower {nodes} reset", "when no job runs: the next boot installs the wanted version"),
 	},
 }
 
@@ -378,5 +378,5 @@ func isOutdated(n *node) *match {
 	if n.state.State != api.NodeUp || !n.state.Outdated || n.LocalBoot || n.isLocal {
 		return nil
 	}
-	return n.withGroup(because()).with("version", n.state.Version)
+	return n.withGroup(because()).with("version", n.state.Version).with("wanted", n.state.Wanted)
 }

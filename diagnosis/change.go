@@ -75,7 +75,7 @@ func (s *site) relatedChanges(n *node, names string, since time.Time) (list []re
 				r.add(c.Changes[i], fields)
 			}
 		}
-		if n.image != nil && !from.IsZero() && slices.Contains(fields, "osimage") { // each node depends on the first version
+		if n.image != nil && !from.IsZero() && slices.Contains(fields, "osimage") && !isPinned(n) { // each node depends on the first version
 			r.addVersions(n.image)
 		}
 		if len(r.Objects) > 0 {
@@ -122,13 +122,14 @@ func (r *relatedChange) addVersions(image *inventory.OSImage) {
 
 // undo returns the command that reverts the first of the changes, if the state machine would accept the command. The evidence names
 // the remaining changes.
-func (s *site) undo(changes []relatedChange) (commands []api.Remedy, evidence []string) {
+func (s *site) undo(n *node, changes []relatedChange) (commands []api.Remedy, evidence []string) {
 	c := changes[0]
 	for _, other := range changes[1:min(len(changes), 1+shownLines)] {
 		evidence = append(evidence, fmt.Sprintf("change %d can be the cause too: %s", other.ID, strings.Join(slices.Concat(other.Objects, other.Fields), ", ")))
 	}
 	switch {
 	case c.isPack: // luna undo does not revert a pack
+		commands = rollback(n)
 	case c.entry.UndoneBy != 0:
 		evidence = append(evidence, fmt.Sprintf("change %d has reverted change %d since", c.entry.UndoneBy, c.ID))
 	case s.checkUndo(c.ID) != nil:

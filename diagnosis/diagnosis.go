@@ -136,8 +136,11 @@ func (s *site) complete(f *finding) api.Finding {
 	remedies := append(f.first.byHand(r), m.remedies(r)...)
 	if changes := s.relatedChanges(f.first, r.fields+" "+m.fields, f.Since); len(changes) > 0 {
 		out.Change = &changes[0].RelatedChange
-		undo, evidence := s.undo(changes)
-		remedies, out.Evidence = append(remedies, undo...), append(out.Evidence, evidence...)
+		undo, evidence := s.undo(f.first, changes)
+		for _, c := range undo {
+			remedies = append(remedies, api.Remedy{Command: m.command(c.Command), Effect: c.Effect})
+		}
+		out.Evidence = append(out.Evidence, evidence...)
 	}
 	out.Remedies = f.first.advise(remedies)
 	if out.Evidence == nil {

@@ -173,6 +173,9 @@ var scenes = []scene{
 	{rule: "unreachable-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": "storage"}}}}}`, reports: failed(boot.StageBootRequest, "the nodes of group 'compute' boot from …"), state: api.NodeFailed},
 	{rule: "no-dhcp", document: `{"networks": {"cluster": {"dhcp_range": null}}}`, state: api.NodeNew},
 	{rule: "no-dhcp-head", reports: dhcpOnly, facts: func(f *Facts) { f.Cluster.Heads = []api.Head{{Name: "h1", State: "failed"}} }},
+	{rule: "wrong-node-pin", document: `{"nodes": {"node001": {"version": "9999999999999999"}}}`, reports: failed(boot.StageBootRequest, "node 'node001' has version=9999999999999999"), state: api.NodeFailed},
+	{rule: "wrong-group-pin", document: `{"groups": {"compute": {"version": "9999999999999999"}}}`, reports: failed(boot.StageBootRequest, "group 'compute' has version=9999999999999999"), state: api.NodeFailed},
+	{rule: "all-withdrawn", document: `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`, reports: failed(boot.StageBootRequest, "all versions of osimage 'compute' are withdrawn"), state: api.NodeFailed},
 	{rule: "image-not-packed", document: `{"groups": {"compute": {"osimage": "empty"}}}`, reports: failed(boot.StageBootRequest, "osimage 'empty' is not packed"), state: api.NodeFailed},
 	{rule: "memory", reports: failed(boot.StagePartScript, "the installation needs 271 MiB of memory, but only 166 of 900 MiB are free"), state: api.NodeFailed},
 	{rule: "disk-missing", document: `{"groups": {"compute": {"partscript": "wipefs -a /dev/nvme0n1"}}}`, reports: failed(boot.StagePartScript, "wipefs: error: /dev/nvme0n1: No such file or directory\nthe partscript failed: exit status 1"), state: api.NodeFailed},
@@ -280,6 +283,9 @@ func (c scene) findings(t *testing.T) []api.Finding {
 		c.facts(&s.facts)
 	}
 	state := api.NodeState{State: c.state, Since: now.Add(-12 * time.Minute), Boots: 4, Version: "0123456789abcdef", Outdated: c.rule == "old-version"}
+	if state.Outdated {
+		state.Wanted = "fedcba9876543210"
+	}
 	if state.State == "" {
 		state.State = api.NodeStalled
 	}

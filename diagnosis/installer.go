@@ -4,7 +4,7 @@ import "github.com/clustervision/luna/boot"
 
 // installerRules find an osimage whose installer does not support the settings of a node.
 var installerRules = []rule{{
-	name: "installer-too-old", fields: networkFields + " osimage mtu", node: hasOldInstaller,
+	name: "installer-too-old", fields: networkFields + " osimage version withdrawn mtu", node: hasOldInstaller,
 	cause: "the installer in osimage {image} does not support all settings of the node",
 	remedies: try(
 		"luna osimage pack {image}", "make a version with the installer of this release, on the head with the tree",

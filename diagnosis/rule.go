@@ -46,7 +46,7 @@ type match struct {
 
 // Settings that determine the same part of a boot: see rule.fields.
 const (
-	scriptFields   = "group osimage root prescript partscript postscript"
+	scriptFields   = "group osimage version withdrawn root prescript partscript postscript"
 	softwareFields = scriptFields + " interfaces kernver kernopts kernmodules dracutmodules"
 	networkFields  = "group interfaces network gateway mtu"
 	addressFields  = "interfaces network" // the only settings that matter for a system on a disk

@@ -55,6 +55,16 @@ var settingRules = []rule{
 			"luna head list", "show the state of the heads",
 			"luna head undrain HEAD", "let a drained head work again"),
 	},
+	wrongPin("node"),
+	wrongPin("group"),
+	{
+		name: "all-withdrawn", fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion),
+		warning: regexp.MustCompile(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
+		cause:   "all versions of osimage {image} are withdrawn",
+		remedies: try(
+			"luna osimage show {image} --all", "list the versions",
+			"luna osimage rollback {image} --to VERSION", "let the nodes boot a withdrawn version"),
+	},
 	{
 		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
 		warning:  regexp.MustCompile(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
@@ -147,12 +157,15 @@ func (n *node) lacksVersion(packed bool) *match {
 	if n.image == nil || n.LocalBoot {
 		return nil
 	}
-	if _, ok := n.site.Inventory.BootVersion(n.image.ID); ok {
+	if _, err := n.site.Inventory.WantedVersion(n.group, n.Node); err == nil {
 		return nil
 	}
 	held := 0
+	pin, hasPin := inventory.PinOf(n.group, n.Node)
 	for v := range n.site.Inventory.VersionsOf(n.image.ID) {
-		held = max(held, len(v.Holders))
+		if v.ID == pin.Version || !hasPin && !n.image.IsWithdrawn(v.ID) {
+			held = max(held, len(v.Holders))
+		}
 	}
 	if packed != (held > 0) {
 		return nil

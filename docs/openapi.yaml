@@ -1691,6 +1691,13 @@ components:
             - "null"
         name:
           type: string
+        outdated:
+          description: nodes that run a version of the osimage, and whose wanted version is a different one
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         replicas:
           description: required number of copies
           format: int64
@@ -2233,6 +2240,9 @@ components:
           type:
             - string
             - "null"
+        wanted_version:
+          description: "version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"
+          type: string
       required:
         - name
         - group
@@ -2242,6 +2252,7 @@ components:
         - switch
         - osimage
         - osimage_version
+        - wanted_version
         - status
         - port
         - localboot
@@ -2475,7 +2486,7 @@ components:
         name:
           type: string
         outdated:
-          description: the node runs an image version that is not the newest
+          description: the node runs an image version that is not the wanted one
           type: boolean
         percent:
           description: progress of the download in percent, 0 to 100
@@ -2521,6 +2532,9 @@ components:
           type: boolean
         version:
           description: image version of the last boot; for a local boot, the installed version
+          type: string
+        wanted:
+          description: "outdated: image version for the next installation"
           type: string
       required:
         - name
@@ -3334,6 +3348,18 @@ components:
         old_initrd:
           description: "the initrd is from an earlier release of Luna, or was copied from the tree: pack the osimage again"
           type: boolean
+        outdated:
+          description: hostlist of the running nodes whose wanted version is a different one
+          type: string
+        pinned_groups:
+          description: hostlist of the groups whose field version has this ID
+          type: string
+        pinned_nodes:
+          description: hostlist of the nodes whose field version has this ID
+          type: string
+        running:
+          description: hostlist of the nodes of the osimage that install or run the version
+          type: string
         sha256:
           description: SHA-256 of the packed root file system
           type: string
@@ -3342,11 +3368,12 @@ components:
           format: int64
           type: integer
         state:
-          description: "replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes"
+          description: "replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"
           enum:
             - replicating
             - ready
             - boots
+            - withdrawn
           type: string
         unpacked_size:
           description: size on the node in bytes
@@ -6379,6 +6406,44 @@ paths:
       summary: Pack the tree of an osimage on this head
       tags:
         - osimages
+  /v1/osimages/{name}/rollback:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-rollback
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: ID of the version, or its beginning; by default the version before the boot version
+          explode: false
+          in: query
+          name: to
+          schema:
+            description: ID of the version, or its beginning; by default the version before the boot version
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Let the nodes of an osimage boot an earlier version
+      tags:
+        - osimages
   /v1/osimages/{name}/unpack:
     post:
       description: "Role: admin"
@@ -7138,7 +7203,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: Delete a version of an osimage, unless nodes boot the version
+      summary: Delete a version of an osimage, unless nodes boot or run the version
       tags:
         - versions
   /v1/web-links:

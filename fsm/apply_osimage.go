@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"slices"
+	"sync"
 
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -128,7 +130,11 @@ func recordHolder(tx *inventory.Tx, c inventory.RecordHolder) error {
 	return nil
 }
 
-// deleteOldVersions deletes the versions older than the boot version, except the newest versionsKept.
+// pinFormat is the first format with pins and rollbacks.
+const pinFormat = 6
+
+// deleteOldVersions deletes the versions older than the boot version. The newest versionsKept that nodes can boot stay, and so do
+// the versions that are pinned or running.
 func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 	boot, ok := tx.BootVersion(o.ID)
 	if !ok {
@@ -141,11 +147,25 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 		}
 	}
 	slices.SortFunc(older, func(a, b *inventory.ImageVersion) int { return b.Created.Compare(a.Created) })
-	for i, v := range older {
-		if i >= versionsKept {
+	uses := sync.OnceValue(func() map[string]boothistory.Use { return usesOf(tx) })
+	kept := 0
+	for _, v := range older {
+		if kept < versionsKept && !o.IsWithdrawn(v.ID) {
+			if v.Ready || tx.Format() < pinFormat {
+				kept++
+			}
+		} else if !uses()[v.ID].IsUsed() {
 			tx.Delete(v)
 		}
 	}
+}
+
+// usesOf returns the uses that protect versions. The function reads all nodes.
+func usesOf(tx *inventory.Tx) map[string]boothistory.Use {
+	if tx.Format() < pinFormat {
+		return nil
+	}
+	return boothistory.Uses(&tx.Inventory, tx.Nodes())
 }
 
 func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
@@ -155,6 +175,12 @@ func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
 	}
 	if boot, ok := tx.BootVersion(v.Image); ok && boot.ID == v.ID {
 		return inventory.Errorf(inventory.KindInUse, "version", c.Version, "version %s is the one that nodes boot: pack the image anew first", c.Version)
+	}
+	switch use := usesOf(tx)[v.ID]; {
+	case use.Pins() != "":
+		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is pinned by %.200s: unset their field version first", v.ID, use.Pins())
+	case use.IsUsed():
+		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, inventory.CompressHostlist(use.Running))
 	}
 	tx.Delete(v)
 	return nil

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -39,7 +40,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	for _, change := range e.Changes {
 		before, after, ok := change.Objects()
 		if !ok {
-			return refuse("entry %d (%s of %s '%s') cannot be undone", c.Entry, e.Verb, change.Object, change.Name)
+			return refuse("entry %d (%s of %s '%s') cannot be undone%s", c.Entry, e.Verb, change.Object, change.Name, insteadOfUndo(tx, e))
 		}
 		if err := checkUnchanged(tx, change, after, e); err != nil {
 			return err
@@ -93,6 +94,16 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		return refuse("entry %d cannot be undone: then %v", c.Entry, err)
 	}
 	return nil
+}
+
+// insteadOfUndo returns the end of a message with the command that reverts a pack, or "" for a different entry.
+func insteadOfUndo(tx *inventory.Tx, e *inventory.Entry) string {
+	for _, change := range e.Changes {
+		if o, ok := tx.OSImageByID(boothistory.PackedImage(change)); ok && tx.Format() >= pinFormat {
+			return ". To boot the previous version: luna osimage rollback " + o.Name
+		}
+	}
+	return ""
 }
 
 // checkUnchanged returns an error if an object has changed since the log entry.

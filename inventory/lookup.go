@@ -81,20 +81,6 @@ func (inv *Inventory) VersionsOf(image ID) iter.Seq[*ImageVersion] {
 	return each[ImageVersion](inv, tVersion, "image", idKey(image)...)
 }
 
-// BootVersion returns the version that nodes of the osimage boot: the newest version that enough heads hold.
-func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
-	var newest *ImageVersion
-	for v := range inv.VersionsOf(image) {
-		if !v.Ready {
-			continue
-		}
-		if newest == nil || v.Created.After(newest.Created) || (v.Created.Equal(newest.Created) && v.ID > newest.ID) {
-			newest = v
-		}
-	}
-	return newest, newest != nil
-}
-
 // BMCSetup returns the bmcsetup with the given name.
 func (inv *Inventory) BMCSetup(name string) (*BMCSetup, bool) {
 	return get[BMCSetup](inv, tBMCSetup, "name", nameKey(name))

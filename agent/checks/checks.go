@@ -39,6 +39,9 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 	if !ok || a.Mode == inventory.ModeDelete || a.Mode == inventory.ModeAbsent {
 		return c, nil
 	}
+	if err := expandPins(k.machine.View(), a.Document); err != nil {
+		return c, err
+	}
 	used := a.Document
 	used.Nodes = nil // Preview and Propose check the whole document
 	if err := used.ValidateIn(k.machine.View()); err != nil {
@@ -220,7 +223,7 @@ func (k *Checker) Notices(c inventory.Command) []string {
 
 // groupNotice warns about a changed group whose scripts do not run, or whose nodes cannot boot.
 func groupNotice(inv *inventory.Inventory, name string, p inventory.Patch[inventory.GroupSpec]) []string {
-	if !slices.ContainsFunc([]string{"osimage", "root", "prescript", "partscript", "postscript"}, p.Has) {
+	if !slices.ContainsFunc([]string{"osimage", "version", "root", "prescript", "partscript", "postscript"}, p.Has) {
 		return nil
 	}
 	g := inventory.Group{Name: name}

@@ -134,7 +134,7 @@ type packer struct {
 
 func (p *packer) warn(message string) { p.warnings = append(p.warnings, message) }
 
-// reuse finds the source of the unpacked part: the newest version.
+// reuse finds the source of the unpacked part: the newest version that is not withdrawn.
 func (p *packer) reuse(r api.PackRequest) error {
 	name := p.osimage.Name
 	refuse := func(format string, args ...any) error {
@@ -145,7 +145,7 @@ func (p *packer) reuse(r api.PackRequest) error {
 	}
 	var newest *inventory.ImageVersion
 	for v := range p.mesh.View().VersionsOf(p.osimage.ID) {
-		if newest == nil || v.Created.After(newest.Created) {
+		if !p.osimage.IsWithdrawn(v.ID) && (newest == nil || v.Created.After(newest.Created)) {
 			newest = v
 		}
 	}
@@ -187,6 +187,9 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	}
 	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n")))
 	v.ID = hex.EncodeToString(id[:8])
+	if p.osimage.IsWithdrawn(v.ID) {
+		p.warn(fmt.Sprintf("the result is the withdrawn version %[2]s again, so nodes do not boot it. Change the tree, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
+	}
 	return v, nil
 }
 

@@ -84,18 +84,13 @@ type nodeReview struct {
 	now      time.Time
 	loops    *boothistory.Loops
 	progress map[string]api.Progress // of running downloads
-	groups   map[inventory.ID]groupReview
-	speeds   map[string]float64 // median speed of the downloads of the last hour, by image version
+	wanted   boothistory.Wanted
+	pings    map[inventory.ID]bool // by group: a node has answered a ping in one of its last boots
+	speeds   map[string]float64    // median speed of the downloads of the last hour, by image version
 	states   []api.NodeState
 	counts   api.NodeCounts
 	service  []string
 	problems map[problemKey]*api.NodeProblem
-}
-
-// groupReview has the common data of the nodes of a group.
-type groupReview struct {
-	version string // image version for the next boot
-	pings   bool   // a node of the group has answered a ping in one of its last boots
 }
 
 // problemKey is the same for nodes with the same problem.
@@ -108,7 +103,7 @@ func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]ap
 // reviewSome reviews the nodes. The median speed of downloads comes from the compared nodes.
 func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
 	r := &nodeReview{
-		now: now, progress: progress, groups: map[inventory.ID]groupReview{}, states: []api.NodeState{}, service: []string{},
+		now: now, progress: progress, wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{}, states: []api.NodeState{}, service: []string{},
 		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{}, loops: boothistory.NewLoops(inv, now),
 	}
 	speeds := map[string][]float64{}
@@ -124,25 +119,19 @@ func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api
 		}
 	}
 	for n := range nodes {
-		if _, known := r.groups[n.Group]; !known {
-			r.groups[n.Group] = reviewGroup(inv, n.Group)
+		if _, known := r.pings[n.Group]; !known {
+			r.pings[n.Group] = answersPings(inv, n.Group)
 		}
 		r.review(n, statusOf(inv, n))
 	}
 	return r
 }
 
-func reviewGroup(inv *inventory.Inventory, id inventory.ID) (review groupReview) {
-	if g, ok := inv.GroupByID(id); ok {
-		if v, ok := inv.BootVersion(g.OSImage); ok {
-			review.version = v.ID
-		}
+func answersPings(inv *inventory.Inventory, group inventory.ID) bool {
+	for range inv.NodesWith(inventory.TraitWasUp, group) {
+		return true
 	}
-	for range inv.NodesWith(inventory.TraitWasUp, id) {
-		review.pings = true
-		break
-	}
-	return review
+	return false
 }
 
 // statusOf returns the status of a node, or an empty status.
@@ -185,10 +174,13 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status) {
 
 // state returns the state of a node.
 func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState {
-	progress, newest, version := r.progress[n.Name], r.groups[n.Group].version, boothistory.Version(n, s)
+	progress, wanted, version := r.progress[n.Name], r.wanted.Of(n), boothistory.Version(n, s)
 	state := api.NodeState{
 		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
-		Version: version, Outdated: version != "" && newest != "" && version != newest,
+		Version: version, Outdated: version != "" && wanted != "" && version != wanted,
+	}
+	if state.Outdated {
+		state.Wanted = wanted
 	}
 	if s.Stage == boot.StageDownload {
 		state.Percent = progress.Percent
@@ -250,7 +242,7 @@ func (r *nodeReview) stalledLocally(n *inventory.Node, s *inventory.Status) stri
 			return "sent to its own disk, but the machine has returned to the network for " + inWords(r.now.Sub(b.Start))
 		}
 	}
-	if r.groups[n.Group].pings && silent > stageTimeout(boot.StageSuccess) { // otherwise a firewall may block the pings
+	if r.pings[n.Group] && silent > stageTimeout(boot.StageSuccess) { // otherwise a firewall may block the pings
 		return "sent to its own disk, but no answer to pings for " + inWords(silent)
 	}
 	return ""
@@ -280,7 +272,7 @@ func (r *nodeReview) stalled(n *inventory.Node, s *inventory.Status) string {
 	}
 	late, minutes := silent > stageTimeout(s.Stage), inWords(silent)
 	switch {
-	case s.Stage == boot.StageSuccess && !r.groups[n.Group].pings: // a firewall may block the pings
+	case s.Stage == boot.StageSuccess && !r.pings[n.Group]: // a firewall may block the pings
 		return ""
 	case late && s.Stage == boot.StageSuccess:
 		return fmt.Sprintf("installed, but no answer to pings for %s", minutes)

@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -242,12 +243,16 @@ func bootNetworks(inv *inventory.Inventory) []string {
 
 // imagesOf lists the osimages with the version for nodes, and the holders of the version.
 func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
-	images := []api.ImageStatus{}
+	images, uses := []api.ImageStatus{}, boothistory.Uses(inv, inv.Nodes())
 	for o := range inv.OSImages() {
 		s := api.ImageStatus{Name: o.Name, Heads: []string{}, Missing: []string{}}
 		if c, ok := inv.Cluster(); ok {
 			s.Replicas = c.Replicas
 		}
+		for v := range inv.VersionsOf(o.ID) {
+			s.Outdated = append(s.Outdated, uses[v.ID].Outdated...)
+		}
+		inventory.SortNames(s.Outdated)
 		if v, ok := inv.BootVersion(o.ID); ok {
 			s.Version = v.ID
 			for h := range inv.Heads() {

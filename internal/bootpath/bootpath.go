@@ -44,11 +44,12 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	if n.Service {
 		shell = "the node opens a shell (service)"
 	}
-	if err := refusal(image, v, shell); err != nil {
+	options := inv.KernelOptions(g, n)
+	if err := refusal(image, v, shell, options); err != nil {
 		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
 	}
 	status, hasStatus := inv.Status(n.ID)
-	switch option := optionForComplete(image.KernOpts); {
+	switch option := optionForComplete(options); {
 	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
 		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy_boot, or by release e94f7f4", v.ID)}
 	case n.Service:
@@ -56,7 +57,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	case v.SmallInitrd.SHA256 == "":
 		return Path{Initrd: Complete, Reason: fmt.Sprintf("version %s has no small initrd; 'luna osimage pack %s' prints the reason", v.ID, image.Name)}
 	case option != "":
-		return Path{Initrd: Complete, Reason: fmt.Sprintf("osimage '%s' has the kernel option %s", image.Name, option)}
+		return Path{Initrd: Complete, Reason: ownerOf(option, image, g, n) + " has the kernel option " + option}
 	case hasStatus && status.CompleteInitrd == v.ID:
 		return Path{Initrd: Complete, Reason: "the installer did not start in an earlier boot of this version"}
 	case NoInstallerStarted(inv, n):
@@ -65,6 +66,17 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 		return Path{Initrd: SmallComplete, Reason: shell}
 	}
 	return Path{Initrd: Small, Reason: cmp.Or(noRoot(g), "the root is a tmpfs, and no script runs")}
+}
+
+// ownerOf returns the last object whose kernel options contain the text.
+func ownerOf(option string, image *inventory.OSImage, g *inventory.Group, n *inventory.Node) string {
+	switch {
+	case strings.Contains(n.KernOpts, option):
+		return "node '" + n.Name + "'"
+	case strings.Contains(g.KernOpts, option):
+		return "group '" + g.Name + "'"
+	}
+	return "osimage '" + image.Name + "'"
 }
 
 // shellReason returns why the nodes of a group need a shell, or "".
@@ -88,15 +100,17 @@ func noRoot(g *inventory.Group) string {
 	return fmt.Sprintf("nothing mounts the root: group '%s' needs a partscript, or root=tmpfs", g.Name)
 }
 
-// refusal returns an error if the version lacks a part that the boot needs. shell is the reason for a shell, or "". The command
-// comes first, because installers print only 200 bytes of a refusal.
-func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell string) error {
+// refusal returns an error if the version lacks a part that the boot needs. shell is the reason for a shell, or "". options are
+// all kernel options. The command comes first, because installers print only 200 bytes of a refusal.
+func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell, options string) error {
+	settings := image.OSImageSettings
+	settings.KernOpts = options
 	switch {
 	case shell != "" && v.NoShell:
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
 			"osimage '%[1]s' has no dracut: install dracut in the tree, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
 	// A version with added dracut modules has no small initrd.
-	case WantsFIPS(image.OSImageSettings) && CheckFIPS(image.Name, image.OSImageSettings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
+	case WantsFIPS(settings) && CheckFIPS(image.Name, settings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
 			"run 'luna osimage pack %[1]s': osimage '%[1]s' has fips=1, but version %[2]s was packed without the dracut module fips", image.Name, v.ID)
 	}
@@ -112,8 +126,8 @@ func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
 		all = append(all, text)
 	}
 	image, _ := inv.OSImageByID(g.OSImage)
-	if v, ok := inv.BootVersion(g.OSImage); ok {
-		if err := refusal(image, v, shellReason(g)); err != nil {
+	if v, err := inv.WantedVersion(g, nil); err == nil {
+		if err := refusal(image, v, shellReason(g), inv.KernelOptions(g, nil)); err != nil {
 			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
 		}
 	}

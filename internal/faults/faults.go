@@ -34,11 +34,12 @@ const (
 	entered             // each change of the object. A change of a different object may be the first of two steps
 	zoneLine            // each change of the include or rev_include
 	paramsLine          // each change of the params. A change of the osimage may be the first of two steps
+	pinned              // each change of fields, except a document that adds the object before the first pack of its osimage
 )
 
 // scope limits a list to the faults that a command can have changed.
 type scope struct {
-	settings, zones bool // read all networks and groups; read all names
+	settings, zones bool // read all networks, osimages and groups, and the pins and kernel options of all nodes; read all names
 	// nodes have changed. Their MAC addresses and their names are read.
 	nodes    iter.Seq[*inventory.Node]
 	renaming bool // one of the nodes has other names or addresses
@@ -52,6 +53,12 @@ func list(inv *inventory.Inventory, s scope) (all []fault) {
 		for g := range inv.Groups() {
 			all = append(all, ofGroup(inv, g)...)
 		}
+		for o := range inv.OSImages() {
+			all = append(all, ofOSImage(inv, o)...)
+		}
+		all = append(all, ofNodeBoots(inv, inv.Nodes())...)
+	} else {
+		all = append(all, ofNodeBoots(inv, s.nodes)...)
 	}
 	all = append(all, ofMACs(inv, s.nodes, s.zones)...)
 	var notices []dns.Notice
@@ -104,8 +111,9 @@ func Review(c inventory.Command, before, after *inventory.Inventory) (warnings [
 				return nil, inventory.Errorf(inventory.KindInvalid, f.object, f.name, "%s", f.text)
 			}
 		}
+		warnings = inheritedOptions(apply.Document, after)
 	}
-	return append(formerNames(before, after), texts(now, maxWarnings, "luna cluster status")...), nil
+	return slices.Concat(warnings, formerNames(before, after), texts(now, maxWarnings, "luna cluster status")), nil
 }
 
 // scopeOf returns the scope in inv for the differences between two inventories.
@@ -113,7 +121,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	differ := func(objects ...string) bool {
 		return slices.ContainsFunc(objects, func(o string) bool { return before.Revision(o) != after.Revision(o) })
 	}
-	s := scope{settings: differ("network", "group"), zones: differ("network", "group", "switch", "otherdev"), nodes: inv.Nodes()}
+	s := scope{settings: differ("network", "group", "osimage"), zones: differ("network", "group", "switch", "otherdev"), nodes: inv.Nodes()}
 	ids, few := after.NodesChangedSince(before)
 	if !few {
 		s.zones = true
@@ -147,6 +155,8 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 		return false // the export of an earlier release must fill an empty cluster
 	}
 	switch f.severity {
+	case pinned:
+		return before.Named(f.object, f.name) != nil || a.Mode == inventory.ModeAdd || f.isPacked(before, after)
 	case entered:
 		return given != nil
 	case zoneLine:

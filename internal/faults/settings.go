@@ -144,10 +144,10 @@ func ofGroup(inv *inventory.Inventory, of *inventory.Group) []fault {
 		g.checkMTU(l)
 		g.checkRoutes(l)
 	}
-	if v, ok := inv.BootVersion(g.OSImage); ok {
+	if v, err := inv.WantedVersion(of, nil); err == nil {
 		g.checkParams(v.NetworkManagers)
 	}
-	return g.faults
+	return append(g.faults, ofBoot(inv, of, nil)...)
 }
 
 func (g *group) checkMTU(l *link) {

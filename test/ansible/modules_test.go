@@ -90,6 +90,10 @@ func steps(tree string) []step {
 		{"group", `{"name":"lab","osimage":"nosuch"}`, "Object 'nosuch' of type 'osimage' does not exist", ""},
 		{"group", `{"name":"new"}`, "group 'new' is new: its osimage is needed", ""},
 
+		{"group", `{"name":"lab","kernopts":"nosmt"}`, makes, "nosmt"},
+		{"group", `{"name":"lab","kernopts":""}`, makes, "nosmt"},
+		{"group", `{"name":"lab","version":"abcd"}`, "has no such version", ""},
+
 		{"switch", `{"name":"lab","network":"lab","ip":"10.40.0.50"}`, would, "10.40.0.50"},
 		{"switch", `{"name":"lab","network":"lab","ip":"10.40.0.50","read":"mine"}`, makes, "10.40.0.50"},
 		{"switch", `{"name":"lab","network":"lab","ip":"10.40.0.50"}`, leaves, ""},

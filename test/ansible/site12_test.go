@@ -91,6 +91,10 @@ func TestSite(t *testing.T) {
 			t.Parallel()
 			modules(t, q.with(t), filepath.Join(s.Lab.Dir(), "other"))
 		})
+		t.Run("rollback", func(t *testing.T) {
+			t.Parallel()
+			rollback(t, q.with(t), filepath.Join(s.Lab.Dir(), "rolled"))
+		})
 		t.Run("galaxy", func(t *testing.T) {
 			t.Parallel()
 			fromGalaxy(t, p.with(t), h2)

@@ -22,6 +22,7 @@ var pages = []struct {
 }{
 	{"access.md", 3},
 	{"nodes.md", 13},
+	{"versions.md", 10},
 	{"switches.md", 4},
 	{"inventory.md", 7},
 	{"import.md", 3},
@@ -127,6 +128,8 @@ func (p *page) open(h *site.Head) {
 	p.shell.env = append(p.shell.env, "PATH="+p.shell.path("D")+"/bin:"+programs+":"+os.Getenv("PATH"))
 	p.replace = strings.NewReplacer(
 		"/run/luna/luna.sock", h.Socket(), "HEAD", h.Addr.String(), "/root/luna.secret", "luna.secret", "/var/backups", "backups", "/etc/ssh/", "",
+		"luna osimage pack compute  ", "luna osimage pack compute --copy_boot  ", // the tree of this test has no dracut
+		"5f0c2a9b", "$(luna osimage get compute torrent)", "81d4e7c0", "$(luna osimage get compute torrent)",
 		"luna-1.backup", "luna-$(date +%u).backup",
 		"luna         ", "script -qec luna /dev/null ", // the overview appears only on a terminal
 		"lpower %compute reset", "! lpower %compute reset", // the nodes have no BMC
@@ -140,6 +143,11 @@ func (p *page) before(line string) {
 	switch line = strings.TrimSpace(line); {
 	case strings.Contains(line, "ssh h2 reboot"):
 		p.shell.ok(fmt.Sprintf("printf '#!/bin/sh\\nkill %d\\n' >$D/bin/ssh && chmod +x $D/bin/ssh", p.site.Head("h2").Agent.Pid()))
+	case strings.HasPrefix(line, "luna osimage show compute --all"):
+		p.shell.ok("cp -r $IMG $D/tree", "luna osimage set compute path=$D/tree", "luna osimage pack compute --copy_boot",
+			"date >$D/tree/broken", "luna osimage pack compute --copy_boot")
+	case strings.HasPrefix(line, "luna group set compute version="):
+		p.shell.ok("rm $D/tree/broken", "date >$D/tree/repaired")
 	case strings.HasPrefix(line, "luna head replace h2"):
 		p.newSite("replacing")
 		p.site.Head("h2").Agent.Kill9()

@@ -114,6 +114,7 @@ const nodePanel = name => panel("Settings and boots", "/v1/nodes/" + encodeURICo
 	const fields = {
 		"Last report": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "none",
 		"Message": n.status?.message, "Group": n.group, "MAC": n.mac, "Addresses": addresses.join(", "), "Image": imageOf(n),
+		"Wanted version": n.wanted_version !== n.osimage_version && n.wanted_version, "Kernel options of the node": n.kernopts,
 		"Switch": [n.switch, n.port].filter(Boolean).join(" "), "Tags": n.tags.join(", "), "Comment": n.comment,
 	};
 	return [
@@ -144,9 +145,11 @@ const headsPanel = () => panel("Heads", "/v1/status", s => [
 const imagesPanel = () => panel("Images", "/v1/osimages", images =>
 	images.length === 0 ? none("There are no images.") : images.map(i => el("div", {}, el("h3", {}, i.name),
 		i.versions.length === 0 ? command("luna osimage pack " + i.name, "packs the first version") :
-			table(["Version", "Packed", "Size", "Kernel", "State", "Heads"], i.versions.map(v => [
+			table(["Version", "Packed", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
 				v.id.slice(0, 12), time(v.created), bytes(v.size), v.kernver,
-				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet"}[v.state], v.heads.join(", "),
+				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "withdrawn"}[v.state], v.heads.join(", "),
+				[v.pinned_groups && "group " + v.pinned_groups, v.pinned_nodes].filter(Boolean).join(", "),
+				[v.running, v.outdated && "outdated: " + v.outdated].filter(Boolean).join("; "),
 			])))), "full");
 
 const machinesPanel = () => panel("Unknown machines", "/v1/machines", machines =>

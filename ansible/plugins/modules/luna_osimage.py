@@ -30,6 +30,11 @@ options:
     description: Pack the initrd in the tree instead of building an initrd.
     type: bool
     default: false
+  rollback_to:
+    description:
+      - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
+      - C(previous) selects the version before the version that nodes boot. So each run of such a task goes back one more version.
+    type: str
 """
 
 EXAMPLES = r"""
@@ -50,6 +55,11 @@ EXAMPLES = r"""
   clustervision.luna.luna_osimage:
     name: compute
     pack: "{{ packages is changed }}"
+
+- name: Return to a good version
+  clustervision.luna.luna_osimage:
+    name: compute
+    rollback_to: 5f0c2a9be1d37a64
 """
 
 RETURN = r"""
@@ -113,6 +123,7 @@ def main():
     task = Task("osimage", dict(
         pack=dict(type="bool", default=False),
         copy_boot=dict(type="bool", default=False),
+        rollback_to=dict(type="str"),
     ))
 
     def pack():
@@ -130,10 +141,24 @@ def main():
             task.changed = True
         task.messages.append("osimage %s is packed: version %s" % (task.name, made))
 
+    def rollback(to):
+        path = url("/v1/osimages/%s/rollback", task.name)
+        repeat = None
+        if to != "previous":
+            path += url("?to=%s", to)
+        else:  # a second request would go back one more version
+            withdrawn = task.client.preview("POST", path, None)["changes"][0]["after"]["withdrawn"]
+            repeat = ("PATCH", url("/v1/osimages/%s", task.name), dict(withdrawn=withdrawn))
+        task.write("POST", path, repeat=repeat)
+
     def present():
+        if task.params["rollback_to"] and task.params["pack"]:
+            task.refuse("pack and rollback_to exclude each other")
         task.apply(task.fields())
         if task.params["pack"]:
             pack()
+        if task.params["rollback_to"]:
+            rollback(task.params["rollback_to"])
 
     task.run(present)
 

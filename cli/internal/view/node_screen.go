@@ -74,9 +74,9 @@ func imageText(n api.Node, state api.NodeState) string {
 	case n.LocalBoot && (n.OSImageVersion == "" || n.Status == nil):
 		return n.OSImage + ", the version on the disk is unknown"
 	case n.LocalBoot:
-		return n.OSImage + ", installed version " + versionText(n.OSImageVersion, state.Outdated)
+		return n.OSImage + ", installed version " + versionText(n.OSImageVersion, state)
 	}
-	return strings.TrimSpace(n.OSImage + " " + versionText(n.OSImageVersion, state.Outdated && n.OSImageVersion != ""))
+	return strings.TrimSpace(n.OSImage + " " + versionText(n.OSImageVersion, state))
 }
 
 // initrdText returns the initrd for the next boot of a node, with the reason.
@@ -93,6 +93,8 @@ func settingsText(n api.Node) string {
 	add("tags", strings.Join(n.Tags, ","))
 	add("MAC", string(n.MAC))
 	add("switch", strings.TrimSpace(n.Switch+" "+Deref(n.Port)))
+	add("version", Deref(n.Version))
+	add("kernopts", n.KernOpts)
 	if n.LocalBoot {
 		add("", "localboot")
 	}
@@ -136,7 +138,7 @@ func (s *Screen) boots(boots []inventory.Boot) {
 	start, versions := []string{"start"}, []string{"image version"}
 	for _, b := range shown {
 		start = append(start, b.Start.Local().Format(time.DateTime))
-		versions = append(versions, versionText(b.Version, false))
+		versions = append(versions, versionText(b.Version, api.NodeState{}))
 	}
 	s.line("")
 	s.row(widths, []string{"", "last boot", "previous boot"}[:len(shown)+1]...)

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -88,7 +89,7 @@ func (t *ValueSources) OfNode(n api.Node) Origins {
 		domain = "node, network " + g.Domain
 	}
 	o.add("hostname", n.Hostname, domain)
-	o.addFields("", "node", "node", n)
+	o.addFields("", "node", "node", n, "version", "kernopts")
 	for _, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
 		a := n.Interfaces[name]
 		if a.V4.IsValid() {
@@ -99,12 +100,18 @@ func (t *ValueSources) OfNode(n api.Node) Origins {
 		}
 		o.addInterface(name, g.Interfaces[name], "group "+g.Name)
 	}
-	version := "osimage " + n.OSImage
-	if boots := t.OSImages[n.OSImage].Torrent; boots == nil || *boots != n.OSImageVersion {
-		version = "node" // the node has booted a different version
+	from := "group " + g.Name
+	origin := pinOrigin(g, from)
+	if n.Version != nil {
+		origin = "node"
 	}
-	o.addOrDefault("osimage_version", orNil(n.OSImageVersion), n.OSImageVersion != "", version)
-	t.addShared(&o, g, "group "+g.Name)
+	pin := cmp.Or(n.Version, g.Version)
+	o.addOrDefault("version", pin, pin != nil, origin)
+	if wanted := cmp.Or(pin, t.OSImages[n.OSImage].Torrent); Deref(wanted) != n.OSImageVersion {
+		origin = "node" // the node has booted a different version
+	}
+	o.addOrDefault("osimage_version", orNil(n.OSImageVersion), n.OSImageVersion != "", origin)
+	t.addShared(&o, g, from, n.KernOpts)
 	return o
 }
 
@@ -114,10 +121,28 @@ func (t *ValueSources) OfGroup(g api.Group) Origins {
 	for _, name := range slices.Sorted(maps.Keys(g.Interfaces)) {
 		o.addInterface(name, g.Interfaces[name], "group")
 	}
-	image := t.OSImages[g.OSImage]
-	o.addOrDefault("osimage_version", image.Torrent, image.Torrent != nil, "osimage "+g.OSImage)
-	t.addShared(&o, g, "group")
+	wanted := cmp.Or(g.Version, t.OSImages[g.OSImage].Torrent)
+	o.addOrDefault("version", g.Version, g.Version != nil, "group")
+	o.addOrDefault("osimage_version", wanted, wanted != nil, pinOrigin(g, "group"))
+	t.addShared(&o, g, "group", "")
 	return o
+}
+
+// pinOrigin returns the object that selects the version for the nodes of a group. from is the origin for the group.
+func pinOrigin(g api.Group, from string) string {
+	if g.Version != nil {
+		return from
+	}
+	return "osimage " + g.OSImage
+}
+
+// addKernopts adds a row for the kernel options of the group, and of the node, after the row of the osimage.
+func (o *Origins) addKernopts(group, from, node string) {
+	at := slices.IndexFunc(o.Parameters, func(p parameter) bool { return p.Parameter == "kernopts" })
+	rows := []parameter{o.Parameters[at], {"kernopts", orNil(group), from}, {"kernopts", orNil(node), "node"}}
+	if rows = slices.DeleteFunc(rows, func(p parameter) bool { return p.Value == nil }); len(rows) > 0 {
+		o.Parameters = slices.Replace(o.Parameters, at, at+1, rows...)
+	}
 }
 
 func (o *Origins) addInterface(name string, i api.GroupInterface, from string) {
@@ -135,15 +160,16 @@ func (o *Origins) addInterface(name string, i api.GroupInterface, from string) {
 	}
 }
 
-// addShared adds the values of the group, and of the osimage, the bmcsetup and the cluster.
-func (t *ValueSources) addShared(o *Origins, g api.Group, from string) {
-	except := []string{}
+// addShared adds the values of the group, and of the osimage, the bmcsetup and the cluster. kernopts are those of the node.
+func (t *ValueSources) addShared(o *Origins, g api.Group, from, kernopts string) {
+	except := []string{"version", "kernopts"}
 	if from != "group" {
 		except = append(except, "comment")
 	}
 	o.addFields("", "group", from, g, append(except, "root")...)
 	o.addOrDefault("root", bootpath.Root(g.GroupSettings), g.Root != nil, from)
 	o.addFields("", "osimage", "osimage "+g.OSImage, t.OSImages[g.OSImage], "path", "grab_exclude_list", "grab_filesystems", "comment")
+	o.addKernopts(g.KernOpts, from, kernopts)
 	if b, ok := t.BMCSetups[g.BMCSetup]; ok {
 		o.addFields("bmcsetup.", "bmcsetup", "bmcsetup "+b.Name, b, "comment")
 	}

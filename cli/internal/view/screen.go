@@ -121,7 +121,7 @@ func groupStates(states []api.NodeState) []*stateGroup {
 		key := [4]string{s.State, api.Pattern(s.Reason)}
 		switch s.State {
 		case api.NodeUp, api.NodeBooted:
-			key[2] = s.Version
+			key[2] = s.Version + s.Wanted
 		case api.NodeFailed, api.NodeStalled, api.NodeBooting:
 			key[3] = s.Stage
 		}
@@ -152,7 +152,7 @@ func (g *stateGroup) text() string {
 	switch g.State {
 	case api.NodeUp, api.NodeBooted:
 		if g.Version != "" {
-			list = append(list, "image version "+versionText(g.Version, g.Outdated))
+			list = append(list, "image version "+versionText(g.Version, g.NodeState))
 		}
 	case api.NodeFailed, api.NodeStalled, api.NodeBooting:
 		stage := g.Stage
@@ -174,13 +174,15 @@ func (g *stateGroup) text() string {
 	return strings.Join(list, ": ")
 }
 
-// versionText returns the first characters of the ID of an image version.
-func versionText(id string, outdated bool) string {
-	id = id[:min(8, len(id))]
-	if outdated {
-		id += ", not the newest"
+// versionText returns the first characters of the ID of an image version, and of the wanted version of an outdated node.
+func versionText(id string, state api.NodeState) string {
+	switch {
+	case id == "" || !state.Outdated:
+		return fmt.Sprintf("%.8s", id)
+	case state.Wanted == "": // a head of an earlier release
+		return fmt.Sprintf("%.8s, not the newest", id)
 	}
-	return id
+	return fmt.Sprintf("%.8s, wanted %.8s", id, state.Wanted)
 }
 
 var groupWidths = []int{9, 6, 22, 9}
@@ -240,7 +242,7 @@ func StatesTable(nodes []api.Node, states map[string]api.NodeState, now time.Tim
 		if !s.Since.IsZero() {
 			since = duration(now.Sub(s.Since))
 		}
-		t.Add(n.Name, s.State, since, orNil(versionText(s.Version, s.Outdated)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
+		t.Add(n.Name, s.State, since, orNil(versionText(s.Version, s)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
 	}
 	return t
 }

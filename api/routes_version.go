@@ -1,0 +1,72 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/inventory"
+)
+
+// versionRoutes registers the operations on the versions of osimages.
+func versionRoutes(s *server) {
+	on(s, RoleAdmin, "DELETE", "/v1/versions/{name}", "Delete a version of an osimage, unless nodes boot or run the version", func(ctx context.Context, in *named) (*body[Written], error) {
+		return s.write(ctx, inventory.DeleteVersion{Version: in.Name})
+	})
+	on(s, RoleAdmin, "POST", "/v1/osimages/{name}/rollback", "Let the nodes of an osimage boot an earlier version", func(ctx context.Context, in *struct {
+		Name string `path:"name"`
+		To   string `query:"to" doc:"ID of the version, or its beginning; by default the version before the boot version"`
+	},
+	) (*body[Written], error) {
+		r, err := inventory.RollbackOf(s.b.View(), in.Name, in.To)
+		if err != nil {
+			return nil, err
+		}
+		out, err := s.write(ctx, r.Command())
+		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
+			describeRollback(&out.Body, s.b.View(), r)
+		}
+		return out, err
+	})
+}
+
+// describeRollback adds the new boot version, and the objects that still use the withdrawn versions.
+func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
+	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, packed at %s. The tree does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
+	uses := boothistory.Uses(inv, inv.Nodes())
+	for _, id := range r.Withdrawn {
+		line := "version " + id + " is withdrawn"
+		if running := uses[id].Running; running != nil {
+			line += ", and stays on these nodes until their next installation: " + inventory.CompressHostlist(running)
+		}
+		lines = append(lines, line)
+		if pins := uses[id].Pins(); pins != "" {
+			w.Warnings = append(w.Warnings, fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s. To remove a pin, set version= without a value", id, pins))
+		}
+	}
+	w.Notice = strings.Join(lines, "\n")
+}
+
+// Rollback lets the nodes of an osimage boot the version with the ID to. An empty ID selects the version before the boot version.
+func (c *Client) Rollback(ctx context.Context, image, to string) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/osimages/"+url.PathEscape(image)+"/rollback?"+url.Values{"to": {to}}.Encode(), nil)
+}
+
+// usesOf returns the uses of versions by the groups of an osimage and their nodes.
+func usesOf(inv *inventory.Inventory, image inventory.ID) map[string]boothistory.Use {
+	return boothistory.Uses(inv, func(yield func(*inventory.Node) bool) {
+		for g := range inv.Groups() {
+			if g.OSImage != image {
+				continue
+			}
+			for n := range inv.NodesOf(g.ID) {
+				if !yield(n) {
+					return
+				}
+			}
+		}
+	})
+}

@@ -1,0 +1,58 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+)
+
+// TestVersionsAndOptions verifies the command that reverts the cause, for a node that has worked with the first version, and that now restarts.
+func TestVersionsAndOptions(t *testing.T) {
+	const good, second, third = "0123456789abcdef", "2222222222222222", "3333333333333333"
+	for name, tc := range map[string]struct {
+		packs    []string
+		document string
+		wanted   string // of an outdated node
+		want     string
+	}{
+		"a pack":             {packs: []string{second}, want: "luna osimage rollback compute"},
+		"two packs":          {packs: []string{second, third}, want: "luna osimage rollback compute --to " + good},
+		"after the rollback": {packs: []string{second}, wanted: good, want: "lpower node001 reset"},
+		"a pin":              {packs: []string{second}, document: `{"nodes": {"node001": {"version": "` + second + `"}}}`, want: "luna undo 5"},
+		"options of a node":  {document: `{"nodes": {"node001": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
+		"options of a group": {document: `{"groups": {"compute": {"kernopts": "mem=96M"}}}`, want: "luna undo 4"},
+		"options of another": {document: `{"nodes": {"node002": {"kernopts": "mem=96M"}}}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, version := newCluster(t), good
+			c.report(t, 6*time.Hour, inventory.Status{Stage: boot.StageBootRequest})
+			c.report(t, 5*time.Hour, inventory.Status{Stage: boot.StageSuccess, Version: good})
+			c.report(t, 5*time.Hour, inventory.Status{Up: true, UpSince: now.Add(-4 * time.Hour)})
+			for i, id := range tc.packs {
+				ago := time.Duration(120-i) * time.Minute
+				first, _ := c.View().Version(good)
+				v := *first
+				v.ID, v.Created, version = id, now.Add(-ago), id
+				c.do(t, ago, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
+			}
+			c.change(t, time.Hour, tc.document)
+			for ago := 20 * time.Minute; ago > 10*time.Minute; ago -= 3 * time.Minute {
+				c.report(t, ago, inventory.Status{Stage: boot.StageBootRequest})
+				c.report(t, ago-time.Minute, inventory.Status{Stage: boot.StageSuccess, Version: version})
+			}
+			state := api.NodeState{State: api.NodeLooping, Boots: 4, Since: now.Add(-20 * time.Minute), Version: version, Outdated: tc.wanted != "", Wanted: tc.wanted}
+			f := ruleFor(t, "restarts-after-installation", c.explain(state))
+			reverts := slices.DeleteFunc(f.Remedies, func(r api.Remedy) bool {
+				return !strings.Contains(r.Command, "undo") && !strings.Contains(r.Command, "rollback") && !strings.Contains(r.Command, "reset")
+			})
+			if len(reverts) != min(1, len(tc.want)) || tc.want != "" && reverts[0].Command != tc.want {
+				t.Errorf("commands %v, want %q", reverts, tc.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,141 @@
+package inventory
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// minVersionPrefix is the number of digits that an abbreviated ID of a version needs.
+const minVersionPrefix = 4
+
+// IsWithdrawn reports whether a rollback has withdrawn the version with the ID.
+func (o OSImageSettings) IsWithdrawn(id string) bool {
+	return o.Withdrawn != "" && slices.Contains(strings.Split(o.Withdrawn, ","), id)
+}
+
+// newestFirst orders versions by the time of their last pack.
+func newestFirst(a, b *ImageVersion) int {
+	return cmp.Or(b.Created.Compare(a.Created), strings.Compare(b.ID, a.ID))
+}
+
+// SortedVersions returns the versions of an osimage, the newest first.
+func (inv *Inventory) SortedVersions(image ID) []*ImageVersion {
+	return slices.SortedFunc(inv.VersionsOf(image), newestFirst)
+}
+
+// BootVersion returns the version for the nodes of the osimage that have no pin: the newest version that enough heads hold, and
+// that is not withdrawn.
+func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
+	o, exists := inv.OSImageByID(image)
+	var newest *ImageVersion
+	for v := range inv.VersionsOf(image) {
+		if v.Ready && !(exists && o.IsWithdrawn(v.ID)) && (newest == nil || newestFirst(v, newest) < 0) {
+			newest = v
+		}
+	}
+	return newest, newest != nil
+}
+
+// Pin is the field version of a group or a node.
+type Pin struct {
+	Object, Name string // of the group or the node
+	Version      string
+}
+
+// PinOf returns the pin of a node, or else the pin of its group. Without a node, PinOf returns the pin of the group.
+func PinOf(g *Group, n *Node) (Pin, bool) {
+	switch {
+	case n != nil && n.Version != nil:
+		return Pin{tNode, n.Name, *n.Version}, true
+	case g.Version != nil:
+		return Pin{tGroup, g.Name, *g.Version}, true
+	}
+	return Pin{}, false
+}
+
+// Pinned returns the version of a pin, or an error if the osimage does not have this version. The command comes early in the
+// text, because installers print only 200 bytes of a refusal.
+func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
+	v, ok := inv.Version(p.Version)
+	if ok && v.Image == image {
+		return v, nil
+	}
+	name := nameOf(inv, tOSImage, image)
+	why := "`luna osimage show " + name + " --all` lists the versions"
+	if ok {
+		why = fmt.Sprintf("The version belongs to osimage '%s'", nameOf(inv, tOSImage, v.Image))
+	}
+	return nil, Errorf(KindRefused, p.Object, p.Name, "%[1]s '%[2]s' has version=%[3]s, and osimage '%[4]s' has no such version: `luna %[1]s set %[2]s version=` removes the pin. %[5]s",
+		p.Object, p.Name, p.Version, name, why)
+}
+
+// WantedVersion returns the version for the next installation of a node in the group: the pin of the node, the pin of the group, or
+// the boot version of the osimage. Without a node, the result is that of nodes without a pin. The error says why no version can boot.
+// A pin never falls back to a different version.
+func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
+	image, ok := inv.OSImageByID(g.OSImage)
+	if !ok {
+		return nil, Errorf(KindRefused, tGroup, g.Name, "group '%[1]s' has no osimage: luna group change %[1]s --osimage IMAGE", g.Name)
+	}
+	refuse := func(format string, args ...any) (*ImageVersion, error) {
+		return nil, Errorf(KindRefused, tOSImage, image.Name, format, args...)
+	}
+	if pin, ok := PinOf(g, n); ok {
+		v, err := inv.Pinned(pin, image.ID)
+		if err == nil && !v.Ready {
+			return refuse("version %s of osimage '%s' cannot be booted yet: %d of %d heads have fetched it", v.ID, image.Name, len(v.Holders), inv.Replicas())
+		}
+		return v, err
+	}
+	if v, ok := inv.BootVersion(image.ID); ok {
+		return v, nil
+	}
+	held, withdrawn := 0, ""
+	for _, v := range inv.SortedVersions(image.ID) {
+		if image.IsWithdrawn(v.ID) {
+			withdrawn = cmp.Or(withdrawn, v.ID)
+		} else {
+			held = max(held, len(v.Holders))
+		}
+	}
+	switch {
+	case held > 0:
+		return refuse("osimage '%s' is packed and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, inv.Replicas())
+	case withdrawn != "":
+		return refuse("all versions of osimage '%[1]s' are withdrawn: pack a changed tree, or run luna osimage rollback %[1]s --to %[2]s", image.Name, withdrawn)
+	}
+	return refuse("osimage '%[1]s' is not packed: luna osimage pack %[1]s", image.Name)
+}
+
+// ExpandVersion returns the ID of the only version that begins with the prefix. Without such a version, the result is the prefix.
+func (inv *Inventory) ExpandVersion(prefix string) (string, error) {
+	var found []string
+	for v := range inv.Versions() {
+		if strings.HasPrefix(v.ID, strings.ToLower(prefix)) {
+			found = append(found, v.ID)
+		}
+	}
+	switch {
+	case len(found) == 0 || prefix == "":
+		return prefix, nil
+	case len(found) > 1:
+		return "", invalid(tVersion, prefix, "several versions begin with %s: choose from %s", prefix, strings.Join(found, ", "))
+	case len(prefix) < minVersionPrefix:
+		return "", invalid(tVersion, prefix, "'%s' is too short for a version: write at least %d digits of the ID", prefix, minVersionPrefix)
+	}
+	return found[0], nil
+}
+
+// KernelOptions returns the kernel options of the osimage, the group and the node, in this order. The node may be nil.
+func (inv *Inventory) KernelOptions(g *Group, n *Node) string {
+	parts := []string{"", g.KernOpts, ""}
+	if image, ok := inv.OSImageByID(g.OSImage); ok {
+		parts[0] = image.KernOpts
+	}
+	if n != nil {
+		parts[2] = n.KernOpts
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
+}
