@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 	"internal/textfile": {},
 	"dns":               {"internal/textfile", "inventory", "netguard"},
 	"discovery":         {"inventory"},
-	"api":               {"internal/backup", "internal/boothistory", "internal/bootpath", "internal/e94f7f4", "inventory"},
+	"api":               {"internal/backup", "internal/boothistory", "internal/bootpath", "internal/e94f7f4", "internal/nodesync", "inventory"},
 	"smallinitrd":       {"internal/image/kmod", "internal/plan"},
 	"boot":              {"internal/bootpath", "internal/netconf", "internal/plan", "internal/textfile", "inventory", "smallinitrd"},
 	"boot/dhcp":         {"inventory", "boot"},
@@ -72,7 +72,7 @@ var mayImport = map[string][]string{
 
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
-		"internal/bootpath", "internal/e94f7f4", "internal/textfile", "inventory", "legacy", "netguard",
+		"internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/textfile", "inventory"},
 	"cli/internal/spelling": {},
@@ -95,6 +95,7 @@ var mayImport = map[string][]string{
 	"internal/faults":             {"dns", "internal/bootpath", "internal/netconf", "internal/textfile", "inventory"},
 	"internal/netconf":            {"internal/plan"},
 	"internal/nodefiles":          {"internal/plan"},
+	"internal/nodesync":           {"internal/nodefiles", "internal/plan", "internal/render", "inventory"},
 	"internal/bootpath":           {"internal/plan", "internal/textfile", "inventory"},
 	"installer":                   {"installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/plan", "swarm"},
 	"installer/internal/host":     {"installer/internal/bmc", "installer/internal/efi", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/tree", "internal/plan"},

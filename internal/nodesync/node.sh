@@ -1,0 +1,115 @@
+# shellcheck shell=sh disable=SC3067,SC2154
+# The operations of a sync, for the shell of a node. They need only coreutils. The sync sets "mark", a random text that no user of
+# the node knows, and "temp", the name of its temporary directories. Then it sends one call on each line.
+PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+export PATH LC_ALL=C
+umask 077
+exec 2>&1
+run=/run/luna-sync
+
+# reply WORD ends the output of a call.
+reply() { printf '\n%s %s\n' "$mark" "$1"; }
+
+fail() { echo "$1"; exit 1; }
+
+# started PID sets "id" to a name that no other process has. It fails if the process has ended.
+started() {
+	read -r id 2>/dev/null <"/proc/$1/stat" || return
+	# shellcheck disable=SC2086 # the fields after the name of the program
+	set -- "$1" ${id##*) }
+	[ "$2" != Z ] && id=$1.${21}
+}
+
+# lock registers this shell. It prints "busy" if another shell is registered. The lock ends with the shell.
+lock() {
+	started $$ || fail "/proc is not mounted"
+	me=$run/lock.$id
+	{ [ -d $run ] || mkdir -p $run; } && : >"$me" || return
+	for other in "$run"/lock.*; do
+		name=${other#"$run"/lock.}
+		if [ "$other" = "$me" ]; then
+			continue
+		elif started "${name%.*}" && [ "$id" = "$name" ]; then
+			rm -f "$me" && printf busy
+			return
+		fi
+		rm -f "$other"
+	done
+}
+
+# enter DIRECTORY makes a directory the current one, unless its path has a symbolic link. After that, a user who replaces a part of
+# the path has no effect on relative names. The built-in pwd of bash would not ask the kernel.
+enter() {
+	cd -P "$1" || exit
+	[ "$(/bin/pwd -P)" = "$1" ] || fail "$1 has become a symbolic link"
+}
+
+describe() {
+	stat --printf '%f %u %g %s %n\0' -- "$@" 2>/dev/null
+	[ $? -le 1 ] || fail "stat of coreutils is missing"
+}
+
+content() { enter "$1" && dd if="./$2" iflag=nofollow,nonblock,count_bytes bs=65536 count="$3" status=none; }
+
+checksum() { enter "$1" && dd if="./$2" iflag=nofollow,nonblock bs=65536 status=none | sha256sum; }
+
+remove() { enter "$1" && rm -df "./$2"; }
+
+# A new file is the file "new" in a directory beside its place. Only root can enter this directory.
+# The calls are: begin, then receive, directory, symlink or copy, then own and unchanged if necessary, then finish.
+
+begin() {
+	directory=${1%/} name=$2
+	enter "$1" && mkdir -m 700 "$temp" && exec 4<. || exit
+	trap 'rmdir "/proc/self/fd/4/$temp"' EXIT
+	trap 'exit 1' HUP PIPE TERM
+	enter "$directory/$temp"
+	[ -O . ] || fail "root cannot own files in $1"
+	trap 'rm -df new old "../$temp"' EXIT
+}
+
+# receive SIZE reads the content. It must read all bytes also after a failure, because the shell would run the rest.
+receive() {
+	reply send
+	{ head -c "$1" || kill $$; } | { dd of=new bs=65536 conv=fsync status=none || ! cat >/dev/null; } || exit
+	[ "$(stat -c %s new)" = "$1" ] || fail "the content is incomplete"
+}
+
+directory() { mkdir new; }
+
+symlink() { ln -s -- "$1" new; }
+
+copy() { (enter "$1" && cp -a "./$2" "/proc/self/fd/3/new") 3<.; }
+
+# own UID GID [MODE]
+own() { chown -h "+$1:+$2" new && { [ $# = 2 ] || chmod "$3" new; }; }
+
+# unchanged "UID MODE" SHA256 checks the file that is about to be replaced.
+unchanged() {
+	ln -P "../$name" old || exit
+	if [ -L old ] || [ ! -f old ] || [ "$(stat -c '%u %a' old)" != "$1" ] || [ "$(sha256sum <old)" != "$2  -" ]; then
+		fail "another program has just changed the file"
+	fi
+}
+
+finish() {
+	selinux=
+	[ ! -e /sys/fs/selinux/enforce ] || selinux=yes
+	[ -z "$selinux" ] || chcon -h --reference="../$name" new 2>/dev/null
+	if [ -d new ] && [ ! -L new ]; then
+		mv -nT new "../$name" || [ -d "../$name" ] || exit
+	else
+		mv -fT new "../$name" || exit
+	fi
+	[ -z "$selinux" ] || restorecon -F "$directory/$name"
+}
+
+# reload COMMAND writes to a file, because a daemon that the command starts would keep the output of the shell.
+reload() {
+	rm -f $run/output
+	(umask 022 && unset LC_ALL && cd / && exec /bin/sh -c "$1") </dev/null >$run/output 2>&1
+	status=$?
+	tail -c 500 $run/output
+	rm -f $run/output
+	return $status
+}
