@@ -362,8 +362,9 @@ type JobEvent struct {
 	Version string           `json:"version,omitempty" doc:"ID of the new version, at the end of a pack"`
 	Written *Written         `json:"written,omitempty" doc:"change of the inventory, at the end of the job"`
 	Error   *inventory.Error `json:"error,omitempty" doc:"reason of the failure, in the last event"`
-	Nodes   []string         `json:"nodes,omitempty" doc:"all nodes of a power command, in the first event"`
+	Nodes   []string         `json:"nodes,omitempty" doc:"all nodes of a power command or a sync, in the first event"`
 	Power   *PowerResult     `json:"power,omitempty" doc:"result of one node"`
+	Sync    *SyncResult      `json:"sync,omitempty" doc:"result of one node in a sync"`
 }
 
 // Exported contains generated files for other servers, such as BIND.

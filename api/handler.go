@@ -158,6 +158,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.exports()
 	s.jobs()
 	s.power()
+	syncRoutes(s)
 	s.consoles()
 	s.headJobs()
 	s.why()

@@ -2389,6 +2389,58 @@ components:
         - reason
         - nodes
       type: object
+    NodeSetup:
+      additionalProperties: false
+      properties:
+        accounts:
+          description: index in accounts
+          format: int64
+          type: integer
+        address:
+          description: of BOOTIF, or else of the first interface with an address
+          format: ip
+          type: string
+        files:
+          description: indexes in files
+          items:
+            format: int64
+            type: integer
+          type:
+            - array
+            - "null"
+        host_keys:
+          description: public SSH host keys that Luna derives for the node
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        hostname:
+          type: string
+        image_keys:
+          description: the node may have the host keys of its osimage, which only known_hosts can confirm
+          type: boolean
+        name:
+          type: string
+        problems:
+          description: errors of these templates
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        unrendered:
+          description: paths of the files whose templates have failed
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - name
+        - hostname
+        - accounts
+      type: object
     NodeSpec:
       additionalProperties: false
       properties:
@@ -3149,6 +3201,102 @@ components:
         - reasons
         - notes
       type: object
+    SetupAccount:
+      additionalProperties: false
+      properties:
+        fullname:
+          type: string
+        gid:
+          format: int64
+          type: integer
+        group:
+          type: string
+        home:
+          type: string
+        members:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        name:
+          type: string
+        password:
+          type: string
+        shell:
+          type: string
+        ssh_keys:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        uid:
+          format: int64
+          type: integer
+      required:
+        - name
+      type: object
+    SetupFile:
+      additionalProperties: false
+      properties:
+        content:
+          contentEncoding: base64
+          type: string
+        group:
+          type: string
+        link:
+          type: string
+        mode:
+          format: int32
+          minimum: 0
+          type: integer
+        owner:
+          type: string
+        path:
+          type: string
+        reload:
+          type: string
+        secret:
+          type: boolean
+      required:
+        - path
+        - owner
+        - mode
+      type: object
+    Setups:
+      additionalProperties: false
+      properties:
+        accounts:
+          description: lists of accounts, with the hashes of their passwords
+          items:
+            items:
+              $ref: "#/components/schemas/SetupAccount"
+            type:
+              - array
+              - "null"
+          type:
+            - array
+            - "null"
+        files:
+          description: rendered files, with their secrets
+          items:
+            $ref: "#/components/schemas/SetupFile"
+          type:
+            - array
+            - "null"
+        nodes:
+          description: in the order of the selection
+          items:
+            $ref: "#/components/schemas/NodeSetup"
+          type:
+            - array
+            - "null"
+      required:
+        - nodes
+        - files
+        - accounts
+      type: object
     Status:
       additionalProperties: false
       properties:
@@ -3326,6 +3474,83 @@ components:
         - snmp_priv_type
         - snmp_context
         - comment
+      type: object
+    SyncChange:
+      additionalProperties: false
+      properties:
+        action:
+          description: "restore: the file of the osimage comes back"
+          enum:
+            - add
+            - change
+            - remove
+            - restore
+            - run
+          type: string
+        detail:
+          description: attributes that differ
+          type: string
+        diff:
+          description: unified diff of a text without secrets; only in a dry run
+          type: string
+        name:
+          description: path, name of an account, or reload command
+          type: string
+        type:
+          enum:
+            - file
+            - user
+            - group
+            - home
+            - keys
+            - reload
+          type: string
+      required:
+        - action
+        - type
+        - name
+      type: object
+    SyncResult:
+      additionalProperties: false
+      properties:
+        changes:
+          description: what was changed, or what a dry run would change
+          items:
+            $ref: "#/components/schemas/SyncChange"
+          type:
+            - array
+            - "null"
+        error:
+          description: reason why the node was not reached, or why the sync has stopped
+          type: string
+        node:
+          description: name of the node
+          type: string
+        notes:
+          description: what Luna has left out on purpose
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        problems:
+          description: files and accounts that the node did not get, and failed reload commands
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        state:
+          description: "incomplete: the node has problems; missed: see error"
+          enum:
+            - unchanged
+            - changed
+            - incomplete
+            - missed
+          type: string
+      required:
+        - node
+        - state
       type: object
     Version:
       additionalProperties: false
@@ -3931,7 +4156,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -3943,6 +4168,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -4732,7 +4960,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -4744,6 +4972,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -4806,7 +5037,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -4818,6 +5049,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -5771,7 +6005,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -5783,6 +6017,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -5832,6 +6069,116 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Show the boot script or the installation script of a node
+      tags:
+        - nodes
+  /v1/nodes/{name}/setup:
+    get:
+      description: "Role: admin"
+      operationId: get-nodes-name-setup
+      parameters:
+        - description: name, hostlist such as node[001-003,007], @tag or %group
+          in: path
+          name: name
+          required: true
+          schema:
+            description: name, hostlist such as node[001-003,007], @tag or %group
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Setups"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the files and accounts of nodes, with their secrets
+      tags:
+        - nodes
+  /v1/nodes/{name}/sync:
+    post:
+      description: "Role: admin"
+      operationId: post-nodes-name-sync
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                dry_run:
+                  description: change nothing, and report what differs
+                  type: boolean
+                parallel:
+                  description: maximum number of concurrent connections to nodes; 128 if 0
+                  format: int64
+                  type: integer
+                port:
+                  description: port of sshd on the nodes; 22 if 0
+                  format: int64
+                  type: integer
+                timeout:
+                  description: timeout for each node in nanoseconds; two minutes if 0
+                  format: int64
+                  type: integer
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command or a sync, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Give running nodes their files and accounts, with the SSH keys of root on this head
       tags:
         - nodes
   /v1/osimages:
@@ -6091,7 +6438,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -6103,6 +6450,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -6166,7 +6516,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -6178,6 +6528,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -6274,7 +6627,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -6286,6 +6639,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -6377,7 +6733,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -6389,6 +6745,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -6488,7 +6847,7 @@ paths:
                     description: text for the user
                     type: string
                   nodes:
-                    description: all nodes of a power command, in the first event
+                    description: all nodes of a power command or a sync, in the first event
                     items:
                       type: string
                     type:
@@ -6500,6 +6859,9 @@ paths:
                   power:
                     $ref: "#/components/schemas/PowerResult"
                     description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
