@@ -12,3 +12,4 @@ action_groups:
     - luna_osimage
     - luna_otherdev
     - luna_switch
+    - luna_sync
