@@ -71,10 +71,11 @@ var mayImport = map[string][]string{
 	"cmd/luna-install": {"installer", "smallinitrd"},
 
 	"cli": {
-		"api", "bmc", "cli/internal/input", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
+		"api", "bmc", "cli/internal/input", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
 		"internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/textfile", "inventory"},
+	"cli/internal/peer":     {"cli/internal/input", "internal/textfile", "inventory"},
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},
 	"cli/internal/terminal": {},

@@ -161,6 +161,11 @@ func (p *applying) applyDocument(ctx context.Context, s *session, d *input.Docum
 	if err != nil || !differs || s.DryRun {
 		return err
 	}
+	return p.commit(ctx, s, d)
+}
+
+// commit asks for confirmation on a terminal, and applies the document.
+func (p *applying) commit(ctx context.Context, s *session, d *input.Document) error {
 	if !p.yes && p.file != "-" && terminal.Is(s.cmd.InOrStdin()) {
 		if err := confirm(ctx, s, "Apply this?"); err != nil {
 			return err
@@ -188,13 +193,8 @@ func (p *applying) compare(ctx context.Context, s *session, d *input.Document) (
 	if p.prune {
 		p.mode = inventory.ModePrune
 	}
-	dry := s.dry()
-	dry.HTTP = clientFor(s, d).HTTP
-	w, err := dry.Apply(ctx, d.JSON, p.mode)
-	if err != nil {
-		return false, d.Explain(err)
-	}
-	if err := s.showChanges(p.out.format, w.Changes); err != nil || p.mode != inventory.ModeApply {
+	w, err := p.preview(ctx, s, d)
+	if err != nil || p.mode != inventory.ModeApply {
 		return len(w.Changes) > 0, err
 	}
 	staying, err := stayingObjects(ctx, s, d, w.Changes)
@@ -202,6 +202,17 @@ func (p *applying) compare(ctx context.Context, s *session, d *input.Document) (
 		s.note("%s: not in the document, and staying; --prune deletes", staying)
 	}
 	return len(w.Changes) > 0, err
+}
+
+// preview makes a dry run of the document, and shows the changes.
+func (p *applying) preview(ctx context.Context, s *session, d *input.Document) (api.Written, error) {
+	dry := s.dry()
+	dry.HTTP = clientFor(s, d).HTTP
+	w, err := dry.Apply(ctx, d.JSON, p.mode)
+	if err != nil {
+		return api.Written{}, d.Explain(err)
+	}
+	return w, s.showChanges(p.out.format, w.Changes)
 }
 
 // stayingObjects returns a text with the number of objects, group interfaces and otherdev

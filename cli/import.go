@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/cli/internal/peer"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
@@ -14,9 +15,10 @@ import (
 func importCommand(a *app) *cobra.Command {
 	var out output
 	var options input.TableOptions
+	var yes bool
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Add and change nodes from a table in CSV or xlsx",
+		Short: "Add and change nodes from a table, or from Warewulf or xCAT",
 		Long: `Add and change nodes from a table as one change. If one row is refused, nothing is
 changed. FILE is an xlsx workbook, or a text with cells separated by commas, semicolons,
 tabs or '|'. FILE can be - for stdin. Title rows, empty rows and lines that begin with #
@@ -31,14 +33,22 @@ Usual titles such as Hostname, MAC Address, BMC MAC and IPMI IP work too. Of LAN
 LAN2 MAC, the first is the mac. Other columns are skipped, and a message names them.
 
 A cell can contain an IPv4 and an IPv6 address, separated by a blank. If a cell is
-empty, an existing node keeps its value, and a new node gets the next free address.`,
+empty, an existing node keeps its value, and a new node gets the next free address.
+
+FILE can also be the nodes.conf of Warewulf 4, or the output of lsdef -z of xCAT. The
+command then also adds networks, groups, bmcsetups and empty osimages. It shows the
+changes and the fields that it cannot carry over, and asks for confirmation on a terminal.`,
 		Example: `  luna import nodes.csv -g compute
-  luna import delivery.xlsx -g compute --column 'LAN2 MAC=mac' --dry-run`,
+  luna import delivery.xlsx -g compute --column 'LAN2 MAC=mac' --dry-run
+  luna import /etc/warewulf/nodes.conf --dry-run`,
 		Args: oneArgument("FILE"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			content, name, err := input.ReadFile(s.name, s.cmd.InOrStdin(), input.MaxDocument)
 			if err != nil {
 				return err
+			}
+			if peer.Recognize(content) != "" {
+				return importPeer(ctx, s, &applying{out: out, file: s.name, yes: yes}, name, content, options.Group)
 			}
 			if options.Interfaces, err = interfaceNames(ctx, s.Client, "", ""); err != nil {
 				return err
@@ -65,9 +75,10 @@ empty, an existing node keeps its value, and a new node gets the next free addre
 		}),
 	}
 	out.list(c)
-	c.Flags().StringVarP(&options.Group, "group", "g", "", "group of the nodes that have no group in the file")
+	c.Flags().StringVarP(&options.Group, "group", "g", "", "group of the nodes that have no group in the file; Warewulf and xCAT: nodes without an image get its osimage")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "import from Warewulf or xCAT without confirmation")
 	c.Flags().StringArrayVar(&options.Columns, "column", nil, "read the column TITLE as FIELD: TITLE=FIELD. TITLE= skips the column. TITLE can be a letter, such as C; repeatable")
 	c.Flags().StringVar(&options.Sheet, "sheet", "", "sheet of the workbook, if several sheets have nodes")
-	syntax12.Modern(c, "column", "sheet")
+	syntax12.Modern(c, "column", "sheet", "yes")
 	return c
 }

@@ -32,6 +32,11 @@ func newDocument(name string) *Document {
 	return &Document{name: name, Lines: map[string]int{}, unknown: map[string]int{}, addresses: map[string]int{}}
 }
 
+// NewDocument returns a document that a different package has converted from a file. See Document.Lines.
+func NewDocument(name string, document json.RawMessage, lines map[string]int) *Document {
+	return &Document{name: name, JSON: document, Lines: lines}
+}
+
 // ParseDocument reads a document in YAML or JSON. name is the name of the file for messages.
 func ParseDocument(name string, file []byte) (*Document, error) {
 	text := textfile.UnixLines(textfile.Decode(file))

@@ -1,0 +1,236 @@
+package peer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// maxNetworks limits the networks that are compared with each other. A cluster has the same limit.
+const maxNetworks = 1000
+
+// network is a network of the file or of the cluster.
+type network struct {
+	name   string
+	from   value
+	exists bool // in the cluster. The import never changes such a network
+	inventory.NetworkSettings
+	// The following values of a declared network are not checked yet.
+	gateway, search, mtu, dhcpRange value
+	nameservers, timeServers        []value
+}
+
+// maskBits returns the length of a netmask such as 255.255.0.0, /64 or 16.
+func maskBits(text string) (int, bool) {
+	if bits, err := strconv.Atoi(strings.TrimPrefix(text, "/")); err == nil {
+		return bits, bits > 0 && bits <= 128
+	}
+	a, _ := netip.ParseAddr(text)
+	bits, _ := net.IPMask(a.AsSlice()).Size()
+	return bits, bits > 0
+}
+
+// networkOf returns the network with the address, or nil.
+func (c *converter) networkOf(a netip.Addr) *network {
+	for _, n := range c.nets {
+		if n.Prefix.Contains(a) {
+			return n
+		}
+	}
+	return nil
+}
+
+// findNetworks collects the networks of the cluster, the declared networks, and the networks of the addresses with a mask.
+func (c *converter) findNetworks() {
+	for _, name := range c.Existing.Networks.Names() {
+		c.nets = append(c.nets, &network{name: name, exists: true, NetworkSettings: c.Existing.Networks[name].Value})
+	}
+	for _, n := range c.networks {
+		if known := c.addNetwork(n); known != nil {
+			c.setNetwork(n.name, known, n)
+		}
+	}
+	derived := map[netip.Prefix]*network{}
+	for _, n := range c.nodes {
+		for _, l := range n.links {
+			for _, a := range l.addresses {
+				if p := netip.PrefixFrom(a.Addr, a.bits).Masked(); a.bits > 0 && derived[p] == nil {
+					derived[p] = &network{name: l.network, from: a.from, NetworkSettings: inventory.NetworkSettings{Prefix: p}}
+				}
+			}
+		}
+	}
+	// Networks cannot overlap, so the larger network comes first.
+	for _, p := range slices.SortedFunc(maps.Keys(derived), func(a, b netip.Prefix) int { return cmp.Or(cmp.Compare(a.Bits(), b.Bits()), a.Compare(b)) }) {
+		if !slices.ContainsFunc(c.nets, func(n *network) bool { return n.Prefix.Overlaps(p) }) {
+			c.addNetwork(derived[p])
+		}
+	}
+	// A second import must see the networks in the same order.
+	slices.SortFunc(c.nets, func(a, b *network) int { return strings.Compare(a.name, b.name) })
+}
+
+// addNetwork adds a network with a free name. It returns the new network, a known network with the same prefix, or nil.
+func (c *converter) addNetwork(n *network) *network {
+	for _, known := range c.nets {
+		if known.Prefix == n.Prefix {
+			return known
+		}
+		if known.Prefix.Overlaps(n.Prefix) {
+			c.drop(n.name, n.from, fmt.Sprintf("%s overlaps network '%s' (%s)", n.Prefix, known.name, known.Prefix))
+			return nil
+		}
+	}
+	if err := inventory.CheckPrefix(n.name, n.Prefix); err != nil || !n.Prefix.Addr().Next().IsGlobalUnicast() {
+		c.drop(n.name, n.from, fmt.Sprintf("%s cannot be a network of nodes", n.Prefix))
+		return nil
+	}
+	if len(c.nets) >= maxNetworks {
+		c.fail(n.from.line, "a cluster can have at most %d networks", maxNetworks)
+		return nil
+	}
+	name := nameFrom(n.name)
+	if inventory.CheckName("network", name) != nil {
+		name = "network"
+	}
+	if n.Prefix.Addr().Is6() && !strings.HasSuffix(name, "6") {
+		name += "6"
+	}
+	added := &network{from: n.from, NetworkSettings: inventory.NetworkSettings{Prefix: n.Prefix}}
+	added.name = freeName(name, func(name string) bool {
+		return !slices.ContainsFunc(c.nets, func(known *network) bool { return strings.EqualFold(known.name, name) })
+	})
+	c.nets = append(c.nets, added)
+	return added
+}
+
+// setNetwork gives a network the values that an object of the file has for it. The first value of each field counts.
+func (c *converter) setNetwork(object string, n, from *network) {
+	set := func(v value, field string, isSet, isSame bool, store func()) {
+		switch {
+		case v.line == 0 || isSame:
+		case n.exists:
+			c.drop(object, v, fmt.Sprintf("network '%[1]s' exists with a different value: luna network set %[1]s %[2]s=VALUE", n.name, field))
+		case isSet:
+			c.drop(object, v, fmt.Sprintf("network '%s' has a different value from an earlier line", n.name))
+		default:
+			store()
+		}
+	}
+	if gateway := c.servers(object, from.gateway); len(gateway) > 0 && !inventory.OnLink(n.Prefix, gateway[0]) {
+		c.drop(object, from.gateway, fmt.Sprintf("the gateway is not in network '%s' (%s)", n.name, n.Prefix))
+	} else if len(gateway) > 0 {
+		set(from.gateway, "gateway", n.Gateway != nil, n.Gateway != nil && *n.Gateway == gateway[0], func() { n.Gateway = &gateway[0] })
+	}
+	const maxResolvers = 3
+	for _, v := range from.nameservers[min(len(from.nameservers), maxResolvers):] {
+		c.drop(object, v, "nodes use only the first three name servers")
+	}
+	if list := c.servers(object, from.nameservers[:min(len(from.nameservers), maxResolvers)]...); list != nil {
+		set(from.nameservers[0], "nameservers", n.DNS != nil, slices.Equal(n.DNS, list), func() { n.DNS = list })
+	}
+	if list := c.servers(object, from.timeServers...); list != nil {
+		set(from.timeServers[0], "ntp_servers", n.NTP != nil, slices.Equal(n.NTP, list), func() { n.NTP = list })
+	}
+	search := strings.Join(strings.FieldsFunc(from.search.text, func(r rune) bool { return strings.ContainsRune(" ,;", r) }), " ")
+	set(from.search, "search", n.Search != "", n.Search == search, func() { n.Search = search })
+	mtu := c.parseNumber(from.mtu)
+	set(from.mtu, "mtu", n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })
+	var ranges inventory.AddrRanges
+	if err := ranges.UnmarshalText([]byte(strings.ReplaceAll(from.dhcpRange.text, ";", ","))); err != nil {
+		c.fail(from.dhcpRange.line, "%s: %v", from.dhcpRange.key, err)
+	}
+	// The other program still answers DHCP, so the heads must not begin.
+	set(from.dhcpRange, "dhcp_range", n.Range != nil, slices.Equal(n.Range, ranges), func() { n.Range, n.DHCP, n.dhcpRange = ranges, new(false), from.dhcpRange })
+}
+
+// servers returns the values that are IP addresses, and drops host names and keywords.
+func (c *converter) servers(object string, values ...value) (list []netip.Addr) {
+	for _, v := range values {
+		if a, err := netip.ParseAddr(v.text); err != nil {
+			c.drop(object, v, fmt.Sprintf("'%.60s' is no IP address", v.text))
+		} else if !a.IsUnspecified() {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// parseNumber parses a whole number. A missing value gives 0.
+func (s *site) parseNumber(v value) int {
+	n, err := strconv.Atoi(v.text)
+	if v.text != "" && err != nil {
+		s.fail(v.line, "%s: '%.60s' is no whole number", v.key, v.text)
+	}
+	return n
+}
+
+// place returns the network of an address of an object, or nil. An address of a boot interface must have a network.
+func (c *converter) place(object string, a address, boots bool) *network {
+	n := c.networkOf(a.Addr)
+	if n == nil {
+		remedy := "add its netmask, or add the network with luna network add"
+		if c.program == XCAT {
+			remedy = "append the output of `lsdef -t network -z` to the file, or add the network with luna network add"
+		}
+		if a.bits > 0 {
+			remedy = "its netmask gives a network that Luna cannot add, because it is too small or overlaps a different network"
+		}
+		if boots {
+			c.fail(a.from.line, "no network has the address %s of %s: %s", a.Addr, object, remedy)
+		}
+		c.drop(object, a.from, "no network has the address: "+remedy)
+		return nil
+	}
+	if a.bits > 0 && a.bits != n.Prefix.Bits() {
+		c.drop(object, value{key: "netmask of " + a.from.key, line: a.from.line}, fmt.Sprintf("the address is in network '%s' (%s)", n.name, n.Prefix))
+	}
+	if other, taken := c.taken[a.Addr]; taken {
+		c.fail(a.from.line, "%s has the address %s, which %s has too, from line %d", object, a.Addr, other.text, other.line)
+	}
+	c.taken[a.Addr] = value{text: object, line: a.from.line}
+	c.setNetwork(object, n, &network{gateway: a.gateway, nameservers: a.nameservers, search: a.search})
+	return n
+}
+
+// addNetworks adds the new networks to the document.
+func (c *converter) addNetworks() {
+	for _, n := range c.nets {
+		if n.exists {
+			continue
+		}
+		for a := range c.taken {
+			if n.Range == nil {
+				break
+			}
+			if n.Range.Contains(a) {
+				c.drop(n.name, n.dhcpRange, "the range contains addresses of nodes")
+				n.Range, n.DHCP = nil, nil
+			}
+		}
+		// The name server gets the last address by default, which a node of the file may have.
+		_, last := inventory.Hosts(n.Prefix)
+		for a := last; c.taken[a].line > 0 || n.Range.Contains(a) || n.Gateway != nil && a == *n.Gateway; n.NSIP = a {
+			a = a.Prev()
+		}
+		c.doc.Networks[n.name] = inventory.Given(n.NetworkSettings)
+		c.lines["networks/"+n.name] = n.from.line
+	}
+}
+
+// withoutDHCP returns the boot networks on which the heads do not answer DHCP.
+func (c *converter) withoutDHCP() (names []string) {
+	for _, n := range c.nets {
+		if c.bootNetworks[n.name] > 0 && !n.ServesDHCP() {
+			names = append(names, n.name)
+		}
+	}
+	return names
+}
