@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"strings"
 	"sync"
 	"time"
 
@@ -102,7 +101,7 @@ func (a Access) explain(host string, err error) error {
 		return fmt.Errorf("%s has no such image: check the name and the tag (%w)", host, err)
 	case untrusted:
 		return fmt.Errorf("the certificate of %[1]s is not trusted: copy the certificate of its authority to /etc/containers/certs.d/%[1]s/ca.crt (%[2]w)", host, err)
-	case strings.Contains(err.Error(), "does not look like a TLS handshake") && !a.allowsHTTP(host):
+	case errors.Is(err, http.ErrSchemeMismatch) && !a.allowsHTTP(host):
 		return fmt.Errorf("%s does not speak HTTPS: allow plain HTTP with --insecure", host)
 	case unreachable:
 		return fmt.Errorf("the head cannot reach %s: check the name, and HTTPS_PROXY and NO_PROXY (%w)", host, err)
@@ -136,7 +135,11 @@ func (t *transports) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return next.RoundTrip(r)
+	answer, err := next.RoundTrip(r)
+	if err == nil && r.Method == http.MethodGet && answer.StatusCode == http.StatusOK && answer.Header.Get("Accept-Ranges") == "bytes" {
+		answer.Body = newResumer(next, r, answer.Body)
+	}
+	return answer, err
 }
 
 func (t *transports) of(host string) (*http.Transport, error) {

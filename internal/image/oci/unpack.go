@@ -3,15 +3,19 @@ package oci
 import (
 	"archive/tar"
 	"bytes"
+	"compress/flate"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/apex/log"
@@ -43,13 +47,14 @@ func (i *Image) Unpack(ctx context.Context, tree string, progress func(done, tot
 		u.meter.total += l.size
 	}
 	// Most images have no entry for the root. This entry also removes an inherited ACL.
-	root := &tar.Header{Name: ".", Typeflag: tar.TypeDir, Mode: 0o755, ModTime: time.Unix(0, 0)}
-	if err := umoci.NewTarExtractor(nil).UnpackEntry(tree, root, nil); err != nil {
+	if err := umoci.NewTarExtractor(nil).UnpackEntry(tree, implied("."), nil); err != nil {
 		return err
 	}
 	for n, l := range i.layers {
 		err := u.layer(ctx, l)
-		if errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, corrupt := errors.AsType[flate.CorruptInputError](err); corrupt || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, tar.ErrHeader) {
+			err = fmt.Errorf("the data is damaged: %w", err)
+		} else if errors.Is(err, io.ErrUnexpectedEOF) {
 			err = fmt.Errorf("the data is incomplete: %w", err)
 		}
 		switch {
@@ -70,6 +75,27 @@ type unpacker struct {
 	plain bool
 	meter meter
 	acls  []textACL // of the present layer
+	dir   string    // of the previous entry
+}
+
+// implied returns the entry for a directory that has none.
+func implied(name string) *tar.Header {
+	return &tar.Header{Name: name, Typeflag: tar.TypeDir, Mode: 0o755, ModTime: time.Unix(0, 0)}
+}
+
+// implyDirectory creates a missing directory with its parents. umoci would use the umask of the agent and the present time.
+func (u *unpacker) implyDirectory(extractor *umoci.TarExtractor, name string) error {
+	file, err := u.find(name)
+	if err == nil {
+		_, err = os.Lstat(file)
+	}
+	if !errors.Is(err, fs.ErrNotExist) || name == "." {
+		return nil // umoci reports other errors
+	}
+	if err := u.implyDirectory(extractor, path.Dir(name)); err != nil {
+		return err
+	}
+	return extractor.UnpackEntry(u.tree, implied(name), nil)
 }
 
 // layer applies one layer.
@@ -78,7 +104,8 @@ func (u *unpacker) layer(ctx context.Context, l layer) error {
 	if err != nil {
 		return err
 	}
-	defer stored.Close()
+	end := sync.OnceValue(stored.Close)
+	defer end() //nolint:errcheck // only read
 	raw := verify(io.TeeReader(reader{ctx, stored}, &u.meter), l.digest)
 	plain, _, err := decompress(raw)
 	if err != nil {
@@ -88,6 +115,9 @@ func (u *unpacker) layer(ctx context.Context, l layer) error {
 	ahead := newReadAhead(verify(plain, l.diffID))
 	if err = u.entries(ctx, ahead); err == nil {
 		_, err = io.Copy(io.Discard, ahead) // the digests are verified at the end of the data
+	}
+	if err != nil {
+		_ = end() // ends a read that waits for the network
 	}
 	ahead.close()
 	if err == nil {
@@ -133,11 +163,18 @@ func (u *unpacker) entry(extractor *umoci.TarExtractor, hdr *tar.Header, content
 	if sparse {
 		hdr.Typeflag, hdr.Size, data = tar.TypeReg, 0, strings.NewReader("")
 	}
+	whiteout := strings.HasPrefix(path.Base(name), ".wh.")
+	if dir := path.Dir(name); dir != u.dir && !whiteout {
+		u.dir = dir
+		if err := u.implyDirectory(extractor, dir); err != nil {
+			return err
+		}
+	}
 	hdr.Name = "./" + name
 	if err := extractor.UnpackEntry(u.tree, hdr, data); err != nil {
 		return err
 	}
-	if !sparse && len(hdr.PAXRecords) == 0 || hdr.Typeflag == tar.TypeLink || strings.HasPrefix(path.Base(name), ".wh.") {
+	if !sparse && len(hdr.PAXRecords) == 0 || hdr.Typeflag == tar.TypeLink || whiteout {
 		return nil
 	}
 	u.noteACLs(name, hdr)
