@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/moby/sys/mountinfo"
@@ -30,7 +31,9 @@ type Replacement struct {
 
 // Replace locks a tree and creates the draft. The caller must call Close.
 func Replace(ctx context.Context, tree, user string) (*Replacement, error) {
-	if err := os.MkdirAll(filepath.Dir(tree), 0o755); err != nil {
+	// The setuid programs and the devices of an image must not be available to the users of the head.
+	parent := filepath.Dir(tree)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(parent), 0o755), os.MkdirAll(parent, 0o700)); err != nil {
 		return nil, err
 	}
 	real, err := filepath.EvalSymlinks(tree)
@@ -83,8 +86,14 @@ func (r *Replacement) examine(ctx context.Context) (string, error) {
 	if entries, err := os.ReadDir(r.Tree); err != nil || len(entries) == 0 {
 		return "", err
 	}
+	if _, err := os.Lstat(filepath.Join(r.Tree, "usr")); err != nil && slices.Contains(systemDirs, filepath.Dir(r.Tree)) {
+		return "", fmt.Errorf("'%s' is a directory of this head, not a tree: choose a path below it", r.Tree)
+	}
 	return fingerprint(ctx, r.Tree)
 }
+
+// systemDirs contain the directories that are never replaced, such as /home, unless they have the tree of an operating system.
+var systemDirs = []string{"/", "/usr", "/var"}
 
 // fingerprint returns a hash that changes with any file of a tree. The kernel sets the ctime at each change of content or
 // attributes. The times of directories do not count, because lchroot creates and removes mount points.
@@ -114,10 +123,13 @@ func fingerprint(ctx context.Context, tree string) (string, error) {
 	return fmt.Sprintf("%x\n", h.Sum(nil)), err
 }
 
+// Empty reports whether the tree is missing or has no files.
+func (r *Replacement) Empty() bool { return r.old == "" }
+
 // Untouched reports whether the tree is missing, empty, or unchanged since the last Replacement.
 func (r *Replacement) Untouched() bool {
 	recorded, _ := os.ReadFile(r.beside("state")) // missing for a tree of another origin
-	return r.old == "" || r.old == string(recorded)
+	return r.Empty() || r.old == string(recorded)
 }
 
 // Commit writes the draft to the disk, makes it the tree, and calls record. If record fails, the old tree returns. Commit
