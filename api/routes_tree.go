@@ -35,9 +35,10 @@ type ImportImageRequest struct {
 
 // UnpackImageRequest selects the version that becomes the tree.
 type UnpackImageRequest struct {
-	Version string `json:"version,omitempty" doc:"ID of the version; by default the newest version that no rollback has withdrawn"`
-	Path    string `json:"path,omitempty" doc:"directory for the tree, which becomes the path of the osimage; by default the present path"`
-	Force   bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
+	Version   string `json:"version,omitempty" doc:"ID of the version; by default the newest version that no rollback has withdrawn"`
+	Path      string `json:"path,omitempty" doc:"directory for the tree, which becomes the path of the osimage; by default the present path"`
+	Force     bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
+	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the tree has the files of the version already; the last event has no version then"`
 }
 
 // treeJobs registers the jobs that create trees.

@@ -103,6 +103,9 @@ func readRegistryPassword(s *session, user string) (string, error) {
 	var text []byte
 	var err error
 	if in, ok := s.cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		if state, err := term.GetState(int(in.Fd())); err == nil { // Ctrl-C must not leave the echo off
+			defer context.AfterFunc(s.cmd.Context(), func() { _ = term.Restore(int(in.Fd()), state) })()
+		}
 		fmt.Fprintf(s.cmd.ErrOrStderr(), "Password of %s: ", user)
 		text, err = term.ReadPassword(int(in.Fd()))
 		fmt.Fprintln(s.cmd.ErrOrStderr())
@@ -141,7 +144,7 @@ the ID of the version on stdout. It does not change which version nodes boot.`,
 		})),
 	})
 	f := c.Flags()
-	f.StringVar(&r.Version, "version", "", "ID of the version, from luna osimage show --all")
+	f.StringVar(&r.Version, "version", "", "ID of the version, or its first digits")
 	f.StringVarP(&r.Path, "path", "p", "", "directory for the tree, which becomes the path of the osimage")
 	f.BoolVar(&r.Force, "force", false, "also replace a directory with files that no version has")
 	return c

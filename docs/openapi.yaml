@@ -6822,6 +6822,9 @@ paths:
                 force:
                   description: also replace a directory with files that no version has
                   type: boolean
+                if_changed:
+                  description: do nothing if the tree has the files of the version already; the last event has no version then
+                  type: boolean
                 path:
                   description: directory for the tree, which becomes the path of the osimage; by default the present path
                   type: string

@@ -35,6 +35,9 @@ func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string,
 	if err != nil {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "%v", err)
 	}
+	if !t.images.mesh.HasLeader(ctx) { // the refusal at the end would waste the download
+		return t.images.mesh.Explain(context.DeadlineExceeded)
+	}
 	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ type treeJob struct {
 	before   *inventory.OSImage // nil for a new osimage
 	name     string
 	path     string // of the osimage after the job
+	sum      string // the result of artifactSum
 }
 
 // startTreeJob checks the directory of the tree, and locks it. path is "" for the default. The caller must call end.
@@ -110,15 +111,25 @@ func (j *treeJob) protect(ctx context.Context) error {
 		return j.refuse("'%s' has files, and is not the tree of osimage '%s': choose another directory with --path, or delete the files with --force", j.path, j.name)
 	}
 	if versions := slices.Collect(j.mesh.View().VersionsOf(j.before.ID)); len(versions) > 0 {
-		s, err := artifact.Pack(ctx, j.Tree, io.Discard, j.meter("compare"))
+		sum, err := j.artifactSum(ctx)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return v.Root.SHA256 == s.SHA256 }) {
+		if slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return v.Root.SHA256 == sum }) {
 			return nil
 		}
 	}
 	return j.refuse("'%s' has changes that no version of osimage '%s' contains: keep them with luna osimage pack or luna osimage clone, or discard them with --force", j.path, j.name)
+}
+
+// artifactSum returns the SHA-256 of the artifact that a pack of the old tree would give.
+func (j *treeJob) artifactSum(ctx context.Context) (string, error) {
+	if j.sum != "" {
+		return j.sum, nil
+	}
+	s, err := artifact.Pack(ctx, j.Tree, io.Discard, j.meter("compare"))
+	j.sum = s.SHA256
+	return j.sum, err
 }
 
 // meter returns a function that reports the progress of a phase.

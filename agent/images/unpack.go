@@ -25,24 +25,23 @@ func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string,
 	if err != nil {
 		return err
 	}
-	last, err := j.unpack(ctx, v, r.Force)
+	last, err := j.unpack(ctx, v, r)
 	j.end()
 	if err != nil {
 		return j.explain("unpack version "+v.ID, err)
 	}
-	last.Version, last.Message = v.ID, "the tree is in "+j.path
 	progress(last)
 	return nil
 }
 
 // newestVersion returns the newest version of an osimage that no rollback has withdrawn.
-func newestVersion(inv *inventory.Inventory, o *inventory.OSImage) (newest *inventory.ImageVersion, ok bool) {
-	for v := range inv.VersionsOf(o.ID) {
-		if !slices.Contains(strings.Split(o.Withdrawn, ","), v.ID) && (newest == nil || v.Created.After(newest.Created)) {
-			newest = v
+func newestVersion(inv *inventory.Inventory, o *inventory.OSImage) (*inventory.ImageVersion, bool) {
+	for _, v := range inv.SortedVersions(o.ID) {
+		if !o.IsWithdrawn(v.ID) {
+			return v, true
 		}
 	}
-	return newest, newest != nil
+	return nil, false
 }
 
 // versionToUnpack returns a version whose tree the local head holds. id is "" for the newest version.
@@ -53,14 +52,18 @@ func versionToUnpack(i *Images, name, id string) (*inventory.ImageVersion, error
 		return nil, inventory.NotFound("osimage", name)
 	}
 	var all, here []string
-	for v := range inv.VersionsOf(o.ID) {
+	for _, v := range inv.SortedVersions(o.ID) {
 		if all = append(all, v.ID); i.store.Has(v.Root.SHA256) {
 			here = append(here, v.ID)
 		}
 	}
 	v, ok := newestVersion(inv, o)
 	if id != "" {
-		v, ok = inv.Version(id)
+		whole, err := inv.ExpandVersion(id)
+		if err != nil {
+			return nil, err
+		}
+		v, ok = inv.Version(whole)
 	}
 	refuse := func(kind inventory.Kind, format string, args ...any) (*inventory.ImageVersion, error) {
 		return nil, inventory.Errorf(kind, "osimage", name, format, args...)
@@ -73,20 +76,25 @@ func versionToUnpack(i *Images, name, id string) (*inventory.ImageVersion, error
 	case i.mesh.Config.Witness:
 		return refuse(inventory.KindRefused, "head '%s' is a witness and holds no images: use another head", i.mesh.Name)
 	case !slices.Contains(here, v.ID):
-		return refuse(inventory.KindUnavailable, "head '%s' does not hold version %s of osimage '%s' yet: wait with luna osimage sync, or choose one of [%s] with --version",
+		return refuse(inventory.KindUnavailable, "head '%s' does not hold version %s of osimage '%s' yet: wait until it has fetched the version, or choose one of [%s] with --version",
 			i.mesh.Name, v.ID, name, strings.Join(here, ", "))
 	}
 	return v, nil
 }
 
 // unpack does the steps of UnpackImage, and returns the last event.
-func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, force bool) (last api.JobEvent, err error) {
+func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.UnpackImageRequest) (last api.JobEvent, err error) {
 	file, err := os.Open(j.store.Path(v.Root.SHA256))
 	if err != nil {
 		return last, err
 	}
 	defer file.Close()
-	if !force {
+	if r.IfChanged && !j.Empty() && j.before != nil && j.before.Path == j.path {
+		if sum, err := j.artifactSum(ctx); err != nil || sum == v.Root.SHA256 {
+			return api.JobEvent{Phase: api.JobDone, Message: "the tree has the files of version " + v.ID + " already"}, err
+		}
+	}
+	if !r.Force {
 		if err := j.protect(ctx); err != nil {
 			return last, err
 		}
@@ -105,7 +113,9 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, force b
 	if err != nil {
 		return last, err
 	}
-	return j.commit(ctx, change, nil)
+	last, err = j.commit(ctx, change, nil)
+	last.Version, last.Message = v.ID, "the tree is in "+j.path
+	return last, err
 }
 
 // meteredReader reports the number of read bytes ten times a second.

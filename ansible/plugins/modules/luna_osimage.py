@@ -9,7 +9,8 @@ short_description: Manage and pack osimages
 version_added: "2.0.0"
 author: ClusterVision (@clustervision)
 description:
-  - Adds, changes, packs and deletes an osimage. The tree of the osimage must be on the head that receives the request. The module never deletes the tree.
+  - Adds, imports, changes, packs, unpacks and deletes an osimage. The tree of the osimage is on the head that receives the request.
+  - Deleting the osimage does not delete the tree.
 extends_documentation_fragment:
   - clustervision.luna.head
   - clustervision.luna.fields.osimage
@@ -35,6 +36,37 @@ options:
       - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
       - C(previous) selects the version before the version that nodes boot. So each run of such a task goes back one more version.
     type: str
+  source:
+    description:
+      - Import the tree, unless the osimage has the digest of this source already. O(pack) packs the tree.
+      - The source is C(docker://REGISTRY/IMAGE:TAG), or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the head.
+      - The variables E(HTTPS_PROXY), E(HTTP_PROXY), E(NO_PROXY) and E(SSL_CERT_FILE) of the task apply.
+      - With O(digest), the task only records both values. An empty text unsets the recorded source.
+      - In check mode, the task reports a change only if the osimage has another source.
+    type: str
+  platform:
+    description: Platform of the imported image, such as C(linux/amd64/v2). The default is the platform of the head.
+    type: str
+  registry_username:
+    description: User of the registry.
+    type: str
+  registry_password:
+    description: Password of the user.
+    type: str
+  insecure:
+    description: Allow plain HTTP, and any certificate of the registry.
+    type: bool
+    default: false
+  unpack:
+    description:
+      - Recreate the tree from a version, unless the tree has the files of this version already.
+      - The value is the ID of a version, or C(newest) for the newest version that no rollback has withdrawn.
+      - In check mode, the task reports a change only if the head has no tree.
+    type: str
+  force:
+    description: Let O(source) and O(unpack) replace a directory with files that no version has.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -60,6 +92,19 @@ EXAMPLES = r"""
   clustervision.luna.luna_osimage:
     name: compute
     rollback_to: 5f0c2a9be1d37a64
+
+- name: Import and pack a container image
+  clustervision.luna.luna_osimage:
+    name: compute
+    source: docker://registry.example.com/hpc/compute:2
+    registry_username: ann
+    registry_password: "{{ vault_registry_password }}"
+    pack: true
+
+- name: Recreate the tree on this head
+  clustervision.luna.luna_osimage:
+    name: compute
+    unpack: newest
 """
 
 RETURN = r"""
@@ -114,8 +159,77 @@ users:
   sample: ["[group/compute]"]
 """
 
-from ansible_collections.clustervision.luna.plugins.module_utils.head import url
+import os
+
+from ansible_collections.clustervision.luna.plugins.module_utils.head import Refused, url
 from ansible_collections.clustervision.luna.plugins.module_utils.task import Task
+
+
+def run_job(task, name, body):
+    """Run a job of the osimage, and return its last event."""
+    for event in task.client.job(url("/v1/osimages/%s/" + name, task.name), {k: v for k, v in body.items() if v}):
+        if event.get("message"):
+            task.messages.append(event["message"])
+    return event
+
+
+def pack(task):
+    """Pack the tree."""
+    before = task.get()
+    if task.check:
+        if not (before and before["versions"]):
+            task.changed = True
+        task.messages.append("osimage %s would be packed" % task.name)
+        return
+    made = run_job(task, "pack", dict(copy_boot=task.params["copy_boot"])).get("version")
+    if made not in [v["id"] for v in before["versions"]]:
+        task.changed = True
+    task.messages.append("osimage %s is packed: version %s" % (task.name, made))
+
+
+def environment(task):
+    """Return the proxies and the certificates of the task, because the head has its own environment."""
+    found = {name: os.environ.get(name.upper()) or os.environ.get(name) for name in ("https_proxy", "http_proxy", "no_proxy")}
+    if os.environ.get("SSL_CERT_FILE"):
+        try:
+            with open(os.environ["SSL_CERT_FILE"], encoding="utf-8-sig", errors="replace") as file:
+                found["ca"] = file.read()
+        except OSError as e:
+            task.refuse("cannot read SSL_CERT_FILE: %s" % e)
+    return found
+
+
+def import_tree(task, before, packs):
+    """Import the source, and return whether the import has packed the tree."""
+    p = task.params
+    if task.check:
+        if not before or before.get("source") != p["source"]:
+            task.changed = True
+            task.messages.append("%s would be imported" % p["source"])
+        return False
+    last = run_job(task, "import", dict(
+        environment(task), source=p["source"], path=p["path"], platform=p["platform"], insecure=p["insecure"], force=p["force"],
+        username=p["registry_username"], password=p["registry_password"], if_changed=True, no_pack=not packs))
+    if last.get("written") or last.get("version"):
+        task.changed = True
+    return bool(last.get("version"))
+
+
+def unpack(task):
+    """Recreate the tree from a version."""
+    p = task.params
+    if task.check:
+        try:
+            task.client.get(url("/v1/osimages/%s/kernels", task.name))
+        except Refused as e:
+            if e.kind != "invalid":
+                raise
+            task.changed = True
+            task.messages.append("osimage %s would be unpacked" % task.name)
+        return
+    version = None if p["unpack"] == "newest" else p["unpack"]
+    if run_job(task, "unpack", dict(version=version, path=p["path"], force=p["force"], if_changed=True)).get("version"):
+        task.changed = True
 
 
 def main():
@@ -124,22 +238,13 @@ def main():
         pack=dict(type="bool", default=False),
         copy_boot=dict(type="bool", default=False),
         rollback_to=dict(type="str"),
-    ))
-
-    def pack():
-        before = task.get()
-        if task.check:
-            if not (before and before["versions"]):
-                task.changed = True
-            task.messages.append("osimage %s would be packed" % task.name)
-            return
-        for event in task.client.job(url("/v1/osimages/%s/pack", task.name), dict(copy_boot=task.params["copy_boot"])):
-            if event.get("message"):
-                task.messages.append(event["message"])
-            made = event.get("version")
-        if made not in [v["id"] for v in before["versions"]]:
-            task.changed = True
-        task.messages.append("osimage %s is packed: version %s" % (task.name, made))
+        platform=dict(type="str"),
+        registry_username=dict(type="str"),
+        registry_password=dict(type="str", no_log=True),
+        insecure=dict(type="bool", default=False),
+        unpack=dict(type="str"),
+        force=dict(type="bool", default=False),
+    ), required_together=[("registry_username", "registry_password")])
 
     def rollback(to):
         path = url("/v1/osimages/%s/rollback", task.name)
@@ -154,9 +259,26 @@ def main():
     def present():
         if task.params["rollback_to"] and task.params["pack"]:
             task.refuse("pack and rollback_to exclude each other")
-        task.apply(task.fields())
-        if task.params["pack"]:
-            pack()
+        p, fields, packed = task.params, task.fields(), False
+        imports = p["source"] and not p["digest"]
+        if imports and p["unpack"]:
+            task.refuse("source and unpack both replace the tree: give one of them")
+        if imports:
+            # The import records the source and the path, if it succeeds.
+            fields = {name: value for name, value in fields.items() if name not in ("source", "path")}
+            before = task.get()
+            if before:
+                task.apply(fields)
+            # The settings of a new osimage must be stored before its first pack.
+            packed = import_tree(task, before, p["pack"] and not p["copy_boot"] and bool(before or not fields))
+            if not before and not task.check:
+                task.apply(fields)
+        else:
+            if p["unpack"]:
+                unpack(task)
+            task.apply(fields)
+        if p["pack"] and not packed:
+            pack(task)
         if task.params["rollback_to"]:
             rollback(task.params["rollback_to"])
 
