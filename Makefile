@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-boot bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-boot bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -129,6 +129,9 @@ bench-swarm: ## compare the delivery of images with other programs; METHODS="lun
 
 bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,000 nodes
 	$(GO) run ./test/internal/scalebench -luna bin/luna
+
+bench-import: deps build ## compare the import of a container image of 5 GB with skopeo and umoci; needs 15 GB of disk (root)
+	$(TEST) -run '^$$' -bench ImportImage -benchtime 1x -v ./test
 
 RELEASE ?= 033978d
 

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
-// Registry is Debian's docker-registry on a host, with plain HTTP and without a login.
+// Registry is Debian's docker-registry on a host, with plain HTTP.
 type Registry struct {
 	*Process
 	host *Host
@@ -16,22 +17,23 @@ type Registry struct {
 	Address string
 }
 
-// StartRegistry starts a registry at an address of the host, such as 127.0.0.1:5000, and waits until it answers.
-func (h *Host) StartRegistry(ctx context.Context, address string) (*Registry, error) {
+// StartRegistry starts a registry at an address of the host, such as 127.0.0.1:5000, and waits until it answers. The
+// settings are further lines of its configuration.
+func (h *Host) StartRegistry(ctx context.Context, address string, settings ...string) (*Registry, error) {
 	dir, err := os.MkdirTemp(h.lab.dir, h.name+"-registry")
 	if err != nil {
 		return nil, err
 	}
 	config := filepath.Join(dir, "config.yml")
 	text := fmt.Sprintf("version: 0.1\nlog: {level: error}\nstorage: {filesystem: {rootdirectory: %q}}\nhttp: {addr: %q}\n", dir, address)
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(config, []byte(text+strings.Join(settings, "\n")), 0o600); err != nil {
 		return nil, err
 	}
 	p, err := h.Start("registry", "docker-registry", "serve", config)
 	if err != nil {
 		return nil, err
 	}
-	for h.Command(ctx, "curl", "-sf", "--noproxy", "*", "http://"+address+"/v2/").Run() != nil {
+	for h.Command(ctx, "curl", "-s", "--noproxy", "*", "http://"+address+"/v2/").Run() != nil {
 		select {
 		case <-p.Done():
 			return nil, fmt.Errorf("lab: the registry has ended:\n%s", tail(p.log, 5))
