@@ -74,7 +74,8 @@ type HandlerConfig struct {
 // proves nothing.
 type Handler struct {
 	HandlerConfig
-	mux *http.ServeMux
+	mux    *http.ServeMux
+	setups setupCache
 }
 
 // NewHandler returns a Handler.
@@ -252,6 +253,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "%v", err)
 		return
 	}
+	addSetup(h, &plan, s.Inventory, n)
 	body, err := json.Marshal(plan)
 	if err != nil {
 		h.Logger.Error("cannot encode the install plan", "node", n.Name, "err", err)

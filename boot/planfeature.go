@@ -78,7 +78,7 @@ var planFeatures = []planFeature{
 		what: "receive the image over the torrent_if", used: func(p Plan) bool { return p.TorrentIF != "" },
 	},
 	{
-		name: "setup", optional: true, fields: `setup.unrendered setup.files.path setup.files.content setup.files.link setup.files.owner setup.files.group
+		name: installerSetup, optional: true, fields: `setup.unrendered setup.files.path setup.files.content setup.files.link setup.files.owner setup.files.group
 			setup.files.mode setup.files.secret setup.files.reload setup.accounts.name setup.accounts.uid setup.accounts.gid setup.accounts.group
 			setup.accounts.members setup.accounts.fullname setup.accounts.home setup.accounts.shell setup.accounts.password setup.accounts.ssh_keys`,
 		what: "write files and accounts", used: func(p Plan) bool { return p.Setup != nil },

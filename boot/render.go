@@ -79,6 +79,7 @@ func (in installation) plan() Plan {
 		Interfaces: s.planInterfaces(n, g),
 		BMC:        s.planBMC(n, g),
 	}
+	plan.Setup = in.setupMark()
 	plan.TimeServers = s.timeServers(g)
 	plan.TorrentIF, plan.TorrentHeads = in.torrent(g)
 	work := bootpath.Work(g)

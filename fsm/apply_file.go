@@ -96,6 +96,9 @@ func (d documentSetup) accounts() error {
 			return err
 		}
 		p.Into(&a.AccountSettings)
+		if !ok && a.Group == nil && !p.Has("gid") { // a new user gets an own group, as with useradd
+			a.GID = a.UID
+		}
 		d.tx.Put(&a)
 	}
 	if len(d.doc.Accounts) == 0 {

@@ -33,7 +33,7 @@ const (
 	maxPlanTimeout = 60 * time.Second
 	reportTimeout  = 5 * time.Second
 	// maxPlan is the maximum size of a plan in bytes. Usual plans have some tens of kilobytes.
-	maxPlan = 16 << 20
+	maxPlan = 64 << 20
 	// clusterCA has the certificates of the cluster's authority, in the initrd.
 	clusterCA = "/etc/luna/ca.pem"
 )

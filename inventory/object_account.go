@@ -20,7 +20,7 @@ type Account struct {
 // AccountSettings are the settings of an account. A field without a value keeps the value of the osimage.
 type AccountSettings struct {
 	UID      *int     `json:"uid" minimum:"0" maximum:"2147483647" doc:"ID of the user; unset for a group, or for a user of the osimage"`
-	GID      *int     `json:"gid" minimum:"0" maximum:"2147483647" doc:"ID of the group with this name; unset for a user without an own group, or for a group of the osimage"`
+	GID      *int     `json:"gid" minimum:"0" maximum:"2147483647" doc:"ID of the group with this name; by default the uid of a new user without another primary group"`
 	Group    *string  `json:"group" doc:"name of the primary group of the user; the name of the account by default"`
 	Members  []string `json:"members" doc:"users in the group"`
 	FullName *string  `json:"fullname" maxLength:"255" doc:"full name of the user"`

@@ -25,18 +25,28 @@ import (
 // SelectNodes does not check whether nodes with plain names exist. An unknown group is ErrNotFound. A malformed
 // selection, an unused tag and an empty result are ErrInvalid.
 func (inv *Inventory) SelectNodes(list string) ([]string, error) {
-	return selectNames("node", list, inv)
+	return selectNames("node", list, inv, false)
+}
+
+// SelectPresent is like [Inventory.SelectNodes], but returns only existing nodes. An unused tag and an empty result are
+// no errors.
+func SelectPresent(inv *Inventory, list string) ([]string, error) {
+	names, err := selectNames("node", list, inv, true)
+	return slices.DeleteFunc(names, func(name string) bool { return inv.Named(tNode, name) == nil }), err
 }
 
 // ExpandNames returns the names in a list of objects. The list is a hostlist with the operators of
 // [Inventory.SelectNodes], but without groups and tags. Use ExpandNames for new nodes and for objects of other
-// types. Every error is ErrInvalid.
+// types. The name of a file, and an account with an '@', are no lists. Every error is ErrInvalid.
 func ExpandNames(object, list string) ([]string, error) {
-	return selectNames(object, list, nil)
+	if object == tFile || object == tAccount && strings.Contains(list, "@") {
+		return []string{list}, nil
+	}
+	return selectNames(object, list, nil, false)
 }
 
 // selectNames evaluates a selection. Without an inventory, groups and tags are errors.
-func selectNames(object, list string, inv *Inventory) ([]string, error) {
+func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string, error) {
 	bad := func(format string, args ...any) ([]string, error) {
 		return nil, invalid(object, shorten(list), "bad selection '%s': %s", shorten(list), fmt.Sprintf(format, args...))
 	}
@@ -52,7 +62,7 @@ func selectNames(object, list string, inv *Inventory) ([]string, error) {
 	for _, t := range terms {
 		names, again := known[t.text]
 		if !again {
-			names, err = termNames(t.text, MaxHostlist+1-total, inv)
+			names, err = termNames(t.text, MaxHostlist+1-total, inv, mayBeEmpty)
 			known[t.text] = names
 		}
 		switch {
@@ -66,7 +76,7 @@ func selectNames(object, list string, inv *Inventory) ([]string, error) {
 		}
 		applyTerm(selected, t.op, names, total)
 	}
-	if len(selected) == 0 {
+	if len(selected) == 0 && !mayBeEmpty {
 		return bad("it leaves no %s", object)
 	}
 	return slices.SortedFunc(maps.Keys(selected), func(a, b string) int { return selected[a] - selected[b] }), nil
@@ -96,7 +106,7 @@ func applyTerm(selected map[string]int, op byte, names []string, end int) {
 }
 
 // termNames returns the names in a term. The result can exceed limit by the nodes of one group or tag.
-func termNames(text string, limit int, inv *Inventory) ([]string, error) {
+func termNames(text string, limit int, inv *Inventory, mayBeEmpty bool) ([]string, error) {
 	if text[0] == '-' {
 		return nil, fmt.Errorf("the name '%s' begins with '-', which takes away only after a comma", text)
 	}
@@ -135,6 +145,9 @@ func termNames(text string, limit int, inv *Inventory) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
+		if len(more) == 0 && sigil == '@' && !mayBeEmpty {
+			return nil, fmt.Errorf("no node has the tag '%s'", of)
+		}
 		if nodes = append(nodes, more...); len(nodes) > limit {
 			break
 		}
@@ -160,9 +173,6 @@ func (inv *Inventory) groupOrTag(sigil byte, of string) ([]string, error) {
 		if slices.Contains(n.Tags, of) {
 			names = append(names, n.Name)
 		}
-	}
-	if len(names) == 0 {
-		return nil, fmt.Errorf("no node has the tag '%s'", of)
 	}
 	return names, nil
 }

@@ -15,7 +15,7 @@ type faultList struct {
 	texts     []string
 }
 
-var faultSources = [...]string{"network", "group", "node", "switch", "otherdev", "head", "osimage", "version"}
+var faultSources = [...]string{"network", "group", "node", "switch", "otherdev", "head", "osimage", "version", "cluster", "account", "file"}
 
 func (l *faultList) of(inv *inventory.Inventory) []string {
 	var revisions [len(faultSources)]inventory.Revision

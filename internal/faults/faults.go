@@ -35,11 +35,13 @@ const (
 	zoneLine            // each change of the include or rev_include
 	paramsLine          // each change of the params. A change of the osimage may be the first of two steps
 	pinned              // each change of fields, except a document that adds the object before the first pack of its osimage
+	malformed           // each command, also the export of a cluster
 )
 
 // scope limits a list to the faults that a command can have changed.
 type scope struct {
 	settings, zones bool // read all networks, osimages and groups, and the pins and kernel options of all nodes; read all names
+	files, accounts bool // render the files of all nodes; compare the accounts with the images
 	// nodes have changed. Their MAC addresses and their names are read.
 	nodes    iter.Seq[*inventory.Node]
 	renaming bool // one of the nodes has other names or addresses
@@ -61,6 +63,7 @@ func list(inv *inventory.Inventory, s scope) (all []fault) {
 		all = append(all, ofNodeBoots(inv, s.nodes)...)
 	}
 	all = append(all, ofMACs(inv, s.nodes, s.zones)...)
+	all = append(all, ofSetup(inv, s)...)
 	var notices []dns.Notice
 	if s.zones {
 		notices = dns.Faults(inv)
@@ -82,7 +85,7 @@ const maxListed, maxWarnings = 100, 5
 
 // All returns the faults of an inventory.
 func All(inv *inventory.Inventory) []string {
-	return texts(list(inv, scope{settings: true, zones: true, nodes: inv.Nodes()}), maxListed, "correct these first")
+	return texts(list(inv, scope{settings: true, zones: true, files: true, nodes: inv.Nodes()}), maxListed, "correct these first")
 }
 
 func texts(all []fault, most int, remedy string) (lines []string) {
@@ -122,6 +125,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 		return slices.ContainsFunc(objects, func(o string) bool { return before.Revision(o) != after.Revision(o) })
 	}
 	s := scope{settings: differ("network", "group", "osimage"), zones: differ("network", "group", "switch", "otherdev"), nodes: inv.Nodes()}
+	s.files, s.accounts = differ("file", "cluster", "network", "group"), differ("account", "osimage")
 	ids, few := after.NodesChangedSince(before)
 	if !few {
 		s.zones = true
@@ -150,6 +154,13 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 		given = a.Document.Groups[f.name].Names()
 	case "node":
 		given = a.Document.Nodes[f.name].Names()
+	case "account":
+		given = a.Document.Accounts[f.name].Names()
+	case "file":
+		given = a.Document.Files[f.name].Names()
+	}
+	if f.severity == malformed {
+		return true
 	}
 	if before.Named(f.object, f.name) == nil && a.Mode != inventory.ModeAdd && isExport(f.object, given) {
 		return false // the export of an earlier release must fill an empty cluster
@@ -167,7 +178,7 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 		was, existed := before.Group(f.name)
 		is, _ := after.Group(f.name)
 		return !existed || !slices.EqualFunc(was.Interfaces, is.Interfaces, func(a, b inventory.Interface) bool { return a.Params == b.Params })
-	case warning, invalid:
+	case warning, invalid, malformed:
 	}
 	return f.severity == invalid
 }

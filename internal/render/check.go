@@ -1,0 +1,73 @@
+package render
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// Fault is a file that a node would not get.
+type Fault struct {
+	File *inventory.File
+	Err  error
+	// Malformed means that the file fails in every inventory.
+	Malformed bool
+}
+
+// Check returns the first fault of each file. Check parses the given files, and renders the files of the given nodes. After
+// maxCheckSeconds, only files without a result are rendered.
+func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter.Seq[*inventory.Node]) (faults []Fault) {
+	if inv.Count("file") == 0 {
+		return nil
+	}
+	r := New(inv)
+	r.limit = maxCheckSeconds * time.Second
+	failed, sizes := map[*inventory.File]bool{}, map[*inventory.File]int{}
+	fail := func(f *inventory.File, err error, malformed bool) {
+		if err != nil {
+			failed[f], faults = true, append(faults, Fault{f, err, malformed})
+		}
+	}
+	for f := range files {
+		fail(f, r.source(f).err, true)
+	}
+	end := time.Now().Add(r.limit)
+	for n := range nodes {
+		node, total, late := r.site.node(n), 0, time.Now().After(end)
+		for _, f := range FilesOf(inv, n) {
+			if _, known := sizes[f]; failed[f] || known && late {
+				continue
+			}
+			parts, err := r.parts(f, node)
+			if sizes[f] = sizeOf(parts); err == nil && total+sizes[f] > maxSetup {
+				err = tooMuch(f, node)
+			}
+			if fail(f, err, false); err == nil {
+				total += sizes[f]
+			}
+		}
+	}
+	for f := range files {
+		if _, rendered := sizes[f]; !rendered && !failed[f] && f.Template {
+			fail(f, r.tryWithoutNode(f), false)
+		}
+	}
+	return faults
+}
+
+// tryWithoutNode renders a template that no node gets yet. Only errors count that a node would have too: unknown fields and
+// exceeded limits.
+func (r *Renderer) tryWithoutNode(f *inventory.File) error {
+	const name = "\x00"
+	_, err := compile(f, r.site, "zero").render(&Node{Name: name}, r.limit)
+	if err == nil || !slices.ContainsFunc([]string{"there is no field", errTooSlow.Error(), errTooLarge.Error()}, func(reason string) bool {
+		return strings.Contains(err.Error(), reason)
+	}) {
+		return nil
+	}
+	return fmt.Errorf("%s", strings.Replace(err.Error(), "node '"+name+"'", "every node", 1))
+}
