@@ -32,6 +32,9 @@ class ModuleDocFragment:
 		doc := fmt.Sprintf("\n    %s = r\"\"\"\noptions:\n", strings.ToUpper(object))
 		for _, f := range inventory.FieldsOf(object) {
 			kind := map[string]string{"text": "str", "yes or no": "bool", "number": "int", "list": "list"}[f.Kind()]
+			if f.Name == "vars" {
+				kind = "dict"
+			}
 			if kind == "" { // the module has a handwritten option
 				continue
 			}
@@ -78,7 +81,7 @@ func python(v bool) string { return map[bool]string{true: "True", false: "False"
 // sentence returns the description of a field as a YAML text.
 func sentence(object string, f inventory.Field) string {
 	text := strings.ToUpper(f.Doc[:1]) + f.Doc[1:] + "."
-	if f.Optional() {
+	if f.Optional() && f.Kind() != "number" {
 		text += " An empty text unsets it."
 	}
 	b, _ := json.Marshal(text) // a string never causes an error

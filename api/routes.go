@@ -85,7 +85,7 @@ type change[T any] struct {
 
 // SecretsQuery is an input with an option for secrets.
 type SecretsQuery struct {
-	Secrets bool `query:"secrets" doc:"include passwords, SNMP communities and scripts; needs the role admin"`
+	Secrets bool `query:"secrets" doc:"include passwords, SNMP communities, secret files and scripts; needs the role admin"`
 }
 
 // namedSecrets is SecretsQuery for one object.
@@ -213,6 +213,7 @@ func (s *server) objects() {
 	writeObjects[inventory.SwitchSpec](s, "switch", RoleAdmin)
 	readObjects(s, "otherdev", otherdevOf)
 	writeObjects[inventory.OtherDevSpec](s, "otherdev", RoleAdmin)
+	fileRoutes(s)
 	s.nodes()
 	s.states()
 	writeObjects[inventory.NodeSpec](s, "node", RoleOperator, "localboot", "service")

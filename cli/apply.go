@@ -33,9 +33,9 @@ always gives the same text, so a version control system can show the changes.
 luna apply imports the document. Data reported by machines, such as the state of a
 node, and the trees and versions of osimages are not exported.
 
-Passwords of BMCs and SNMP communities are masked. luna apply keeps the present value
-of a masked field. For a different cluster, or before the cluster is rebuilt, use
---secrets to export the passwords and communities too. Scripts and comments are never
+Passwords, SNMP communities and secret files are masked. luna apply keeps the present
+value of a masked field. For a different cluster, or before the cluster is rebuilt, use
+--secrets to export these values too. Scripts and comments are never
 masked.`,
 		Example: `  luna export -f inventory.yaml
   luna export --secrets -f /root/inventory.yaml`,
@@ -63,7 +63,7 @@ masked.`,
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "output file (default stdout)")
 	f.VarP(choice{&format, []string{view.FormatYAML, view.FormatJSON}}, "output", "o", "format of the document")
-	f.BoolVar(&secrets, "secrets", false, "export passwords and SNMP communities in plain text")
+	f.BoolVar(&secrets, "secrets", false, "export passwords, SNMP communities and secret files in plain text")
 	f.Bool("no-secrets", false, "the default")
 	if err := f.MarkHidden("no-secrets"); err != nil {
 		panic(err) // the option was declared above

@@ -26,6 +26,10 @@ func (ch *fieldChanges) assign(text string) error {
 	base := strings.TrimRight(key, "+-")
 	sign := key[len(base):]
 	field, ok := findField(ch.object, base)
+	if name, isVar := strings.CutPrefix(key, "vars."); isVar && slices.Contains(fieldNames(ch.object), "vars") {
+		ch.inside("vars+")[name] = value // an empty value deletes the variable
+		return nil
+	}
 	if !ok || len(sign) > 1 {
 		return ch.assignInside(base, sign, value)
 	}
@@ -88,7 +92,7 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 	return v, nil
 }
 
-// inside returns the interfaces or the connections of the request.
+// inside returns the interfaces, the connections or the variables of the request.
 func (ch *fieldChanges) inside(field string) map[string]any {
 	if ch.fields[field] == nil {
 		ch.fields[field] = map[string]any{}

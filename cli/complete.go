@@ -273,6 +273,10 @@ func listObjects(ctx context.Context, c *api.Client, object string) (any, error)
 		return c.Switches(ctx, false)
 	case "otherdev":
 		return c.OtherDevs(ctx)
+	case "account":
+		return c.Accounts(ctx)
+	case "file":
+		return c.Files(ctx, "")
 	case "credential":
 		return c.Credentials(ctx)
 	case "head":

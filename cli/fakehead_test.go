@@ -19,6 +19,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/faults"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -280,6 +281,14 @@ func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 		a.Document.OSImages[name] = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: version}))
 	}
 	return c, nil
+}
+
+// Review checks files and accounts as a head does. The tests of package faults cover the remaining rules.
+func (h *testHead) Review(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
+	if after.Count("file")+after.Count("account") == 0 {
+		return nil, nil
+	}
+	return faults.Review(c, before, after)
 }
 
 func (h *testHead) Notices(inventory.Command) []string { return nil }

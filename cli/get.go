@@ -60,6 +60,9 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 			v, ok := valueAt(object, o, key)
 			known[key] = known[key] || ok
 			rows[i][key] = v
+			if key == "vars" {
+				v = view.VarsText(v)
+			}
 			cells = append(cells, view.FieldCell(v))
 		}
 		t.Add(cells...)
@@ -116,6 +119,10 @@ func objectsNamed(ctx context.Context, s *session, object string) ([]map[string]
 func valueAt(object string, fields map[string]any, key string) (any, bool) {
 	if v, ok := fields[key]; ok || slices.Contains(fieldNames(object), key) {
 		return v, true
+	}
+	if name, isVar := strings.CutPrefix(key, "vars."); isVar {
+		vars, ok := fields["vars"].(map[string]any)
+		return vars[name], ok
 	}
 	for _, list := range []string{"interfaces", "connected"} {
 		inside, _ := fields[list].(map[string]any)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ import (
 )
 
 // loggedTypes are the types of objects in the log.
-var loggedTypes = []string{"cluster", "network", "osimage", "version", "bmcsetup", "group", "switch", "otherdev", "node", "head", "credential"}
+var loggedTypes = []string{"cluster", "network", "osimage", "version", "bmcsetup", "group", "switch", "otherdev", "node", "account", "file", "head", "credential"}
 
 func logCommand(a *app) *cobra.Command {
 	var out output
@@ -61,6 +62,12 @@ entries may be deleted earlier.`,
 // parseLogArgument splits the argument of luna log: TYPE, TYPE/NAME or NAME.
 func parseLogArgument(s string) (object, name string, err error) {
 	object, name, both := strings.Cut(s, "/")
+	if both && (object == "" || strings.HasSuffix(object, ":")) {
+		return "file", s, nil
+	}
+	if object == "file" && both && !strings.Contains(name, ":/") {
+		name = path.Join("/", name)
+	}
 	if !both && !slices.Contains(loggedTypes, object) {
 		return "", object, nil
 	}

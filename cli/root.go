@@ -73,7 +73,7 @@ object does not exist, an object exists already, or a value is invalid.`,
 	}
 	root.PersistentFlags().Var(choice{&a.format, view.Formats}, "output", "output format of --dry-run")
 	root.AddCommand(clusterCommand(a), networkCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
-		bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
+		fileCommand(a), accountCommand(a), bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
 		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a))
 	root.AddCommand(hidden(powerCommand(a)), hidden(chrootCommand(a)), completionCommand(), docsCommand())
 	root.AddCommand(extra...)
@@ -85,10 +85,10 @@ object does not exist, an object exists already, or a value is invalid.`,
 // commands".
 var tasks = []struct{ title, commands string }{
 	{"Nodes", "node why doctor boot lpower group import"},
-	{"Images", "osimage lchroot"},
+	{"Contents of nodes", "osimage lchroot file account"},
 	{"Networks and devices", "network bmcsetup switch otherdev"},
 	{"Heads and cluster", "cluster head join leave web agent"},
-	{"Changes and files", "log undo diff export apply inventory"},
+	{"Changes and documents", "log undo diff export apply inventory"},
 }
 
 func groupByTask(root *cobra.Command) {

@@ -28,6 +28,8 @@ func aboutAssignments(object string) string {
 	for _, f := range inventory.FieldsOf(object) {
 		if f.Kind() != "object" {
 			fmt.Fprintf(&b, "  %-24s %s\n", f.Name, f.Doc)
+		} else if f.IsList() {
+			fmt.Fprintf(&b, "  %-24s %s\n", f.Name+".NAME", f.Doc)
 		}
 	}
 	if object == "group" {
@@ -48,7 +50,7 @@ func setCommand(a *app, object string) *cobra.Command {
 	example := map[string]string{
 		"node": "node[001-040] group=gpu tags+=rack3 BOOTIF=10.30.1.1+", "group": "compute osimage=new BMC=ipmi", "network": "cluster dhcp_range=10.30.128.1-10.30.140.255",
 		"osimage": "compute kernopts+=nomodeset", "bmcsetup": "base userid=4", "switch": "switch01 ip=10.31.253.22", "otherdev": "storage ib=10.32.250.1",
-		"cluster": "nodeprefix=gpu dns_forwarders+=10.30.255.1",
+		"account": "alice shell=/bin/zsh", "cluster": "nodeprefix=gpu dns_forwarders+=10.30.255.1",
 	}[object]
 	ch := &fieldChanges{object: object, fields: map[string]any{}}
 	c := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set fields of the cluster", Args: noArgs, Example: "  luna " + object + " set " + example}

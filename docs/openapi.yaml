@@ -1,5 +1,84 @@
 components:
   schemas:
+    Account:
+      additionalProperties: false
+      properties:
+        comment:
+          description: comment
+          type:
+            - string
+            - "null"
+        fullname:
+          description: full name of the user
+          maxLength: 255
+          type:
+            - string
+            - "null"
+        gid:
+          description: ID of the group with this name; by default the uid of a new user without another primary group
+          format: int64
+          maximum: 2147483647
+          minimum: 0
+          type:
+            - integer
+            - "null"
+        group:
+          description: name of the primary group of the user; the name of the account by default
+          type:
+            - string
+            - "null"
+        home:
+          description: home directory; /home/NAME by default
+          maxLength: 1024
+          type:
+            - string
+            - "null"
+        members:
+          description: users in the group
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        name:
+          type: string
+        password:
+          description: hash of the password, as in /etc/shadow; no login with a password by default
+          maxLength: 512
+          type: string
+        shell:
+          description: login shell; /bin/bash by default
+          maxLength: 1024
+          type:
+            - string
+            - "null"
+        ssh_keys:
+          description: public keys that may log in, as lines of authorized_keys
+          maxLength: 65536
+          type:
+            - string
+            - "null"
+        uid:
+          description: ID of the user; unset for a group, or for a user of the osimage
+          format: int64
+          maximum: 2147483647
+          minimum: 0
+          type:
+            - integer
+            - "null"
+      required:
+        - name
+        - uid
+        - gid
+        - group
+        - members
+        - fullname
+        - home
+        - shell
+        - password
+        - ssh_keys
+        - comment
+      type: object
     AccountSettings:
       additionalProperties: false
       properties:
@@ -15,7 +94,7 @@ components:
             - string
             - "null"
         gid:
-          description: ID of the group with this name; unset for a user without an own group, or for a group of the osimage
+          description: ID of the group with this name; by default the uid of a new user without another primary group
           format: int64
           maximum: 2147483647
           minimum: 0
@@ -1100,6 +1179,72 @@ components:
       required:
         - path
         - content
+      type: object
+    File:
+      additionalProperties: false
+      properties:
+        comment:
+          description: comment
+          type:
+            - string
+            - "null"
+        content:
+          description: text of the file, or any bytes as base64:DATA
+          type: string
+        link:
+          description: target of a symbolic link, instead of a content
+          maxLength: 1024
+          type:
+            - string
+            - "null"
+        mode:
+          description: permissions as an octal number; 0644 by default, and 0600 for a secret file
+          type:
+            - string
+            - "null"
+        name:
+          description: PATH, %GROUP:PATH, @TAG:PATH or NODE:PATH
+          type: string
+        owner:
+          description: USER or USER:GROUP on the node, as names or numbers; root by default
+          type:
+            - string
+            - "null"
+        path:
+          description: path on the nodes
+          type: string
+        reload:
+          description: shell command that luna node sync runs on a node after a change of the file
+          maxLength: 4096
+          type:
+            - string
+            - "null"
+        scope:
+          description: "%GROUP, @TAG or NODE; empty for all nodes"
+          type: string
+        secret:
+          description: the content is masked like a password
+          type: boolean
+        size:
+          description: bytes of the decoded content
+          format: int64
+          type: integer
+        template:
+          description: the content is a Go template, which the heads render for each node
+          type: boolean
+      required:
+        - name
+        - path
+        - scope
+        - size
+        - content
+        - link
+        - owner
+        - mode
+        - template
+        - secret
+        - reload
+        - comment
       type: object
     FileSettings:
       additionalProperties: false
@@ -3727,6 +3872,205 @@ paths:
       summary: Show the metrics of the answering head for Prometheus
       tags:
         - metrics
+  /v1/accounts:
+    get:
+      description: "Role: reader"
+      operationId: get-accounts
+      parameters:
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+          explode: false
+          in: query
+          name: secrets
+          schema:
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/Account"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List accounts
+      tags:
+        - accounts
+  /v1/accounts/{name}:
+    delete:
+      description: "Role: admin"
+      operationId: delete-accounts-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Delete accounts
+      tags:
+        - accounts
+    get:
+      description: "Role: reader"
+      operationId: get-accounts-name
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+          explode: false
+          in: query
+          name: secrets
+          schema:
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Account"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show one account
+      tags:
+        - accounts
+    patch:
+      description: "Role: admin"
+      operationId: patch-accounts-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+          in: path
+          name: name
+          required: true
+          schema:
+            description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+            type: string
+        - description: the address is for the first object, and each further object gets the next address
+          explode: false
+          in: query
+          name: increment
+          schema:
+            description: the address is for the first object, and each further object gets the next address
+            type: boolean
+        - description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+          explode: false
+          in: query
+          name: force
+          schema:
+            description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/AccountSettings"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Change accounts
+      tags:
+        - accounts
+    post:
+      description: "Role: admin"
+      operationId: post-accounts-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+          in: path
+          name: name
+          required: true
+          schema:
+            description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+            type: string
+        - description: the address is for the first object, and each further object gets the next address
+          explode: false
+          in: query
+          name: increment
+          schema:
+            description: the address is for the first object, and each further object gets the next address
+            type: boolean
+        - description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+          explode: false
+          in: query
+          name: force
+          schema:
+            description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/AccountSettings"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Add accounts
+      tags:
+        - accounts
   /v1/backup:
     get:
       description: "Role: root"
@@ -3757,12 +4101,12 @@ paths:
       description: "Role: reader"
       operationId: get-bmcsetups
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -3838,12 +4182,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -4342,12 +4686,12 @@ paths:
       description: "Role: admin"
       operationId: get-document
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
         - description: type of the object
           explode: false
@@ -4558,17 +4902,232 @@ paths:
       summary: List what the heads have observed of nodes and unknown machines
       tags:
         - events
+  /v1/files:
+    get:
+      description: "Role: reader"
+      operationId: get-files
+      parameters:
+        - description: only the files that this node gets
+          explode: false
+          in: query
+          name: node
+          schema:
+            description: only the files that this node gets
+            type: string
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+          explode: false
+          in: query
+          name: secrets
+          schema:
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/File"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List files
+      tags:
+        - files
+  /v1/files/{name}:
+    delete:
+      description: "Role: admin"
+      operationId: delete-files-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Delete files
+      tags:
+        - files
+    get:
+      description: "Role: reader"
+      operationId: get-files-name
+      parameters:
+        - description: name of the file, with %2F for each slash
+          in: path
+          name: name
+          required: true
+          schema:
+            description: name of the file, with %2F for each slash
+            type: string
+        - description: "the name is a path: show the file that this node gets there, with the rendered content"
+          explode: false
+          in: query
+          name: node
+          schema:
+            description: "the name is a path: show the file that this node gets there, with the rendered content"
+            type: string
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+          explode: false
+          in: query
+          name: secrets
+          schema:
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/File"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show one file
+      tags:
+        - files
+    patch:
+      description: "Role: admin"
+      operationId: patch-files-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+          in: path
+          name: name
+          required: true
+          schema:
+            description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+            type: string
+        - description: the address is for the first object, and each further object gets the next address
+          explode: false
+          in: query
+          name: increment
+          schema:
+            description: the address is for the first object, and each further object gets the next address
+            type: boolean
+        - description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+          explode: false
+          in: query
+          name: force
+          schema:
+            description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/FileSettings"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Change files
+      tags:
+        - files
+    post:
+      description: "Role: admin"
+      operationId: post-files-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+          in: path
+          name: name
+          required: true
+          schema:
+            description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+            type: string
+        - description: the address is for the first object, and each further object gets the next address
+          explode: false
+          in: query
+          name: increment
+          schema:
+            description: the address is for the first object, and each further object gets the next address
+            type: boolean
+        - description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+          explode: false
+          in: query
+          name: force
+          schema:
+            description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/FileSettings"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Add files
+      tags:
+        - files
   /v1/groups:
     get:
       description: "Role: reader"
       operationId: get-groups
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -4644,12 +5203,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -5375,12 +5934,12 @@ paths:
       description: "Role: reader"
       operationId: get-networks
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -5456,12 +6015,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -6186,12 +6745,12 @@ paths:
       description: "Role: reader"
       operationId: get-osimages
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -6267,12 +6826,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -6887,12 +7446,12 @@ paths:
       description: "Role: reader"
       operationId: get-otherdevs
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -6968,12 +7527,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -7300,12 +7859,12 @@ paths:
       description: "Role: reader"
       operationId: get-switches
       parameters:
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":
@@ -7381,12 +7940,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: include passwords, SNMP communities and scripts; needs the role admin
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
           explode: false
           in: query
           name: secrets
           schema:
-            description: include passwords, SNMP communities and scripts; needs the role admin
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
             type: boolean
       responses:
         "200":

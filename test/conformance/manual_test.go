@@ -21,6 +21,8 @@ var pages = []struct {
 	commands int
 }{
 	{"access.md", 3},
+	{"files.md", 20},
+	{"accounts.md", 8},
 	{"nodes.md", 13},
 	{"versions.md", 10},
 	{"switches.md", 4},

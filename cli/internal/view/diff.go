@@ -193,6 +193,9 @@ func deltasOf(c api.Change, order []string) []delta {
 	is, _ := c.After.(map[string]any)
 	var list []delta
 	for _, name := range order {
+		if name == "kernopts" && c.Before == nil && is[name] == "" { // most groups and nodes have none
+			continue
+		}
 		list = appendDeltas(list, name, was[name], is[name])
 	}
 	for _, name := range fieldsOf(was, is) {
@@ -224,7 +227,7 @@ func appendDeltas(list []delta, path string, was, is any) []delta {
 			list = appendDeltas(list, path+"."+name, wasMap[name], isMap[name])
 		}
 		return list
-	case reflect.DeepEqual(was, is):
+	case reflect.DeepEqual(was, is), path == "vars": // no variables before and after
 		return list
 	}
 	wasList, wasOne := was.([]any)

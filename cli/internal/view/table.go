@@ -49,6 +49,9 @@ func withModern(object string, fields map[string]any, o any) map[string]any {
 	old := strings.FieldsFunc(syntax12.Options[object], func(r rune) bool { return r == ' ' || r == ':' })
 	for _, f := range inventory.FieldsOf(object) {
 		_, shown := fields[f.Name]
+		if vars := VarsText(values[f.Name]); f.Name == "vars" && vars != "" {
+			fields[f.Name] = vars
+		}
 		if shown || slices.Contains(old, f.Name) || f.Kind() == "object" {
 			continue
 		}

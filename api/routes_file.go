@@ -1,0 +1,136 @@
+package api
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"github.com/clustervision/luna/internal/render"
+	"github.com/clustervision/luna/inventory"
+)
+
+// File is a file for nodes.
+type File struct {
+	Name  string `json:"name" doc:"PATH, %GROUP:PATH, @TAG:PATH or NODE:PATH"`
+	Path  string `json:"path" doc:"path on the nodes"`
+	Scope string `json:"scope" doc:"%GROUP, @TAG or NODE; empty for all nodes"`
+	Size  int    `json:"size" doc:"bytes of the decoded content"`
+	inventory.FileSettings
+}
+
+// Account is a user, a group of users, or both.
+type Account struct {
+	Name string `json:"name"`
+	inventory.AccountSettings
+}
+
+func fileOf(f *inventory.File) File {
+	out := File{Name: f.Name, FileSettings: f.FileSettings}
+	out.Scope, out.Path = inventory.SplitFileName(f.Name)
+	content, _ := f.Bytes() // a stored content is valid
+	out.Size = len(content)
+	return out
+}
+
+func accountOf(_ *inventory.Inventory, a *inventory.Account) Account {
+	out := Account{a.Name, a.AccountSettings}
+	if out.Members == nil {
+		out.Members = []string{}
+	}
+	return out
+}
+
+func fileRoutes(s *server) {
+	readObjects(s, "account", accountOf)
+	writeObjects[inventory.AccountSettings](s, "account", RoleAdmin)
+	on(s, RoleReader, "GET", "/v1/files", "List files", func(ctx context.Context, in *struct {
+		Node string `query:"node" doc:"only the files that this node gets"`
+		SecretsQuery
+	},
+	) (*body[[]File], error) {
+		files, _, err := filesFor(s.b.View(), in.Node)
+		out := &body[[]File]{Body: make([]File, len(files))}
+		for i, f := range files {
+			out.Body[i] = hiddenFile(ctx, fileOf(f), in.Secrets)
+		}
+		return out, err
+	})
+	var renderers render.Cache
+	on(s, RoleReader, "GET", "/v1/files/{name}", "Show one file", func(ctx context.Context, in *struct {
+		Name string `path:"name" doc:"name of the file, with %2F for each slash"`
+		Node string `query:"node" doc:"the name is a path: show the file that this node gets there, with the rendered content"`
+		SecretsQuery
+	},
+	) (*body[File], error) {
+		f, err := findFile(s.b.View(), &renderers, in.Name, in.Node)
+		return &body[File]{hiddenFile(ctx, f, in.Secrets)}, err
+	})
+	writeObjects[inventory.FileSettings](s, "file", RoleAdmin)
+}
+
+// hiddenFile returns a file with a masked content, if the file is secret and the caller gets no secrets.
+func hiddenFile(ctx context.Context, f File, secrets bool) File {
+	if !reveal(ctx, secrets) {
+		inventory.Hide(&f)
+	}
+	return f
+}
+
+// filesFor returns the files of a node, or all files for "".
+func filesFor(inv *inventory.Inventory, node string) ([]*inventory.File, *inventory.Node, error) {
+	if node == "" {
+		return slices.Collect(inv.Files()), nil, nil
+	}
+	n, ok := inv.Node(node)
+	if !ok {
+		return nil, nil, inventory.NotFound("node", node)
+	}
+	return render.FilesOf(inv, n), n, nil
+}
+
+// findFile returns a stored file, or with a node the rendered file at a path.
+func findFile(inv *inventory.Inventory, renderers *render.Cache, name, node string) (File, error) {
+	if node == "" {
+		f, ok := inv.File(name)
+		if !ok {
+			return File{}, inventory.NotFound("file", name)
+		}
+		return fileOf(f), nil
+	}
+	files, n, err := filesFor(inv, node)
+	if err != nil {
+		return File{}, err
+	}
+	for _, f := range files {
+		if _, path := inventory.SplitFileName(f.Name); path != name && f.Name != name {
+			continue
+		}
+		content, err := renderers.For(inv).Content(f, n)
+		if err != nil {
+			return File{}, inventory.Errorf(inventory.KindRefused, "file", f.Name, "%v", err)
+		}
+		out := fileOf(f)
+		out.Content, out.Size = inventory.FileContent(content), len(content)
+		return out, nil
+	}
+	return File{}, inventory.Errorf(inventory.KindNotFound, "file", name, "node '%s' gets no file '%s': `luna file list --node %[1]s` lists its files", node, name)
+}
+
+// Files lists the files that a node gets, or all files if node is empty. Secret contents are masked.
+func (c *Client) Files(ctx context.Context, node string) ([]File, error) {
+	return fetch[[]File](ctx, c, "GET", "/v1/files?node="+url.QueryEscape(node), nil)
+}
+
+// File returns a stored file. With a node, name is a path, and the result has the content for the node.
+func (c *Client) File(ctx context.Context, name, node string, secrets bool) (File, error) {
+	query := url.Values{"node": {node}}
+	if secrets {
+		query.Set("secrets", "true")
+	}
+	return fetch[File](ctx, c, "GET", p("/v1/files/%s", name)+"?"+query.Encode(), nil)
+}
+
+// Accounts lists the accounts, without the hashes of the passwords.
+func (c *Client) Accounts(ctx context.Context) ([]Account, error) {
+	return list[Account](ctx, c, "account", false)
+}

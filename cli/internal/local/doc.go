@@ -1,0 +1,2 @@
+// Package local reads files and accounts of the machine on which a command runs.
+package local

@@ -1,0 +1,64 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+)
+
+// FileList returns the table of luna file list.
+func FileList(files []api.File) *Table {
+	t := &Table{Header: []string{"Path", "For", "Owner", "Mode", "Bytes", "Kind", "Reload"}}
+	for _, f := range files {
+		var kinds []string
+		if f.Link != nil {
+			kinds = append(kinds, "link to "+*f.Link)
+		}
+		if f.Secret {
+			kinds = append(kinds, "secret")
+		}
+		if f.Template {
+			kinds = append(kinds, "template")
+		}
+		t.Add(f.Path, cmp.Or(f.Scope, "all nodes"), cmp.Or(Deref(f.Owner), "root"), fmt.Sprintf("%04o", f.Permissions()), f.Size, orUnset(strings.Join(kinds, " ")), orUnset(Deref(f.Reload)))
+	}
+	return t
+}
+
+// AccountHeader is the header of luna account list.
+var AccountHeader = []string{"Name", "UID", "GID", "Group", "Members", "Password", "SSH keys"}
+
+// AccountRow returns a row of luna account list.
+func AccountRow(a api.Account) []any {
+	number := func(id *int) any {
+		if id == nil {
+			return Unset
+		}
+		return *id
+	}
+	return []any{a.Name, number(a.UID), number(a.GID), orUnset(Deref(a.Group)), orUnset(strings.Join(a.Members, ",")), orUnset(a.Password), len(a.Keys())}
+}
+
+// AccountTable returns the rows of luna account show.
+func AccountTable(a api.Account) *Table {
+	fields := map[string]any{"ssh_keys": orUnset(strings.Join(a.Keys(), "\n"))}
+	for i, name := range []string{"uid", "gid", "group", "members", "password"} {
+		fields[name] = AccountRow(a)[i+1]
+	}
+	fields["fullname"], fields["home"], fields["shell"] = orUnset(Deref(a.FullName)), orUnset(Deref(a.Home)), orUnset(Deref(a.Shell))
+	return showTable(a.Name, fields, a.Comment)
+}
+
+// VarsText returns the JSON value of a field vars as words NAME=VALUE.
+func VarsText(v any) string {
+	vars, _ := v.(map[string]any)
+	var words []string
+	for _, name := range fieldsOf(vars, nil) {
+		words = append(words, fmt.Sprint(name, "=", vars[name]))
+	}
+	return strings.Join(words, " ")
+}
+
+func orUnset(text string) string { return cmp.Or(text, Unset) }
