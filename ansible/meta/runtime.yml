@@ -11,5 +11,7 @@ action_groups:
     - luna_node
     - luna_osimage
     - luna_otherdev
+    - luna_account
+    - luna_file
     - luna_switch
     - luna_sync

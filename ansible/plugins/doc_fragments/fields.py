@@ -84,6 +84,9 @@ options:
   comment:
     description: "Comment. An empty text unsets it."
     type: str
+  vars:
+    description: "Variables for the templates of files."
+    type: dict
 """
 
     NETWORK = r"""
@@ -112,7 +115,7 @@ options:
     type: list
     elements: str
   mtu:
-    description: "Largest packet in bytes. An empty text unsets it."
+    description: "Largest packet in bytes."
     type: int
   dhcp:
     description: "Answer DHCP requests; by default in networks with a dhcp_range. Without a range, only nodes get an answer. An empty text unsets it."
@@ -242,6 +245,9 @@ options:
   kernopts:
     description: "Kernel options, after those of the osimage."
     type: str
+  vars:
+    description: "Variables for the templates of files, with priority over those of the cluster."
+    type: dict
 """
 
     SWITCH = r"""
@@ -333,15 +339,18 @@ options:
   kernopts:
     description: "Kernel options, after those of the osimage and the group."
     type: str
+  vars:
+    description: "Variables for the templates of files, with priority over those of the group."
+    type: dict
 """
 
     ACCOUNT = r"""
 options:
   uid:
-    description: "ID of the user; unset for a group, or for a user of the osimage. An empty text unsets it."
+    description: "ID of the user; unset for a group, or for a user of the osimage."
     type: int
   gid:
-    description: "ID of the group with this name; unset for a user without an own group, or for a group of the osimage. An empty text unsets it."
+    description: "ID of the group with this name; by default the uid of a new user without another primary group."
     type: int
   group:
     description: "Name of the primary group of the user; the name of the account by default. An empty text unsets it."

@@ -29,6 +29,7 @@ FIELDS = {
         "dns_forwarders": ("list", False, False),
         "dns_secondaries": ("list", False, False),
         "comment": ("str", True, False),
+        "vars": ("dict", False, False),
     },
     "interface": {
         "type": ("str", False, False),
@@ -93,6 +94,7 @@ FIELDS = {
         "root": ("str", True, False),
         "version": ("str", True, False),
         "kernopts": ("str", False, False),
+        "vars": ("dict", False, False),
     },
     "switch": {
         "network": ("str", False, False),
@@ -125,6 +127,7 @@ FIELDS = {
         "comment": ("str", True, False),
         "version": ("str", True, False),
         "kernopts": ("str", False, False),
+        "vars": ("dict", False, False),
     },
     "account": {
         "uid": ("int", True, False),

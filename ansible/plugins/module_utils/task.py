@@ -6,6 +6,7 @@ head validates the document, and computes the differences. Check mode and diff m
 """
 
 import ipaddress
+import json
 import re
 
 from ansible.module_utils.basic import AnsibleModule, env_fallback
@@ -16,13 +17,17 @@ from ansible_collections.clustervision.luna.plugins.module_utils.head import Cli
 # The names of the paths in the API, and of the sections in a document.
 PLURALS = {
     "network": "networks", "osimage": "osimages", "bmcsetup": "bmcsetups", "group": "groups",
-    "switch": "switches", "otherdev": "otherdevs", "node": "nodes",
+    "switch": "switches", "otherdev": "otherdevs", "node": "nodes", "account": "accounts", "file": "files",
 }
 
 NAME = re.compile(r"^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")
 
+# Types that Luna 1.2 does not have. An empty text is a value, and the head checks the name.
+EXACT = ("account", "file")
+
 # Parameters that an empty text unsets. For all other parameters, an empty text has no effect, as in Luna 1.2.
-CLEARABLE = frozenset(name for fields in FIELDS.values() for name, (_, unset, _) in fields.items() if unset and name != "switch") | {"kernopts"} | set(FIELDS["interface"])
+CLEARABLE = frozenset(name for noun, fields in FIELDS.items() if noun not in EXACT
+                      for name, (_, unset, _) in fields.items() if unset and name != "switch") | {"kernopts"} | set(FIELDS["interface"])
 
 
 def options_of(noun):
@@ -88,6 +93,8 @@ class Task:
         spec.update(options)
         self.module = AnsibleModule(argument_spec=spec, supports_check_mode=True, **rules)
         self.params = stated(self.module.params)
+        if noun in EXACT:
+            self.params.update({name: self.module.params[name] for name in FIELDS[noun]})
         self.check = self.module.check_mode
         self.noun = noun
         self.name = self.params.get("name", "general")
@@ -100,7 +107,7 @@ class Task:
         """Call the function for the state, and end the module."""
         try:
             self.client = Client(self.params["server"], self.params["credential"], self.params["timeout"], self.module.warn)
-            if not NAME.match(self.name):
+            if self.noun not in EXACT and not NAME.match(self.name):
                 many = "; for many nodes in one task use luna_document" if self.noun == "node" and re.search(r"[\[,]", self.name) else ""
                 self.refuse("'%s' cannot name a %s: use up to 63 letters, digits, '.', '_' and '-', and begin with a letter or "
                             "digit%s" % (self.name, self.noun, many))
@@ -163,7 +170,10 @@ class Task:
 
     def fields(self):
         """Return the fields of the object that the playbook sets."""
-        return fields_of(self.noun, self.params)
+        fields = fields_of(self.noun, self.params)
+        if "vars" in fields:  # YAML has numbers and booleans, and the variables of Luna are texts
+            fields["vars"] = {name: v if isinstance(v, str) else json.dumps(v) for name, v in fields["vars"].items() if v is not None}
+        return fields
 
     def apply(self, fields):
         """Add the object, or replace the given fields.
