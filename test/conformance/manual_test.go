@@ -124,6 +124,9 @@ func (p *page) newSite(name string) {
 	)
 }
 
+// bootVersion is the shell code for the ID of the version that nodes boot.
+const bootVersion = "$(luna osimage get compute torrent | grep -oE '[0-9a-f]{16}')"
+
 // open opens a shell on a head. In the shell, `ssh h2 reboot` stops the agent of h2.
 func (p *page) open(h *site.Head) {
 	p.shell = shellAt(p.T, p.site.Lab, h).forTest(p.T)
@@ -131,7 +134,7 @@ func (p *page) open(h *site.Head) {
 	p.replace = strings.NewReplacer(
 		"/run/luna/luna.sock", h.Socket(), "HEAD", h.Addr.String(), "/root/luna.secret", "luna.secret", "/var/backups", "backups", "/etc/ssh/", "",
 		"luna osimage pack compute  ", "luna osimage pack compute --copy_boot  ", // the tree of this test has no dracut
-		"5f0c2a9b", "$(luna osimage get compute torrent)", "81d4e7c0", "$(luna osimage get compute torrent)",
+		"5f0c2a9b", bootVersion, "81d4e7c0", bootVersion,
 		"luna-1.backup", "luna-$(date +%u).backup",
 		"luna         ", "script -qec luna /dev/null ", // the overview appears only on a terminal
 		"lpower %compute reset", "! lpower %compute reset", // the nodes have no BMC
@@ -148,8 +151,8 @@ func (p *page) before(line string) {
 	case strings.HasPrefix(line, "luna osimage show compute --all"):
 		p.shell.ok("cp -r $IMG $D/tree", "luna osimage set compute path=$D/tree", "luna osimage pack compute --copy_boot",
 			"date >$D/tree/broken", "luna osimage pack compute --copy_boot")
-	case strings.HasPrefix(line, "luna group set compute version="):
-		p.shell.ok("rm $D/tree/broken", "date >$D/tree/repaired")
+	case strings.HasPrefix(line, "luna group set compute version=5"):
+		p.shell.ok("date >$D/tree/repaired")
 	case strings.HasPrefix(line, "luna head replace h2"):
 		p.newSite("replacing")
 		p.site.Head("h2").Agent.Kill9()
