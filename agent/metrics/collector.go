@@ -181,7 +181,7 @@ func (c collector) collectImages(o output, inv *inventory.Inventory) {
 		versions := 0
 		for v := range inv.VersionsOf(image.ID) {
 			versions++
-			if newest == nil || v.Created.After(newest.Created) {
+			if !image.IsWithdrawn(v.ID) && (newest == nil || v.Created.After(newest.Created)) {
 				newest = v
 			}
 		}
