@@ -1,6 +1,7 @@
 package test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,10 +41,43 @@ func TestSELinux(t *testing.T) {
 			if out, err := d.head.Command(t.Context(), "sh", "-ec", steps).CombinedOutput(); err != nil || strings.Contains(string(out), "warning") {
 				t.Fatalf("the steps of the manual: %v\n%s", err, out)
 			}
-			t.Run("diskless", func(t *testing.T) { checkEnforcing(t, d.diskless(t, 1, lab.BIOS, "")) })
+			t.Run("diskless", func(t *testing.T) {
+				d.addAccount(t, "alice", 1100)
+				run := d.diskless(t, 1, lab.BIOS, "")
+				checkEnforcing(t, run)
+				d.checkSync(t, run)
+			})
 			t.Run("postscript", func(t *testing.T) { checkEnforcing(t, d.diskless(t, 2, lab.BIOS, "echo new >/sysroot/etc/motd")) })
 			t.Run("disk", func(t *testing.T) { checkEnforcing(t, d.onDisk(t, 3, lab.UEFI)) })
 		})
+	}
+}
+
+// addAccount stores a user with the key of root, and a file in a new directory.
+func (d distribution) addAccount(t *testing.T, name string, id int) {
+	t.Helper()
+	key, err := os.ReadFile(filepath.Join(d.tree, "root/.ssh/id_ed25519.pub"))
+	must(t, err)
+	const document = `{"luna": 1, "accounts": {%[1]q: {"uid": %[2]d, "gid": %[2]d, "ssh_keys": %[3]q}},
+		"files": {"/etc/hosts.deny": {"content": "# %[1]s"}, "/var/www/%[1]s/index.html": {"content": "x", "reload": "systemctl reload ssh"}}}`
+	_, err = d.head.LunaIn(t.Context(), fmt.Sprintf(document, name, id, key), "apply", "-f", "-")
+	must(t, err)
+}
+
+// checkSync verifies the labels of the files and accounts from the boot and from a sync, and that both users can log in.
+func (d distribution) checkSync(t *testing.T, run func(command string) string) {
+	t.Helper()
+	d.addAccount(t, "bob", 1101)
+	t.Log(luna(t, d.head, "node", "sync", nodeName(1), "-i", filepath.Join(d.tree, "root/.ssh/id_ed25519"), "--timeout", "10m"))
+	if wrong := run("restorecon -Rnv /etc/passwd /etc/shadow /etc/group /etc/gshadow /etc/hosts.deny /var/www /var/lib/luna-node /home"); wrong != "" {
+		t.Errorf("wrong labels:\n%s", wrong)
+	}
+	for _, name := range []string{"alice", "bob"} {
+		ssh := d.head.Command(t.Context(), "ssh", "-F", "none", "-i", filepath.Join(d.tree, "root/.ssh/id_ed25519"), "-o", "BatchMode=yes",
+			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", name+"@"+nodeAddress(1), "touch file")
+		if out, err := ssh.CombinedOutput(); err != nil {
+			t.Errorf("%s cannot log in: %v\n%s", name, err, out)
+		}
 	}
 }
 

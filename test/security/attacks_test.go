@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -33,6 +34,7 @@ type attack struct {
 var attacks = []attack{
 	{"UserReadsSecretsOfTheNode", userReadsOwn},
 	{"UserReadsSecretsOfOtherNodes", userReadsOthers},
+	{"UserReadsSecretFiles", userReadsSecretFiles},
 	{"UserHasTokenOfTheLastBoot", userHasOldToken},
 	{"UserTakesNameOfNode", func(t *testing.T, c *cluster) { takeName(t, c, c.victim.Host) }},
 	{"UserFakesStatus", func(t *testing.T, c *cluster) { fakeStatus(t, c, c.victim.Host, nodeURL(c)) }},
@@ -83,6 +85,37 @@ func userReadsOthers(t *testing.T, c *cluster) {
 		c.steal(t, c.victim.Host, nodeURL(c), "node003", mac(3))
 		c.steal(t, c.victim.Host, "http://["+local+"%25eth0]:7050", "node003", mac(3))
 	})
+}
+
+// userReadsSecretFiles: a user reads all files of an installed node, and asks the heads for its plan and its setup. The node has an
+// osimage of its own, because only a known installer gets files.
+func userReadsSecretFiles(t *testing.T, c *cluster) {
+	const file = "/etc/munge/munge.key"
+	tree := filepath.Join(c.Lab.Dir(), "recent")
+	must(t, exec.CommandContext(t.Context(), "cp", "-a", filepath.Join(c.Lab.Dir(), "tree"), tree).Run())
+	c.luna(t, "osimage", "add", "recent", "-p", tree)
+	c.luna(t, "osimage", "pack", "recent")
+	c.luna(t, "group", "add", "recent", "-o", "recent", "-N", "cluster")
+	c.luna(t, "node", "add", "node004", "-g", "recent", "--mac", mac(4).String())
+	_, err := c.first.LunaIn(t.Context(), fmt.Sprintf(`{"luna": 1, "files": {%q: {"content": %q, "secret": true}}, "accounts": {"root": {"password": "$6$salt$%s"}}}`,
+		file, secrets["a secret file"], secrets["the password of an account"]), "apply", "-f", "-")
+	must(t, err)
+	defer c.luna(t, "undo")
+	n, err := c.Lab.Node(t.Context(), lab.NodeConfig{Name: "node004", MAC: mac(4)})
+	must(t, err)
+	_, err = c.boot(t, n)
+	must(t, err)
+	root := filepath.Join(c.Lab.Dir(), fmt.Sprint("node004-root", c.boots))
+	if text, err := os.ReadFile(root + file); string(text) != secrets["a secret file"] {
+		t.Fatalf("the node does not have the secret file: %v", err)
+	}
+	found := asNobody(t, n.Host, "find", root, "-type", "f", "-exec", "cat", "{}", "+")
+	if !strings.Contains(found, "node004") || !strings.Contains(found, "munge.key: Permission denied") {
+		t.Errorf("the user has not read the files of the node: %s", found)
+	}
+	leaks(t, "the installed node", found)
+	leaks(t, "the API", curl(t, n.Host, "https://"+c.first.Addr.String()+":7051/v1/nodes/node004/setup", "--insecure"))
+	c.steal(t, n.Host, nodeURL(c), "node004", mac(4))
 }
 
 // userHasOldToken: a user has the kernel command line of an old boot.

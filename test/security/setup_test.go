@@ -2,6 +2,7 @@ package security
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -25,6 +26,9 @@ var secrets = map[string]string{
 	"the password of the BMC":     "S3cretBMC",
 	"the postscript of the group": "S3cretScript",
 	"/etc/shadow in the osimage":  "S3cretShadow",
+	"a secret file":               "S3cretFile",
+	"a secret file in a plan":     base64.StdEncoding.EncodeToString([]byte("S3cretFile")),
+	"the password of an account":  "S3cretHash",
 	"a private key":               "PRIVATE KEY",
 }
 
@@ -71,6 +75,7 @@ func newCluster(t *testing.T) *cluster {
 	for file, text := range map[string]string{
 		"boot/vmlinuz-6.1.0": "kernel\n", "boot/initrd.img-6.1.0": "initrd\n", "lib/modules/6.1.0/modules.dep": "\n",
 		"etc/shadow": "root:" + secrets["/etc/shadow in the osimage"] + ":20000::::::\n", "etc/passwd": "root:x:0:0:root:/root:/bin/sh\n",
+		"etc/group": "root:x:0:\n",
 	} {
 		must(t, os.MkdirAll(filepath.Dir(filepath.Join(tree, file)), 0o755))
 		must(t, os.WriteFile(filepath.Join(tree, file), []byte(text), 0o600))
