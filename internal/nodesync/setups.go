@@ -98,7 +98,7 @@ func locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
 				node.Address = a
 			}
 		}
-		version, _ = inv.BootVersion(g.OSImage)
+		version, _ = inv.WantedVersion(g, n) // nil after an error
 	}
 	if s, ok := inv.Status(n.ID); ok {
 		if running, ok := inv.Version(cmp.Or(s.Installed, s.Version)); ok {
