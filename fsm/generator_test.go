@@ -337,10 +337,10 @@ func (g generator) otherdevs() inventory.Command {
 }
 
 func (g generator) rename() inventory.Command {
-	object := g.one("network", "osimage", "bmcsetup", "group", "node", "switch", "otherdev")
+	object := g.one("network", "osimage", "bmcsetup", "group", "node", "switch", "otherdev", "account", "file")
 	name := map[string]func() string{
 		"network": g.netName, "osimage": g.imageName, "bmcsetup": g.setupName, "group": g.groupName,
-		"node": g.nodeName, "switch": g.switchName, "otherdev": g.devName,
+		"node": g.nodeName, "switch": g.switchName, "otherdev": g.devName, "account": g.accountName, "file": g.fileName,
 	}[object]
 	return inventory.Rename{Object: object, Name: name(), NewName: g.one(name(), "new", "z")}
 }
@@ -424,6 +424,7 @@ func (g generator) part(d inventory.Document) inventory.Document {
 	return inventory.Document{
 		Luna: inventory.DocumentVersion, Networks: some(g, d.Networks), OSImages: some(g, d.OSImages), BMCSetups: some(g, d.BMCSetups),
 		Groups: some(g, d.Groups), Switches: some(g, d.Switches), OtherDevs: some(g, d.OtherDevs), Nodes: some(g, d.Nodes),
+		Accounts: some(g, d.Accounts), Files: some(g, d.Files),
 	}
 }
 
@@ -450,7 +451,7 @@ func fields[T any](g generator, all ...any) inventory.Patch[T] {
 
 // document returns a random document with the same names as the commands.
 func (g generator) document() inventory.Document {
-	d := kit.Document(`{"networks": {}, "osimages": {}, "bmcsetups": {}, "groups": {}, "switches": {}, "otherdevs": {}, "nodes": {}}`)
+	d := kit.Document(`{"networks": {}, "osimages": {}, "bmcsetups": {}, "groups": {}, "switches": {}, "otherdevs": {}, "nodes": {}, "accounts": {}, "files": {}}`)
 	count := func() int { return g.between(0, 2) }
 	for range count() {
 		name := g.netName()
@@ -490,7 +491,19 @@ func (g generator) document() inventory.Document {
 		name := g.nodeName()
 		d.Nodes[name] = g.nodeSpec(name)
 	}
+	if g.yes() {
+		d.Accounts[g.accountName()] = fields[inventory.AccountSettings](g, "uid", g.between(1, 4), "members+", []string{g.accountName()}, "password", "$6$x")
+	}
+	for range count() {
+		d.Files[g.fileName()] = fields[inventory.FileSettings](g, "content", g.one("x", "base64:AP8="), "secret", g.yes(), "mode", "0600")
+	}
 	return d
+}
+
+func (g generator) accountName() string { return g.one("ann", "bob", "eve") }
+
+func (g generator) fileName() string {
+	return known(g, g.inv.Files(), func(o *inventory.File) string { return o.Name }, "/a", "@t:/a", "%"+g.groupName()+":/a", g.nodeName()+":/a")
 }
 
 func (g generator) groupSpec() inventory.Patch[inventory.GroupSpec] {
