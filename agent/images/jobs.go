@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -114,7 +115,7 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 	log := &lineWriter{line: func(l string) { progress(api.JobEvent{Phase: "grab", Message: l}) }}
 	err = source.Grab(ctx, source.GrabSpec{
 		Host: r.Host, Tree: o.Path, Filesystems: strings.FieldsFunc(o.GrabFilesystems, func(c rune) bool { return c == ',' || c == ' ' }),
-		Never: []string{i.mesh.Config.DataDir, config.Defaults().DataDir}, Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
+		Never: append(secretPaths(i.mesh.View()), i.mesh.Config.DataDir, config.Defaults().DataDir), Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
 	})
 	if err != nil {
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, "%v", err)
@@ -144,4 +145,15 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 			w.line(l)
 		}
 	}
+}
+
+// secretPaths returns the paths of all secret files. Every node of an osimage can read its files, so a grab must not copy a secret.
+func secretPaths(inv *inventory.Inventory) (paths []string) {
+	for f := range inv.Files() {
+		if _, path := inventory.SplitFileName(f.Name); f.Secret {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }

@@ -49,7 +49,7 @@ type GrabSpec struct {
 	// Exclude is a list for rsync's option --exclude-from. A pattern with a leading slash starts at the root of
 	// the host, for every file system. Excluded files in the tree are not changed.
 	Exclude string
-	// Never are directories of the host that are always excluded.
+	// Never are files and directories of the host that are always excluded.
 	Never []string
 	// DryRun only writes the changes to Log.
 	DryRun bool
