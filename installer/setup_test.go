@@ -35,7 +35,7 @@ func TestSetup(t *testing.T) {
 	go func() { done <- install(t, cfg) }()
 	eventually(t, func() bool { return len(s.failures()) == maxTries })
 	s.replan(func() {
-		s.plan.Setup = &plan.Setup{Files: []plan.File{
+		s.plan.Setup = &plan.Setup{Unrendered: []string{"/etc/hosts"}, Files: []plan.File{
 			{Path: "/etc/key", Content: []byte(secret), Mode: 0o400, Secret: true},
 			{Path: "/etc/motd", Content: []byte("second\n"), Mode: 0o644},
 			{Path: "/usr", Content: []byte(secret), Mode: 0o400, Secret: true},
@@ -45,7 +45,11 @@ func TestSetup(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkTree(t, cfg.Root) // has /etc/machine of the image again
-	if want := []string{"file /usr: the node has a directory or a special file at this path"}; !slices.Equal(s.last().Problems, want) {
+	want := []string{
+		"file /usr: the node has a directory or a special file at this path",
+		"file /etc/hosts: the head cannot render the file: `luna cluster status` has the reason",
+	}
+	if !slices.Equal(s.last().Problems, want) {
 		t.Errorf("the problems are %q, want %q", s.last().Problems, want)
 	}
 	if strings.Contains(log.String()+fmt.Sprint(s.reports), secret) {

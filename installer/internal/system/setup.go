@@ -26,6 +26,9 @@ func ApplySetup(dir string, setup *plan.Setup, log *slog.Logger) (problems []str
 	for _, note := range result.Notes {
 		log.Info("a part of the setup is left out", "reason", note)
 	}
+	for _, path := range setup.Unrendered {
+		result.Problems = append(result.Problems, "file "+path+": the head cannot render the file: `luna cluster status` has the reason")
+	}
 	if err != nil {
 		return append(result.Problems, stopped+err.Error())
 	}
