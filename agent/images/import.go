@@ -35,8 +35,8 @@ func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string,
 	if err != nil {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "%v", err)
 	}
-	if !t.images.mesh.HasLeader(ctx) { // the refusal at the end would waste the download
-		return t.images.mesh.Explain(context.DeadlineExceeded)
+	if err := awaitLeader(ctx, t.images.mesh); err != nil { // the refusal at the end would waste the download
+		return err
 	}
 	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
 	if err != nil {
@@ -48,6 +48,18 @@ func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string,
 		return j.explain("import "+from.String(), err)
 	}
 	progress(last)
+	return nil
+}
+
+// awaitLeader returns an error if the heads have no leader, also after the time of an election.
+func awaitLeader(ctx context.Context, m *mesh.Mesh) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for !m.HasLeader(ctx) {
+		if !mesh.Sleep(ctx, 100*time.Millisecond) {
+			return m.Explain(context.DeadlineExceeded)
+		}
+	}
 	return nil
 }
 

@@ -65,7 +65,7 @@ const (
 	chunkSize = 256 << 10
 )
 
-// readAhead reads in a goroutine of its own. So one CPU decompresses while another CPU creates files.
+// readAhead reads in a separate goroutine, so that decompression and file creation run in parallel.
 type readAhead struct {
 	full, free chan []byte
 	stop       chan struct{}
