@@ -132,7 +132,7 @@ func (r *run) reload() {
 		if !r.DryRun {
 			output, err = r.Reload(command)
 		}
-		if r.check(err); r.lost != nil {
+		if r.check(err) != nil && r.lost != nil {
 			r.lost = fmt.Errorf("reload `%s`: %w", command, r.lost)
 			return
 		}

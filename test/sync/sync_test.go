@@ -224,7 +224,7 @@ func brokenConnection(c *cluster) {
 			}
 			if err == nil {
 				defer server.Close()
-				go io.Copy(client, server) //nolint:errcheck // ends with the connections
+				go io.Copy(client, server)
 				_, _ = io.CopyN(server, client, int64(len(content)/2))
 			}
 		}()
