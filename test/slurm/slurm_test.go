@@ -169,8 +169,11 @@ func TestPage(t *testing.T) {
 	if out := h.run(ctx, "runuser -u bob -- ssh -o BatchMode=yes -o StrictHostKeyChecking=no 10.30.0.1 'id -un'"); out != "bob" {
 		t.Errorf("the new user logs in as %q", out)
 	}
-	if out := h.run(ctx, "luna node sync node001 --dry-run -o json; luna node show node001 -o json"); strings.Contains(out, "problems") {
-		t.Errorf("the node has problems:\n%s", out)
+	if out := h.run(ctx, "luna node sync node001 --dry-run"); !strings.HasPrefix(out, "node001: unchanged") {
+		t.Errorf("a second sync would change the node:\n%s", out)
+	}
+	if out := h.run(ctx, "luna node show node001 -o json"); strings.Contains(out, `"problems"`) {
+		t.Errorf("the boot had problems:\n%s", out)
 	}
 }
 
