@@ -86,7 +86,7 @@ func Read(file string, content []byte, o Options) (Result, error) {
 	if err := textfile.Check(file, text); err != nil {
 		return Result{}, input.BadFile("%v", err)
 	}
-	s := &site{file: file, program: Recognize(content), dropped: map[[2]string]*loss{}, trees: map[string]string{}}
+	s := &site{file: file, program: Recognize(content), dropped: map[cause]*loss{}, trees: map[string]string{}}
 	if s.program == XCAT {
 		readXCAT(s, string(text))
 	} else {
@@ -114,7 +114,7 @@ type site struct {
 	devices       []*device
 	networks      []*network        // only the declared networks
 	trees         map[string]string // by the name of the image in the file
-	dropped       map[[2]string]*loss
+	dropped       map[cause]*loss
 	err           error // the first error
 }
 
@@ -209,7 +209,10 @@ func (s *site) parseMAC(v value) inventory.MAC {
 	return mac
 }
 
-// loss is a field that is not converted, with its objects.
+// cause is a field that is not converted, with the reason.
+type cause struct{ field, reason string }
+
+// loss has the objects with the same cause.
 type loss struct {
 	line    int // the first
 	objects []string
@@ -223,10 +226,10 @@ func (s *site) drop(object string, v value, reason string) {
 	if v.line == 0 {
 		return
 	}
-	l := s.dropped[[2]string{v.key, reason}]
+	l := s.dropped[cause{v.key, reason}]
 	if l == nil {
 		l = &loss{line: v.line}
-		s.dropped[[2]string{v.key, reason}] = l
+		s.dropped[cause{v.key, reason}] = l
 	}
 	l.line, l.objects = min(l.line, v.line), append(l.objects, object)
 }
@@ -244,7 +247,7 @@ func (s *site) losses() (texts []string) {
 		if len(names) > 100 {
 			names = fmt.Sprintf("%.60s and more", names)
 		}
-		all = append(all, entry{l.line, fmt.Sprintf("%s:%d: %.100s (%s): %s", s.file, l.line, key[0], names, key[1])})
+		all = append(all, entry{l.line, fmt.Sprintf("%s:%d: %.100s (%s): %s", s.file, l.line, key.field, names, key.reason)})
 	}
 	slices.SortFunc(all, func(a, b entry) int { return cmp.Or(cmp.Compare(a.line, b.line), strings.Compare(a.text, b.text)) })
 	for _, e := range all {
