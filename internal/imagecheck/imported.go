@@ -15,7 +15,7 @@ func Imported(dir string, hasKernel, noPack bool) (warnings []string, err error)
 	if !hasKernel {
 		err = fmt.Errorf("the image has no kernel with modules, so nodes cannot boot it: install %s in the image, or use --no-pack and lchroot", c.packages.kernel)
 		if entries, _ := os.ReadDir(dir); len(entries) == 1 && entries[0].IsDir() && tree(filepath.Join(dir, entries[0].Name())).hasProgram("/bin/sh") {
-			return nil, fmt.Errorf("all files are below the directory '%s', so the tree has no kernel: create the tar file with tar -C TREE .", entries[0].Name()) //nolint:revive,staticcheck // the dot is an argument
+			return nil, fmt.Errorf("all files are below the directory '%s', so the tree has no kernel: create the tar file with tar -C TREE .", entries[0].Name()) //nolint:staticcheck // the dot is an argument
 		}
 	}
 	checks := []func() string{c.sshServer, c.maskedUnits, c.excludes}

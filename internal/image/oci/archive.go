@@ -174,7 +174,7 @@ func inArchive(file *os.File) (files, error) {
 		}
 		m := member{size: hdr.Size, link: hdr.Linkname}
 		if hdr.Typeflag == tar.TypeSymlink {
-			m.link = path.Join(path.Dir(hdr.Name), hdr.Linkname)
+			m.link = path.Join(path.Dir(hdr.Name), hdr.Linkname) //nolint:gosec // only a key of members
 		}
 		if m.offset, err = file.Seek(0, io.SeekCurrent); err != nil {
 			return nil, err

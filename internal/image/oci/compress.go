@@ -118,6 +118,6 @@ func (a *readAhead) Read(b []byte) (int, error) {
 // close returns when the goroutine has ended.
 func (a *readAhead) close() {
 	close(a.stop)
-	for range a.full { //nolint:revive // the chunks are not needed
+	for range a.full { // the chunks are not needed
 	}
 }
