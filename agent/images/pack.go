@@ -65,7 +65,7 @@ func newPacker(i *Images, o *inventory.OSImage, progress func(api.JobEvent)) (*p
 		return nil, err
 	}
 	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
-	return &packer{Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress}, err
+	return &packer{Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress, hasKeys: hasKeys(i.mesh.View())}, err
 }
 
 // run packs the tree, and calls publish with the command for the new version. The caller must hold the lock packing.
@@ -126,6 +126,7 @@ type packer struct {
 	kernel   initrd.Kernel
 	progress func(api.JobEvent)
 	copyBoot bool // use the initrd of the tree
+	hasKeys  bool // an account has SSH keys
 	// oldTree and oldBoot are the version from which the new version takes the root file system, or the
 	// kernel and the initrd. Nil means to pack them.
 	oldTree, oldBoot *inventory.ImageVersion

@@ -24,6 +24,7 @@ type Image struct {
 	Kernel        string // path of the kernel file on this machine
 	KernelOptions string
 	Installer     string // path of the installer for the initrd, or "" if the pack adds no installer
+	HasKeys       bool   // the nodes get SSH keys from the accounts of the cluster
 }
 
 // Check returns an error if no node can boot the image. The warnings are problems that may not affect all nodes, or that

@@ -238,6 +238,13 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+func TestKeysOfAccounts(t *testing.T) {
+	image := debian13.with(files{"etc/shadow": "root:*:1::::::\n"}).image(t)
+	expect(t, image, "nobody can log in")
+	image.HasKeys = true
+	expect(t, image, "")
+}
+
 func TestModes(t *testing.T) {
 	image := rhel9.image(t)
 	must(t, os.Chmod(image.Tree, 0o700))

@@ -24,7 +24,7 @@ func (c checker) login() string {
 			passwords[fields[0]] = fields[1]
 		}
 	}
-	hasKey := slices.ContainsFunc(append(c.tree.withPrefix("/etc/ssh/sshd_config.d/"), "/etc/ssh/sshd_config"), func(file string) bool {
+	hasKey := c.HasKeys || slices.ContainsFunc(append(c.tree.withPrefix("/etc/ssh/sshd_config.d/"), "/etc/ssh/sshd_config"), func(file string) bool {
 		return otherKeys.MatchString(c.tree.read(file))
 	})
 	for line := range strings.Lines(c.tree.read("/etc/passwd")) {
@@ -44,7 +44,7 @@ func (c checker) login() string {
 	}
 	switch {
 	case !hasKey:
-		return fmt.Sprintf("no account has a password in /etc/shadow or an authorized SSH key, so nobody can log in to the nodes: chroot %s passwd", c.Tree)
+		return fmt.Sprintf("no account has a password in /etc/shadow or an authorized SSH key, so nobody can log in to the nodes: chroot %s passwd, or luna account add root", c.Tree)
 	case !c.tree.hasCommand("sshd", "dropbear"):
 		return "no account has a password in /etc/shadow, and the tree has no sshd for the SSH keys, so nobody can log in to the nodes: install openssh-server in the image"
 	}
