@@ -42,6 +42,13 @@ func TestAccounts(t *testing.T) {
 	}
 }
 
+func TestMissingShell(t *testing.T) {
+	r := newNode(t, "bin/bash").apply(accounts(person("alice", 1000), plan.Account{Name: "bob", UID: new(1001), GID: new(1001), Shell: "/bin/zsh"}))
+	if len(r.Notes) != 1 || !strings.HasPrefix(r.Notes[0], "user bob cannot log in, because the node has no /bin/zsh") {
+		t.Errorf("the notes are %q", r.Notes)
+	}
+}
+
 func TestRefusedAccounts(t *testing.T) {
 	n := newNode(t)
 	before := n.state()
@@ -100,7 +107,7 @@ func TestSharedHomes(t *testing.T) {
 		"each home": {"/home/alice": "lustre", "/home/bob": "autofs"}, "link": {"/gpfs": "gpfs"}, "not mounted": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newNode(t, "home/alice/.ssh/authorized_keys = own\n", "gpfs/")
+			n := newNode(t, "bin/bash", "home/alice/.ssh/authorized_keys = own\n", "gpfs/")
 			if name == "link" || name == "not mounted" {
 				n.plant("home -> /gpfs/home")
 			}

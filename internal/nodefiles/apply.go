@@ -23,7 +23,7 @@ type Result struct {
 	Changes []Change
 	// Problems name the parts of the Setup that the node does not have, and the reload commands that have failed.
 	Problems []string
-	// Notes name the parts of the Setup that Luna leaves out on purpose.
+	// Notes name the parts of the Setup that Luna leaves out on purpose, or that have no effect.
 	Notes []string
 }
 
@@ -79,7 +79,7 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	if r.record, err = readRecord(r.disk); err != nil {
 		return Result{}, err
 	}
-	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, r.reload, r.finish} {
+	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, r.checkShells, r.reload, r.finish} {
 		if step(); r.lost != nil {
 			break
 		}

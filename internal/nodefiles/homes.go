@@ -85,6 +85,22 @@ func (r *run) makeHomes() {
 	}
 }
 
+func (u *user) mayLogIn() bool {
+	return !slices.Contains([]string{"nologin", "false", "true"}, path.Base(u.shell))
+}
+
+// checkShells names the new users whose login shell is missing, because sshd refuses them.
+func (r *run) checkShells() {
+	for _, u := range r.users {
+		if !u.isNew || !u.mayLogIn() || !path.IsAbs(u.shell) {
+			continue
+		}
+		if p, err := r.resolve(u.shell, true); err == nil && r.stat(p).Kind == Missing {
+			r.Notes = append(r.Notes, fmt.Sprintf("user %s cannot log in, because the node has no %s: install the shell in the osimage, or set the shell of the account", u.name, u.shell))
+		}
+	}
+}
+
 // locate sets keyFile, and returns the missing directories: the home of a user who can log in, and the directory for the keys.
 func (u *user) locate(d *disk) (dirs []Put, _ error) {
 	if !path.IsAbs(u.home) {
@@ -96,7 +112,7 @@ func (u *user) locate(d *disk) (dirs []Put, _ error) {
 	}
 	directory := Info{Kind: Directory, UID: u.uid, GID: u.gid, Mode: 0o700}
 	if d.stat(home).Kind == Missing {
-		if slices.Contains([]string{"nologin", "false", "true"}, path.Base(u.shell)) {
+		if !u.mayLogIn() {
 			return nil, nil
 		}
 		dirs = append(dirs, Put{Path: home, Info: directory})
