@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"net/url"
 	"slices"
@@ -74,6 +75,30 @@ func hiddenFile(ctx context.Context, f File, secrets bool) File {
 		inventory.Hide(&f)
 	}
 	return f
+}
+
+// maskLaterSecrets masks the files in the rendered changes of a log entry that have become secret after the entry.
+func maskLaterSecrets(inv *inventory.Inventory, e *inventory.Entry, rendered []Change) {
+	if !e.Touches("file", "") {
+		return
+	}
+	secret := map[inventory.ID]bool{}
+	for later := range inv.Entries() {
+		if later.ID <= e.ID {
+			break
+		}
+		for _, c := range later.Changes {
+			if c.Object == "file" && bytes.Contains(slices.Concat(c.Before, c.After), []byte(`,"secret":true`)) { // a quote in a text has a backslash
+				secret[c.ID] = true
+			}
+		}
+	}
+	for i, c := range e.Changes {
+		if c.Object == "file" && secret[c.ID] {
+			was, is := inventory.MaskContents(c.Docs(inv, inv))
+			rendered[i].Before, rendered[i].After = encoded(was), encoded(is)
+		}
+	}
 }
 
 // filesFor returns the files of a node, or all files for "".

@@ -71,6 +71,9 @@ func (s *server) history() {
 		}
 		out := entryOf(e)
 		out.Changes = changesOf(ctx, inv, inv, e.Changes, in.Secrets)
+		if !in.Secrets {
+			maskLaterSecrets(inv, e, out.Changes)
+		}
 		return &body[Entry]{out}, nil
 	})
 	on(s, RoleAdmin, "POST", "/v1/log/{id}/undo", "Revert a change", func(ctx context.Context, in *numbered) (*body[Written], error) {

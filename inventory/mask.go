@@ -67,6 +67,23 @@ func MaskChange(was, is any) (any, any) {
 	return mask(was, is, false), mask(is, was, true)
 }
 
+// MaskContents is like MaskChange, but masks the content of a file that is not secret, too.
+func MaskContents(was, is any) (any, any) {
+	before, existed := was.(Patch[FileSettings])
+	after, exists := is.(Patch[FileSettings])
+	text := Masked
+	if existed && before.Value.Content != after.Value.Content {
+		text = maskedOther
+	}
+	if before.Value.Content, after.Value.Content = Masked, text; existed {
+		was = before
+	}
+	if exists {
+		is = after
+	}
+	return was, is
+}
+
 // Hide masks the secrets of an object. Hide also masks scripts, because scripts often contain passwords. o points
 // to a struct with fields of documents.
 func Hide(o any) {
