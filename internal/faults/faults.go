@@ -169,7 +169,7 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 	case pinned:
 		return before.Named(f.object, f.name) != nil || a.Mode == inventory.ModeAdd || f.isPacked(before, after)
 	case entered:
-		return given != nil
+		return given != nil || f.object == "account" && before.Revision("account") != after.Revision("account") // the deletion of its group
 	case zoneLine:
 		was, existed := before.Network(f.name)
 		is, _ := after.Network(f.name)

@@ -128,7 +128,7 @@ func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs
 		case !i.has(inv, "uid", a.Name) && !i.has(inv, "gid", a.Name):
 			add(warning, "has no effect in osimage '%s', which has no such user or group: set its uid or gid", i.name)
 		case (a.Group != nil || a.UID != nil && !inImage) && !i.has(inv, "gid", primary):
-			add(entered, "has the primary group '%s', which is neither an account with a gid nor a group of osimage '%s': add the group first", primary, i.name)
+			add(entered, "has the primary group '%s', which is neither an account with a gid nor a group of osimage '%s': add or keep this group, or set another group", primary, i.name)
 		}
 	}
 	return all

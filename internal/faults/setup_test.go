@@ -36,6 +36,10 @@ func TestFilesAndAccounts(t *testing.T) {
 			t.Errorf("%s\ngives %q\n want %q", sections, got, want)
 		}
 	}
+	store(t, m, document(t, "", `"accounts":{"bob":{"uid":1001,"group":"hpc"},"hpc":{"gid":500}}`))
+	if got := review(t, m, document(t, inventory.ModeDelete, `"accounts":{"hpc":{}}`)); !strings.HasPrefix(got, "refused: account 'bob' has the primary group") {
+		t.Errorf("the deletion of a primary group: %q", got)
+	}
 	store(t, m, document(t, "", `"accounts":{"ann":{"uid":101}},"nodes":{"n3":{"group":"h"}}`))
 	if all := strings.Join(All(m.View()), "\n"); !strings.Contains(all, "account 'ann' has the uid 101") || !strings.Contains(all, "node 'n3'") {
 		t.Errorf("the status has these faults:\n%s", all)

@@ -38,7 +38,11 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 	end := time.Now().Add(r.limit)
 	for n := range nodes {
 		node, total, late := r.site.node(n), 0, time.Now().After(end)
+		paths := map[string]*inventory.File{}
 		for _, f := range FilesOf(inv, n) {
+			if above := fileAbove(paths, f); above != nil && !failed[f] {
+				fail(f, fmt.Errorf("%s: node '%s' cannot get the file, because %s is no directory: delete or rename one of the two", f.Name, n.Name, above.Name), false)
+			}
 			if _, known := sizes[f]; failed[f] || known && late {
 				continue
 			}
@@ -57,6 +61,18 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 		}
 	}
 	return faults
+}
+
+// fileAbove adds a file to the earlier files of a node, and returns the regular file that takes the place of its directory, or nil.
+func fileAbove(earlier map[string]*inventory.File, f *inventory.File) *inventory.File {
+	_, p := inventory.SplitFileName(f.Name)
+	earlier[p] = f
+	for end := strings.LastIndexByte(p, '/'); end > 0; end = strings.LastIndexByte(p[:end], '/') {
+		if above := earlier[p[:end]]; above != nil && above.Link == nil {
+			return above
+		}
+	}
+	return nil
 }
 
 // tryWithoutNode renders a template that no node gets yet. Only errors count that a node would have too: unknown fields and
