@@ -47,6 +47,9 @@ func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback
 			w.Warnings = append(w.Warnings, fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s. To remove a pin, set version= without a value", id, pins))
 		}
 	}
+	if w.Entry == 0 {
+		lines[0] = "after this change, " + lines[0]
+	}
 	w.Notice = strings.Join(lines, "\n")
 }
 

@@ -71,7 +71,8 @@ func accountUpdate(a *app) *cobra.Command {
 		Use:   "update [NAME]",
 		Short: "Copy accounts from this machine again",
 		Long: `Copy accounts from this machine again, for example after a new password or key. NAME can be
-a hostlist. Without NAME, the command copies all accounts that this machine knows.`,
+a hostlist. Without NAME, the command copies all accounts that this machine knows. The
+copy replaces values that were set by hand: --dry-run shows the changes.`,
 		Example: "  luna account update alice",
 		RunE:    a.do(func(ctx context.Context, s *session) error { return copyAccounts(ctx, s, nil, false) }),
 	}
@@ -109,7 +110,7 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 		case s.name != "":
 			return inventory.Errorf(inventory.KindNotFound, "account", name, "this machine has no user and no group '%s': create it here, or give its uid= or gid=", name)
 		default:
-			notices(s, []string{"account '" + name + "' stays unchanged, because this machine has no such user or group"})
+			s.warn("account '%s' stays on the nodes, although this machine has no such user or group: `luna account delete %[1]s` deletes the account", name)
 		}
 	}
 	c.copyMembers()
@@ -118,11 +119,11 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 
 // accountCopy converts users and groups of this machine to the fields of accounts.
 type accountCopy struct {
-	present   map[string]api.Account
-	users     map[string]local.User
-	groups    map[string]local.Group // by name and by number
-	passwords map[string]string
-	fields    map[string]map[string]any // the result, by name
+	present map[string]api.Account
+	users   map[string]local.User
+	groups  map[string]local.Group // by name and by number
+	logins  map[string]local.Login
+	fields  map[string]map[string]any // the result, by name
 }
 
 func (c *accountCopy) read(ctx context.Context, names []string) (err error) {
@@ -136,7 +137,7 @@ func (c *accountCopy) read(ctx context.Context, names []string) (err error) {
 	if c.groups, err = local.Groups(ctx, groups); err != nil {
 		return err
 	}
-	c.passwords, err = local.Passwords(ctx, names)
+	c.logins, err = local.Logins(ctx, names)
 	return err
 }
 
@@ -168,8 +169,10 @@ func (c *accountCopy) copy(name string) bool {
 		return true
 	}
 	fields["uid"], fields["fullname"], fields["home"], fields["shell"], fields["group"] = u.UID, u.FullName, u.Home, u.Shell, nil
-	if hash, readable := c.passwords[name]; readable {
-		fields["password"] = hash
+	if login, readable := c.logins[name]; login.Expired {
+		fields["password"], fields["ssh_keys"], fields["shell"] = "", nil, "/sbin/nologin"
+	} else if readable {
+		fields["password"] = login.Hash
 	}
 	switch primary, known := c.groups[strconv.Itoa(u.GID)]; {
 	case !known: // a directory service can have users whose group has no name
@@ -187,8 +190,8 @@ func (c *accountCopy) copy(name string) bool {
 func (c *accountCopy) copyMembers() {
 	copied := maps.Clone(c.fields)
 	for name, g := range c.groups {
-		old, exists := c.present[name]
-		if _, explicit := copied[name]["members"]; explicit || !exists && copied[name] == nil {
+		old := c.present[name]
+		if _, explicit := copied[name]["members"]; explicit || old.GID == nil && copied[name]["gid"] == nil { // the members of a group of the osimage are set by hand
 			continue
 		}
 		members := slices.DeleteFunc(slices.Clone(old.Members), func(user string) bool {

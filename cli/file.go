@@ -161,8 +161,8 @@ luna node sync. PATH is the path on the nodes. SOURCE is a file or a directory o
 machine, or - for stdin. Without SOURCE, the command reads PATH on this machine.
 
 The owner is root by default. The mode is that of the source. If the mode of the source
-does not let all users read, the file is secret. In a directory, a file NAME.tmpl is the
-template for NAME. If one file is refused, nothing is changed.`,
+does not let all users read, the file is secret. A source NAME.tmpl is a template, and in
+a directory it gives the file NAME. If one file is refused, nothing is changed.`,
 		Example: `  luna file add /etc/motd ./motd
   luna file add /etc/munge/munge.key --owner munge --mode 0400 --secret
   luna file add /etc/hosts ./hosts.tmpl --template
@@ -278,6 +278,9 @@ func (w *fileChange) read(ctx context.Context, s *session, scope, target string)
 		name := inventory.FileName(scope, f.Path)
 		old, exists := known[name]
 		files[name] = w.fieldsOf(s, f, old.Template && !isDir, exists)
+		if _, decided := w.ch.fields["secret"]; f.IsPrivate() && !decided && !old.Secret && files[name]["secret"] != true {
+			s.warn("not all users can read %s, but file '%s' is not secret: logs, exports and readers show its content. `luna file set` with --secret hides the content", f.Source, name)
+		}
 	}
 	if isDir {
 		return files, inventory.ModeApply, nil
@@ -299,7 +302,7 @@ func (w *fileChange) fieldsOf(s *session, f local.File, wasTemplate, exists bool
 		fields["content"], fields["template"], fields["secret"] = "", false, false
 		return fields
 	}
-	if _, decided := fields["secret"]; !decided && !exists && f.Mode != 0 && f.Mode&0o004 == 0 {
+	if _, decided := fields["secret"]; !decided && !exists && f.IsPrivate() {
 		mode := inventory.FileSettings{Mode: new(fmt.Sprint(fields["mode"]))}
 		if fields["secret"] = mode.Permissions()&0o006 == 0; fields["secret"] == true {
 			notices(s, []string{fmt.Sprintf("%s is a secret file with mode %s, because not all users can read %s", f.Path, fields["mode"], f.Source)})

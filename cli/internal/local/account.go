@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -77,16 +78,27 @@ func Groups(ctx context.Context, keys []string) (map[string]Group, error) {
 	return groups, err
 }
 
-// Passwords returns the hashes of the users' passwords, by name. Only root gets a result.
-func Passwords(ctx context.Context, names []string) (map[string]string, error) {
-	entries, err := getent(ctx, "shadow", 2, names)
-	hashes := map[string]string{}
+// Login is the entry of a user in the shadow database.
+type Login struct {
+	Hash    string // "": the password is locked or empty
+	Expired bool   // the user may not log in at all
+}
+
+// Logins returns the logins of users, by name. Only root gets a result.
+func Logins(ctx context.Context, names []string) (map[string]Login, error) {
+	const day = 24 * 60 * 60
+	entries, err := getent(ctx, "shadow", 8, names)
+	logins := map[string]Login{}
 	for _, e := range entries {
-		if hashes[e[0]] = ""; strings.HasPrefix(e[1], "$") { // a locked or empty password becomes no password
-			hashes[e[0]] = e[1]
+		var l Login
+		if strings.HasPrefix(e[1], "$") {
+			l.Hash = e[1]
 		}
+		end, unset := strconv.ParseInt(e[7], 10, 64)
+		l.Expired = unset == nil && end >= 0 && end <= time.Now().Unix()/day
+		logins[e[0]] = l
 	}
-	return hashes, err
+	return logins, err
 }
 
 // maxKeyFile is the number of bytes that are read from a file with keys.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/cli/internal/input"
@@ -21,8 +22,11 @@ const (
 	maxBytes = 16 << 20
 )
 
-// templateSuffix marks a template in a directory. The path on the nodes has no such suffix.
+// templateSuffix marks a source as a template. The path on the nodes has no such suffix.
 const templateSuffix = ".tmpl"
+
+// editorFileRE matches the backups and the swap files of editors.
+var editorFileRE = regexp.MustCompile(`~$|^\..*\.sw[a-p]$|^#.*#$|^\.#`)
 
 // File is a regular file or a symbolic link.
 type File struct {
@@ -34,6 +38,9 @@ type File struct {
 	Template bool
 }
 
+// IsPrivate reports whether not all users can read the source.
+func (f File) IsPrivate() bool { return f.Mode != 0 && f.Mode&0o004 == 0 }
+
 // ReadFiles returns the file at source, or all files in the directory at source. target is the path on the nodes. The
 // source "-" is stdin.
 func ReadFiles(source, target string, stdin io.Reader) (files []File, isDir bool, err error) {
@@ -42,8 +49,12 @@ func ReadFiles(source, target string, stdin io.Reader) (files []File, isDir bool
 		return files, true, err
 	}
 	f, err := ReadFile(source, stdin)
-	if f.Path = target; strings.HasSuffix(target, "/") && source != "-" { // as with cp
-		f.Path += filepath.Base(source)
+	name, isTemplate := strings.CutSuffix(filepath.Base(source), templateSuffix)
+	f.Path, f.Template = target, isTemplate && !strings.HasSuffix(target, templateSuffix)
+	if strings.HasSuffix(target, "/") && source != "-" { // as with cp
+		f.Path += name
+	} else if info, statErr := os.Stat(target); err == nil && statErr == nil && info.IsDir() {
+		err = input.BadFile("%s is a directory on this machine, and %s is a file: write the whole path of the file, or end the path with a slash", target, source)
 	}
 	return []File{f}, false, err
 }
@@ -84,7 +95,7 @@ func readDirectory(source, target string) (files []File, err error) {
 			return input.BadFile("%s: %v", source, err)
 		case entry.IsDir() && entry.Name() == ".git":
 			return fs.SkipDir
-		case entry.IsDir():
+		case entry.IsDir(), editorFileRE.MatchString(entry.Name()):
 			return nil
 		case entry.Type() == fs.ModeSymlink:
 			f.Link, err = os.Readlink(local)

@@ -112,6 +112,7 @@ func (t *ValueSources) OfNode(n api.Node) Origins {
 	}
 	o.addOrDefault("osimage_version", orNil(n.OSImageVersion), n.OSImageVersion != "", origin)
 	t.addShared(&o, g, from, n.KernOpts)
+	t.addVars(&o, g, from, n.Vars)
 	return o
 }
 
@@ -125,7 +126,21 @@ func (t *ValueSources) OfGroup(g api.Group) Origins {
 	o.addOrDefault("version", g.Version, g.Version != nil, "group")
 	o.addOrDefault("osimage_version", wanted, wanted != nil, pinOrigin(g, "group"))
 	t.addShared(&o, g, "group", "")
+	t.addVars(&o, g, "group", nil)
 	return o
+}
+
+// addVars adds a row for each variable, with the value of the node, the group or the cluster.
+func (t *ValueSources) addVars(o *Origins, g api.Group, from string, node inventory.Vars) {
+	rows, origins := map[string]parameter{}, []string{"cluster", from, "node"}
+	for i, vars := range []inventory.Vars{t.Cluster.Vars, g.Vars, node} {
+		for name, value := range vars {
+			rows[name] = parameter{"vars." + name, value, origins[i]}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		o.Parameters = append(o.Parameters, rows[name])
+	}
 }
 
 // pinOrigin returns the object that selects the version for the nodes of a group. from is the origin for the group.
