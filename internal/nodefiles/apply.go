@@ -79,7 +79,7 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	if r.record, err = readRecord(r.disk); err != nil {
 		return Result{}, err
 	}
-	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, r.checkShells, r.reload, r.finish} {
+	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, func() { checkShells(r) }, r.reload, r.finish} {
 		if step(); r.lost != nil {
 			break
 		}

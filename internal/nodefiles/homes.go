@@ -90,7 +90,7 @@ func (u *user) mayLogIn() bool {
 }
 
 // checkShells names the new users whose login shell is missing, because sshd refuses them.
-func (r *run) checkShells() {
+func checkShells(r *run) {
 	for _, u := range r.users {
 		if !u.isNew || !u.mayLogIn() || !path.IsAbs(u.shell) {
 			continue
