@@ -59,7 +59,7 @@ func (d distribution) addAccount(t *testing.T, name string, id int) {
 	key, err := os.ReadFile(filepath.Join(d.tree, "root/.ssh/id_ed25519.pub"))
 	must(t, err)
 	const document = `{"luna": 1, "accounts": {%[1]q: {"uid": %[2]d, "gid": %[2]d, "ssh_keys": %[3]q}},
-		"files": {"/etc/hosts.deny": {"content": "# %[1]s"}, "/var/www/%[1]s/index.html": {"content": "x", "reload": "systemctl reload ssh"}}}`
+		"files": {"/etc/hosts.deny": {"content": "# %[1]s\n"}, "/var/www/%[1]s/index.html": {"content": "x", "reload": "systemctl reload ssh"}}}`
 	_, err = d.head.LunaIn(t.Context(), fmt.Sprintf(document, name, id, key), "apply", "-f", "-")
 	must(t, err)
 }
