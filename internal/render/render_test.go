@@ -86,7 +86,7 @@ func TestDataAndFunctions(t *testing.T) {
 		"\ufeffa\r\n{{.Node.Name}}\r\n":         "a\nn2\n",
 		"":                                      "",
 		"a\n\n{{.Vars.cpus}}":                   `error: /f:3: the template fails for node 'n2': at <.Vars.cpus>: nothing has the name "cpus"`,
-		"a\n{{range .Nodes}}\n{{.Nmae}}{{end}}": `error: /f:3: the template fails for node 'n2': at <.Nmae>: there is no field Nmae in a Node`,
+		"a\n{{range .Nodes}}\n{{.Title}}{{end}}": `error: /f:3: the template fails for node 'n2': at <.Title>: there is no field Title in a Node`,
 		"{{$unused := .Nope}}":                  `error: /f:1: the template fails for node 'n2': at <.Nope>: there is no field Nope in the template's data`,
 		"a\n{{if .Node}}":                       "error: /f:2: the template is invalid: unexpected EOF",
 	} {

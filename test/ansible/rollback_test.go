@@ -21,7 +21,9 @@ func rollback(t *testing.T, p *player, tree string) {
 	dry := task("rollback_to", "previous")
 	dry["check_mode"] = true
 	r := p.playTasks([]map[string]any{
-		task("pack", true), wait("first"), {"copy": map[string]any{"dest": filepath.Join(tree, "broken"), "content": "yes"}}, task("pack", true), wait("second"),
+		task("pack", true), wait("first"),
+		{"copy": map[string]any{"dest": filepath.Join(tree, "broken"), "content": "yes"}},
+		task("pack", true), wait("second"),
 		dry, task("rollback_to", "previous"), task("rollback_to", "{{ first.object.torrent }}"), task("pack", true), task("rollback_to", "previous"),
 		task("state", "absent"),
 	})
