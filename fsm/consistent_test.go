@@ -35,6 +35,8 @@ type state struct {
 	Receipts  int
 	Invites   []inventory.Invite
 	Logins    []inventory.BMCRecord
+	Accounts  []inventory.Account
+	Files     []inventory.File
 }
 
 func parse(snapshot string) (*state, error) {
@@ -98,6 +100,10 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return nil
 	case "invite":
 		return appendJSON(&s.Invites, raw)
+	case "account":
+		return appendJSON(&s.Accounts, raw)
+	case "file":
+		return appendJSON(&s.Files, raw)
 	case "bmc-login":
 		return appendJSON(&s.Logins, raw)
 	}
@@ -125,7 +131,7 @@ func consistent(inv *inventory.Inventory) error {
 }
 
 func (s *state) consistent() error {
-	for _, check := range []func() error{s.checkNames, s.checkIDs, s.checkReferences, s.checkAddresses, s.checkRanges, s.checkRetired} {
+	for _, check := range []func() error{s.checkNames, s.checkIDs, s.checkReferences, s.checkAddresses, s.checkRanges, s.checkRetired, s.checkContents} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -568,6 +574,12 @@ func (s *state) objects() map[string]string {
 	}
 	for _, o := range s.Nodes {
 		put("node", o.ID, o)
+	}
+	for _, o := range s.Accounts {
+		put("account", o.ID, o)
+	}
+	for _, o := range s.Files {
+		put("file", o.ID, o)
 	}
 	return m
 }

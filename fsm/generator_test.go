@@ -451,7 +451,7 @@ func fields[T any](g generator, all ...any) inventory.Patch[T] {
 
 // document returns a random document with the same names as the commands.
 func (g generator) document() inventory.Document {
-	d := kit.Document(`{"networks": {}, "osimages": {}, "bmcsetups": {}, "groups": {}, "switches": {}, "otherdevs": {}, "nodes": {}, "accounts": {}, "files": {}}`)
+	d := kit.Document(`{"networks": {}, "osimages": {}, "bmcsetups": {}, "groups": {}, "switches": {}, "otherdevs": {}, "nodes": {}}`)
 	count := func() int { return g.between(0, 2) }
 	for range count() {
 		name := g.netName()
@@ -491,13 +491,19 @@ func (g generator) document() inventory.Document {
 		name := g.nodeName()
 		d.Nodes[name] = g.nodeSpec(name)
 	}
+	return d
+}
+
+// contents returns a command that adds, changes or deletes files and accounts.
+func (g generator) contents() inventory.Command {
+	d := kit.Document(`{"accounts": {}, "files": {}}`)
 	if g.yes() {
 		d.Accounts[g.accountName()] = fields[inventory.AccountSettings](g, "uid", g.between(1, 4), "members+", []string{g.accountName()}, "password", "$6$x")
 	}
-	for range count() {
+	for range g.between(1, 2) {
 		d.Files[g.fileName()] = fields[inventory.FileSettings](g, "content", g.one("x", "base64:AP8="), "secret", g.yes(), "mode", "0600")
 	}
-	return d
+	return inventory.Apply{Document: d, Mode: pick(g, []inventory.Mode{"", "", "", inventory.ModeAbsent})}
 }
 
 func (g generator) accountName() string { return g.one("ann", "bob", "eve") }

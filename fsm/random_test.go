@@ -312,7 +312,7 @@ func (r *run) draw() inventory.Command {
 	kinds := []func() inventory.Command{
 		g.network, g.network, g.changeNetwork, g.changeNetwork, g.osimage, g.osimage, g.version, g.bmcsetup,
 		g.group, g.group, g.changeGroup, g.changeGroup, g.changeGroup, g.nodes, g.nodes, g.changeNodes, g.changeNodes, g.changeNodes,
-		g.switches, g.otherdevs, g.rename, g.remove, g.remove, g.head, g.lease, g.lease, g.cluster,
+		g.switches, g.otherdevs, g.rename, g.remove, g.remove, g.head, g.lease, g.lease, g.cluster, g.contents, g.contents,
 		r.undo, r.undoLast, r.document, r.document, r.document, r.mesh, r.mesh, r.mesh,
 	}
 	if c, _ := r.View().Cluster(); c.Deleted {

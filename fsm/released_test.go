@@ -107,7 +107,7 @@ func recordSamples(t *testing.T) {
 	}
 	for file, content := range map[string]string{
 		logFile(inventory.FormatVersion):                          packed.String(),
-		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): dump(t, completeSite(t).View()),
+		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): dump(t, withContents(t, completeSite(t)).View()),
 	} {
 		if _, err := os.Stat(file); err == nil {
 			continue
@@ -166,6 +166,31 @@ func specialCases(t *testing.T) *site {
 			status.Failed, status.Message = true, strings.Repeat("€", 400)
 		}
 		s.do(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: status}}})
+	}
+	withContents(t, s)
+	for _, change := range []string{
+		`"files": {"/etc/key": {"mode": "0644"}}`, `"files": {"/etc/key": {"link": "x"}}`, `"files": {"%none:/a": {}}`, `"accounts": {"bob": {"uid": 1000}}`,
+		`"accounts": {"root": {"gid": 1}}`, `"nodes": {"node002": {"vars+": {"rack": ""}, "version": null}}`,
+	} {
+		apply(`{%s}`, change)
+	}
+	s.must(t, inventory.Rename{Object: "group", Name: "compute", NewName: "batch"}, kit.Delete("node", "node002"))
+	return s
+}
+
+// withContents adds files, accounts, variables, a pinned version, a running version and a withdrawn version.
+func withContents(t *testing.T, s *site) *site {
+	s.must(t, inventory.Apply{Document: kit.Document(`{"cluster": {"vars": {"site": "lab"}}, "osimages": {"compute": {"withdrawn": "000000000000000f"}},
+		"groups": {"compute": {"vars": {"cpus": "64"}, "kernopts": "nosmt"}}, "nodes": {"node002": {"vars": {"rack": "1"}, "version": "000000000000000a"}},
+		"accounts": {"ann": {"uid": 1000, "password": "$6$s$h", "shell": "/bin/sh"}, "video": {"members": ["ann"]}},
+		"files": {"/etc/key": {"content": "base64:AP8=", "secret": true, "owner": "munge"}, "%compute:/a": {"content": "{{.Node}}", "template": true},
+			"node002:/a": {"link": "b", "reload": "true"}}}`)})
+	s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{
+		{Name: "node001", Status: inventory.Status{Stage: inventory.StageSuccess, Version: "000000000000000b", Time: epoch.Add(24 * time.Hour), Head: "h1"}},
+	}})
+	for i := 9; i <= 15; i++ {
+		id := fmt.Sprintf("%016x", i)
+		s.must(t, generator{}.publish(id, "compute", epoch.Add(time.Duration(i)*time.Hour)), inventory.RecordHolder{Version: id, Head: "h2", Held: true})
 	}
 	return s
 }
