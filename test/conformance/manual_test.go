@@ -75,7 +75,7 @@ func commandsOf(text string) (commands []string) {
 			fenced = !fenced
 		case isCron:
 			commands = append(commands, strings.TrimSpace(strings.ReplaceAll(cron, `\%`, "%")))
-		case strings.HasPrefix(line, "    "), fenced && (strings.HasPrefix(line, "luna ") || strings.HasPrefix(line, "lpower ")):
+		case !fenced && strings.HasPrefix(line, "    "), fenced && (strings.HasPrefix(line, "luna ") || strings.HasPrefix(line, "lpower ")):
 			commands = append(commands, strings.TrimSpace(line))
 		}
 	}
