@@ -45,13 +45,17 @@ func TestCollection(t *testing.T) {
 		Return   map[string]any
 	}
 	must(t, json.Unmarshal([]byte(run(names...)), &docs))
-	if len(docs) != 9 {
+	if len(docs) != 12 {
 		t.Errorf("there are %d modules: %v", len(docs), names[4:])
 	}
 	group, err := os.ReadFile(filepath.Join(dir, inCollections, "meta/runtime.yml"))
 	must(t, err)
 	for name, d := range docs {
-		if d.Doc.Options["server"] == nil || d.Doc.Options["state"] == nil || d.Return["meta"] == nil || !strings.Contains(d.Examples, name+":") {
+		hasState := d.Doc.Options["state"] != nil && d.Return["meta"] != nil
+		if wantsState := name != "clustervision.luna.luna_sync"; hasState != wantsState { // a sync manages no object
+			t.Errorf("%s: the option state and the result meta exist: %t, want %t", name, hasState, wantsState)
+		}
+		if d.Doc.Options["server"] == nil || !strings.Contains(d.Examples, name+":") {
 			t.Errorf("%s: the documentation is incomplete: %+v", name, d)
 		}
 		if !slices.Contains(strings.Fields(string(group)), strings.TrimPrefix(name, "clustervision.luna.")) {

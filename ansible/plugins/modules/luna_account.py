@@ -40,6 +40,11 @@ msg:
   returned: always
   type: str
   sample: "account alice changed"
+meta:
+  description: Name of the object. If the task failed, the reason.
+  returned: always
+  type: str
+  sample: alice
 object:
   description: The object as in the API, without the hash of the password.
   returned: if the state is present, and not in check mode

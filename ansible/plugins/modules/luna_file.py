@@ -48,6 +48,11 @@ msg:
   returned: always
   type: str
   sample: "file /etc/motd changed"
+meta:
+  description: Name of the object. If the task failed, the reason.
+  returned: always
+  type: str
+  sample: /etc/motd
 object:
   description: The object as in the API. A secret content is masked.
   returned: if the state is present, and not in check mode
