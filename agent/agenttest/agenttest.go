@@ -73,7 +73,7 @@ func Start(tb testing.TB, name string, as ...func(*agent.Config)) *Head {
 	tb.Cleanup(func() { os.RemoveAll(dir) })
 	c := agent.Defaults()
 	c.Name, c.DataDir, c.Socket = name, filepath.Join(dir, "data"), filepath.Join(dir, "sock")
-	c.Bind, c.TFTPPort, c.DHCPPort, c.DNSPort = address(), -1, -1, -1
+	c.Bind, c.TFTPPort, c.DHCPPort, c.DNSPort = address(tb), -1, -1, -1
 	c.Version, c.Timing, c.Logger = "test", consensus.TestTiming(), Logger(tb).With("head", name)
 	for _, change := range as {
 		change(&c)
@@ -85,13 +85,27 @@ func Start(tb testing.TB, name string, as ...func(*agent.Config)) *Head {
 
 // address returns a loopback address unique to the head, also among concurrent test processes. The heads can
 // then use the default ports, and find each other after a restart.
-func address() netip.Addr {
+func address(tb testing.TB) netip.Addr {
+	tb.Helper()
 	pid := os.Getpid()
-	return netip.AddrFrom4([4]byte{127, byte(1 + pid%250), byte(pid / 250 % 250), byte(heads.Add(1))})
+	for range lastHost {
+		host := byte(1 + heads.Add(1)%lastHost)
+		if hosts[host].CompareAndSwap(false, true) {
+			tb.Cleanup(func() { hosts[host].Store(false) })
+			return netip.AddrFrom4([4]byte{127, byte(1 + pid%250), byte(pid / 250 % 250), host})
+		}
+	}
+	tb.Fatalf("more than %d heads run at the same time", lastHost)
+	return netip.Addr{}
 }
 
-// heads counts the heads of this process.
-var heads atomic.Int32
+// lastHost is the last byte of the highest address of a head. Tests use the higher addresses for DHCP ranges.
+const lastHost = 239
+
+var (
+	heads atomic.Int32              // counts the heads of this process
+	hosts [lastHost + 1]atomic.Bool // the addresses in use, by their last byte
+)
 
 // Run starts the agent of the head, after Stop or Kill too.
 func (h *Head) Run(tb testing.TB) {

@@ -83,12 +83,12 @@ func TestDataAndFunctions(t *testing.T) {
 		`{{split "a" .Vars.site | join "-" | upper | replace "L" "x"}} {{printf "%-4s|%03d" .Node 7}}`:                                    "x-B n2  |007",
 		`{{or (index .Vars "cpus") "1"}}{{range .Nodes}}{{$ib := index .Interfaces "ib0"}}{{if $ib.IP}} {{.Name}}{{end}}{{end}}`:          "1 n2 n9 n10",
 		`{{define "x"}}<{{.}}>{{end}}{{template "x" .Node.Name}}`:                                                                         "<n2>",
-		"\ufeffa\r\n{{.Node.Name}}\r\n":         "a\nn2\n",
-		"":                                      "",
-		"a\n\n{{.Vars.cpus}}":                   `error: /f:3: the template fails for node 'n2': at <.Vars.cpus>: nothing has the name "cpus"`,
+		"\ufeffa\r\n{{.Node.Name}}\r\n":          "a\nn2\n",
+		"":                                       "",
+		"a\n\n{{.Vars.cpus}}":                    `error: /f:3: the template fails for node 'n2': at <.Vars.cpus>: nothing has the name "cpus"`,
 		"a\n{{range .Nodes}}\n{{.Title}}{{end}}": `error: /f:3: the template fails for node 'n2': at <.Title>: there is no field Title in a Node`,
-		"{{$unused := .Nope}}":                  `error: /f:1: the template fails for node 'n2': at <.Nope>: there is no field Nope in the template's data`,
-		"a\n{{if .Node}}":                       "error: /f:2: the template is invalid: unexpected EOF",
+		"{{$unused := .Nope}}":                   `error: /f:1: the template fails for node 'n2': at <.Nope>: there is no field Nope in the template's data`,
+		"a\n{{if .Node}}":                        "error: /f:2: the template is invalid: unexpected EOF",
 	} {
 		if got := content(r, templateFile(text), "n2"); got != want {
 			t.Errorf("%s\ngives %q\n want %q", text, got, want)
