@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"bytes"
+	"fmt"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -377,7 +378,7 @@ func TestEveryReleasedSnapshotRestores(t *testing.T) {
 
 // TestNewestSampleIsComplete verifies that the newest sample has records in every table.
 func TestNewestSampleIsComplete(t *testing.T) {
-	raw, err := os.ReadFile("testdata/v1.snap")
+	raw, err := os.ReadFile(fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion))
 	if err != nil {
 		t.Fatal(err)
 	}
