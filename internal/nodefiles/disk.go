@@ -17,7 +17,7 @@ const (
 	maxRead  = 64 << 20 // bytes of a file that is merged or compared line by line
 )
 
-// disk is a System with the rules for paths. It remembers what it has seen and written, so a dry run sees its own changes.
+// disk is a System with the rules for paths. A disk caches the read and the written paths, so later steps of a dry run see earlier changes.
 type disk struct {
 	sys     System
 	known   map[string]Info

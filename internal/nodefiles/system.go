@@ -73,7 +73,7 @@ type Put struct {
 	Content []byte // of a regular file, or the target of a link
 	// CopyOf, if set, is a file or link to copy with all its attributes. Info and Content are not used then.
 	CopyOf string
-	// Was, if set, is the condition for the replacement. It protects files that others write, too.
+	// Was, if set, is the condition for the replacement. The condition protects files with further writers, such as useradd.
 	Was *Version
 }
 

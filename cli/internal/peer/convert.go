@@ -75,7 +75,7 @@ func (c *converter) convert() {
 	c.addNetworks()
 }
 
-// member is a node with the settings that it needs from its group.
+// member is a node with the required settings of a group.
 type member struct {
 	*node
 	addresses map[string]inventory.Addresses

@@ -175,7 +175,7 @@ func withoutNegated(values []value) []value {
 	return slices.DeleteFunc(slices.Clone(values), func(v value) bool { return negated[v.text] })
 }
 
-// take removes a scalar, and returns its value. Other entries stay, so they are reported.
+// take removes a scalar and returns the value. Lists and mappings stay for the report of lost fields.
 func (f fields) take(path ...string) value {
 	key := strings.Join(path, sep)
 	e, ok := f[key]
