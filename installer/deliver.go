@@ -123,7 +123,7 @@ func (in *installation) fetch(ctx context.Context) error {
 	body := &stream{ReadCloser: in.artifact.Reader()}
 	defer body.Close()
 	defer context.AfterFunc(ctx, func() { body.Close() })() // ends a blocked Read
-	sum, err := artifact.Unpack(ctx, body, in.target.Path, artifact.UnpackOptions{Unprivileged: os.Geteuid() != 0})
+	sum, err := artifact.UnpackVerified(ctx, body, in.target.Path, artifact.UnpackOptions{Unprivileged: os.Geteuid() != 0})
 	switch {
 	case context.Cause(ctx) != nil:
 		return context.Cause(ctx)

@@ -4,8 +4,10 @@ import (
 	"archive/tar"
 	"context"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"strings"
 	"sync/atomic"
@@ -28,12 +30,21 @@ type UnpackOptions struct {
 // unpacked before stay. Unpack does not write the data to disk with fsync. If r is an [io.Closer], Unpack closes r after an
 // error and when ctx ends, to end a blocked Read.
 func Unpack(ctx context.Context, r io.Reader, dest string, opts UnpackOptions) (Summary, error) {
+	return (&unpacker{opts: opts, hash: sha256.New()}).unpackTo(ctx, r, dest)
+}
+
+// UnpackVerified is like [Unpack] for a reader that verifies its data itself. Summary.SHA256 is empty.
+func UnpackVerified(ctx context.Context, r io.Reader, dest string, opts UnpackOptions) (Summary, error) {
+	return (&unpacker{opts: opts}).unpackTo(ctx, r, dest)
+}
+
+func (u *unpacker) unpackTo(ctx context.Context, r io.Reader, dest string) (Summary, error) {
 	fd, err := unix.Open(dest, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return Summary{}, fmt.Errorf("unpack to %s: %w", dest, err)
 	}
 	defer unix.Close(fd)
-	u := &unpacker{root: fd, opts: opts}
+	u.root = fd
 	sum, err := u.unpack(ctx, r)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx) // not the error of the closed reader
@@ -50,11 +61,21 @@ func Unpack(ctx context.Context, r io.Reader, dest string, opts UnpackOptions) (
 type unpacker struct {
 	root  int // file descriptor of the destination
 	opts  UnpackOptions
+	hash  hash.Hash     // of the artifact, or nil
 	dirs  []*tar.Header // get their attributes at the end
 	links []*tar.Header // are created at the end, when their targets exist
 
 	written, lost atomic.Int64
-	files         int64
+	files, packed int64
+}
+
+// Write records bytes of the artifact.
+func (u *unpacker) Write(b []byte) (int, error) {
+	u.packed += int64(len(b))
+	if u.hash != nil {
+		u.hash.Write(b)
+	}
+	return len(b), nil
 }
 
 // unpack runs a pipeline. One goroutine reads frames, several goroutines decompress frames, one goroutine reads
@@ -67,10 +88,9 @@ func (u *unpacker) unpack(ctx context.Context, r io.Reader) (Summary, error) {
 		return Summary{}, err
 	}
 	defer stop()
-	h := &countingHash{Hash: sha256.New()}
 	var complete atomic.Bool
 	emitFrames := func(emit func([]byte) error) error {
-		err := readFrames(io.TeeReader(r, h), emit)
+		err := readFrames(io.TeeReader(r, u), emit)
 		complete.Store(true)
 		return err
 	}
@@ -100,7 +120,11 @@ func (u *unpacker) unpack(ctx context.Context, r io.Reader) (Summary, error) {
 	if err := u.finish(); err != nil {
 		return Summary{}, err
 	}
-	return Summary{Files: u.files, Unpacked: u.written.Load(), LostXattrs: u.lost.Load(), Packed: h.n, SHA256: h.hex()}, nil
+	sum := Summary{Files: u.files, Unpacked: u.written.Load(), LostXattrs: u.lost.Load(), Packed: u.packed}
+	if u.hash != nil {
+		sum.SHA256 = hex.EncodeToString(u.hash.Sum(nil))
+	}
+	return sum, nil
 }
 
 // smallEntry is a small file with its content.
