@@ -1425,7 +1425,7 @@ components:
             - string
             - "null"
         root:
-          description: "place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
           type:
             - string
             - "null"
@@ -1562,7 +1562,7 @@ components:
             - string
             - "null"
         root:
-          description: "place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
           type:
             - string
             - "null"

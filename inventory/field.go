@@ -22,7 +22,7 @@ import (
 //	maxLength         length of a text in bytes
 //	text              "path": an absolute path; "long": several lines; otherwise one line
 //	words             separator of a text with a list of words
-//	choices           the possible values of a text, separated by blanks
+//	choices           the possible values of a text, separated by blanks; VALUE@N if format N added the value
 //	ref               type of the object that the field names
 //	secret            "true": masked, unless a caller with the role admin requests secrets
 //	since             [FormatVersion] that added the field, if a release without the field exists
@@ -38,6 +38,8 @@ type Field struct {
 	Secret   bool
 	Since    int   // format version; 0 for the fields of the first release
 	index    []int // index of the field in the struct
+
+	choiceSince map[string]int // format versions of the choices that are newer than the field
 }
 
 // fieldTable contains the fields of a struct type in their order, including the fields of embedded structs.
@@ -63,7 +65,13 @@ func fieldsOf(t reflect.Type) *fieldTable {
 			Text: f.Tag.Get("text"), Words: f.Tag.Get("words"), Ref: f.Tag.Get("ref"), Secret: f.Tag.Get("secret") == "true", Since: number(f.Tag.Get("since"), 0), index: f.Index,
 		}
 		if choices := f.Tag.Get("choices"); choices != "" {
-			field.Choices = strings.Fields(choices)
+			field.choiceSince = map[string]int{}
+			for word := range strings.FieldsSeq(choices) {
+				choice, since, isLater := strings.Cut(word, "@")
+				if field.Choices = append(field.Choices, choice); isLater {
+					field.choiceSince[choice] = number(since, 0)
+				}
+			}
 		}
 		if field.isText() {
 			field.Max = number(f.Tag.Get("maxLength"), MaxScript)

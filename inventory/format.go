@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -21,7 +22,8 @@ import (
 //	4: GroupSettings.Root, ImageVersion.NoShell
 //	5: the fields with the tag since:"5"
 //	6: files and accounts; the fields with the tag since:"6"
-const FormatVersion = 6
+//	7: root=compressed, ImageVersion.CompressedRoot
+const FormatVersion = 7
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2
@@ -48,7 +50,7 @@ func (inv *Inventory) Marshal(v any) json.RawMessage {
 }
 
 // marshalFormat returns the JSON of v without the fields of later formats, at any depth. lost is the name of a later
-// field that has a value, or "".
+// field that has a value, NAME=VALUE for a later choice, or "".
 func marshalFormat(v any, format int) (b []byte, lost string, err error) {
 	if b, err = json.Marshal(v); err != nil {
 		return nil, "", err
@@ -89,6 +91,11 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 				f.lost = cmp.Or(f.lost, field.Name)
 			}
 			continue
+		}
+		for choice, since := range field.choiceSince {
+			if since > f.format && string(member) == strconv.Quote(choice) {
+				f.lost = cmp.Or(f.lost, field.Name+"="+choice)
+			}
 		}
 		if member, err = f.filter(member, field.Type); err != nil {
 			return nil, err
@@ -139,7 +146,7 @@ func (Patch[T]) valueType() reflect.Type { return reflect.TypeFor[T]() }
 
 var newestFields sync.Map // reflect.Type to int
 
-// newestField returns the highest tag "since" in a type, at any depth.
+// newestField returns the newest format of a field or a choice in a type, at any depth.
 func newestField(t reflect.Type) int {
 	if known, ok := newestFields.Load(t); ok {
 		return known.(int)
@@ -151,6 +158,9 @@ func newestField(t reflect.Type) int {
 	case reflect.Struct:
 		for _, f := range fieldsOf(t).fields {
 			newest = max(newest, f.Since, newestField(f.Type))
+			for _, since := range f.choiceSince {
+				newest = max(newest, since)
+			}
 		}
 	}
 	newestFields.Store(t, newest)

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -9,6 +10,19 @@ type laterPart struct {
 	Old  string   `json:"old"`
 	New  *bool    `json:"new" since:"7"`
 	List []string `json:"list" since:"7"`
+}
+
+// TestLaterChoice verifies that a value which older heads do not know is refused during an upgrade.
+func TestLaterChoice(t *testing.T) {
+	for root, want := range map[string]int{"tmpfs": 4, "compressed": 7} {
+		var c Apply
+		if err := json.Unmarshal([]byte(`{"luna": 1, "groups": {"g": {"root": "`+root+`"}}}`), &c.Document); err != nil {
+			t.Fatal(err)
+		}
+		if got := Since(c); got != want {
+			t.Errorf("root=%s needs format %d, want %d", root, got, want)
+		}
+	}
 }
 
 type laterObject struct {

@@ -470,8 +470,10 @@ func (inv *Inventory) Replicas() int {
 // Artifacts returns the files of the version.
 func (v *ImageVersion) Artifacts() []Artifact {
 	all := []Artifact{v.Kernel, v.Initrd, v.Root}
-	if v.SmallInitrd.SHA256 != "" {
-		all = append(all, v.SmallInitrd)
+	for _, optional := range []Artifact{v.SmallInitrd, v.CompressedRoot} {
+		if optional.SHA256 != "" {
+			all = append(all, optional)
+		}
 	}
 	return all
 }

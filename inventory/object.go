@@ -143,6 +143,9 @@ type ImageVersion struct {
 	// SmallInitrd contains the installer and the drivers of network cards: see package smallinitrd. Nodes boot
 	// SmallInitrd if it exists and has the driver of their card, and else Initrd.
 	SmallInitrd Artifact `json:"small_initrd,omitzero"`
+	// CompressedRoot has the files of Root as a squashfs, for groups with root=compressed. A version has CompressedRoot if
+	// the osimage had such a group at the time of the pack.
+	CompressedRoot Artifact `json:"compressed_root,omitzero" since:"7"`
 	// TokenInInitrd reports whether the installer in the initrd reads the boot token from a file and connects to
 	// heads from a port below 1024. An older installer reads the token from the kernel command line and uses any
 	// port.
@@ -195,7 +198,7 @@ type GroupSettings struct {
 	PostScript *string `json:"postscript" text:"long" doc:"bash script that runs after the installation"`
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
-	Root       *string `json:"root" choices:"tmpfs script" since:"4" doc:"place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
+	Root       *string `json:"root" choices:"tmpfs compressed@7 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
 	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; the newest version by default"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 }

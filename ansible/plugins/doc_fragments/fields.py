@@ -237,7 +237,7 @@ options:
     description: "The heads keep a connection to the serial console of each node over the BMC, and the last 500 lines."
     type: bool
   root:
-    description: "Place of the root file system: tmpfs (in memory) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
+    description: "Place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
     type: str
   version:
     description: "ID of the version of the osimage that the nodes boot; the newest version by default. An empty text unsets it."
