@@ -5,8 +5,8 @@
 //
 // An artifact is a file named by its SHA-256. The same tree results in the same artifact on every head.
 //
-// Pack writes a PAX tar with the files in the order of their paths, splits the tar into chunks of 4 MiB, and compresses
-// each chunk to a zstd frame. Independent frames allow a head or a node to use all CPUs. A skippable frame with the
+// Pack writes a PAX tar with the files in the order of their paths, splits the tar into chunks of at most 4 MiB, and
+// compresses each chunk to a zstd frame. Independent frames allow a head or a node to use all CPUs. A skippable frame with the
 // length of the next frame precedes each frame, and another skippable frame marks the end. An artifact without the end
 // is truncated. Every zstd decoder ignores skippable frames, so an artifact can be unpacked without Luna:
 //
@@ -15,6 +15,19 @@
 // An artifact contains modes, numeric owners, modification times in nanoseconds, hard links, symbolic links, devices,
 // FIFOs, POSIX ACLs and the extended attributes user.*, security.capability, security.selinux and security.ima. ACLs are
 // written twice: in the kernel's format for Unpack, and as text for the option --acls of tar. Sockets are left out.
+//
+// # Small changes
+//
+// The end of a frame depends only on the files near it (layout.go). So most frames of a changed tree are frames of its
+// earlier artifact. Earlier releases split the same tar every 4 MiB: TarSum compares the content of such artifacts.
+//
+// Store.Pack copies these frames instead of compressing them again. An index of each artifact (index.go) has two keys for
+// the frames. The first key is the state of the inodes of a group of files: if the state is unchanged, the files are not
+// read. The second key is the SHA-256 of the chunk: it finds frames after a copy of the tree, and within a changed large
+// file. An index is only a cache. It has checksums of itself and of each frame, and is valid only for the program that wrote it.
+//
+// A head with a similar artifact builds a new artifact from parts (parts.go). Parts do not depend on the format of an
+// artifact.
 //
 // # Sparse files
 //

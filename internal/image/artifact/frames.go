@@ -14,14 +14,26 @@ import (
 // with data. As the tool pzstd does, Pack writes a skippable frame with the length of the next frame before
 // each frame.
 const (
-	chunkSize    = 4 << 20    // bytes of tar in one frame; another value would change the hash of every artifact
+	chunkSize    = 4 << 20    // maximum bytes of tar in one frame; installers of all releases refuse more
 	maxFrame     = 5 << 20    // an incompressible chunk grows by a few bytes per 128 KiB block
 	lengthMagic  = 0x184D2A50 // skippable frame before each zstd frame: its length, 4 bytes
+	offsetMagic  = 0x184D2A51 // skippable frame before the trailer: see ending
 	trailerMagic = 0x184D2A5E // empty skippable frame at the end
 )
 
 // trailer is the last frame of an artifact. An artifact without the trailer is truncated.
 var trailer = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, trailerMagic), 0)
+
+// ending returns the end of an artifact whose frames have this size. The frame before the trailer has the size, because
+// a tar without one group of files would be valid. This frame has a length frame, so older releases pass it to their
+// decoder, which skips it.
+func ending(size int64) []byte {
+	var b []byte
+	for _, n := range []uint32{lengthMagic, 4, 16, offsetMagic, 8} {
+		b = binary.LittleEndian.AppendUint32(b, n)
+	}
+	return append(binary.LittleEndian.AppendUint64(b, uint64(size)), trailer...)
+}
 
 var errTruncated = errors.New("the artifact is truncated: fetch it again")
 
@@ -39,7 +51,7 @@ func newChunks() *chunks {
 func (c *chunks) get() []byte  { return (*c.pool.Get().(*[]byte))[:0] }
 func (c *chunks) put(b []byte) { c.pool.Put(&b) }
 
-// chunker splits the tar into chunks of chunkSize.
+// chunker splits the tar into chunks with frameCutter.
 type chunker struct {
 	chunks *chunks
 	emit   func([]byte) error
@@ -57,7 +69,10 @@ func (c *chunker) Write(p []byte) (int, error) {
 		p = p[n:]
 		written += n
 		if len(c.chunk) == chunkSize {
-			if err := c.flush(); err != nil {
+			n := frameCutter.first(c.chunk)
+			first := c.chunk[:n]
+			c.chunk = append(c.chunks.get(), c.chunk[n:]...)
+			if err := c.emit(first); err != nil {
 				return written, err
 			}
 		}
@@ -65,7 +80,7 @@ func (c *chunker) Write(p []byte) (int, error) {
 	return written, nil
 }
 
-// flush emits the last chunk, which may be shorter.
+// flush emits the remaining bytes as one chunk.
 func (c *chunker) flush() error {
 	if len(c.chunk) == 0 {
 		return nil
@@ -75,8 +90,8 @@ func (c *chunker) flush() error {
 	return c.emit(chunk)
 }
 
-// compressor returns a function that compresses a chunk of the tar to a frame of the artifact.
-func compressor(c *chunks) (func([]byte) ([]byte, error), error) {
+// compressor returns a function that compresses a chunk of the tar to a frame of the artifact. The function overwrites buf.
+func compressor() (func(chunk, buf []byte) []byte, error) {
 	enc, err := zstd.NewWriter(nil,
 		zstd.WithEncoderLevel(zstd.SpeedDefault), // level 3 of the tool zstd
 		zstd.WithEncoderConcurrency(maxWorkers()),
@@ -84,14 +99,12 @@ func compressor(c *chunks) (func([]byte) ([]byte, error), error) {
 	if err != nil {
 		return nil, fmt.Errorf("start the compressor: %w", err)
 	}
-	return func(chunk []byte) ([]byte, error) {
-		out := make([]byte, 12, len(chunk)/2+1024)
-		out = enc.EncodeAll(chunk, out)
-		c.put(chunk)
+	return func(chunk, buf []byte) []byte {
+		out := enc.EncodeAll(chunk, buf[:12])
 		binary.LittleEndian.PutUint32(out, lengthMagic)
 		binary.LittleEndian.PutUint32(out[4:], 4)
 		binary.LittleEndian.PutUint32(out[8:], uint32(len(out)-12))
-		return out, nil
+		return out
 	}, nil
 }
 
@@ -116,7 +129,7 @@ func decompressor(c *chunks) (work func([]byte) ([]byte, error), stop func(), er
 // errors.
 func readFrames(r io.Reader, emit func([]byte) error) error {
 	var head [12]byte
-	for {
+	for offset := int64(0); ; {
 		if err := readFull(r, head[:8]); err != nil {
 			return err
 		}
@@ -145,6 +158,10 @@ func readFrames(r io.Reader, emit func([]byte) error) error {
 		if err := readFull(r, frame); err != nil {
 			return err
 		}
+		if length == 16 && binary.LittleEndian.Uint32(frame) == offsetMagic && int64(binary.LittleEndian.Uint64(frame[8:])) != offset {
+			return corrupt("a frame is missing or repeated")
+		}
+		offset += int64(len(head) + len(frame))
 		if err := emit(frame); err != nil {
 			return err
 		}

@@ -45,7 +45,21 @@ type Progress func(done, total int64)
 // Pack writes the tree as an artifact to w. progress may be nil. If Pack fails, the data in w is useless: Unpack refuses
 // the data because the trailer is missing.
 func Pack(ctx context.Context, tree string, w io.Writer, progress Progress) (Summary, error) {
-	p := &packer{progress: meter{report: progress}}
+	p := &packer{progress: meter{report: progress}, earlier: &earlier{}}
+	return p.run(ctx, tree, w)
+}
+
+// packer packs one tree once.
+type packer struct {
+	progress meter
+	earlier  *earlier
+	root     *root
+	groups   []group
+	buffers  *chunks
+	sum      Summary
+}
+
+func (p *packer) run(ctx context.Context, tree string, w io.Writer) (Summary, error) {
 	err := p.pack(ctx, tree, w)
 	if errors.Is(err, unix.ENOSPC) {
 		err = fmt.Errorf("the artifact of %d MiB of files does not fit: %w", p.progress.total>>20+1, err)
@@ -56,56 +70,93 @@ func Pack(ctx context.Context, tree string, w io.Writer, progress Progress) (Sum
 	return p.sum, nil
 }
 
-type packer struct {
-	progress meter
-	sum      Summary
+// frame is a frame on its way through the pipeline.
+type frame struct {
+	frameRecord
+	group *group
+	data  []byte // first the chunk of the tar, or nil in a reused group; then the frame
 }
 
 // pack runs a pipeline. Several goroutines read files, one goroutine writes the tar, several goroutines
-// compress the chunks of the tar, and one goroutine writes the artifact.
-func (p *packer) pack(ctx context.Context, tree string, w io.Writer) error {
-	root, err := openRoot(tree)
+// compress the chunks of the tar or copy earlier frames, and one goroutine writes the artifact.
+func (p *packer) pack(ctx context.Context, tree string, w io.Writer) (err error) {
+	if p.root, err = openRoot(tree); err != nil {
+		return err
+	}
+	defer p.root.close()
+	if err := p.plan(ctx); err != nil {
+		return err
+	}
+	compress, err := compressor()
 	if err != nil {
 		return err
 	}
-	defer root.close()
-	entries, err := root.scan(ctx)
-	if err != nil {
-		return err
-	}
-	for i := range entries {
-		p.progress.total += entries[i].dataSize()
-	}
-
+	p.buffers = newChunks()
 	g, ctx := errgroup.WithContext(ctx)
-	buffers := newChunks()
-	compress, err := compressor(buffers)
-	if err != nil {
-		return err
-	}
-	emitEntries := func(emit func(*entry) error) error {
-		for i := range entries {
-			if err := emit(&entries[i]); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	nextFile := ordered(ctx, g, max(4, maxWorkers()), readAhead, emitEntries, root.read)
-	emitChunks := func(emit func([]byte) error) error {
-		chunker := &chunker{chunks: buffers, emit: emit}
-		if err := p.writeTar(nextFile, chunker); err != nil {
-			return err
-		}
-		return chunker.flush()
-	}
-	nextFrame := ordered(ctx, g, maxWorkers(), 2*maxWorkers(), emitChunks, compress)
+	nextFile := ordered(ctx, g, max(4, maxWorkers()), readAhead, p.emitEntries, p.root.read)
+	nextFrame := ordered(ctx, g, maxWorkers(), 4*maxWorkers(),
+		func(emit func(frame) error) error { return p.writeTar(nextFile, emit) },
+		func(f frame) (frame, error) { return p.encode(f, compress) })
 	g.Go(func() error { return p.writeFrames(w, nextFrame) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
 	p.progress.finish()
 	return nil
+}
+
+// plan scans the tree, and finds the groups whose files are unchanged since an earlier artifact.
+func (p *packer) plan(ctx context.Context) error {
+	entries, err := p.root.scan(ctx)
+	if err != nil {
+		return err
+	}
+	p.groups = append(layOut(entries), group{}) // the last group has the end of the tar
+	trusted, now := p.root.hasChangeTimes(), time.Now()
+	for i := range p.groups {
+		g := &p.groups[i]
+		settled := trusted && len(g.entries) > 0
+		for j := range g.entries {
+			p.progress.total += g.entries[j].dataSize()
+			settled = settled && g.entries[j].settled(now)
+		}
+		if settled {
+			g.State = g.state()
+			_, g.reused = p.earlier.groups[g.State]
+		}
+	}
+	return nil
+}
+
+// emitEntries emits the entries that must be read.
+func (p *packer) emitEntries(emit func(*entry) error) error {
+	for i := range p.groups {
+		g := &p.groups[i]
+		for j := 0; j < len(g.entries) && !g.reused; j++ {
+			if err := emit(&g.entries[j]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// encode copies the frame from an earlier artifact, or compresses the chunk.
+func (p *packer) encode(f frame, compress func(chunk, buf []byte) []byte) (_ frame, err error) {
+	chunk, buf := f.data, p.buffers.get()
+	if chunk != nil {
+		defer p.buffers.put(chunk)
+		f.Chunk = sha256.Sum256(chunk)
+	}
+	if stored, ok := p.earlier.frames[f.Chunk]; ok {
+		f.frameRecord = stored.frameRecord
+		if f.data, err = stored.read(buf); err == nil || chunk == nil {
+			return f, err
+		}
+	}
+	f.data = compress(chunk, buf)
+	f.Length, f.Check = int64(len(f.data)), checksum(f.data)
+	return f, nil
 }
 
 // countingHash is a SHA-256 that counts the bytes.
@@ -122,57 +173,98 @@ func (h *countingHash) Write(b []byte) (int, error) {
 func (h *countingHash) hex() string { return hex.EncodeToString(h.Sum(nil)) }
 
 // writeFrames writes the frames that next returns, and the trailer.
-func (p *packer) writeFrames(w io.Writer, next func() ([]byte, error)) error {
+func (p *packer) writeFrames(w io.Writer, next func() (frame, error)) error {
 	h := &countingHash{Hash: sha256.New()}
-	out := io.MultiWriter(w, h)
+	out := io.MultiWriter(h, w)
 	for {
-		frame, err := next()
+		f, err := next()
 		last := errors.Is(err, io.EOF)
 		if last {
-			frame = trailer
+			f.data = ending(h.n)
 		} else if err != nil {
 			return err
 		}
-		if _, err := out.Write(frame); err != nil {
+		if _, err := out.Write(f.data); err != nil {
 			return fmt.Errorf("write the artifact: %w", err)
 		}
 		if last {
 			p.sum.SHA256, p.sum.Packed = h.hex(), h.n
 			return nil
 		}
+		f.group.frames = append(f.group.frames, f.frameRecord)
+		p.buffers.put(f.data)
 	}
 }
 
-// writeTar writes the files returned by next, and the end of the tar. Only one goroutine runs writeTar, so
-// root.read does as much work as possible before.
-func (p *packer) writeTar(next func() (*file, error), w io.Writer) error {
-	tw := tar.NewWriter(w)
+// writeTar emits the frames of all groups. next returns the files of the groups that are not reused. Only one goroutine
+// runs writeTar, so root.read does as much work as possible before.
+func (p *packer) writeTar(next func() (*file, error), emit func(frame) error) error {
+	var g *group
+	w := &chunker{chunks: p.buffers, emit: func(chunk []byte) error { return emit(frame{group: g, data: chunk}) }}
 	buf := make([]byte, smallFile)
-	for {
-		f, err := next()
-		if errors.Is(err, io.EOF) {
-			return tw.Close()
+	for i := range p.groups {
+		var err error
+		if g = &p.groups[i]; g.reused {
+			err = p.reuseGroup(g, emit)
+		} else {
+			err = p.writeGroup(g, next, w, buf)
 		}
 		if err != nil {
 			return err
 		}
-		if f.hdr != nil {
-			err = p.writeFile(tw, w, f, buf)
+		p.sum.Files += int64(len(g.entries))
+		p.sum.Unpacked += g.Unpacked
+	}
+	return nil
+}
+
+// reuseGroup emits the earlier frames of a group. A change since the scan is an error, as for a file that is read.
+func (p *packer) reuseGroup(g *group, emit func(frame) error) error {
+	if err := p.root.verify(g.entries); err != nil {
+		return err
+	}
+	old := p.earlier.groups[g.State]
+	for _, f := range old.frames {
+		if err := emit(frame{frameRecord: f, group: g}); err != nil {
+			return err
 		}
+	}
+	g.Unpacked = old.Unpacked
+	p.progress.add(g.Unpacked)
+	return nil
+}
+
+// writeGroup writes the files of a group. For a group without entries, writeGroup writes the end of the tar.
+func (p *packer) writeGroup(g *group, next func() (*file, error), w *chunker, buf []byte) error {
+	tw := tar.NewWriter(w)
+	for range g.entries {
+		f, err := next()
+		if err != nil {
+			return err
+		}
+		n, err := p.writeFile(tw, w, f, buf)
 		if cerr := f.close(); err == nil {
 			err = cerr
 		}
 		if err != nil {
 			return f.entry.explain(err)
 		}
+		g.Unpacked += n
 	}
+	end := tw.Flush
+	if len(g.entries) == 0 {
+		end = tw.Close
+	}
+	if err := end(); err != nil {
+		return err
+	}
+	return w.flush()
 }
 
-// writeFile writes the header and the content of a file to tw, which writes to w. The content of a sparse file is written
-// directly to w.
-func (p *packer) writeFile(tw *tar.Writer, w io.Writer, f *file, buf []byte) error {
+// writeFile writes the header and the content of a file to tw, which writes to w, and returns the size of the content. The
+// content of a sparse file is written directly to w.
+func (p *packer) writeFile(tw *tar.Writer, w *chunker, f *file, buf []byte) (n int64, err error) {
 	out, content, size := io.Writer(tw), io.Reader(bytes.NewReader(f.data)), f.hdr.Size
-	var err error
 	switch {
 	case f.sparse != nil:
 		out, content = w, f.sparse.reader(f.fd)
@@ -183,21 +275,21 @@ func (p *packer) writeFile(tw *tar.Writer, w io.Writer, f *file, buf []byte) err
 	default:
 		err = tw.WriteHeader(f.hdr)
 	}
-	if err != nil {
-		return err
+	if err == nil && f.entry.isLarge() {
+		err = w.flush() // a new name or time changes only the frame of the header
 	}
-	n, err := io.CopyBuffer(io.MultiWriter(out, &p.progress), io.LimitReader(content, size), buf)
-	p.sum.Files++
-	p.sum.Unpacked += n
+	if err != nil {
+		return 0, err
+	}
+	n, err = io.CopyBuffer(io.MultiWriter(out, &p.progress), io.LimitReader(content, size), buf)
 	switch {
 	case err != nil:
-		return err
 	case n < size:
-		return errChanged
+		err = errChanged
 	case f.sparse != nil:
 		_, err = w.Write(make([]byte, padding(size)))
 	}
-	return err
+	return n, err
 }
 
 // meter reports progress. It is an io.Writer that counts bytes, and safe for concurrent use.

@@ -34,8 +34,10 @@ var ErrMismatch = errors.New("the content does not match its hash")
 //
 // A Store is safe for concurrent use. Only one process at a time may use a directory.
 type Store struct {
-	dir    string
-	drafts atomic.Int32 // open files of Create
+	dir      string
+	indexDir string       // has a cache for Pack; beside dir, so that dir has only artifacts
+	drafts   atomic.Int32 // open files of Create
+	lists    partLists
 
 	mu      sync.Mutex
 	damaged map[string]bool // hashes of SetAside that were not committed again
@@ -48,6 +50,10 @@ func Open(dir string) (*Store, error) {
 		err = SyncDir(filepath.Dir(dir))
 	}
 	var drafts []string
+	var abs string
+	if err == nil {
+		abs, err = filepath.Abs(dir)
+	}
 	if err == nil {
 		drafts, err = fs.Glob(os.DirFS(dir), draftPrefix+"*")
 	}
@@ -57,7 +63,7 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store: %w", err)
 	}
-	return &Store{dir: dir, damaged: map[string]bool{}}, nil
+	return &Store{dir: dir, lists: partLists{turn: make(chan struct{}, 1)}, indexDir: abs + indexSuffix, damaged: map[string]bool{}}, nil
 }
 
 // Create creates an empty file in the store. The caller must finish with Commit or Discard.
@@ -107,12 +113,17 @@ func (s *Store) Discard(draft *os.File) error {
 
 // Commit closes a file of Create, makes it an artifact, and returns its hash. After an error the file is discarded.
 func (s *Store) Commit(ctx context.Context, draft *os.File) (sum string, err error) {
+	return s.commit(draft, func() (string, error) { return hashOf(ctx, io.NewSectionReader(draft, 0, 1<<62)) })
+}
+
+// commit is Commit with a function that returns the hash of the file.
+func (s *Store) commit(draft *os.File, hash func() (string, error)) (sum string, err error) {
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("commit an artifact: %w", s.explainFull(err)), s.Discard(draft))
 		}
 	}()
-	if sum, err = hashOf(ctx, io.NewSectionReader(draft, 0, 1<<62)); err != nil {
+	if sum, err = hash(); err != nil {
 		return "", err
 	}
 	if err := draft.Sync(); err != nil {
@@ -127,20 +138,33 @@ func (s *Store) Commit(ctx context.Context, draft *os.File) (sum string, err err
 	return sum, nil
 }
 
-// Pack packs the tree of the image called name into the store. After an error the store is unchanged.
+// Pack packs the tree of the image called name into the store. Pack copies the frames of unchanged files from earlier
+// artifacts, and gives the same artifact as the function [Pack]. After an error the store is unchanged.
 func (s *Store) Pack(ctx context.Context, name, tree string, progress Progress) (Summary, error) {
+	old := s.earlier(name)
+	defer old.close()
+	sum, err := s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old})
+	if errors.Is(err, errStale) {
+		old.groups = nil // with the content of the files, the packer can replace each damaged frame
+		return s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old})
+	}
+	return sum, err
+}
+
+func (s *Store) pack(ctx context.Context, name, tree string, p *packer) (Summary, error) {
 	draft, err := s.Create()
 	if err != nil {
 		return Summary{}, fmt.Errorf("pack %s: %w", name, err)
 	}
 	defer s.Discard(draft) //nolint:errcheck // does nothing after Commit; otherwise Pack returns the first error
-	sum, err := Pack(ctx, tree, draft, progress)
+	sum, err := p.run(ctx, tree, draft)
 	if err != nil {
 		return Summary{}, s.explainFull(err)
 	}
-	if sum.SHA256, err = s.Commit(ctx, draft); err != nil {
+	if _, err := s.commit(draft, func() (string, error) { return sum.SHA256, context.Cause(ctx) }); err != nil {
 		return Summary{}, fmt.Errorf("pack %s: %w", name, err)
 	}
+	s.saveIndex(name, sum.SHA256, p.groups)
 	return sum, nil
 }
 
@@ -194,6 +218,7 @@ func (s *Store) Remove(sum string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	s.indexes() // removes the index
 	if err = errors.Join(err, SyncDir(s.dir)); err != nil {
 		return fmt.Errorf("remove an artifact: %w", err)
 	}

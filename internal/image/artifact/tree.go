@@ -75,55 +75,43 @@ func (e *entry) dataSize() int64 {
 	return min(e.stat.Size, e.stat.Blocks*512)
 }
 
-// scan returns all files of the tree in the order of comparePaths.
+// scan returns all files of the tree. A directory is directly followed by its content, in the order of the names ("a",
+// "a/b", "a-b"). GNU tar needs this order to restore the times of directories.
 func (r *root) scan(ctx context.Context) ([]entry, error) {
 	entries := []entry{{}}
 	if err := unix.Lstat(r.at("."), &entries[0].stat); err != nil {
 		return nil, entries[0].explain(err)
 	}
-	dev := entries[0].stat.Dev
-	for i := 0; i < len(entries); i++ { // the loop appends to entries
-		dir := entries[i]
-		// In a cloned mount a different device is a subvolume of the tree. Otherwise a different device is a
-		// mount.
-		if !dir.isDir() || !r.cloned && dir.stat.Dev != dev {
-			continue
-		}
+	var walk func(dir entry) error
+	walk = func(dir entry) error {
 		if err := context.Cause(ctx); err != nil {
-			return nil, err
+			return err
 		}
-		names, err := r.list(&dir)
+		content, err := r.list(&dir)
 		if err != nil {
-			return nil, dir.explain(err)
+			return err
 		}
-		for _, name := range names {
-			e := entry{path: path.Join(dir.path, name)}
-			if err := unix.Lstat(r.at(e.path), &e.stat); err != nil {
-				return nil, e.explain(vanished(err))
+		for i := range content {
+			e := &content[i]
+			if len(entries) == cap(entries) {
+				entries = slices.Grow(entries, len(entries)) // append would grow in smaller steps, and copy more often
 			}
-			entries = append(entries, e)
+			entries = append(entries, *e)
+			// In a cloned mount a different device is a subvolume of the tree. Otherwise a different device is a
+			// mount.
+			if e.isDir() && (r.cloned || e.stat.Dev == entries[0].stat.Dev) {
+				if err := walk(*e); err != nil {
+					return err
+				}
+			}
 		}
+		return nil
 	}
-	slices.SortFunc(entries, func(a, b entry) int { return comparePaths(a.path, b.path) })
+	if err := walk(entries[0]); err != nil {
+		return nil, err
+	}
 	findLinks(entries)
 	return entries, nil
-}
-
-// comparePaths orders paths by bytes, with '/' before the remaining bytes. So a directory is directly followed
-// by its content ("a", "a/b", "a-b"). GNU tar needs this order to restore the times of directories.
-func comparePaths(a, b string) int {
-	for i := range min(len(a), len(b)) {
-		switch {
-		case a[i] == b[i]:
-		case a[i] == '/':
-			return -1
-		case b[i] == '/':
-			return 1
-		default:
-			return cmp.Compare(a[i], b[i])
-		}
-	}
-	return cmp.Compare(len(a), len(b))
 }
 
 // findLinks sets the field first of further hard links.
@@ -144,13 +132,45 @@ func findLinks(entries []entry) {
 	}
 }
 
-func (r *root) list(dir *entry) ([]string, error) {
+// list returns the content of a directory in the order of the names.
+func (r *root) list(dir *entry) ([]entry, error) {
 	fd, err := openForRead(r.at(dir.path), unix.O_DIRECTORY)
 	if err != nil {
-		return nil, vanished(err)
+		return nil, dir.explain(vanished(err))
 	}
 	defer fd.Close()
-	return fd.Readdirnames(-1)
+	names, err := fd.Readdirnames(-1)
+	if err != nil {
+		return nil, dir.explain(err)
+	}
+	slices.Sort(names)
+	content, at := make([]entry, len(names)), int(fd.Fd())
+	for i, name := range names {
+		e := &content[i]
+		if e.path = name; dir.path != "" {
+			e.path = dir.path + "/" + name
+		}
+		if err := unix.Fstatat(at, name, &e.stat, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+			return nil, e.explain(vanished(err))
+		}
+	}
+	return content, nil
+}
+
+// verify returns errChanged if an entry has changed since the scan.
+func (r *root) verify(entries []entry) error {
+	var now unix.Stat_t
+	for i := range entries {
+		e := &entries[i]
+		err := unix.Fstatat(int(r.fd.Fd()), cmp.Or(e.path, "."), &now, unix.AT_SYMLINK_NOFOLLOW)
+		if err == nil && !sameInode(&now, &e.stat) {
+			err = errChanged
+		}
+		if err != nil {
+			return e.explain(vanished(err))
+		}
+	}
+	return nil
 }
 
 // file is an entry that is ready to be written.
