@@ -17,7 +17,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// HandlerConfig connects a Handler to its head. Only Live and Now are optional.
+// HandlerConfig connects a Handler to its head. Only Live, Parts and Now are optional.
 type HandlerConfig struct {
 	// View returns the current state of this head.
 	View func() *inventory.Inventory
@@ -29,6 +29,8 @@ type HandlerConfig struct {
 	// Files returns the path of an artifact by its SHA-256 in lower-case hex. ok is false if the head does not hold
 	// the artifact.
 	Files func(sha256 string) (path string, ok bool)
+	// Parts returns the list of the parts of an artifact, for other heads. Nil: heads download whole artifacts.
+	Parts func(ctx context.Context, sha256 string) ([]byte, error)
 	// Queue limits the downloads of kernels and initrds.
 	Queue *Queue
 	// Loaders returns the installed loaders. They are served by TFTP, and under /boot for UEFI HTTP boot.
@@ -64,6 +66,7 @@ type HandlerConfig struct {
 //	/boot/VERSION/initrd/TICKET   the initrd with the boot token for the node of the machine
 //	/boot/LOADER                  undionly.kpxe, snponly.efi, ...
 //	/artifacts/SHA256             any artifact, with ranges
+//	/artifacts/SHA256/parts       the list of its parts, only for heads
 //	/torrents/SHA256.torrent      the .torrent file of an artifact
 //	/announce, /scrape            the tracker
 //
@@ -92,6 +95,7 @@ func NewHandler(c HandlerConfig) *Handler {
 	h.mux.HandleFunc("GET /boot/{version}/initrd/{ticket}", h.initrdWithToken)
 	h.mux.HandleFunc("GET /boot/{name}", h.bootFile)
 	h.mux.HandleFunc("GET /artifacts/{sha256}", h.artifact)
+	h.mux.HandleFunc("GET /artifacts/{sha256}/parts", h.parts)
 	h.mux.HandleFunc("GET /torrents/{file}", h.torrent)
 	h.mux.Handle("/announce", c.Tracker)
 	h.mux.Handle("/scrape", c.Tracker)

@@ -46,6 +46,7 @@ func newServer(t *testing.T) *server {
 			_, err := os.Stat(path)
 			return path, err == nil
 		},
+		Parts:   func(context.Context, string) ([]byte, error) { return []byte("the parts"), nil },
 		Current: func() bool { return true },
 		Queue:   new(Queue),
 		Loaders: func() Loaders { return Loaders{"undionly.kpxe": dir + "/undionly.kpxe"} },
@@ -210,6 +211,10 @@ func TestHandler(t *testing.T) {
 		"artifact for a user":      {"/artifacts/" + hash("a"), user, nodeToken, 401, "only from a port below 1024", ""},
 		"artifact without a token": {"/artifacts/" + hash("a"), "127.0.0.1", "", 401, "no boot token", ""},
 		"artifact elsewhere":       {"/artifacts/" + hash("d"), fromNode1, nodeToken, 404, "ask another head", ""},
+		"parts for a head":         {"/artifacts/" + hash("a") + "/parts", fromHead + ":40000", head, 200, "the parts", ""},
+		"parts for a node":         {"/artifacts/" + hash("a") + "/parts", fromNode1, nodeToken, 401, "", ""},
+		"parts without a token":    {"/artifacts/" + hash("a") + "/parts", stranger, "", 401, "no boot token", ""},
+		"parts elsewhere":          {"/artifacts/" + hash("d") + "/parts", fromHead + ":40000", head, 404, "ask another head", ""},
 		"artifacts are not listed": {"/artifacts/", stranger, "", 404, "", ""},
 		"no path out":              {"/artifacts/..%2f..%2fetc%2fpasswd", stranger, "", 404, "an artifact is /artifacts/SHA256", ""},
 		"torrent":                  {"/torrents/" + hash("a") + ".torrent", fromNode1, nodeToken, 200, "10.30.0.252:7050", ""},

@@ -148,10 +148,13 @@ func (k *keeper) stopSeeding(infoHash string) {
 
 // fetch downloads an artifact of a version from the remote heads into the store.
 func (k *keeper) fetch(ctx context.Context, v *inventory.ImageVersion, d swarm.Descriptor) error {
-	from := k.source(v, d.SHA256)
 	if err := k.store.HasRoom(d.Size); err != nil {
 		return fmt.Errorf("fetch %s: %w", d.Name, err)
 	}
+	if k.fetchChanges(ctx, v, d) {
+		return nil
+	}
+	from := k.source(v, d.SHA256)
 	if len(from.HTTP) > 0 {
 		k.mesh.Log.Info("fetching an artifact from the other heads", "image", v.ID, "file", d.Name, "bytes", d.Size)
 	}

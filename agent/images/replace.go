@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
-	"slices"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
@@ -25,8 +27,8 @@ type treeJob struct {
 	progress func(api.JobEvent)
 	before   *inventory.OSImage // nil for a new osimage
 	name     string
-	path     string // of the osimage after the job
-	sum      string // the result of artifactSum
+	path     string      // of the osimage after the job
+	old      *packedTree // the result of packOld
 }
 
 // startTreeJob checks the directory of the tree, and locks it. path is "" for the default. The caller must call end.
@@ -110,26 +112,58 @@ func (j *treeJob) protect(ctx context.Context) error {
 	if j.before == nil || j.before.Path != j.path {
 		return j.refuse("'%s' has files, and is not the tree of osimage '%s': choose another directory with --path, or delete the files with --force", j.path, j.name)
 	}
-	if versions := slices.Collect(j.mesh.View().VersionsOf(j.before.ID)); len(versions) > 0 {
-		sum, err := j.artifactSum(ctx)
-		if err != nil {
+	for _, v := range j.mesh.View().SortedVersions(j.before.ID) {
+		if same, err := j.hasFilesOf(ctx, v); same || err != nil {
 			return err
-		}
-		if slices.ContainsFunc(versions, func(v *inventory.ImageVersion) bool { return v.Root.SHA256 == sum }) {
-			return nil
 		}
 	}
 	return j.refuse("'%s' has changes that no version of osimage '%s' contains: keep them with luna osimage pack or luna osimage clone, or discard them with --force", j.path, j.name)
 }
 
-// artifactSum returns the SHA-256 of the artifact that a pack of the old tree would give.
-func (j *treeJob) artifactSum(ctx context.Context) (string, error) {
-	if j.sum != "" {
-		return j.sum, nil
+// packedTree describes the artifact that a pack of a tree would give.
+type packedTree struct {
+	artifact.Summary
+	tarSum string
+}
+
+// hasFilesOf reports whether the old tree has exactly the files of a version. An older release has split the same tar into
+// other frames, so the tar decides if the artifacts differ. If the local head cannot read the version, the result is false.
+func (j *treeJob) hasFilesOf(ctx context.Context, v *inventory.ImageVersion) (bool, error) {
+	if err := j.packOld(ctx); err != nil {
+		return false, err
 	}
-	s, err := artifact.Pack(ctx, j.Tree, io.Discard, j.meter("compare"))
-	j.sum = s.SHA256
-	return j.sum, err
+	if j.old.SHA256 == v.Root.SHA256 || j.old.Unpacked != v.UnpackedSize {
+		return j.old.SHA256 == v.Root.SHA256, nil
+	}
+	sum := ""
+	f, err := os.Open(j.store.Path(v.Root.SHA256))
+	if err == nil {
+		defer f.Close()
+		sum, err = artifact.TarSum(ctx, &meteredReader{r: f, total: v.Root.Size, report: j.meter("compare")})
+	}
+	return err == nil && sum == j.old.tarSum, context.Cause(ctx)
+}
+
+// packOld packs the old tree once, without storing the artifact.
+func (j *treeJob) packOld(ctx context.Context) error {
+	if j.old != nil {
+		return nil
+	}
+	var old packedTree
+	var g errgroup.Group
+	r, w := io.Pipe()
+	g.Go(func() (err error) {
+		old.tarSum, err = artifact.TarSum(ctx, r)
+		r.CloseWithError(err)
+		return err
+	})
+	var err error
+	old.Summary, err = artifact.Pack(ctx, j.Tree, w, j.meter("compare"))
+	w.CloseWithError(err)
+	if err = cmp.Or(err, g.Wait()); err == nil {
+		j.old = &old
+	}
+	return err
 }
 
 // meter returns a function that reports the progress of a phase.

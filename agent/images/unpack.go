@@ -90,7 +90,7 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 	}
 	defer file.Close()
 	if r.IfChanged && !j.Empty() && j.before != nil && j.before.Path == j.path {
-		if sum, err := j.artifactSum(ctx); err != nil || sum == v.Root.SHA256 {
+		if same, err := j.hasFilesOf(ctx, v); err != nil || same {
 			return api.JobEvent{Phase: api.JobDone, Message: "the tree has the files of version " + v.ID + " already"}, err
 		}
 	}

@@ -92,7 +92,7 @@ func (s *Server) Busy() bool { return len(s.reports.progress()) >= 4 }
 func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	h := boot.NewHandler(boot.HandlerConfig{
 		View: s.mesh.View, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
-		Files: s.images.Path, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
+		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, Report: s.reports.handle, Logger: s.mesh.Log,
 	})
 	all, ctx := errgroup.WithContext(ctx)
