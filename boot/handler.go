@@ -95,7 +95,7 @@ func NewHandler(c HandlerConfig) *Handler {
 	h.mux.HandleFunc("GET /boot/{version}/initrd/{ticket}", h.initrdWithToken)
 	h.mux.HandleFunc("GET /boot/{name}", h.bootFile)
 	h.mux.HandleFunc("GET /artifacts/{sha256}", h.artifact)
-	h.mux.HandleFunc("GET /artifacts/{sha256}/parts", h.parts)
+	h.mux.HandleFunc("GET /artifacts/{sha256}/parts", func(w http.ResponseWriter, r *http.Request) { serveParts(h, w, r) })
 	h.mux.HandleFunc("GET /torrents/{file}", h.torrent)
 	h.mux.Handle("/announce", c.Tracker)
 	h.mux.Handle("/scrape", c.Tracker)

@@ -2,9 +2,9 @@ package boot
 
 import "net/http"
 
-// parts answers another head with the list of the parts of an artifact. Nodes get no list, because the head must read the
+// serveParts answers another head with the list of the parts of an artifact. Nodes get no list, because the head must read the
 // whole artifact for it.
-func (h *Handler) parts(w http.ResponseWriter, r *http.Request) {
+func serveParts(h *Handler, w http.ResponseWriter, r *http.Request) {
 	t, err := h.token(r, h.View())
 	if err == nil && t.Kind != HeadToken {
 		err = ErrTokenWrong

@@ -167,16 +167,22 @@ func indexOwner(image string) string {
 	return fmt.Sprintf("-%x", sum[:8])
 }
 
-// saveIndex writes the index of an artifact. An index only saves time, so errors and power failures do no harm.
-func (s *Store) saveIndex(image, sum string, groups []group) {
+// indexes is the directory with the indexes of a store. The directory is beside the store, which has only artifacts.
+type indexes struct {
+	dir   string
+	store *Store
+}
+
+// save writes the index of an artifact. An index only saves time, so errors and power failures do no harm.
+func (x indexes) save(image, sum string, groups []group) {
 	var b []byte
 	for _, g := range groups {
 		for _, field := range []any{g.groupRecord, uint32(len(g.frames)), g.frames} {
 			b, _ = binary.Append(b, binary.LittleEndian, field) // fails only for types without a fixed size
 		}
 	}
-	path := filepath.Join(s.indexDir, sum+indexOwner(image))
-	if os.MkdirAll(s.indexDir, 0o700) != nil || os.WriteFile(path, append(seal(sum, b), b...), 0o600) != nil {
+	path := filepath.Join(x.dir, sum+indexOwner(image))
+	if os.MkdirAll(x.dir, 0o700) != nil || os.WriteFile(path, append(seal(sum, b), b...), 0o600) != nil {
 		_ = os.Remove(path)
 	}
 }
@@ -208,15 +214,15 @@ type indexFile struct {
 	written   time.Time
 }
 
-// indexes returns the indexes of the artifacts in the store, and removes the indexes of other artifacts.
-func (s *Store) indexes() (all []indexFile) {
-	entries, _ := os.ReadDir(s.indexDir)
+// prune removes the indexes of artifacts that the store does not have, and returns the other indexes.
+func (x indexes) prune() (all []indexFile) {
+	entries, _ := os.ReadDir(x.dir)
 	for _, e := range entries {
-		path := filepath.Join(s.indexDir, e.Name())
+		path := filepath.Join(x.dir, e.Name())
 		sum, _, _ := strings.Cut(e.Name(), "-")
 		switch info, err := e.Info(); {
 		case err != nil || !isHash(sum):
-		case s.Has(sum):
+		case x.store.Has(sum):
 			all = append(all, indexFile{path, sum, info.ModTime()})
 		default:
 			_ = os.Remove(path)
@@ -227,13 +233,13 @@ func (s *Store) indexes() (all []indexFile) {
 
 // earlier opens the newest artifacts of an image. The remaining places are for other images, because a clone has the same
 // files as its original. The caller must close the result.
-func (s *Store) earlier(image string) *earlier {
-	all, owner := s.indexes(), indexOwner(image)
+func (x indexes) earlier(image string) *earlier {
+	all, owner := x.prune(), indexOwner(image)
 	own := func(f indexFile) int { return strings.Count(filepath.Base(f.path), owner) }
 	slices.SortFunc(all, func(a, b indexFile) int { return cmp.Or(own(a)-own(b), a.written.Compare(b.written)) })
 	e := &earlier{groups: map[digest]record{}, frames: map[digest]storedFrame{}}
 	for _, f := range all[max(0, len(all)-maxIndexes):] { // the best artifact is the last one, and replaces the others
-		if file, err := os.Open(s.Path(f.sum)); err == nil {
+		if file, err := os.Open(x.store.Path(f.sum)); err == nil {
 			e.add(file, f.load())
 		}
 	}

@@ -79,7 +79,7 @@ func repack(t *testing.T, dir, tree string) (sum Summary, read, compressed int64
 	settle(t, tree)
 	s, err := Open(dir)
 	check(t, err)
-	old := s.earlier("compute")
+	old := s.indexes.earlier("compute")
 	defer old.close()
 	p := &packer{earlier: old}
 	sum, err = s.pack(t.Context(), "compute", tree, p)

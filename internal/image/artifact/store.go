@@ -34,10 +34,10 @@ var ErrMismatch = errors.New("the content does not match its hash")
 //
 // A Store is safe for concurrent use. Only one process at a time may use a directory.
 type Store struct {
-	dir      string
-	indexDir string       // has a cache for Pack; beside dir, so that dir has only artifacts
-	drafts   atomic.Int32 // open files of Create
-	lists    partLists
+	dir     string
+	indexes indexes
+	drafts  atomic.Int32 // open files of Create
+	lists   partLists
 
 	mu      sync.Mutex
 	damaged map[string]bool // hashes of SetAside that were not committed again
@@ -63,7 +63,9 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store: %w", err)
 	}
-	return &Store{dir: dir, lists: partLists{turn: make(chan struct{}, 1)}, indexDir: abs + indexSuffix, damaged: map[string]bool{}}, nil
+	s := &Store{dir: dir, lists: partLists{turn: make(chan struct{}, 1)}, damaged: map[string]bool{}}
+	s.indexes = indexes{abs + indexSuffix, s}
+	return s, nil
 }
 
 // Create creates an empty file in the store. The caller must finish with Commit or Discard.
@@ -141,7 +143,7 @@ func (s *Store) commit(draft *os.File, hash func() (string, error)) (sum string,
 // Pack packs the tree of the image called name into the store. Pack copies the frames of unchanged files from earlier
 // artifacts, and gives the same artifact as the function [Pack]. After an error the store is unchanged.
 func (s *Store) Pack(ctx context.Context, name, tree string, progress Progress) (Summary, error) {
-	old := s.earlier(name)
+	old := s.indexes.earlier(name)
 	defer old.close()
 	sum, err := s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old})
 	if errors.Is(err, errStale) {
@@ -164,7 +166,7 @@ func (s *Store) pack(ctx context.Context, name, tree string, p *packer) (Summary
 	if _, err := s.commit(draft, func() (string, error) { return sum.SHA256, context.Cause(ctx) }); err != nil {
 		return Summary{}, fmt.Errorf("pack %s: %w", name, err)
 	}
-	s.saveIndex(name, sum.SHA256, p.groups)
+	s.indexes.save(name, sum.SHA256, p.groups)
 	return sum, nil
 }
 
@@ -218,7 +220,7 @@ func (s *Store) Remove(sum string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	s.indexes() // removes the index
+	s.indexes.prune()
 	if err = errors.Join(err, SyncDir(s.dir)); err != nil {
 		return fmt.Errorf("remove an artifact: %w", err)
 	}
