@@ -15,7 +15,7 @@ import (
 )
 
 // UnpackImage replaces the tree of an osimage with the files of a version. An artifact has everything of a tree except
-// sockets, so a pack of the new tree gives the same artifact.
+// sockets, so a pack of the new tree gives the same tar.
 func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string, r api.UnpackImageRequest, progress func(api.JobEvent)) error {
 	v, err := versionToUnpack(t.images, name, r.Version)
 	if err != nil {
