@@ -83,6 +83,23 @@ func TestSampleDataDirectory(t *testing.T) {
 	checkKept(t, was, outputFields(ctx, t, h))
 }
 
+// TestSampleTree verifies that a head recognizes the tree of a version although the previous release has split the artifact
+// into other frames.
+func TestSampleTree(t *testing.T) {
+	ctx, h, samples := sampleHead(t)
+	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"))
+	must(t, h.Start(ctx))
+	checkSample(ctx, t, h, samples)
+	dir := t.TempDir()
+	luna(ctx, t, h, "osimage", "unpack", "compute", "--path", filepath.Join(dir, "tree"))
+	release.Run(t, dir, "sh", "-ec", "cp -a tree copy; rm -r tree; mv copy tree") // so that the fingerprint does not fit
+	luna(ctx, t, h, "osimage", "unpack", "compute")
+	release.Run(t, dir, "chmod", "701", "tree/boot")
+	if _, err := h.Luna(ctx, "osimage", "unpack", "compute"); err == nil || !strings.Contains(err.Error(), "has changes that no version") {
+		t.Errorf("unpack over a changed tree: %v", err)
+	}
+}
+
 func TestSampleBackup(t *testing.T) {
 	ctx, h, samples := sampleHead(t)
 	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"), "./artifacts")
