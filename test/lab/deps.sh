@@ -30,6 +30,7 @@ set -eu
 # umoci, buildah                serve, copy, unpack and build container images, for luna osimage import
 # xfsprogs                      file system with shared blocks, for clones
 # lz4, xz-utils, bzip2          compression formats of initrds
+# squashfs-tools                reads the compressed roots that Luna writes
 # busybox                       a tree with a single file, to run commands in
 # curl, wget, bsdutils          programs in test/conformance; bsdutils has script(1)
 # sqlite3, jq                   programs that benchmarks compare with luna
@@ -51,7 +52,7 @@ demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
 zstd acl attr libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base
 bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd
-rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 busybox
+rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 squashfs-tools busybox
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
 ifupdown network-manager netplan.io
 systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium

@@ -1,0 +1,21 @@
+// Package squashfs converts an artifact to a squashfs, and mounts a squashfs as the writable root of a node.
+//
+// # The file
+//
+// [Convert] writes squashfs 4.0, as the directory fs/squashfs of Linux defines the format. The input is the tar artifact, so
+// both artifacts of a version have the same files, and the same tree gives the same bytes on every head. mksquashfs cannot
+// do this job: the versions in RHEL 8 and 9 read no tar, and the output depends on the version.
+//
+// All distributions have squashfs in their kernels. EROFS is missing in RHEL 8, and needs a recent kernel for a strong
+// compression.
+//
+// # The supplement
+//
+// A list in JSON follows the file system. The list has two kinds of files, which [Mount] completes in the overlay:
+//
+//   - Files with POSIX ACLs, because squashfs cannot store ACLs.
+//   - Files that consist mostly of holes, such as /var/log/lastlog. Most kernels report no holes in a squashfs, so the first
+//     write would fill the memory with zeros. The squashfs has only the data of such a file.
+//
+// Times have whole seconds, from 1970 to 2106.
+package squashfs
