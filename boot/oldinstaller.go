@@ -76,7 +76,8 @@ func OldInstaller(inv *inventory.Inventory, n *inventory.Node) string {
 	return in.unsupported(false)
 }
 
-// withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan, or fips=1.
+// withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan, root=compressed
+// or fips=1.
 func (s Site) withIgnored(n *inventory.Node, r Report) Report {
 	if r.Stage != StageSuccess {
 		return r
@@ -84,6 +85,9 @@ func (s Site) withIgnored(n *inventory.Node, r Report) Report {
 	if in, err := s.installation(n, r.Version); err == nil {
 		if why := in.unsupported(true); why != "" {
 			r.Problems = append(r.Problems, why)
+		}
+		if g, ok := s.Inventory.GroupByID(n.Group); ok {
+			r.Problems = append(r.Problems, bootpath.NotCompressed(s.Inventory, g, n, in.version)...)
 		}
 		if err := bootpath.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
 			r.Problems = append(r.Problems, err.Error())

@@ -83,6 +83,11 @@ var planFeatures = []planFeature{
 			setup.accounts.members setup.accounts.fullname setup.accounts.home setup.accounts.shell setup.accounts.password setup.accounts.ssh_keys`,
 		what: "write files and accounts", used: func(p Plan) bool { return p.Setup != nil },
 	},
+	{
+		name: plan.FeatureCompressedRoot, optional: true,
+		fields: "compressed_root.sha256 compressed_root.size compressed_root.unpacked_size compressed_root.descriptor",
+		what:   "mount a compressed root", used: func(p Plan) bool { return p.CompressedRoot != nil },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

@@ -177,3 +177,33 @@ func TestBehindRouter(t *testing.T) {
 		}
 	}
 }
+
+// A node gets the compressed root only if both its group and its version have one. A success without it has a problem.
+func TestCompressedRoot(t *testing.T) {
+	token := Token{CmdlineToken, 51, 0}.String(secrets)
+	for _, tt := range []struct {
+		root, sum    string
+		gets, advice bool
+	}{{"compressed", hash("f"), true, false}, {"compressed", "", false, true}, {"tmpfs", hash("f"), false, false}} {
+		s := serverWithInstaller(t, InstallerFeatures([]byte(InstallerMark)), "eth1", inventory.InterfaceSettings{})
+		v, _ := s.inv.Version(versionA)
+		g, _ := s.inv.Group("compute")
+		version, group := *v, *g
+		version.CompressedRoot, group.Root = inventory.Artifact{SHA256: tt.sum}, &tt.root
+		tx := s.inv.Begin()
+		tx.Put(&version)
+		tx.Put(&group)
+		s.inv = tx.Commit(3)
+		var p Plan
+		err := json.Unmarshal([]byte(read(t, s.ask("GET", "/plan?node=node001", fromNode1+":700", token, ""))), &p)
+		if err != nil || p.RootType != plan.RootTmpfs || (p.CompressedRoot != nil) != tt.gets || strings.Contains(InstallScript(p, Masked), hash("f")) {
+			t.Errorf("%+v: plan %+v (%v)", tt, p, err)
+		}
+		var problems string
+		s.Report = func(_ *inventory.Node, r Report) { problems = strings.Join(r.Problems, "\n") }
+		s.ask("POST", "/status?node=node001", fromNode1+":700", token, `{"stage": "install.success", "version": "`+versionA+`"}`)
+		if strings.Contains(problems, "has no compressed root") != tt.advice {
+			t.Errorf("%+v: problems %q", tt, problems)
+		}
+	}
+}

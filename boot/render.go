@@ -85,6 +85,9 @@ func (in installation) plan() Plan {
 	work := bootpath.Work(g)
 	plan.RootType, plan.DefaultPostScript = work.RootType, work.DefaultPostScript
 	plan.PreScript, plan.PartScript, plan.PostScript = work.PreScript, work.PartScript, work.PostScript
+	if a := version.CompressedRoot; bootpath.IsCompressed(g, version) {
+		plan.CompressedRoot = &PlanArtifact{SHA256: a.SHA256, Size: a.Size, UnpackedSize: version.UnpackedSize, Descriptor: a.Descriptor}
+	}
 	if version.SmallInitrd.SHA256 != "" && !version.NoShell {
 		plan.Initrd = &PlanArtifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
@@ -129,6 +132,9 @@ func InstallScript(plan Plan, detail Detail) string {
 	plan.Identity = nil // private keys are never shown
 	if detail < Full {
 		plan.Root.SHA256, plan.Root.Descriptor = masked, json.RawMessage(`null`)
+		if a := plan.CompressedRoot; a != nil {
+			plan.CompressedRoot = &PlanArtifact{SHA256: masked, Size: a.Size}
+		}
 		if plan.BMC != nil {
 			bmc := *plan.BMC
 			bmc.Password = masked

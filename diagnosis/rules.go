@@ -27,7 +27,7 @@ var messageRules = []rule{
 		name: "memory", fields: scriptFields, node: says(`needs (?P<need>\d+) MiB of memory, but only (?P<free>\d+)`),
 		cause: "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
 		remedies: try(
-			"luna group show {group}", "check whether the partscript can install to a disk instead of a tmpfs",
+			"luna group show {group}", "check whether root=compressed or a disk can replace the tmpfs",
 			"luna osimage show {image} --all", "compare the sizes of the versions"),
 	},
 	{

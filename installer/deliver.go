@@ -20,6 +20,8 @@ import (
 
 const (
 	mib = 1 << 20
+	// artifactName is the name of a download in its directory.
+	artifactName = "artifact"
 	// portMin and portMax are the ports for other nodes. Only root can use these ports. Peers send the info hash of the
 	// artifact to these ports, also after the installation, so an ordinary user must not be able to listen there.
 	portMin, portMax = 960, 1023
@@ -66,7 +68,7 @@ func deliver(ctx context.Context, a plan.Artifact, workDir string, window int64,
 	}
 	ctx, d.end = context.WithCancel(ctx)
 	d.running.Go(func() { _ = s.Run(ctx) }) // always returns nil
-	d.Download, err = s.Fetch(ctx, desc, filepath.Join(workDir, "artifact"), src)
+	d.Download, err = s.Fetch(ctx, desc, filepath.Join(workDir, artifactName), src)
 	if err != nil {
 		d.close()
 		return nil, err
@@ -97,7 +99,23 @@ func (d *delivery) close() {
 // discard ends the download and forgets the unpacked tree.
 func (in *installation) discard() {
 	in.artifact.close()
+	in.target.DetachLayers()
 	in.artifact, in.unpacked = nil, false
+}
+
+// download starts the download of the image, and reports the progress until stop. The returned context ends if the download stalls.
+func (in *installation) download(ctx context.Context, a plan.Artifact, workDir string, window int64) (_ context.Context, stop func(), err error) {
+	in.image = a
+	if in.artifact, err = deliver(ctx, a, workDir, window, in.heads, in.imageSource(ctx), in.log); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { in.watch(ctx, cancel) })
+	return ctx, func() {
+		cancel(nil)
+		watching.Wait()
+	}, nil
 }
 
 // fetch downloads the artifact and unpacks it during the download.
@@ -108,17 +126,11 @@ func (in *installation) fetch(ctx context.Context) error {
 		// The partscript succeeded, but did not mount a suitable file system.
 		return &stageError{stage: plan.StagePartScript, err: err}
 	}
-	in.artifact, err = deliver(ctx, root, workDir, window, in.heads, in.imageSource(ctx), in.log)
+	ctx, stop, err := in.download(ctx, root, workDir, window)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	var watching sync.WaitGroup
-	watching.Go(func() { in.watch(ctx, cancel) })
-	defer func() {
-		cancel(nil)
-		watching.Wait()
-	}()
+	defer stop()
 
 	body := &stream{ReadCloser: in.artifact.Reader()}
 	defer body.Close()

@@ -228,6 +228,7 @@ func checkKernel(p plan.Plan, running Boot, release string) error {
 func (in *Installer) handOver(ctx context.Context) {
 	in.flush(ctx)
 	in.artifact.close()
+	in.target.DetachLayers()
 	if in.cfg.TokenFile != "" {
 		if err := os.Remove(in.cfg.TokenFile); err != nil {
 			in.log.Warn("cannot remove the boot token", "err", err)

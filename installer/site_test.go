@@ -162,7 +162,11 @@ func (h *head) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer h.site.mu.Unlock()
 		h.site.reports = append(h.site.reports, rep)
 	case "artifacts":
-		if !strings.HasSuffix(r.URL.Path, "/"+h.site.plan.Root.SHA256) {
+		offered := h.site.plan.Root
+		if strings.HasSuffix(h.site.artifact, ".squashfs") {
+			offered = *h.site.plan.CompressedRoot
+		}
+		if !strings.HasSuffix(r.URL.Path, "/"+offered.SHA256) {
 			http.NotFound(w, r)
 			return
 		}

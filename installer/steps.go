@@ -25,10 +25,11 @@ type installation struct {
 
 	plan     plan.Plan
 	begun    history
-	artifact *delivery // nil before the download
-	torrent  bool      // the download uses the torrent_if
-	unpacked bool      // the tree is complete
-	bmc      *plan.BMC // the user and the password of the BMC are as in this setup; nil: not configured
+	image    plan.Artifact // the root or the compressed root of the plan
+	artifact *delivery     // nil before the download
+	torrent  bool          // the download uses the torrent_if
+	unpacked bool          // the tree is complete
+	bmc      *plan.BMC     // the user and the password of the BMC are as in this setup; nil: not configured
 }
 
 // step is a part of the installation. Each step can be repeated.
@@ -52,7 +53,10 @@ func (in *installation) steps() []step {
 			input: func(p plan.Plan) any { return []any{p.RootType == plan.RootTmpfs, scriptInput(p, p.Scripts().Part)} },
 		},
 		// The image must be unpacked to an empty file system.
-		{stage: plan.StageDownload, run: in.fetch, input: func(p plan.Plan) any { return p.Root.SHA256 }, repeatFrom: plan.StagePartScript, undo: in.discard},
+		{
+			stage: plan.StageDownload, run: in.installImage, repeatFrom: plan.StagePartScript, undo: in.discard,
+			input: func(p plan.Plan) any { return []any{p.Root.SHA256, p.CompressedRoot} },
+		},
 		{stage: plan.StageSetNet, run: in.configure, input: func(p plan.Plan) any { return []any{p.Hostname, p.Interfaces} }},
 		{run: in.applySetup, input: func(p plan.Plan) any { return p.Setup }},
 		{stage: plan.StagePostScript, run: in.postScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Post) }},

@@ -47,10 +47,10 @@ func (in *installation) imageSource(ctx context.Context) swarm.Source {
 		}
 	}
 	if !in.torrent {
-		return in.heads.source(in.heads.list(), in.plan.Root)
+		return in.heads.source(in.heads.list(), in.image)
 	}
 	in.log.Info("the image comes over the torrent_if", "interface", in.plan.TorrentIF)
-	src := in.heads.source(in.plan.TorrentHeads, in.plan.Root)
+	src := in.heads.source(in.plan.TorrentHeads, in.image)
 	src.OwnNetwork = true
 	return src
 }
@@ -71,7 +71,7 @@ func (in *installation) connectTorrent(ctx context.Context) error {
 func (in *installation) checkTorrent(ctx context.Context) {
 	if err := reach(ctx, in.plan.TorrentHeads, 0); err != nil && ctx.Err() == nil {
 		in.withoutTorrent(err)
-		in.artifact.SetSource(in.heads.source(in.heads.list(), in.plan.Root))
+		in.artifact.SetSource(in.heads.source(in.heads.list(), in.image))
 	}
 }
 

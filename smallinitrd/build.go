@@ -15,6 +15,7 @@ import (
 	"github.com/cavaliergopher/cpio"
 
 	"github.com/clustervision/luna/internal/image/kmod"
+	"github.com/clustervision/luna/internal/image/squashfs"
 )
 
 // Names of entries in the zip file.
@@ -262,7 +263,7 @@ func (b *builder) base() (*archive, error) {
 		}
 	}
 	a.add(newRoot[1:], cpio.TypeDir|0o755, nil)
-	return a, b.addDrivers(a, []string{"af_packet"}) // for DHCP; a part of most kernels
+	return a, b.addDrivers(a, append([]string{"af_packet"}, squashfs.Modules...)) // af_packet is for DHCP
 }
 
 // addDrivers adds modules with their dependencies to an archive. Modules that luna-install cannot load are left out.

@@ -65,7 +65,11 @@ func newPacker(i *Images, o *inventory.OSImage, progress func(api.JobEvent)) (*p
 		return nil, err
 	}
 	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
-	return &packer{Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress, hasKeys: hasKeys(i.mesh.View())}, err
+	inv := i.mesh.View()
+	return &packer{
+		Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress,
+		hasKeys: hasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
+	}, err
 }
 
 // run packs the tree, and calls publish with the command for the new version. The caller must hold the lock packing.
@@ -127,6 +131,9 @@ type packer struct {
 	progress func(api.JobEvent)
 	copyBoot bool // use the initrd of the tree
 	hasKeys  bool // an account has SSH keys
+	// compressed is set if the version needs a compressed root. One of the earlier versions may have the same one.
+	compressed bool
+	earlier    []*inventory.ImageVersion
 	// oldTree and oldBoot are the version from which the new version takes the root file system, or the
 	// kernel and the initrd. Nil means to pack them.
 	oldTree, oldBoot *inventory.ImageVersion
@@ -186,7 +193,11 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	} else if err := p.packTree(ctx, &v); err != nil {
 		return v, err
 	}
-	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n")))
+	if err := p.packCompressed(ctx, &v); err != nil {
+		return v, err
+	}
+	// The holders of an ID must have the same files.
+	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256))
 	v.ID = hex.EncodeToString(id[:8])
 	if p.osimage.IsWithdrawn(v.ID) {
 		p.warn(fmt.Sprintf("the result is the withdrawn version %[2]s again, so nodes do not boot it. Change the tree, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))

@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -156,11 +157,17 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 
 // adviceOn returns recommendations for the settings of the cluster.
 func adviceOn(inv *inventory.Inventory) []string {
+	advice := []string{}
+	for g := range inv.Groups() {
+		if v, err := inv.WantedVersion(g, nil); err == nil {
+			advice = append(advice, bootpath.NotCompressed(inv, g, nil, v)...)
+		}
+	}
 	c, ok := inv.Cluster()
 	if !ok || !c.DNS || len(dns.Forwarders(inv)) > 0 || len(slices.Collect(inv.Networks())) == 0 {
-		return []string{}
+		return advice
 	}
-	return []string{"the heads resolve only names of the cluster. For other names, set name servers: luna cluster change dns_forwarders=ADDRESS"}
+	return append(advice, "the heads resolve only names of the cluster. For other names, set name servers: luna cluster change dns_forwarders=ADDRESS")
 }
 
 // headWarnings describes the problems of the heads.

@@ -38,6 +38,9 @@ ipmitool mc reset cold
 
 # --- install.download, install.unpack
 # {{.Root.Size}} bytes, {{.Root.UnpackedSize}} unpacked, from the swarm, or from the heads if no peer sends data
+{{- with .CompressedRoot}}
+# root=compressed: luna-install downloads the same files as a squashfs of {{.Size}} bytes instead, and mounts an overlay on /sysroot
+{{- end}}
 artifact={{.Root.SHA256}}
 for head in "${heads[@]}"; do
     curl -fsS "{{if .HTTPS}}https{{else}}http{{end}}://$head/artifacts/$artifact" | tar --zstd --xattrs --xattrs-include='*' --acls --numeric-owner -xpf - -C /sysroot && break

@@ -64,8 +64,10 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 		return Path{Initrd: Complete, Reason: "the installer has not started since the last boot script"}
 	case shell != "":
 		return Path{Initrd: SmallComplete, Reason: shell}
+	case IsCompressed(g, v):
+		return Path{Initrd: Small, Reason: "the root is compressed, and no script runs"}
 	}
-	return Path{Initrd: Small, Reason: cmp.Or(noRoot(g), "the root is a tmpfs, and no script runs")}
+	return Path{Initrd: Small, Reason: cmp.Or(noRoot(g), strings.Join(NotCompressed(inv, g, n, v), ""), "the root is a tmpfs, and no script runs")}
 }
 
 // ownerOf returns the last object whose kernel options contain the text.
@@ -120,7 +122,8 @@ func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell, options
 // Warnings returns what an administrator should know about the root and the scripts of a group, before a node boots.
 func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
 	if skipsPartScript(g.GroupSettings) {
-		all = append(all, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is a tmpfs. To run the partscript: luna group set %[1]s root=script", g.Name))
+		place := strings.Replace(Root(g.GroupSettings), plan.RootTmpfs, "a tmpfs", 1)
+		all = append(all, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is %[2]s. To run the partscript: luna group set %[1]s root=script", g.Name, place))
 	}
 	if text := noRoot(g); text != "" {
 		all = append(all, text)
@@ -130,6 +133,7 @@ func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
 		if err := refusal(image, v, shellReason(g), inv.KernelOptions(g, nil)); err != nil {
 			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
 		}
+		all = append(all, NotCompressed(inv, g, nil, v)...)
 	}
 	return all
 }

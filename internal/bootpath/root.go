@@ -1,6 +1,7 @@
 package bootpath
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/clustervision/luna/internal/plan"
@@ -11,7 +12,7 @@ import (
 // A new group has the partscript and the postscript of Luna 1.2, because programs read these fields and older installers run
 // them. A script that still has its default value counts as not set. No code examines the commands in a script.
 
-// Root returns where the nodes of a group have their root file system: plan.RootTmpfs or plan.RootScript.
+// Root returns where the nodes of a group have their root file system: plan.RootTmpfs, plan.RootCompressed or plan.RootScript.
 func Root(g inventory.GroupSettings) string {
 	switch {
 	case g.Root != nil:
@@ -22,16 +23,36 @@ func Root(g inventory.GroupSettings) string {
 	return plan.RootScript
 }
 
+// IsCompressed reports whether the nodes of a group get a compressed root with a version.
+func IsCompressed(g *inventory.Group, v *inventory.ImageVersion) bool {
+	return Root(g.GroupSettings) == plan.RootCompressed && v.CompressedRoot.SHA256 != ""
+}
+
+// NotCompressed returns a message with the remedy if a group has root=compressed, but the version has no compressed root. The
+// nodes then unpack the version, so a rollback to an old version still boots. n is nil, or a node of the group.
+func NotCompressed(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, v *inventory.ImageVersion) []string {
+	image, ok := inv.OSImageByID(v.Image)
+	if !ok || Root(g.GroupSettings) != plan.RootCompressed || IsCompressed(g, v) {
+		return nil
+	}
+	remedy := fmt.Sprintf("run 'luna osimage pack %s'", image.Name)
+	if g.Version != nil || n != nil && n.Version != nil {
+		remedy += ", and change the pinned version"
+	}
+	return []string{fmt.Sprintf("group '%s' has root=compressed, but version %s has no compressed root, so the nodes unpack the image to a tmpfs: %s", g.Name, v.ID, remedy)}
+}
+
 // skipsPartScript reports whether the installer ignores a partscript that an administrator has set.
 func skipsPartScript(g inventory.GroupSettings) bool {
-	return Root(g) == plan.RootTmpfs && g.PartScript != nil && !isDefault(g.PartScript, inventory.DefaultPartScript)
+	return Root(g) != plan.RootScript && g.PartScript != nil && !isDefault(g.PartScript, inventory.DefaultPartScript)
 }
 
 // Work returns a plan that has only the root and the scripts for the nodes of a group.
 func Work(g *inventory.Group) (p plan.Plan) {
 	p.RootType = Root(g.GroupSettings)
 	p.PreScript, p.PartScript, p.PostScript = text(g.PreScript), text(g.PartScript), text(g.PostScript)
-	if p.RootType == plan.RootTmpfs {
+	if p.RootType != plan.RootScript {
+		p.RootType = plan.RootTmpfs // a compressed root has its changes in a tmpfs
 		if !isDefault(g.PartScript, inventory.DefaultPartScript) {
 			p.PartScript = inventory.DefaultPartScript
 		}

@@ -10,7 +10,10 @@ const TokenFile = "/luna.token"
 
 // InstallerMark lists the features of the installer of this release: see boot/planfeature.go. Heads find the text in the
 // program luna-install.
-const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type ntp torrent setup\n"
+const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type ntp torrent setup compressed-root\n"
+
+// FeatureCompressedRoot is the feature of an installer that can mount Plan.CompressedRoot.
+const FeatureCompressedRoot = "compressed-root"
 
 // KernelOption returns the value of an option in a kernel command line, or "". The last value counts, as in the kernel.
 func KernelOption(line, name string) string {

@@ -42,6 +42,9 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	Setup *Setup `json:"setup,omitempty"`
 	// RootType is RootTmpfs or RootScript. "" means RootScript. With RootTmpfs, PartScript is only for older installers.
 	RootType string `json:"root_type,omitempty"`
+	// CompressedRoot has the files of Root as a squashfs. If it is not nil, the node mounts the squashfs under a tmpfs, and
+	// does not need Root.
+	CompressedRoot *Artifact `json:"compressed_root,omitempty"`
 	// DefaultPostScript means that PostScript is only for older installers, because the installer does the same work.
 	DefaultPostScript bool `json:"default_postscript,omitempty"`
 	// TorrentIF is the interface for the transfer of the image. "": the boot interface.
@@ -56,6 +59,8 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 const (
 	RootTmpfs  = "tmpfs"  // the installer mounts a tmpfs
 	RootScript = "script" // the partscript mounts the root file system
+	// RootCompressed is only a value of groups. Their plans have RootTmpfs and a CompressedRoot.
+	RootCompressed = "compressed"
 )
 
 // Scripts are the scripts that an installation runs. A script that does not run is "".

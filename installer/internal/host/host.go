@@ -42,6 +42,8 @@ type Host interface {
 
 	// MountTmpfs mounts a tmpfs on the target, with mount options.
 	MountTmpfs(options string) error
+	// LoadModules loads kernel modules that the initrd has, or that are built into the kernel.
+	LoadModules(context.Context, []string) error
 	// CheckRoot returns an error if the target cannot become the root of a system.
 	CheckRoot() error
 	// ReleaseRoot releases the disks, so that the partscript can run again.

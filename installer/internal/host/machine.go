@@ -1,8 +1,13 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -64,9 +69,29 @@ func (m *machine) SetHostname(name string) {
 	}
 }
 
+// LoadModules ignores the exit status of modprobe, which differs between the initrds for a module that is built in or missing.
+func (m *machine) LoadModules(ctx context.Context, names []string) error {
+	for _, name := range names {
+		if hasModule(name) {
+			continue
+		}
+		if out, _ := exec.CommandContext(ctx, "modprobe", name).CombinedOutput(); !hasModule(name) {
+			return fmt.Errorf("the initrd cannot load the kernel module %s: %s", name, cmp.Or(strings.TrimSpace(string(out)), "the module is missing or disabled"))
+		}
+	}
+	return nil
+}
+
+// hasModule reports whether the kernel has the file system or the driver of block devices with this name.
+func hasModule(name string) bool {
+	filesystems, _ := os.ReadFile("/proc/filesystems") // both files always exist
+	devices, _ := os.ReadFile("/proc/devices")
+	return slices.Contains(strings.Fields(string(filesystems)+string(devices)), name)
+}
+
 func (m *machine) Finish(ctx context.Context, p plan.Plan) (problems []string, err error) {
 	if err = m.target.WriteFstab(); err == nil && p.RootType == plan.RootTmpfs {
-		err = m.target.WriteTmpfsFstab()
+		err = m.target.WriteMemoryFstab()
 	}
 	if err != nil {
 		return nil, err

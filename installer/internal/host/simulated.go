@@ -41,6 +41,7 @@ func (*simulated) SetHostname(string)                                  {}
 func (*simulated) Shell(context.Context, string, []string) error       { return errors.ErrUnsupported }
 func (*simulated) SetupBMC(context.Context, plan.BMC) (bool, error)    { return false, nil }
 func (*simulated) MountTmpfs(string) error                             { return nil }
+func (*simulated) LoadModules(context.Context, []string) error         { return errors.ErrUnsupported }
 func (*simulated) CheckRoot() error                                    { return nil }
 func (*simulated) ReleaseRoot()                                        {}
 func (*simulated) Prepare(context.Context) error                       { return nil }

@@ -31,8 +31,8 @@ func (t *Target) MountTmpfs(flags string) error {
 	return nil
 }
 
-// WriteTmpfsFstab adds the root to the fstab of the tree, unless the fstab has a tmpfs as its root.
-func (t *Target) WriteTmpfsFstab() error {
+// writeTmpfsFstab adds the root to the fstab of the tree, unless the fstab has a tmpfs as its root.
+func (t *Target) writeTmpfsFstab() error {
 	tr, err := tree.Open(t.Path)
 	if err != nil {
 		return err

@@ -331,11 +331,14 @@ func findTools(tree string, kernel Kernel) (dracut, compress string, err error) 
 }
 
 // ReadsZstd reports whether a kernel can decompress an initrd with zstd, according to its configuration.
-func ReadsZstd(tree string, kernel Kernel) bool {
+func ReadsZstd(tree string, kernel Kernel) bool { return HasOption(tree, kernel, "CONFIG_RD_ZSTD") }
+
+// HasOption reports whether the configuration of a kernel is in the tree, and sets an option to "y".
+func HasOption(tree string, kernel Kernel, option string) bool {
 	for _, config := range []string{"boot/config-" + kernel.Version, "lib/modules/" + kernel.Version + "/config", "usr/lib/modules/" + kernel.Version + "/config"} {
 		if file, ok := sandbox.FileIn(tree, config); ok {
 			text, err := os.ReadFile(file)
-			return err == nil && bytes.Contains(text, []byte("\nCONFIG_RD_ZSTD=y\n"))
+			return err == nil && bytes.Contains(text, []byte("\n"+option+"=y\n"))
 		}
 	}
 	return false

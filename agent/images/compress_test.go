@@ -1,0 +1,90 @@
+package images
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/inventory"
+)
+
+// packerWithSquashfs returns a packer for a tree whose kernel can mount a compressed root.
+func packerWithSquashfs(t *testing.T) *packer {
+	t.Helper()
+	p := packerWithoutDracut(t, "", imagetest.KernelModule(t))
+	imagetest.Write(t, p.osimage.Path, map[string]string{
+		"lib/modules/1/modules.dep": "kernel/squashfs.ko:\n", "lib/modules/1/kernel/squashfs.ko": imagetest.KernelModule(t),
+		"lib/modules/1/modules.builtin": "kernel/loop.ko\nkernel/overlay.ko\n",
+	})
+	p.compressed = true
+	return p
+}
+
+func TestPackCompressed(t *testing.T) {
+	p := packerWithSquashfs(t)
+	pack := func() inventory.ImageVersion {
+		t.Helper()
+		v, err := p.pack(t.Context())
+		imagetest.Must(t, err)
+		return v
+	}
+	first := pack()
+	if again := pack(); first.CompressedRoot.Size == 0 || again.ID != first.ID {
+		t.Fatalf("the same tree gives the versions %+v and %+v", first, again)
+	}
+	p.compressed = false
+	plain := pack()
+	if plain.CompressedRoot.SHA256 != "" || plain.Root.SHA256 != first.Root.SHA256 || plain.ID == first.ID {
+		t.Errorf("without root=compressed: %+v", plain)
+	}
+
+	// With --boot, the compressed root has the files of the earlier version.
+	imagetest.Write(t, p.osimage.Path, map[string]string{"new": "file"})
+	p.compressed, p.oldTree = true, &plain
+	if got := pack(); got.ID != first.ID {
+		t.Errorf("a pack of the boot files gives %+v", got)
+	}
+	p.earlier = []*inventory.ImageVersion{&plain, &first}
+	p.progress = func(e api.JobEvent) {
+		if e.Phase == "compress" {
+			t.Error("the compressed root of an earlier version is built again")
+		}
+	}
+	if got := pack(); got.ID != first.ID {
+		t.Errorf("with an earlier version: %+v", got)
+	}
+}
+
+func TestCompressorOfKernel(t *testing.T) {
+	for config, want := range map[string]byte{"\nCONFIG_SQUASHFS_ZSTD=y\n": 6, "\n# CONFIG_SQUASHFS_ZSTD is not set\n": 1} {
+		p := packerWithSquashfs(t)
+		imagetest.Write(t, p.osimage.Path, map[string]string{"boot/config-1": config})
+		v, err := p.pack(t.Context())
+		imagetest.Must(t, err)
+		const compression = 20 // offset in the superblock
+		if file, err := os.ReadFile(p.store.Path(v.CompressedRoot.SHA256)); err != nil || file[compression] != want {
+			t.Errorf("with %q, the compressor is not %d (%v)", config, want, err)
+		}
+	}
+}
+
+func TestCannotCompress(t *testing.T) {
+	for want, change := range map[string]func(*packer){
+		"is too old": func(p *packer) { p.oldBoot = &inventory.ImageVersion{} },
+		"has no module loop": func(p *packer) {
+			imagetest.Write(t, p.osimage.Path, map[string]string{"lib/modules/1/modules.builtin": ""})
+		},
+		"'install squashfs /bin/false'": func(p *packer) {
+			imagetest.Write(t, p.osimage.Path, map[string]string{"etc/modprobe.d/cis.conf": "install squashfs /bin/false\n"})
+		},
+		"exclude the module squashfs": func(p *packer) { p.osimage.KernModules = "-squash.*" },
+	} {
+		p := packerWithSquashfs(t)
+		change(p)
+		if v, err := p.pack(t.Context()); err != nil || v.CompressedRoot.SHA256 != "" || !strings.Contains(strings.Join(p.warnings, "\n"), want) {
+			t.Errorf("want the warning %q: got %q, %+v, %v", want, p.warnings, v.CompressedRoot, err)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package root
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/installer/internal/tree"
+)
+
+// A compressed root is an overlay. One tmpfs has the artifact and the changes. The tmpfs is visible only during the installation,
+// so the operating system has no mount that it could not unmount at a shutdown.
+
+// changesMemory is the memory in bytes for the files that the installer and the start of the system write.
+const changesMemory = 64 * mib
+
+func (t *Target) layers() string { return filepath.Join(t.spare, "layers") }
+
+// PrepareLayers moves the tmpfs from the target to the directory layers, and adds space for an artifact in workDir.
+func (t *Target) PrepareLayers(artifact int64) (layers, workDir string, err error) {
+	if err := t.enoughMemory(artifact + changesMemory); err != nil {
+		return "", "", err
+	}
+	if err := t.grow(artifact); err != nil {
+		return "", "", err
+	}
+	t.DetachLayers() // of an installer that has crashed
+	layers = t.layers()
+	// The kernel refuses MS_MOVE below a shared mount.
+	if err = os.MkdirAll(layers, 0o700); err == nil {
+		err = unix.Mount(t.Path, layers, "", unix.MS_BIND, "")
+	}
+	if err == nil {
+		workDir = filepath.Join(layers, WorkName)
+		err = errors.Join(unix.Unmount(t.Path, unix.MNT_DETACH), os.Mkdir(workDir, 0o700))
+	}
+	if err != nil {
+		return "", "", fmt.Errorf("move the tmpfs to %s: %w", layers, err)
+	}
+	return layers, workDir, nil
+}
+
+// DetachLayers removes the directory of PrepareLayers, if it exists. An overlay keeps the tmpfs.
+func (t *Target) DetachLayers() {
+	if unix.Unmount(t.layers(), unix.MNT_DETACH) == nil {
+		_ = os.Remove(t.layers()) // an empty directory does no harm
+	}
+}
+
+// WriteMemoryFstab adapts the fstab of the tree to a root in memory. An overlay gets no entry for the root: the system would
+// apply the options of the entry, and an overlay refuses options of other file systems.
+func (t *Target) WriteMemoryFstab() error {
+	if fstype, err := t.mounted(); err != nil {
+		return err
+	} else if fstype != "overlay" {
+		return t.writeTmpfsFstab()
+	}
+	tr, err := tree.Open(t.Path)
+	if err != nil {
+		return err
+	}
+	defer tr.Close()
+	old, _ := tr.Root.ReadFile(fstabPath) // the file can be missing, or a link out of the tree
+	var kept strings.Builder
+	for line := range strings.Lines(string(old)) {
+		if f := strings.Fields(line); len(f) < 2 || strings.HasPrefix(f[0], "#") || f[1] != "/" {
+			kept.WriteString(line)
+		}
+	}
+	if kept.Len() == len(old) {
+		return nil
+	}
+	return tr.Replace(fstabPath, kept.String())
+}
