@@ -45,12 +45,29 @@ func TestSELinux(t *testing.T) {
 				d.addAccount(t, "alice", 1100)
 				run := d.diskless(t, 1, lab.BIOS, "")
 				checkEnforcing(t, run)
-				d.checkSync(t, run)
+				d.checkSync(t, 1, "bob", run)
 			})
 			t.Run("postscript", func(t *testing.T) { checkEnforcing(t, d.diskless(t, 2, lab.BIOS, "echo new >/sysroot/etc/motd")) })
+			t.Run("compressed", d.checkCompressed)
 			t.Run("disk", func(t *testing.T) { checkEnforcing(t, d.onDisk(t, 3, lab.UEFI)) })
 		})
 	}
+}
+
+// checkCompressed boots a node with root=compressed. The labels must not copy the files to the tmpfs.
+func (d distribution) checkCompressed(t *testing.T) {
+	const number = 4
+	config := d.addNode(t, number, lab.BIOS, "", "")
+	luna(t, d.head, "group", "set", groupName(number), "root=compressed")
+	luna(t, d.head, "osimage", "pack", "compute", "--image")
+	d.addAccount(t, "alice", 1100)
+	run := d.boot(labtest.Context(t, cellTimeout), t, number, config)
+	checkEnforcing(t, run)
+	t.Log(run("df -m /; df -i /; grep -e Shmem: -e SUnreclaim -e MemTotal -e MemAvailable /proc/meminfo; losetup"))
+	if got := run(`findmnt -no FSTYPE /; echo $(( ($(findmnt -bno USED /) - $(cat /sys/block/loop0/size) * 512) / 50000000 ))`); got != "overlay\n0\n" {
+		t.Errorf("the root is no overlay, or has more than 50 MB of changes: %q", got)
+	}
+	d.checkSync(t, number, "carol", run)
 }
 
 // addAccount stores a user with the key of root, and a file in a new directory.
@@ -65,16 +82,16 @@ func (d distribution) addAccount(t *testing.T, name string, id int) {
 }
 
 // checkSync verifies the labels of the files and accounts from the boot and from a sync, and that both users can log in.
-func (d distribution) checkSync(t *testing.T, run func(command string) string) {
+func (d distribution) checkSync(t *testing.T, number int, user string, run func(command string) string) {
 	t.Helper()
-	d.addAccount(t, "bob", 1101)
-	t.Log(luna(t, d.head, "node", "sync", nodeName(1), "-i", filepath.Join(d.tree, "root/.ssh/id_ed25519"), "--timeout", "10m"))
+	d.addAccount(t, user, 1100+number)
+	t.Log(luna(t, d.head, "node", "sync", nodeName(number), "-i", filepath.Join(d.tree, "root/.ssh/id_ed25519"), "--timeout", "10m"))
 	if wrong := run("restorecon -Rnv /etc/passwd /etc/shadow /etc/group /etc/gshadow /etc/hosts.deny /var/www /var/lib/luna-node /home"); wrong != "" {
 		t.Errorf("wrong labels:\n%s", wrong)
 	}
-	for _, name := range []string{"alice", "bob"} {
+	for _, name := range []string{"alice", user} {
 		ssh := d.head.Command(t.Context(), "ssh", "-F", "none", "-i", filepath.Join(d.tree, "root/.ssh/id_ed25519"), "-o", "BatchMode=yes",
-			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", name+"@"+nodeAddress(1), "touch file")
+			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", name+"@"+nodeAddress(number), "touch file")
 		if out, err := ssh.CombinedOutput(); err != nil {
 			t.Errorf("%s cannot log in: %v\n%s", name, err, out)
 		}
