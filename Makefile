@@ -120,12 +120,15 @@ FAULTS  ?= head-killed node-killed node-paused slow-node late-nodes
 NODES   ?= 36
 HEADS   ?= 3
 RUNS    ?= 3
+RATE    ?= 10
+SIZE    ?= 20
+HEAD_RATE ?= 0
 
-bench-swarm: ## compare the delivery of images with other programs; METHODS="luna relay" FAULTS= NODES=12 HEADS=1 RUNS=1 select (root)
+bench-swarm: ## compare the delivery of images with other programs; METHODS="luna relay" FAULTS= NODES=12 HEADS=1 RUNS=1 RATE=1000 (Mbit/s) SIZE=1024 (MiB) select (root)
 	@test/lab/deps.sh --bench
 	$(GO) build -o bin/swarmbench ./test/swarmbench
 	@# The priority reduces the influence of other programs.
-	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS)
+	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS) -rate $(RATE) -size $(SIZE) -head-rate $(HEAD_RATE)
 
 bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,000 nodes
 	$(GO) run ./test/internal/scalebench -luna bin/luna

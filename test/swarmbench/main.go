@@ -1,7 +1,7 @@
 // Swarmbench compares package swarm with different programs that distribute an image: an HTTP server, aria2, libtorrent and
 // the prototype of the relay transfer. `make bench-swarm` builds and runs the benchmark.
 //
-// Heads and nodes are network namespaces on one bridge. The rate of each link is limited. The image and the rate are
+// Heads and nodes are network namespaces on one bridge. The rate of each link is limited. By default, image and rate are
 // scaled by 1/100: 20 MiB at 10 Mbit/s take as long as 2 GiB at 1 Gbit/s. So timeouts have the correct proportion to the
 // transfer, and a measured second is a second of a real cluster, as long as the CPU is not the limit.
 //
@@ -11,6 +11,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,10 +29,9 @@ import (
 )
 
 const (
-	rateMbit = 10 // rate of each link and direction
-
 	maxSteal = 0.10                   // share of the CPU time
 	maxStall = 500 * time.Millisecond // time without a running benchmark
+	maxSize  = 64 << 10               // MiB
 	maxTries = 5                      // runs for one valid result
 )
 
@@ -50,7 +50,10 @@ func main() {
 	if len(os.Args) > 1 && programs[os.Args[1]] != nil {
 		exit(runProgram(os.Args[1], os.Args[2:]))
 	}
-	b := bench{imageSize: 20 << 20}
+	var b bench
+	size := flag.Int("size", 20, "size of the image in MiB")
+	flag.IntVar(&b.rate, "rate", 10, "rate of each link in Mbit/s")
+	flag.IntVar(&b.headRate, "head-rate", 0, "rate of the links of heads in Mbit/s (default: like nodes)")
 	methodNames := flag.String("methods", "luna", "methods: "+methodList())
 	faultNames := flag.String("faults", "", "faults: "+strings.Join(faults, ", "))
 	flag.IntVar(&b.nodeCount, "nodes", 36, "number of nodes")
@@ -58,7 +61,7 @@ func main() {
 	flag.IntVar(&b.runs, "runs", 3, "valid runs of each measurement")
 	flag.StringVar(&b.dir, "dir", "", "directory for the logs of all programs (default: the logs are deleted)")
 	flag.Parse()
-	b.methods, b.faults = strings.Fields(*methodNames), strings.Fields(*faultNames)
+	b.methods, b.faults, b.imageSize = strings.Fields(*methodNames), strings.Fields(*faultNames), min(*size, maxSize+1)<<20
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	exit(b.compare(ctx))
@@ -79,6 +82,7 @@ type bench struct {
 	methods, faults            []string
 	nodeCount, headCount, runs int
 	imageSize                  int // bytes
+	rate, headRate             int // of each link and direction, in Mbit/s. headRate is 0 for the rate of nodes
 	dir                        string
 
 	results map[[2]string][]result // valid runs by method and fault
@@ -86,7 +90,7 @@ type bench struct {
 
 // limit returns the time of one transfer at the full rate of a link, without protocol headers: the L in the results.
 func (b *bench) limit() time.Duration {
-	return time.Duration(b.imageSize) * 8 * time.Second / (rateMbit * 1e6)
+	return time.Duration(b.imageSize) * 8 * time.Microsecond / time.Duration(min(b.rate, cmp.Or(b.headRate, b.rate)))
 }
 
 // compare runs all measurements and prints a table.
@@ -104,6 +108,9 @@ func (b *bench) compare(ctx context.Context) error {
 	}
 	var err error
 	if b.dir, err = filepath.Abs(b.dir); err != nil { // each program has its own working directory
+		return err
+	}
+	if err := b.checkSpace(); err != nil {
 		return err
 	}
 	if err := b.prepare(ctx); err != nil {
@@ -136,6 +143,21 @@ func (b *bench) check() error {
 	if b.nodeCount < 2 || b.nodeCount > 250 || b.headCount < 1 || b.headCount > 250 || b.runs < 1 {
 		return errors.New("2 to 250 nodes, 1 to 250 heads and at least one run are necessary")
 	}
+	if head := cmp.Or(b.headRate, b.rate); min(b.rate, head) < 5 || max(b.rate, head) > 400_000 || b.imageSize < 1 || b.imageSize > maxSize<<20 {
+		return fmt.Errorf("the rate must be 5 to 400000 Mbit/s, and the size 1 to %d MiB", maxSize)
+	}
+	return nil
+}
+
+// checkSpace returns an error if the directory cannot hold the image and a copy for each node.
+func (b *bench) checkSpace() error {
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(b.dir, &st); err != nil {
+		return fmt.Errorf("%s: %w", b.dir, err)
+	}
+	if need, free := int64(b.imageSize)*int64(b.nodeCount+1), int64(st.Bavail)*st.Bsize; need > free {
+		return fmt.Errorf("the images of %d nodes need %d MiB, and %s has %d MiB: use fewer nodes or a smaller size", b.nodeCount, need>>20, b.dir, free>>20)
+	}
 	return nil
 }
 
@@ -158,8 +180,8 @@ func (b *bench) measure(ctx context.Context, methodName, fault string) error {
 		if !r.valid() {
 			verdict = "  discarded: the machine is overloaded"
 		}
-		fmt.Printf("%-10s %-11s %6.2f s  copies %5.2f  CPU %5.1f s  steal %4.1f %%  stall %4.2f s%s%s\n", methodName, fault,
-			r.last.Seconds(), r.copies, r.cpu.Seconds(), 100*r.steal, r.stall.Seconds(), r.note, verdict)
+		fmt.Printf("%-10s %-11s %6.2f s  first %6.2f s  copies %5.2f  CPU %5.1f s  steal %4.1f %%  stall %4.2f s%s%s\n", methodName, fault,
+			r.last.Seconds(), r.first.Seconds(), r.copies, r.cpu.Seconds(), 100*r.steal, r.stall.Seconds(), r.note, verdict)
 		if r.valid() {
 			key := [2]string{methodName, fault}
 			b.results[key] = append(b.results[key], r)
@@ -171,9 +193,10 @@ func (b *bench) measure(ctx context.Context, methodName, fault string) error {
 
 // print prints the medians of the valid runs. An error reports measurements with too few valid runs.
 func (b *bench) print() error {
-	fmt.Printf("\n%d nodes, %d heads, medians of %d valid runs, L = %.1f s\n", b.nodeCount, b.headCount, b.runs, b.limit().Seconds())
+	fmt.Printf("\n%d MiB, %d Mbit/s, %d nodes, %d heads, medians of %d valid runs, L = %.1f s\n",
+		b.imageSize>>20, b.rate, b.nodeCount, b.headCount, b.runs, b.limit().Seconds())
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "method\ttime s\tL/time\tluna/method\tcopies\tCPU s\t%s\t\n", strings.Join(b.faults, "\t"))
+	fmt.Fprintf(w, "method\ttime s\tL/time\tluna/method\tcopies\tms per node\tCPU s\tCPU luna/method\t%s\t\n", strings.Join(b.faults, "\t"))
 	missing := 0
 	for _, m := range b.methods {
 		row := func(fault string, value func(result) float64) float64 {
@@ -184,7 +207,10 @@ func (b *bench) print() error {
 		cells := []string{
 			m, cell("%.1f", seconds), cell("%.2f", b.limit().Seconds()/seconds), cell("%.2f", luna/seconds),
 			cell("%.1f", row("", func(r result) float64 { return r.copies })),
-			cell("%.0f", row("", func(r result) float64 { return r.cpu.Seconds() })),
+			cell("%.2f", row("", func(r result) float64 {
+				return 1e3 * (r.last - r.first).Seconds() / float64(max(b.nodeCount/b.headCount-1, 1))
+			})),
+			cell("%.1f", row("", result.cpuSeconds)), cell("%.2f", median(b.results[[2]string{"luna", ""}], result.cpuSeconds)/row("", result.cpuSeconds)),
 		}
 		for _, fault := range b.faults {
 			t := row(fault, result.seconds)
@@ -201,6 +227,7 @@ func (b *bench) print() error {
 	}
 	w.Flush()
 	fmt.Println("time: until the last node has the image. Faults: slowdown of the remaining nodes; late-nodes: time since the arrival of a node")
+	fmt.Println("ms per node: time from the first to the last node, divided by the nodes of a head. copies: sent by the heads")
 	if missing > 0 {
 		return fmt.Errorf("%d valid runs are missing: repeat the benchmark on an idle machine", missing)
 	}

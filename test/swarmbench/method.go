@@ -83,7 +83,7 @@ func (b *bench) prepare(ctx context.Context) error {
 		return err
 	}
 	image := filepath.Join(b.dir, "image")
-	if err := os.WriteFile(image, randomBytes(b.imageSize), 0o644); err != nil {
+	if err := writeRandom(image, b.imageSize); err != nil {
 		return err
 	}
 	desc, err := swarm.Describe(ctx, image, "image")

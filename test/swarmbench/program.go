@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -59,8 +60,10 @@ func openSwarm(addr string, peers int) (s *swarm.Swarm, end func(), err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	text, _ := os.ReadFile("link") // a virtual card does not know the rate of its link
+	link, _ := strconv.Atoi(string(text))
 	s, err = swarm.New(swarm.Config{
-		Listen: listen, PortMin: 7052, PortMax: 7200, MaxPeers: peers, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		LinkMbit: link, Listen: listen, PortMin: 7052, PortMax: 7200, MaxPeers: peers, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	})
 	if err != nil {
 		return nil, nil, err

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -26,6 +27,7 @@ import (
 // result has the measurements of a run.
 type result struct {
 	last   time.Duration // the longest time between the arrival of a node and its complete image, without the faulty node
+	first  time.Duration // the shortest such time
 	copies float64       // copies of the image that the heads sent
 	cpu    time.Duration // of all heads and nodes
 	steal  float64       // share of the CPU time that the hypervisor withheld
@@ -33,8 +35,9 @@ type result struct {
 	note   string
 }
 
-func (r result) valid() bool      { return r.steal <= maxSteal && r.stall <= maxStall }
-func (r result) seconds() float64 { return r.last.Seconds() }
+func (r result) valid() bool         { return r.steal <= maxSteal && r.stall <= maxStall }
+func (r result) seconds() float64    { return r.last.Seconds() }
+func (r result) cpuSeconds() float64 { return r.cpu.Seconds() }
 
 // peer is a head or a node.
 type peer struct {
@@ -99,7 +102,7 @@ func (t *transfer) start(ctx context.Context) error {
 		t.victim = t.nodeCount / 8
 	}
 	for i, addr := range addrs {
-		p, err := t.peer(ctx, "h"+strconv.Itoa(i+1), addr, rateMbit)
+		p, err := t.peer(ctx, "h"+strconv.Itoa(i+1), addr, cmp.Or(t.headRate, t.rate))
 		if err != nil {
 			return err
 		}
@@ -116,7 +119,7 @@ func (t *transfer) start(ctx context.Context) error {
 		return err
 	}
 	for i := range t.nodeCount {
-		rate := rateMbit
+		rate := t.rate
 		if t.fault == slowNode && i == t.victim {
 			rate /= 5
 		}
@@ -137,7 +140,8 @@ func (t *transfer) start(ctx context.Context) error {
 }
 
 func (t *transfer) peer(ctx context.Context, name, addr string, rate int) (*peer, error) {
-	card := lab.NIC{Addresses: []netip.Prefix{netip.PrefixFrom(netip.MustParseAddr(addr), 16)}, RateMbit: rate, BurstKB: 20}
+	// The burst covers 4 ms of a fast link. With less, the timer of the queue would limit the rate.
+	card := lab.NIC{Addresses: []netip.Prefix{netip.PrefixFrom(netip.MustParseAddr(addr), 16)}, RateMbit: rate, BurstKB: max(20, rate/2)}
 	h, err := t.lab.HostWith(ctx, name, card)
 	if err != nil {
 		return nil, err
@@ -145,7 +149,7 @@ func (t *transfer) peer(ctx context.Context, name, addr string, rate int) (*peer
 	p := &peer{Host: h, bench: t.bench, addr: addr, dir: filepath.Join(t.lab.Dir(), name)}
 	// The kernel of this machine may have a different default than the kernels of a cluster.
 	cubic := func() error { return os.WriteFile("/proc/sys/net/ipv4/tcp_congestion_control", []byte("cubic"), 0) }
-	return p, errors.Join(h.Do(cubic), os.Mkdir(p.dir, 0o755))
+	return p, errors.Join(h.Do(cubic), os.Mkdir(p.dir, 0o755), os.WriteFile(filepath.Join(p.dir, "link"), []byte(strconv.Itoa(rate)), 0o644))
 }
 
 // launch starts the program of a head or node in the control group of the run.
@@ -214,6 +218,7 @@ func (t *transfer) distribute(ctx context.Context) (r result, err error) {
 	if t.method.unicast {
 		timeout = t.limit() * time.Duration(2*t.nodeCount/t.headCount+2)
 	}
+	timeout += time.Duration(t.imageSize>>20*t.nodeCount) * 10 * time.Millisecond // the CPUs limit fast links
 	cpu := t.cpuTime()
 	stolen, total := machineTime()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -227,7 +232,7 @@ func (t *transfer) distribute(ctx context.Context) (r result, err error) {
 				missing++
 			}
 			if i != t.victim {
-				r.last = max(r.last, n.took)
+				r.last, r.first = max(r.last, n.took), cmp.Or(r.first, n.took)
 			}
 		}
 		if missing == 0 {
@@ -313,20 +318,12 @@ func (t *transfer) copies(ctx context.Context) (copies float64, err error) {
 
 // verify compares the files of the nodes with the image.
 func (t *transfer) verify() error {
-	want, err := os.ReadFile(filepath.Join(t.dir, "image"))
-	if err != nil {
-		return err
-	}
 	for _, n := range t.nodes {
 		if n.took == 0 {
 			continue
 		}
-		got, err := os.ReadFile(filepath.Join(n.dir, "image"))
-		if err != nil {
-			return err
-		}
-		if !bytes.Equal(got, want) {
-			return fmt.Errorf("the image of node %s is damaged", n.Name())
+		if out, err := exec.Command("cmp", n.shared("image"), filepath.Join(n.dir, "image")).CombinedOutput(); err != nil {
+			return fmt.Errorf("the image of node %s is damaged: %w: %s", n.Name(), err, out)
 		}
 	}
 	return nil
@@ -366,8 +363,12 @@ func machineTime() (stolen, total int64) {
 	return stolen, total
 }
 
-func randomBytes(n int) []byte {
-	b := make([]byte, n)
-	_, _ = rand.Read(b) // never returns an error
-	return b
+// writeRandom writes a file with random bytes.
+func writeRandom(path string, size int) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyN(f, rand.Reader, int64(size))
+	return errors.Join(err, f.Close())
 }

@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 // TestHeadKilled distributes a small image with the programs in this executable. One of two heads fails during the transfer.
 func TestHeadKilled(t *testing.T) {
 	labtest.RequireRoot(t)
-	b := bench{nodeCount: 4, headCount: 2, imageSize: 2 << 20, dir: t.TempDir()}
+	b := bench{nodeCount: 4, headCount: 2, imageSize: 2 << 20, rate: 10, dir: t.TempDir()}
 	ctx := labtest.Context(t, time.Minute)
 	if err := b.prepare(ctx); err != nil {
 		t.Fatal(err)
