@@ -21,8 +21,6 @@ import (
 
 const (
 	announceTimeout = 3 * time.Second
-	// reportTimeout is short, because a failed head does not answer and the next head can take over.
-	reportTimeout = time.Second
 	// minInterval is the time between two announces while the download needs more peers, and after a failure.
 	minInterval = 1500 * time.Millisecond
 	// maxInterval limits the interval that a tracker requests.
@@ -40,11 +38,16 @@ type announceReply struct {
 	Predecessors []string `bencode:"predecessors,omitempty"`
 	// Wait is 1 if the head has more urgent transfers at the moment. See [Tracker.SetBusy].
 	Wait int `bencode:"wait,omitempty"`
+	// RelayInterval is the unit of the timeouts of the relay, and Pause is the time until the next report. Both are milliseconds.
+	RelayInterval int64 `bencode:"relay interval,omitempty"`
+	Pause         int64 `bencode:"pause,omitempty"`
+	// Leave is 1 if the node moves to the end of a chain. The node closes the connections of its successors.
+	Leave int `bencode:"leave,omitempty"`
 }
 
 // announce sends the state of the download to a tracker, with additional parameters.
 func (d *Download) announce(ctx context.Context, tracker string, parameters url.Values) (r announceReply, err error) {
-	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, max(announceTimeout, d.relay.intervals(reportTimeout)))
 	defer cancel()
 	hash, err := hex.DecodeString(d.desc.InfoHash)
 	if err != nil {
@@ -128,58 +131,6 @@ func (d *Download) announceLoop(ctx context.Context, tracker string) {
 			return
 		}
 	}
-}
-
-// reportLoop reports the progress to a head, and receives the predecessors for the relay, until the artifact is complete.
-// After a failure it continues with the next head.
-func (d *Download) reportLoop() {
-	for head, failures := 0, 0; d.isIncomplete(); {
-		d.mu.Lock()
-		trackers := d.heads
-		d.mu.Unlock()
-		pause := reportInterval
-		if len(trackers) > 0 && !d.reportTo(trackers[head%len(trackers)]) {
-			head, failures = head+1, failures+1
-			if failures < len(trackers) {
-				continue
-			}
-			pause = minInterval // no head can assign a predecessor at the moment
-		} else {
-			failures = 0
-		}
-		select {
-		case <-time.After(pause):
-		case <-d.ctx.Done():
-			return
-		}
-	}
-}
-
-// reportTo sends a report to a head, and returns true if the head has returned a usable predecessor, or asks the node to wait.
-func (d *Download) reportTo(tracker string) bool {
-	ctx, cancel := context.WithTimeout(d.ctx, reportTimeout)
-	defer cancel()
-	from, failed := d.relay.report()
-	r, err := d.announce(ctx, tracker, url.Values{
-		"numwant": {"0"}, "position": {strconv.Itoa(d.content.position())},
-		"oldest": {strconv.Itoa(d.content.oldest())},
-		"from":   {from.String()}, "failed": {failed.String()},
-	})
-	if err != nil {
-		d.setError(fmt.Errorf("report to %s: %w", tracker, err))
-		return false
-	}
-	if r.Wait > 0 {
-		d.relay.wait()
-		return true
-	}
-	var predecessors []netip.AddrPort
-	for _, p := range r.Predecessors {
-		if addr, err := netip.ParseAddrPort(p); err == nil {
-			predecessors = append(predecessors, addr)
-		}
-	}
-	return len(predecessors) > 0 && d.relay.set(predecessors)
 }
 
 // announceStopped sends the event "stopped" to the trackers and waits at most one second.

@@ -21,7 +21,7 @@ const (
 	// slotTimeout is the longest time for which a write keeps its slot. A chunk fits on a slow link, and a peer
 	// without power delays the uploads to the remaining peers only briefly.
 	slotTimeout = 500 * time.Millisecond
-	// sendBuffer is the size in bytes of the kernel's send buffer. It must be small compared to a chunk: a write
+	// sendBuffer is the size in bytes of the kernel's send buffer for BitTorrent. It must be small compared to a chunk: a write
 	// returns, and releases its slot, when the rest of the chunk is in the buffer. 64 KiB suffice for 10 Gbit/s.
 	sendBuffer = 64 << 10
 	// idleTimeout is the time without received data, or for a blocked write, after which a connection is closed. The
@@ -45,7 +45,7 @@ type listener struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	serve   func(net.Conn) // answers and closes the connection of a relay successor
+	serve   func(socket) // answers and closes the connection of a relay successor
 	mu      sync.Mutex
 	further map[netip.Addr]net.Listener // see also
 }
@@ -134,7 +134,7 @@ func (l *listener) route(c net.Conn) {
 		return
 	}
 	if first[0] == relayGreeting[0] {
-		l.serve(l.limitBuffer(c))
+		l.serve(c.(*netguard.Conn))
 		return
 	}
 	peer := l.wrap(c)
@@ -157,10 +157,14 @@ func (l *listener) Accept() (net.Conn, error) {
 }
 
 // dialRelay connects to a relay predecessor.
-func (l *listener) dialRelay(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, relayDialTimeout)
+func (l *listener) dialRelay(ctx context.Context, to netip.AddrPort, timeout time.Duration) (socket, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return l.dialer.DialContext(ctx, "tcp", to.String())
+	c, err := l.dialer.DialContext(ctx, "tcp", to.String())
+	if err != nil {
+		return nil, err
+	}
+	return c.(*net.TCPConn), nil
 }
 
 // Dial connects to a peer. Dial and DialerNetwork implement [torrent.Dialer].

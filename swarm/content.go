@@ -1,11 +1,13 @@
 package swarm
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"os"
 	"sync"
@@ -13,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errWrongHash is returned by [content.put] if the data does not have the hash in the descriptor.
+// errWrongHash is returned by [content.put] and [content.check] if the data does not have the hash in the descriptor.
 var errWrongHash = errors.New("the data does not have the hash in the descriptor")
 
 // content is the local file of an artifact. It records the complete pieces and wakes goroutines that wait for a
@@ -22,21 +24,23 @@ type content struct {
 	desc Descriptor
 	file *os.File
 
-	// writes protects verified pieces. The engine writes chunks before they are verified, with a read lock.
-	// put writes verified pieces with the write lock, so that no late chunk overwrites them.
+	// writes protects verified pieces. The relay and the engine write data before it is verified, with a read lock.
+	// put and check take the write lock, so that no late data overwrites a piece.
 	writes sync.RWMutex
 
 	mu       sync.Mutex
 	have     []bool        // verified pieces
+	checking map[int]int   // number of running checks, by piece
+	streamed int64         // the relay has written the bytes before this offset. They may be unverified
 	first    int           // the lowest missing piece, or the number of pieces
 	window   int           // pieces to keep before and behind the reader. 0 means all
 	read     int           // the next piece of the reader
 	hashed   int           // the next piece of verify
 	deleted  int           // the pieces before this piece are deleted from the file
 	missing  int64         // bytes in all other pieces
-	verified bool          // the whole file has the right SHA-256
+	verified bool          // the whole file is right
 	err      error         // the first fatal error, such as a full disk
-	changed  chan struct{} // closed and replaced when a field above changes
+	changed  chan struct{} // closed and replaced when a piece, the window or the result changes
 }
 
 // openContent opens the file of an artifact. A complete file is only checked for its size. Otherwise the file is
@@ -53,7 +57,10 @@ func openContent(d Descriptor, path string, complete bool) (*content, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &content{desc: d, file: f, have: make([]bool, d.count()), missing: d.Size, changed: make(chan struct{})}
+	c := &content{desc: d, file: f, have: make([]bool, d.count()), checking: map[int]int{}, missing: d.Size, changed: make(chan struct{})}
+	if d.isStrong() {
+		c.hashed = d.count() // verify is not needed
+	}
 	if !complete {
 		err = f.Truncate(d.Size)
 	} else if st, serr := f.Stat(); serr != nil || !st.Mode().IsRegular() || st.Size() != d.Size {
@@ -71,15 +78,64 @@ func openContent(d Descriptor, path string, complete bool) (*content, error) {
 	return c, nil
 }
 
-// writeChunk stores a part of a piece. If the piece is already verified, writeChunk drops the data.
-func (c *content) writeChunk(i int, data []byte, off int64) error {
+// unverified calls write, which stores unverified data of piece i. If the piece is verified or being checked, unverified
+// returns false instead. An error of write is fatal.
+func (c *content) unverified(i int, write func() error) (written bool, err error) {
 	c.writes.RLock()
 	defer c.writes.RUnlock()
-	if c.has(i) {
+	c.mu.Lock()
+	isClosed := c.have[i] || c.checking[i] > 0
+	c.mu.Unlock()
+	if isClosed {
+		return false, nil
+	}
+	if err := write(); err != nil {
+		return false, c.fail(err)
+	}
+	return true, nil
+}
+
+// writeChunk stores a part of a piece. If the piece is already verified, writeChunk drops the data.
+func (c *content) writeChunk(i int, data []byte, off int64) error {
+	_, err := c.unverified(i, func() error {
+		_, err := c.file.WriteAt(data, c.desc.offset(i)+off)
+		return err
+	})
+	return err
+}
+
+// check verifies piece i in the file. The piece cannot change meanwhile. Checks of different pieces run in parallel.
+func (c *content) check(i int) error {
+	count := func(n int) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.checking[i] += n; c.checking[i] == 0 {
+			delete(c.checking, i)
+		}
+	}
+	count(1)
+	defer count(-1)
+	c.writes.Lock() // waits for the writes that have begun
+	isKnown := c.has(i)
+	c.writes.Unlock()
+	if isKnown {
 		return nil
 	}
-	if _, err := c.file.WriteAt(data, c.desc.offset(i)+off); err != nil {
-		return c.fail(err)
+	h, want := c.desc.pieceHash(i)
+	if err := c.hashPiece(h, i); err != nil {
+		return err
+	}
+	if !bytes.Equal(h.Sum(nil), want) {
+		return errWrongHash
+	}
+	c.add(i)
+	return nil
+}
+
+// hashPiece writes piece i of the file to h. An error is fatal.
+func (c *content) hashPiece(h hash.Hash, i int) error {
+	if _, err := copyBlocks(h, io.NewSectionReader(c.file, c.desc.offset(i), c.desc.pieceSize(i))); err != nil {
+		return c.fail(fmt.Errorf("read piece %d: %w", i, err))
 	}
 	return nil
 }
@@ -111,8 +167,27 @@ func (c *content) add(i int) {
 		for c.first < len(c.have) && c.have[c.first] {
 			c.first++
 		}
+		c.verified = c.missing == 0 && c.desc.isStrong()
 		c.notify()
 	}
+}
+
+// stream records that the relay has written the file up to an offset.
+func (c *content) stream(end int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.streamed = end
+}
+
+// available returns the offset up to which the file has no gap, and the number of whole pieces before this offset. The last
+// pieces may be unverified.
+func (c *content) available() (end int64, pieces int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if end = max(c.streamed, c.desc.offset(c.first)); end >= c.desc.Size {
+		return c.desc.Size, c.desc.count()
+	}
+	return end, int(end / c.desc.PieceLength)
 }
 
 // position returns the index of the lowest missing piece, or the number of pieces.
@@ -122,12 +197,11 @@ func (c *content) position() int {
 	return c.first
 }
 
-// state reports whether piece i is verified, and whether it was deleted. It returns a channel that is closed at the next
-// change.
-func (c *content) state(i int) (verified, deleted bool, changed <-chan struct{}) {
+// changes returns a channel that is closed at the next change of a piece or the window.
+func (c *content) changes() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.have[i], i < c.deleted, c.changed
+	return c.changed
 }
 
 // oldest returns the index of the first piece that is not deleted.
@@ -226,7 +300,7 @@ func (c *content) waitPiece(ctx context.Context, i int) error {
 	return c.wait(ctx, func() bool { return c.have[i] })
 }
 
-// waitVerified returns when the SHA-256 of the whole file is verified.
+// waitVerified returns when the whole file is verified.
 func (c *content) waitVerified(ctx context.Context) error {
 	return c.wait(ctx, func() bool { return c.verified })
 }
@@ -252,19 +326,12 @@ func (c *content) wait(ctx context.Context, done func() bool) error {
 	}
 }
 
-// verify computes the SHA-256 of the file during the download, piece by piece in order, so that little work is
-// left after the last piece. A wrong hash is a fatal error.
+// verify computes the SHA-256 of the file for a descriptor of an older release. It hashes the pieces in order during the
+// download, so that little work is left after the last piece. A wrong hash is a fatal error.
 func (c *content) verify(ctx context.Context) {
 	h := sha256.New()
-	buf := make([]byte, 256<<10)
 	for i := range c.desc.count() {
-		if err := c.waitPiece(ctx, i); err != nil {
-			return
-		}
-		piece := io.NewSectionReader(c.file, c.desc.offset(i), c.desc.pieceSize(i))
-		// The struct hides the method WriteTo, which would use a smaller buffer.
-		if _, err := io.CopyBuffer(h, struct{ io.Reader }{piece}, buf); err != nil {
-			_ = c.fail(fmt.Errorf("read piece %d: %w", i, err))
+		if c.waitPiece(ctx, i) != nil || c.hashPiece(h, i) != nil {
 			return
 		}
 		c.advance(func() { c.hashed = i + 1 })

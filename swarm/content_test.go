@@ -51,11 +51,11 @@ func TestVerifiedPieceIsNotOverwritten(t *testing.T) {
 	}
 }
 
-// With right pieces and a wrong SHA-256, the reader returns an error instead of io.EOF.
+// With a descriptor of an older release, right pieces and a wrong SHA-256, the reader returns an error instead of io.EOF.
 func TestWrongSHA256(t *testing.T) {
 	data := randomBytes(2*minPiece, 31)
 	d, _ := artifactFile(t, data)
-	d.SHA256 = strings.Repeat("0", 64)
+	d.SHA256, d.PiecesSHA256 = strings.Repeat("0", 64), nil
 	info, err := d.info()
 	if err != nil {
 		t.Fatal(err)

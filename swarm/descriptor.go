@@ -1,17 +1,21 @@
 package swarm
 
 import (
+	"bytes"
 	"context"
-	"crypto/sha1" //nolint:gosec // BitTorrent identifies pieces by SHA-1; SHA-256 protects the whole file
+	"crypto/sha1" //nolint:gosec // BitTorrent identifies pieces by SHA-1; SHA-256 protects the data
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"math/bits"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/anacrolix/torrent/bencode"
@@ -21,8 +25,8 @@ import (
 const (
 	minPiece     = 32 << 10 // with smaller pieces the protocol overhead is too large
 	maxPiece     = 4 << 20  // with larger pieces a node waits too long for its first complete piece
-	targetPieces = 1024     // each node delays its successors by one piece
-	maxPieces    = 2048     // limits the descriptor of a large artifact to about 40 KB
+	targetPieces = 1024     // an older installer delays its successors by one piece
+	maxPieces    = 2048     // limits the hashes of a large artifact to about 100 KB
 	hashLen      = sha1.Size
 
 	// Limits for descriptors from other heads.
@@ -50,6 +54,9 @@ type Descriptor struct {
 	// InfoHash identifies the artifact in BitTorrent: 40 lower-case hex digits, the SHA-1 of the info
 	// dictionary. The dictionary contains the fields above, so Validate detects damage of every field.
 	InfoHash string `json:"info_hash"`
+	// PiecesSHA256 has the SHA-256 of each piece, 32 bytes each, in order. The SHA-256 of InfoHash and these hashes follows, so
+	// Validate detects damage. Descriptors of older releases have no such hashes, and older installers ignore the field.
+	PiecesSHA256 []byte `json:"pieces_sha256,omitempty"`
 }
 
 // infoDict is the info dictionary (BEP 3). The key sha256 is an extension and ignored by foreign clients.
@@ -101,6 +108,7 @@ func describe(ctx context.Context, path, name string) (Descriptor, error) {
 		return Descriptor{}, err
 	}
 	d.InfoHash = sha1Hex(info)
+	d.PiecesSHA256 = d.withChecksum(d.PiecesSHA256)
 	return d, d.Validate()
 }
 
@@ -115,24 +123,28 @@ func pieceLength(size int64) int64 {
 	return n
 }
 
-// hash sets Pieces and SHA256. It reads r once. The pieces are hashed in parallel.
+// hash sets SHA256 and the hashes of the pieces. It reads r once. The pieces are hashed in parallel.
 func (d *Descriptor) hash(ctx context.Context, r io.Reader) error {
-	d.Pieces = make([]byte, d.count()*hashLen)
+	d.Pieces, d.PiecesSHA256 = make([]byte, d.count()*hashLen), make([]byte, d.count()*sha256.Size)
+	buffers := sync.Pool{New: func() any { return new(make([]byte, d.PieceLength)) }}
 	whole := sha256.New()
 	var g errgroup.Group
 	defer g.Wait() //nolint:errcheck // always nil
 	g.SetLimit(min(runtime.NumCPU(), 8))
 	for i := range d.count() {
-		piece := make([]byte, d.pieceSize(i))
+		buffer := buffers.Get().(*[]byte)
+		piece := (*buffer)[:d.pieceSize(i)]
 		if _, err := io.ReadFull(r, piece); err != nil {
 			return fmt.Errorf("the file became shorter: %w", err)
 		}
+		whole.Write(piece)
 		g.Go(func() error {
-			sum := sha1.Sum(piece) //nolint:gosec // BEP 3
-			copy(d.Pieces[i*hashLen:], sum[:])
+			defer buffers.Put(buffer)
+			weak, strong := sha1.Sum(piece), sha256.Sum256(piece) //nolint:gosec // BEP 3
+			copy(d.Pieces[i*hashLen:], weak[:])
+			copy(d.PiecesSHA256[i*sha256.Size:], strong[:])
 			return nil
 		})
-		whole.Write(piece)
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -169,7 +181,16 @@ func (d Descriptor) Validate() error {
 	if got := sha1Hex(info); got != d.InfoHash {
 		return bad("the info hash is %q, but the content has %q: the descriptor is damaged", d.InfoHash, got)
 	}
+	if all, n := d.PiecesSHA256, d.count()*sha256.Size; len(all) > 0 && (len(all) < n || !bytes.Equal(all, d.withChecksum(all[:n]))) {
+		return bad("the sha256 of the pieces do not have their checksum: the descriptor is damaged")
+	}
 	return nil
+}
+
+// withChecksum returns the value of PiecesSHA256 for the hashes of the pieces.
+func (d Descriptor) withChecksum(hashes []byte) []byte {
+	sum := sha256.Sum256(append([]byte(d.InfoHash), hashes...))
+	return slices.Concat(hashes, sum[:])
 }
 
 // Torrent returns a .torrent file for foreign BitTorrent clients. trackers are announce URLs. webseeds are URLs
@@ -204,10 +225,22 @@ func (d Descriptor) offset(i int) int64 { return int64(i) * d.PieceLength }
 // pieceSize returns the length of piece i in bytes.
 func (d Descriptor) pieceSize(i int) int64 { return min(d.PieceLength, d.Size-d.offset(i)) }
 
+// isStrong reports whether the hashes of the pieces prove the content. Otherwise, only the SHA-256 of the whole file does.
+func (d Descriptor) isStrong() bool { return len(d.PiecesSHA256) > 0 }
+
+// pieceHash returns a new hash of the strongest kind that the descriptor has for pieces, and the value for piece i.
+func (d Descriptor) pieceHash(i int) (h hash.Hash, want []byte) {
+	if d.isStrong() {
+		return sha256.New(), d.PiecesSHA256[i*sha256.Size:][:sha256.Size]
+	}
+	return sha1.New(), d.Pieces[i*hashLen:][:hashLen] //nolint:gosec // BEP 3
+}
+
 // verify reports whether data is the content of piece i.
 func (d Descriptor) verify(i int, data []byte) bool {
-	sum := sha1.Sum(data) //nolint:gosec // BEP 3
-	return string(sum[:]) == string(d.Pieces[i*hashLen:(i+1)*hashLen])
+	h, want := d.pieceHash(i)
+	h.Write(data)
+	return bytes.Equal(h.Sum(nil), want)
 }
 
 func sha1Hex(b []byte) string {

@@ -272,10 +272,8 @@ func (p enginePiece) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), nil
 }
 
-func (p enginePiece) MarkComplete() error {
-	p.c.add(p.index)
-	return nil
-}
+// MarkComplete verifies the piece again, because the engine knows only SHA-1.
+func (p enginePiece) MarkComplete() error { return p.c.check(p.index) }
 
 // MarkNotComplete does nothing: a verified piece stays verified.
 func (p enginePiece) MarkNotComplete() error { return nil }

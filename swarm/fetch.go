@@ -14,12 +14,11 @@ import (
 const (
 	// wantPeers is the number of connections up to which a download opens new connections. Peers may open more.
 	wantPeers = 8
-	// A download uses BitTorrent after relayTimeout without data from a predecessor.
-	relayTimeout = 1500 * time.Millisecond
-	// A download uses HTTP after noPeerTimeout without any peer, or after stallTimeout without data. Both are
-	// extended by a random factor of up to 1.5, so the nodes do not send requests to the heads at the same moment.
-	noPeerTimeout = 3 * time.Second
-	stallTimeout  = 4 * time.Second
+	// After the relay has stalled, a download uses HTTP after noPeerTimeout without any peer, or after stallTimeout without
+	// data. Both are numbers of intervals: see [relay.intervals]. They are extended by a random factor of up to 1.5, so the
+	// nodes do not send requests to the heads at the same moment.
+	noPeerTimeout = 8
+	stallTimeout  = 13
 	// The pieces after the reader's position, 1/windowShare of the artifact, are requested first, the rarest
 	// piece first. DESIGN.md has measurements of different values.
 	windowShare = 2
@@ -57,7 +56,7 @@ type Download struct {
 	transfer *transfer
 	known    knownPeers
 	http     httpSources
-	relay    relay
+	relay    *relay
 
 	ctx    context.Context // of all goroutines of the download
 	cancel context.CancelCauseFunc
@@ -74,7 +73,7 @@ type Download struct {
 
 var errClosed = errors.New("the download was closed")
 
-// Fetch starts a download to the file at path. An existing file is overwritten. The download serves verified pieces
+// Fetch starts a download to the file at path. An existing file is overwritten. The download serves the artifact
 // to other peers, also after it is complete, until ctx ends or [Download.Close] is called. The file may be renamed
 // meanwhile, but must not change.
 func (s *Swarm) Fetch(ctx context.Context, desc Descriptor, path string, src Source) (*Download, error) {
@@ -92,7 +91,9 @@ func (s *Swarm) Fetch(ctx context.Context, desc Descriptor, path string, src Sou
 	if err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", desc.Name, err)
 	}
-	d.wg.Go(func() { c.verify(d.ctx) })
+	if !desc.isStrong() {
+		d.wg.Go(func() { c.verify(d.ctx) })
+	}
 	d.wg.Go(d.run)
 	d.wg.Go(d.follow)
 	d.SetSource(src)
@@ -142,7 +143,7 @@ func (d *Download) moveWindow(piece int) {
 	}
 }
 
-// Wait returns nil when the artifact is complete and its SHA-256 is verified. Wait returns an error after a
+// Wait returns nil when the artifact is complete and verified. Wait returns an error after a
 // fatal error, such as a full disk, or when ctx or the download ends.
 func (d *Download) Wait(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -168,7 +169,7 @@ func (d *Download) explain(err error) error {
 func (d *Download) Progress() Progress {
 	tr, left := d.transfer.traffic(), d.content.left()
 	d.relay.mu.Lock()
-	received, sent := d.relay.received, d.relay.sent
+	received, sent := d.relay.received, d.relay.sent.Load()
 	if d.relay.from.IsValid() {
 		tr.peers++
 	}
@@ -243,7 +244,7 @@ func (d *Download) connectPeers() {
 // run uses BitTorrent while the relay delivers no data, and HTTP while peers deliver no data either. It returns when the
 // download is complete.
 func (d *Download) run() {
-	const interval, connectEvery = 200 * time.Millisecond, 5
+	const interval, connectEvery = 500 * time.Millisecond, 2
 	jitter := 1 + rand.Float64()/2
 	received, last, requesting, marked := int64(0), time.Now(), false, 0
 	mark := func() { // informs the engine about pieces from the relay
@@ -274,13 +275,10 @@ func (d *Download) run() {
 		if p.Peers == 0 && p.FromPeers == 0 {
 			timeout = noPeerTimeout
 		}
-		if p.FromPeers > received {
+		if p.FromPeers > received || !stalled {
 			received, last = p.FromPeers, time.Now()
 		}
-		if active := d.relay.active(); active.After(last) {
-			last = active
-		}
-		if time.Since(last) >= time.Duration(float64(timeout)*jitter) && d.fetchNext() {
+		if time.Since(last) >= d.relay.intervals(float64(timeout)*jitter) && d.fetchNext() {
 			continue
 		}
 		select {

@@ -1,21 +1,22 @@
 package swarm
 
 import (
-	"math"
 	"net/netip"
+	"slices"
 	"time"
 )
 
 const (
-	// memberTimeout is the time without a report after which a node gets no new successors.
-	memberTimeout = time.Second
+	// quietIntervals is the number of intervals between the reports of a node that keeps up with its predecessor.
+	quietIntervals = 5
+	// memberTimeout is the number of intervals after a missing report until a node gets no new successors.
+	memberTimeout = 4
+	// reportCost is the share of each node in the interval. So a head gets about 1,000 reports per second from quiet nodes.
+	reportCost = 200 * time.Microsecond
 	// slowWindow is the time for which a node must be slow until it moves to the end of the chain. See [order.compare].
 	slowWindow = 600 * time.Millisecond
-	// compareInterval is the time after which the usual rate and slow links are measured again.
+	// compareInterval is the time after which the usual rate, slow links and the delay of reports are measured again.
 	compareInterval = 10 * time.Second
-	// regroupTime is the time after the first report of a new node in which nodes of other locations may be inserted
-	// before the node. An insertion delays the node by at most this time.
-	regroupTime = time.Second
 	// maxPredecessors limits the predecessors in an answer.
 	maxPredecessors = 6
 )
@@ -27,24 +28,37 @@ var localHead = netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
 // node of a chain reads from the head, and each further node reads from its predecessor. Heads do not coordinate their
 // orders.
 type order struct {
-	pieces  int // of the artifact
-	members map[netip.AddrPort]*member
-	expired time.Time // when update looked for nodes without reports
-	usual   struct {  // the rate of a node with a usual link
+	pieces      int   // of the artifact
+	pieceLength int64 // in bytes
+	link        int   // speed of the head in Mbit/s. 0: the head feeds one chain
+	members     map[netip.AddrPort]*member
+	list        []*member // the members in the order of their arrival. A search in thousands of members needs no map
+	expired     time.Time // when update looked for nodes without reports
+	usual       struct {  // the rate of a node with a usual link
 		rate float64 // pieces per second
 		at   time.Time
+	}
+	late struct { // the longest delay of a recent report
+		delay time.Duration
+		at    time.Time
 	}
 }
 
 // member is a node in an order.
 type member struct {
 	report
-	joined, seen time.Time // of the first and the last report
-	isIsolated   bool      // the node cannot reach nodes in different networks
-	slow         bool      // the node has a slow link: only slow nodes read from the node
-	slowSince    time.Time
-	leaving      bool // the node gets a different predecessor after its next report
-	samples      []sample
+	up          *member   // the assigned predecessor, if the predecessor is a member
+	fromHead    bool      // the assigned predecessor is the local head
+	joined, due time.Time // of the first and the next report
+	expires     time.Time
+	isIsolated  bool // the node cannot reach nodes in different networks
+	slow        bool // the node has a slow link: only slow nodes read from the node
+	slowSince   time.Time
+	leaving     bool // the node gets a different predecessor after its next report
+	leaves      bool // the present answer tells the node to close the connections of its successors
+	samples     []sample
+
+	shared, depth int // only valid during choose
 }
 
 // sample has the positions of a node and of the predecessor at the time of a report.
@@ -60,7 +74,10 @@ type report struct {
 	network    string         // the network of the node, or ""
 	location   string         // the switch or rack of the node, or ""
 	ownNetwork bool           // the node wants only predecessors and successors in its network
+	canLeave   bool           // the node follows the instruction to leave. Older installers do not
+	link       int            // speed of the node in Mbit/s, or 0
 	position   int            // index of the first missing piece
+	ahead      int            // position of the present predecessor, or 0
 	oldest     int            // index of the first piece that is not deleted
 	from       netip.AddrPort // the present predecessor, if any. In a member: the assigned predecessor
 	failed     netip.AddrPort // the assigned predecessor, if the node cannot use this predecessor. In a member: the last one
@@ -73,29 +90,28 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 	m := o.members[r.addr]
 	switch {
 	case m == nil:
-		m = &member{report: r, joined: now}
-		if r.from.IsValid() || r.position > 0 {
-			// The node comes from a failed head, and keeps its predecessor. No new node may be inserted before the node.
-			m.joined = now.Add(-regroupTime)
-		}
-		o.members[r.addr] = m
+		m = o.add(now, r)
 	case m.id != r.id: // a different node behind the same router
 		return nil
 	}
-	m.seen, m.position, m.oldest = now, r.position, r.oldest
+	if delay := now.Sub(m.due); delay > o.late.delay || now.Sub(o.late.at) > compareInterval {
+		o.late.delay, o.late.at = delay, now
+	}
+	m.position, m.oldest, m.leaves = r.position, r.oldest, false
 	m.slow = m.slow && now.Sub(m.slowSince) < compareInterval
-	from := o.members[m.from]
+	from := m.up
 	switch {
 	case r.failed.IsValid() && r.failed == m.from:
 		m.isIsolated = m.isIsolated || from != nil && from.network != m.network
-		m.failed, m.from, m.leaving = r.failed, r.from, true // choose prefers the present predecessor
+		m.failed, m.leaving = r.failed, true
+		o.connect(m, r.from) // choose prefers the present predecessor
 	case r.from == m.from:
 		available := o.pieces
 		if from != nil {
-			available = from.position
+			available = max(from.position, r.ahead)
 		}
 		m.samples = append(m.samples, sample{now, r.position, available})
-		for now.Sub(m.samples[1%len(m.samples)].at) >= slowWindow {
+		for len(m.samples) > 3 && now.Sub(m.samples[1].at) >= slowWindow {
 			m.samples = m.samples[1:]
 		}
 	default: // the node is still changing its predecessor
@@ -107,105 +123,83 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 	} else if !m.slow {
 		o.compare(now, m)
 	}
+	m.due = now.Add(o.pause(now, m))
+	m.expires = now.Add(max(m.due.Sub(now), o.interval()) + memberTimeout*o.interval())
 	return o.ancestors(m)
+}
+
+// pause returns the time until the next report of a node. Older installers report with the shortest interval in any case.
+func (o *order) pause(now time.Time, m *member) time.Duration {
+	switch {
+	case !m.canLeave, len(m.samples) > 0 && !o.isNear(m): // at most 64 nodes of a chain are not near
+		return reportInterval
+	case len(m.samples) == 0 || now.Sub(m.joined) < regroupTime:
+		return o.interval()
+	}
+	return quietIntervals * o.interval()
+}
+
+// interval returns the unit of pauses and timeouts. Late reports show that the nodes, the network or the head are
+// overloaded. A longer interval reduces the load, and extends the timeouts of the nodes.
+func (o *order) interval() time.Duration {
+	return min(max(reportInterval, time.Duration(len(o.list))*reportCost, 3*o.late.delay), maxReportInterval)
+}
+
+// add makes a node a member.
+func (o *order) add(now time.Time, r report) *member {
+	m := &member{report: r, joined: now, due: now}
+	if r.from.IsValid() || r.position > 0 {
+		// The node comes from a failed head, and keeps its predecessor. No new node may be inserted before the node.
+		m.joined = now.Add(-regroupTime)
+	}
+	o.members[r.addr], o.list = m, append(o.list, m)
+	o.connect(m, r.from)
+	for _, s := range o.list {
+		if s.up == nil && s.from == m.addr {
+			s.up = m
+		}
+	}
+	return m
+}
+
+// remove forgets a node before the next report is used.
+func (o *order) remove(addr netip.AddrPort) {
+	if m := o.members[addr]; m != nil {
+		m.expires, o.expired = time.Time{}, time.Time{}
+	}
 }
 
 // expire removes nodes without reports.
 func (o *order) expire(now time.Time) {
-	if now.Sub(o.expired) < memberTimeout/4 {
+	if now.Sub(o.expired) < reportInterval {
 		return
 	}
 	o.expired = now
-	for addr, m := range o.members {
-		if now.Sub(m.seen) > memberTimeout {
-			delete(o.members, addr)
+	o.list = slices.DeleteFunc(o.list, func(m *member) bool {
+		if m.up != nil && now.After(m.up.expires) {
+			m.up = nil
 		}
-	}
+		if now.After(m.expires) {
+			delete(o.members, m.addr)
+			return true
+		}
+		return false
+	})
+}
+
+// connect sets the predecessor of a node.
+func (o *order) connect(m *member, from netip.AddrPort) {
+	m.from, m.up, m.fromHead = from, o.members[from], from == localHead
 }
 
 // assign sets the predecessor of a node. The rates of all successors of this predecessor change.
 func (o *order) assign(m *member, from netip.AddrPort) {
-	m.from = from
-	for _, s := range o.members {
-		if s.from == from {
+	o.connect(m, from)
+	for _, s := range o.list {
+		if s.up == m.up && s.from == from {
 			s.samples = nil
 		}
 	}
-}
-
-// choose returns the predecessor with the lowest cost for a node, or the zero value if no predecessor is left. The cost is
-// the expected delay, in pieces: the node waits until the predecessor has the next piece, and shares the link of the
-// predecessor with other successors.
-func (o *order) choose(now time.Time, m *member) (best netip.AddrPort) {
-	missing := o.pieces - m.position
-	shared := map[netip.AddrPort]int{} // pieces that the other successors of a predecessor receive meanwhile
-	for _, s := range o.members {
-		// A slow successor needs only a small part of the link, and a failed successor needs nothing.
-		if s != m && s.addr != m.failed && (!s.slow || m.slow) {
-			shared[s.from] += min(o.pieces-s.position, missing)
-		}
-	}
-	type rank struct{ cost, distance int } // distance is 0 for the same location
-	lowest := rank{math.MaxInt, 0}
-	consider := func(addr netip.AddrPort, position int, sameLocation bool) {
-		r := rank{cost: max(m.position-position, 0) + shared[addr]}
-		if !sameLocation && addr != m.from {
-			r.distance = 1 + max(position-m.position, 0) // the more advanced nodes stay free for advanced successors
-		}
-		if addr != m.failed && (r.cost < lowest.cost || r.cost == lowest.cost && r.distance < lowest.distance) {
-			best, lowest = addr, r
-		}
-	}
-	consider(localHead, o.pieces, false)
-	connected := map[netip.AddrPort]bool{localHead: true, m.addr: false}
-	for addr, c := range o.members {
-		isReachable := !m.isIsolated && !c.isIsolated && m.accepts(c) || c.network == m.network
-		if c != m && isReachable && (!c.slow || m.slow) && c.oldest <= m.position && o.isConnected(addr, connected) {
-			consider(addr, c.position, m.location != "" && c.location == m.location)
-		}
-	}
-	if lowest.distance > 0 {
-		if c := o.insert(now, m); c != nil {
-			return c.addr
-		}
-	}
-	return best
-}
-
-// isConnected reports whether the data of a node comes from the local head, and not through a node with a false value in
-// known. It adds the results to known.
-func (o *order) isConnected(addr netip.AddrPort, known map[netip.AddrPort]bool) bool {
-	if result, ok := known[addr]; ok {
-		return result
-	}
-	known[addr] = false // for nodes that read from each other
-	if m := o.members[addr]; m != nil {
-		known[addr] = o.isConnected(m.from, known)
-	}
-	return known[addr]
-}
-
-// accepts reports whether the networks of two nodes allow a transfer between them.
-func (m *member) accepts(other *member) bool {
-	return m.network == other.network || !m.ownNetwork && !other.ownNetwork
-}
-
-// insert returns a node in the location of m whose successor is in a different location, and moves the successor behind m.
-// So the data passes each link between two locations about once. It returns nil if all such successors started too long
-// ago.
-func (o *order) insert(now time.Time, m *member) *member {
-	if m.location == "" || now.Sub(m.joined) > 0 {
-		return nil
-	}
-	for _, s := range o.members {
-		c := o.members[s.from]
-		if s != m && c != nil && c != m && c.oldest == 0 && c.network == m.network && c.location == m.location && s.location != m.location && now.Sub(s.joined) < regroupTime &&
-			s.accepts(m) {
-			o.assign(s, m.addr)
-			return c
-		}
-	}
-	return nil
 }
 
 // compare measures the link of a node, and moves a slow node to the end of the chain. A slow node receives less than 40 % of
@@ -216,9 +210,15 @@ func (o *order) compare(now time.Time, m *member) {
 		return
 	}
 	var isShared, hasSuccessor bool // a successor that arrived later is not near, and shows the rate of its own link
-	for _, s := range o.members {
-		isShared = isShared || s != m && s.from == m.from && !s.slow
-		hasSuccessor = hasSuccessor || s.from == m.addr && !s.slow && m.position-s.position <= o.minDistance()
+	for _, s := range o.list {
+		isShared = isShared || s != m && s.up == m.up && s.from == m.from && !s.slow
+		hasSuccessor = hasSuccessor || s.up == m && !s.slow && o.isNear(s)
+	}
+	if isShared && m.fromHead && o.hasRoom(m) {
+		// The speed of a card does not show a slower link between the switches.
+		if isShared = rate*float64(o.pieceLength)*8 < 0.6e6*float64(m.link); isShared {
+			o.link = 0
+		}
 	}
 	switch {
 	case isShared: // after failures: the node continues at the end of a chain if this is faster
@@ -227,13 +227,19 @@ func (o *order) compare(now time.Time, m *member) {
 		o.usual.rate = max(o.usual.rate, rate)
 		if rate < 0.4*o.usual.rate {
 			m.slow, m.slowSince = true, now
-			o.moveToEnd(m)
+			o.moveToEnd(now, m)
 		}
 	case hasSuccessor:
 		// The first node of the first chain may have a slow link. So the second node takes its place and is compared.
 		o.usual.rate, o.usual.at = rate, now
-		o.moveToEnd(m)
+		o.moveToEnd(now, m)
 	}
+}
+
+// isNear reports whether a node waited for its predecessor at its last report.
+func (o *order) isNear(m *member) bool {
+	n := len(m.samples)
+	return n > 0 && m.samples[n-1].available-m.position < minDistance(o.pieces)
 }
 
 // linkRate returns the pieces per second of a node whose link is the limit. A node that waits for its predecessor has no
@@ -243,7 +249,7 @@ func (o *order) linkRate(now time.Time, m *member) (rate float64, ok bool) {
 		return 0, false
 	}
 	for _, s := range m.samples {
-		if s.available-s.position < o.minDistance() {
+		if s.available-s.position < minDistance(o.pieces) {
 			return 0, false
 		}
 	}
@@ -252,29 +258,30 @@ func (o *order) linkRate(now time.Time, m *member) (rate float64, ok bool) {
 }
 
 // minDistance returns the pieces between two nodes from which the link of the second node limits its rate.
-func (o *order) minDistance() int { return max(o.pieces/64, 2) }
+func minDistance(pieces int) int { return max(pieces/64, 2) }
 
-// moveToEnd moves a node to the end of a chain. Its successors continue with its predecessor. The node itself leaves the
-// predecessor after its next report: then the successors have received their new predecessor, and the link is never idle.
-func (o *order) moveToEnd(m *member) {
-	m.leaving = true
-	for _, s := range o.members {
-		if s.from == m.addr {
+// moveToEnd moves a node to the end of a chain. Its successors continue with its predecessor. They notice the change at once,
+// because the node closes their connections. An older installer leaves its predecessor after its next report instead: then the
+// successors have received their new predecessor, and the link is never idle.
+func (o *order) moveToEnd(now time.Time, m *member) {
+	for _, s := range o.list {
+		if s.up == m {
 			o.assign(s, m.from)
 		}
+	}
+	if m.leaving, m.leaves = !m.canLeave, m.canLeave; m.canLeave {
+		o.assign(m, o.choose(now, m))
 	}
 }
 
 // ancestors returns the predecessor of a node, the predecessor of the predecessor, and so on, and the local head at the
 // end.
 func (o *order) ancestors(m *member) (list []netip.AddrPort) {
-	for at := m.from; at.IsValid() && at != localHead && len(list) < maxPredecessors-1; {
-		list = append(list, at)
-		next := o.members[at]
-		if next == nil || next == m {
+	for at := m; at.from.IsValid() && !at.fromHead && len(list) < maxPredecessors-1; {
+		list = append(list, at.from)
+		if at = at.up; at == nil || at == m {
 			break
 		}
-		at = next.from
 	}
 	if m.failed != localHead {
 		list = append(list, localHead)

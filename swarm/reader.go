@@ -15,7 +15,7 @@ type reader struct {
 	pos     int64
 }
 
-// Read blocks until the next piece is verified. Read returns io.EOF only after the SHA-256 of the whole file is
+// Read blocks until the next piece is verified. Read returns io.EOF only after the whole file is
 // verified, so a caller that has read up to io.EOF has the right data.
 func (r *reader) Read(p []byte) (int, error) {
 	if r.pos == r.c.desc.Size {
@@ -39,6 +39,9 @@ func (r *reader) Read(p []byte) (int, error) {
 	}
 	return 0, r.explain(err)
 }
+
+// WriteTo lets [io.Copy] use large blocks.
+func (r *reader) WriteTo(w io.Writer) (int64, error) { return copyBlocks(w, r) }
 
 // Close ends a blocked Read. The download continues.
 func (r *reader) Close() error {

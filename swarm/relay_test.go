@@ -91,7 +91,7 @@ func TestRelayRequests(t *testing.T) {
 		{"no piece", request(relayGreeting, hash, 2), ""},
 		{"a piece behind the end", request(relayGreeting, hash, 1<<32-1), ""},
 		{"an unknown artifact", request(relayGreeting, make([]byte, hashLen), 0), ""},
-		{"an unknown protocol", request("luna relay 2", hash, 0), ""},
+		{"an unknown protocol", request("luna relay 3", hash, 0), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn, err := net.Dial("tcp", netip.AddrPortFrom(m.addr, uint16(m.Port())).String())

@@ -30,6 +30,9 @@ type Config struct {
 	// Window, if not 0, limits the size in bytes of a file during [Swarm.Fetch]: pieces are deleted soon after a
 	// [Download.Reader] has read them. Such a download does not use BitTorrent. Default: keep the whole file.
 	Window int64
+	// LinkMbit is the speed of the link in Mbit/s. A head that is much faster than its nodes feeds several chains. Default: the
+	// speed of the network card.
+	LinkMbit int
 	// HTTP sends the requests to trackers and HTTP sources. Default: a transport without a proxy.
 	HTTP http.RoundTripper
 	// Authorization, if not nil, returns the Authorization header of requests to HTTP sources.
@@ -46,6 +49,8 @@ type Swarm struct {
 	log           *slog.Logger
 	id            string       // peer ID, 20 bytes
 	window        int64        // of downloads, in bytes
+	linkMbit      int          // see Config
+	links         sync.Map     // results of linkTo
 	relayed       atomic.Int64 // bytes sent to relay successors
 
 	mu     sync.Mutex
@@ -71,7 +76,7 @@ func New(cfg Config) (*Swarm, error) {
 	_, _ = rand.Read(id) // never fails
 	s := &Swarm{
 		http: &http.Client{Transport: cfg.HTTP}, authorization: cfg.Authorization, log: cfg.Logger,
-		id: fmt.Sprintf("-LU2000-%x", id), window: cfg.Window, active: map[string]*Download{},
+		id: fmt.Sprintf("-LU2000-%x", id), window: cfg.Window, linkMbit: cfg.LinkMbit, active: map[string]*Download{},
 	}
 	l, err := listen(cfg)
 	if err != nil {
@@ -149,7 +154,7 @@ func (s *Swarm) start(ctx context.Context, c *content) (*Download, error) {
 	d := &Download{
 		swarm: s, desc: c.desc, content: c, transfer: t,
 		known: knownPeers{peers: map[netip.AddrPort]knownPeer{}}, trackers: map[string]context.CancelFunc{},
-		relay: relay{retry: map[netip.AddrPort]time.Time{}, changed: make(chan struct{}, 1), last: time.Now()},
+		relay: newRelay(),
 	}
 	d.ctx, d.cancel = context.WithCancelCause(ctx)
 	s.mu.Lock()

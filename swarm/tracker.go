@@ -171,6 +171,11 @@ func parseReport(q url.Values) (r *report, err error) {
 			return nil, fmt.Errorf("%s %q is not the index of a piece", name, q.Get(name))
 		}
 	}
+	r.canLeave = q.Has("ahead")
+	for name, to := range map[string]*int{"ahead": &r.ahead, "link": &r.link} { // older installers send neither
+		n, _ := strconv.ParseUint(q.Get(name), 10, 24)
+		*to = int(n)
+	}
 	r.from, _ = netip.ParseAddrPort(q.Get("from"))
 	r.failed, _ = netip.ParseAddrPort(q.Get("failed"))
 	return r, nil
@@ -212,7 +217,7 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 	if a.stopped {
 		s.remove(a.addr)
 		if s.relay != nil {
-			delete(s.relay.members, a.addr)
+			s.relay.remove(a.addr)
 		}
 	} else {
 		a.seen = now
@@ -225,7 +230,15 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 	case t.postpones(a, s):
 		out["wait"] = 1
 	default:
-		out["predecessors"] = t.predecessors(r, a, s)
+		list := t.predecessors(r, a, s)
+		out["predecessors"] = list
+		if len(list) > 0 {
+			m := s.relay.members[a.addr]
+			out["relay interval"], out["pause"] = s.relay.interval().Milliseconds(), m.due.Sub(a.seen).Milliseconds()
+			if m.leaves {
+				out["leave"] = 1
+			}
+		}
 	}
 	return out, nil
 }
@@ -233,6 +246,9 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 // postpones reports whether a node waits, because the link of the head is busy. A node that can join a chain does not wait.
 func (t *Tracker) postpones(a announcement, s *torrentPeers) bool {
 	isNew := a.report.position == 0 && !a.report.from.IsValid() && !a.report.failed.IsValid()
+	if isNew && s.relay != nil {
+		s.relay.expire(t.now())
+	}
 	if !isNew || s.relay != nil && len(s.relay.members) > 0 || !t.busy(a.addr.Addr()) {
 		return false
 	}
@@ -251,9 +267,15 @@ func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers)
 	if d == nil || d.content.left() > 0 {
 		return nil
 	}
-	if s.relay == nil {
-		s.relay = &order{pieces: d.desc.count(), members: map[netip.AddrPort]*member{}}
+	if s.relay != nil {
+		s.relay.expire(t.now())
 	}
+	if s.relay == nil || len(s.relay.list) == 0 {
+		s.relay = &order{
+			pieces: d.desc.count(), pieceLength: d.desc.PieceLength, link: t.cfg.Swarm.linkAt(own.Addr()), members: map[netip.AddrPort]*member{},
+		}
+	}
+	a.report.position, a.report.ahead = min(a.report.position, s.relay.pieces), min(a.report.ahead, s.relay.pieces)
 	a.report.addr, a.report.id, a.report.ownNetwork = a.addr, a.id, a.ownNetwork
 	if t.cfg.Location != nil {
 		a.report.network, a.report.location = t.cfg.Location(a.addr.Addr())
@@ -264,7 +286,7 @@ func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers)
 		}
 	}
 	var out []string
-	for _, p := range s.relay.update(t.now(), *a.report) {
+	for _, p := range s.relay.update(a.seen, *a.report) {
 		if p == localHead {
 			p = own
 		}

@@ -1,0 +1,90 @@
+package swarm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// errNoPredecessor is the result of a report to a head that cannot help the node.
+var errNoPredecessor = errors.New("the head has no usable predecessor")
+
+// reportLoop reports the progress to a head, and receives the predecessors for the relay, until the artifact is complete.
+// After a failure it continues with the next head.
+func (d *Download) reportLoop() {
+	for head, failures, timeouts := 0, 0, 0; d.isIncomplete(); {
+		d.mu.Lock()
+		trackers := d.heads
+		d.mu.Unlock()
+		var err error
+		pause := reportInterval
+		if len(trackers) > 0 {
+			pause, err = d.reportTo(trackers[head%len(trackers)])
+		}
+		if errors.Is(err, context.DeadlineExceeded) {
+			timeouts++
+		}
+		if err == nil {
+			failures, timeouts = 0, 0
+			d.waitForReport(pause)
+			continue
+		}
+		if head, failures = head+1, failures+1; failures < len(trackers) {
+			continue
+		}
+		if timeouts >= len(trackers) { // the heads may be overloaded
+			timeouts = 0
+			d.relay.slowDown()
+		}
+		select { // no head can assign a predecessor at the moment
+		case <-time.After(minInterval):
+		case <-d.ctx.Done():
+		}
+	}
+}
+
+// waitForReport returns after a pause, or when the head needs a report.
+func (d *Download) waitForReport(pause time.Duration) {
+	select {
+	case <-time.After(pause):
+	case <-d.relay.news:
+	case <-d.ctx.Done():
+	}
+}
+
+// reportTo sends a report to a head, and returns the pause until the next report. The error is nil if the head has returned a
+// usable predecessor, or asks the node to wait.
+func (d *Download) reportTo(tracker string) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(d.ctx, d.relay.intervals(reportTimeout))
+	defer cancel()
+	from, failed, ahead := d.relay.report()
+	_, position := d.content.available()
+	r, err := d.announce(ctx, tracker, url.Values{
+		"numwant": {"0"}, "position": {strconv.Itoa(position)},
+		"oldest": {strconv.Itoa(d.content.oldest())}, "ahead": {strconv.Itoa(ahead)},
+		"from": {from.String()}, "failed": {failed.String()}, "link": {strconv.Itoa(d.swarm.linkTo(tracker))},
+	})
+	if err != nil {
+		d.setError(fmt.Errorf("report to %s: %w", tracker, err))
+		return 0, err
+	}
+	pause := min(max(time.Duration(r.Pause)*time.Millisecond, reportInterval), quietIntervals*maxReportInterval)
+	if r.Wait > 0 {
+		d.relay.wait()
+		return pause, nil
+	}
+	var predecessors []netip.AddrPort
+	for _, p := range r.Predecessors {
+		if addr, err := netip.ParseAddrPort(p); err == nil {
+			predecessors = append(predecessors, addr)
+		}
+	}
+	if len(predecessors) == 0 || !d.relay.set(predecessors, time.Duration(r.RelayInterval)*time.Millisecond, r.Leave > 0) {
+		return 0, errNoPredecessor
+	}
+	return pause, nil
+}
