@@ -75,6 +75,9 @@ func (b *bench) run(ctx context.Context, methodName, fault string) (r result, er
 	if err := t.start(ctx); err != nil {
 		return r, err
 	}
+	if err := touchMemory(dir, int64(b.imageSize)*int64(b.nodeCount)); err != nil {
+		return r, err
+	}
 	if r, err = t.distribute(ctx); err != nil {
 		return r, err
 	}
@@ -371,4 +374,18 @@ func writeRandom(path string, size int) error {
 	}
 	_, err = io.CopyN(f, rand.Reader, int64(size))
 	return errors.Join(err, f.Close())
+}
+
+// touchMemory fills a file and deletes the file again. A hypervisor may take free memory from its guest. The first access to such
+// memory costs more CPU time than the whole transfer, and a real node does not have this cost.
+func touchMemory(dir string, size int64) error {
+	f, err := os.CreateTemp(dir, "memory")
+	if err != nil {
+		return err
+	}
+	zeros := make([]byte, 1<<20)
+	for ; size > 0 && err == nil; size -= int64(len(zeros)) {
+		_, err = f.Write(zeros)
+	}
+	return errors.Join(err, f.Close(), os.Remove(f.Name()))
 }
