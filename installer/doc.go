@@ -7,7 +7,7 @@
 // The installation is a list of steps (steps.go). Everything that differs between the small initrd, the complete initrd and a
 // simulation is behind one interface (internal/host). Each job has a package below internal.
 //
-//   - The installation succeeds only if the artifact has the hash in the plan and the tree is configured and on disk. A
+//   - The installation succeeds only if the artifact has the hashes in the plan and the tree is configured and on disk. A
 //     failed stage is reported with its last output and repeated (see retry.go). Smaller problems, such as a failed command
 //     inside a script, are reported and do not stop the installation.
 //   - The installation does not depend on a single head. Each request tries all heads with short timeouts. Reports are sent

@@ -55,7 +55,7 @@ func TestVerifiedPieceIsNotOverwritten(t *testing.T) {
 func TestWrongSHA256(t *testing.T) {
 	data := randomBytes(2*minPiece, 31)
 	d, _ := artifactFile(t, data)
-	d.SHA256, d.PiecesSHA256 = strings.Repeat("0", 64), nil
+	d.SHA256, d.PiecesBLAKE3 = strings.Repeat("0", 64), nil
 	info, err := d.info()
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,7 @@ package swarm
 import (
 	"bytes"
 	"context"
-	"crypto/sha1" //nolint:gosec // BitTorrent identifies pieces by SHA-1; SHA-256 protects the data
+	"crypto/sha1" //nolint:gosec // BitTorrent identifies pieces by SHA-1; BLAKE3 or SHA-256 protects the data
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -19,6 +19,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anacrolix/torrent/bencode"
+	"github.com/zeebo/blake3"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -28,6 +29,7 @@ const (
 	targetPieces = 1024     // an older installer delays its successors by one piece
 	maxPieces    = 2048     // limits the hashes of a large artifact to about 100 KB
 	hashLen      = sha1.Size
+	strongLen    = 32 // of BLAKE3
 
 	// Limits for descriptors from other heads.
 	minValidPiece  = 16 << 10
@@ -54,9 +56,9 @@ type Descriptor struct {
 	// InfoHash identifies the artifact in BitTorrent: 40 lower-case hex digits, the SHA-1 of the info
 	// dictionary. The dictionary contains the fields above, so Validate detects damage of every field.
 	InfoHash string `json:"info_hash"`
-	// PiecesSHA256 has the SHA-256 of each piece, 32 bytes each, in order. The SHA-256 of InfoHash and these hashes follows, so
+	// PiecesBLAKE3 has the BLAKE3 of each piece, 32 bytes each, in order. The BLAKE3 of InfoHash and these hashes follows, so
 	// Validate detects damage. Descriptors of older releases have no such hashes, and older installers ignore the field.
-	PiecesSHA256 []byte `json:"pieces_sha256,omitempty"`
+	PiecesBLAKE3 []byte `json:"pieces_blake3,omitempty"`
 }
 
 // infoDict is the info dictionary (BEP 3). The key sha256 is an extension and ignored by foreign clients.
@@ -108,7 +110,7 @@ func describe(ctx context.Context, path, name string) (Descriptor, error) {
 		return Descriptor{}, err
 	}
 	d.InfoHash = sha1Hex(info)
-	d.PiecesSHA256 = d.withChecksum(d.PiecesSHA256)
+	d.PiecesBLAKE3 = d.withChecksum(d.PiecesBLAKE3)
 	return d, d.Validate()
 }
 
@@ -125,7 +127,7 @@ func pieceLength(size int64) int64 {
 
 // hash sets SHA256 and the hashes of the pieces. It reads r once. The pieces are hashed in parallel.
 func (d *Descriptor) hash(ctx context.Context, r io.Reader) error {
-	d.Pieces, d.PiecesSHA256 = make([]byte, d.count()*hashLen), make([]byte, d.count()*sha256.Size)
+	d.Pieces, d.PiecesBLAKE3 = make([]byte, d.count()*hashLen), make([]byte, d.count()*strongLen)
 	buffers := sync.Pool{New: func() any { return new(make([]byte, d.PieceLength)) }}
 	whole := sha256.New()
 	var g errgroup.Group
@@ -140,9 +142,9 @@ func (d *Descriptor) hash(ctx context.Context, r io.Reader) error {
 		whole.Write(piece)
 		g.Go(func() error {
 			defer buffers.Put(buffer)
-			weak, strong := sha1.Sum(piece), sha256.Sum256(piece) //nolint:gosec // BEP 3
+			weak, strong := sha1.Sum(piece), blake3.Sum256(piece) //nolint:gosec // BEP 3
 			copy(d.Pieces[i*hashLen:], weak[:])
-			copy(d.PiecesSHA256[i*sha256.Size:], strong[:])
+			copy(d.PiecesBLAKE3[i*strongLen:], strong[:])
 			return nil
 		})
 		if err := ctx.Err(); err != nil {
@@ -181,15 +183,15 @@ func (d Descriptor) Validate() error {
 	if got := sha1Hex(info); got != d.InfoHash {
 		return bad("the info hash is %q, but the content has %q: the descriptor is damaged", d.InfoHash, got)
 	}
-	if all, n := d.PiecesSHA256, d.count()*sha256.Size; len(all) > 0 && (len(all) < n || !bytes.Equal(all, d.withChecksum(all[:n]))) {
-		return bad("the sha256 of the pieces do not have their checksum: the descriptor is damaged")
+	if all, n := d.PiecesBLAKE3, d.count()*strongLen; len(all) > 0 && (len(all) < n || !bytes.Equal(all, d.withChecksum(all[:n]))) {
+		return bad("the blake3 hashes do not have their checksum: the descriptor is damaged")
 	}
 	return nil
 }
 
-// withChecksum returns the value of PiecesSHA256 for the hashes of the pieces.
+// withChecksum returns the value of PiecesBLAKE3 for the hashes of the pieces.
 func (d Descriptor) withChecksum(hashes []byte) []byte {
-	sum := sha256.Sum256(append([]byte(d.InfoHash), hashes...))
+	sum := blake3.Sum256(append([]byte(d.InfoHash), hashes...))
 	return slices.Concat(hashes, sum[:])
 }
 
@@ -226,12 +228,12 @@ func (d Descriptor) offset(i int) int64 { return int64(i) * d.PieceLength }
 func (d Descriptor) pieceSize(i int) int64 { return min(d.PieceLength, d.Size-d.offset(i)) }
 
 // isStrong reports whether the hashes of the pieces prove the content. Otherwise, only the SHA-256 of the whole file does.
-func (d Descriptor) isStrong() bool { return len(d.PiecesSHA256) > 0 }
+func (d Descriptor) isStrong() bool { return len(d.PiecesBLAKE3) > 0 }
 
 // pieceHash returns a new hash of the strongest kind that the descriptor has for pieces, and the value for piece i.
 func (d Descriptor) pieceHash(i int) (h hash.Hash, want []byte) {
 	if d.isStrong() {
-		return sha256.New(), d.PiecesSHA256[i*sha256.Size:][:sha256.Size]
+		return blake3.New(), d.PiecesBLAKE3[i*strongLen:][:strongLen]
 	}
 	return sha1.New(), d.Pieces[i*hashLen:][:hashLen] //nolint:gosec // BEP 3
 }

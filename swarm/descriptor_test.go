@@ -143,8 +143,8 @@ func TestValidateRefuses(t *testing.T) {
 		{"sha256 cut", func(d *Descriptor) { d.SHA256 = d.SHA256[1:] }, "64 lower-case hex digits"},
 		{"sha256 in capitals", func(d *Descriptor) { d.SHA256 = "A" + d.SHA256[1:] }, "64 lower-case hex digits"},
 		{"another sha256", func(d *Descriptor) { d.SHA256 = strings.Repeat("0", 64) }, "damaged"},
-		{"a bit in a sha256 of a piece", func(d *Descriptor) { d.PiecesSHA256 = bytes.Clone(d.PiecesSHA256); d.PiecesSHA256[40] ^= 4 }, "damaged"},
-		{"sha256 of pieces cut", func(d *Descriptor) { d.PiecesSHA256 = d.PiecesSHA256[:40] }, "damaged"},
+		{"a bit in a strong hash", func(d *Descriptor) { d.PiecesBLAKE3 = bytes.Clone(d.PiecesBLAKE3); d.PiecesBLAKE3[40] ^= 4 }, "damaged"},
+		{"strong hashes cut", func(d *Descriptor) { d.PiecesBLAKE3 = d.PiecesBLAKE3[:40] }, "damaged"},
 		{"no info hash", func(d *Descriptor) { d.InfoHash = "" }, "damaged"},
 		{"empty", func(d *Descriptor) { *d = Descriptor{} }, "not a file name"},
 	} {

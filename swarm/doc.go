@@ -1,5 +1,5 @@
 // Package swarm distributes artifacts. An artifact is one file, identified by its hash. Heads seed artifacts. Nodes and
-// remote heads fetch an artifact, and send verified pieces to a successor during the download. BitTorrent and HTTP are used
+// remote heads fetch an artifact, and send the data to a successor during the download. BitTorrent and HTTP are used
 // if this relay stalls.
 //
 //   - [Describe] returns the [Descriptor] of a file: everything a peer needs to fetch and verify the file.

@@ -163,7 +163,7 @@ func TestOlderPredecessor(t *testing.T) {
 	data := randomBytes(2<<20+3, 42)
 	strong, _ := artifactFile(t, data)
 	weak := strong
-	weak.PiecesSHA256 = nil
+	weak.PiecesBLAKE3 = nil
 	old := scripted(t, func(c net.Conn, greeting string, first int) {
 		if greeting == relayGreeting {
 			sendPieces(c, strong, data, first)
@@ -190,11 +190,11 @@ func TestResumeWithinPiece(t *testing.T) {
 	eventually(t, "the second predecessor has sent only the rest", func() bool { return good.Sent() == d.Size-cut })
 }
 
-// Data with the right SHA-1 is refused from every source if its SHA-256 is wrong.
+// Data with the right SHA-1 is refused from every source if its BLAKE3 is wrong.
 func TestSHA1IsNotEnough(t *testing.T) {
 	data := randomBytes(2*minPiece, 44)
 	d, _ := artifactFile(t, data)
-	d.PiecesSHA256 = d.withChecksum(make([]byte, 64))
+	d.PiecesBLAKE3 = d.withChecksum(make([]byte, 64))
 	c := partial(t, d)
 	if err := c.writeChunk(0, data[:minPiece], 0); err != nil {
 		t.Fatal(err)

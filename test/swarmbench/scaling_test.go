@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -12,11 +13,10 @@ var update = flag.Bool("update", false, "write the tables of docs/reference/larg
 
 // Parameters of the model. docs/reference/large-clusters.md explains how they were measured.
 const (
-	payload   = 0.96 // share of the link rate that is left for data after the headers of TCP, IP and Ethernet
-	pieces    = 954  // of an image of 1 GB: swarm.Describe uses pieces of 1 MiB
-	hopPieces = 1.3  // delay of each node in a chain, in transfer times of a piece
-	baseTime  = 20.0 // seconds from the end of the self-test to the login, without kernel, initrd and image
-	nodeGbit  = 1.0  // link of a node
+	payload   = 0.96   // share of the link rate that is left for data after the headers of TCP, IP and Ethernet
+	nodeDelay = 0.0007 // seconds by which each node delays its successors
+	baseTime  = 20.0   // seconds from the end of the self-test to the login, without kernel, initrd and image
+	nodeGbit  = 1.0    // link of a node
 	imageMB   = 1000.0
 )
 
@@ -31,10 +31,11 @@ func (c cluster) firstStage(megabytes, headGbit float64) float64 {
 	return megabytes * 8 / 1000 / rate / payload
 }
 
-// image returns the seconds until the last node of a chain has the image. Each head has one chain.
-func (c cluster) image() float64 {
-	transfer := imageMB * 8 / 1000 / nodeGbit / payload
-	return transfer + transfer/pieces*hopPieces*float64(c.nodes)/float64(c.heads)
+// image returns the seconds until the last node of a chain has the image. A fast head feeds chains with half of its link.
+func (c cluster) image(headGbit float64) float64 {
+	chains := max(1, math.Floor(headGbit/2/nodeGbit))
+	perHead := float64(c.nodes) / float64(c.heads)
+	return imageMB*8/1000/nodeGbit/payload + nodeDelay*max(perHead/chains, min(perHead, 64))
 }
 
 // TestScaling checks the tables of docs/reference/large-clusters.md.
@@ -80,10 +81,10 @@ func firstStageTable() string {
 
 func loginTable() string {
 	var b strings.Builder
-	b.WriteString("| nodes | heads | image | from the end of the self-test to the login; heads with 1 / 10 / 25 Gb/s |\n|---|---|---|---|\n")
+	b.WriteString("| nodes | heads | image; heads with 1 / 10 / 25 Gb/s | from the end of the self-test to the login; heads with 1 / 10 / 25 Gb/s |\n|---|---|---|---|\n")
 	for _, c := range clusters() {
-		fmt.Fprintf(&b, "| %d | %d | %.0f | %s |\n", c.nodes, c.heads, c.image(),
-			perRate(func(rate float64) float64 { return baseTime + c.firstStage(16, rate) + c.image() }))
+		fmt.Fprintf(&b, "| %d | %d | %s | %s |\n", c.nodes, c.heads, perRate(c.image),
+			perRate(func(rate float64) float64 { return baseTime + c.firstStage(16, rate) + c.image(rate) }))
 	}
 	return b.String()
 }
