@@ -24,7 +24,7 @@ mmdebstrap --variant=extract --include=g++,gfortran,clang,llvm-dev,cmake,gdb,lib
 // boot has the results of one boot. The times are in seconds, from power-on to the login prompt.
 type boot struct{ time, cpu, memoryMiB float64 }
 
-// measure boots the node. The memory is all memory that jobs cannot get, so it includes the kernel and the services.
+// measure boots the node. The measured memory is MemTotal minus MemAvailable, which includes the kernel and the services.
 func (c cluster) measure(root, fstype string) (b boot) {
 	c.luna("group", "set", "compute", "root="+root)
 	start := time.Now()

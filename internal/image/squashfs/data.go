@@ -43,7 +43,7 @@ func newCompressor(withZstd bool) (compressor, error) {
 	}}, nil
 }
 
-// pack returns a block as the file has it, and its length. A block that does not shrink has the bit raw in its length.
+// pack returns the stored form of a block, and its length. An incompressible block has the bit raw in its length.
 func (z compressor) pack(b []byte, raw uint32) ([]byte, uint32) {
 	if packed := z.compress(b); len(packed) < len(b) {
 		return packed, uint32(len(packed))
