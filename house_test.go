@@ -51,6 +51,7 @@ var mayImport = map[string][]string{
 	"agent/exports":     {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
 	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/bootpath", "internal/faults", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/source", "internal/image/squashfs", "internal/imagecheck", "internal/plan", "inventory", "smallinitrd", "swarm"},
 	"agent/power":       {"agent/mesh", "api", "bmc", "inventory"},
+	"agent/redeploy":    {"agent/mesh", "agent/power", "api", "boot", "internal/boothistory", "internal/nodesync", "inventory", "smallinitrd"},
 	"agent/console":     {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
 	"agent/switches":    {"agent/mesh", "api", "discovery", "inventory"},
 	"agent/web":         {"api", "inventory", "pki"},
@@ -65,14 +66,14 @@ var mayImport = map[string][]string{
 	"agent/membership":  {"agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/backup", "internal/e94f7f4", "inventory", "pki"},
 	"agent": {
 		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
-		"agent/nodes", "agent/observe", "agent/power", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/e94f7f4", "inventory", "netguard",
+		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/e94f7f4", "inventory", "netguard",
 	},
 	"cmd/luna":         {"agent", "cli", "consensus", "image", "internal/textfile"},
 	"cmd/luna-install": {"installer", "smallinitrd"},
 
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
-		"internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/textfile", "inventory", "legacy", "netguard",
+		"internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/rollout", "internal/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"cli/internal/input", "internal/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/textfile", "inventory"},
@@ -80,7 +81,7 @@ var mayImport = map[string][]string{
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},
 	"cli/internal/terminal": {},
-	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/bootpath", "inventory"},
+	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/bootpath", "internal/rollout", "inventory"},
 
 	"internal/image/artifact":  {},
 	"internal/image/squashfs":  {"internal/image/artifact"},
@@ -98,6 +99,7 @@ var mayImport = map[string][]string{
 	"internal/faults":             {"dns", "internal/bootpath", "internal/netconf", "internal/render", "internal/textfile", "inventory"},
 	"internal/netconf":            {"internal/plan"},
 	"internal/nodefiles":          {"internal/plan"},
+	"internal/rollout":            {"api", "internal/nodesync", "inventory"},
 	"internal/nodesync":           {"internal/nodefiles", "internal/plan", "internal/render", "inventory"},
 	"internal/bootpath":           {"internal/plan", "internal/textfile", "inventory"},
 	"installer":                   {"installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/plan", "swarm"},

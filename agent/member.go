@@ -26,6 +26,7 @@ import (
 	"github.com/clustervision/luna/agent/nodes"
 	"github.com/clustervision/luna/agent/observe"
 	"github.com/clustervision/luna/agent/power"
+	"github.com/clustervision/luna/agent/redeploy"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/agent/switches"
 	"github.com/clustervision/luna/agent/web"
@@ -75,9 +76,13 @@ type backend struct {
 	*why.Explainer
 	*doctor.Doctor
 	*web.Page
+	*redeploy.Steps
 }
 
-var _ api.Backend = backend{}
+var (
+	_ api.Backend         = backend{}
+	_ api.RedeployBackend = backend{}
+)
 
 // Machines returns the unknown machines with their switch ports.
 func (b backend) Machines(ctx context.Context) []api.Machine {
@@ -135,6 +140,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
 		m.images, images.NewTrees(m.images), power.New(m.mesh, m.logins), exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
+		redeploy.New(m.mesh, m.images.Path),
 	}
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)
 	b.Doctor = doctor.New(m.mesh, b)

@@ -159,6 +159,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.jobs()
 	s.power()
 	syncRoutes(s)
+	redeployRoutes(s)
 	s.consoles()
 	s.headJobs()
 	s.why()

@@ -977,6 +977,51 @@ components:
         - dhcp_range_start
         - dhcp_range_end
       type: object
+    Deployment:
+      additionalProperties: false
+      properties:
+        address:
+          description: address for SSH
+          format: ip
+          type: string
+        bmc:
+          description: Luna has an address and a login for the BMC of the node
+          type: boolean
+        host_keys:
+          description: public SSH host keys that Luna derives for the node
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        hostname:
+          type: string
+        image_keys:
+          description: the node may have the host keys of its osimage
+          type: boolean
+        localboot:
+          description: the node boots from its own disk
+          type: boolean
+        mac:
+          type: string
+        refusal:
+          description: reason why the node cannot boot its osimage
+          type: string
+        rollback:
+          description: command that replaces the wanted version with an earlier version
+          type: string
+        service:
+          description: the node starts a shell instead of an installation
+          type: boolean
+        state:
+          $ref: "#/components/schemas/NodeState"
+        wanted:
+          description: image version for the next installation
+          type: string
+      required:
+        - state
+        - hostname
+      type: object
     Disk:
       additionalProperties: false
       properties:
@@ -1987,6 +2032,27 @@ components:
           type: string
       required:
         - address
+        - token
+      type: object
+    Kexec:
+      additionalProperties: false
+      properties:
+        args:
+          description: kernel command line
+          type: string
+        small_initrd:
+          description: the node can start with the small initrd for its network card
+          type: boolean
+        token:
+          contentEncoding: base64
+          description: cpio archive with the boot token, which comes before the initrd
+          type: string
+        version:
+          description: image version with the kernel and the initrd
+          type: string
+      required:
+        - version
+        - args
         - token
       type: object
     KnownHosts:
@@ -3221,6 +3287,17 @@ components:
           description: lifetime of the join token in nanoseconds; one hour if 0
           format: int64
           type: integer
+      type: object
+    Restart:
+      additionalProperties: false
+      properties:
+        kexec:
+          description: image version whose kernel starts by kexec; empty for a restart through the firmware
+          type: string
+        reported:
+          description: field of the state of the node before the restart. If the node has reported since then, nothing is recorded
+          format: date-time
+          type: string
       type: object
     RestoreReply:
       additionalProperties: false
@@ -6502,6 +6579,71 @@ paths:
       summary: "Connect to the serial console of a node: the connection changes to the protocol luna-console"
       tags:
         - nodes
+  /v1/nodes/{name}/deployment:
+    get:
+      description: "Role: operator"
+      operationId: get-nodes-name-deployment
+      parameters:
+        - description: name, hostlist such as node[001-003,007], @tag or %group
+          in: path
+          name: name
+          required: true
+          schema:
+            description: name, hostlist such as node[001-003,007], @tag or %group
+            type: string
+        - description: the caller is going to use kexec, which needs the role admin
+          explode: false
+          in: query
+          name: kexec
+          schema:
+            description: the caller is going to use kexec, which needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/Deployment"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show what nodes run, and how to bring them to their wanted version
+      tags:
+        - nodes
+  /v1/nodes/{name}/kexec:
+    get:
+      description: "Role: admin"
+      operationId: get-nodes-name-kexec
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Kexec"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the kernel command line and the boot token of a node
+      tags:
+        - nodes
   /v1/nodes/{name}/power:
     post:
       description: "Role: operator"
@@ -6594,6 +6736,34 @@ paths:
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
       summary: Switch nodes on or off through their BMCs, or show the power state
+      tags:
+        - nodes
+  /v1/nodes/{name}/restarts:
+    post:
+      description: "Role: operator"
+      operationId: post-nodes-name-restarts
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Restart"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Record that a restart of a node is intended
       tags:
         - nodes
   /v1/nodes/{name}/script/{step}:
@@ -8128,6 +8298,43 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Delete a version of an osimage, unless nodes boot or run the version
+      tags:
+        - versions
+  /v1/versions/{name}/boot/{file}:
+    get:
+      description: "Role: admin"
+      operationId: get-versions-name-boot-file
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: file
+          required: true
+          schema:
+            enum:
+              - kernel
+              - initrd
+            type: string
+        - description: network card for the small initrd, as in the iPXE setting busid; by default the complete initrd
+          explode: false
+          in: query
+          name: card
+          schema:
+            description: network card for the small initrd, as in the iPXE setting busid; by default the complete initrd
+            type: string
+      responses:
+        "200":
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Download the kernel or the initrd of a version
       tags:
         - versions
   /v1/web-links:

@@ -113,3 +113,45 @@ reload() {
 	rm -f $run/output
 	return $status
 }
+
+# The operations of a redeployment.
+
+# cards MAC prints the PCI vendor and device of each network card with the address. The ports of a bond share an address.
+cards() {
+	for nic in /sys/class/net/*; do
+		[ -e "$nic/device" ] || continue
+		[ "$(cat "$nic/bonding_slave/perm_hwaddr" 2>/dev/null || cat "$nic/address")" = "$1" ] || continue
+		card=$(readlink -f "$nic/device")
+		case $card in */virtio*) card=${card%/virtio*} ;; esac
+		echo "$(cat "$card/vendor" 2>/dev/null) $(cat "$card/device" 2>/dev/null)"
+	done
+}
+
+can_kexec() {
+	command -v kexec >/dev/null || fail "the running system has no program kexec: add the package kexec-tools to the osimage"
+	command -v systemctl >/dev/null || fail "the running system has no systemd"
+}
+
+# load_kernel ARGS KERNEL_SIZE TOKEN_SIZE INITRD_SIZE. Secure Boot permits only the system call kexec_file_load (-s), which some
+# kernels lack. The kernel copies the files, so they exist only during the call.
+load_kernel() {
+	trap 'rm -rf $run/kexec' EXIT
+	trap 'exit 1' HUP PIPE TERM
+	rm -rf $run/kexec && mkdir $run/kexec && cd $run/kexec || exit
+	receive "$2" && mv new kernel && receive "$3" && mv new initrd && receive "$4" && cat new >>initrd && rm new || exit
+	set -- -l kernel --initrd=initrd --command-line="$1"
+	reason=$(kexec -s "$@" 2>&1 </dev/null) || kexec -c "$@" >/dev/null 2>&1 </dev/null || fail "$reason"
+}
+
+# restart must reach the firmware. kexec-tools of Debian 12 would start the old kernel, unless this file exists.
+restart() {
+	[ ! -e /etc/init.d/kexec-load ] || touch /no-kexec-reboot
+	systemctl reboot </dev/null
+}
+
+# start_kernel stops the services and unmounts the file systems first. After a failure, a later reboot must not find the kernel.
+start_kernel() {
+	systemctl kexec </dev/null && return
+	{ kexec -s -u; kexec -c -u; } >/dev/null 2>&1 </dev/null
+	return 1
+}

@@ -53,7 +53,7 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 	var accounts []plan.Account // the last list
 	for _, n := range nodes {
 		setup, problems := renderer.Setup(n)
-		node := locate(inv, n)
+		node := Locate(inv, n)
 		node.Unrendered, node.Problems = setup.Unrendered, problems
 		for _, f := range setup.Files {
 			key := attributes{f.Path, f.Link, f.Owner, f.Group, f.Reload, f.Mode, f.Secret}
@@ -83,8 +83,8 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 	return all, nil
 }
 
-// locate returns the address and the host keys of a node.
-func locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
+// Locate returns the address and the host keys of a node.
+func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
 	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n)}
 	identity, derived := inv.Identity(n)
 	for _, key := range identity.HostKeys {

@@ -72,9 +72,10 @@ func (e *callError) Error() string {
 	return e.output
 }
 
-// call runs commands in a subshell. The parentheses also keep the shell from running a line that has arrived only in part.
-func (s *shell) call(commands string, content []byte) ([]byte, error) {
-	for next := []byte("(" + commands + "); reply $?\n"); ; next = content {
+// call runs commands in a subshell. The parentheses also keep the shell from running a line that has arrived only in part. Each reply
+// "send" gets the next of the contents.
+func (s *shell) call(commands string, contents ...[]byte) ([]byte, error) {
+	for _, next := range append([][]byte{[]byte("(" + commands + "); reply $?\n")}, contents...) {
 		if _, err := s.in.Write(next); err != nil {
 			return nil, nodefiles.ErrLost
 		}
@@ -87,6 +88,7 @@ func (s *shell) call(commands string, content []byte) ([]byte, error) {
 			return nil, &callError{word, lastLine(output)}
 		}
 	}
+	return nil, fmt.Errorf("%w: the node asks for more content", nodefiles.ErrLost)
 }
 
 // command quotes the arguments of a function.
@@ -111,7 +113,7 @@ func lastLine(output []byte) string {
 // lock waits until no other sync works on the node.
 func (s *shell) lock(ctx context.Context) error {
 	for waited := false; ; waited = true {
-		output, err := s.call("lock", nil)
+		output, err := s.call("lock")
 		if waited && ctx.Err() != nil {
 			return errors.New("another sync is still working on the node")
 		}
@@ -129,7 +131,7 @@ func (s *shell) Stat(paths []string) (map[string]nodefiles.Info, error) {
 		for i, p := range part {
 			args[i] = p
 		}
-		output, err := s.call(command("describe", args...), nil)
+		output, err := s.call(command("describe", args...))
 		if err != nil {
 			return nil, err
 		}
@@ -149,22 +151,22 @@ func (s *shell) Stat(paths []string) (map[string]nodefiles.Info, error) {
 }
 
 func (s *shell) Readlink(p string) (string, error) {
-	output, err := s.call(command("readlink -n", p), nil)
+	output, err := s.call(command("readlink -n", p))
 	return string(output), err
 }
 
 func (s *shell) Read(p string, limit int64) ([]byte, error) {
-	return s.call(at("content", p, limit), nil)
+	return s.call(at("content", p, limit))
 }
 
 func (s *shell) Sum(p string) (string, error) {
-	output, err := s.call(at("checksum", p), nil)
+	output, err := s.call(at("checksum", p))
 	sum, _, _ := strings.Cut(string(output), " ")
 	return sum, err
 }
 
 func (s *shell) Mounts() (map[string]string, error) {
-	output, err := s.call("cat /proc/self/mounts", nil)
+	output, err := s.call("cat /proc/self/mounts")
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	types := map[string]string{}
 	for line := range strings.Lines(string(output)) {
@@ -199,13 +201,13 @@ func (s *shell) Put(p nodefiles.Put) error {
 }
 
 func (s *shell) Remove(p string) error {
-	_, err := s.call(at("remove", p), nil)
+	_, err := s.call(at("remove", p))
 	return err
 }
 
 // reload runs a reload command. The output is its last line.
 func (s *shell) reload(text string) (output string, err error) {
-	_, err = s.call(command("reload", text), nil)
+	_, err = s.call(command("reload", text))
 	if failed, ok := errors.AsType[*callError](err); ok {
 		return failed.output, errors.New("exit status " + failed.status)
 	}

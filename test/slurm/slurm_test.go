@@ -117,7 +117,7 @@ EXPORT { Export_Id = 1; Path = /var/lib/luna/home; Pseudo = /home; Access_Type =
 	return h
 }
 
-// TestPage follows the page. The trees come from mmdebstrap, because the lab has no base images.
+// TestPage follows the page. The trees come from mmdebstrap, because the lab has no base images. The image has two kernels.
 func TestPage(t *testing.T) {
 	if os.Getenv("LUNA_SOAK") == "" {
 		t.Skip("two distributions and an emulated machine need minutes; run make soak")
@@ -125,8 +125,8 @@ func TestPage(t *testing.T) {
 	labtest.RequireRoot(t)
 	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
 	onHead := section("The head", 4)
-	image := tree(t, "slurm-node", append(packagesIn(section("The image", 1)[0]), "linux-image-amd64", "udev", "libpam-systemd", "ifupdown", "openssh-server"))
-	l, ctx := labtest.New(t, "slurm"), labtest.Context(t, 40*time.Minute)
+	image := tree(t, "slurm-node", append(packagesIn(section("The image", 1)[0]), "linux-image-amd64", "linux-image-cloud-amd64", "udev", "libpam-systemd", "ifupdown", "openssh-server"))
+	l, ctx := labtest.New(t, "slurm"), labtest.Context(t, 90*time.Minute)
 	h := newHead(ctx, t, l, packagesIn(onHead[0]))
 	registry, err := h.StartRegistry(ctx, "127.0.0.1:5000")
 	if err != nil {
@@ -140,7 +140,7 @@ func TestPage(t *testing.T) {
 	h.follow(ctx, section("Configuration files", 2)...)
 
 	mac, _ := net.ParseMAC("52:54:00:00:00:01")
-	node, err := l.Machine(ctx, lab.MachineConfig{Name: "node001", MAC: mac, MemoryMiB: 2560, Life: 40 * time.Minute})
+	node, err := l.Machine(ctx, lab.MachineConfig{Name: "node001", MAC: mac, MemoryMiB: 2560, Life: 90 * time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,6 +175,7 @@ func TestPage(t *testing.T) {
 	if out := h.run(ctx, "luna node show node001 -o json"); strings.Contains(out, `"problems"`) {
 		t.Errorf("the boot had problems:\n%s", out)
 	}
+	checkRedeploy(ctx, h, node, job)
 }
 
 // checkKeyIsSecret verifies that a user gets the munge key neither from the node nor from the head.

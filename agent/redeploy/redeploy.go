@@ -1,0 +1,113 @@
+// Package redeploy is the part of a head for luna node redeploy: it describes nodes, gives out what kexec needs, and records
+// restarts. Package internal/rollout decides which node restarts when.
+package redeploy
+
+import (
+	"context"
+	"io"
+	"os"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/agent/power"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/nodesync"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/smallinitrd"
+)
+
+// Steps implements [api.RedeployBackend].
+type Steps struct {
+	mesh  *mesh.Mesh
+	files func(sha256 string) (path string, ok bool)
+}
+
+// New returns the Steps of a head. files finds the artifacts on the local head.
+func New(m *mesh.Mesh, files func(sha256 string) (path string, ok bool)) *Steps {
+	return &Steps{m, files}
+}
+
+// Deployments describes the nodes. A state has only the name of its node.
+func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []api.Deployment {
+	site, all := boot.Site{Inventory: inv, Live: s.mesh.Serves}, make([]api.Deployment, len(nodes))
+	for i, n := range nodes {
+		ssh := nodesync.Locate(inv, n)
+		_, noBMC := power.BMC(inv, n)
+		d := api.Deployment{
+			State: api.NodeState{Name: n.Name}, LocalBoot: n.LocalBoot, Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
+			Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
+		}
+		if err := boot.Refusal(site, n); err != nil {
+			d.Refusal = err.Error()
+		}
+		if g, ok := inv.GroupByID(n.Group); ok {
+			if v, err := inv.WantedVersion(g, n); err == nil {
+				d.Wanted, d.Rollback = v.ID, rollback(inv, g, n, v)
+			}
+		}
+		all[i] = d
+	}
+	return all
+}
+
+// Kexec returns what a node needs to start its wanted version by kexec.
+func (s *Steps) Kexec(n *inventory.Node) (api.Kexec, error) {
+	k, err := boot.KexecOf(boot.Site{Inventory: s.mesh.View(), Live: s.mesh.Serves}, n)
+	if err != nil {
+		return api.Kexec{}, inventory.Errorf(inventory.KindRefused, "node", n.Name, "%v", err)
+	}
+	return api.Kexec(k), nil
+}
+
+// OpenBootFile opens the "kernel" or the "initrd" of a version. With a known card, the initrd is the small initrd.
+func (s *Steps) OpenBootFile(v *inventory.ImageVersion, file, card string) (io.ReadCloser, int64, error) {
+	a := v.Initrd
+	if file == "kernel" {
+		a = v.Kernel
+	} else if card != "" && v.SmallInitrd.SHA256 != "" {
+		f, err := s.open(v, v.SmallInitrd)
+		if err != nil {
+			return nil, 0, err
+		}
+		if initrd, err := smallinitrd.Open(f, card); err == nil {
+			return initrd, initrd.Size, nil
+		}
+		f.Close()
+	}
+	f, err := s.open(v, a)
+	return f, a.Size, err
+}
+
+func (s *Steps) open(v *inventory.ImageVersion, a inventory.Artifact) (*os.File, error) {
+	if path, ok := s.files(a.SHA256); ok {
+		if f, err := os.Open(path); err == nil {
+			if info, err := f.Stat(); err == nil && info.Size() == a.Size {
+				return f, nil
+			}
+			f.Close()
+		}
+	}
+	return nil, inventory.Errorf(inventory.KindRefused, "version", v.ID, "head '%s' has no complete copy of version %s: name a different head in --server", s.mesh.Name, v.ID)
+}
+
+// RecordRestart marks the next boot of a node as intended, as lpower does. A kexec sends no DHCP request and fetches no boot script,
+// so the record also begins its boot.
+func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Restart) error {
+	inv, now := s.mesh.View(), s.mesh.Clocks.Now().UTC()
+	if _, ok := inv.Version(r.Kexec); !ok && r.Kexec != "" {
+		return inventory.NotFound("version", r.Kexec)
+	}
+	known, ok := inv.Status(n.ID)
+	if !ok {
+		known = &inventory.Status{}
+	}
+	if !known.Time.Equal(r.Reported) {
+		return nil // the new boot has begun, and a late record would begin a further boot
+	}
+	statuses := []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: now}}}
+	if r.Kexec != "" {
+		begin := inventory.Status{Stage: boot.StageBootRequest, Time: now, Head: s.mesh.Name, Version: r.Kexec, Message: boot.MessageKexec}
+		statuses = append(statuses, inventory.NodeStatus{Name: n.Name, Status: begin})
+	}
+	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: statuses})
+}

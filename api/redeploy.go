@@ -1,0 +1,164 @@
+package api
+
+import (
+	"context"
+	"io"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// RedeployBackend has the operations of a head for luna node redeploy. It is an optional part of a [Backend].
+type RedeployBackend interface {
+	// Deployments describes the nodes, without their states.
+	Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []Deployment
+	// Kexec returns what a node needs to start its wanted version by kexec.
+	Kexec(n *inventory.Node) (Kexec, error)
+	// OpenBootFile opens the "kernel" or the "initrd" of a version. With a known card, the initrd is the small initrd.
+	OpenBootFile(v *inventory.ImageVersion, file, card string) (_ io.ReadCloser, size int64, _ error)
+	// RecordRestart records that an administrator has restarted a node without its BMC.
+	RecordRestart(ctx context.Context, n *inventory.Node, r Restart) error
+}
+
+// Deployment describes what a node runs, what it should run, and how to restart it.
+type Deployment struct {
+	State     NodeState  `json:"state"`
+	Wanted    string     `json:"wanted,omitempty" doc:"image version for the next installation"`
+	Refusal   string     `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
+	Rollback  string     `json:"rollback,omitempty" doc:"command that replaces the wanted version with an earlier version"`
+	LocalBoot bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
+	Service   bool       `json:"service,omitempty" doc:"the node starts a shell instead of an installation"`
+	BMC       bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
+	MAC       string     `json:"mac,omitempty"`
+	Hostname  string     `json:"hostname"`
+	Address   netip.Addr `json:"address,omitzero" doc:"address for SSH"`
+	HostKeys  []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
+	ImageKeys bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
+}
+
+// Kexec has the values of the boot script for a node that starts its kernel by kexec.
+type Kexec struct {
+	Version     string `json:"version" doc:"image version with the kernel and the initrd"`
+	Args        string `json:"args" doc:"kernel command line"`
+	SmallInitrd bool   `json:"small_initrd,omitempty" doc:"the node can start with the small initrd for its network card"`
+	Token       []byte `json:"token" doc:"cpio archive with the boot token, which comes before the initrd"`
+}
+
+// Restart is a restart of a node by its own operating system.
+type Restart struct {
+	Reported time.Time `json:"reported,omitzero" doc:"field of the state of the node before the restart. If the node has reported since then, nothing is recorded"`
+	Kexec    string    `json:"kexec,omitempty" doc:"image version whose kernel starts by kexec; empty for a restart through the firmware"`
+}
+
+// redeployRoute registers an operation of RedeployBackend, which the backend may lack.
+func redeployRoute[I, O any](s *server, min Role, method, path, summary string, do func(context.Context, RedeployBackend, *I) (*O, error)) {
+	on(s, min, method, path, summary, func(ctx context.Context, in *I) (*O, error) {
+		b, ok := s.b.(RedeployBackend)
+		if !ok {
+			return nil, inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
+		}
+		return do(ctx, b, in)
+	})
+}
+
+// redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
+func redeployRoutes(s *server) {
+	redeployRoute(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their wanted version", func(ctx context.Context, b RedeployBackend, in *struct {
+		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
+		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
+	},
+	) (*body[[]Deployment], error) {
+		if c := caller(ctx); in.Kexec && c.Role < RoleAdmin { // before the first restart
+			return nil, denied(c, RoleAdmin)
+		}
+		inv := s.b.View()
+		nodes, err := selectNodes(inv, "", in.Name)
+		if err != nil {
+			return nil, err
+		}
+		return &body[[]Deployment]{withStates(ctx, s.b, b.Deployments(inv, nodes))}, nil
+	})
+	redeployRoute(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, b RedeployBackend, in *named) (*body[Kexec], error) {
+		n, ok := s.b.View().Node(in.Name)
+		if !ok {
+			return nil, inventory.NotFound("node", in.Name)
+		}
+		reveal(ctx, true)
+		k, err := b.Kexec(n)
+		return &body[Kexec]{k}, err
+	})
+	redeployRoute(s, RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, b RedeployBackend, in *change[Restart]) (*none, error) {
+		n, ok := s.b.View().Node(in.Name)
+		if !ok {
+			return nil, inventory.NotFound("node", in.Name)
+		}
+		return &none{}, b.RecordRestart(ctx, n, in.Body)
+	})
+	redeployRoute(s, RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(_ context.Context, b RedeployBackend, in *struct {
+		Name string `path:"name"`
+		File string `path:"file" enum:"kernel,initrd"`
+		Card string `query:"card" doc:"network card for the small initrd, as in the iPXE setting busid; by default the complete initrd"`
+	},
+	) (*huma.StreamResponse, error) {
+		v, ok := s.b.View().Version(in.Name)
+		if !ok {
+			return nil, inventory.NotFound("version", in.Name)
+		}
+		f, size, err := b.OpenBootFile(v, in.File, in.Card)
+		if err != nil {
+			return nil, err
+		}
+		return &huma.StreamResponse{Body: func(ctx huma.Context) {
+			defer f.Close()
+			ctx.SetHeader("Content-Type", "application/octet-stream")
+			ctx.SetHeader("Content-Length", strconv.FormatInt(size, 10))
+			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
+		}}, nil
+	})
+}
+
+// withStates completes the field State, which has only the name of the node.
+func withStates(ctx context.Context, b Backend, all []Deployment) []Deployment {
+	names, at := make([]string, len(all)), map[string]int{}
+	for i, d := range all {
+		names[i], at[d.State.Name] = d.State.Name, i
+	}
+	for _, state := range b.States(ctx, names) {
+		all[at[state.Name]].State = state
+	}
+	return all
+}
+
+// Deployments describes the selected nodes for a redeployment. With kexec, the caller needs the role for [Client.Kexec].
+func (c *Client) Deployments(ctx context.Context, nodes string, kexec bool) ([]Deployment, error) {
+	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?kexec="+strconv.FormatBool(kexec), nil)
+}
+
+// Kexec returns the kernel command line and the boot token of a node.
+func (c *Client) Kexec(ctx context.Context, node string) (Kexec, error) {
+	return fetch[Kexec](ctx, c, "GET", p("/v1/nodes/%s/kexec", node), nil)
+}
+
+// RecordRestart tells the heads that a restart of a node is intended.
+func (c *Client) RecordRestart(ctx context.Context, node string, r Restart) error {
+	return c.do(ctx, "POST", p("/v1/nodes/%s/restarts", node), r, nil)
+}
+
+// BootFile returns the "kernel" or the "initrd" of a version. With a known card, the initrd is the small initrd.
+func (c *Client) BootFile(ctx context.Context, version, file, card string) ([]byte, error) {
+	resp, err := c.send(ctx, "GET", p("/v1/versions/%s/boot/%s", version, file)+"?"+url.Values{"card": {card}}.Encode(), nil)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	content, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return nil, inventory.Errorf(inventory.KindUnavailable, "", "", "the answer of %s broke off: %v", c.Base, err)
+	}
+	return content, nil
+}

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/nodesync"
+	"github.com/clustervision/luna/internal/rollout"
+	"github.com/clustervision/luna/inventory"
+)
+
+const aboutRedeploy = `Restart the nodes in NAME that do not run their wanted version, and wait until they have
+returned. A canary for each version goes first, then the other nodes follow in batches.
+Current nodes are skipped, so repeat the command after an interruption. The command does
+not wait for jobs: with Slurm, make it the RebootProgram.
+
+A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
+node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
+does not return, the node restarts through its firmware. The SSH login is that of luna
+node sync.
+
+A node has returned when it is installed, and its new system answers pings or SSH. If
+the old system answered SSH, the new system must do so, too. The timeout for each boot
+is 15 minutes, or the time in --timeout. A failed canary, or more failed nodes than
+--max-failures, stop the command. It then prints the commands for the rollback.
+
+Exit status: 0 success, 1 a node has failed or could not be restarted, 2 wrong usage or
+no answer of a head, 130 interrupted, 255 a node does not exist.
+`
+
+func nodeRedeploy(a *app) *cobra.Command {
+	var o redeploying
+	c := &cobra.Command{
+		Use:   "redeploy NAME",
+		Short: "Bring running nodes to their wanted version: a canary first, then batches",
+		Long:  aboutRedeploy + aboutSelections,
+		Example: `  luna node redeploy %compute --dry-run
+  luna node redeploy %compute --kexec --batch 100 --max-failures 3
+  luna node redeploy node[001-100] --check 'systemctl is-active slurmd' -o json`,
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			switch {
+			case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
+				return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
+			case o.port < 1 || o.port > 65535:
+				return usagef("argument --port: %d is no port: write a number from 1 to 65535", o.port)
+			case s.given("check") && strings.TrimSpace(o.Check) == "":
+				return usagef("argument --check: the command is empty")
+			}
+			if o.DryRun, o.Timeout = s.DryRun, rollout.DefaultTimeout; s.given("timeout") {
+				o.Timeout = a.timeout
+			}
+			return o.run(ctx, s)
+		}),
+	}
+	o.out.list(named(c))
+	f := c.Flags()
+	f.BoolVar(&o.Kexec, "kexec", false, "start the new kernel over SSH, without the firmware; needs the role admin")
+	f.IntVar(&o.Canaries, "canary", 1, "number of nodes that try each version first")
+	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
+	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
+	f.StringVar(&o.Check, "check", "", "shell command that must succeed on a node before the node counts as returned")
+	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, or boot from their disk")
+	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
+	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
+	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
+	return c
+}
+
+// redeploying has the options of luna node redeploy.
+type redeploying struct {
+	rollout.Options
+	out        output
+	keys       []string
+	knownHosts string
+	port       int
+}
+
+const (
+	// redeployAnswer and redeployDownload limit the requests to a head, because --timeout is the time for a boot.
+	redeployAnswer   = 30 * time.Second
+	redeployDownload = 10 * time.Minute
+)
+
+func (o *redeploying) run(ctx context.Context, s *session) error {
+	var printing sync.Mutex
+	say := func(line string) {
+		printing.Lock()
+		defer printing.Unlock()
+		s.note("%s %s", time.Now().Format(time.TimeOnly), line)
+	}
+	login, noLogin := nodesync.NewLogin(ctx, o.keys, o.knownHosts)
+	if noLogin == nil {
+		defer login.Close()
+	} else if o.Kexec || o.Check != "" || o.keys != nil || o.knownHosts != "" {
+		return noLogin
+	}
+	cluster := &rollout.Remote{
+		Head: s.within(redeployAnswer), Patient: s.within(redeployDownload), Port: o.port,
+		Login: func() (*nodesync.Login, error) { return login, noLogin },
+		Warn:  func(node string, err error) { say(node + ": the heads have not recorded the restart: " + err.Error()) },
+	}
+	report, err := rollout.Run(ctx, cluster, s.name, o.Options, say)
+	if err == nil || len(report.Nodes) > 0 {
+		if err := o.out.text(s.stdout(), report, view.RedeployText(report)); err != nil {
+			return err
+		}
+	}
+	if errors.Is(err, inventory.ErrUnavailable) {
+		return noAnswer(ctx, err)
+	} else if err != nil {
+		return err
+	}
+	var problems []string
+	for _, state := range []string{rollout.Failed, rollout.Missed} {
+		if names := report.In(state); names != nil {
+			problems = append(problems, state+": "+inventory.CompressHostlist(names))
+		}
+	}
+	if problems != nil {
+		return refusef("node", "", "%s", strings.Join(problems, "\n"))
+	}
+	return nil
+}

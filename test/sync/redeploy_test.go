@@ -1,0 +1,192 @@
+package sync
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/rollout"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/bmcsim"
+	"github.com/clustervision/luna/test/site"
+)
+
+// The nodes have no kernel of their own. So these programs leave the requests in /tmp, where a machine finds them. test/slurm has a
+// real kexec.
+var restartPrograms = map[string]string{
+	"systemctl": `echo "$1" >/tmp/new && mv /tmp/new /tmp/restart`,
+	"kexec": `[ ! -e /tmp/locked ] || { echo 'kexec_file_load failed: Key was rejected by service'; exit 1; }
+[ "$1 $2 $3 $4" = '-s -l kernel --initrd=initrd' ] && cp kernel initrd /tmp && printf %s "${5#--command-line=}" >/tmp/args`,
+}
+
+// machine restarts a node at the request of its system or of its BMC.
+type machine struct {
+	*node
+	c     *cluster
+	bmc   *bmcsim.Sim
+	boots int
+}
+
+func (m *machine) run(ctx context.Context) {
+	for calls := 0; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) { // poll interval
+		how := strings.TrimSpace(read(m.root + "/tmp/restart"))
+		if n := len(m.bmc.Calls()); n > calls {
+			how, calls = "reboot", n
+		}
+		if how == "" {
+			continue
+		}
+		if err := m.restart(ctx, how == "kexec"); err != nil && ctx.Err() == nil {
+			m.c.Errorf("%s: %s: %v", m.Name(), how, err)
+		}
+	}
+}
+
+func (m *machine) restart(ctx context.Context, kexec bool) (err error) {
+	m.sshd.Kill9()
+	old := m.root
+	m.boots++
+	m.root = m.c.path(fmt.Sprint(m.Name(), "-root", m.boots))
+	if kexec {
+		err = m.startLoaded(ctx, old+"/tmp/")
+	} else {
+		err = m.c.install(m.node, m.root)
+	}
+	if err != nil || read(m.root+"/etc/broken") != "" { // a broken system answers pings, but starts no services
+		return err
+	}
+	return m.start(ctx, m.c.head, "host", "no")
+}
+
+// startLoaded runs the installer with the command line and the token that kexec has received.
+func (m *machine) startLoaded(ctx context.Context, dir string) error {
+	initrd := read(dir + "initrd")
+	if read(dir+"kernel") != "kernel\n" || len(initrd) < 1<<20 {
+		return fmt.Errorf("kexec has the kernel %q and an initrd of %d bytes", read(dir+"kernel"), len(initrd))
+	}
+	size, err := strconv.ParseInt(initrd[54:62], 16, 16) // of the first file in a cpio archive
+	if err = errors.Join(err, os.Mkdir(m.root, 0o755)); err != nil {
+		return err
+	}
+	p, err := m.Install(lab.Booted{CommandLine: read(dir + "args"), Token: initrd[124:][:size]}, filepath.Join(m.c.Bin, "luna-install"), m.root, "--once")
+	if err != nil {
+		return err
+	}
+	return p.Wait(ctx)
+}
+
+// startMachines gives the nodes their BMCs.
+func (c *cluster) startMachines() (all []*machine) {
+	c.luna("bmcsetup", "add", "base", "-u", "admin", "-p", "sesame")
+	c.luna("group", "set", "compute", "bmcsetup=base", "BMC=cluster")
+	c.luna("node", "set", "*", "setupbmc=false")
+	for i, n := range c.nodes {
+		address := netip.AddrFrom4([4]byte{10, 30, 9, byte(i + 1)})
+		c.luna("node", "set", n.Name(), "BMC="+address.String())
+		host, err := c.Lab.Host(c.Context(), n.Name()+"bmc", netip.PrefixFrom(address, 16))
+		c.must(err)
+		m := &machine{node: n, c: c, bmc: bmcsim.StartOn(c, host, netip.AddrPortFrom(address, 623), "admin", "sesame")}
+		m.bmc.SetPower(true)
+		done := make(chan struct{})
+		go func() { defer close(done); m.run(c.Context()) }()
+		c.Cleanup(func() { <-done })
+		all = append(all, m)
+	}
+	return all
+}
+
+// pack adds a file to the tree, and returns the new version.
+func (c *cluster) pack(file string) string {
+	var before, n api.Node
+	c.must(c.head.JSON(c.Context(), &before, "node", "show", "node001"))
+	c.write("tree/"+file, "text")
+	c.luna("osimage", "pack", "compute")
+	c.must(site.Until(c.Context(), time.Minute, "the heads have the version", func() error {
+		if err := c.head.JSON(c.Context(), &n, "node", "show", "node001"); err != nil || n.WantedVersion != before.WantedVersion {
+			return err
+		}
+		return errors.New("not yet")
+	}))
+	return n.WantedVersion
+}
+
+// redeploy checks the exit status of luna node redeploy, and returns stdout.
+func (c *cluster) redeploy(status int, args ...string) string {
+	c.Helper()
+	out, err := c.head.Luna(c.Context(), append([]string{"node", "redeploy"}, args...)...)
+	if failed, ok := errors.AsType[*site.Failure](err); ok && failed.Code == status {
+		return strings.TrimSpace(out + "\n" + failed.Stderr)
+	} else if err != nil || status != 0 {
+		c.Fatalf("luna node redeploy %v: %v, want exit status %d\n%s", args, err, status, out)
+	}
+	return out
+}
+
+func TestRedeploy(t *testing.T) {
+	c := newCluster(t, 2, 3, false)
+	machines := c.startMachines()
+	c.must(os.MkdirAll(c.path("tree/usr/local/sbin"), 0o755))
+	for name, text := range restartPrograms {
+		c.must(os.WriteFile(c.path("tree/usr/local/sbin/"+name), []byte("#!/bin/sh\n"+text+"\n"), 0o755))
+	}
+	resets := func(want ...int) {
+		t.Helper()
+		var got []int
+		for _, m := range machines {
+			got = append(got, len(m.bmc.Calls()))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the BMCs have restarted the nodes %v times, want %v", got, want)
+		}
+	}
+
+	version := c.pack("etc/second")
+	c.equal(c.redeploy(0, "*", "--dry-run"), fmt.Sprintf("node001: canary, would get version %[1]s through the BMC\nnode[002-003]: batch 2, would get version %[1]s through the BMC", version))
+	resets(0, 0, 0)
+	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" through the BMC")
+	c.equal(c.redeploy(0, "*"), "node[001-003]: current")
+	resets(1, 1, 1)
+
+	good := c.pack("etc/third")
+	c.write("node003-root1/tmp/locked", "")
+	c.write("operator.pem", c.luna("cluster", "credential", "olga", "--role", "operator")+"\n")
+	c.contains(c.redeploy(1, "*", "--kexec", "--server", "https://"+c.head.Addr.String(), "--credential", c.path("operator.pem")), "this needs the role admin")
+	c.equal(c.redeploy(0, "*", "--kexec", "--check", "test -e /etc/third"), fmt.Sprintf(`node[001-002]: redeployed to version %[1]s by kexec
+node003: redeployed to version %[1]s through the BMC
+  note: no kexec: load the kernel: kexec_file_load failed: Key was rejected by service`, good))
+	resets(1, 1, 2)
+	c.contains(c.luna("node", "show", "node001", "--script", "boot"), "imgargs kernel "+read(c.path("node001-root1/tmp/args"))+" ||")
+
+	c.pack("etc/broken")
+	var report rollout.Report
+	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--kexec", "--timeout", "4s", "-o", "json"))).Decode(&report))
+	c.equal(fmt.Sprint(report.In(rollout.Failed), report.In(rollout.Pending), report.Stopped), "[node001] [node002 node003]the canary node001 has failed")
+	c.equal(strings.Join(report.Rollback, "\n"), "luna osimage rollback compute --to "+good+"\nluna node redeploy node001 --kexec")
+	resets(2, 1, 2)
+	c.luna(strings.Fields(report.Rollback[0])[1:]...)
+	c.contains(c.luna(strings.Fields(report.Rollback[1])[1:]...), "node001: redeployed to version "+good+" through the BMC")
+
+	c.luna("group", "set", "compute", "bmcsetup=")
+	c.equal(c.redeploy(0, "node002", "--force"), "node002: redeployed to version "+good+" by a reboot over SSH")
+	head := api.Client{Base: api.SocketBase, HTTP: &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", c.head.Socket())
+	}}}}
+	last, err := head.Node(t.Context(), "node002")
+	c.must(err)
+	if len(last.Boots) != 4 || slices.ContainsFunc(last.Boots[1:], func(b inventory.Boot) bool { return !b.Ordered }) {
+		t.Errorf("want three ordered boots after the first boot: %+v", last.Boots)
+	}
+}
