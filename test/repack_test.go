@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -29,7 +30,7 @@ func BenchmarkRepack(b *testing.B) {
 	imagetest.Run(b, "cp", "-a", imagetest.BenchTree(b), tree)
 	var cpu, bytes []float64
 	for b.Loop() {
-		first, second := packTwice(b, tree)
+		first, second := packTwice(b, fmt.Sprint("repack", len(cpu)), tree)
 		b.Logf("first pack: %.2f s, %.1f MB; second pack: %.2f s, %.2f MB", first.cpu, first.bytes/1e6, second.cpu, second.bytes/1e6)
 		cpu, bytes = append(cpu, second.cpu/first.cpu), append(bytes, second.bytes/first.bytes)
 	}
@@ -46,11 +47,11 @@ func BenchmarkRepack(b *testing.B) {
 // packCost has CPU seconds and bytes.
 type packCost struct{ cpu, bytes float64 }
 
-func packTwice(b *testing.B, tree string) (first, second packCost) {
+func packTwice(b *testing.B, name, tree string) (first, second packCost) {
 	ctx := b.Context()
 	bin, err := site.Bin()
 	imagetest.Must(b, err)
-	s, err := site.New(ctx, labtest.New(b, "repack"), bin, 3)
+	s, err := site.New(ctx, labtest.New(b, name), bin, 3)
 	imagetest.Must(b, err)
 	defer func() {
 		for _, h := range s.Heads {
@@ -78,7 +79,7 @@ func measurePack(ctx context.Context, b *testing.B, s *site.Site) (cost packCost
 	h := s.Heads[0]
 	before := []float64{receivedBytes(b, s.Heads[1]), receivedBytes(b, s.Heads[2])}
 	var start float64
-	_, err := agenttest.Client(h.Socket()).Pack(ctx, "compute", api.PackRequest{}, func(e api.JobEvent) {
+	version, err := agenttest.Client(h.Socket()).Pack(ctx, "compute", api.PackRequest{}, func(e api.JobEvent) {
 		switch {
 		case e.Phase == "tree" && start == 0:
 			start = cpuSeconds(b, h)
@@ -87,8 +88,21 @@ func measurePack(ctx context.Context, b *testing.B, s *site.Site) (cost packCost
 		}
 	})
 	imagetest.Must(b, err)
-	_, err = h.Luna(ctx, "osimage", "sync", "compute")
-	imagetest.Must(b, err)
+	imagetest.Must(b, site.Until(ctx, 10*time.Minute, "all heads hold version "+version, func() error {
+		var o struct {
+			Versions []struct {
+				ID    string   `json:"id"`
+				Heads []string `json:"heads"`
+			} `json:"versions"`
+		}
+		err := h.JSON(ctx, &o, "osimage", "show", "compute", "--all")
+		for _, v := range o.Versions {
+			if v.ID == version && len(v.Heads) == len(s.Heads) {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("the versions are %v", o.Versions))
+	}))
 	for i, other := range s.Heads[1:] {
 		cost.bytes = max(cost.bytes, receivedBytes(b, other)-before[i])
 	}
