@@ -81,14 +81,19 @@ type torrentFile struct {
 
 // Describe reads the file at path and returns its descriptor. An empty file is an error.
 func Describe(ctx context.Context, path, name string) (Descriptor, error) {
-	d, err := describe(ctx, path, name)
+	return DescribeKnown(ctx, path, name, "")
+}
+
+// DescribeKnown is [Describe] for a file whose SHA-256 the caller has computed already. For "", DescribeKnown computes the hash.
+func DescribeKnown(ctx context.Context, path, name, sum string) (Descriptor, error) {
+	d, err := describe(ctx, path, name, sum)
 	if err != nil {
 		return Descriptor{}, fmt.Errorf("describe %s: %w", name, err)
 	}
 	return d, nil
 }
 
-func describe(ctx context.Context, path, name string) (Descriptor, error) {
+func describe(ctx context.Context, path, name, sum string) (Descriptor, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return Descriptor{}, err
@@ -101,7 +106,7 @@ func describe(ctx context.Context, path, name string) (Descriptor, error) {
 	if !st.Mode().IsRegular() || st.Size() == 0 {
 		return Descriptor{}, fmt.Errorf("%s is not a file with content", path)
 	}
-	d := Descriptor{Name: name, Size: st.Size(), PieceLength: pieceLength(st.Size())}
+	d := Descriptor{Name: name, Size: st.Size(), SHA256: sum, PieceLength: pieceLength(st.Size())}
 	if err := d.hash(ctx, f); err != nil {
 		return Descriptor{}, fmt.Errorf("read %s: %w", path, err)
 	}
@@ -125,7 +130,7 @@ func pieceLength(size int64) int64 {
 	return n
 }
 
-// hash sets SHA256 and the hashes of the pieces. It reads r once. The pieces are hashed in parallel.
+// hash sets the hashes of the pieces, and SHA256 if it is empty. It reads r once. The pieces are hashed in parallel.
 func (d *Descriptor) hash(ctx context.Context, r io.Reader) error {
 	d.Pieces, d.PiecesBLAKE3 = make([]byte, d.count()*hashLen), make([]byte, d.count()*strongLen)
 	buffers := sync.Pool{New: func() any { return new(make([]byte, d.PieceLength)) }}
@@ -139,7 +144,9 @@ func (d *Descriptor) hash(ctx context.Context, r io.Reader) error {
 		if _, err := io.ReadFull(r, piece); err != nil {
 			return fmt.Errorf("the file became shorter: %w", err)
 		}
-		whole.Write(piece)
+		if d.SHA256 == "" {
+			whole.Write(piece)
+		}
 		g.Go(func() error {
 			defer buffers.Put(buffer)
 			weak, strong := sha1.Sum(piece), blake3.Sum256(piece) //nolint:gosec // BEP 3
@@ -151,7 +158,9 @@ func (d *Descriptor) hash(ctx context.Context, r io.Reader) error {
 			return err
 		}
 	}
-	d.SHA256 = hex.EncodeToString(whole.Sum(nil))
+	if d.SHA256 == "" {
+		d.SHA256 = hex.EncodeToString(whole.Sum(nil))
+	}
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -92,6 +93,17 @@ func TestTorrentContent(t *testing.T) {
 	ih := sha1.Sum(info)
 	if hex.EncodeToString(ih[:]) != d.InfoHash {
 		t.Errorf("info hash %s, of the bytes %x", d.InfoHash, ih)
+	}
+}
+
+func TestDescribeKnown(t *testing.T) {
+	want, path := artifactFile(t, randomBytes(3*minPiece+1, 21))
+	got, err := DescribeKnown(t.Context(), path, want.Name, want.SHA256)
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v and error %v, want %+v", got, err, want)
+	}
+	if _, err := DescribeKnown(t.Context(), path, want.Name, "abc"); !errors.Is(err, ErrDescriptor) {
+		t.Errorf("a wrong hash: %v", err)
 	}
 }
 

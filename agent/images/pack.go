@@ -407,7 +407,7 @@ func (p *packer) add(ctx context.Context, name string, write func(io.Writer) err
 }
 
 func (p *packer) describe(ctx context.Context, sum, name string) (inventory.Artifact, error) {
-	d, err := swarm.Describe(ctx, p.store.Path(sum), name)
+	d, err := swarm.DescribeKnown(ctx, p.store.Path(sum), name, sum)
 	if err != nil {
 		return inventory.Artifact{}, err
 	}
