@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"os"
 	"sync"
@@ -121,29 +120,24 @@ func (c *content) check(i int) error {
 	if isKnown {
 		return nil
 	}
-	h, want := c.desc.pieceHash(i)
-	if err := c.hashPiece(h, i); err != nil {
-		return err
-	}
-	if !bytes.Equal(h.Sum(nil), want) {
-		return errWrongHash
-	}
-	c.add(i)
-	return nil
-}
-
-// hashPiece writes piece i of the file to h. An error is fatal.
-func (c *content) hashPiece(h hash.Hash, i int) error {
-	if _, err := copyBlocks(h, io.NewSectionReader(c.file, c.desc.offset(i), c.desc.pieceSize(i))); err != nil {
+	err := c.desc.verify(i, c.piece(i))
+	if err == nil {
+		c.add(i)
+	} else if !errors.Is(err, errWrongHash) {
 		return c.fail(fmt.Errorf("read piece %d: %w", i, err))
 	}
-	return nil
+	return err
+}
+
+// piece returns a reader of piece i in the file.
+func (c *content) piece(i int) io.Reader {
+	return io.NewSectionReader(c.file, c.desc.offset(i), c.desc.pieceSize(i))
 }
 
 // put verifies and stores a whole piece.
 func (c *content) put(i int, data []byte) error {
-	if !c.desc.verify(i, data) {
-		return errWrongHash
+	if err := c.desc.verify(i, bytes.NewReader(data)); err != nil {
+		return err
 	}
 	c.writes.Lock()
 	defer c.writes.Unlock()
@@ -331,7 +325,11 @@ func (c *content) wait(ctx context.Context, done func() bool) error {
 func (c *content) verify(ctx context.Context) {
 	h := sha256.New()
 	for i := range c.desc.count() {
-		if c.waitPiece(ctx, i) != nil || c.hashPiece(h, i) != nil {
+		if err := c.waitPiece(ctx, i); err != nil {
+			return
+		}
+		if _, err := copyBlocks(h, c.piece(i)); err != nil {
+			_ = c.fail(fmt.Errorf("read piece %d: %w", i, err))
 			return
 		}
 		c.advance(func() { c.hashed = i + 1 })

@@ -239,19 +239,27 @@ func (d Descriptor) pieceSize(i int) int64 { return min(d.PieceLength, d.Size-d.
 // isStrong reports whether the hashes of the pieces prove the content. Otherwise, only the SHA-256 of the whole file does.
 func (d Descriptor) isStrong() bool { return len(d.PiecesBLAKE3) > 0 }
 
-// pieceHash returns a new hash of the strongest kind that the descriptor has for pieces, and the value for piece i.
-func (d Descriptor) pieceHash(i int) (h hash.Hash, want []byte) {
-	if d.isStrong() {
-		return blake3.New(), d.PiecesBLAKE3[i*strongLen:][:strongLen]
-	}
-	return sha1.New(), d.Pieces[i*hashLen:][:hashLen] //nolint:gosec // BEP 3
-}
+// strongHashes has hashes for BLAKE3. Each one has a large state.
+var strongHashes = sync.Pool{New: func() any { return blake3.New() }}
 
-// verify reports whether data is the content of piece i.
-func (d Descriptor) verify(i int, data []byte) bool {
-	h, want := d.pieceHash(i)
-	h.Write(data)
-	return bytes.Equal(h.Sum(nil), want)
+// verify returns errWrongHash if r does not have the content of piece i. It uses the strongest hash of the descriptor.
+func (d Descriptor) verify(i int, r io.Reader) error {
+	var h hash.Hash
+	var want []byte
+	if d.isStrong() {
+		h, want = strongHashes.Get().(hash.Hash), d.PiecesBLAKE3[i*strongLen:][:strongLen]
+		defer strongHashes.Put(h)
+		h.Reset()
+	} else {
+		h, want = sha1.New(), d.Pieces[i*hashLen:][:hashLen] //nolint:gosec // BEP 3
+	}
+	if _, err := copyBlocks(h, r); err != nil {
+		return err
+	}
+	if !bytes.Equal(h.Sum(nil), want) {
+		return errWrongHash
+	}
+	return nil
 }
 
 func sha1Hex(b []byte) string {

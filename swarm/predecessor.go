@@ -13,7 +13,7 @@ import (
 )
 
 // checkSize is the number of bytes from which pieces are handed to another goroutine for their check.
-const checkSize = 256 << 10
+const checkSize = 1 << 20
 
 // errNoStream is the error of a predecessor that closes the connection instead of answering the stream protocol.
 var errNoStream = errors.New("the predecessor refuses the stream protocol")

@@ -79,7 +79,7 @@ func (r *relay) intervals(n float64) time.Duration {
 func (r *relay) slowDown() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.backoff = min(max(r.backoff, reportInterval)*3/2, maxReportInterval/2)
+	r.backoff = min(2*max(r.backoff, reportInterval), maxReportInterval/2)
 }
 
 // addSuccessor records a successor, and returns a function that removes the successor.

@@ -16,7 +16,7 @@ var errNoPredecessor = errors.New("the head has no usable predecessor")
 // reportLoop reports the progress to a head, and receives the predecessors for the relay, until the artifact is complete.
 // After a failure it continues with the next head.
 func (d *Download) reportLoop() {
-	for head, failures, timeouts := 0, 0, 0; d.isIncomplete(); {
+	for head, failures := 0, 0; d.isIncomplete(); {
 		d.mu.Lock()
 		trackers := d.heads
 		d.mu.Unlock()
@@ -25,20 +25,18 @@ func (d *Download) reportLoop() {
 		if len(trackers) > 0 {
 			pause, err = d.reportTo(trackers[head%len(trackers)])
 		}
-		if errors.Is(err, context.DeadlineExceeded) {
-			timeouts++
-		}
 		if err == nil {
-			failures, timeouts = 0, 0
+			failures = 0
 			d.waitForReport(pause)
 			continue
 		}
-		if head, failures = head+1, failures+1; failures < len(trackers) {
+		head, failures = head+1, failures+1
+		if errors.Is(err, context.DeadlineExceeded) { // the node has waited already
+			d.relay.slowDown()
 			continue
 		}
-		if timeouts >= len(trackers) { // the heads may be overloaded
-			timeouts = 0
-			d.relay.slowDown()
+		if failures < len(trackers) {
+			continue
 		}
 		select { // no head can assign a predecessor at the moment
 		case <-time.After(minInterval):

@@ -28,7 +28,8 @@ const (
 	// heartbeatInterval is the interval of frames while the predecessor waits for data.
 	heartbeatInterval = 100 * time.Millisecond
 	// relayBlock is the size in bytes from which a node forwards data. So each node delays its successors by one block.
-	relayBlock = 16 << 10
+	// A frame with a block fits into 20 packets: twice the initial window of TCP.
+	relayBlock = 28 << 10
 	// maxFrame is the largest size in bytes of the data in a frame of the stream protocol.
 	maxFrame = 1 << 20
 )

@@ -248,3 +248,25 @@ func TestStoreWithoutSplice(t *testing.T) {
 		t.Errorf("the file has %q: %v", got, err)
 	}
 }
+
+// A head that answers late is overloaded. The node must ask again, and must not start other transfers meanwhile.
+func TestLateAnswer(t *testing.T) {
+	data := randomBytes(1<<20, 46)
+	d, path := artifactFile(t, data)
+	h := newHead(t, 1, files(data))
+	mustSeed(t, h.machine, d, path)
+	var reports atomic.Int64
+	late := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("position") && reports.Add(1) == 1 {
+			<-r.Context().Done()
+			return
+		}
+		h.tracker.ServeHTTP(w, r)
+	}))
+	t.Cleanup(late.Close)
+	dl := fetch(t, newMachine(t, 2), d, Source{Trackers: []string{late.URL + "/announce"}, HTTP: sourceOf(h).HTTP})
+	mustArrive(t, dl, data, 20*time.Second)
+	if tr := dl.transfer.traffic(); tr.received > 0 || h.ranges.Load() > 0 {
+		t.Errorf("%d bytes came by BitTorrent, and %d pieces by HTTP", tr.received, h.ranges.Load())
+	}
+}

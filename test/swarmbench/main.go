@@ -155,7 +155,7 @@ func (b *bench) checkSpace() error {
 	if err := syscall.Statfs(b.dir, &st); err != nil {
 		return fmt.Errorf("%s: %w", b.dir, err)
 	}
-	if need, free := int64(b.imageSize)*int64(b.nodeCount+1), int64(st.Bavail)*st.Bsize; need > free {
+	if need, free := int64(b.imageSize+9<<20)*int64(b.nodeCount+1), int64(st.Bavail)*st.Bsize; need > free {
 		return fmt.Errorf("the images of %d nodes need %d MiB, and %s has %d MiB: use fewer nodes or a smaller size", b.nodeCount, need>>20, b.dir, free>>20)
 	}
 	return nil

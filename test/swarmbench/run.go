@@ -20,6 +20,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/site"
 )
@@ -75,7 +77,7 @@ func (b *bench) run(ctx context.Context, methodName, fault string) (r result, er
 	if err := t.start(ctx); err != nil {
 		return r, err
 	}
-	if err := touchMemory(dir, int64(b.imageSize)*int64(b.nodeCount)); err != nil {
+	if err := touchMemory(filepath.Join(t.heads[0].dir, "memory"), int64(b.imageSize+8<<20)*int64(b.nodeCount)); err != nil {
 		return r, err
 	}
 	if r, err = t.distribute(ctx); err != nil {
@@ -376,16 +378,19 @@ func writeRandom(path string, size int) error {
 	return errors.Join(err, f.Close())
 }
 
-// touchMemory fills a file and deletes the file again. A hypervisor may take free memory from its guest. The first access to such
-// memory costs more CPU time than the whole transfer, and a real node does not have this cost.
-func touchMemory(dir string, size int64) error {
-	f, err := os.CreateTemp(dir, "memory")
+// touchMemory writes a file in memory, and frees all pages except one in each MiB. A hypervisor may take large free ranges of memory
+// from its guest. The first access to such memory costs more CPU time than the whole transfer, and a real node does not have this cost.
+func touchMemory(path string, size int64) error {
+	f, err := os.Create(path)
 	if err != nil {
 		return err
 	}
-	zeros := make([]byte, 1<<20)
-	for ; size > 0 && err == nil; size -= int64(len(zeros)) {
+	zeros, page := make([]byte, 1<<20), int64(os.Getpagesize())
+	for at := int64(0); at < size && err == nil; at += 1 << 20 {
 		_, err = f.Write(zeros)
 	}
-	return errors.Join(err, f.Close(), os.Remove(f.Name()))
+	for at := int64(0); at < size && err == nil; at += 1 << 20 {
+		err = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, at+page, 1<<20-page)
+	}
+	return errors.Join(err, f.Close())
 }
