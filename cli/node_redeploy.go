@@ -17,8 +17,8 @@ import (
 
 const aboutRedeploy = `Restart the nodes in NAME that do not run their wanted version, and wait until they have
 returned. A canary for each version goes first, then the other nodes follow in batches.
-Current nodes are skipped, so repeat the command after an interruption. The command does
-not wait for jobs: with Slurm, make it the RebootProgram.
+Current nodes do not restart, so repeat the command after an interruption. They must pass
+--check, too. The command does not wait for jobs: with Slurm, make it the RebootProgram.
 
 A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
 node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
@@ -26,9 +26,9 @@ does not return, the node restarts through its firmware. The SSH login is that o
 node sync.
 
 A node has returned when it is installed, and its new system answers pings or SSH. If
-the old system answered SSH, the new system must do so, too. The timeout for each boot
-is 15 minutes, or the time in --timeout. A failed canary, or more failed nodes than
---max-failures, stop the command. It then prints the commands for the rollback.
+the old system answered SSH, the new system must do so, too. A failed canary, a failed
+current node, or more failed nodes than --max-failures, stop the command. If a failed
+node was to get another version, the command prints the commands for the rollback.
 
 Exit status: 0 success, 1 a node has failed or could not be restarted, 2 wrong usage or
 no answer of a head, 130 interrupted, 255 a node does not exist.
@@ -47,13 +47,15 @@ func nodeRedeploy(a *app) *cobra.Command {
 			switch {
 			case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
 				return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
+			case o.Timeout < 0:
+				return usagef("argument --timeout: %v is no time to wait: give one such as 90s, or 0 to wait for ever", o.Timeout)
 			case o.port < 1 || o.port > 65535:
 				return usagef("argument --port: %d is no port: write a number from 1 to 65535", o.port)
 			case s.given("check") && strings.TrimSpace(o.Check) == "":
 				return usagef("argument --check: the command is empty")
 			}
-			if o.DryRun, o.Timeout = s.DryRun, rollout.DefaultTimeout; s.given("timeout") {
-				o.Timeout = a.timeout
+			if o.DryRun = s.DryRun; !s.given("timeout") && s.cmd.Root().PersistentFlags().Changed("timeout") {
+				o.Timeout = a.timeout // from luna --timeout TIME node redeploy
 			}
 			return o.run(ctx, s)
 		}),
@@ -64,8 +66,9 @@ func nodeRedeploy(a *app) *cobra.Command {
 	f.IntVar(&o.Canaries, "canary", 1, "number of nodes that try each version first")
 	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
 	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
-	f.StringVar(&o.Check, "check", "", "shell command that must succeed on a node before the node counts as returned")
-	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, or boot from their disk")
+	f.DurationVar(&o.Timeout, "timeout", rollout.DefaultTimeout, "timeout for each boot of a node; 0 means no timeout")
+	f.StringVar(&o.Check, "check", "", "shell command that must succeed on each new system, and on each current node")
+	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
 	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")

@@ -43,6 +43,8 @@ func (r *rollout) run(ctx context.Context, batch []*node) error {
 	title := fmt.Sprint("batch ", batch[0].Batch)
 	if batch[0].Canary {
 		title = "canary"
+	} else if batch[0].isTested {
+		title = "test of the current nodes"
 	}
 	r.progress(title + ": " + hostlist(batch))
 	events, open := make(chan event), map[*node]chan observation{}
@@ -50,7 +52,11 @@ func (r *rollout) run(ctx context.Context, batch []*node) error {
 		seen := make(chan observation, 1)
 		open[n] = seen
 		t := &turn{Options: r.Options, Result: n.Result, cluster: r.cluster, node: n.api, seen: seen, tell: func(note string) { events <- event{node: n, note: note} }}
-		go func() { events <- event{node: n, result: t.run(ctx)} }()
+		run := t.run
+		if n.isTested {
+			run = t.test
+		}
+		go func() { events <- event{node: n, result: run(ctx)} }()
 	}
 	var failure error
 	var lastLine string

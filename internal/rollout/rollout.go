@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -29,8 +30,8 @@ type Options struct {
 	MaxFailures int           // failed nodes after which the rollout continues. A failed canary always stops it
 	Timeout     time.Duration // for each boot of a node; 0: no timeout
 	Kexec       bool
-	Force       bool   // also restart nodes that are current, off or boot from their disk
-	Check       string // command that must succeed on a node before the node has returned
+	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
+	Check       string // command that must succeed on a current node, and on a node before the node has returned
 	DryRun      bool
 }
 
@@ -55,7 +56,7 @@ const (
 	Skipped    = "skipped"    // the node does not run, or takes no installation
 	Planned    = "planned"    // a dry run would restart the node
 	Missed     = "missed"     // the node could not be restarted
-	Failed     = "failed"     // the node has not returned
+	Failed     = "failed"     // the node has not returned, or is current and has failed its test
 	Restarted  = "restarted"  // the rollout ended before the node could return
 	Pending    = "pending"    // the rollout ended before the turn of the node
 )
@@ -112,6 +113,8 @@ type rollout struct {
 type node struct {
 	Result
 	api api.Deployment // as before its batch
+	// isTested is set for a current node whose turn is a test without a restart.
+	isTested bool
 }
 
 // Run redeploys the selected nodes, and calls progress with lines for people, one call at a time. After an error, the report has the
@@ -124,8 +127,13 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 		r.nodes, r.byName[n.Node] = append(r.nodes, n), n
 	}
 	stopped := ""
-	for number := 1; err == nil && stopped == ""; number++ {
-		batch := r.next(all, number)
+	for number := 1; err == nil && stopped == ""; {
+		open, current := r.classify(all)
+		batch := r.toTest(ctx, open, current)
+		if batch == nil {
+			batch = r.next(open, number)
+			number++
+		}
 		if len(batch) == 0 {
 			break
 		}
@@ -163,18 +171,61 @@ func hostlist(nodes []*node) string {
 	return inventory.CompressHostlist(names)
 }
 
-// next decides about the pending nodes, and returns the next batch.
-func (r *rollout) next(all []api.Deployment, number int) []*node {
-	var open []*node
+// classify decides about the pending nodes. The results are the nodes that need a turn, in their order, and the current nodes
+// that are up.
+func (r *rollout) classify(all []api.Deployment) (open, current []*node) {
 	for _, d := range all {
 		if n := r.byName[d.State.Name]; n.State == Pending {
-			n.api, n.To = d, d.Wanted
+			n.api, n.To, n.isTested = d, d.Wanted, false
 			if n.State, n.Reason = r.decide(d); n.State == Pending {
 				open = append(open, n)
+			} else if n.State == Current && d.State.State == api.NodeUp {
+				current = append(current, n)
 			}
 		}
 	}
 	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(rank(a.api), rank(b.api)) })
+	return open, current
+}
+
+// toTest returns the current nodes that need a test before further nodes restart. Such a node may be the failed canary of an
+// earlier rollout, which answers pings.
+func (r *rollout) toTest(ctx context.Context, open, current []*node) []*node {
+	if r.DryRun {
+		return nil
+	}
+	if r.Check == "" {
+		current = r.withoutSSH(ctx, open, current)
+	}
+	for _, n := range current {
+		n.State, n.isTested = Pending, true
+	}
+	return current
+}
+
+// sshSamples is the number of current nodes that show whether a version has an SSH server.
+const sshSamples = 3
+
+// withoutSSH returns samples of the current nodes for each version that seems to have lost the SSH server. The old systems of
+// these nodes are gone, so the next node for the version stands for them.
+func (r *rollout) withoutSSH(ctx context.Context, open, current []*node) (all []*node) {
+	answers := func(n *node) bool { return r.cluster.Answers(ctx, n.api) }
+	isKnown := maps.Clone(r.proven)
+	for _, next := range open {
+		if isKnown[next.To] || next.api.State.Version == next.To {
+			continue
+		}
+		isKnown[next.To] = true
+		samples := slices.DeleteFunc(slices.Clone(current), func(n *node) bool { return n.To != next.To })
+		if samples = samples[:min(len(samples), sshSamples)]; len(samples) > 0 && answers(next) && !slices.ContainsFunc(samples, answers) {
+			all = append(all, samples...)
+		}
+	}
+	return all
+}
+
+// next returns the next batch of the open nodes.
+func (r *rollout) next(open []*node, number int) []*node {
 	var batch []*node
 	canaries := map[string]int{}
 	for _, n := range open {
@@ -228,10 +279,12 @@ func rank(d api.Deployment) int {
 	switch {
 	case s.State == api.NodeBooting, hasBegun && s.State != api.NodeUp && s.State != api.NodeDown && s.State != api.NodeOff:
 		return 0
-	case s.State == api.NodeUp || s.State == api.NodeBooted:
+	case s.State == api.NodeUp && hasBegun: // with Force
 		return 1
+	case s.State == api.NodeUp || s.State == api.NodeBooted:
+		return 2
 	}
-	return 2
+	return 3
 }
 
 // review returns the reason to stop after a batch, or "".
@@ -239,6 +292,9 @@ func (r *rollout) review(batch []*node) string {
 	failed := r.in(Failed)
 	if canaries := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.Canary }); len(canaries) > 0 {
 		return "the canary " + hostlist(canaries) + " has failed"
+	}
+	if tested := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.isTested }); len(tested) > 0 {
+		return "the current node " + hostlist(tested) + " has failed"
 	}
 	if len(failed) > r.MaxFailures {
 		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)
@@ -255,6 +311,10 @@ func (r *rollout) review(batch []*node) string {
 func (r *rollout) rollback() (commands []string) {
 	bad := map[string]bool{}
 	for _, n := range r.in(Failed) {
+		// The version of such a node was not to change. Without Force, other nodes with From == To have never ended their boot.
+		if n.From == n.To && (r.Force || n.isTested) {
+			continue
+		}
 		// One rollback serves a whole osimage, but each pin needs its own command.
 		isDone := bad[n.To] && slices.ContainsFunc(commands, isImageRollback) && isImageRollback(n.api.Rollback)
 		if c := n.api.Rollback; c != "" && !n.api.LocalBoot && !isDone && !slices.Contains(commands, c) {

@@ -227,6 +227,30 @@ var scenarios = []scenario{
 		o.Force, o.Kexec, o.Canaries, o.Batch = true, true, 0, 0
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Refusal, s.machines[3].State.Version = true, true, "no version", "new"
 	}, "0 n1 on, 0 n2 reset, 0 n4 kexec", "redeployed redeployed missed redeployed"},
+	{"force without a new version needs no rollback", func(s *site, o *Options) {
+		s.want("old")
+		o.Force, o.Timeout, s.machines[0].dead = true, time.Minute, true
+	}, "0 n1 reset", "failed (not back within 1m0s: the last stage is boot.request) pending pending pending; the canary n1 has failed"},
+	{"force with a new version", func(s *site, o *Options) {
+		o.Force, s.faults["new"] = true, "script"
+	}, "0 n1 reset", "failed (failed at install.postscript: exit status 6)" + atCanary},
+	{"a current node passes the check late", func(s *site, o *Options) {
+		m := s.machines[1]
+		o.Check, m.State.Version, m.fault = "gpu", "new", "check"
+		time.AfterFunc(time.Minute, func() { _ = s.on("n2", func(m *machine) error { m.fault = ""; return nil }) })
+	}, "1 n1 reset, 2 n3 reset, 2 n4 reset", "redeployed current redeployed redeployed"},
+	{"a dry run checks nothing", func(s *site, o *Options) {
+		o.DryRun, o.Check, s.machines[1].State.Version, s.machines[1].fault = true, "gpu", "new", "check"
+	}, "", "planned current planned planned"},
+	{"one current node with SSH is enough", func(s *site, _ *Options) {
+		s.machines[0].State.Version, s.machines[1].State.Version, s.machines[0].noSSH = "new", "new", true
+	}, "0 n3 reset, 1 n4 reset", "current current redeployed redeployed"},
+	{"no node has SSH", func(s *site, _ *Options) {
+		for _, m := range s.machines {
+			m.noSSH = true
+		}
+		s.machines[0].State.Version = "new"
+	}, "0 n2 reset, 1 n3 reset, 1 n4 reset", "current redeployed redeployed redeployed"},
 	{"a node installs an old version", func(s *site, o *Options) {
 		o.Batch, s.machines[3].booted, s.machines[3].version = 0, time.Now(), "old"
 	}, "1 n1 reset, 2 n2 reset, 2 n3 reset, 2 n4 reset", allDone},
@@ -289,6 +313,29 @@ func TestRepetitionBreaksNoFurtherNode(t *testing.T) {
 			s.want("old")
 			if r, err := Run(t.Context(), s, "all", defaults, func(string) {}); err != nil || summary(r) != "current redeployed current" {
 				t.Errorf("broken %s, after the rollback: %s (%v)", kind, summary(r), err)
+			}
+		})
+	}
+}
+
+// A canary with these faults answers pings, so the heads call it up.
+func TestRepetitionPassesNoFailedCanary(t *testing.T) {
+	for _, tt := range []struct{ fault, check, reason string }{
+		{"check", "gpu", "the check has failed: no GPU"},
+		{"sshd", "", "installed, but the SSH server does not answer"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, o := newSite(3), defaults
+			s.faults["new"], o.Check, o.MaxFailures = tt.fault, tt.check, 5
+			if r, err := Run(t.Context(), s, "n2", o, func(string) {}); err != nil || r.Stopped != "the canary n2 has failed" {
+				t.Fatalf("%s (%v)", summary(r), err)
+			}
+			for range 2 {
+				s.check(t.Context(), t, o, "0 n2 reset",
+					"pending failed (not restarted, because it has its wanted version: "+tt.reason+") pending; the current node n2 has failed")
+			}
+			if o.Force = true; tt.check != "" {
+				s.check(t.Context(), t, o, "0 n2 reset, 45 n2 reset", "pending failed (not back within 15m0s: "+tt.reason+") pending; the canary n2 has failed")
 			}
 		})
 	}

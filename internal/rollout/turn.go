@@ -89,6 +89,35 @@ func (t *turn) run(ctx context.Context) *Result {
 	return &t.Result
 }
 
+// test returns the result of a current node, without a restart. The test is repeated until the timeout, because the system may
+// still be starting. The state is Pending if the wanted version has changed, or after an interruption.
+func (t *turn) test(ctx context.Context) *Result {
+	t.hadSSH = true
+	reason, probed := t.lacks(ctx), time.Duration(0)
+	if reason != "" && ctx.Err() == nil {
+		t.tell("repeating the test until the timeout: " + reason)
+	}
+	for reason != "" {
+		var o observation
+		select {
+		case <-ctx.Done():
+			return &t.Result
+		case o = <-t.seen:
+		}
+		switch t.node.State = o.NodeState; {
+		case o.Outdated:
+			return &t.Result
+		case t.Timeout > 0 && o.at >= t.Timeout:
+			t.State, t.Reason = Failed, "not restarted, because it has its wanted version: "+reason
+			return &t.Result
+		case o.at-probed >= probeInterval:
+			probed, reason = o.at, t.lacks(ctx)
+		}
+	}
+	t.State = Current
+	return &t.Result
+}
+
 // mayBeBroken reports whether the wanted version may be the reason why a node cannot be restarted.
 func (t *turn) mayBeBroken(first api.NodeState) bool {
 	return t.Method != "" || first.Version == t.node.Wanted && rank(api.Deployment{State: first, Wanted: t.node.Wanted}) == 0

@@ -158,6 +158,13 @@ func TestRedeploy(t *testing.T) {
 	resets(0, 0, 0)
 	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" through the BMC")
 	c.equal(c.redeploy(0, "*"), "node[001-003]: current")
+	c.equal(c.redeploy(0, "*", "--check", "test -e /etc/second"), "node[001-003]: current")
+	out := c.redeploy(1, "node001", "--check", "exit 3", "--timeout", "1s")
+	if c.contains(out, "stopped: the current node node001 has failed"); strings.Contains(out, "roll back") {
+		t.Errorf("no version was to change, but the output proposes a rollback:\n%s", out)
+	}
+	out, _ = c.head.Luna(t.Context(), "--timeout", "1s", "node", "redeploy", "node001", "--check", "exit 3") // the global option counts, too
+	c.contains(out, "node001: failed")
 	resets(1, 1, 1)
 
 	good := c.pack("etc/third")
