@@ -270,3 +270,18 @@ func TestBootNetworks(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestAdviceOnPinWithoutCompressedRoot(t *testing.T) {
+	tx := inventory.Empty().Begin()
+	tx.Put(&inventory.OSImage{ID: 1, Name: "o"})
+	tx.Put(&inventory.ImageVersion{ID: "v1", Image: 1, Ready: true})
+	tx.Put(&inventory.ImageVersion{ID: "v2", Image: 1, Ready: true, Created: reviewed, CompressedRoot: inventory.Artifact{SHA256: "ab"}})
+	tx.Put(&inventory.Group{ID: 2, Name: "g", OSImage: 1, GroupSettings: inventory.GroupSettings{Root: new("compressed")}})
+	for i, pin := range []*string{new("v1"), new("v1"), new("v2"), nil} {
+		tx.Put(&inventory.Node{ID: inventory.ID(10 + i), Name: fmt.Sprint("n", i+1), Group: 2, NodeSettings: inventory.NodeSettings{Version: pin}})
+	}
+	want := []string{"n[1-2]: group 'g' has root=compressed, but version v1 has no compressed root, so the nodes unpack the image to a tmpfs: change the pinned version to v2"}
+	if diff := cmp.Diff(want, adviceOn(tx.Commit(1))); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -163,6 +163,7 @@ func adviceOn(inv *inventory.Inventory) []string {
 			advice = append(advice, bootpath.NotCompressed(inv, g, nil, v)...)
 		}
 	}
+	advice = append(advice, bootpath.PinsNotCompressed(inv, inv.Nodes())...)
 	c, ok := inv.Cluster()
 	if !ok || !c.DNS || len(dns.Forwarders(inv)) > 0 || len(slices.Collect(inv.Networks())) == 0 {
 		return advice

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -130,5 +131,31 @@ func TestStoredScriptsRunWithoutMarks(t *testing.T) {
 	g.PreScript, g.PartScript, g.PostScript = new("a\rb\r"), new("\ufeffset -e\r\nfalse\r\n"), new("\ufeff"+inventory.DefaultPostScript)
 	if p := Work(g); p.PreScript != "a\nb\n" || p.PartScript != "set -e\nfalse\n" || p.PostScript != inventory.DefaultPostScript {
 		t.Errorf("got %q, %q, %q", p.PreScript, p.PartScript, p.PostScript)
+	}
+}
+
+func TestRemedyForNoCompressedRoot(t *testing.T) {
+	const pack = "run 'luna osimage pack debian', which builds a compressed root or says what to correct first"
+	const repair = "the newest version is withdrawn, so repair the tree, and " + pack
+	for _, tt := range []struct {
+		pin                   *string
+		root, withdrawn, want string // root belongs to the newer version v2
+	}{
+		{nil, "", "", pack},
+		{nil, "cd", "", "wait until the nodes boot version v2"},
+		{nil, "cd", "v2", repair},
+		{new("v1"), "", "", pack + ". Then change the pinned version"},
+		{new("v1"), "cd", "", "change the pinned version to v2"},
+		{new("v1"), "cd", "v2", repair + ". Then change the pinned version"},
+	} {
+		s := newSite()
+		s.group.Root, s.node.Version, s.image.Withdrawn = new("compressed"), tt.pin, tt.withdrawn
+		tx := inventory.Empty().Begin()
+		tx.Put(&s.image)
+		tx.Put(&s.version)
+		tx.Put(&inventory.ImageVersion{ID: "v2", Image: 1, Created: time.Now(), CompressedRoot: inventory.Artifact{SHA256: tt.root}})
+		if got := NotCompressed(tx.Commit(1), &s.group, &s.node, &s.version); len(got) != 1 || !strings.HasSuffix(got[0], "to a tmpfs: "+tt.want) {
+			t.Errorf("%+v: got %q", tt, got)
+		}
 	}
 }

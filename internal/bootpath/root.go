@@ -2,6 +2,8 @@ package bootpath
 
 import (
 	"fmt"
+	"iter"
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/plan"
@@ -35,11 +37,55 @@ func NotCompressed(inv *inventory.Inventory, g *inventory.Group, n *inventory.No
 	if !ok || Root(g.GroupSettings) != plan.RootCompressed || IsCompressed(g, v) {
 		return nil
 	}
-	remedy := fmt.Sprintf("run 'luna osimage pack %s'", image.Name)
-	if g.Version != nil || n != nil && n.Version != nil {
-		remedy += ", and change the pinned version"
+	_, isPinned := inventory.PinOf(g, n)
+	return []string{fmt.Sprintf("group '%s' has root=compressed, but version %s has no compressed root, so the nodes unpack the image to a tmpfs: %s",
+		g.Name, v.ID, remedy(inv, image, isPinned))}
+}
+
+// remedy returns the way to a version with a compressed root. A version does not record why it has none, but a pack prints the reason.
+func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) string {
+	text := fmt.Sprintf("run 'luna osimage pack %s', which builds a compressed root or says what to correct first", image.Name)
+	versions := inv.SortedVersions(image.ID)
+	usable := slices.IndexFunc(versions, func(v *inventory.ImageVersion) bool { return v.CompressedRoot.SHA256 != "" && !image.IsWithdrawn(v.ID) })
+	switch {
+	case usable >= 0 && isPinned:
+		return "change the pinned version to " + versions[usable].ID
+	case usable == 0:
+		return "wait until the nodes boot version " + versions[0].ID
+	case len(versions) > 0 && image.IsWithdrawn(versions[0].ID): // the tree is probably that of the withdrawn version
+		text = "the newest version is withdrawn, so repair the tree, and " + text
 	}
-	return []string{fmt.Sprintf("group '%s' has root=compressed, but version %s has no compressed root, so the nodes unpack the image to a tmpfs: %s", g.Name, v.ID, remedy)}
+	if isPinned {
+		text += ". Then change the pinned version"
+	}
+	return text
+}
+
+// PinsNotCompressed returns the messages of NotCompressed for the nodes with their own pin. Nodes with the same group and the
+// same version share a message.
+func PinsNotCompressed(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) (all []string) {
+	type pin struct {
+		group   *inventory.Group
+		version *inventory.ImageVersion
+	}
+	names, samples := map[pin][]string{}, map[pin]*inventory.Node{}
+	for n := range nodes {
+		if n.Version == nil {
+			continue
+		}
+		g, ok := inv.GroupByID(n.Group)
+		if v, exists := inv.Version(*n.Version); ok && exists && v.Image == g.OSImage {
+			p := pin{g, v}
+			names[p], samples[p] = append(names[p], n.Name), n
+		}
+	}
+	for p, n := range samples {
+		for _, text := range NotCompressed(inv, p.group, n, p.version) {
+			all = append(all, inventory.CompressHostlist(names[p])+": "+text)
+		}
+	}
+	slices.Sort(all)
+	return all
 }
 
 // skipsPartScript reports whether the installer ignores a partscript that an administrator has set.

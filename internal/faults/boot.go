@@ -119,3 +119,20 @@ func inheritedOptions(d inventory.Document, inv *inventory.Inventory) []string {
 	}
 	return nil
 }
+
+// newPinsNotCompressed warns about the pins of nodes that have no compressed root after a command. Such nodes still boot, so the
+// status has advice, and no fault. s is the scope in after.
+func newPinsNotCompressed(before, after *inventory.Inventory, s scope) []string {
+	messages := func(inv *inventory.Inventory, s scope) []string {
+		if s.settings {
+			return bootpath.PinsNotCompressed(inv, inv.Nodes())
+		}
+		return bootpath.PinsNotCompressed(inv, s.nodes)
+	}
+	now := messages(after, s)
+	if now == nil {
+		return nil
+	}
+	known := messages(before, scopeOf(before, before, after))
+	return slices.DeleteFunc(now, func(text string) bool { return slices.Contains(known, text) })
+}

@@ -100,7 +100,8 @@ func texts(all []fault, most int, remedy string) (lines []string) {
 
 // Review returns the faults that a command adds: an error if the command must be refused, and otherwise warnings.
 func Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
-	now := list(after, scopeOf(after, before, after))
+	s := scopeOf(after, before, after)
+	now := list(after, s)
 	known := map[string]bool{}
 	if len(now) > 0 {
 		for _, f := range list(before, scopeOf(before, before, after)) {
@@ -116,7 +117,7 @@ func Review(c inventory.Command, before, after *inventory.Inventory) (warnings [
 		}
 		warnings = inheritedOptions(apply.Document, after)
 	}
-	return slices.Concat(warnings, formerNames(before, after), texts(now, maxWarnings, "luna cluster status")), nil
+	return slices.Concat(warnings, formerNames(before, after), newPinsNotCompressed(before, after, s), texts(now, maxWarnings, "luna cluster status")), nil
 }
 
 // scopeOf returns the scope in inv for the differences between two inventories.

@@ -181,3 +181,23 @@ func TestHostNameOfAnotherMachine(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestPinWithoutCompressedRoot(t *testing.T) {
+	const want = "n[1-2]: group 'g' has root=compressed, but version 0123456789abcdef has no compressed root"
+	pin := document(t, "", `"nodes":{"n1":{"version":"0123456789abcdef"},"n2":{"version":"0123456789abcdef"}}`)
+	compress := document(t, "", `"groups":{"g":{"root":"compressed"}}`)
+	for _, steps := range [][2]inventory.Apply{{pin, compress}, {compress, pin}} {
+		m := site(t)
+		if got := review(t, m, steps[0]); got != "" {
+			t.Errorf("first step: got %q", got)
+		}
+		store(t, m, steps[0])
+		if got := review(t, m, steps[1]); !strings.HasPrefix(got, want) || strings.Contains(got, "\n") {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		store(t, m, steps[1])
+		if got := review(t, m, document(t, "", `"nodes":{"n1":{"comment":"x"}}`)); got != "" {
+			t.Errorf("later change: got %q", got)
+		}
+	}
+}

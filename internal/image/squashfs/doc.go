@@ -3,11 +3,8 @@
 // # The file
 //
 // [Convert] writes squashfs 4.0, as the directory fs/squashfs of Linux defines the format. The input is the tar artifact, so
-// both artifacts of a version have the same files, and the same tree gives the same bytes on every head. mksquashfs cannot
-// do this job: the versions in RHEL 8 and 9 read no tar, and the output depends on the version.
-//
-// All distributions have squashfs in their kernels. EROFS is missing in RHEL 8, and needs a recent kernel for a strong
-// compression.
+// both artifacts of a version have the same files, and the same tree gives the same bytes on every head. With mksquashfs,
+// each head would need the program, and the bytes would depend on its version.
 //
 // # The supplement
 //
