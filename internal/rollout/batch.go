@@ -52,11 +52,14 @@ func (r *rollout) run(ctx context.Context, batch []*node) error {
 		seen := make(chan observation, 1)
 		open[n] = seen
 		t := &turn{Options: r.Options, Result: n.Result, cluster: r.cluster, node: n.api, seen: seen, tell: func(note string) { events <- event{node: n, note: note} }}
-		run := t.run
-		if n.isTested {
-			run = t.test
-		}
-		go func() { events <- event{node: n, result: run(ctx)} }()
+		go func() {
+			// An installed system that answers SSH is current, also if no ping has reached it.
+			run := t.run
+			if n.isTested = n.isTested || r.Check != "" && r.mayBeCurrent(n.api) && r.cluster.Answers(ctx, n.api); n.isTested {
+				run = t.test
+			}
+			events <- event{node: n, result: run(ctx)}
+		}()
 	}
 	var failure error
 	var lastLine string

@@ -290,11 +290,11 @@ func rank(d api.Deployment) int {
 // review returns the reason to stop after a batch, or "".
 func (r *rollout) review(batch []*node) string {
 	failed := r.in(Failed)
-	if canaries := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.Canary }); len(canaries) > 0 {
-		return "the canary " + hostlist(canaries) + " has failed"
-	}
 	if tested := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.isTested }); len(tested) > 0 {
 		return "the current node " + hostlist(tested) + " has failed"
+	}
+	if canaries := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.Canary }); len(canaries) > 0 {
+		return "the canary " + hostlist(canaries) + " has failed"
 	}
 	if len(failed) > r.MaxFailures {
 		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)

@@ -239,6 +239,10 @@ var scenarios = []scenario{
 		o.Check, m.State.Version, m.fault = "gpu", "new", "check"
 		time.AfterFunc(time.Minute, func() { _ = s.on("n2", func(m *machine) error { m.fault = ""; return nil }) })
 	}, "1 n1 reset, 2 n3 reset, 2 n4 reset", "redeployed current redeployed redeployed"},
+	{"a current node without pings fails the check", func(s *site, o *Options) {
+		m := s.machines[1]
+		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", api.NodeBooted, false, "check"
+	}, "", "pending failed (not restarted, because it has its wanted version: the check has failed: no GPU) pending pending; the current node n2 has failed"},
 	{"a dry run checks nothing", func(s *site, o *Options) {
 		o.DryRun, o.Check, s.machines[1].State.Version, s.machines[1].fault = true, "gpu", "new", "check"
 	}, "", "planned current planned planned"},
