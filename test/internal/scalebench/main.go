@@ -1,5 +1,5 @@
 // Command scalebench compares the CPU time and the memory of three heads in a small and in a large cluster. The heads are
-// real programs in network namespaces, so the command needs root. docs/performance.md describes the method.
+// real programs in network namespaces, so the command needs root. docs/reference/inventory-cost.md describes the method.
 package main
 
 import (
