@@ -80,18 +80,18 @@ func (m *mover) sendHeader(socket uintptr, from, end int, more bool) (int, error
 	if more {
 		flags |= unix.MSG_MORE
 	}
-	return m.call(unix.SYS_SENDTO, socket, uintptr(unsafe.Pointer(&m.header[from])), uintptr(end-from), flags, 0, 0)
+	return m.call(unix.SYS_SENDTO, socket, uintptr(unsafe.Pointer(&m.header[from])), uintptr(end-from), flags, 0, 0) //nolint:gosec // see newMover
 }
 
 // receiveHeader receives into the bytes from to end of m.header.
 func (m *mover) receiveHeader(socket uintptr, from, end int) (int, error) {
-	return m.call(unix.SYS_READ, socket, uintptr(unsafe.Pointer(&m.header[from])), uintptr(end-from), 0, 0, 0)
+	return m.call(unix.SYS_READ, socket, uintptr(unsafe.Pointer(&m.header[from])), uintptr(end-from), 0, 0, 0) //nolint:gosec // see newMover
 }
 
 // send sends up to size bytes from an offset of the file. The kernel sends the pages of the file without a copy.
 func (m *mover) send(socket uintptr, offset, size int64) (int, error) {
 	m.offset = offset
-	return m.call(unix.SYS_SENDFILE, socket, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(size), 0, 0)
+	return m.call(unix.SYS_SENDFILE, socket, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(size), 0, 0) //nolint:gosec // see newMover
 }
 
 // openPipe prepares the methods fill, store and discard. The caller must call closePipe.
@@ -117,7 +117,7 @@ func (m *mover) fill(socket uintptr, limit int64) (int, error) {
 func (m *mover) store(offset int64, size int) error {
 	end := offset + int64(size)
 	for m.offset = offset; m.offset < end; {
-		_, err := m.call(unix.SYS_SPLICE, uintptr(m.pipe[0]), 0, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(end-m.offset), 0)
+		_, err := m.call(unix.SYS_SPLICE, uintptr(m.pipe[0]), 0, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(end-m.offset), 0) //nolint:gosec // see newMover
 		if errors.Is(err, unix.EINVAL) { // the file system does not support splice
 			_, err = copyBlocks(io.NewOffsetWriter(m.file, m.offset), io.LimitReader(m, end-m.offset))
 			return err

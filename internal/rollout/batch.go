@@ -128,10 +128,10 @@ func replace(c chan observation, o observation) {
 func stages(states []api.NodeState) string {
 	counts := map[string]int{}
 	for _, s := range states {
-		switch {
-		case s.State == api.NodeBooting:
+		switch s.State {
+		case api.NodeBooting:
 			counts[cmp.Or(s.Stage, "in the firmware")]++
-		case s.State == api.NodeBooted:
+		case api.NodeBooted:
 			counts["installed"]++
 		default:
 			counts[s.State]++

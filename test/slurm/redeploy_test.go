@@ -3,7 +3,6 @@ package slurm
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"regexp"
 	"strings"
 	"time"
@@ -69,7 +68,7 @@ until test -e began; do sleep 1; done`)
 	}
 
 	h.run(ctx, tree+brokenInit+"\nluna osimage pack compute; luna node add node002 group=compute mac=52:54:00:00:00:02")
-	out, err := h.try(ctx, fmt.Sprint("luna node redeploy %compute --kexec --force --timeout ", (took*3/2).Round(time.Second)))
+	out, err := h.try(ctx, "luna node redeploy %compute --kexec --force --timeout "+(took*3/2).Round(time.Second).String())
 	t.Log(out, err)
 	want := regexp.MustCompile(`(?s)node001: failed: not back within .*: installed, but .*\nnode002: pending\nstopped: the canary node001 has failed\n.*` +
 		`luna osimage rollback compute --to ` + good.WantedVersion + `\n  luna node redeploy node001 --kexec`)
