@@ -14,7 +14,7 @@ const (
 	// reportCost is the share of each node in the interval. So a head gets about 1,000 reports per second from quiet nodes.
 	reportCost = 200 * time.Microsecond
 	// slowWindow is the time for which a node must be slow until it moves to the end of the chain. See [order.compare].
-	slowWindow = 600 * time.Millisecond
+	slowWindow = 400 * time.Millisecond
 	// compareInterval is the time after which the usual rate, slow links and the delay of reports are measured again.
 	compareInterval = 10 * time.Second
 	// maxPredecessors limits the predecessors in an answer.
@@ -131,7 +131,7 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 // pause returns the time until the next report of a node. Older installers report with the shortest interval in any case.
 func (o *order) pause(now time.Time, m *member) time.Duration {
 	switch {
-	case !m.canLeave, len(m.samples) > 0 && !o.isNear(m): // at most 64 nodes of a chain are not near
+	case !m.canLeave, len(m.samples) > 0 && !o.isNear(m): // at most 128 nodes of a chain are not near
 		return reportInterval
 	case len(m.samples) == 0 || now.Sub(m.joined) < regroupTime:
 		return o.interval()
@@ -231,7 +231,8 @@ func (o *order) compare(now time.Time, m *member) {
 		}
 	case hasSuccessor:
 		// The first node of the first chain may have a slow link. So the second node takes its place and is compared.
-		o.usual.rate, o.usual.at = rate, now
+		// The usual rate falls slowly, because the second node may be slow, too.
+		o.usual.rate, o.usual.at = max(rate, 0.8*o.usual.rate), now
 		o.moveToEnd(now, m)
 	}
 }
@@ -258,7 +259,7 @@ func (o *order) linkRate(now time.Time, m *member) (rate float64, ok bool) {
 }
 
 // minDistance returns the pieces between two nodes from which the link of the second node limits its rate.
-func minDistance(pieces int) int { return max(pieces/64, 2) }
+func minDistance(pieces int) int { return max(pieces/128, 3) }
 
 // moveToEnd moves a node to the end of a chain. Its successors continue with its predecessor. They notice the change at once,
 // because the node closes their connections. An older installer leaves its predecessor after its next report instead: then the
