@@ -118,7 +118,7 @@ func (m *mover) store(offset int64, size int) error {
 	end := offset + int64(size)
 	for m.offset = offset; m.offset < end; {
 		_, err := m.call(unix.SYS_SPLICE, uintptr(m.pipe[0]), 0, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(end-m.offset), 0) //nolint:gosec // see newMover
-		if errors.Is(err, unix.EINVAL) { // the file system does not support splice
+		if errors.Is(err, unix.EINVAL) {                                                                                                    // the file system does not support splice
 			_, err = copyBlocks(io.NewOffsetWriter(m.file, m.offset), io.LimitReader(m, end-m.offset))
 			return err
 		}

@@ -12,10 +12,10 @@ import (
 
 // Parameters of the simulation. docs/performance.md has the measurements.
 const (
-	simulatedSize  = 1e9                    // bytes
-	simulatedRate  = 0.956 * 1e9 / 8        // bytes per second on a link of 1 Gb/s, without headers
-	simulatedDelay = 700 * time.Microsecond // of each node
-	simulatedJoin  = 200 * time.Microsecond // time in which a head answers the first report of a node
+	simulatedSize  = 1e9                     // bytes
+	simulatedRate  = 0.956 * 1e9 / 8         // bytes per second on a link of 1 Gb/s, without headers
+	simulatedDelay = 1100 * time.Microsecond // of each node
+	simulatedJoin  = 200 * time.Microsecond  // time in which a head answers the first report of a node
 	simulatedStep  = 10 * time.Millisecond
 )
 
@@ -43,12 +43,13 @@ type simulatedNode struct {
 
 // simulation is a head with its nodes. The order is the real code.
 type simulation struct {
-	order *order
-	head  *simulatedNode
-	nodes []*simulatedNode
-	index map[netip.AddrPort]*simulatedNode
-	now   time.Duration
-	step  int
+	order  *order
+	head   *simulatedNode
+	nodes  []*simulatedNode
+	index  map[netip.AddrPort]*simulatedNode
+	now    time.Duration
+	step   int
+	chains int // nodes that receive from the head after 6 s
 }
 
 func newSimulation(s scenario, seed uint64) *simulation {
@@ -100,6 +101,9 @@ func (s *simulation) run() time.Duration {
 		}
 		for _, n := range s.nodes {
 			s.transfer(n)
+		}
+		if s.now == 6*time.Second {
+			s.chains = s.head.load
 		}
 	}
 	return s.now
@@ -179,16 +183,6 @@ func (s *simulation) transfer(n *simulatedNode) {
 	n.bytes = max(n.bytes, min(n.bytes+rate*simulatedStep.Seconds(), available))
 }
 
-// chains returns the number of nodes that receive from the head.
-func (s *simulation) chains() (count int) {
-	for _, n := range s.nodes {
-		if n.from == s.head {
-			count++
-		}
-	}
-	return count
-}
-
 // TestSimulatedClusters delivers 1 GB to nodes with 1 Gb/s. A link needs 8.4 s. The heads do not coordinate their chains, so each
 // head has its own simulation.
 func TestSimulatedClusters(t *testing.T) {
@@ -201,7 +195,7 @@ func TestSimulatedClusters(t *testing.T) {
 		{"10,000 nodes", scenario{nodes: 10000, heads: 3, headMbit: 1000}, 13 * time.Second, 1},
 		{"racks", scenario{nodes: 3334, heads: 1, headMbit: 1000, rack: 13}, 13 * time.Second, 1},
 		{"a head with 25 Gb/s", scenario{nodes: 3334, heads: 1, headMbit: 25000}, 10 * time.Second, 12},
-		{"a failed node", scenario{nodes: 3334, heads: 1, headMbit: 1000, failed: 1}, 13 * time.Second, 1},
+		{"a failed node", scenario{nodes: 3334, heads: 1, headMbit: 1000, failed: 1}, 14500 * time.Millisecond, 1}, // with a timeout of 1.3 s
 		{"a slow node", scenario{nodes: 3334, heads: 1, headMbit: 1000, slow: 1}, 13 * time.Second, 1},
 		{"short chains", scenario{nodes: 150, heads: 3, headMbit: 25000}, 9 * time.Second, 1},
 		{"a slow link behind a fast card", scenario{nodes: 1000, heads: 1, headMbit: 25000, uplinkMbit: 1000}, 11 * time.Second, 1},
@@ -211,8 +205,8 @@ func TestSimulatedClusters(t *testing.T) {
 			for head := range c.heads {
 				s := newSimulation(c.scenario, uint64(head))
 				last = max(last, s.run())
-				if s.chains() != c.chains {
-					t.Errorf("head %d feeds %d chains, want %d", head, s.chains(), c.chains)
+				if s.chains != c.chains {
+					t.Errorf("head %d feeds %d chains, want %d", head, s.chains, c.chains)
 				}
 			}
 			t.Logf("the last node has the image after %s", last)

@@ -14,7 +14,7 @@ var update = flag.Bool("update", false, "write the tables of docs/reference/larg
 // Parameters of the model. docs/reference/large-clusters.md explains how they were measured.
 const (
 	payload   = 0.96   // share of the link rate that is left for data after the headers of TCP, IP and Ethernet
-	nodeDelay = 0.0007 // seconds by which each node delays its successors
+	nodeDelay = 0.0011 // seconds by which each node delays its successors
 	baseTime  = 20.0   // seconds from the end of the self-test to the login, without kernel, initrd and image
 	nodeGbit  = 1.0    // link of a node
 	imageMB   = 1000.0
