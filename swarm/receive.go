@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -109,7 +109,8 @@ func (r *receiver) next() bool {
 	r.swarm.log.Debug("predecessor left", "image", r.desc.Name, "addr", from, "position", r.content.position(), "moved", ctx.Err() != nil, "err", err)
 	if err != nil && ctx.Err() == nil {
 		r.setError(fmt.Errorf("receive from %s: %w", from, err))
-		if os.IsTimeout(err) {
+		// A firewall also causes timeouts of connections, and must not delay the use of HTTP.
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Timeout() && op.Op != "dial" {
 			relay.slowDown()
 		}
 		relay.fail(from, max(predecessorPause, relay.intervals(5*dialTimeout)))

@@ -270,3 +270,31 @@ func TestLateAnswer(t *testing.T) {
 		t.Errorf("%d bytes came by BitTorrent, and %d pieces by HTTP", tr.received, h.ranges.Load())
 	}
 }
+
+// A firewall drops the connections to the predecessor. The timeouts for HTTP must not grow.
+func TestBlockedPredecessor(t *testing.T) {
+	data := randomBytes(1<<20, 47)
+	d, _ := artifactFile(t, data)
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	raw, _ := l.SyscallConn()
+	_ = raw.Control(func(fd uintptr) { err = unix.Listen(int(fd), 0) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := net.Dial("tcp", l.Addr().String()) // fills the queue, so the kernel drops further connections
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer first.Close()
+	src := behind(t, l.Addr().(*net.TCPAddr).AddrPort())
+	src.HTTP = sourceOf(newHead(t, 1, files(data))).HTTP
+	dl := fetch(t, newMachine(t, 2), d, src)
+	mustArrive(t, dl, data, 20*time.Second)
+	if got := dl.relay.intervals(1); got != reportInterval {
+		t.Errorf("the interval is %s", got)
+	}
+}
