@@ -123,6 +123,27 @@ func (c *cluster) pack(file string) string {
 	return n.WantedVersion
 }
 
+// client returns a client of the first head.
+func (c *cluster) client() *api.Client {
+	return &api.Client{Base: api.SocketBase, HTTP: &http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", c.head.Socket())
+		},
+	}}}
+}
+
+// awaitPings waits until the heads know that all nodes are up. A redeployment ends earlier if the SSH servers answer.
+func (c *cluster) awaitPings() {
+	c.must(site.Until(c.Context(), time.Minute, "all nodes are up", func() error {
+		states, err := c.client().States(c.Context(), "*")
+		if err == nil && slices.ContainsFunc(states, func(s api.NodeState) bool { return s.State != api.NodeUp }) {
+			err = fmt.Errorf("the states are %+v", states)
+		}
+		return err
+	}))
+}
+
 // redeploy checks the exit status of luna node redeploy, and returns stdout.
 func (c *cluster) redeploy(status int, args ...string) string {
 	c.Helper()
@@ -158,6 +179,7 @@ func TestRedeploy(t *testing.T) {
 	resets(0, 0, 0)
 	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" through the BMC")
 	c.equal(c.redeploy(0, "*"), "node[001-003]: current")
+	c.awaitPings()
 	c.equal(c.redeploy(0, "*", "--check", "test -e /etc/second"), "node[001-003]: current")
 	out := c.redeploy(1, "node001", "--check", "exit 3", "--timeout", "1s")
 	if c.contains(out, "stopped: the current node node001 has failed"); strings.Contains(out, "roll back") {
@@ -177,6 +199,7 @@ node003: redeployed to version %[1]s through the BMC
 	resets(1, 1, 2)
 	c.contains(c.luna("node", "show", "node001", "--script", "boot"), "imgargs kernel "+read(c.path("node001-root1/tmp/args"))+" ||")
 
+	c.awaitPings() // a rollback prefers the last version that was up
 	c.pack("etc/broken")
 	var report rollout.Report
 	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--kexec", "--timeout", "4s", "-o", "json"))).Decode(&report))
@@ -188,10 +211,7 @@ node003: redeployed to version %[1]s through the BMC
 
 	c.luna("group", "set", "compute", "bmcsetup=")
 	c.equal(c.redeploy(0, "node002", "--force"), "node002: redeployed to version "+good+" by a reboot over SSH")
-	head := api.Client{Base: api.SocketBase, HTTP: &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", c.head.Socket())
-	}}}}
-	last, err := head.Node(t.Context(), "node002")
+	last, err := c.client().Node(t.Context(), "node002")
 	c.must(err)
 	if len(last.Boots) != 4 || slices.ContainsFunc(last.Boots[1:], func(b inventory.Boot) bool { return !b.Ordered }) {
 		t.Errorf("want three ordered boots after the first boot: %+v", last.Boots)
