@@ -25,7 +25,7 @@ type RedeployBackend interface {
 	RecordRestart(ctx context.Context, n *inventory.Node, r Restart) error
 }
 
-// Deployment describes what a node runs, what it should run, and how to restart it.
+// Deployment has the present and the wanted version of a node, and the ways to restart the node.
 type Deployment struct {
 	State     NodeState  `json:"state"`
 	Wanted    string     `json:"wanted,omitempty" doc:"image version for the next installation"`

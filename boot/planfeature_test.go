@@ -178,7 +178,7 @@ func TestBehindRouter(t *testing.T) {
 	}
 }
 
-// A node gets the compressed root only if both its group and its version have one. A success without it has a problem.
+// A node gets the compressed root only if the group wants one and the version has one. After a boot to a tmpfs, the status has a problem.
 func TestCompressedRoot(t *testing.T) {
 	token := Token{CmdlineToken, 51, 0}.String(secrets)
 	for _, tt := range []struct {

@@ -160,7 +160,7 @@ func (s *successor) flush(socket uintptr) (err error) {
 	return err
 }
 
-// beginFrame prepares the next frame. It returns false if there is nothing to send.
+// beginFrame prepares the next frame. The result is false if no data is available and no heartbeat is due.
 func (s *successor) beginFrame() bool {
 	header := s.mover.header[:0]
 	if s.isStream {

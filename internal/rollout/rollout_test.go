@@ -322,7 +322,7 @@ func TestRepetitionBreaksNoFurtherNode(t *testing.T) {
 	}
 }
 
-// A canary with these faults answers pings, so the heads call it up.
+// A canary with these faults answers pings, so the canary has the state up.
 func TestRepetitionPassesNoFailedCanary(t *testing.T) {
 	for _, tt := range []struct{ fault, check, reason string }{
 		{"check", "gpu", "the check has failed: no GPU"},

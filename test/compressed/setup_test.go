@@ -50,7 +50,7 @@ func newCluster(tb testing.TB, tree string) cluster {
 	return c
 }
 
-// luna runs a command that must succeed, and returns its output with its warnings.
+// luna runs a command that must succeed, and returns the output with the warnings.
 func (c cluster) luna(args ...string) string {
 	c.tb.Helper()
 	h := c.Heads[0]
