@@ -1,7 +1,6 @@
 package swarm
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -26,20 +25,23 @@ type content struct {
 	// writes protects verified pieces. The relay and the engine write data before it is verified, with a read lock.
 	// put and check take the write lock, so that no late data overwrites a piece.
 	writes sync.RWMutex
+	// buffers has buffers for one piece.
+	buffers sync.Pool
 
 	mu       sync.Mutex
-	have     []bool        // verified pieces
-	checking map[int]int   // number of running checks, by piece
-	streamed int64         // the relay has written the bytes before this offset. They may be unverified
-	first    int           // the lowest missing piece, or the number of pieces
-	window   int           // pieces to keep before and behind the reader. 0 means all
-	read     int           // the next piece of the reader
-	hashed   int           // the next piece of verify
-	deleted  int           // the pieces before this piece are deleted from the file
-	missing  int64         // bytes in all other pieces
-	verified bool          // the whole file is right
-	err      error         // the first fatal error, such as a full disk
-	changed  chan struct{} // closed and replaced when a piece, the window or the result changes
+	have     []bool          // verified pieces
+	checking map[int]int     // number of running checks, by piece
+	kept     map[int]*[]byte // verified pieces that a reader needs soon; nil without a reader
+	streamed int64           // the relay has written the bytes before this offset. They may be unverified
+	first    int             // the lowest missing piece, or the number of pieces
+	window   int             // pieces to keep before and behind the reader. 0 means all
+	read     int             // the next piece of the reader
+	hashed   int             // the next piece of verify
+	deleted  int             // the pieces before this piece are deleted from the file
+	missing  int64           // bytes in all other pieces
+	verified bool            // the whole file is right
+	err      error           // the first fatal error, such as a full disk
+	changed  chan struct{}   // closed and replaced when a piece, the window or the result changes
 }
 
 // openContent opens the file of an artifact. A complete file is only checked for its size. Otherwise the file is
@@ -120,23 +122,21 @@ func (c *content) check(i int) error {
 	if isKnown {
 		return nil
 	}
-	err := c.desc.verify(i, c.piece(i))
-	if err == nil {
-		c.add(i)
-	} else if !errors.Is(err, errWrongHash) {
-		return c.fail(fmt.Errorf("read piece %d: %w", i, err))
+	data, err := c.load(i)
+	if err != nil {
+		return c.fail(err)
 	}
-	return err
-}
-
-// piece returns a reader of piece i in the file.
-func (c *content) piece(i int) io.Reader {
-	return io.NewSectionReader(c.file, c.desc.offset(i), c.desc.pieceSize(i))
+	if err := c.desc.verify(i, *data); err != nil {
+		return err
+	}
+	c.keep(i, data)
+	c.add(i)
+	return nil
 }
 
 // put verifies and stores a whole piece.
 func (c *content) put(i int, data []byte) error {
-	if err := c.desc.verify(i, bytes.NewReader(data)); err != nil {
+	if err := c.desc.verify(i, data); err != nil {
 		return err
 	}
 	c.writes.Lock()
@@ -328,7 +328,7 @@ func (c *content) verify(ctx context.Context) {
 		if err := c.waitPiece(ctx, i); err != nil {
 			return
 		}
-		if _, err := copyBlocks(h, c.piece(i)); err != nil {
+		if _, err := copyBlocks(h, io.NewSectionReader(c.file, c.desc.offset(i), c.desc.pieceSize(i))); err != nil {
 			_ = c.fail(fmt.Errorf("read piece %d: %w", i, err))
 			return
 		}

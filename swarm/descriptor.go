@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"math/bits"
 	"os"
@@ -239,24 +238,15 @@ func (d Descriptor) pieceSize(i int) int64 { return min(d.PieceLength, d.Size-d.
 // isStrong reports whether the hashes of the pieces prove the content. Otherwise, only the SHA-256 of the whole file does.
 func (d Descriptor) isStrong() bool { return len(d.PiecesBLAKE3) > 0 }
 
-// strongHashes has hashes for BLAKE3. Each one has a large state.
-var strongHashes = sync.Pool{New: func() any { return blake3.New() }}
-
-// verify returns errWrongHash if r does not have the content of piece i. It uses the strongest hash of the descriptor.
-func (d Descriptor) verify(i int, r io.Reader) error {
-	var h hash.Hash
-	var want []byte
+// verify returns errWrongHash if data is not piece i. It uses the strongest hash of the descriptor.
+func (d Descriptor) verify(i int, data []byte) error {
+	var isRight bool
 	if d.isStrong() {
-		h, want = strongHashes.Get().(hash.Hash), d.PiecesBLAKE3[i*strongLen:][:strongLen]
-		defer strongHashes.Put(h)
-		h.Reset()
+		isRight = blake3.Sum256(data) == [strongLen]byte(d.PiecesBLAKE3[i*strongLen:])
 	} else {
-		h, want = sha1.New(), d.Pieces[i*hashLen:][:hashLen] //nolint:gosec // BEP 3
+		isRight = sha1.Sum(data) == [hashLen]byte(d.Pieces[i*hashLen:]) //nolint:gosec // BEP 3
 	}
-	if _, err := copyBlocks(h, r); err != nil {
-		return err
-	}
-	if !bytes.Equal(h.Sum(nil), want) {
+	if !isRight {
 		return errWrongHash
 	}
 	return nil

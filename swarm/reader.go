@@ -1,9 +1,14 @@
 package swarm
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 )
+
+// keptBytes limits the verified pieces that wait in memory for a reader. The reader then does not read the file again.
+const keptBytes = 16 << 20
 
 // reader reads an artifact in order during the download.
 type reader struct {
@@ -12,39 +17,103 @@ type reader struct {
 	cancel  context.CancelFunc
 	moved   func(piece int)   // called with the index of the next piece
 	explain func(error) error // adds the name of the artifact to an error
-	pos     int64
+	next    int               // index of the next piece
+	piece   *[]byte           // buffer of the present piece
+	rest    []byte            // of the present piece
 }
 
 // Read blocks until the next piece is verified. Read returns io.EOF only after the whole file is
 // verified, so a caller that has read up to io.EOF has the right data.
 func (r *reader) Read(p []byte) (int, error) {
-	if r.pos == r.c.desc.Size {
-		if err := r.c.waitVerified(r.ctx); err != nil {
-			return 0, r.explain(causeOr(r.ctx, err))
-		}
-		return 0, io.EOF
+	if err := r.fill(); len(r.rest) == 0 {
+		return 0, cmp.Or(err, io.EOF)
 	}
-	i := int(r.pos / r.c.desc.PieceLength)
-	if r.pos == r.c.desc.offset(i) {
-		r.moved(i)
-	}
-	if err := r.c.waitPiece(r.ctx, i); err != nil {
-		return 0, r.explain(causeOr(r.ctx, err))
-	}
-	end := r.c.desc.offset(i) + r.c.desc.pieceSize(i)
-	n, err := r.c.file.ReadAt(p[:min(int64(len(p)), end-r.pos)], r.pos)
-	r.pos += int64(n)
-	if n > 0 || err == nil {
-		return n, nil
-	}
-	return 0, r.explain(err)
+	n := copy(p, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
 }
 
-// WriteTo lets [io.Copy] use large blocks.
-func (r *reader) WriteTo(w io.Writer) (int64, error) { return copyBlocks(w, r) }
+// WriteTo lets [io.Copy] write whole pieces.
+func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
+	for {
+		if err := r.fill(); len(r.rest) == 0 {
+			return written, err
+		}
+		n, err := w.Write(r.rest)
+		r.rest, written = r.rest[n:], written+int64(n)
+		if err != nil {
+			return written, err
+		}
+	}
+}
+
+// fill waits for the next piece if the present piece is read. After an error and at the end, rest is empty.
+func (r *reader) fill() (err error) {
+	if len(r.rest) > 0 {
+		return nil
+	}
+	if r.piece != nil {
+		r.c.buffers.Put(r.piece)
+		r.piece = nil
+	}
+	if r.next == r.c.desc.count() {
+		if err := r.c.waitVerified(r.ctx); err != nil {
+			return r.explain(causeOr(r.ctx, err))
+		}
+		return nil
+	}
+	r.moved(r.next)
+	if err := r.c.waitPiece(r.ctx, r.next); err != nil {
+		return r.explain(causeOr(r.ctx, err))
+	}
+	if r.piece, err = r.c.take(r.next); err != nil {
+		return r.explain(err)
+	}
+	r.next, r.rest = r.next+1, *r.piece
+	return nil
+}
 
 // Close ends a blocked Read. The download continues.
 func (r *reader) Close() error {
 	r.cancel()
 	return nil
+}
+
+// load reads piece i from the file.
+func (c *content) load(i int) (*[]byte, error) {
+	data, ok := c.buffers.Get().(*[]byte)
+	if !ok {
+		data = new(make([]byte, c.desc.PieceLength))
+	}
+	*data = (*data)[:c.desc.pieceSize(i)]
+	if _, err := c.file.ReadAt(*data, c.desc.offset(i)); err != nil {
+		return nil, fmt.Errorf("read piece %d: %w", i, err)
+	}
+	return data, nil
+}
+
+// keep takes the buffer of a verified piece. The piece stays in memory if a reader needs the piece soon.
+func (c *content) keep(i int, data *[]byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.kept != nil && !c.have[i] && c.desc.offset(i+1-c.read) <= keptBytes && c.desc.offset(len(c.kept)+1) <= keptBytes {
+		c.kept[i] = data
+	} else {
+		c.buffers.Put(data)
+	}
+}
+
+// take returns a verified piece from memory, or else from the file.
+func (c *content) take(i int) (*[]byte, error) {
+	c.mu.Lock()
+	data := c.kept[i]
+	delete(c.kept, i)
+	if c.kept == nil {
+		c.kept = map[int]*[]byte{}
+	}
+	c.mu.Unlock()
+	if data != nil {
+		return data, nil
+	}
+	return c.load(i)
 }

@@ -12,8 +12,11 @@ import (
 	"time"
 )
 
+// maxCheckers limits the goroutines that verify pieces, because each goroutine has a piece in memory.
+const maxCheckers = 8
+
 // receiver writes the data from predecessors to the file. Other goroutines verify the complete pieces, so a node forwards data
-// at the rate of its link, and uses all cores for the hashes.
+// at the rate of its link, and uses several cores for the hashes.
 type receiver struct {
 	*Download
 	arrived chan arrival
@@ -33,7 +36,7 @@ type arrival struct {
 func (d *Download) follow() {
 	r := &receiver{Download: d, arrived: make(chan arrival, d.desc.count())}
 	defer close(r.arrived)
-	for range runtime.GOMAXPROCS(0) {
+	for range min(runtime.GOMAXPROCS(0), maxCheckers) {
 		d.wg.Go(r.checkLoop)
 	}
 	for d.isIncomplete() {
