@@ -41,11 +41,12 @@ func corrupt(what string) error {
 	return fmt.Errorf("the artifact is corrupt (%s): fetch it again", what)
 }
 
-// chunks is a pool of buffers for chunks of the tar.
+// chunks is a pool of buffers for chunks of the tar or for frames.
 type chunks struct{ pool sync.Pool }
 
-func newChunks() *chunks {
-	return &chunks{sync.Pool{New: func() any { b := make([]byte, 0, chunkSize); return &b }}}
+// newChunks returns a pool whose new buffers have this capacity.
+func newChunks(capacity int) *chunks {
+	return &chunks{sync.Pool{New: func() any { return new(make([]byte, 0, capacity)) }}}
 }
 
 func (c *chunks) get() []byte  { return (*c.pool.Get().(*[]byte))[:0] }
@@ -95,12 +96,13 @@ func compressor() (func(chunk, buf []byte) []byte, error) {
 	enc, err := zstd.NewWriter(nil,
 		zstd.WithEncoderLevel(zstd.SpeedDefault), // level 3 of the tool zstd
 		zstd.WithEncoderConcurrency(maxWorkers()),
+		zstd.WithLowerEncoderMem(true),
 		zstd.WithEncoderCRC(true))
 	if err != nil {
 		return nil, fmt.Errorf("start the compressor: %w", err)
 	}
 	return func(chunk, buf []byte) []byte {
-		out := enc.EncodeAll(chunk, buf[:12])
+		out := enc.EncodeAll(chunk, append(buf[:0], make([]byte, 12)...))
 		binary.LittleEndian.PutUint32(out, lengthMagic)
 		binary.LittleEndian.PutUint32(out[4:], 4)
 		binary.LittleEndian.PutUint32(out[8:], uint32(len(out)-12))

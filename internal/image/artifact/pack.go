@@ -55,7 +55,8 @@ type packer struct {
 	earlier  *earlier
 	root     *root
 	groups   []group
-	buffers  *chunks
+	buffers  *chunks // for the tar
+	encoded  *chunks // for frames
 	sum      Summary
 }
 
@@ -91,7 +92,7 @@ func (p *packer) pack(ctx context.Context, tree string, w io.Writer) (err error)
 	if err != nil {
 		return err
 	}
-	p.buffers = newChunks()
+	p.buffers, p.encoded = newChunks(chunkSize), newChunks(0)
 	g, ctx := errgroup.WithContext(ctx)
 	nextFile := ordered(ctx, g, max(4, maxWorkers()), readAhead, p.emitEntries, p.root.read)
 	nextFrame := ordered(ctx, g, maxWorkers(), 4*maxWorkers(),
@@ -143,7 +144,7 @@ func (p *packer) emitEntries(emit func(*entry) error) error {
 
 // encode copies the frame from an earlier artifact, or compresses the chunk.
 func (p *packer) encode(f frame, compress func(chunk, buf []byte) []byte) (_ frame, err error) {
-	chunk, buf := f.data, p.buffers.get()
+	chunk, buf := f.data, p.encoded.get()
 	if chunk != nil {
 		defer p.buffers.put(chunk)
 		f.Chunk = sha256.Sum256(chunk)
@@ -192,7 +193,7 @@ func (p *packer) writeFrames(w io.Writer, next func() (frame, error)) error {
 			return nil
 		}
 		f.group.frames = append(f.group.frames, f.frameRecord)
-		p.buffers.put(f.data)
+		p.encoded.put(f.data)
 	}
 }
 

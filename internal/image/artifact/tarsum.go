@@ -10,7 +10,7 @@ import (
 // TarSum returns the SHA-256 of the tar in an artifact. Releases split and compress a tar in different ways, but the same
 // tree has the same tar.
 func TarSum(ctx context.Context, r io.Reader) (string, error) {
-	buffers := newChunks()
+	buffers := newChunks(chunkSize)
 	decompress, stop, err := decompressor(buffers)
 	if err != nil {
 		return "", err

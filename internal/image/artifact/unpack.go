@@ -82,7 +82,7 @@ func (u *unpacker) Write(b []byte) (int, error) {
 // the tar and writes large files, and several goroutines write small files.
 func (u *unpacker) unpack(ctx context.Context, r io.Reader) (Summary, error) {
 	g, ctx := errgroup.WithContext(ctx)
-	buffers := newChunks()
+	buffers := newChunks(chunkSize)
 	decompress, stop, err := decompressor(buffers)
 	if err != nil {
 		return Summary{}, err
