@@ -59,7 +59,7 @@ func (o *order) choose(now time.Time, m *member) (best netip.AddrPort) {
 			continue
 		}
 		isReachable := !m.isIsolated && !c.isIsolated && m.accepts(c) || c.network == m.network
-		if isReachable && c.findDepth() > 0 && consider(c.position, c.shared, c.depth, c == m.up || m.location != "" && c.location == m.location) {
+		if isReachable && o.findDepth(c) > 0 && consider(c.likely, c.shared, c.depth, c == m.up || m.location != "" && c.location == m.location) {
 			best = c.addr
 		}
 	}
@@ -108,17 +108,21 @@ func (o *order) hasRoom(m *member) bool {
 	return used <= o.link/2
 }
 
-// findDepth returns the number of nodes from the local head to the member, or unconnected.
-func (m *member) findDepth() int {
+// findDepth returns the number of nodes from the local head to a member, or unconnected. findDepth also estimates the present
+// position of the member: a node that keeps up reports seldom, and has moved on with its predecessor.
+func (o *order) findDepth(m *member) int {
 	if m.depth != unknown {
 		return m.depth
 	}
-	m.depth = unconnected // for nodes that read from each other
+	m.depth, m.likely = unconnected, m.position // for nodes that read from each other
 	switch {
 	case m.fromHead:
 		m.depth = 1
-	case m.up != nil && m.up.findDepth() > 0:
+	case m.up != nil && o.findDepth(m.up) > 0:
 		m.depth = m.up.depth + 1
+		if o.isNear(m) {
+			m.likely = max(m.position, m.up.likely-(m.samples[len(m.samples)-1].available-m.position))
+		}
 	}
 	return m.depth
 }

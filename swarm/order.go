@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -58,7 +59,7 @@ type member struct {
 	leaves      bool // the present answer tells the node to close the connections of its successors
 	samples     []sample
 
-	shared, depth int // only valid during choose
+	shared, depth, likely int // only valid during choose
 }
 
 // sample has the positions of a node and of the predecessor at the time of a report.
@@ -106,7 +107,7 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 		m.failed, m.leaving = r.failed, true
 		o.connect(m, r.from) // choose prefers the present predecessor
 	case r.from == m.from:
-		available := o.pieces
+		available := cmp.Or(r.ahead, o.pieces) // a predecessor that is no member is complete, or still reports to a failed head
 		if from != nil {
 			available = max(from.position, r.ahead)
 		}
@@ -205,13 +206,16 @@ func (o *order) assign(m *member, from netip.AddrPort) {
 // compare measures the link of a node, and moves a slow node to the end of the chain. A slow node receives less than 40 % of
 // the usual rate.
 func (o *order) compare(now time.Time, m *member) {
-	rate, ok := o.linkRate(now, m)
+	rate, ok := o.linkRate(m)
 	if !ok {
 		return
 	}
 	var isShared, hasSuccessor bool // a successor that arrived later is not near, and shows the rate of its own link
 	for _, s := range o.list {
-		isShared = isShared || s != m && s.up == m.up && s.from == m.from && !s.slow
+		if s != m && s.up == m.up && s.from == m.from {
+			other, _ := s.rate() // a node that counts as slow by mistake takes a part of the link
+			isShared = isShared || !s.slow || other > 2*rate
+		}
 		hasSuccessor = hasSuccessor || s.up == m && !s.slow && o.isNear(s)
 	}
 	if isShared && m.fromHead && o.hasRoom(m) {
@@ -245,17 +249,20 @@ func (o *order) isNear(m *member) bool {
 
 // linkRate returns the pieces per second of a node whose link is the limit. A node that waits for its predecessor has no
 // link rate.
-func (o *order) linkRate(now time.Time, m *member) (rate float64, ok bool) {
-	if len(m.samples) < 3 || now.Sub(m.samples[0].at) < slowWindow {
+func (o *order) linkRate(m *member) (rate float64, ok bool) {
+	if slices.ContainsFunc(m.samples, func(s sample) bool { return s.available-s.position < minDistance(o.pieces) }) {
 		return 0, false
 	}
-	for _, s := range m.samples {
-		if s.available-s.position < minDistance(o.pieces) {
-			return 0, false
-		}
+	return m.rate()
+}
+
+// rate returns the pieces per second that a node has received from its present predecessor.
+func (m *member) rate() (rate float64, ok bool) {
+	if len(m.samples) < 3 {
+		return 0, false
 	}
 	first, last := m.samples[0], m.samples[len(m.samples)-1]
-	return float64(last.position-first.position) / last.at.Sub(first.at).Seconds(), true
+	return float64(last.position-first.position) / last.at.Sub(first.at).Seconds(), last.at.Sub(first.at) >= slowWindow
 }
 
 // minDistance returns the pieces between two nodes from which the link of the second node limits its rate.

@@ -287,3 +287,43 @@ func TestOrderWithFaults(t *testing.T) {
 		}
 	}
 }
+
+// After the failure of a head, a node may report to the next head before its predecessor. The node waits for data, and is not slow.
+func TestWaitingNodeOfFailedHead(t *testing.T) {
+	o := newOrderTest()
+	o.add("", 19)
+	waiting := report{addr: netip.AddrPortFrom(ip(21), 1), from: netip.AddrPortFrom(ip(20), 1), position: 90, ahead: 90, canLeave: true}
+	for range 5 {
+		o.run(reportInterval)
+		if got := o.update(o.now, waiting); got[0] != waiting.from || o.members[waiting.addr].slow {
+			t.Fatalf("the node receives from %v; slow: %v", got, o.members[waiting.addr].slow)
+		}
+	}
+}
+
+// A node that shares its predecessor with a fast node is not slow, even if the fast node counts as slow.
+func TestWrongFindingDoesNotSpread(t *testing.T) {
+	o := newOrderTest()
+	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
+	for step := range 5 {
+		o.now = o.now.Add(reportInterval)
+		o.update(o.now, report{addr: node(1), from: localHead, position: 200 + 4*step})
+		o.update(o.now, report{addr: node(2), from: node(1), position: 100 + 3*step})
+		o.members[node(2)].slow, o.members[node(2)].slowSince = true, o.now
+		if o.update(o.now, report{addr: node(3), from: node(1), position: 100 + step}); o.members[node(3)].slow {
+			t.Fatal("the node with the rest of the link counts as slow")
+		}
+	}
+}
+
+// The last report of a quiet node is old. The node is a good predecessor in spite of the reported position.
+func TestQuietChainEnd(t *testing.T) {
+	o := newOrderTest()
+	first, last, other := netip.AddrPortFrom(ip(1), 1), netip.AddrPortFrom(ip(2), 1), netip.AddrPortFrom(ip(3), 1)
+	o.update(o.now, report{addr: first, from: localHead, position: 100})
+	o.update(o.now, report{addr: last, from: first, position: 100, ahead: 100})
+	o.update(o.now, report{addr: first, from: localHead, position: 250})
+	if got := o.update(o.now, report{addr: other, position: 250}); got[0] != last {
+		t.Errorf("the node receives from %v, want the end of the chain", got)
+	}
+}

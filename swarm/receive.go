@@ -112,11 +112,14 @@ func (r *receiver) next() bool {
 	r.swarm.log.Debug("predecessor left", "image", r.desc.Name, "addr", from, "position", r.content.position(), "moved", ctx.Err() != nil, "err", err)
 	if err != nil && ctx.Err() == nil {
 		r.setError(fmt.Errorf("receive from %s: %w", from, err))
-		// A firewall also causes timeouts of connections, and must not delay the use of HTTP.
-		if op, ok := errors.AsType[*net.OpError](err); ok && op.Timeout() && op.Op != "dial" {
-			relay.slowDown()
+		pause := predecessorPause // a predecessor that has moved to the end of the chain may be needed again
+		if op, ok := errors.AsType[*net.OpError](err); ok && (op.Timeout() || op.Op == "dial") {
+			if op.Op != "dial" { // a firewall also causes timeouts of connections, and must not delay the use of HTTP
+				relay.slowDown()
+			}
+			pause = max(pause, relay.intervals(5*dialTimeout))
 		}
-		relay.fail(from, max(predecessorPause, relay.intervals(5*dialTimeout)))
+		relay.fail(from, pause)
 	}
 	return true
 }
