@@ -59,7 +59,7 @@ func (o *order) choose(now time.Time, m *member) (best netip.AddrPort) {
 			continue
 		}
 		isReachable := !m.isIsolated && !c.isIsolated && m.accepts(c) || c.network == m.network
-		if isReachable && o.findDepth(c) > 0 && consider(c.likely, c.shared, c.depth, c == m.up || m.location != "" && c.location == m.location) {
+		if isReachable && o.findDepth(now, c) > 0 && consider(c.likely, c.shared, c.depth, c == m.up || m.location != "" && c.location == m.location) {
 			best = c.addr
 		}
 	}
@@ -109,20 +109,21 @@ func (o *order) hasRoom(m *member) bool {
 }
 
 // findDepth returns the number of nodes from the local head to a member, or unconnected. findDepth also estimates the present
-// position of the member: a node that keeps up reports seldom, and has moved on with its predecessor.
-func (o *order) findDepth(m *member) int {
+// position of the member, because the last report of a quiet node is several seconds old.
+func (o *order) findDepth(now time.Time, m *member) int {
 	if m.depth != unknown {
 		return m.depth
 	}
 	m.depth, m.likely = unconnected, m.position // for nodes that read from each other
+	limit := o.pieces
 	switch {
 	case m.fromHead:
 		m.depth = 1
-	case m.up != nil && o.findDepth(m.up) > 0:
-		m.depth = m.up.depth + 1
-		if o.isNear(m) {
-			m.likely = max(m.position, m.up.likely-(m.samples[len(m.samples)-1].available-m.position))
-		}
+	case m.up != nil && o.findDepth(now, m.up) > 0:
+		m.depth, limit = m.up.depth+1, m.up.likely
+	}
+	if !m.slow {
+		m.likely = max(m.position, min(m.position+int(o.usual.rate*now.Sub(m.reported).Seconds()), limit))
 	}
 	return m.depth
 }

@@ -51,6 +51,7 @@ type member struct {
 	up          *member   // the assigned predecessor, if the predecessor is a member
 	fromHead    bool      // the assigned predecessor is the local head
 	joined, due time.Time // of the first and the next report
+	reported    time.Time // of the last report
 	expires     time.Time
 	isIsolated  bool // the node cannot reach nodes in different networks
 	slow        bool // the node has a slow link: only slow nodes read from the node
@@ -98,7 +99,7 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 	if delay := now.Sub(m.due); delay > o.late.delay || now.Sub(o.late.at) > compareInterval {
 		o.late.delay, o.late.at = delay, now
 	}
-	m.position, m.oldest, m.leaves = r.position, r.oldest, false
+	m.position, m.oldest, m.leaves, m.reported = r.position, r.oldest, false, now
 	m.slow = m.slow && now.Sub(m.slowSince) < compareInterval
 	from := m.up
 	switch {
@@ -193,14 +194,22 @@ func (o *order) connect(m *member, from netip.AddrPort) {
 	m.from, m.up, m.fromHead = from, o.members[from], from == localHead
 }
 
-// assign sets the predecessor of a node. The rates of all successors of this predecessor change.
+// assign sets the predecessor of a node. The rates of all successors of this predecessor change. If one node stays with the old
+// predecessor, its rate from the shared link must not count as the rate of its own link.
 func (o *order) assign(m *member, from netip.AddrPort) {
-	o.connect(m, from)
+	var staying []*member
 	for _, s := range o.list {
-		if s.up == m.up && s.from == from {
+		if s.from == from {
 			s.samples = nil
+		} else if s.from == m.from && s != m && m.from.IsValid() {
+			staying = append(staying, s)
 		}
 	}
+	if len(staying) == 1 {
+		staying[0].samples = nil
+	}
+	o.connect(m, from)
+	m.samples = nil
 }
 
 // compare measures the link of a node, and moves a slow node to the end of the chain. A slow node receives less than 40 % of
@@ -210,11 +219,14 @@ func (o *order) compare(now time.Time, m *member) {
 	if !ok {
 		return
 	}
+	total := rate
 	var isShared, hasSuccessor bool // a successor that arrived later is not near, and shows the rate of its own link
 	for _, s := range o.list {
 		if s != m && s.up == m.up && s.from == m.from {
-			other, _ := s.rate() // a node that counts as slow by mistake takes a part of the link
-			isShared = isShared || !s.slow || other > 2*rate
+			// Even slow nodes can fill the link of the predecessor. The node then is not the cause of its low rate.
+			other, ok := s.rate()
+			total += other
+			isShared = isShared || !s.slow || !ok || total > 0.7*o.usual.rate
 		}
 		hasSuccessor = hasSuccessor || s.up == m && !s.slow && o.isNear(s)
 	}

@@ -316,14 +316,37 @@ func TestWrongFindingDoesNotSpread(t *testing.T) {
 	}
 }
 
-// The last report of a quiet node is old. The node is a good predecessor in spite of the reported position.
+// The first node moves to the end of the chain to measure the usual rate again, although the other nodes have last reported at the start.
 func TestQuietChainEnd(t *testing.T) {
 	o := newOrderTest()
-	first, last, other := netip.AddrPortFrom(ip(1), 1), netip.AddrPortFrom(ip(2), 1), netip.AddrPortFrom(ip(3), 1)
-	o.update(o.now, report{addr: first, from: localHead, position: 100})
-	o.update(o.now, report{addr: last, from: first, position: 100, ahead: 100})
-	o.update(o.now, report{addr: first, from: localHead, position: 250})
-	if got := o.update(o.now, report{addr: other, position: 250}); got[0] != last {
-		t.Errorf("the node receives from %v, want the end of the chain", got)
+	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
+	var got []netip.AddrPort
+	for step := 0; len(got) == 0 || got[0] == localHead && step < 60; step++ {
+		o.late.delay, o.late.at = time.Second, o.now
+		got = o.update(o.now, report{addr: node(1), from: localHead, position: 4 * step, canLeave: true})
+		for n := 2; n < 5 && step == 0; n++ {
+			o.update(o.now, report{addr: node(n), from: node(n - 1), position: 1, ahead: 1, canLeave: true})
+		}
+		o.now = o.now.Add(reportInterval)
+	}
+	if got[0] != node(4) {
+		t.Errorf("the first node receives from %v, want the end of the chain", got)
+	}
+}
+
+// The rate from a time with a shared link is no proof of a slow link.
+func TestSharedLinkBecomesFree(t *testing.T) {
+	o := newOrderTest()
+	a, b := netip.AddrPortFrom(ip(1), 1), netip.AddrPortFrom(ip(2), 1)
+	o.update(o.now, report{addr: a, from: localHead, position: 100})
+	for step := range 4 {
+		if step == 2 {
+			o.assign(o.members[a], b)
+		}
+		o.update(o.now, report{addr: b, from: localHead, position: 100 + step})
+		o.now = o.now.Add(reportInterval)
+	}
+	if o.members[b].slow {
+		t.Error("the node counts as slow")
 	}
 }
