@@ -175,7 +175,10 @@ func (n *node) problem() string {
 	case api.NodeUp:
 		return "is up, with a problem"
 	}
-	return "is booting, at " + cmp.Or(n.state.Stage, n.status.Stage)
+	if stage := cmp.Or(n.state.Stage, n.status.Stage); stage != "" {
+		return "is booting, at " + stage
+	}
+	return "is booting"
 }
 
 // common returns the switch of all nodes in a finding. A single switch is often the cause of a problem of several nodes.

@@ -340,3 +340,11 @@ func writeFinding(b *strings.Builder, f api.Finding) {
 		fmt.Fprintf(b, "  %s  # %s\n", r.Command, r.Effect)
 	}
 }
+
+// After a restart by an administrator, a node is booting before its first request.
+func TestProblemWithoutStage(t *testing.T) {
+	var n node
+	if n.state.State = api.NodeBooting; n.problem() != "is booting" {
+		t.Errorf("the node %s", n.problem())
+	}
+}
