@@ -80,6 +80,8 @@ type Result struct {
 	Seconds float64  `json:"seconds,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
 	Notes   []string `json:"notes,omitempty"` // why a method was given up
+
+	isUntried bool // the node has failed before it has loaded its version
 }
 
 // Report is the result of a rollout.
@@ -287,6 +289,9 @@ func rank(d api.Deployment) int {
 	return 3
 }
 
+// maxMissed is the number of missed canaries that stop a rollout. These nodes probably have a common problem, such as a wrong SSH key.
+const maxMissed = 10
+
 // review returns the reason to stop after a batch, or "".
 func (r *rollout) review(batch []*node) string {
 	failed := r.in(Failed)
@@ -304,6 +309,9 @@ func (r *rollout) review(batch []*node) string {
 			r.proven[n.To] = true
 		}
 	}
+	if missed := slices.DeleteFunc(r.in(Missed), func(n *node) bool { return !n.Canary || r.proven[n.To] }); len(missed) >= maxMissed {
+		return "the canaries " + hostlist(missed) + " could not be restarted"
+	}
 	return ""
 }
 
@@ -312,7 +320,7 @@ func (r *rollout) rollback() (commands []string) {
 	bad := map[string]bool{}
 	for _, n := range r.in(Failed) {
 		// The version of such a node was not to change. Without Force, other nodes with From == To have never ended their boot.
-		if n.From == n.To && (r.Force || n.isTested) {
+		if n.isUntried || n.From == n.To && (r.Force || n.isTested) {
 			continue
 		}
 		// One rollback serves a whole osimage, but each pin needs its own command.

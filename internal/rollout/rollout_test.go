@@ -25,7 +25,7 @@ type machine struct {
 	version string    // of this boot
 	fault   string    // of this boot
 
-	noPings, noSSH, noLogin, hangsAfterKexec, dead, off bool
+	noPings, noSSH, noLogin, hangsAfterKexec, dead, off, noNetboot bool
 }
 
 // site is a simulated Cluster.
@@ -113,7 +113,9 @@ func (s *site) on(name string, do func(*machine) error) error {
 }
 
 func (s *site) boot(m *machine, method string) {
-	m.booted, m.version, m.fault, m.off = time.Now(), m.Wanted, s.faults[m.Wanted], false
+	if !m.noNetboot {
+		m.booted, m.version, m.fault, m.off = time.Now(), m.Wanted, s.faults[m.Wanted], false
+	}
 	if m.dead || method == ByKexec && m.hangsAfterKexec {
 		m.fault = "kernel"
 	}
@@ -203,6 +205,18 @@ var scenarios = []scenario{
 	{"a missed canary proves nothing", func(s *site, _ *Options) {
 		s.machines[0].BMC, s.machines[0].noLogin, s.machines[1].BMC = false, true, false
 	}, "0 n2 reboot, 1 n3 reset, 1 n4 reset", "missed redeployed redeployed redeployed"},
+	{"no rollback of a version that was not loaded", func(s *site, _ *Options) { s.machines[0].noNetboot = true }, "0 n1 reset",
+		"failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
+	{"a boot that has not begun, without a BMC", func(s *site, o *Options) {
+		m := s.machines[0]
+		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, api.NodeBooting, ""
+	}, "15 n1 reboot, 16 n2 reset, 16 n3 reset, 16 n4 reset", allDone},
+	{"many missed canaries", func(s *site, _ *Options) {
+		s.machines = newSite(maxMissed + 1).machines
+		for _, m := range s.machines {
+			m.BMC, m.noLogin = false, true
+		}
+	}, "", strings.Repeat("missed ", maxMissed) + "pending; the canaries n[1-10] could not be restarted"},
 	{"limit of failures", func(s *site, o *Options) {
 		o.Batch, o.MaxFailures, o.Timeout, s.machines[1].dead, s.machines[2].dead = 1, 1, 2*time.Minute, true, true
 	}, "0 n1 reset, 1 n2 reset, 3 n3 reset", "redeployed" + strings.Repeat(" failed (not back within 2m0s: the last stage is boot.request)", 2) +

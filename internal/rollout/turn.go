@@ -16,6 +16,7 @@ const (
 	troubleTime = 30 * time.Second
 	// probeInterval is the time between two connections to an installed node.
 	probeInterval = 3 * time.Second
+	noBoot        = "no head has seen a new boot"
 )
 
 var errOff = errors.New("the node is off")
@@ -136,7 +137,13 @@ func (t *turn) redeploy(ctx context.Context) error {
 				return errOff
 			}
 		}
-		return t.reset(ctx, t.await(ctx, api.NodeState{}))
+		err := t.await(ctx, api.NodeState{})
+		if err != nil && ctx.Err() == nil && !t.node.BMC && t.cluster.Reboot(ctx, t.node) == nil {
+			t.Method = ByReboot
+			t.note("restarted over SSH: %v", err)
+			return t.await(ctx, t.node.State)
+		}
+		return t.reset(ctx, err)
 	}
 	t.hadSSH = t.cluster.Answers(ctx, t.node)
 	before := t.node.State
@@ -216,6 +223,7 @@ func (t *turn) note(format string, args ...any) {
 func (t *turn) await(ctx context.Context, before api.NodeState) error {
 	var begin, last, trouble time.Duration
 	probed, reason := -probeInterval, ""
+	t.isUntried = false
 	select {
 	case <-t.seen: // from before the restart
 	default:
@@ -232,7 +240,7 @@ func (t *turn) await(ctx context.Context, before api.NodeState) error {
 		}
 		switch {
 		case o.Reported.Equal(before.Reported) || o.Stage == "":
-			reason = "no head has seen a new boot"
+			reason = noBoot
 		case t.isInTrouble(o.NodeState, o.at-begin):
 			if trouble, reason = trouble+o.at-last, describe(o.NodeState); trouble >= troubleTime {
 				return errors.New(reason)
@@ -245,6 +253,7 @@ func (t *turn) await(ctx context.Context, before api.NodeState) error {
 			}
 		}
 		if last = o.at; t.Timeout > 0 && o.at-begin >= t.Timeout {
+			t.isUntried = reason == noBoot && t.Method != ByKexec
 			return fmt.Errorf("not back within %v: %s", t.Timeout, reason)
 		}
 	}
