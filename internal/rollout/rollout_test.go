@@ -205,8 +205,9 @@ var scenarios = []scenario{
 	{"a missed canary proves nothing", func(s *site, _ *Options) {
 		s.machines[0].BMC, s.machines[0].noLogin, s.machines[1].BMC = false, true, false
 	}, "0 n2 reboot, 1 n3 reset, 1 n4 reset", "missed redeployed redeployed redeployed"},
-	{"no rollback of a version that was not loaded", func(s *site, _ *Options) { s.machines[0].noNetboot = true }, "0 n1 reset",
-		"failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
+	{"no rollback of a version that was not loaded", func(s *site, _ *Options) {
+		s.machines[0].noNetboot = true
+	}, "0 n1 reset", "failed (not back within 15m0s: no head has seen a new boot) pending pending pending; the canary n1 has failed"},
 	{"a boot that has not begun, without a BMC", func(s *site, o *Options) {
 		m := s.machines[0]
 		o.Batch, m.BMC, m.State.State, m.State.Stage = 0, false, api.NodeBooting, ""
