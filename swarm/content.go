@@ -19,29 +19,27 @@ var errWrongHash = errors.New("the data does not have the hash in the descriptor
 // content is the local file of an artifact. It records the complete pieces and wakes goroutines that wait for a
 // piece. The file stays open, so the file may be renamed during a download.
 type content struct {
-	desc Descriptor
-	file *os.File
+	desc   Descriptor
+	file   *os.File
+	pieces *cache
 
 	// writes protects verified pieces. The relay and the engine write data before it is verified, with a read lock.
 	// put and check take the write lock, so that no late data overwrites a piece.
 	writes sync.RWMutex
-	// buffers has buffers for one piece.
-	buffers sync.Pool
 
 	mu       sync.Mutex
-	have     []bool          // verified pieces
-	checking map[int]int     // number of running checks, by piece
-	kept     map[int]*[]byte // verified pieces that a reader needs soon; nil without a reader
-	streamed int64           // the relay has written the bytes before this offset. They may be unverified
-	first    int             // the lowest missing piece, or the number of pieces
-	window   int             // pieces to keep before and behind the reader. 0 means all
-	read     int             // the next piece of the reader
-	hashed   int             // the next piece of verify
-	deleted  int             // the pieces before this piece are deleted from the file
-	missing  int64           // bytes in all other pieces
-	verified bool            // the whole file is right
-	err      error           // the first fatal error, such as a full disk
-	changed  chan struct{}   // closed and replaced when a piece, the window or the result changes
+	have     []bool        // verified pieces
+	checking map[int]int   // number of running checks, by piece
+	streamed int64         // the relay has written the bytes before this offset. They may be unverified
+	first    int           // the lowest missing piece, or the number of pieces
+	window   int           // pieces to keep before and behind the reader. 0 means all
+	read     int           // the next piece of the reader
+	hashed   int           // the next piece of verify
+	deleted  int           // the pieces before this piece are deleted from the file
+	missing  int64         // bytes in all other pieces
+	verified bool          // the whole file is right
+	err      error         // the first fatal error, such as a full disk
+	changed  chan struct{} // closed and replaced when a piece, the window or the result changes
 }
 
 // openContent opens the file of an artifact. A complete file is only checked for its size. Otherwise the file is
@@ -59,6 +57,7 @@ func openContent(d Descriptor, path string, complete bool) (*content, error) {
 		return nil, err
 	}
 	c := &content{desc: d, file: f, have: make([]bool, d.count()), checking: map[int]int{}, missing: d.Size, changed: make(chan struct{})}
+	c.pieces = &cache{desc: d, file: f, kept: map[int]*[]byte{}}
 	if d.isStrong() {
 		c.hashed = d.count() // verify is not needed
 	}
@@ -122,14 +121,14 @@ func (c *content) check(i int) error {
 	if isKnown {
 		return nil
 	}
-	data, err := c.load(i)
+	data, err := c.pieces.load(i)
 	if err != nil {
 		return c.fail(err)
 	}
 	if err := c.desc.verify(i, *data); err != nil {
 		return err
 	}
-	c.keep(i, data)
+	c.pieces.keep(i, data)
 	c.add(i)
 	return nil
 }

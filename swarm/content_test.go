@@ -126,7 +126,7 @@ func TestReaderBehindTheChecks(t *testing.T) {
 	if _, err := c.file.WriteAt(data, 0); err != nil {
 		t.Fatal(err)
 	}
-	r := &reader{c: c, ctx: t.Context(), moved: func(i int) { c.advance(func() { c.read = i }) }, explain: func(err error) error { return err }}
+	r := &reader{c: c, ctx: t.Context(), moved: func(int) {}, explain: func(err error) error { return err }}
 	var got bytes.Buffer
 	for i := range d.count() {
 		if err := c.check(i); err != nil {
@@ -138,13 +138,13 @@ func TestReaderBehindTheChecks(t *testing.T) {
 			}
 		}
 	}
-	if kept := d.offset(len(c.kept)); kept > keptBytes || kept < keptBytes/2 {
+	if kept := d.offset(len(c.pieces.kept)); kept > keptBytes || kept < keptBytes/2 {
 		t.Errorf("%d bytes wait in memory, want nearly %d", kept, keptBytes)
 	}
 	if _, err := c.file.WriteAt(make([]byte, keptBytes/2), 0); err != nil { // the reader must not need this part again
 		t.Fatal(err)
 	}
-	if n, err := r.WriteTo(&got); err != nil || n != d.Size-100 || !bytes.Equal(got.Bytes(), data) || len(c.kept) > 0 {
-		t.Errorf("the reader delivers %d of %d bytes and leaves %d pieces; equal: %v, error: %v", n, d.Size-100, len(c.kept), bytes.Equal(got.Bytes(), data), err)
+	if n, err := r.WriteTo(&got); err != nil || n != d.Size-100 || !bytes.Equal(got.Bytes(), data) || len(c.pieces.kept) > 0 {
+		t.Errorf("the reader delivers %d of %d bytes and leaves %d pieces; equal: %v, error: %v", n, d.Size-100, len(c.pieces.kept), bytes.Equal(got.Bytes(), data), err)
 	}
 }

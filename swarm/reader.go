@@ -3,12 +3,8 @@ package swarm
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 )
-
-// keptBytes limits the verified pieces that wait in memory for a reader. The reader then does not read the file again.
-const keptBytes = 16 << 20
 
 // reader reads an artifact in order during the download.
 type reader struct {
@@ -53,7 +49,7 @@ func (r *reader) fill() (err error) {
 		return nil
 	}
 	if r.piece != nil {
-		r.c.buffers.Put(r.piece)
+		r.c.pieces.buffers.Put(r.piece)
 		r.piece = nil
 	}
 	if r.next == r.c.desc.count() {
@@ -66,7 +62,7 @@ func (r *reader) fill() (err error) {
 	if err := r.c.waitPiece(r.ctx, r.next); err != nil {
 		return r.explain(causeOr(r.ctx, err))
 	}
-	if r.piece, err = r.c.take(r.next); err != nil {
+	if r.piece, err = r.c.pieces.take(r.next); err != nil {
 		return r.explain(err)
 	}
 	r.next, r.rest = r.next+1, *r.piece
@@ -77,43 +73,4 @@ func (r *reader) fill() (err error) {
 func (r *reader) Close() error {
 	r.cancel()
 	return nil
-}
-
-// load reads piece i from the file.
-func (c *content) load(i int) (*[]byte, error) {
-	data, ok := c.buffers.Get().(*[]byte)
-	if !ok {
-		data = new(make([]byte, c.desc.PieceLength))
-	}
-	*data = (*data)[:c.desc.pieceSize(i)]
-	if _, err := c.file.ReadAt(*data, c.desc.offset(i)); err != nil {
-		return nil, fmt.Errorf("read piece %d: %w", i, err)
-	}
-	return data, nil
-}
-
-// keep takes the buffer of a verified piece. The piece stays in memory if a reader needs the piece soon.
-func (c *content) keep(i int, data *[]byte) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.kept != nil && !c.have[i] && c.desc.offset(i+1-c.read) <= keptBytes && c.desc.offset(len(c.kept)+1) <= keptBytes {
-		c.kept[i] = data
-	} else {
-		c.buffers.Put(data)
-	}
-}
-
-// take returns a verified piece from memory, or else from the file.
-func (c *content) take(i int) (*[]byte, error) {
-	c.mu.Lock()
-	data := c.kept[i]
-	delete(c.kept, i)
-	if c.kept == nil {
-		c.kept = map[int]*[]byte{}
-	}
-	c.mu.Unlock()
-	if data != nil {
-		return data, nil
-	}
-	return c.load(i)
 }
