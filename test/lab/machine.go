@@ -55,6 +55,8 @@ type MachineConfig struct {
 	SecondCard bool
 	// Devices are more devices of QEMU, as values of the option -device.
 	Devices []string
+	// Drives are the media of Devices, as values of the option -drive.
+	Drives []string
 	// MemoryMiB is the size of the memory. The default 1024 is enough for an image of about 300 MB in tmpfs.
 	MemoryMiB int
 	// DiskMiB is the size of the disk; 0 is no disk. The firmware boots from the disk only after the network. A new
@@ -170,6 +172,9 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 		port := m.name + ".1"
 		args = append(args, "-netdev", "tap,id=n1,script=no,downscript=no,ifname="+port,
 			"-device", "virtio-net-pci,netdev=n1,romfile=,addr=0x10,mac="+generateMAC(port).String())
+	}
+	for _, drive := range config.Drives {
+		args = append(args, "-drive", drive)
 	}
 	for _, device := range config.Devices {
 		args = append(args, "-device", device)
