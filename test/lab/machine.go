@@ -43,6 +43,9 @@ func (f Firmware) String() string {
 const (
 	ovmfCode = "/usr/share/OVMF/OVMF_CODE_4M.fd"
 	ovmfVars = "/usr/share/OVMF/OVMF_VARS_4M.fd"
+	// The firmware with Secure Boot protects its variables with the system management mode.
+	ovmfSecureCode = "/usr/share/OVMF/OVMF_CODE_4M.ms.fd"
+	ovmfSecureVars = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
 )
 
 // MachineConfig describes a machine. Only Name is required.
@@ -51,6 +54,8 @@ type MachineConfig struct {
 	Network  string           // default "lan"
 	MAC      net.HardwareAddr // derived from the name if nil
 	Firmware Firmware
+	// SecureBoot gives a UEFI machine the keys of Microsoft, and switches Secure Boot on.
+	SecureBoot bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
 	// Devices are more devices of QEMU, as values of the option -device.
@@ -202,10 +207,15 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 		// Restart 3 s after all boot devices have failed.
 		args = append(args, "-boot", "reboot-timeout=3000")
 	case UEFI, UEFIHTTP:
-		if err := m.copyVariables(); err != nil {
+		code, vars := ovmfCode, ovmfVars
+		if config.SecureBoot {
+			code, vars = ovmfSecureCode, ovmfSecureVars
+			args = append(args, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
+		}
+		if err := m.copyVariables(vars); err != nil {
 			return nil, err
 		}
-		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+ovmfCode,
+		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+code,
 			"-drive", "if=pflash,format=raw,file="+m.file("vars"),
 			"-global", "virtio-net-pci.romfile=", // otherwise iPXE replaces the PXE client of OVMF
 			// The lab has no boot server for IPv6, and OVMF would wait for minutes.
@@ -290,11 +300,11 @@ func (m *Machine) disk(size int64) error {
 }
 
 // copyVariables creates the file for the firmware variables if the file does not exist.
-func (m *Machine) copyVariables() error {
+func (m *Machine) copyVariables(from string) error {
 	if _, err := os.Stat(m.file("vars")); err == nil {
 		return nil
 	}
-	vars, err := os.ReadFile(ovmfVars)
+	vars, err := os.ReadFile(from)
 	if err != nil {
 		return fmt.Errorf("UEFI firmware: %w (package ovmf, see make deps)", err)
 	}
