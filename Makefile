@@ -162,7 +162,8 @@ demo: ## boot a machine from three heads while one head fails (root)
 vagrant-test: ## run the demo with three heads and two nodes as virtual machines (libvirt, KVM)
 	test/vagrant/run.sh
 
-soak: deps build ## run all tests with their full length, for hours
+soak: build ## run all tests with their full length, for hours
+	@test/lab/deps.sh --soak
 	LUNA_SOAK=$(or $(LUNA_SOAK),1) $(GO) test -p 1 -timeout 6h ./...
 
 clean: ## remove the programs, the packages and the cached image of the lab

@@ -23,7 +23,8 @@ import (
 //	5: the fields with the tag since:"5"
 //	6: files and accounts; the fields with the tag since:"6"
 //	7: root=compressed, ImageVersion.CompressedRoot
-const FormatVersion = 7
+//	8: the fields with the tag since:"8"; root=disk
+const FormatVersion = 8
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2

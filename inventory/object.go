@@ -153,6 +153,8 @@ type ImageVersion struct {
 	// Features lists what the installer of the version can do. The list is empty if the version was packed while the
 	// cluster had an earlier format.
 	Features []string `json:"features,omitempty" since:"3"`
+	// Arch is the architecture of the tree: amd64 or arm64. It is empty if it is unknown.
+	Arch string `json:"arch,omitempty" since:"8"`
 	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and no
 	// drivers for disks.
 	NoShell bool `json:"no_shell,omitempty" since:"4"`

@@ -3,6 +3,7 @@
 #
 # If no package is missing, the script prints nothing and ends in about 10 ms. The Makefile runs the script before tests
 # and demos. `deps.sh --list` prints the list. `deps.sh --bench` installs the competitors of `make bench-swarm` as well.
+# `deps.sh --soak` adds the packages that only `make soak` needs.
 # `deps.sh --build` and `deps.sh --demo` install only the packages for `make build` and `make demo`.
 set -eu
 
@@ -58,7 +59,13 @@ ifupdown network-manager netplan.io
 systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium
 prometheus"
 
+# qemu-system-arm,
+# qemu-efi-aarch64              arm64 machines and their firmware
+# qemu-user-static              runs the programs of arm64 trees
+soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static"
+
 case ${1:-} in
+--soak) packages="$packages $soak" ;;
 --build) packages=$build ;;
 --demo) packages=$demo ;;
 --bench) packages="$packages nginx-light python3-libtorrent" ;;
