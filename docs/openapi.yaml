@@ -1474,6 +1474,11 @@ components:
           type:
             - string
             - "null"
+        secureboot:
+          description: "signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"
+          type:
+            - string
+            - "null"
         torrent_if:
           description: interface for the exchange of the image between nodes; the boot interface by default
           type:
@@ -1506,6 +1511,7 @@ components:
         - root
         - version
         - kernopts
+        - secureboot
       type: object
     GroupInterface:
       additionalProperties: false
@@ -1611,6 +1617,11 @@ components:
           type:
             - string
             - "null"
+        secureboot:
+          description: "signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"
+          type:
+            - string
+            - "null"
         torrent_if:
           description: interface for the exchange of the image between nodes; the boot interface by default
           type:
@@ -1642,6 +1653,7 @@ components:
         - root
         - version
         - kernopts
+        - secureboot
       type: object
     Head:
       additionalProperties: false

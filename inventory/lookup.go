@@ -470,7 +470,7 @@ func (inv *Inventory) Replicas() int {
 // Artifacts returns the files of the version.
 func (v *ImageVersion) Artifacts() []Artifact {
 	all := []Artifact{v.Kernel, v.Initrd, v.Root}
-	for _, optional := range []Artifact{v.SmallInitrd, v.CompressedRoot} {
+	for _, optional := range []Artifact{v.SmallInitrd, v.CompressedRoot, v.SecureBoot.Shim, v.SecureBoot.GRUB, v.SecureBoot.MokManager} {
 		if optional.SHA256 != "" {
 			all = append(all, optional)
 		}

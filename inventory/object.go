@@ -146,6 +146,8 @@ type ImageVersion struct {
 	// CompressedRoot has the files of Root as a squashfs, for groups with root=compressed. A version has CompressedRoot if
 	// the osimage had such a group at the time of the pack.
 	CompressedRoot Artifact `json:"compressed_root,omitzero" since:"7"`
+	// SecureBoot has the shim and the signed GRUB of the tree.
+	SecureBoot SignedBoot `json:"secure_boot,omitzero" since:"8"`
 	// TokenInInitrd reports whether the installer in the initrd reads the boot token from a file and connects to
 	// heads from a port below 1024. An older installer reads the token from the kernel command line and uses any
 	// port.
@@ -203,6 +205,7 @@ type GroupSettings struct {
 	Root       *string `json:"root" choices:"tmpfs compressed@7 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
 	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; the newest version by default"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
+	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.

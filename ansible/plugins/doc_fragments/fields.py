@@ -245,6 +245,9 @@ options:
   kernopts:
     description: "Kernel options, after those of the osimage."
     type: str
+  secureboot:
+    description: "Signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE. An empty text unsets it."
+    type: str
   vars:
     description: "Variables for the templates of files, with priority over those of the cluster."
     type: dict

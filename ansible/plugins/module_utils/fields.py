@@ -94,6 +94,7 @@ FIELDS = {
         "root": ("str", True, False),
         "version": ("str", True, False),
         "kernopts": ("str", False, False),
+        "secureboot": ("str", True, False),
         "vars": ("dict", False, False),
     },
     "switch": {
