@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-boot bench-root bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-boot bench-root bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -21,7 +21,13 @@ help: ## list the targets
 deps: ## install the missing packages for the tests and the lab with apt (root)
 	@test/lab/deps.sh
 
-build: ## build bin/luna and bin/luna-install
+# A head also has the installer for the other architecture.
+OTHER = $(if $(filter arm64,$(shell $(GO) env GOARCH)),amd64,arm64)
+
+build: build-native ## build bin/luna, bin/luna-install, and the installer for the other architecture
+	GOARCH=$(OTHER) $(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install-$(OTHER) ./cmd/luna-install
+
+build-native:
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/luna ./cmd/luna
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install ./cmd/luna-install
 
@@ -49,7 +55,7 @@ install-client:
 	install -D -m 644 LICENSE $(SHARE)/doc/luna-client/copyright
 
 install-head:
-	install -D -t $(LIB)/luna $(BIN)/luna-install
+	install -D -t $(LIB)/luna $(BIN)/luna-install $(BIN)/luna-install-a*64
 	install -D packaging/selinux/module.sh $(LIB)/luna/luna-selinux
 	install -D -m 644 -t $(LIB)/systemd/system packaging/systemd/luna.service
 	@# The services of Luna 1.2, for playbooks that start or reload them. Links in the package need no `systemctl enable`.
@@ -156,7 +162,7 @@ bench-boot: deps build ## compare the stages of a boot, and the boot of 12 nodes
 
 demo: ## boot a machine from three heads while one head fails (root)
 	@test/lab/deps.sh --demo
-	@$(MAKE) -s build
+	@$(MAKE) -s build-native
 	$(GO) run ./test/demo
 
 vagrant-test: ## run the demo with three heads and two nodes as virtual machines (libvirt, KVM)

@@ -110,6 +110,7 @@ func (h *Handler) discovery(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	s.processor = processors[q.Get("arch")]
 	if r.Method != http.MethodHead {
 		h.Report(n, s.bootRequest(n))
 	}

@@ -158,6 +158,9 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	data := s.script(n.MAC, ticket, at)
 	data.Node = n.Name
 	image, version, err := s.version(n)
+	if err == nil {
+		err = checkProcessor(s.processor, n, image, version)
+	}
 	if err == nil && !n.Service { // the shell needs no plan
 		err = installation{s, n, image, version}.check()
 	}

@@ -18,7 +18,8 @@ type Site struct {
 	// At is the network from which the request came. Zero: the network of the node's boot interface.
 	At netip.Prefix
 
-	unprivileged bool // an installer has sent the request from a port that every user can use
+	unprivileged bool   // an installer has sent the request from a port that every user can use
+	processor    string // the architecture of the machine, or "": see processors
 }
 
 // Scheme returns the scheme of all URLs that machines get: "http", or "https" if the cluster has

@@ -31,9 +31,13 @@ compile() { # PROGRAM ARCH
 
 here=$($GO env GOHOSTARCH)
 compile luna "$here" # prints the completion scripts and man pages for all architectures
+compile luna-install amd64
+compile luna-install arm64
 for ARCH in ${ARCHES:-amd64 arm64}; do
 	[ "$ARCH" = "$here" ] || compile luna "$ARCH"
-	compile luna-install "$ARCH"
+	[ -e "$work/bin-$ARCH/luna-install" ] || compile luna-install "$ARCH"
+	case $ARCH in arm64) other=amd64 ;; *) other=arm64 ;; esac
+	cp "$work/bin-$other/luna-install" "$work/bin-$ARCH/luna-install-$other"
 	for part in head client; do
 		case $part in head) package=luna ;; client) package=luna-client ;; esac
 		STAGE=$work/$package-$ARCH

@@ -1,6 +1,9 @@
 package images
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/clustervision/luna/internal/imagecheck"
 	"github.com/clustervision/luna/inventory"
 )
@@ -9,8 +12,12 @@ import (
 func (p *packer) check() error {
 	o := p.osimage
 	image := imagecheck.Image{Name: o.Name, Tree: o.Path, KernelVersion: p.kernel.Version, Kernel: p.kernel.Image, KernelOptions: o.KernOpts, HasKeys: p.hasKeys}
-	if !p.copyBoot && p.oldBoot == nil {
-		image.Installer = p.mesh.Config.Installer
+	var err error
+	if p.arch, err = imagecheck.Architecture(image); err != nil {
+		return err
+	}
+	if old := cmp.Or(p.oldBoot, p.oldTree); old != nil && old.Arch != "" && old.Arch != p.arch {
+		return fmt.Errorf("version %s is for %s, but the tree is for %s: pack all of it", old.ID, old.Arch, cmp.Or(p.arch, "an unknown architecture"))
 	}
 	warnings, err := imagecheck.Check(image)
 	p.warnings = append(p.warnings, warnings...)

@@ -129,8 +129,10 @@ type packer struct {
 	osimage  *inventory.OSImage
 	kernel   initrd.Kernel
 	progress func(api.JobEvent)
-	copyBoot bool // use the initrd of the tree
-	hasKeys  bool // an account has SSH keys
+	// arch is the architecture of the tree, or "". installer is the path of luna-install for this architecture.
+	arch, installer string
+	copyBoot        bool // use the initrd of the tree
+	hasKeys         bool // an account has SSH keys
 	// compressed is set if the version needs a compressed root. One of the earlier versions may have the same one.
 	compressed bool
 	earlier    []*inventory.ImageVersion
@@ -181,6 +183,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	if err := p.check(); err != nil {
 		return v, err
 	}
+	v.Arch = p.arch
 	if old := p.oldBoot; old != nil {
 		v.Kernel, v.Initrd, v.SmallInitrd, v.TokenInInitrd = old.Kernel, old.Initrd, old.SmallInitrd, old.TokenInInitrd
 		v.Features, v.NoShell = old.Features, old.NoShell
@@ -214,16 +217,19 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 		v.Initrd, v.Features, err = p.treeInitrd(ctx, name)
 		return err
 	}
-	installer, err := os.ReadFile(p.mesh.Config.Installer)
+	if p.installer, err = installerFor(p.mesh.Config.Installer, p.arch); err != nil {
+		return err
+	}
+	installer, err := os.ReadFile(p.installer)
 	if err != nil {
 		return fmt.Errorf("the installer for the initrd is missing (%w): install the complete luna package, or set --installer", err)
 	}
-	if v.Features, err = p.features(installer, p.mesh.Config.Installer); err != nil {
+	if v.Features, err = p.features(installer, p.installer); err != nil {
 		return err
 	}
 	if isDynamic(installer) {
 		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
-			"the installer %s is dynamically linked, and an initrd has no libraries for it: build luna-install with CGO_ENABLED=0", p.mesh.Config.Installer)
+			"the installer %s is dynamically linked, and an initrd has no libraries for it: build luna-install with CGO_ENABLED=0", p.installer)
 	}
 	v.TokenInInitrd = true
 	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
@@ -238,14 +244,18 @@ func isDynamic(program []byte) bool {
 
 // packInitrds builds the small initrd and the initrd with all drivers at the same time.
 func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, name string) (err error) {
-	v.NoShell = !initrd.HasDracut(p.osimage.Path)
+	withoutDracut, err := p.withoutDracut(ctx)
+	if err != nil {
+		return err
+	}
+	v.NoShell = withoutDracut != ""
 	if v.NoShell && bootpath.WantsFIPS(p.osimage.OSImageSettings) {
 		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name, "fips=1 needs dracut with its module fips: install dracut in the image, or remove the kernel option")
 	}
 	var small sync.WaitGroup
 	var smallErr error
 	// The hooks of added dracut modules run only in the complete initrd.
-	if added, _ := split(p.osimage.DracutModules); v.NoShell || !slices.ContainsFunc(added, func(module string) bool { return module != "luna" }) {
+	if v.NoShell || !p.addsDracutModules() {
 		small.Go(func() { v.SmallInitrd, smallErr = p.buildWithoutDracut(ctx, name+"-small", smallinitrd.Build) })
 	}
 	if !v.NoShell {
@@ -253,7 +263,7 @@ func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, nam
 	} else if v.Initrd, err = p.buildWithoutDracut(ctx, name, smallinitrd.BuildPlain); err != nil {
 		err = fmt.Errorf("the image has no dracut, and an initrd without dracut cannot be built: %w", err)
 	} else {
-		p.warn("the image has no dracut, so nodes can boot only diskless: for scripts, disks and the service shell, install dracut in the image and pack again")
+		p.warn(withoutDracut)
 	}
 	small.Wait()
 	if err != nil || smallErr == nil || ctx.Err() != nil || errors.Is(smallErr, unix.ENOSPC) {
@@ -261,6 +271,12 @@ func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, nam
 	}
 	p.warn("nodes download the complete initrd, because the small initrd cannot be built: " + smallErr.Error())
 	return nil
+}
+
+// addsDracutModules reports whether the osimage has dracut modules of its own.
+func (p *packer) addsDracutModules() bool {
+	added, _ := split(p.osimage.DracutModules)
+	return slices.ContainsFunc(added, func(module string) bool { return module != "luna" })
 }
 
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
@@ -297,7 +313,7 @@ func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifa
 	}
 	out := filepath.Join(work, "initrd")
 	err = initrd.BuildInitrd(ctx, initrd.InitrdSpec{
-		Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: cfg.Installer, CA: p.mesh.Keys.File.Get().CA, Out: out, WorkDir: work,
+		Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.installer, CA: p.mesh.Keys.File.Get().CA, Out: out, WorkDir: work,
 		AddModules: slices.DeleteFunc(addModules, func(m string) bool { return m == "luna" }), OmitModules: omitModules,
 		NeedModules: needed, AddDrivers: addDrivers, OmitDrivers: omitDrivers,
 		Warn: p.warn,
@@ -322,7 +338,7 @@ func (p *packer) buildWithoutDracut(ctx context.Context, name string, build func
 	addDrivers, omitDrivers := p.drivers()
 	return p.add(ctx, name, func(w io.Writer) error {
 		return build(smallinitrd.Spec{
-			Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.mesh.Config.Installer, CA: p.mesh.Keys.File.Get().CA,
+			Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.installer, CA: p.mesh.Keys.File.Get().CA,
 			Zstd: initrd.ReadsZstd(p.osimage.Path, p.kernel), AddDrivers: addDrivers, OmitDrivers: omitDrivers,
 		}, w)
 	})

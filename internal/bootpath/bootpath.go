@@ -40,7 +40,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	}
 	g, _ := inv.GroupByID(n.Group)
 	image, _ := inv.OSImageByID(v.Image)
-	shell := shellReason(g) // why the node needs a shell
+	shell := ShellReason(g) // why the node needs a shell
 	if n.Service {
 		shell = "the node opens a shell (service)"
 	}
@@ -81,8 +81,8 @@ func ownerOf(option string, image *inventory.OSImage, g *inventory.Group, n *inv
 	return "osimage '" + image.Name + "'"
 }
 
-// shellReason returns why the nodes of a group need a shell, or "".
-func shellReason(g *inventory.Group) string {
+// ShellReason returns why the nodes of a group need a shell, or "".
+func ShellReason(g *inventory.Group) string {
 	p := Work(g)
 	names := strings.Join(p.Scripts().Names(), " and ")
 	switch {
@@ -130,7 +130,7 @@ func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
 	}
 	image, _ := inv.OSImageByID(g.OSImage)
 	if v, err := inv.WantedVersion(g, nil); err == nil {
-		if err := refusal(image, v, shellReason(g), inv.KernelOptions(g, nil)); err != nil {
+		if err := refusal(image, v, ShellReason(g), inv.KernelOptions(g, nil)); err != nil {
 			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
 		}
 		all = append(all, NotCompressed(inv, g, nil, v)...)

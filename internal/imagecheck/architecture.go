@@ -2,6 +2,7 @@ package imagecheck
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"debug/elf"
 	"encoding/binary"
@@ -13,18 +14,21 @@ import (
 // headerSize is enough for the headers of programs and kernels.
 const headerSize = 4096
 
-// architecture compares the kernel and init with the installer. A file of an unknown format passes.
-func (c checker) architecture() error {
-	want := architectureOf(readStart(c.Installer, headerSize))
-	program, _ := c.tree.find(c.initPath())
-	for _, f := range []struct{ name, file string }{{"the kernel " + c.KernelVersion, c.Kernel}, {c.initPath(), program}} {
-		if got := architectureOf(readStart(f.file, headerSize)); want != "" && got != "" && got != want {
-			return fmt.Errorf("%s in %s is for %s, but the installer %s is for %s, so nodes cannot boot: pack the tree on a head with %s",
-				f.name, c.Tree, got, c.Installer, want, got)
-		}
+// Architecture returns the architecture of an image by the name of Go, such as amd64 or arm64. The result is "" if the kernel and
+// init have unknown formats.
+func Architecture(image Image) (string, error) {
+	c := checker{Image: image, tree: tree(image.Tree)}
+	path, _ := c.tree.find(c.initPath())
+	kernel, program := ArchitectureOf(c.Kernel), ArchitectureOf(path)
+	if kernel != "" && program != "" && kernel != program {
+		return "", fmt.Errorf("the kernel %s in %s is for %s, but %s is for %s, so nodes cannot boot: install a kernel for %[5]s in the image",
+			c.KernelVersion, c.Tree, kernel, c.initPath(), program)
 	}
-	return nil
+	return cmp.Or(kernel, program), nil
 }
+
+// ArchitectureOf returns the architecture of the program or the kernel in a file, or "".
+func ArchitectureOf(file string) string { return architectureOf(readStart(file, headerSize)) }
 
 // architectureOf returns the architecture of a program or a kernel from the first bytes of the file, or "". Programs
 // with 32 bits run on kernels with 64 bits, so both have the same name.
@@ -47,16 +51,22 @@ func architectureOf(start []byte) string {
 		}
 		switch machine := elf.Machine(order.Uint16(header[18:])); machine {
 		case elf.EM_X86_64, elf.EM_386:
-			return "x86"
+			return "amd64"
 		case elf.EM_AARCH64, elf.EM_ARM:
-			return "ARM"
+			return "arm64"
+		case elf.EM_PPC64:
+			return "ppc64le"
+		case elf.EM_RISCV:
+			return "riscv64"
+		case elf.EM_LOONGARCH:
+			return "loong64"
 		default:
-			return strings.TrimPrefix(machine.String(), "EM_")
+			return strings.ToLower(strings.TrimPrefix(machine.String(), "EM_"))
 		}
 	case has(0x202, "HdrS"): // bzImage
-		return "x86"
+		return "amd64"
 	case has(0x38, "ARM\x64"), has(0, "MZ") && has(pe, "PE\x00\x00\x64\xaa"): // Image, or Image in an EFI decompressor
-		return "ARM"
+		return "arm64"
 	}
 	return ""
 }

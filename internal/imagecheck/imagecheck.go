@@ -23,8 +23,7 @@ type Image struct {
 	KernelVersion string
 	Kernel        string // path of the kernel file on this machine
 	KernelOptions string
-	Installer     string // path of the installer for the initrd, or "" if the pack adds no installer
-	HasKeys       bool   // the nodes get SSH keys from the accounts of the cluster
+	HasKeys       bool // the nodes get SSH keys from the accounts of the cluster
 }
 
 // Check returns an error if no node can boot the image. The warnings are problems that may not affect all nodes, or that
@@ -32,7 +31,7 @@ type Image struct {
 func Check(image Image) (warnings []string, err error) {
 	c := checker{Image: image, tree: tree(image.Tree)}
 	c.packages = packagesOf(c.tree)
-	if err := c.architecture(); err != nil {
+	if _, err := Architecture(image); err != nil {
 		return nil, err
 	}
 	for _, check := range []func() string{c.initProgram, c.networkDrivers, c.firmware, c.directories, c.container, c.login, c.selinuxFiles, c.selinuxKernel} {

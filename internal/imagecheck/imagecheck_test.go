@@ -49,8 +49,7 @@ func (f files) image(t *testing.T) Image {
 	t.Helper()
 	defer syscall.Umask(syscall.Umask(0o022))
 	dir := t.TempDir()
-	image := Image{Name: "compute", Tree: dir + "/tree", KernelVersion: "V", Kernel: dir + "/tree/boot/vmlinuz-V", Installer: dir + "/luna-install"}
-	must(t, os.WriteFile(image.Installer, []byte(program(elf.EM_X86_64)), 0o755))
+	image := Image{Name: "compute", Tree: dir + "/tree", KernelVersion: "V", Kernel: dir + "/tree/boot/vmlinuz-V"}
 	for name, content := range f {
 		path := filepath.Join(image.Tree, name)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
@@ -264,12 +263,12 @@ func TestArchitecture(t *testing.T) {
 	must(t, w.Close())
 	const kernel, systemd = "boot/vmlinuz-V", "usr/lib/systemd/systemd"
 	for name, test := range map[string]struct{ file, content, want string }{
-		"arm64 kernel":           {kernel, armImage, "the kernel V in TREE is for ARM, but the installer"},
-		"arm64 kernel with gzip": {kernel, zipped.String(), "is for ARM"},
-		"arm64 kernel with EFI":  {kernel, "MZ\x00\x00zimg" + zeros(0x34) + "\x40\x00\x00\x00PE\x00\x00\x64\xaa", "is for ARM"},
-		"POWER kernel":           {kernel, program(elf.EM_PPC64), "is for PPC64"},
+		"arm64 kernel":           {kernel, armImage, "the kernel V in TREE is for arm64, but /sbin/init is for amd64"},
+		"arm64 kernel with gzip": {kernel, zipped.String(), "is for arm64"},
+		"arm64 kernel with EFI":  {kernel, "MZ\x00\x00zimg" + zeros(0x34) + "\x40\x00\x00\x00PE\x00\x00\x64\xaa", "is for arm64"},
+		"POWER kernel":           {kernel, program(elf.EM_PPC64), "is for ppc64le"},
 		"unknown kernel":         {kernel, "MZ" + strings.Repeat("\xff", 100), ""},
-		"arm64 init":             {systemd, program(elf.EM_AARCH64), "/sbin/init in TREE is for ARM"},
+		"arm64 init":             {systemd, program(elf.EM_AARCH64), "is for amd64, but /sbin/init is for arm64"},
 		"init with 32 bits":      {systemd, program(elf.EM_386), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -281,11 +280,11 @@ func TestArchitecture(t *testing.T) {
 			if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
 				t.Errorf("got the error %q, want %q", got, test.want)
 			}
-			image.Installer = "" // the initrd of the tree has its own installer
-			expect(t, image, "")
 		})
 	}
 	image := debian13.with(files{kernel: armImage, systemd: program(elf.EM_AARCH64)}).image(t)
-	must(t, os.WriteFile(image.Installer, []byte(program(elf.EM_AARCH64)), 0o755))
 	expect(t, image, "")
+	if arch, err := Architecture(image); arch != "arm64" || err != nil {
+		t.Errorf("the architecture is %q (%v), want arm64", arch, err)
+	}
 }

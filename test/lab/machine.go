@@ -25,6 +25,8 @@ const (
 	UEFI
 	// UEFIHTTP is OVMF with only UEFI HTTP Boot (architecture 16). The firmware gets the loader by HTTP.
 	UEFIHTTP
+	// ARM64 is an arm64 machine with UEFI and its PXE client (architecture 11). The console is ttyAMA0.
+	ARM64
 )
 
 // String returns the usual name of the firmware.
@@ -36,13 +38,17 @@ func (f Firmware) String() string {
 		return "UEFI"
 	case UEFIHTTP:
 		return "UEFI HTTP"
+	case ARM64:
+		return "arm64"
 	}
 	return "firmware " + strconv.Itoa(int(f))
 }
 
 const (
-	ovmfCode = "/usr/share/OVMF/OVMF_CODE_4M.fd"
-	ovmfVars = "/usr/share/OVMF/OVMF_VARS_4M.fd"
+	ovmfCode  = "/usr/share/OVMF/OVMF_CODE_4M.fd"
+	ovmfVars  = "/usr/share/OVMF/OVMF_VARS_4M.fd"
+	aavmfCode = "/usr/share/AAVMF/AAVMF_CODE.fd"
+	aavmfVars = "/usr/share/AAVMF/AAVMF_VARS.fd"
 	// The firmware with Secure Boot protects its variables with the system management mode.
 	ovmfSecureCode = "/usr/share/OVMF/OVMF_CODE_4M.ms.fd"
 	ovmfSecureVars = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
@@ -161,11 +167,15 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	if memory == 0 {
 		memory = 1024
 	}
+	// graphics=off sends the output of firmware and loader to the serial line.
+	program, board, cpu := "qemu-system-x86_64", "q35,graphics=off", "qemu64"
+	if config.Firmware == ARM64 {
+		program, board, cpu = "qemu-system-aarch64", "virt", "cortex-a72"
+	}
 	args := []string{
-		"qemu-system-x86_64", "-name", m.name,
-		// graphics=off sends the output of firmware and loader to the serial line. tb-size limits the memory for
-		// translated code, because the default is larger than the memory of a guest.
-		"-machine", "q35,graphics=off", "-accel", "tcg,thread=multi,tb-size=256", "-smp", "1", "-m", strconv.Itoa(memory),
+		program, "-name", m.name, "-machine", board, "-cpu", cpu,
+		// tb-size limits the memory for translated code, because the default is larger than the memory of a guest.
+		"-accel", "tcg,thread=multi,tb-size=256", "-smp", "1", "-m", strconv.Itoa(memory),
 		"-display", "none", "-vga", "none", "-nodefaults", "-monitor", "none",
 		"-pidfile", m.file("pid"),
 		"-netdev", "tap,id=n0,script=no,downscript=no,ifname=" + m.link.port,
@@ -202,13 +212,21 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 		args = append(args, "-device", device+",drive=d0,bootindex=2",
 			"-drive", "if=none,id=d0,format=raw,cache=unsafe,file="+m.file("disk"))
 	}
+	firmware, err := m.firmware(config)
+	return append(args, firmware...), err
+}
+
+// firmware returns the arguments of QEMU for the firmware.
+func (m *Machine) firmware(config MachineConfig) (args []string, err error) {
 	switch config.Firmware {
 	case BIOS:
 		// Restart 3 s after all boot devices have failed.
 		args = append(args, "-boot", "reboot-timeout=3000")
-	case UEFI, UEFIHTTP:
+	case UEFI, UEFIHTTP, ARM64:
 		code, vars := ovmfCode, ovmfVars
-		if config.SecureBoot {
+		if config.Firmware == ARM64 {
+			code, vars = aavmfCode, aavmfVars
+		} else if config.SecureBoot {
 			code, vars = ovmfSecureCode, ovmfSecureVars
 			args = append(args, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
 		}

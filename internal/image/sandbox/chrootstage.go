@@ -39,7 +39,7 @@ func runChroot(text []byte, args []string, warn func(string)) (exitCode int, err
 	case errors.Is(err, unix.ENOENT):
 		return exitMissing, fmt.Errorf("the image has no command '%s', or not the interpreter of this script", job.Path)
 	case err != nil:
-		return exitNotRun, fmt.Errorf("'%s' cannot be run on this machine: %w", job.Path, errors.Unwrap(err))
+		return exitNotRun, fmt.Errorf("'%s' cannot be run on this machine: %w", job.Path, withAdvice(errors.Unwrap(err)))
 	}
 	go func() {
 		for s := range signals {

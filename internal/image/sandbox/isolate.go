@@ -81,7 +81,7 @@ func runIsolated(job []byte, command []string, _ func(string)) (exitCode int, er
 		return exitFailed, err
 	}
 	unix.Umask(0o022)
-	return exitFailed, fmt.Errorf("run %s: %w", command[0], syscall.Exec(command[0], command, os.Environ()))
+	return exitFailed, fmt.Errorf("run %s: %w", command[0], withAdvice(syscall.Exec(command[0], command, os.Environ())))
 }
 
 // enterRoot makes a mounted directory the root and detaches the mounts of this machine.

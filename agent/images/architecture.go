@@ -1,0 +1,64 @@
+package images
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+
+	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/internal/imagecheck"
+)
+
+// installerFor returns the path of luna-install for an architecture: the configured installer, or the file beside it with the
+// architecture as suffix.
+func installerFor(configured, arch string) (string, error) {
+	own := imagecheck.ArchitectureOf(configured)
+	if arch == "" || own == "" || own == arch {
+		return configured, nil
+	}
+	other := configured + "-" + arch
+	if imagecheck.ArchitectureOf(other) != arch {
+		return "", fmt.Errorf("the tree is for %[1]s, but the installer %[2]s is for %[3]s, and %[4]s is missing or is no program for %[1]s. "+
+			"The package luna has installers for amd64 and arm64. To build the installer: CGO_ENABLED=0 GOARCH=%[1]s go build -o %[4]s ./cmd/luna-install", arch, configured, own, other)
+	}
+	return other, nil
+}
+
+// withoutDracut returns a warning if the pack cannot use dracut, or "".
+func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) {
+	const effect = "so nodes can boot only diskless: for scripts, disks and the service shell"
+	if !initrd.HasDracut(p.osimage.Path) {
+		return "the image has no dracut, " + effect + ", install dracut in the image and pack again", nil
+	}
+	if p.arch == "" || p.arch == runtime.GOARCH {
+		return "", nil
+	}
+	work, err := os.MkdirTemp(p.mesh.Config.DataDir, WorkDir)
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(work)
+	failure := sandbox.Isolated{Tree: p.osimage.Path, Work: work}.Run(ctx, io.Discard, "/bin/sh", "-c", ":")
+	if failure == nil || ctx.Err() != nil {
+		return "", context.Cause(ctx)
+	}
+	cause := fmt.Sprintf("this head has %s, and cannot run the dracut of a tree for %s", runtime.GOARCH, p.arch)
+	// The new version would replace a version that the nodes can boot.
+	need := ""
+	if p.addsDracutModules() {
+		need = "the osimage has dracutmodules"
+	}
+	for g := range p.mesh.View().Groups() {
+		if g.OSImage == p.osimage.ID && need == "" {
+			need = bootpath.ShellReason(g)
+		}
+	}
+	if need != "" {
+		return "", fmt.Errorf("%s: %w. The nodes need dracut, because %s", cause, failure, need)
+	}
+	return fmt.Sprintf("%s, %s, %s, and pack again", cause, effect, sandbox.EmulatorAdvice), nil
+}

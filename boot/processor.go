@@ -1,0 +1,22 @@
+package boot
+
+import "github.com/clustervision/luna/inventory"
+
+// processors maps the names of iPXE (${buildarch}) and GRUB (${grub_cpu}) to the architectures of image versions. iPXE for a BIOS
+// is a program with 32 bits.
+var processors = map[string]string{
+	"i386": "amd64", "x86_64": "amd64", "arm32": "arm64", "arm64": "arm64", "riscv64": "riscv64", "loong64": "loong64", "loongarch64": "loong64",
+}
+
+// MessageOtherProcessor is a part of the reason why a machine cannot boot a version for another architecture.
+const MessageOtherProcessor = "the machine has the architecture"
+
+// checkProcessor returns an error if a machine cannot run an image version. An unknown architecture passes.
+func checkProcessor(machine string, n *inventory.Node, image *inventory.OSImage, v *inventory.ImageVersion) error {
+	if machine == "" || v.Arch == "" || machine == v.Arch {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "node", n.Name,
+		"%[1]s %[2]s, but version %[3]s of osimage '%[4]s' is for %[5]s: move node '%[6]s' to a group with an osimage for %[2]s",
+		MessageOtherProcessor, machine, v.ID, image.Name, v.Arch, n.Name)
+}
