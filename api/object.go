@@ -75,6 +75,7 @@ type Version struct {
 	Size         int64     `json:"size" doc:"download size in bytes: root file system, kernel and initrd"`
 	UnpackedSize int64     `json:"unpacked_size" doc:"size on the node in bytes"`
 	KernVer      string    `json:"kernver" doc:"version of the kernel"`
+	Arch         string    `json:"arch,omitempty" doc:"architecture, such as amd64 or arm64; empty if it is unknown"`
 	State        string    `json:"state" enum:"replicating,ready,boots,withdrawn" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"`
 	Heads        []string  `json:"heads" doc:"heads with a verified copy"`
 	SHA256       string    `json:"sha256" doc:"SHA-256 of the packed root file system"`
@@ -160,7 +161,8 @@ type Node struct {
 	WantedVersion  string  `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
 	Status         *Status `json:"status"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
-	Initrd *Initrd `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
+	Initrd   *Initrd       `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
+	Hardware *NodeHardware `json:"hardware,omitempty" doc:"what the installer has found in the machine; only for nodes that are requested by name"`
 	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.
 	Boots []inventory.Boot `json:"boots,omitempty" doc:"last ten boots, the newest last; only in the answer for a single node"`
 }
@@ -263,7 +265,7 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 	for v := range inv.VersionsOf(o.ID) {
 		use := uses[v.ID]
 		w := Version{
-			ID: v.ID, Created: v.Created, KernVer: v.KernVer, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
+			ID: v.ID, Created: v.Created, KernVer: v.KernVer, Arch: v.Arch, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
 			State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd,
 			PinnedGroups: inventory.CompressHostlist(use.Groups), PinnedNodes: inventory.CompressHostlist(use.Nodes),
 			Running: inventory.CompressHostlist(use.Running), Outdated: inventory.CompressHostlist(use.Outdated),

@@ -222,4 +222,5 @@ func (s *server) objects() {
 		return &body[[]string]{k}, err
 	})
 	versionRoutes(s)
+	hardwareRoutes(s)
 }

@@ -25,7 +25,7 @@ func (s *server) nodes() {
 		for _, n := range nodes {
 			node := render.node(n)
 			if in.Names != "" {
-				node.Initrd = initrdOf(inv, n)
+				node.Initrd, node.Hardware = initrdOf(inv, n), hardwareOf(inv, n)
 			}
 			out.Body = append(out.Body, node)
 		}
@@ -54,7 +54,7 @@ func (s *server) nodes() {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		one := []Node{newNodeRenderer(inv).node(n)}
-		one[0].Initrd = initrdOf(inv, n)
+		one[0].Initrd, one[0].Hardware = initrdOf(inv, n), hardwareOf(inv, n)
 		if status, ok := inv.Status(n.ID); ok {
 			one[0].Boots = boothistory.Boots(status)
 		}

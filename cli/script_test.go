@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -113,6 +114,11 @@ func (h *testHead) arrange(args ...string) error {
 			{Name: args[1], Status: inventory.Status{Stage: inventory.StageSuccess, Time: time.Now(), Head: "h1"}},
 			{Name: args[1], Status: inventory.Status{Up: true, UpSince: time.Now()}},
 		}})
+	case "hardware": // NODE, and the slots with a DIMM
+		n, _ := h.machine.View().Node(args[1])
+		dimms := plan.HardwarePart{Count: len(args[2:]), Name: "DDR5", Size: 32 << 30, Places: args[2:]}
+		report := plan.Hardware{Arch: "amd64", BIOS: "2.4", MemoryMiB: 32000 * int64(dimms.Count), DIMMs: []plan.HardwarePart{dimms}}
+		return h.propose(inventory.RecordStatus{Hardware: []inventory.HardwareRecord{{Node: n.ID, Hardware: report}}})
 	case "duty":
 		return h.propose(inventory.AssignDuties{DHCP: map[string]string{args[1]: "h1"}})
 	case "behind":

@@ -21,3 +21,13 @@ func TestInstallerTooOld(t *testing.T) {
 		t.Errorf("remedy %q", got)
 	}
 }
+
+func TestOtherArchitecture(t *testing.T) {
+	c := newCluster(t)
+	message := boot.MessageOtherProcessor + " arm64, but version 0123456789abcdef of osimage 'compute' is for amd64: move node"
+	c.do(t, time.Hour, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: inventory.StageRequest, Failed: true, Message: message}}}})
+	f := ruleFor(t, "other-architecture", c.explain(api.NodeState{State: api.NodeFailed}))
+	if want := "the machine has the architecture arm64, and osimage compute is for amd64"; f.Cause != want {
+		t.Errorf("the cause is %q, want %q", f.Cause, want)
+	}
+}

@@ -253,6 +253,12 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 	}
+	for _, r := range c.Hardware {
+		known, ok := tx.Hardware(r.Node)
+		if _, exists := tx.NodeByID(r.Node); exists && (!ok || !r.Since.Before(known.Since)) {
+			tx.Put(&r)
+		}
+	}
 	return nil
 }
 

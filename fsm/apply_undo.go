@@ -163,6 +163,7 @@ func deleteObject(tx *inventory.Tx, o any, withData bool) {
 	switch o := o.(type) {
 	case *inventory.Node:
 		tx.ForgetStatus(o.ID)
+		tx.ForgetHardware(o.ID)
 		tx.ForgetLogin(o)
 	case *inventory.OSImage:
 		for _, v := range slices.Collect(tx.VersionsOf(o.ID)) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/installer/internal/hardware"
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
@@ -214,6 +215,9 @@ func (in *installation) report(r plan.Report) {
 	if in.bmc != nil {
 		login := in.bmc.Login()
 		r.BMC = &login
+	}
+	if r.Failed || r.Stage == plan.StageSuccess { // the drivers have had time to find their disks
+		r.Hardware = new(hardware.Read("/"))
 	}
 	in.reporter.add(r)
 }

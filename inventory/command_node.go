@@ -8,6 +8,8 @@ import (
 // RecordStatus stores the stages that nodes reported. Unknown nodes are ignored.
 type RecordStatus struct {
 	Statuses []NodeStatus `json:"statuses"`
+	// Hardware has the nodes whose hardware has changed.
+	Hardware []HardwareRecord `json:"hardware,omitempty" since:"8"`
 }
 
 func (c RecordStatus) Validate() error { return nil }

@@ -164,6 +164,7 @@ func schema() (byTable map[string][]*index, count int) {
 		nodeIndexes(),
 		setupIndexes(),
 		table(tStatus, map[string]indexer[Status]{"id": {func(o *Status) []byte { return idKey(o.Node) }}}),
+		table(tHardware, map[string]indexer[HardwareRecord]{"id": {func(o *HardwareRecord) []byte { return idKey(o.Node) }}}),
 		table(tHead, map[string]indexer[Head]{
 			"id":   {func(o *Head) []byte { return idKey(o.ID) }},
 			"name": {func(o *Head) []byte { return nameKey(o.Name) }},

@@ -35,6 +35,7 @@ const (
 	tCredential = "credential"
 	tAccount    = "account"
 	tFile       = "file"
+	tHardware   = "hardware"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was

@@ -263,7 +263,7 @@ func (b *builder) base() (*archive, error) {
 		}
 	}
 	a.add(newRoot[1:], cpio.TypeDir|0o755, nil)
-	return a, b.addDrivers(a, append([]string{"af_packet"}, squashfs.Modules...)) // af_packet is for DHCP
+	return a, b.addDrivers(a, slices.Concat([]string{"af_packet"}, squashfs.Modules, diskDrivers)) // af_packet is for DHCP
 }
 
 // addDrivers adds modules with their dependencies to an archive. Modules that luna-install cannot load are left out.

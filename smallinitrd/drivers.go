@@ -36,7 +36,11 @@ func newDrivers() (*drivers, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readDrivers("/", string(cmdline), insertModule)
+	d, err := readDrivers("/", string(cmdline), insertModule)
+	if err == nil {
+		d.keepDiskNames("/sys/bus/pci/devices")
+	}
+	return d, err
 }
 
 // cmdlineWord matches a parameter of the kernel. Spaces in double quotes do not end a parameter.

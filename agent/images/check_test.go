@@ -12,7 +12,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// A tree for another architecture can be packed only with the initrd of the tree, which has its own installer.
+// A tree for an architecture without an installer can be packed only with the initrd of the tree, which has its own installer.
 func TestPackChecksTheTree(t *testing.T) {
 	tree := t.TempDir()
 	p := packer{Images: &Images{mesh: &mesh.Mesh{Config: &config.Config{}}}, osimage: &inventory.OSImage{Name: "compute"}}
@@ -22,7 +22,7 @@ func TestPackChecksTheTree(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "is for PPC64") {
+	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "is for ppc64le") {
 		t.Errorf("a kernel for another architecture: %v", err)
 	}
 	p.copyBoot = true

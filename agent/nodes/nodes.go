@@ -99,6 +99,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
 	all.Go(func() error { return observe.Ping(ctx, s.mesh, s.reports.up) })
 	all.Go(func() error { return s.reports.stages.Run(ctx, s.mesh.Log, s.reports.store) })
+	all.Go(func() error { return s.reports.hardware.run(ctx) })
 	all.Go(func() error { return s.followNetworks(ctx, h) })
 	all.Go(func() error { return s.foreign.run(ctx, s.mesh, s.ports) })
 	if s.mesh.Config.DNSPort >= 0 {

@@ -36,10 +36,11 @@ const (
 // reports handles the reports of nodes. Stages of the boot go into the inventory. The progress of downloads
 // stays in memory, and remote heads ask for the progress.
 type reports struct {
-	mesh   *mesh.Mesh
-	logins *power.Logins
-	boots  *metrics.Registry               // counts the boots
-	stages *mesh.Batch[[]inventory.Status] // in the order of their arrival
+	mesh     *mesh.Mesh
+	logins   *power.Logins
+	boots    *metrics.Registry               // counts the boots
+	stages   *mesh.Batch[[]inventory.Status] // in the order of their arrival
+	hardware hardwareReports
 
 	mu      sync.Mutex
 	percent map[string]percent // by node
@@ -51,7 +52,7 @@ type percent struct {
 }
 
 func newReports(m *mesh.Mesh, logins *power.Logins, boots *metrics.Registry) *reports {
-	return &reports{mesh: m, logins: logins, boots: boots, stages: mesh.NewBatch("reports", merge), percent: map[string]percent{}}
+	return &reports{mesh: m, logins: logins, boots: boots, stages: mesh.NewBatch("reports", merge), hardware: newHardwareReports(m), percent: map[string]percent{}}
 }
 
 // merge appends the newer stages of a node. A repeated stage keeps the time of its first report.
@@ -97,6 +98,9 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 	}
 	if report.BMC != nil {
 		r.logins.Add(n, *report.BMC)
+	}
+	if report.Hardware != nil {
+		r.hardware.add(n, *report.Hardware)
 	}
 	if known, ok := r.mesh.View().Status(n.ID); ok {
 		problems := s.Replacing(*known).Problems

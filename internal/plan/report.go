@@ -17,6 +17,8 @@ type ReportOf[BMCLogin any] struct {
 	// BMC is the login that the installation has written into the BMC. Later reports repeat the login, because a
 	// report can be lost. Nil: the BMC was not configured.
 	BMC *BMCLogin `json:"bmc,omitempty"`
+	// Hardware is only in the reports of a success and of a failure.
+	Hardware *Hardware `json:"hardware,omitempty"`
 
 	// Run is a random name of a run of the installer, and Number counts the reports of the run from 1. Heads may
 	// store reports late and in a different order, so the two fields show which report is the newest. Reports that a

@@ -24,6 +24,7 @@ var pages = []struct {
 	{"files.md", 20},
 	{"accounts.md", 8},
 	{"nodes.md", 13},
+	{"hardware.md", 2},
 	{"versions.md", 10},
 	{"switches.md", 4},
 	{"inventory.md", 7},

@@ -126,6 +126,9 @@ func NodeTable(n api.Node, now time.Time, none string) *Table {
 	if n.Initrd != nil && n.Initrd.Kind != bootpath.Copied { // Luna 1.2 had no choice of initrds, and no such row
 		fields["initrd"] = initrdText(n.Initrd)
 	}
+	if n.Hardware != nil {
+		fields["hardware"] = strings.Join(hardwareLines(n.Hardware), "\n")
+	}
 	if n.Status != nil {
 		fields["status"] = statusCell(n.Status, now)
 		if len(n.Status.Problems) > 0 { // Luna 1.2 did not have the row

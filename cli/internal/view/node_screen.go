@@ -48,6 +48,9 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	if n.Initrd != nil {
 		field("Initrd", initrdText(n.Initrd))
 	}
+	if n.Hardware != nil {
+		field("Hardware", hardwareSummary(n.Hardware))
+	}
 	field("Comment", Deref(n.Comment))
 	s.boots(n.Boots)
 	section := func(name string, lines []string) {

@@ -1,0 +1,34 @@
+package images
+
+import (
+	"debug/elf"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/inventory"
+)
+
+func programFor(machine elf.Machine) string {
+	return elf.ELFMAG + strings.Repeat("\x01", 14) + string([]byte{byte(machine), 0})
+}
+
+func TestPackOtherArchitecture(t *testing.T) {
+	p := packerWithoutDracut(t, programFor(elf.EM_X86_64), imagetest.KernelModule(t))
+	imagetest.Must(t, os.WriteFile(p.kernel.Image, []byte(programFor(elf.EM_AARCH64)), 0o644))
+	other := p.mesh.Config.Installer + "-arm64"
+	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), other+" is missing") {
+		t.Errorf("without the installer: %v", err)
+	}
+	imagetest.Must(t, os.WriteFile(other, []byte(programFor(elf.EM_AARCH64)+boot.InstallerMark), 0o755))
+	v, err := p.pack(t.Context())
+	if err != nil || v.Arch != "arm64" || p.installer != other {
+		t.Errorf("got the architecture %q with the installer %s: %v", v.Arch, p.installer, err)
+	}
+	p.oldBoot = &inventory.ImageVersion{ID: "1", Arch: "amd64"}
+	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "version 1 is for amd64, but the tree is for arm64") {
+		t.Errorf("with the kernel of another architecture: %v", err)
+	}
+}

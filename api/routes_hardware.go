@@ -1,0 +1,47 @@
+package api
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"github.com/clustervision/luna/internal/hardware"
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/inventory"
+)
+
+// GroupHardware has the usual hardware of a group, and the nodes that differ.
+type GroupHardware = hardware.GroupHardware
+
+// NodeHardware is the hardware that the installer of a node has reported last.
+type NodeHardware struct {
+	Since time.Time `json:"since" doc:"time of the first report with this hardware"`
+	plan.Hardware
+}
+
+func hardwareOf(inv *inventory.Inventory, n *inventory.Node) *NodeHardware {
+	if r, ok := inv.Hardware(n.ID); ok {
+		return &NodeHardware{r.Since, r.Hardware}
+	}
+	return nil
+}
+
+// hardwareRoutes registers the comparison of hardware.
+func hardwareRoutes(s *server) {
+	on(s, RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(_ context.Context, in *struct {
+		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
+	},
+	) (*body[[]GroupHardware], error) {
+		inv := s.b.View()
+		nodes, err := selectNodes(inv, "", in.Names)
+		if err != nil {
+			return nil, err
+		}
+		return &body[[]GroupHardware]{hardware.Compare(inv, nodes)}, nil
+	})
+}
+
+// Hardware compares the hardware of the selected nodes with their groups. An empty selection means all nodes.
+func (c *Client) Hardware(ctx context.Context, names string) ([]GroupHardware, error) {
+	return fetch[[]GroupHardware](ctx, c, "GET", "/v1/hardware?"+url.Values{"names": {names}}.Encode(), nil)
+}
