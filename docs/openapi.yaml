@@ -1225,6 +1225,25 @@ components:
         - path
         - content
       type: object
+    Fact:
+      additionalProperties: false
+      properties:
+        name:
+          enum:
+            - model
+            - bios
+            - cpu
+            - memory
+            - dimms
+            - disks
+            - cards
+          type: string
+        value:
+          type: string
+      required:
+        - name
+        - value
+      type: object
     File:
       additionalProperties: false
       properties:
@@ -1513,6 +1532,37 @@ components:
         - kernopts
         - secureboot
       type: object
+    GroupHardware:
+      additionalProperties: false
+      properties:
+        differences:
+          items:
+            $ref: "#/components/schemas/HardwareDifference"
+          type:
+            - array
+            - "null"
+        group:
+          type: string
+        reported:
+          description: number of nodes of the whole group that have reported their hardware
+          format: int64
+          type: integer
+        unreported:
+          description: hostlist of the nodes without a report
+          type: string
+        usual:
+          description: most frequent value of each fact in the whole group; a fact is missing if several values are equally frequent
+          items:
+            $ref: "#/components/schemas/Fact"
+          type:
+            - array
+            - "null"
+      required:
+        - group
+        - reported
+        - usual
+        - differences
+      type: object
     GroupInterface:
       additionalProperties: false
       properties:
@@ -1654,6 +1704,54 @@ components:
         - version
         - kernopts
         - secureboot
+      type: object
+    HardwareDifference:
+      additionalProperties: false
+      properties:
+        fact:
+          type: string
+        nodes:
+          description: hostlist
+          type: string
+        places:
+          description: slots and PCI addresses at which the nodes lack the usual part
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        usual:
+          description: empty if several values are equally frequent
+          type: string
+        value:
+          type: string
+      required:
+        - nodes
+        - fact
+        - value
+      type: object
+    HardwarePart:
+      additionalProperties: false
+      properties:
+        count:
+          format: int64
+          type: integer
+        name:
+          type: string
+        places:
+          description: slots of DIMMs, or PCI addresses of cards
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        size:
+          description: bytes of one part
+          format: int64
+          type: integer
+      required:
+        - count
+        - name
       type: object
     Head:
       additionalProperties: false
@@ -2405,6 +2503,9 @@ components:
             - "null"
         group:
           type: string
+        hardware:
+          $ref: "#/components/schemas/NodeHardware"
+          description: what the installer has found in the machine; only for nodes that are requested by name
         hostname:
           type: string
         initrd:
@@ -2557,6 +2658,71 @@ components:
         - "off"
         - service
         - silent
+      type: object
+    NodeHardware:
+      additionalProperties: false
+      properties:
+        arch:
+          description: amd64 or arm64
+          type: string
+        bios:
+          description: version of the firmware
+          type: string
+        cards:
+          description: PCI functions for network, storage, graphics and computation
+          items:
+            $ref: "#/components/schemas/HardwarePart"
+          type:
+            - array
+            - "null"
+        cores:
+          description: of all sockets
+          format: int64
+          type: integer
+        cpu:
+          description: model of the processors
+          type: string
+        dimms:
+          items:
+            $ref: "#/components/schemas/HardwarePart"
+          type:
+            - array
+            - "null"
+        disks:
+          description: local disks, without USB and SAN
+          items:
+            $ref: "#/components/schemas/HardwarePart"
+          type:
+            - array
+            - "null"
+        disks_incomplete:
+          description: the initrd had no driver for a disk controller
+          type: boolean
+        memory_mib:
+          description: memory that the kernel can use
+          format: int64
+          type: integer
+        model:
+          description: vendor and product
+          type: string
+        since:
+          description: time of the first report with this hardware
+          format: date-time
+          type: string
+        sockets:
+          format: int64
+          type: integer
+        threads:
+          description: of all sockets
+          format: int64
+          type: integer
+      required:
+        - since
+        - arch
+        - sockets
+        - cores
+        - threads
+        - memory_mib
       type: object
     NodePort:
       additionalProperties: false
@@ -3789,6 +3955,9 @@ components:
     Version:
       additionalProperties: false
       properties:
+        arch:
+          description: architecture, such as amd64 or arm64; empty if it is unknown
+          type: string
         created:
           format: date-time
           type: string
@@ -5440,6 +5609,38 @@ paths:
       summary: Old form of `POST /v1/groups/{name}`
       tags:
         - groups
+  /v1/hardware:
+    get:
+      description: "Role: reader"
+      operationId: get-hardware
+      parameters:
+        - description: "selection of nodes: a hostlist, @tag or %group; all nodes by default"
+          explode: false
+          in: query
+          name: names
+          schema:
+            description: "selection of nodes: a hostlist, @tag or %group; all nodes by default"
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/GroupHardware"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Compare the hardware of nodes with their groups
+      tags:
+        - hardware
   /v1/head:
     get:
       description: "Role: reader"
