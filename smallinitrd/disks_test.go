@@ -27,3 +27,9 @@ func TestKeepDiskNames(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskDrivers(t *testing.T) {
+	modules := testModules()
+	modules["kernel/drivers/nvme/host/nvme.ko"] = nil
+	checkCards(t, build(t, Build, testTree(t, debian, modules, nil)), map[string]string{e1000eCard: "e1000e nvme"})
+}

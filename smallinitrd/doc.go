@@ -6,8 +6,9 @@
 //
 // # The file
 //
-// [Build] writes a zip file without compression. Each entry is a compressed cpio archive: "base" has luna-install and the
-// modules for a compressed root. Each other archive has a group of kernel modules with their firmware. The entry "drivers" is a text file with a line for each
+// [Build] writes a zip file without compression. Each entry is a compressed cpio archive: "base" has luna-install, the
+// modules for a compressed root, and the common drivers of disks for the report of the hardware. Each other archive has a group of
+// kernel modules with their firmware. The entry "drivers" is a text file with a line for each
 // PCI ID: the names of the archives for this network card. [Open] returns "base" and the archives for a card. The kernel
 // unpacks several archives in their order. Only the entry "microcode" is not compressed. This entry is
 // the first archive, because the kernel searches microcode only before the first compressed archive.

@@ -79,7 +79,7 @@ func testModules() map[string][]string {
 		"kernel/drivers/net/phy/bcm-phy-lib.ko":   {"depends=libphy"},
 		"kernel/drivers/net/usb/r8152.ko":         {"alias=usb:v0BDAp8152d*", "firmware=rtl.fw"},
 		"kernel/drivers/net/hyperv/hv_netvsc.ko":  {},
-		"kernel/drivers/nvme/host/nvme.ko":        {pci("8086", "00000953")},
+		"kernel/drivers/scsi/mpt3sas.ko":          {pci("8086", "00000953")},
 		"kernel/crypto/crc32c_generic.ko":         {"alias=crc32c"},
 		ethernet + "broadcom/tg3.ko":              {"depends=libphy", "firmware=tigon/tg3.bin", "firmware=tigon/missing.bin", pci("14E4", "00001644")},
 		ethernet + "intel/e1000e/e1000e.ko":       {pci("8086", "0000105E")},
@@ -387,8 +387,8 @@ func TestPlainInitrd(t *testing.T) {
 		"etc/udev/rules.d/70-persistent-net.rules": "rules",
 		"etc/modprobe.d/site.conf":                 "install e1000e /bin/true\ninstall mlx5_core /sbin/modprobe --ignore-install mlx5_core && setup\n",
 	})
-	spec.AddDrivers, spec.OmitDrivers = []string{"=drivers/nvme"}, []string{"^igb$"}
-	const want = "bcm_phy_lib broadcom hv_netvsc libphy mlx5_core net_failover nvme r8152 tg3 virtio virtio_net virtio_pci rtl.fw=usb"
+	spec.AddDrivers, spec.OmitDrivers = []string{"=drivers/scsi"}, []string{"^igb$"}
+	const want = "bcm_phy_lib broadcom hv_netvsc libphy mlx5_core mpt3sas net_failover r8152 tg3 virtio virtio_net virtio_pci rtl.fw=usb"
 	if got := driversIn(t, build(t, BuildPlain, spec)); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/internal/plan"
 )
 
-// small is the small initrd. It has no shell, no udev, and only network drivers. Other programs come from the unpacked tree.
+// small is the small initrd. It has no shell, no udev, and only few drivers. Other programs come from the unpacked tree.
 type small struct {
 	*machine
 	linkFailures int // attempts without a network
