@@ -106,7 +106,8 @@ test: ## install the missing packages, then run the linters and all tests, with 
 test-suites:
 	$(TEST) -json -p 4 $(filter-out $(RACE),$(UNIT)) | $(RESULTS)
 	$(RACETEST) -json -p 3 $(RACE) | $(RESULTS)
-	$(TEST) -json -p 2 ./test/... | $(RESULTS) # emulated machines need the CPUs
+	@# The longest packages start first, so that both CPUs have work until the end.
+	$(TEST) -json -p 2 ./test ./test/{ansible,upgrade,bootkill,conformance} ./test/... | $(RESULTS) # emulated machines need the CPUs
 
 race: deps build ## run all unit tests with the race detector
 	$(RACETEST) $(UNIT)

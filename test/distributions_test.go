@@ -25,7 +25,7 @@ const (
 )
 
 // withoutSoak lists the parts of TestDistributions that run without LUNA_SOAK.
-var withoutSoak = []string{"Debian13/microcode", "Debian13/BIOS-postscript", "Debian13/UEFI-disk"}
+var withoutSoak = []string{"Debian13/microcode", "Debian13/UEFI-disk"}
 
 // selectCell skips a subtest of TestDistributions that runs only in make soak.
 func selectCell(t *testing.T) {

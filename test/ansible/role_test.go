@@ -13,8 +13,8 @@ import (
 const maxDuration = 3 * time.Minute
 
 // TestRole runs the role on a growing site. One playbook creates a cluster on three new servers, and changes nothing in
-// a second run. The heads are upgraded while nodes boot. Then a head is added and a head leaves. Nodes are installed
-// while a head fails. With LUNA_SOAK, the test also verifies check mode on new servers, the replacement of a lost head,
+// a second run. The heads are upgraded while nodes boot. Then a head is added and a head leaves. With LUNA_SOAK, the
+// test also verifies check mode on new servers, the installation of nodes while a head fails, the replacement of a lost head,
 // and the refusal to create a second cluster.
 func TestRole(t *testing.T) {
 	tree := labtest.Tree(t)
@@ -32,8 +32,8 @@ func TestRole(t *testing.T) {
 	t.Run("Repeat", func(t *testing.T) { s.on(t).repeat() })
 	t.Run("Upgrade", func(t *testing.T) { s.on(t).upgrade(s.all[:3]) })
 	t.Run("Exchange", func(t *testing.T) { s.on(t).exchange() })
-	t.Run("Scenario", func(t *testing.T) { s.on(t).scenario(tree, []*server{s.all[0], s.all[2], s.all[3]}) })
 	if isSoak() {
+		t.Run("Scenario", func(t *testing.T) { s.on(t).scenario(tree, []*server{s.all[0], s.all[2], s.all[3]}) })
 		t.Run("Replace", func(t *testing.T) { s.on(t).replace() })
 		t.Run("Refuse", func(t *testing.T) { s.on(t).refuse() })
 	}

@@ -61,6 +61,9 @@ func treeAsInitrd(t *testing.T, root, dir string, files map[string]string) (kern
 
 // TestMachinesBoot verifies that machines with each firmware get a script by HTTP.
 func TestMachinesBoot(t *testing.T) {
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("TestImage boots the same machines with Luna; run make soak")
+	}
 	l := labtest.New(t, "machines")
 	ctx := labtest.Context(t, 5*time.Minute)
 	var again sync.Map // MAC addresses of machines that were refused once
