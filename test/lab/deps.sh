@@ -61,8 +61,8 @@ prometheus"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware
-# qemu-user-static              runs the programs of arm64 trees
-soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static"
+# qemu-user-static, arch-test   run the programs of arm64 trees; mmdebstrap needs arch-test
+soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test"
 
 case ${1:-} in
 --soak) packages="$packages $soak" ;;
