@@ -199,8 +199,12 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	if err := p.packCompressed(ctx, &v); err != nil {
 		return v, err
 	}
+	if err := p.packSigned(ctx, &v); err != nil {
+		return v, err
+	}
 	// The holders of an ID must have the same files.
-	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256))
+	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256 +
+		v.SecureBoot.Shim.SHA256 + v.SecureBoot.GRUB.SHA256 + v.SecureBoot.MokManager.SHA256))
 	v.ID = hex.EncodeToString(id[:8])
 	if p.osimage.IsWithdrawn(v.ID) {
 		p.warn(fmt.Sprintf("the result is the withdrawn version %[2]s again, so nodes do not boot it. Change the tree, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))

@@ -162,6 +162,7 @@ func adviceOn(inv *inventory.Inventory) []string {
 		if v, err := inv.WantedVersion(g, nil); err == nil {
 			advice = append(advice, bootpath.NotCompressed(inv, g, nil, v)...)
 		}
+		advice = append(advice, bootpath.SecureBootAdvice(inv, g)...)
 	}
 	advice = append(advice, bootpath.PinsNotCompressed(inv, inv.Nodes())...)
 	c, ok := inv.Cluster()

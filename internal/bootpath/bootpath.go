@@ -135,7 +135,7 @@ func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
 		}
 		all = append(all, NotCompressed(inv, g, nil, v)...)
 	}
-	return all
+	return append(all, SecureBootAdvice(inv, g)...)
 }
 
 // optionForComplete returns the name of a kernel option that works only in the complete initrd, or "".

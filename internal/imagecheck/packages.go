@@ -15,6 +15,7 @@ type packages struct {
 	firmwareSource string
 	selinux        string
 	selinuxOptions string // kernel options that activate SELinux
+	shim, grub     string // signed; with the names of efiArch in braces
 }
 
 func (p packages) firmware(driver string) string {
@@ -26,6 +27,7 @@ func (p packages) firmware(driver string) string {
 func packagesOf(t tree) packages {
 	release := t.read("/etc/os-release", "/usr/lib/os-release")
 	p := packages{init: "systemd", kernel: "kernel", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
+	p.shim, p.grub = "shim-{efi}", "grub2-efi-{efi}"
 	for _, id := range strings.Fields(setting(release, "ID") + " " + setting(release, "ID_LIKE")) {
 		switch id {
 		case "debian":
@@ -38,9 +40,11 @@ func packagesOf(t tree) packages {
 		case "ubuntu":
 			p.kernel = map[string]string{"debian": "linux-image-" + runtime.GOARCH, "ubuntu": "linux-image-generic"}[id]
 			p.init, p.selinux = "systemd-sysv", "selinux-policy-default policycoreutils"
+			p.shim, p.grub = "shim-signed", "grub-efi-{debian}-signed"
 			return p
 		case "suse":
 			p.kernel = "kernel-default"
+			p.shim, p.grub = "shim", "grub2-{grub}-efi"
 			p.init, p.allFirmware, p.selinuxOptions = "systemd-sysvinit", "kernel-firmware-all", "security=selinux selinux=1"
 			return p
 		}

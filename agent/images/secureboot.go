@@ -1,0 +1,70 @@
+package images
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/image/kmod"
+	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// signedFormat is the first format that stores ImageVersion.SecureBoot.
+	signedFormat = 8
+	// namedModules is the number of unsigned modules that a version names.
+	namedModules = 10
+)
+
+// packSigned adds the shim and the signed GRUB of the tree to a version, so that a group can select them without a new pack.
+// packSigned warns only if a group of the osimage uses Secure Boot.
+func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err error) {
+	inv := p.mesh.View()
+	if inv.Format() < signedFormat {
+		return nil
+	}
+	chain := bootpath.ChainOfImage(inv, p.osimage.ID)
+	found := imagecheck.FindSigned(p.osimage.Path, p.store.Path(v.Kernel.SHA256))
+	s := &v.SecureBoot
+	*s = inventory.SignedBoot{Arch: found.Arch, Problem: found.Problem, NoHTTP: found.NoHTTP, LinuxEFI: found.LinuxEFI, UnsignedKernel: found.UnsignedKernel}
+	for _, f := range []struct {
+		path, name string
+		into       *inventory.Artifact
+	}{{found.Shim, "shim", &s.Shim}, {found.GRUB, "grub", &s.GRUB}, {found.MokManager, "mm", &s.MokManager}} {
+		if f.path == "" {
+			continue
+		}
+		if *f.into, err = p.file(ctx, f.path, p.osimage.Name+"-"+f.name+found.Arch+".efi"); err != nil {
+			return err
+		}
+	}
+	if chain != "" || found.Shim != "" {
+		if s.UnsignedModules, err = p.unsignedModules(ctx, chain != ""); err != nil {
+			return err
+		}
+	}
+	if chain != "" {
+		p.warnings = append(p.warnings, bootpath.SecureBootFaults(chain, p.osimage.Name, *s)...)
+	}
+	return nil
+}
+
+// unsignedModules names the modules without a signature. See kmod.Kernel.Unsigned for all.
+func (p *packer) unsignedModules(ctx context.Context, all bool) (string, error) {
+	kernel, err := kmod.Open(p.osimage.Path, p.kernel.Version)
+	if err != nil {
+		return "", nil //nolint:nilerr // the build of the initrd reports a kernel without modules
+	}
+	if all {
+		p.progress(api.JobEvent{Phase: "kernel", Message: fmt.Sprintf("checking the signatures of %d modules", len(kernel.Modules))})
+	}
+	names, err := kernel.Unsigned(ctx, all)
+	text := strings.Join(names[:min(len(names), namedModules)], ", ")
+	if more := len(names) - namedModules; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text, err
+}

@@ -1,0 +1,111 @@
+package imagecheck
+
+import (
+	"debug/pe"
+	"fmt"
+	"os"
+	"path"
+	"strings"
+)
+
+// maxProgram is the number of bytes that are read from a boot loader or a kernel.
+const maxProgram = 256 << 20
+
+// Signed describes the signed programs of a tree. The loaders are paths on this machine, or "".
+type Signed struct {
+	Arch                   string // x64 or aa64
+	Shim, GRUB, MokManager string
+	Problem                string // why Shim or GRUB is missing, with the remedy
+	NoHTTP                 bool   // GRUB can load files only by TFTP
+	LinuxEFI               bool   // GRUB has the commands linuxefi and initrdefi
+	UnsignedKernel         bool
+}
+
+// efiArch has the names of a processor in the paths of boot loaders.
+type efiArch struct {
+	machine                  uint16 // in the PE header
+	efi, grub, uname, debian string
+}
+
+var (
+	efiX64  = efiArch{pe.IMAGE_FILE_MACHINE_AMD64, "x64", "x86_64", "x86_64", "amd64"}
+	efiAA64 = efiArch{pe.IMAGE_FILE_MACHINE_ARM64, "aa64", "arm64", "aarch64", "arm64"}
+)
+
+// The paths of Debian and Ubuntu, of the RHEL family, and of SUSE. The files of packages come before their copies on the EFI
+// system partition, which can be older. The GRUB for disks of Debian and Ubuntu does not read its configuration from the network.
+var (
+	shimPaths = []string{
+		"/usr/lib/shim/shim{efi}.efi.signed", "/usr/lib/shim/shim{efi}.efi.signed.latest",
+		"/usr/share/efi/{uname}/shim.efi", "/usr/lib64/efi/shim.efi",
+		"/usr/lib/efi/shim/*/EFI/*/shim{efi}.efi", "/usr/lib/bootupd/updates/EFI/*/shim{efi}.efi", "/boot/efi/EFI/*/shim{efi}.efi",
+	}
+	grubPaths = []string{
+		"/usr/lib/grub/{grub}-efi-signed/grubnet{efi}.efi.signed",
+		"/usr/share/efi/{uname}/grub.efi", "/usr/share/grub2/{grub}-efi/grub.efi", "/usr/lib64/efi/grub.efi",
+		"/usr/lib/efi/grub2/*/EFI/*/grub{efi}.efi", "/usr/lib/bootupd/updates/EFI/*/grub{efi}.efi", "/boot/efi/EFI/*/grub{efi}.efi",
+	}
+	mokManagerPaths = []string{
+		"/usr/lib/shim/mm{efi}.efi.signed", "/usr/lib/shim/mm{efi}.efi",
+		"/usr/share/efi/{uname}/MokManager.efi", "/usr/lib64/efi/MokManager.efi",
+		"/usr/lib/efi/shim/*/EFI/*/mm{efi}.efi", "/usr/lib/bootupd/updates/EFI/*/mm{efi}.efi", "/boot/efi/EFI/*/mm{efi}.efi",
+	}
+)
+
+// FindSigned finds the shim and the signed GRUB of a tree. kernel is the path on this machine of the kernel as nodes load it.
+func FindSigned(dir, kernel string) Signed {
+	t, content, arch := tree(dir), readStart(kernel, maxProgram), efiX64
+	if architectureOf(content[:min(len(content), headerSize)]) == "ARM" {
+		arch = efiAA64
+	}
+	k := parseEFI(kernel, content)
+	s := Signed{Arch: arch.efi, UnsignedKernel: k == nil || !k.isSigned()}
+	names := strings.NewReplacer("{efi}", arch.efi, "{grub}", arch.grub, "{uname}", arch.uname, "{debian}", arch.debian)
+	find := func(patterns []string) (*efiProgram, string) {
+		for _, pattern := range patterns {
+			for _, name := range t.glob("/", names.Replace(pattern)[1:]) {
+				file, _ := t.find(name)
+				if p := parseEFI(name, readStart(file, maxProgram)); p != nil && p.Machine == arch.machine && p.isSigned() {
+					return p, file
+				}
+			}
+		}
+		return nil, ""
+	}
+	packages := packagesOf(t)
+	shim, shimFile := find(shimPaths)
+	if shim == nil {
+		s.Problem = names.Replace("the tree has no signed shim: install " + packages.shim + " and " + packages.grub + " in the image")
+		return s
+	}
+	s.Shim = shimFile
+	_, s.MokManager = find(mokManagerPaths)
+	grub, grubFile := find(grubPaths)
+	if grub == nil {
+		s.Problem = names.Replace("the tree has no signed GRUB: install " + packages.grub + " in the image")
+		return s
+	}
+	switch modules, why := grub.grubModules(), revoked(shim, grub); {
+	case why != "":
+		s.Problem = fmt.Sprintf("the shim of the tree refuses %s, which has %s: update %s in the image", grub.path, why, names.Replace(packages.grub))
+	case !modules["tftp"]:
+		s.Problem = fmt.Sprintf("%s has no module tftp, so it cannot boot from the network: update %s in the image", grub.path, names.Replace(packages.grub))
+	default:
+		s.GRUB, s.NoHTTP, s.LinuxEFI = grubFile, !modules["http"], modules["linuxefi"]
+	}
+	return s
+}
+
+// glob returns the paths below dir for a pattern in which * stands for a whole name. The paths may not exist.
+func (t tree) glob(dir, pattern string) (names []string) {
+	before, after, ok := strings.Cut(pattern, "*/")
+	if dir = path.Join(dir, before); !ok {
+		return []string{dir}
+	}
+	file, _ := t.find(dir)
+	entries, _ := os.ReadDir(file)
+	for _, e := range entries {
+		names = append(names, t.glob(path.Join(dir, e.Name()), after)...)
+	}
+	return names
+}
