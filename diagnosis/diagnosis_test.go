@@ -114,6 +114,7 @@ type scene struct {
 	events   []api.Event        // of node001, in the last minute, one per second
 	selected []string           // arguments of luna why
 	facts    func(*Facts)
+	version  *inventory.ImageVersion // replaces the version of the osimage
 }
 
 func failed(stage, message string) []inventory.Status {
@@ -270,6 +271,9 @@ var scenes = []scene{
 func (c scene) findings(t *testing.T) []api.Finding {
 	t.Helper()
 	s := newCluster(t)
+	if c.version != nil {
+		s.do(t, 45*time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: *c.version})
+	}
 	s.change(t, 40*time.Minute, c.document)
 	for i, r := range c.reports {
 		s.report(t, 12*time.Minute+time.Duration(len(c.reports)-1-i)*time.Second, r)
@@ -301,7 +305,7 @@ func (c scene) findings(t *testing.T) []api.Finding {
 func TestRules(t *testing.T) {
 	var text strings.Builder
 	tested := map[string]bool{}
-	for _, c := range scenes {
+	for _, c := range slices.Concat(secureBootScenes(), scenes) {
 		tested[c.rule] = true
 		writeFinding(&text, ruleFor(t, c.rule, c.findings(t)))
 	}

@@ -67,10 +67,11 @@ var requestRules = []rule{
 	},
 	{
 		name: "loader-not-started", node: lacksIPXE,
-		manual: "restart the machine, and disable Secure Boot in the firmware settings",
-		cause:  "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on, or the boot loader has no driver for the network card",
+		manual: "restart the machine after the change of the group or of the firmware settings",
+		cause:  "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on and refuses a boot loader without a signature, or the boot loader has no driver for the network card",
 		remedies: try(
-			"lpower {nodes} reset", "restart the machine, and disable Secure Boot in the firmware settings"),
+			"luna group set {group} secureboot=grub", "boot with the signed shim and GRUB of the osimage, or disable Secure Boot in the firmware settings",
+			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
 		name: "offer-ignored", node: ignoresOffers,
@@ -273,7 +274,7 @@ func lacksIPXE(n *node) *match {
 	var read api.Event
 	for _, e := range slices.Backward(n.events) {
 		isFile := e.Type == api.EventFile
-		if e.Type == api.EventReport || isIPXE(e) || isFile && !isLoader(e.File) || n.site.end(e).Before(n.state.Boot) {
+		if e.Type == api.EventReport || isIPXE(e) || isFile && (!isLoader(e.File) || strings.Contains(e.File, boot.SignedPrefix)) || n.site.end(e).Before(n.state.Boot) {
 			break
 		}
 		if isFile && !e.Failed && e.Sent >= e.Size {

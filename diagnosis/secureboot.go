@@ -1,0 +1,185 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	signedFields = "group osimage version withdrawn kernver secureboot"
+	// shimRounds is the number of times that iPXE reads the shim of a version before the signature counts as refused.
+	shimRounds = 3
+)
+
+// secureBootRules find the link in a chain of signed programs at which a boot stops.
+var secureBootRules = []rule{
+	{
+		name: "signed-loader-missing", fields: signedFields, node: beforeInstaller(lacksSignedLoader),
+		cause: "the heads have no signed boot loader for osimage {image}, and Secure Boot refuses the unsigned iPXE: {reason}",
+		remedies: try(
+			"lchroot {image}", "install the shim and the signed GRUB in the tree",
+			"luna osimage pack {image}", "make a version with these files",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "signed-ipxe-missing", fields: "group secureboot", node: beforeInstaller(lacksSignedIPXE),
+		cause: "group {group} has secureboot=ipxe, but head {head} has no signed iPXE with its shim in ipxe-dir, and Secure Boot refuses the unsigned iPXE",
+		remedies: try(
+			"tar -C /usr/share/ipxe -xf ipxeboot.tar.gz", "unpack a release of iPXE 2.0 or later in a directory of ipxe-dir, on each head",
+			"luna group set {group} secureboot=grub", "or use the shim and the GRUB of the osimage",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "kernel-signature", fields: signedFields, node: beforeInstaller(hasRefusedKernel),
+		cause: "Secure Boot refuses the kernel of osimage {image}: {reason}",
+		remedies: try(
+			"lchroot {image}", "install the signed kernel of the distribution, or sign the kernel with a key that is enrolled on the nodes",
+			"luna osimage pack {image}", "make a new version; the nodes continue automatically"),
+	},
+	{
+		name: "grub-initrd", fields: softwareFields, node: says(boot.MessageInitrdRefused + `[^:]*: (?P<reason>.*)`),
+		cause: "GRUB cannot start the kernel of osimage {image}: {reason}",
+		remedies: try(
+			"luna osimage show {image}", "check the kernmodules and the dracutmodules, which enlarge the initrd",
+			"luna osimage pack {image}", "make a new version"),
+	},
+	{
+		name: "grub-without-http", fields: signedFields, node: beforeInstaller(lacksHTTP),
+		cause: "the signed GRUB of osimage {image} has no HTTP module, so it needs a PXE boot, and a head that does not fail during the TFTP transfers",
+		remedies: try(
+			"lpower {nodes} reset", "try again, with PXE before UEFI HTTP boot in the boot order",
+			"luna group set {group} secureboot=ipxe", "or use a signed iPXE"),
+	},
+	{
+		name: "shim-not-started", fields: signedFields, node: stopsAt("/shim"),
+		cause: "the machine has read the shim, and the shim does not start: the firmware does not trust the signature of the shim. The UEFI CA of Microsoft for third parties is switched off, or the shim is revoked",
+		remedies: try(
+			"lchroot {image}", "update the shim in the tree, and pack the osimage",
+			"lpower {nodes} reset", "restart the machine, and allow the UEFI CA of Microsoft in the firmware settings"),
+	},
+	{
+		name: "signed-loader-not-started", fields: signedFields, node: stopsAt(".efi"),
+		cause: "the shim has read {file}, and no boot script is requested: the shim does not trust the signature of the boot loader, or the machine has revoked the boot loader (SBAT)",
+		remedies: try(
+			"lchroot {image}", "update the shim and the signed GRUB in the tree",
+			"luna osimage pack {image}", "make a new version",
+			"lpower {nodes} reset", "try again"),
+	},
+	{
+		name: "grub-script-not-requested", node: stopsAt("/grub.cfg"),
+		cause: "GRUB has started, and has not requested its boot script: the port 7050/tcp of the heads must be open",
+		remedies: try(
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head"),
+	},
+}
+
+// signedBoot returns the chain of a node that boots from the network, and the signed files of its version. chain is "" for
+// other nodes, and for a machine with a BIOS.
+func (n *node) signedBoot() (chain string, _ inventory.SignedBoot) {
+	v, err := n.site.Inventory.WantedVersion(n.group, n.Node)
+	if err != nil || n.LocalBoot || strings.Contains(n.firmwareRequest().Firmware, "BIOS") {
+		return "", inventory.SignedBoot{}
+	}
+	return n.group.Chain(), v.SecureBoot
+}
+
+// firmwareRequest returns the last DHCP request of a firmware, or zero.
+func (n *node) firmwareRequest() api.Event {
+	for _, e := range slices.Backward(n.events) {
+		if e.Type == api.EventDHCP && e.Firmware != "" {
+			return e
+		}
+	}
+	return api.Event{}
+}
+
+func lacksSignedLoader(n *node) *match {
+	chain, files := n.signedBoot()
+	if chain == "" {
+		return nil
+	}
+	reason := bootpath.MissingLoader(chain, n.image.Name, files)
+	if reason == "" {
+		return nil
+	}
+	return because(fmt.Sprintf("group %s has secureboot=%s", n.group.Name, chain)).with("reason", reason)
+}
+
+func lacksSignedIPXE(n *node) *match {
+	chain, _ := n.signedBoot()
+	e := n.firmwareRequest()
+	if chain != inventory.ChainIPXE || e.Failed || !e.Address.IsValid() || isIPXE(e) || strings.Contains(e.File, boot.SignedPrefix) {
+		return nil
+	}
+	return n.request(e).with("head", e.Head)
+}
+
+var (
+	grubRefuses = says(boot.MessageKernelRefused + `[^:]*: (?P<reason>.*)`)
+	shimRefuses = says(`bad shim (lock )?signature|has invalid signature`)
+)
+
+func hasRefusedKernel(n *node) *match {
+	if m := grubRefuses(n); m != nil && n.status.Failed {
+		return m
+	}
+	chain, files := n.signedBoot()
+	if chain != "" && files.UnsignedKernel && !n.status.Failed && !n.firmwareRequest().Time.IsZero() {
+		return because(fmt.Sprintf("group %s has secureboot=%s", n.group.Name, chain)).with("reason", "the kernel has no signature")
+	}
+	const reason = "the shim does not trust the signature of the kernel"
+	reads := 0 // iPXE needs the shim only under Secure Boot, and loads all files again if the kernel does not start
+	for _, e := range slices.Backward(n.events) {
+		if e.Type != api.EventFile {
+			break
+		}
+		if strings.HasSuffix(e.File, "/shim.efi") && !e.Failed {
+			if reads += max(1, e.Count); reads >= shimRounds {
+				return n.request(e).with("reason", reason)
+			}
+		}
+	}
+	if m := shimRefuses(n); m != nil && !n.status.Failed && n.status.Stage == boot.StageBootRequest {
+		return m.with("reason", reason)
+	}
+	return nil
+}
+
+func lacksHTTP(n *node) *match {
+	chain, files := n.signedBoot()
+	last, ok := n.waits(requestTimeout)
+	if !ok || chain != inventory.ChainGRUB || !files.NoHTTP || n.status.Failed || last.Type != api.EventFile {
+		return nil
+	}
+	if strings.HasPrefix(n.firmwareRequest().Firmware, "HTTP") && strings.Contains(last.File, "/grub") || last.Failed && strings.HasPrefix(last.File, "boot/") {
+		return n.request(last)
+	}
+	return nil
+}
+
+// stopsAt returns a function that finds a machine whose last file is a complete file for Secure Boot with the text in its name. The
+// firmware may try its further network entries in the meantime, which repeat the same requests.
+func stopsAt(text string) func(*node) *match {
+	return func(n *node) *match {
+		var last api.Event
+		for _, e := range slices.Backward(n.events) {
+			if e.Type == api.EventReport && e.Stage != inventory.StageAddress || isIPXE(e) || n.site.end(e).Before(n.state.Boot) {
+				break
+			}
+			if e.Type == api.EventFile && last.Time.IsZero() {
+				last = e
+			}
+		}
+		_, name, isSigned := strings.Cut(last.File, boot.SignedPrefix)
+		if !isSigned || !strings.Contains(name, text) || last.Failed || last.Sent < last.Size || n.site.Now.Sub(firstRead(n, last)) < requestTimeout {
+			return nil
+		}
+		return n.request(last)
+	}
+}
