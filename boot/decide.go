@@ -85,6 +85,10 @@ func Decide(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m M
 		default:
 			spec.File = base + menuPath(m.MAC, m.Ticket)
 		}
+	case m.Ticket != "" && GetsShim(inv, loaders, m):
+		if spec.File = ShimFile(m.Ticket, m.Arch); m.Firmware == HTTPBoot {
+			spec.File = "http://" + hostPort(spec.Server, self) + "/" + spec.File // GRUB has no HTTPS
+		}
 	case m.Firmware == PXE && m.Arch == ArchOPAL:
 		if m.Ticket != "" {
 			spec.Config = ConfigPrefix + m.Ticket

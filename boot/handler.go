@@ -17,7 +17,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// HandlerConfig connects a Handler to its head. Only Live, Parts and Now are optional.
+// HandlerConfig connects a Handler to its head. Only Live, Parts, RenewLease and Now are optional.
 type HandlerConfig struct {
 	// View returns the current state of this head.
 	View func() *inventory.Inventory
@@ -46,6 +46,8 @@ type HandlerConfig struct {
 	// AssignByPort assigns the MAC address of an unknown machine to the node that is configured for the switch port of
 	// the machine, and reports whether View contains the change.
 	AssignByPort func(ctx context.Context, mac inventory.MAC) bool
+	// RenewLease extends the lease of an unknown machine if the lease ends soon. GRUB does not ask DHCP again.
+	RenewLease func(ctx context.Context, lease *inventory.Lease)
 	// Report receives the reports of nodes. It may block for some seconds, until the end of an installation is
 	// stored.
 	Report func(node *inventory.Node, r Report)
@@ -64,6 +66,8 @@ type HandlerConfig struct {
 //	/boot/VERSION/vmlinuz         kernel of an image version; also available under the file name of Luna 1.2
 //	/boot/VERSION/initrd          initrd of an image version; likewise
 //	/boot/VERSION/initrd/TICKET   the initrd with the boot token for the node of the machine
+//	/boot/VERSION/shim.efi        the shim of an image version, for iPXE
+//	/sb/..., /grub/...            signed boot loaders, and the scripts for GRUB: see signedFiles
 //	/boot/LOADER                  undionly.kpxe, snponly.efi, ...
 //	/artifacts/SHA256             any artifact, with ranges
 //	/artifacts/SHA256/parts       the list of its parts, only for heads
@@ -93,6 +97,7 @@ func NewHandler(c HandlerConfig) *Handler {
 	h.mux.HandleFunc("GET /boot/{version}/vmlinuz", h.kernel)
 	h.mux.HandleFunc("GET /boot/{version}/initrd", h.initrd)
 	h.mux.HandleFunc("GET /boot/{version}/initrd/{ticket}", h.initrdWithToken)
+	h.mux.HandleFunc("GET /boot/{version}/shim.efi", signedFiles{h}.shim)
 	h.mux.HandleFunc("GET /boot/{name}", h.bootFile)
 	h.mux.HandleFunc("GET /artifacts/{sha256}", h.artifact)
 	h.mux.HandleFunc("GET /artifacts/{sha256}/parts", func(w http.ResponseWriter, r *http.Request) { serveParts(h, w, r) })
@@ -106,6 +111,10 @@ func NewHandler(c HandlerConfig) *Handler {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodPost:
+		if isSigned(r.URL.Path) {
+			signedFiles{h}.ServeHTTP(w, r)
+			return
+		}
 		h.mux.ServeHTTP(w, r)
 	default:
 		w.Header().Set("Allow", "GET, HEAD, POST")

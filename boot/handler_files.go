@@ -171,11 +171,14 @@ func (h *Handler) open(w http.ResponseWriter, a inventory.Artifact) (*os.File, b
 }
 
 // OpenTFTP returns the file with the name for the machine with the address, for the TFTP server. The files are the
-// loaders, first/TICKET for iPXE, and pxelinux.cfg/TICKET for petitboot. For unknown names the error is
+// loaders, first/TICKET for iPXE, pxelinux.cfg/TICKET for petitboot, and those of signedFiles. For unknown names the error is
 // fs.ErrNotExist. A name is never used as a path.
 func (h *Handler) OpenTFTP(name string, from netip.Addr) (io.ReadSeekCloser, error) {
 	if path, ok := h.Loaders().lookup(name); ok {
 		return os.Open(path)
+	}
+	if isSigned(name) || strings.HasPrefix(name, "boot/") {
+		return signedFiles{h}.openTFTP(name, from)
 	}
 	if !h.Current() {
 		return nil, fmt.Errorf("%s: this head has not caught up with the cluster yet: %w", name, fs.ErrNotExist)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"strings"
 	"time"
@@ -154,37 +155,42 @@ func (s Site) bootRequest(n *inventory.Node) Report {
 	return r
 }
 
-// bind assigns the MAC address from a boot ticket to the node with the name in node=. Two conditions protect the
+// bind assigns the MAC address from a boot ticket to the node with the name in node=, or refuses the request.
+func (h *Handler) bind(w http.ResponseWriter, r *http.Request, mac inventory.MAC) bool {
+	n, ok := h.node(w, r, h.View())
+	if !ok || r.Method == http.MethodHead {
+		return ok
+	}
+	code, err := claim(r.Context(), h, n, mac, remote(r))
+	if err != nil {
+		refuse(w, code, "%v", err)
+	}
+	return err == nil
+}
+
+// claim assigns the MAC address of a machine to a node. code is the HTTP status for an error. Two conditions protect the
 // existing nodes. The node must have no MAC address: only an administrator can replace the machine of a node. And
 // the request must come from the address that the heads have leased to this machine.
-func (h *Handler) bind(w http.ResponseWriter, r *http.Request, mac inventory.MAC) bool {
-	inv, from := h.View(), remote(r)
-	n, ok := h.node(w, r, inv)
-	if !ok {
-		return false
-	}
-	lease, leased := inv.LeaseAt(from)
+func claim(ctx context.Context, h *Handler, n *inventory.Node, mac inventory.MAC, from netip.Addr) (code int, _ error) {
+	lease, leased := h.View().LeaseAt(from)
 	switch {
-	case n.MAC == mac, r.Method == http.MethodHead:
-		return true
+	case n.MAC == mac:
+		return 0, nil
 	case n.MAC != "":
 		h.Logger.Warn("a machine selected the name of another machine in the boot menu", "node", n.Name, "mac", mac, "addr", from)
-		refuse(w, http.StatusForbidden, "node '%s' is the machine with %s: luna node change %s --mac %s", n.Name, n.MAC, n.Name, mac)
-		return false
+		return http.StatusForbidden, fmt.Errorf("node '%s' is the machine with %s: luna node change %s --mac %s", n.Name, n.MAC, n.Name, mac)
 	case !leased || lease.MAC != mac:
-		refuse(w, http.StatusForbidden, "%s is not the address that the heads gave to %s: luna node change %s --mac %s", from, mac, n.Name, mac)
-		return false
+		return http.StatusForbidden, fmt.Errorf("%s is not the address that the heads gave to %s: luna node change %s --mac %s", from, mac, n.Name, mac)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), bindTimeout)
+	ctx, cancel := context.WithTimeout(ctx, bindTimeout)
 	defer cancel()
 	if err := h.BindMAC(ctx, n.Name, mac, from); err != nil {
 		h.Logger.Warn("cannot assign a MAC address from the boot menu", "node", n.Name, "mac", mac, "addr", from, "err", err)
-		refuse(w, http.StatusServiceUnavailable, "node '%s' cannot be given %s: %v", n.Name, mac, err)
-		return false
+		return http.StatusServiceUnavailable, fmt.Errorf("node '%s' cannot be given %s: %w", n.Name, mac, err)
 	}
 	h.Logger.Info("MAC address assigned from the boot menu", "node", n.Name, "mac", mac, "addr", from)
 	h.Report(n, Report{Stage: StageMACAssigned})
-	return true
+	return 0, nil
 }
 
 // install answers with the install script. With status= it receives a report in the form of Luna 1.2.

@@ -149,6 +149,7 @@ func FindLoaders(dirs ...string) Loaders {
 			}
 		}
 	}
+	found.findSigned(dirs)
 	return found
 }
 
@@ -203,5 +204,5 @@ func (l Loaders) lookup(name string) (path string, ok bool) {
 		}
 	}
 	path = l[name]
-	return path, path != ""
+	return path, path != "" && !strings.HasPrefix(name, signedKeys)
 }

@@ -30,6 +30,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"quote":   quote,
 	"netmask": func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), p.Addr().BitLen())).String() },
 	"comment": func(s string) string { return "#   " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n#   ") },
+	"join":    strings.Join,
 	"next":    func(i int) int { return i + 1 },
 }).ParseFS(templateFiles, "templates/*"))
 
@@ -64,6 +65,7 @@ type script struct {
 	Args           string // kernel command line
 	Reason         string // why the node cannot boot
 	SmallInitrd    bool   // the head may send the small initrd
+	Shim           string // path of the shim with which iPXE verifies the kernel; "": none
 	Failed         bool   // the last boot of the node did not finish
 
 	ShowList, HasList bool   // the menu opens with the list of nodes, or contains the list
@@ -174,6 +176,9 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 		return data, path.Refusal
 	}
 	data.SmallInitrd = path.StartsSmall()
+	if g, ok := s.Inventory.GroupByID(n.Group); ok && g.Chain() != "" && version.SecureBoot.Shim.SHA256 != "" {
+		data.Shim = "/boot/" + version.ID + "/shim.efi"
+	}
 	data.Args, err = s.kernelArgs(n, image, version, ticket)
 	return data, err
 }

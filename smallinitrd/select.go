@@ -22,6 +22,7 @@ type Initrd struct {
 
 // Open returns the parts of a small initrd for a network card. file was written by [Build] and is closed by the result.
 // busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
+// busID can also be a list of such values with commas, if the card that boots is one of several.
 func Open(file *os.File, busID string) (*Initrd, error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -39,9 +40,13 @@ func Open(file *os.File, busID string) (*Initrd, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := entries(string(cards), busID)
-	if names == nil {
-		return nil, fmt.Errorf("%w: '%s'", ErrUnknownCard, busID)
+	var names []string
+	for id := range strings.SplitSeq(busID, ",") {
+		found := entries(string(cards), id)
+		if found == nil {
+			return nil, fmt.Errorf("%w: '%s'", ErrUnknownCard, id)
+		}
+		names = append(names, slices.DeleteFunc(found, func(name string) bool { return slices.Contains(names, name) })...)
 	}
 	byName := map[string]*zip.File{}
 	for _, f := range parts.File {

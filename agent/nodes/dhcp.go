@@ -100,6 +100,18 @@ func (l *leases) commit(ctx context.Context, network string, mac inventory.MAC, 
 	return lease.Addr, mesh.LeaseTime, err
 }
 
+// renew extends a lease after half of its time, as a DHCP client would.
+func (l *leases) renew(ctx context.Context, lease *inventory.Lease) {
+	inv := l.mesh.View()
+	network, ok := inv.NetworkByID(lease.Network)
+	if !ok || lease.Expires.Sub(inv.Clock()) > mesh.LeaseTime/2 {
+		return
+	}
+	if _, _, err := l.commit(ctx, network.Name, lease.MAC, netip.Addr{}); err != nil {
+		l.mesh.Log.Debug("cannot renew a lease", "mac", lease.MAC, "err", err) // the machine asks again
+	}
+}
+
 // reserve checks for a free address besides the addresses of the pending leases. The caller calls done after
 // the commit.
 func (l *leases) reserve(c inventory.LeaseAddress) (done func(), err error) {

@@ -93,7 +93,8 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	h := boot.NewHandler(boot.HandlerConfig{
 		View: s.mesh.View, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
 		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
-		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, Report: s.reports.handle, Logger: s.mesh.Log,
+		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
+		Report: s.reports.handle, Logger: s.mesh.Log,
 	})
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
@@ -112,7 +113,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 func (s *Server) counted(h http.Handler) http.Handler {
 	h = s.events.WatchHTTP(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/artifacts/") || strings.HasPrefix(r.URL.Path, "/boot/") {
+		if strings.HasPrefix(r.URL.Path, "/artifacts/") || strings.HasPrefix(r.URL.Path, "/boot/") || strings.HasPrefix(r.URL.Path, "/"+boot.SignedPrefix) {
 			s.transfers.Add(1)
 			defer s.transfers.Add(-1)
 		}

@@ -130,18 +130,13 @@ func (w *response) begin(status int) {
 	path, query := w.request.URL.Path, w.request.URL.Query()
 	step := query.Get("step")
 	isScript := path == "/luna" && (step == "boot" || step == "discovery")
-	if !w.refused && !isScript && !strings.HasPrefix(path, "/boot/") {
+	if boot.IsOptional(path) || !w.refused && !isScript && !strings.HasPrefix(path, "/boot/") && !strings.HasPrefix(path, "/"+boot.SignedPrefix) {
 		return
 	}
 	if step != "" {
 		path += "?step=" + step
 	}
-	size, ticket := int64(0), query.Get("ticket")
-	if rest, ok := strings.CutPrefix(path, "/boot/"); ok && ticket == "" {
-		if parts := strings.Split(rest, "/"); len(parts) == 3 {
-			ticket = parts[2]
-		}
-	}
+	size, ticket := int64(0), cmp.Or(query.Get("ticket"), boot.TicketIn(path))
 	if !w.refused {
 		size, _ = strconv.ParseInt(w.Header().Get("Content-Length"), 10, 64) // 0: the length is unknown
 	}
@@ -175,8 +170,12 @@ type OpenFunc func(name string, from netip.Addr) (io.ReadSeekCloser, error)
 // WatchTFTP records the files that machines open with the function, and all refused requests.
 func (o *Observer) WatchTFTP(open OpenFunc) OpenFunc {
 	return func(name string, from netip.Addr) (io.ReadSeekCloser, error) {
-		_, ticket, _ := strings.Cut(name, "/")
 		f, err := open(name, from)
+		name, _, _ = strings.Cut(name, "?")
+		if boot.IsOptional(name) {
+			return f, err
+		}
+		ticket := boot.TicketIn(name)
 		if err != nil {
 			problem := cmp.Or(strings.TrimPrefix(err.Error(), name+": "), "the file does not exist")
 			o.read(name, ticket, from, 0, true).end(problem)

@@ -124,6 +124,7 @@ type dhcpdSubnet struct {
 	Config boot.NetworkConfig
 	Menu   string // URL of the boot menu
 	HTTP   string // URL of the loaders, without the name
+	Plain  string // URL of the head without HTTPS, which GRUB lacks
 
 	Opens, Closes bool         // the first and the last subnet of a shared network
 	HasPool       bool         // unknown machines on the wire get addresses of this subnet
@@ -136,6 +137,7 @@ type dhcpdHost struct {
 	Name      string // host name; "": a BMC or an otherdev
 	MAC       inventory.MAC
 	Ticket    string // permanent
+	Signed    bool   // the firmware gets a shim
 	Addresses string // separated by commas
 }
 
@@ -147,6 +149,7 @@ type dhcpdData struct {
 	Hosts                []dhcpdHost
 	Platforms            []boot.Platform
 	OPAL                 []boot.Arch
+	Signed               bool // a host gets a shim
 }
 
 // addDevice adds the reservation of a BMC or an otherdev.
@@ -185,7 +188,7 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 	}
 	for n := range inv.Nodes() {
 		if h, ok := hostOf(inv, n, data.Subnets); ok {
-			data.Hosts = append(data.Hosts, h)
+			data.Hosts, data.Signed = append(data.Hosts, h), data.Signed || h.Signed
 		}
 		if n.BMCMAC != nil {
 			data.addDevice(inv, fmt.Sprintf("bmc-%d", n.ID), *n.BMCMAC)
@@ -212,7 +215,7 @@ func subnetOf(inv *inventory.Inventory, n *inventory.Network, head *inventory.He
 	config.NTP = slices.DeleteFunc(slices.Clone(config.NTP), netip.Addr.Is6)
 	return dhcpdSubnet{
 		Network: n, Base: n.Prefix.Masked().Addr(), Mask: net.IP(net.CIDRMask(n.Prefix.Bits(), 32)),
-		Server: spec.Server, Menu: spec.File, HTTP: base + "/boot/",
+		Server: spec.Server, Menu: spec.File, HTTP: base + "/boot/", Plain: strings.Replace(base, "https:", "http:", 1) + "/",
 		Config: config,
 	}
 }
@@ -235,6 +238,9 @@ func hostOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet) 
 	h := dhcpdHost{Declared: n.Name, Name: name, MAC: n.MAC, Addresses: strings.Join(addresses, ", ")}
 	if c, ok := inv.Cluster(); ok {
 		h.Ticket = boot.NewTicket(c.Secrets, n.MAC, time.Time{})
+	}
+	if g, ok := inv.GroupByID(n.Group); ok {
+		h.Signed = g.Chain() != ""
 	}
 	if strings.Contains(n.Name, "..") { // a syntax error for dhcpd
 		h.Declared = fmt.Sprintf("node-%d", n.ID)
@@ -260,6 +266,14 @@ var dhcpdTemplate = template.Must(template.New("dhcpd").Funcs(template.FuncMap{
 			tests = append(tests, fmt.Sprintf("substring(option luna-arch, 0, 2) = %02x:%02x", a>>8, a&0xff))
 		}
 		return strings.Join(tests, " or ")
+	},
+	// file returns an expression for the boot file of a platform, with the prefixes of a shim and of iPXE.
+	"file": func(signed bool, p boot.Platform, shimPrefix, prefix string) string {
+		before, after, hasShim := strings.Cut(boot.ShimFile("*", p.Arches[0]), "*")
+		if !signed || !hasShim {
+			return fmt.Sprintf("%q", prefix+p.Loader)
+		}
+		return fmt.Sprintf("= pick-first-value(concat(%q, config-option luna.signed, %q), %q)", shimPrefix+before, after, prefix+p.Loader)
 	},
 	"octets":       func(a netip.Addr) string { return net.HardwareAddr(a.AsSlice()).String() },
 	"configPrefix": func() string { return boot.ConfigPrefix },

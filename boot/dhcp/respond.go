@@ -141,7 +141,8 @@ func (s state) respond(r request, committed lease) response {
 // ticket is sent only in a frame on the device's own link, to a relay in a network with DHCP, or to a relay that a network
 // of the wire lists. For a different relay, refusal has the remedy.
 func (s state) ticket(r request, w sharedWire, network *inventory.Network) (ticket, refusal string) {
-	runsScripts := r.machine.Firmware == boot.IPXE || r.machine.Firmware == boot.PXE && r.machine.Arch == boot.ArchOPAL
+	runsScripts := r.machine.Firmware == boot.IPXE || r.machine.Firmware == boot.PXE && r.machine.Arch == boot.ArchOPAL ||
+		boot.GetsShim(s.inv, s.loaders, r.machine)
 	c, ok := s.inv.Cluster()
 	if !ok || !runsScripts || r.client.IsValid() {
 		return "", ""

@@ -1,0 +1,93 @@
+package boot
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// grubCmdline is the length of what GRUB adds to the kernel command line: BOOT_IMAGE= with the URL of the kernel.
+	grubCmdline = 100
+	// maxMenu is the number of nodes in the menu of GRUB, which is slow with long menus.
+	maxMenu = 2000
+)
+
+// grubScript has the data of the templates in grub.cfg. The scripts rely on these facts about GRUB 2.06 and 2.12:
+//   - A failed command does not end a script.
+//   - The body of an HTTP error counts as the content of the file. So a head answers each request for a script with a script, and
+//     GRUB loads a kernel only from a head that has confirmed its files.
+//   - The kernel reads the initrd during the command boot, which returns after a broken download. A second command linux
+//     then breaks the next initrd. So GRUB loads a kernel once, and repeats only initrd and boot.
+//   - The signed builds of SUSE have no command regexp, those of Debian have no command read, and those of RHEL have no command true.
+type grubScript struct {
+	script
+	Dir          string   // of the files of the machine, with the ticket
+	Loader       string   // version from which GRUB came
+	Devices      []string // the heads, as devices of GRUB
+	Linux        string   // commands for the kernel
+	Initrd       string
+	Card         string // for the small initrd
+	Words, Names []string
+}
+
+// grub returns the common data of the scripts for the GRUB of a version.
+func (s Site) grub(data script, dir string, loader *inventory.ImageVersion) grubScript {
+	g := grubScript{script: data, Dir: dir, Loader: loader.ID, Linux: "linux", Initrd: "initrd"}
+	if loader.SecureBoot.LinuxEFI {
+		g.Linux, g.Initrd = "linuxefi", "initrdefi"
+	}
+	for _, head := range data.Heads {
+		device := "(http," + head + ")"
+		if a, err := netip.ParseAddrPort(head); err == nil && loader.SecureBoot.NoHTTP {
+			device = "(tftp," + a.Addr().String() + ")"
+		}
+		g.Devices = append(g.Devices, device)
+	}
+	return g
+}
+
+// grubWords splits a kernel command line as the kernel does, and removes the double quotes. GRUB would put a backslash before a
+// quote, and GRUB itself puts quotes around a word with blanks. The name of the initrd is only for iPXE.
+func grubWords(args string) (words []string) {
+	quoted := false
+	for _, word := range strings.FieldsFunc(args, func(r rune) bool {
+		quoted = quoted != (r == '"')
+		return r == ' ' && !quoted
+	}) {
+		if word != "initrd=initrd.img" {
+			words = append(words, strings.ReplaceAll(word, `"`, ""))
+		}
+	}
+	return words
+}
+
+// grubKernel returns the data of the script that boots the node with GRUB. The error says why the node cannot boot.
+func (s Site) grubKernel(n *inventory.Node, ticket string) (script, error) {
+	data, err := s.kernel(n, ticket)
+	if length := len(data.Args) + strings.Count(data.Args, `'`) + strings.Count(data.Args, `\`); err == nil && length > maxCmdline-grubCmdline {
+		err = fmt.Errorf("the kernel command line of node '%s' would be %d bytes long and GRUB leaves %d: shorten the kernel options of the osimage, of the group or of the node",
+			n.Name, length, maxCmdline-grubCmdline)
+	}
+	return data, err
+}
+
+// The beginnings of the messages of a node whose GRUB has given up a version.
+const (
+	MessageKernelRefused = "GRUB refuses the kernel"
+	MessageInitrdRefused = "GRUB cannot start the kernel with its initrd"
+)
+
+// grubFailure returns the message for a GRUB that has failed repeatedly in a step, while the head answered.
+func grubFailure(step, image string, v *inventory.ImageVersion) string {
+	of := fmt.Sprintf(" of osimage '%s', version %s: ", image, v.ID)
+	switch {
+	case v.SecureBoot.UnsignedKernel:
+		return MessageKernelRefused + of + "the kernel has no signature"
+	case step == "kernel":
+		return MessageKernelRefused + of + "the shim does not trust the signature of the kernel, or the kernel is damaged"
+	}
+	return MessageInitrdRefused + of + "the firmware has too little memory for the initrd, or does not trust the signature of the kernel"
+}

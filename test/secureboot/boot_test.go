@@ -1,0 +1,124 @@
+package secureboot
+
+import (
+	"bytes"
+	"debug/pe"
+	"encoding/binary"
+	"errors"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
+)
+
+// TestFailover boots a node whose first head loses power during the download of the kernel. Then the node boots locally.
+func TestFailover(t *testing.T) {
+	c := newCluster(t, "sbfail", 3)
+	c.luna("cluster", "change", "replicas=3")
+	c.luna("node", "set", node, "mac="+mac.String(), `kernopts=a="b c" d=$e;{f}`)
+	if out := c.luna("osimage", "pack", "compute"); strings.Contains(out, "Secure Boot") {
+		t.Errorf("the pack of a signed image warns:\n%s", out)
+	}
+	c.says("set luna-head", "node", "show", node, "--script", "boot")
+	address := regexp.MustCompile(`set luna-head ([0-9.]+)`).FindStringSubmatch(c.luna("node", "show", node, "--script", "boot"))[1]
+	var first *site.Head
+	for _, h := range c.Heads {
+		if h.Addr.String() == address {
+			first = h
+		}
+	}
+	m := c.switchOn(lab.UEFI)
+	m.wait(`Fetching Netboot Image \S*grubx64.efi`)
+	must(t, first.Limit(t.Context(), 8))
+	m.wait(`Luna: node001 boots compute`)
+	must(t, site.Until(t.Context(), 5*time.Minute, "the download of the kernel", func() error {
+		out, err := first.Command(t.Context(), "ss", "-Hti", "dst", "10.30.0.1").Output()
+		if err == nil && !regexp.MustCompile(`bytes_acked:\d{7}`).Match(out) {
+			err = errors.New("less than 1 MB is sent")
+		}
+		return err
+	}))
+	must(t, first.Cut(t.Context()))
+	first.Agent.Kill9()
+	m.wait(`error: .*vmlinuz`)
+
+	m.login()
+	cmdline := m.run("cat /proc/cmdline")
+	t.Log(cmdline)
+	if !strings.HasSuffix(cmdline, ` "a=b c" d=$e;{f}`) || strings.Contains(strings.Fields(cmdline)[0], address) {
+		t.Errorf("the options are changed, or the kernel came from the failed head: %s", cmdline)
+	}
+	if regexp.MustCompile(`[-\w]{32}|token`).MatchString(strings.ReplaceAll(cmdline, "default_device_timeout_sec", "")) {
+		t.Errorf("the command line has a ticket or a token: %s", cmdline)
+	}
+	events := imagetest.Run(t, "curl", "-sS", "--unix-socket", c.Other(nil).Socket(), "http://luna/v1/events?node="+node)
+	if !strings.Contains(events, "/initrd/TICKET") || regexp.MustCompile(`/[-\w]{32}`).MatchString(events) {
+		t.Errorf("the events lack the initrd, or have a ticket:\n%s", events)
+	}
+
+	c.luna("node", "set", node, "localboot=yes")
+	m.Kill()
+	m = c.switchOn(lab.UEFI)
+	m.wait(`Luna: node001 boots from its own disk`)
+	m.wait(`BdsDxe: failed to start .*PXEv4`) // after a success, the firmware would open its menu
+}
+
+// TestUnsignedKernel follows an unknown machine with UEFI HTTP boot. A user chooses its name. The kernel has no signature at first.
+func TestUnsignedKernel(t *testing.T) {
+	c := newCluster(t, "sbsign", 1)
+	signed, err := os.ReadFile(c.kernel())
+	must(t, err)
+	must(t, os.WriteFile(c.kernel(), withoutSignature(t, signed), 0o644))
+	if out := c.luna("osimage", "pack", "compute"); !strings.Contains(out, "the kernel has no signature") {
+		t.Errorf("the pack does not warn:\n%s", out)
+	}
+	m := c.switchOn(lab.UEFIHTTP)
+	m.wait(`no node has the MAC address ` + mac.String())
+	c.says(mac.String(), "why")
+	m.wait(`Press Esc`)
+	must(t, m.Send("\x1b"))
+	m.wait(`Exit to the next boot device`)
+	must(t, m.Send("\x0e\r")) // Ctrl-N selects the next entry
+	m.wait(`Luna: node001 cannot boot yet`)
+	m.wait(`no signature`)
+	c.says("the kernel has no signature", "why", node)
+
+	must(t, os.WriteFile(c.kernel(), signed, 0o644))
+	c.luna("osimage", "pack", "compute", "--boot")
+	m.login()
+}
+
+// withoutSignature removes the certificate table of a PE file.
+func withoutSignature(t *testing.T, program []byte) []byte {
+	t.Helper()
+	f, err := pe.NewFile(bytes.NewReader(program))
+	must(t, err)
+	table := f.OptionalHeader.(*pe.OptionalHeader64).DataDirectory[pe.IMAGE_DIRECTORY_ENTRY_SECURITY]
+	entry, err := binary.Append(nil, binary.LittleEndian, table)
+	must(t, err)
+	return bytes.Replace(program[:table.VirtualAddress], entry, make([]byte, len(entry)), 1)
+}
+
+// TestTFTP boots with the signed GRUB of Debian 12, which has no HTTP.
+func TestTFTP(t *testing.T) {
+	c := newCluster(t, "sbtftp", 1)
+	const grub = "/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed"
+	old, err := lab.ScriptTree(t.Context(), "grub12", `mkdir "$1" && cd "$1" && apt-get -qq download grub-efi-amd64-signed/bookworm && dpkg -x ./*.deb .`, labtest.Log(t))
+	must(t, err)
+	imagetest.Run(t, "cp", old+grub, c.tree+grub)
+	c.luna("node", "set", node, "mac="+mac.String())
+	if out := c.luna("osimage", "pack", "compute"); !strings.Contains(out, "has no HTTP module") {
+		t.Errorf("the pack does not warn:\n%s", out)
+	}
+	m := c.switchOn(lab.UEFI)
+	m.login()
+	if cmdline := m.run("cat /proc/cmdline"); !strings.Contains(cmdline, "(tftp,") {
+		t.Errorf("the kernel did not come by TFTP: %s", cmdline)
+	}
+}

@@ -1,0 +1,144 @@
+package secureboot
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
+)
+
+const (
+	node = "node001"
+	life = time.Hour // of a machine, on a busy host
+)
+
+var (
+	must = imagetest.Must
+	mac  = net.HardwareAddr{0x52, 0x54, 0, 0, 0, 1}
+)
+
+// cluster has the osimage and the group "compute" with secureboot=grub, and a node without a MAC address.
+type cluster struct {
+	*site.Site
+	t    *testing.T
+	tree string
+}
+
+// newCluster returns a cluster whose osimage is not packed yet.
+func newCluster(t *testing.T, name string, heads int) cluster {
+	t.Helper()
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("an emulated machine with Secure Boot needs minutes; run make soak")
+	}
+	l := labtest.New(t, name)
+	tree, err := lab.SecureBootTree(t.Context(), labtest.Log(t))
+	must(t, err)
+	bin, err := site.Bin()
+	must(t, err)
+	s, err := site.New(t.Context(), l, bin, heads)
+	must(t, err)
+	must(t, s.Mesh(t.Context()))
+	_, err = s.ServeDHCP(t.Context())
+	must(t, err)
+	c := cluster{s, t, labtest.CopyTree(t, tree)}
+	c.luna("osimage", "add", "compute", "-p", c.tree)
+	// On a busy host, systemd would give up the serial port after 90 seconds.
+	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet systemd.default_device_timeout_sec=1800")
+	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
+	c.luna("group", "set", "compute", "secureboot=grub")
+	c.luna("node", "add", node, "-g", "compute")
+	return c
+}
+
+// try runs a command on a running head, and returns the output with the warnings.
+func (c cluster) try(args ...string) (string, error) {
+	h := c.Other(nil)
+	out, err := h.Command(c.t.Context(), append([]string{filepath.Join(c.Bin, "luna"), "--server", "unix://" + h.Socket()}, args...)...).CombinedOutput()
+	return string(out), err
+}
+
+// luna runs a command that must succeed.
+func (c cluster) luna(args ...string) string {
+	c.t.Helper()
+	out, err := c.try(args...)
+	if err != nil {
+		c.t.Fatalf("luna %s: %v\n%s", args, err, out)
+	}
+	return out
+}
+
+// says waits until a command prints the text. luna why fails if it finds a problem.
+func (c cluster) says(text string, args ...string) {
+	c.t.Helper()
+	var out string
+	must(c.t, site.Until(c.t.Context(), 10*time.Minute, text, func() error {
+		if out, _ = c.try(args...); strings.Contains(out, text) {
+			return nil
+		}
+		time.Sleep(2 * time.Second) // leaves the processor to the machine
+		return fmt.Errorf("luna %s prints:\n%s", args, out)
+	}))
+	c.t.Logf("luna %s:\n%s", args, out)
+}
+
+// kernel returns the path of the kernel in the tree.
+func (c cluster) kernel() string {
+	c.t.Helper()
+	files, err := filepath.Glob(c.tree + "/boot/vmlinuz-*")
+	if err != nil || len(files) != 1 {
+		c.t.Fatalf("kernels: %v, %v", files, err)
+	}
+	return files[0]
+}
+
+// machine is the running node.
+type machine struct {
+	*lab.Machine
+	t *testing.T
+}
+
+func (c cluster) switchOn(firmware lab.Firmware) machine {
+	c.t.Helper()
+	m, err := c.Lab.Machine(c.t.Context(), lab.MachineConfig{Name: node, MAC: mac, Firmware: firmware, SecureBoot: true, MemoryMiB: 1536, Life: life})
+	must(c.t, err)
+	c.t.Cleanup(m.Kill)
+	return machine{m, c.t}
+}
+
+// wait returns the next text on the console that matches a pattern.
+func (m machine) wait(pattern string) string {
+	m.t.Helper()
+	ctx, cancel := context.WithTimeout(m.t.Context(), 20*time.Minute)
+	defer cancel()
+	text, err := m.WaitFor(ctx, regexp.MustCompile(pattern))
+	must(m.t, err)
+	return text
+}
+
+// run runs a command on the console that must succeed, after a login.
+func (m machine) run(command string) string {
+	m.t.Helper()
+	out, err := m.Run(m.t.Context(), command)
+	must(m.t, err)
+	return strings.TrimSpace(out)
+}
+
+// login logs in, and checks that the firmware and the kernel enforce Secure Boot.
+func (m machine) login() {
+	m.t.Helper()
+	must(m.t, m.Login(m.t.Context(), "root"))
+	m.run("dmesg -n 1; bind 'set enable-bracketed-paste off'")
+	if got := m.run("mokutil --sb-state; cat /sys/kernel/security/lockdown"); !strings.Contains(got, "SecureBoot enabled") || !strings.Contains(got, "[integrity]") {
+		m.t.Errorf("the node does not enforce Secure Boot: %s", got)
+	}
+}
