@@ -3,6 +3,7 @@ package boot
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
@@ -13,6 +14,8 @@ const (
 	grubCmdline = 100
 	// maxMenu is the number of nodes in the menu of GRUB, which is slow with long menus.
 	maxMenu = 2000
+	// maxCards is the number of models of network cards that fit into the TFTP name of the initrd.
+	maxCards = 8
 )
 
 // grubScript has the data of the templates in grub.cfg. The scripts rely on these facts about GRUB 2.06 and 2.12:
@@ -24,17 +27,19 @@ const (
 //   - The signed builds of SUSE have no command regexp, those of Debian have no command read, and those of RHEL have no command true.
 type grubScript struct {
 	script
-	Dir          string   // of the files of the machine, with the ticket
-	Loader       string   // version from which GRUB came
-	Devices      []string // the heads, as devices of GRUB
-	Linux        string   // commands for the kernel
-	Initrd       string
-	Card         string // for the small initrd
-	Words, Names []string
+	Dir     string   // of the files of the machine, with the ticket
+	Loader  string   // version from which GRUB came
+	Devices []string // the heads, as devices of GRUB
+	Linux   string   // commands for the kernel
+	Initrd  string
+	Card    string   // for the small initrd
+	Retry   bool     // the failure of GRUB may be temporary
+	Words   []string // of the kernel command line
+	Names   []string // of the nodes in the menu
 }
 
-// grub returns the common data of the scripts for the GRUB of a version.
-func (s Site) grub(data script, dir string, loader *inventory.ImageVersion) grubScript {
+// newGRUBScript returns the common data of the scripts for the GRUB of a version.
+func newGRUBScript(data script, dir string, loader *inventory.ImageVersion) grubScript {
 	g := grubScript{script: data, Dir: dir, Loader: loader.ID, Linux: "linux", Initrd: "initrd"}
 	if loader.SecureBoot.LinuxEFI {
 		g.Linux, g.Initrd = "linuxefi", "initrdefi"
@@ -65,13 +70,33 @@ func grubWords(args string) (words []string) {
 }
 
 // grubKernel returns the data of the script that boots the node with GRUB. The error says why the node cannot boot.
-func (s Site) grubKernel(n *inventory.Node, ticket string) (script, error) {
+func grubKernel(s Site, n *inventory.Node, ticket string) (script, error) {
 	data, err := s.kernel(n, ticket)
 	if length := len(data.Args) + strings.Count(data.Args, `'`) + strings.Count(data.Args, `\`); err == nil && length > maxCmdline-grubCmdline {
 		err = fmt.Errorf("the kernel command line of node '%s' would be %d bytes long and GRUB leaves %d: shorten the kernel options of the osimage, of the group or of the node",
 			n.Name, length, maxCmdline-grubCmdline)
 	}
 	return data, err
+}
+
+// cardsOf returns the bus IDs of the Ethernet cards that the installer of the node has reported, with commas. A signed GRUB
+// cannot read the PCI bus, so the first boot of a node gets the complete initrd.
+func cardsOf(inv *inventory.Inventory, n *inventory.Node) string {
+	var ids []string
+	if hardware, ok := inv.Hardware(n.ID); ok {
+		for _, card := range hardware.Cards {
+			var vendor, device uint16
+			if _, err := fmt.Sscanf(card.Name, "Ethernet %x:%x", &vendor, &device); err == nil {
+				ids = append(ids, fmt.Sprintf("01:%02x:%02x:%02x:%02x", vendor>>8, vendor&0xff, device>>8, device&0xff))
+			}
+		}
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	if len(ids) > maxCards {
+		return ""
+	}
+	return strings.Join(ids, ",")
 }
 
 // The beginnings of the messages of a node whose GRUB has given up a version.

@@ -35,12 +35,12 @@ func (h signedFiles) script(q signedRequest) (string, error) {
 	if loader == nil {
 		return "", errNoChain
 	}
-	return render("grub-first", s.grub(s.waiting(q), q.dir(), loader)), nil
+	return render("grub-first", newGRUBScript(waiting(s, q), q.dir(), loader)), nil
 }
 
 // waiting returns the data of a script that asks the heads again. The list also has the failed heads, because GRUB cannot ask
 // DHCP for a new list.
-func (s Site) waiting(q signedRequest) script {
+func waiting(s Site, q signedRequest) script {
 	_, all := s.heads(q.mac, s.At, nil)
 	return script{Heads: all, MAC: q.mac}
 }
@@ -55,21 +55,22 @@ func (h signedFiles) bootScript(q signedRequest) string {
 	}
 	refusal := h.identify(q)
 	s := h.site(remote(q.Request))
-	wait := s.grub(s.waiting(q), q.dir(), loader)
+	s.processor = map[string]string{"x64": "amd64", "aa64": "arm64"}[q.arch]
+	wait := newGRUBScript(waiting(s, q), q.dir(), loader)
 	n, ok := s.Inventory.NodeByMAC(q.mac)
 	if !ok {
 		wait.Reason = refusal
 		return render("grub-unknown", wait)
 	}
 	report := s.bootRequest(n)
-	data, err := s.grubKernel(n, q.ticket)
+	data, err := grubKernel(s, n, q.ticket)
 	if step, version, _ := strings.Cut(query.Get("failed"), "-"); err == nil && version == data.Version && !report.isLocal() {
 		// An unknown machine may have got the shim of another distribution.
 		if ipxe, own := h.chain(q); ipxe || own != nil && own.SecureBoot.Shim.SHA256 != loader.SecureBoot.Shim.SHA256 {
 			return render("grub-restart", script{Reason: "the kernel of " + n.Name + " needs another shim"})
 		}
 		v, _ := s.Inventory.Version(version) // exists, because the node boots it
-		err = errors.New(grubFailure(step, data.Image, v))
+		err, wait.Retry = errors.New(grubFailure(step, data.Image, v)), !v.SecureBoot.UnsignedKernel
 	}
 	if err != nil && !report.isLocal() {
 		report = Report{Stage: StageBootRequest, Failed: true, Message: err.Error()}
@@ -84,17 +85,15 @@ func (h signedFiles) bootScript(q signedRequest) string {
 	case report.Failed:
 		return render("grub-wait", wait)
 	}
-	boot := s.grub(data, q.dir(), loader)
+	boot := newGRUBScript(data, q.dir(), loader)
 	boot.Words = grubWords(data.Args)
 	if data.SmallInitrd {
-		boot.Card = cardOf(s.Inventory, n)
+		boot.Card = cardsOf(s.Inventory, n)
 	}
 	return render("grub-boot", boot)
 }
 
-func cardOf(*inventory.Inventory, *inventory.Node) string { return "" }
-
-// isLocal reports whether the report is that of a node that boots from its disk.
+// isLocal reports whether the node of the report boots from its disk.
 func (r Report) isLocal() bool { return r.Message == MessageLocalBoot }
 
 // identify makes an unknown machine a node, by the name in node= or by its switch port. The result says why the name was

@@ -81,16 +81,16 @@ var secureBootRules = []rule{
 
 // signedBoot returns the chain of a node that boots from the network, and the signed files of its version. chain is "" for
 // other nodes, and for a machine with a BIOS.
-func (n *node) signedBoot() (chain string, _ inventory.SignedBoot) {
+func signedBoot(n *node) (chain string, _ inventory.SignedBoot) {
 	v, err := n.site.Inventory.WantedVersion(n.group, n.Node)
-	if err != nil || n.LocalBoot || strings.Contains(n.firmwareRequest().Firmware, "BIOS") {
+	if err != nil || n.LocalBoot || strings.Contains(firmwareRequest(n).Firmware, "BIOS") {
 		return "", inventory.SignedBoot{}
 	}
 	return n.group.Chain(), v.SecureBoot
 }
 
 // firmwareRequest returns the last DHCP request of a firmware, or zero.
-func (n *node) firmwareRequest() api.Event {
+func firmwareRequest(n *node) api.Event {
 	for _, e := range slices.Backward(n.events) {
 		if e.Type == api.EventDHCP && e.Firmware != "" {
 			return e
@@ -100,7 +100,7 @@ func (n *node) firmwareRequest() api.Event {
 }
 
 func lacksSignedLoader(n *node) *match {
-	chain, files := n.signedBoot()
+	chain, files := signedBoot(n)
 	if chain == "" {
 		return nil
 	}
@@ -112,8 +112,8 @@ func lacksSignedLoader(n *node) *match {
 }
 
 func lacksSignedIPXE(n *node) *match {
-	chain, _ := n.signedBoot()
-	e := n.firmwareRequest()
+	chain, _ := signedBoot(n)
+	e := firmwareRequest(n)
 	if chain != inventory.ChainIPXE || e.Failed || !e.Address.IsValid() || isIPXE(e) || strings.Contains(e.File, boot.SignedPrefix) {
 		return nil
 	}
@@ -129,8 +129,8 @@ func hasRefusedKernel(n *node) *match {
 	if m := grubRefuses(n); m != nil && n.status.Failed {
 		return m
 	}
-	chain, files := n.signedBoot()
-	if chain != "" && files.UnsignedKernel && !n.status.Failed && !n.firmwareRequest().Time.IsZero() {
+	chain, files := signedBoot(n)
+	if chain != "" && files.UnsignedKernel && !n.status.Failed && !firmwareRequest(n).Time.IsZero() {
 		return because(fmt.Sprintf("group %s has secureboot=%s", n.group.Name, chain)).with("reason", "the kernel has no signature")
 	}
 	const reason = "the shim does not trust the signature of the kernel"
@@ -152,12 +152,12 @@ func hasRefusedKernel(n *node) *match {
 }
 
 func lacksHTTP(n *node) *match {
-	chain, files := n.signedBoot()
+	chain, files := signedBoot(n)
 	last, ok := n.waits(requestTimeout)
 	if !ok || chain != inventory.ChainGRUB || !files.NoHTTP || n.status.Failed || last.Type != api.EventFile {
 		return nil
 	}
-	if strings.HasPrefix(n.firmwareRequest().Firmware, "HTTP") && strings.Contains(last.File, "/grub") || last.Failed && strings.HasPrefix(last.File, "boot/") {
+	if strings.HasPrefix(firmwareRequest(n).Firmware, "HTTP") && strings.Contains(last.File, "/grub") || last.Failed && strings.HasPrefix(last.File, "boot/") {
 		return n.request(last)
 	}
 	return nil

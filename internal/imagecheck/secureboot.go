@@ -55,7 +55,7 @@ var (
 // FindSigned finds the shim and the signed GRUB of a tree. kernel is the path on this machine of the kernel as nodes load it.
 func FindSigned(dir, kernel string) Signed {
 	t, content, arch := tree(dir), readStart(kernel, maxProgram), efiX64
-	if architectureOf(content[:min(len(content), headerSize)]) == "ARM" {
+	if ArchitectureOf(kernel) == efiAA64.debian {
 		arch = efiAA64
 	}
 	k := parseEFI(kernel, content)

@@ -57,9 +57,17 @@ func TestFailover(t *testing.T) {
 	if regexp.MustCompile(`[-\w]{32}|token`).MatchString(strings.ReplaceAll(cmdline, "default_device_timeout_sec", "")) {
 		t.Errorf("the command line has a ticket or a token: %s", cmdline)
 	}
-	events := imagetest.Run(t, "curl", "-sS", "--unix-socket", c.Other(nil).Socket(), "http://luna/v1/events?node="+node)
-	if !strings.Contains(events, "/initrd/TICKET") || regexp.MustCompile(`/[-\w]{32}`).MatchString(events) {
+	if events := c.events(); !strings.Contains(events, "/initrd/TICKET") || regexp.MustCompile(`/[-\w]{32}`).MatchString(events) {
 		t.Errorf("the events lack the initrd, or have a ticket:\n%s", events)
+	}
+
+	// The installer has reported the network card, so the second boot gets the small initrd.
+	c.luna("node", "set", node, "kernopts=")
+	must(t, m.Send("reboot -f\n"))
+	m.wait(`Luna: node001 boots compute`)
+	m.login()
+	if sizes := c.initrdSizes(); len(sizes) != 2 || sizes[1] >= sizes[0] {
+		t.Errorf("the second initrd is not smaller than the first: %v", sizes)
 	}
 
 	c.luna("node", "set", node, "localboot=yes")
@@ -70,8 +78,12 @@ func TestFailover(t *testing.T) {
 }
 
 // TestUnsignedKernel follows an unknown machine with UEFI HTTP boot. A user chooses its name. The kernel has no signature at first.
+// At the end, the node starts its kernel by kexec under the lockdown of the kernel.
 func TestUnsignedKernel(t *testing.T) {
 	c := newCluster(t, "sbsign", 1)
+	key := t.TempDir() + "/key"
+	imagetest.Run(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
+	imagetest.Run(t, "install", "-D", "-m", "600", key+".pub", c.tree+"/root/.ssh/authorized_keys")
 	signed, err := os.ReadFile(c.kernel())
 	must(t, err)
 	must(t, os.WriteFile(c.kernel(), withoutSignature(t, signed), 0o644))
@@ -92,6 +104,13 @@ func TestUnsignedKernel(t *testing.T) {
 	must(t, os.WriteFile(c.kernel(), signed, 0o644))
 	c.luna("osimage", "pack", "compute", "--boot")
 	m.login()
+
+	m.run("until systemctl -q is-active ssh; do sleep 2; done; ! kexec -c -l /boot/vmlinuz-*")
+	starts := strings.Count(m.Console(), "Start HTTP Boot")
+	out := c.luna("node", "redeploy", node, "--kexec", "--force", "-i", key, "--timeout", "30m")
+	if !strings.Contains(out, "by kexec") || strings.Count(m.Console(), "Start HTTP Boot") != starts {
+		t.Errorf("the node has not returned by kexec:\n%s", out)
+	}
 }
 
 // withoutSignature removes the certificate table of a PE file.

@@ -2,6 +2,7 @@ package secureboot
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -89,6 +91,23 @@ func (c cluster) says(text string, args ...string) {
 		return fmt.Errorf("luna %s prints:\n%s", args, out)
 	}))
 	c.t.Logf("luna %s:\n%s", args, out)
+}
+
+// events returns the events of the node as lines of JSON.
+func (c cluster) events() string {
+	return imagetest.Run(c.t, "curl", "-sS", "--unix-socket", c.Other(nil).Socket(), "http://luna/v1/events?node="+node)
+}
+
+// initrdSizes returns the sizes of the initrds that the node has read completely.
+func (c cluster) initrdSizes() (sizes []int64) {
+	for line := range strings.Lines(c.events()) {
+		var e api.Event
+		must(c.t, json.Unmarshal([]byte(line), &e))
+		if strings.Contains(e.File, "/initrd/") && e.Sent >= e.Size {
+			sizes = append(sizes, e.Size)
+		}
+	}
+	return sizes
 }
 
 // kernel returns the path of the kernel in the tree.
