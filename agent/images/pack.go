@@ -221,9 +221,6 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 		v.Initrd, v.Features, err = p.treeInitrd(ctx, name)
 		return err
 	}
-	if p.installer, err = installerFor(p.mesh.Config.Installer, p.arch); err != nil {
-		return err
-	}
 	installer, err := os.ReadFile(p.installer)
 	if err != nil {
 		return fmt.Errorf("the installer for the initrd is missing (%w): install the complete luna package, or set --installer", err)
