@@ -36,6 +36,11 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, recordStatus(tx, c)
 	case inventory.RecordBMCs:
 		return nil, recordBMCs(tx, c)
+	case inventory.RecordRedfish:
+		recordRedfish(tx, c)
+		return nil, nil
+	case inventory.AcceptCertificates:
+		return nil, acceptCertificates(tx, c)
 	case inventory.CreateInvite:
 		return nil, createInvite(tx, c)
 	case inventory.AdmitHead:

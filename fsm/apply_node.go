@@ -266,6 +266,7 @@ func recordBMCs(tx *inventory.Tx, c inventory.RecordBMCs) error {
 	for _, name := range slices.Sorted(maps.Keys(c.Logins)) {
 		if n, ok := tx.Node(name); ok {
 			tx.RecordLogin(n, c.Logins[name])
+			forgetRefusals(tx, n)
 		}
 	}
 	return nil

@@ -35,6 +35,7 @@ type state struct {
 	Receipts  int
 	Invites   []inventory.Invite
 	Logins    []inventory.BMCRecord
+	Redfish   []inventory.RedfishState
 	Accounts  []inventory.Account
 	Files     []inventory.File
 }
@@ -106,6 +107,8 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return appendJSON(&s.Files, raw)
 	case "bmc-login":
 		return appendJSON(&s.Logins, raw)
+	case "redfish":
+		return appendJSON(&s.Redfish, raw)
 	}
 	return fmt.Errorf("a table that the test does not know")
 }
@@ -311,6 +314,9 @@ func (s *state) checkReferences() error {
 		}
 	}
 	for _, o := range s.Statuses {
+		refs = append(refs, ref("node", o.Node))
+	}
+	for _, o := range s.Redfish {
 		refs = append(refs, ref("node", o.Node))
 	}
 	for _, o := range s.Logins {

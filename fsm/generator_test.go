@@ -372,7 +372,7 @@ func (generator) invite() inventory.Command {
 
 // head returns a random command of a head or about heads.
 func (g generator) head() inventory.Command {
-	switch g.between(0, 7) {
+	switch g.between(0, 9) {
 	case 0:
 		return g.invite()
 	case 1, 2:
@@ -386,6 +386,14 @@ func (g generator) head() inventory.Command {
 			Hardware: []inventory.HardwareRecord{{Node: inventory.ID(g.between(1, 40)), Since: epoch}}}
 	case 6:
 		return inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{g.nodeNames()[0]: {User: "ladmin", Password: g.one("a", "b")}}}
+	case 7:
+		state := inventory.RedfishState{Certificate: strings.Repeat(g.one("a", "b"), 64), Refused: []inventory.RefusedLogin{{Login: "l", Count: 1, At: epoch}}}
+		if n, ok := g.inv.Node(g.nodeNames()[0]); ok {
+			state.Node = n.ID
+		}
+		return inventory.RecordRedfish{States: []inventory.RedfishState{state}}
+	case 8:
+		return inventory.AcceptCertificates{Certificates: map[string]string{g.nodeNames()[0]: strings.Repeat("c", 64)}}
 	}
 	return inventory.UpdateHead{Name: g.one("h1", "h2"), Address: addr("10.30.255.254"), Addresses: []netip.Prefix{prefix("10.30.255.254/16"), netip.PrefixFrom(g.addr(), 24)}}
 }

@@ -331,6 +331,7 @@ func completeSite(t *testing.T) *site {
 		inventory.RecordHolder{Version: "0000000000000001", Head: "h2", Held: true},
 		inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: inventory.Status{Stage: "install.success", Time: epoch, Head: "h1", Run: "r", Number: 9}}}},
 		inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{"node001": {User: "ladmin", Password: "secret"}}},
+		inventory.AcceptCertificates{Certificates: map[string]string{"node001": strings.Repeat("c", 64)}},
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:77", TTL: time.Hour},
 		inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:78", TTL: time.Hour},
 		kit.SetRange{Network: "cluster", Range: addrRange("10.30.128.0", "10.30.128.0")}, // the second lease is retired

@@ -17,7 +17,7 @@ type Command interface {
 
 // since maps the names of commands to the format version that added the command. Commands of version 1 are not
 // listed.
-var since = map[string]int{}
+var since = map[string]int{"record-redfish": 8, "accept-bmc-certs": 8}
 
 // Since returns the first format version that supports the command and the values of its fields.
 func Since(c Command) int {
@@ -102,6 +102,8 @@ var verbs = map[string]reflect.Type{
 	"revoke-credential": reflect.TypeFor[RevokeCredential](),
 	"record-status":     reflect.TypeFor[RecordStatus](),
 	"record-bmcs":       reflect.TypeFor[RecordBMCs](),
+	"record-redfish":    reflect.TypeFor[RecordRedfish](),
+	"accept-bmc-certs":  reflect.TypeFor[AcceptCertificates](),
 	"create-invite":     reflect.TypeFor[CreateInvite](),
 	"admit-head":        reflect.TypeFor[AdmitHead](),
 	"update-head":       reflect.TypeFor[UpdateHead](),

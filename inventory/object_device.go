@@ -18,6 +18,10 @@ type BMCSettings struct {
 	NetChannel  int     `json:"netchannel" minimum:"1" maximum:"15" doc:"channel of the BMC's address"`
 	MgmtChannel int     `json:"mgmtchannel" minimum:"1" maximum:"15" doc:"channel on which the user can log in"`
 	Comment     *string `json:"comment" text:"long" doc:"comment"`
+
+	InitialUser     string `json:"initial_user" maxLength:"16" since:"8" doc:"user of a BMC that Luna has not configured yet, such as the user of the vendor"`
+	InitialPassword string `json:"initial_password" maxLength:"20" secret:"true" since:"8" doc:"password of the initial_user"`
+	KeepIPMI        bool   `json:"keep_ipmi" since:"8" doc:"nodes do not enable IPMI over LAN and serial over LAN in their BMCs"`
 }
 
 // DefaultBMCSettings are the settings of a new bmcsetup, as in Luna 1.2. There is no default password.

@@ -27,7 +27,7 @@ const snapshotFormat = "luna-inventory"
 // tableOrder lists the tables in the order of a snapshot.
 var tableOrder = []string{
 	tSequence, tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tStatus, tHead, tCredential, tInvite,
-	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware,
+	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish,
 }
 
 // tables maps the names of the tables to the types of their objects.
@@ -38,7 +38,7 @@ var tables = map[string]reflect.Type{
 	tStatus: reflect.TypeFor[Status](), tHead: reflect.TypeFor[Head](), tCredential: reflect.TypeFor[Credential](), tInvite: reflect.TypeFor[Invite](),
 	tLease: reflect.TypeFor[Lease](), tRetired: reflect.TypeFor[Retired](), tDeleted: reflect.TypeFor[DeletedVersion](), tBMC: reflect.TypeFor[BMCRecord](),
 	tOwner: reflect.TypeFor[Owner](), tLog: reflect.TypeFor[Entry](), tReceipt: reflect.TypeFor[Receipt](),
-	tAccount: reflect.TypeFor[Account](), tFile: reflect.TypeFor[File](), tHardware: reflect.TypeFor[HardwareRecord](),
+	tAccount: reflect.TypeFor[Account](), tFile: reflect.TypeFor[File](), tHardware: reflect.TypeFor[HardwareRecord](), tRedfish: reflect.TypeFor[RedfishState](),
 }
 
 // tableNames maps the types of objects to the names of their tables.

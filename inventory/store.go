@@ -36,6 +36,7 @@ const (
 	tAccount    = "account"
 	tFile       = "file"
 	tHardware   = "hardware"
+	tRedfish    = "redfish"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was

@@ -1,0 +1,36 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+func recordRedfish(tx *inventory.Tx, c inventory.RecordRedfish) {
+	for _, s := range c.States {
+		if _, ok := tx.NodeByID(s.Node); ok {
+			tx.Put(new(tx.Redfish(s.Node).Merge(s)))
+		}
+	}
+}
+
+func acceptCertificates(tx *inventory.Tx, c inventory.AcceptCertificates) error {
+	for _, name := range slices.Sorted(maps.Keys(c.Certificates)) {
+		n, ok := tx.Node(name)
+		if !ok {
+			return inventory.NotFound("node", name)
+		}
+		// The BMC can be another one, so the facts and the refusals of the old BMC are not valid.
+		tx.Put(&inventory.RedfishState{Node: n.ID, Certificate: c.Certificates[name], Only: tx.Redfish(n.ID).Only})
+	}
+	return nil
+}
+
+// forgetRefusals lets the heads use a login at once after the node has configured its BMC.
+func forgetRefusals(tx *inventory.Tx, n *inventory.Node) {
+	if s := tx.Redfish(n.ID); len(s.Refused) > 0 {
+		s.Refused = nil
+		tx.Put(&s)
+	}
+}
