@@ -2,6 +2,9 @@ module github.com/clustervision/luna
 
 go 1.26.0
 
+// The certificates of some BMCs have a negative serial number.
+godebug x509negativeserial=1
+
 require (
 	filippo.io/age v1.2.1
 	github.com/anacrolix/torrent v1.61.0
@@ -39,6 +42,7 @@ require (
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.10
+	github.com/stmcginnis/gofish v0.20.0
 	github.com/tidwall/btree v1.8.1
 	github.com/ulikunitz/xz v0.5.15
 	github.com/vishvananda/netlink v1.3.1

@@ -127,6 +127,7 @@ var fences = map[string][]string{
 	"github.com/insomniacslk/dhcp":     {"boot/dhcp", "installer/internal/network"},
 	"github.com/pin/tftp":              {"boot/tftp"},
 	"github.com/bougou/go-ipmi":        {"bmc"},
+	"github.com/stmcginnis/gofish":     {"bmc"},
 	"github.com/gosnmp/gosnmp":         {"discovery"},
 	"github.com/danielgtaylor/huma":    {"api"},
 	"github.com/miekg/dns":             {"dns"},

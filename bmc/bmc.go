@@ -1,6 +1,6 @@
-// Package bmc controls the power and the identification lamp of machines through their management controllers (BMCs),
-// and connects to their serial consoles.
-// The protocol is IPMI 2.0 over the network (RMCP+, called lanplus in ipmitool).
+// Package bmc controls the power, the next boot device and the identification lamp of machines through their management
+// controllers (BMCs), and connects to their serial consoles.
+// The protocols are IPMI 2.0 over the network (RMCP+, called lanplus in ipmitool), and Redfish. DESIGN.md describes the choice.
 //
 // Luna 1.2 started ipmitool for each machine, with the password on the command line, and always printed success. This
 // package keeps passwords out of command lines and errors. It also checks the power state after each command: see
@@ -10,12 +10,14 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -38,10 +40,29 @@ type Target struct {
 	Addr netip.AddrPort
 	// User has at most 16 bytes, and Password at most 20.
 	User, Password string
-	// Other is a second login for a BMC that refuses User and Password. Nil: none. The first attempt does not lock
+	// Other is a second login for a BMC that refuses User and Password. Nil: none. With IPMI, the first attempt does not lock
 	// the account, because the BMC does not count a failed login: the BMC must first prove that it knows the
-	// password, and [Do] stops without this proof.
+	// password, and [Do] stops without this proof. For Redfish, see [Guard].
 	Other *Login
+	// Initial is the last login to try, such as the login of the vendor. Nil: none.
+	Initial *Login
+	// Redfish permits Redfish. Nil: only IPMI.
+	Redfish *RedfishService
+	// Boot is the argument of [NextBoot].
+	Boot Boot
+
+	heard *atomic.Bool // if not nil, set by a packet of IPMI
+}
+
+// logins returns the logins in the order of the attempts.
+func (t Target) logins() []Login {
+	all := []Login{{t.User, t.Password}}
+	for _, l := range []*Login{t.Other, t.Initial} {
+		if l != nil {
+			all = append(all, *l)
+		}
+	}
+	return all
 }
 
 // Login is a user of a BMC with its password.
@@ -69,13 +90,31 @@ const (
 	Off        Op = "off"        // switch the machine off at once, without a shutdown of the operating system
 	Reset      Op = "reset"      // restart the machine without switching it off
 	Cycle      Op = "cycle"      // switch the machine off and on again
-	Identify   Op = "identify"   // switch the identification lamp on for 255 seconds
+	Identify   Op = "identify"   // switch the identification lamp on; with IPMI for 255 seconds
 	NoIdentify Op = "noidentify" // switch the identification lamp off
 )
 
+// The operations that lpower does not have.
+const (
+	NextBoot  Op = "nextboot" // select the device for the next boot: see [Target].Boot
+	Inspect   Op = "inspect"  // return the [Facts], which needs Redfish
+	ListPorts Op = "ports"    // return the [Facts] with the network ports
+)
+
+func (op Op) validate(t Target) error {
+	switch op {
+	case NextBoot:
+		return t.Boot.Validate()
+	case Inspect, ListPorts:
+		return nil
+	}
+	_, err := ParseOp(string(op))
+	return err
+}
+
 var ops = []string{string(Status), string(On), string(Off), string(Reset), string(Cycle), string(Identify), string(NoIdentify)}
 
-// ParseOp returns the operation with the name. The error lists the valid names.
+// ParseOp returns the operation of lpower with the name. The error lists the valid names.
 func ParseOp(name string) (Op, error) {
 	if !slices.Contains(ops, name) {
 		return "", fmt.Errorf("%q is not an operation: choose from %s", name, strings.Join(ops, ", "))
@@ -85,7 +124,7 @@ func ParseOp(name string) (Op, error) {
 
 // Result is the result of an operation.
 type Result struct {
-	// Power is the last known power state, "on" or "off". It is "" after [Identify] and [NoIdentify].
+	// Power is the last known power state, "on" or "off". It is "" after [Identify], [NoIdentify] and [NextBoot].
 	Power string
 	// Verified reports that the power state shows the effect of the operation. Otherwise the BMC has only accepted
 	// the command. Successful [Status], [On] and [Off] are always verified. [Cycle] is verified if the machine was
@@ -93,11 +132,17 @@ type Result struct {
 	Verified bool
 	// Other reports that the BMC accepted only the second login of the [Target].
 	Other bool
+	// Initial reports that the BMC accepted only the initial login of the [Target].
+	Initial bool
+	// Redfish reports that the BMC did not work with IPMI, but accepted a login over Redfish.
+	Redfish bool
+	// Facts is the result of [Inspect] and [ListPorts].
+	Facts *Facts
 }
 
 // The kinds of errors of [Do]. The text of an error has the details.
 var (
-	// ErrNoAnswer: nothing answers IPMI at the address.
+	// ErrNoAnswer: nothing answers at the address.
 	ErrNoAnswer = errors.New("the BMC does not answer")
 	// ErrLogin: the user or the password is wrong.
 	ErrLogin = errors.New("the BMC refuses user and password")
@@ -105,28 +150,34 @@ var (
 	ErrPrivilege = errors.New("the BMC does not let the user do this")
 	// ErrCipher: the BMC supports no cipher suite of this package.
 	ErrCipher = errors.New("the BMC takes neither cipher suite 17 nor 3")
+	// ErrNoRedfish: the operation needs Redfish, which the BMC lacks.
+	ErrNoRedfish = errors.New("the BMC has no Redfish service")
 )
 
-// connect logs in, with the second login of the target if the BMC refuses the first. other reports that the BMC has
-// accepted the second login.
-func connect(ctx context.Context, t Target, op Op) (s *session, other bool, err error) {
-	if err := t.validate(); err != nil {
-		return nil, false, err
+// connect logs in over IPMI, with the first login of the target that the BMC accepts. login is the index in
+// [Target.logins].
+func connect(ctx context.Context, t Target, op Op) (s *session, login int, err error) {
+	var wrong error
+	for i, l := range t.logins() {
+		t.User, t.Password = l.User, l.Password
+		if err := t.validate(); err != nil {
+			return nil, 0, err
+		}
+		if s, err = dial(ctx, t, op); !errors.Is(err, ErrLogin) {
+			return s, i, err
+		}
+		if errors.As(err, new(wrongPassword)) {
+			wrong = err
+		}
 	}
-	s, err = dial(ctx, t, op)
-	if errors.Is(err, ErrLogin) && t.Other != nil {
-		t.User, t.Password = t.Other.User, t.Other.Password
-		s, err = dial(ctx, t, op)
-		other = err == nil
-	}
-	return s, other, err
+	return nil, 0, cmp.Or(wrong, err)
 }
 
-// Do executes an operation on a BMC, and waits until the power state shows the effect: see [Result]. It stops when
+// Do executes an operation on a BMC, and waits until the BMC shows the effect: see [Result]. It stops when
 // the context ends, or after [DefaultTimeout] if the context has no deadline. The error has the address of the BMC,
 // and advice.
-func Do(ctx context.Context, t Target, op Op) (result Result, _ error) {
-	if _, err := ParseOp(string(op)); err != nil {
+func Do(ctx context.Context, t Target, op Op) (Result, error) {
+	if err := op.validate(t); err != nil {
 		return Result{}, err
 	}
 	if _, limited := ctx.Deadline(); !limited {
@@ -134,22 +185,33 @@ func Do(ctx context.Context, t Target, op Op) (result Result, _ error) {
 		ctx, cancel = context.WithTimeout(ctx, DefaultTimeout)
 		defer cancel()
 	}
-	s, other, err := connect(ctx, t, op)
+	c, err := open(ctx, t, op)
 	if err != nil {
 		return Result{}, err
 	}
-	defer func() { result.Other = other }()
-	defer s.close()
+	defer c.close()
+	result, err := execute(ctx, t, op, c)
+	result.Other = c.login == 1 && t.Other != nil
+	result.Initial = c.login > 0 && !result.Other
+	result.Redfish = c.protocol == Redfish
+	return result, err
+}
+
+func execute(ctx context.Context, t Target, op Op, c connection) (Result, error) {
 	switch op {
 	case Status:
-		power, err := s.power(ctx)
+		power, err := c.power(ctx)
 		return Result{Power: power, Verified: err == nil}, err
 	case Identify, NoIdentify:
-		return Result{}, s.command(ctx)
+		return Result{}, c.identify(ctx)
 	case Reset:
-		return s.reset(ctx)
+		return c.reset(ctx)
 	case Cycle:
-		return s.cycle(ctx)
+		return c.cycle(ctx)
+	case NextBoot:
+		return Result{}, c.nextBoot(ctx, t.Boot)
+	case Inspect, ListPorts:
+		return inspect(ctx, t, op, c)
 	}
-	return s.switchPower(ctx)
+	return c.switchPower(ctx)
 }

@@ -68,6 +68,8 @@ func (s *session) command(ctx context.Context) error {
 	})
 }
 
+func (s *session) identify(ctx context.Context) error { return s.command(ctx) }
+
 // try sends a command, and repeats the command while the BMC answers that it is busy.
 func (s *session) try(ctx context.Context, send func() error) error {
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {

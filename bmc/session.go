@@ -98,8 +98,12 @@ func (s *session) addr() netip.AddrPort {
 // level returns the lowest privilege level that allows the operation (appendix G).
 func (s *session) level() types.PrivilegeLevel {
 	switch s.op {
-	case Status:
+	case Status, Inspect, ListPorts:
 		return types.PrivilegeLevelUser
+	case NextBoot:
+		if s.target.Boot.Persistent { // table 28-14
+			return types.PrivilegeLevelAdministrator
+		}
 	case openConsole: // the default of most BMCs; only an administrator can end the session of another client
 		return types.PrivilegeLevelAdministrator
 	}
@@ -123,7 +127,7 @@ func (s *session) login(ctx context.Context, suite types.CipherSuiteID, timeout 
 	if err != nil {
 		return s.noAnswer(ctx, err)
 	}
-	s.conn = &socket{UDPConn: conn.(*net.UDPConn), suite: suite}
+	s.conn = &socket{UDPConn: conn.(*net.UDPConn), suite: suite, heard: s.target.heard}
 	if s.client, err = client.NewClient("", 0, s.target.User, s.target.Password); err != nil {
 		return err
 	}
@@ -203,8 +207,13 @@ func (s *session) notLoggedIn(ctx context.Context, err error) error {
 	}
 }
 
+// wrongPassword is the error for a user that exists with another password.
+type wrongPassword struct{ error }
+
+func (e wrongPassword) Unwrap() error { return e.error }
+
 func (s *session) wrongPassword() error {
-	return fmt.Errorf("%w: %s has another password for user %q", ErrLogin, s.addr(), s.target.User)
+	return wrongPassword{fmt.Errorf("%w: %s has another password for user %q", ErrLogin, s.addr(), s.target.User)}
 }
 
 func (s *session) forbidden() error {
@@ -216,7 +225,7 @@ func (s *session) forbidden() error {
 func (s *session) noAnswer(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("%w: the machine at %s does not support IPMI: check that this is the address of a BMC, and that IPMI over LAN is enabled", ErrNoAnswer, s.addr())
+		return fmt.Errorf("%w: the machine at %s does not support IPMI: check that this is the address of a BMC, and that IPMI over LAN or Redfish is enabled", ErrNoAnswer, s.addr())
 	case errors.Is(err, syscall.EHOSTUNREACH):
 		return fmt.Errorf("%w: there is no machine at %s: check the cable and the address", ErrNoAnswer, s.addr())
 	case errors.Is(err, syscall.ENETUNREACH):

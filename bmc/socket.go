@@ -3,6 +3,7 @@ package bmc
 import (
 	"encoding/binary"
 	"net"
+	"sync/atomic"
 
 	"github.com/bougou/go-ipmi/pkg/crypto"
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -13,8 +14,9 @@ import (
 type socket struct {
 	*net.UDPConn
 	suite  types.CipherSuiteID
-	rakp1  []byte // RAKP Message 1, which contains input for the keys
-	k1, k2 []byte // keys for authentication and encryption (§13.32); nil during the login
+	rakp1  []byte       // RAKP Message 1, which contains input for the keys
+	k1, k2 []byte       // keys for authentication and encryption (§13.32); nil during the login
+	heard  *atomic.Bool // if not nil, set by a valid packet
 }
 
 const (
@@ -39,8 +41,14 @@ func (s *socket) Write(packet []byte) (int, error) {
 func (s *socket) Read(buffer []byte) (int, error) {
 	for {
 		n, err := s.UDPConn.Read(buffer)
-		if err != nil || s.valid(buffer[:n]) {
+		if err != nil {
 			return n, err
+		}
+		if s.valid(buffer[:n]) {
+			if s.heard != nil {
+				s.heard.Store(true)
+			}
+			return n, nil
 		}
 	}
 }

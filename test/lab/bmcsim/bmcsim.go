@@ -249,6 +249,8 @@ cd '%s' || exit 1
 shift
 case "$1 $2" in
 "get power") echo "power:$(cat power)" ;;
+"get boot") echo "boot:$(cat boot 2>/dev/null || echo none)" ;;
+"set boot") echo "boot $3" >>calls; echo "$3" >boot ;;
 "set power") echo "power $3" >>calls; echo "$3" >power.new; mv power.new power ;;
 set*) shift; echo "$*" >>calls ;;
 esac
