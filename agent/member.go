@@ -50,6 +50,7 @@ type member struct {
 	console  *console.Console
 	nodes    *nodes.Server // nil on a witness
 	logins   *power.Logins
+	power    *power.Controller
 	page     *web.Page
 	handler  http.Handler // of the API
 
@@ -82,6 +83,7 @@ type backend struct {
 var (
 	_ api.Backend         = backend{}
 	_ api.RedeployBackend = backend{}
+	_ api.BMCFactsBackend = backend{}
 )
 
 // Machines returns the unknown machines with their switch ports.
@@ -120,6 +122,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		return nil, err
 	}
 	m.logins = power.NewLogins(m.mesh)
+	m.power = power.New(m.mesh, m.logins)
 	m.switches = switches.New(m.mesh)
 	m.events = observe.New(m.mesh)
 	if m.console, err = console.New(m.mesh); err != nil {
@@ -139,7 +142,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	authority := membership.NewAuthority(m.mesh, reporter)
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
-		m.images, images.NewTrees(m.images), power.New(m.mesh, m.logins), exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
+		m.images, images.NewTrees(m.images), m.power, exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
 		redeploy.New(m.mesh, m.images.Path),
 	}
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)
@@ -205,6 +208,7 @@ func (m *member) runServices(ctx context.Context) error {
 	services.Go(func() error { return membership.Begin(ctx, m.mesh) })
 	services.Go(func() error { return m.mesh.Run(ctx) })
 	services.Go(func() error { return m.logins.Run(ctx) })
+	services.Go(func() error { return m.power.Run(ctx) })
 	services.Go(func() error { return m.switches.Run(ctx) })
 	services.Go(func() error { return m.events.Run(ctx) })
 	services.Go(func() error { return m.console.Run(ctx) })

@@ -158,6 +158,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.exports()
 	s.jobs()
 	s.power()
+	redfishRoutes(s)
 	syncRoutes(s)
 	redeployRoutes(s)
 	s.consoles()

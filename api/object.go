@@ -161,8 +161,9 @@ type Node struct {
 	WantedVersion  string  `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
 	Status         *Status `json:"status"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
-	Initrd   *Initrd       `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
-	Hardware *NodeHardware `json:"hardware,omitempty" doc:"what the installer has found in the machine; only for nodes that are requested by name"`
+	Initrd   *Initrd             `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
+	Hardware *NodeHardware       `json:"hardware,omitempty" doc:"what the installer has found in the machine; only for nodes that are requested by name"`
+	BMC      *inventory.BMCFacts `json:"bmc,omitempty" doc:"last description of the machine by its BMC; only with Redfish"`
 	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.
 	Boots []inventory.Boot `json:"boots,omitempty" doc:"last ten boots, the newest last; only in the answer for a single node"`
 }
@@ -385,6 +386,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: wanted, WantedVersion: wanted,
 		Interfaces: make(map[string]inventory.Addresses, len(g.interfaces)), Switch: nameOf(r.inv.SwitchByID(n.Switch)), NodeSettings: n.NodeSettings,
 	}
+	out.BMC = r.inv.Redfish(n.ID).Facts
 	if out.Tags == nil {
 		out.Tags = []string{}
 	}

@@ -20,11 +20,15 @@ type PowerBackend interface {
 
 // PowerRequest is an operation on the BMCs of nodes.
 type PowerRequest struct {
-	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify" doc:"operation; identify and noidentify switch the identification light"`
+	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify,nextboot,inspect,ports" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish"`
 	Interface string        `json:"interface,omitempty" doc:"interface of the nodes with the BMC's address; BMC by default"`
 	Parallel  int           `json:"parallel,omitempty" doc:"maximum number of concurrent connections to BMCs; 128 if 0"`
 	Timeout   time.Duration `json:"timeout,omitempty" doc:"timeout for each BMC in nanoseconds; 20 seconds if 0"`
 	DryRun    bool          `json:"dry_run,omitempty" doc:"only list the selected nodes and the addresses of their BMCs"`
+
+	Boot       NextBoot `json:"boot,omitzero" doc:"argument of nextboot"`
+	Retry      bool     `json:"retry,omitempty" doc:"send a login that Redfish has refused again at once"`
+	Background bool     `json:"background,omitempty" doc:"never send a login that Redfish has refused again"`
 }
 
 // PowerResult is the result of a power operation on a node.
@@ -36,6 +40,7 @@ type PowerResult struct {
 	Verified bool       `json:"verified,omitempty" doc:"the power state shows the effect of the operation; false if the BMC has only accepted the operation"`
 	Error    string     `json:"error,omitempty" doc:"reason of the failure"`
 	Silent   bool       `json:"silent,omitempty" doc:"the operation failed because the BMC did not answer"`
+	BMC      *BMCReport `json:"bmc,omitempty" doc:"only after a contact with a Redfish service"`
 }
 
 // BMC is the management controller of a node, with address and login.

@@ -16,7 +16,7 @@ import (
 
 func nodeAssign(a *app) *cobra.Command {
 	var out output
-	var mac, by, from, network string
+	var mac, by, from, network, nic string
 	var yes bool
 	c := &cobra.Command{
 		Use:   "assign NAME [MAC]",
@@ -28,11 +28,16 @@ order of the machines is the order in which they were switched on, or the order 
 switch ports. So a whole rack gets its names in one step. "Similar nodes" are nodes with
 a similar MAC address: the machine can be a further network card of such a node.
 
+With --by bmc, each node gets the address that its BMC reports over Redfish. The machines
+can be off. If a machine has several ports, the command selects the port in --nic, the
+port that has tried to boot, or the only port with a link.
+
 The command prints the assignment and asks for a confirmation.
 ` + aboutSelections,
 		Example: `  luna node assign node001 52:54:00:12:34:56
   luna node assign node[001-040] --by port --switch switch01
-  luna node assign node[001-040] --by time --yes`,
+  luna node assign node[001-040] --by time --yes
+  luna node assign %compute --by bmc --dry-run`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 2 {
 				return usagef("one or two arguments are required: NAME [MAC]")
@@ -41,7 +46,14 @@ The command prints the assignment and asks for a confirmation.
 		},
 	}
 	run := a.do(func(ctx context.Context, s *session) error {
-		if mac != "" {
+		switch {
+		case by == "bmc" && mac+from+network != "", by != "bmc" && nic != "":
+			return usagef("--nic needs --by bmc, and --by bmc excludes MAC, --switch and --network")
+		case by == "bmc" && s.given("timeout"):
+			return bmcAssignment{&out, nic, yes, a.timeout}.run(ctx, s)
+		case by == "bmc":
+			return bmcAssignment{&out, nic, yes, 0}.run(ctx, s)
+		case mac != "":
 			return s.done(s.Change(ctx, "node", s.name, map[string]any{"mac": mac}, api.Edit{}))
 		}
 		nodes, err := s.NodesNamed(ctx, s.name)
@@ -62,20 +74,11 @@ The command prints the assignment and asks for a confirmation.
 		if err := out.print(s.stdout(), pairs, func() *view.Table { return view.PairsTable(pairs) }); err != nil {
 			return err
 		}
-		if !yes && !s.DryRun {
-			if err := confirm(ctx, s, fmt.Sprintf("Assign %s?", view.Counted(len(pairs), "machine", "machines"))); err != nil {
-				return err
-			}
-		}
-		d := map[string]any{}
+		macs := map[string]inventory.MAC{}
 		for _, p := range pairs {
-			d[p.Node] = map[string]any{"mac": p.Machine.MAC}
+			macs[p.Node] = p.Machine.MAC
 		}
-		document, err := json.Marshal(map[string]any{"luna": inventory.DocumentVersion, "nodes": d})
-		if err != nil {
-			return err
-		}
-		return s.done(s.Apply(ctx, document, inventory.ModeChange))
+		return assignMACs(ctx, s, macs, yes)
 	})
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 2 {
@@ -85,11 +88,30 @@ The command prints the assignment and asks for a confirmation.
 	}
 	out.list(c)
 	f := c.Flags()
-	f.VarP(choice{&by, []string{"time", "port"}}, "by", "", "order of the machines: time of the first request, or switch port (default time)")
+	f.VarP(choice{&by, []string{"time", "port", "bmc"}}, "by", "", "order of the machines: time of the first request, or switch port; bmc asks the BMCs (default time)")
+	f.StringVar(&nic, "nic", "", "with --by bmc: ID of the network port in Redfish")
 	f.StringVar(&from, "switch", "", "only machines at this switch")
 	f.StringVar(&network, "network", "", "only machines in this network")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation")
 	return c
+}
+
+// assignMACs gives nodes their MAC addresses in one change, after a confirmation.
+func assignMACs(ctx context.Context, s *session, macs map[string]inventory.MAC, yes bool) error {
+	if !yes && !s.DryRun {
+		if err := confirm(ctx, s, fmt.Sprintf("Assign %s?", view.Counted(len(macs), "machine", "machines"))); err != nil {
+			return err
+		}
+	}
+	d := map[string]any{}
+	for node, mac := range macs {
+		d[node] = map[string]any{"mac": mac}
+	}
+	document, err := json.Marshal(map[string]any{"luna": inventory.DocumentVersion, "nodes": d})
+	if err != nil {
+		return err
+	}
+	return s.done(s.Apply(ctx, document, inventory.ModeChange))
 }
 
 // pairMachines assigns the machines to the nodes. Both must have the same number, because a missing or an additional

@@ -31,14 +31,15 @@ func powerCommand(a *app) *cobra.Command {
 		Use:   "lpower [NAME] status|on|off|reset|cycle|identify|noidentify",
 		Short: "Switch nodes on and off through their BMCs, or show the power state",
 		Long: `Switch nodes on and off through their BMCs, show the power state, or switch the
-identification light (for 255 seconds).
+identification light (with IPMI for 255 seconds).
 
-The heads connect to the BMCs over IPMI 2.0. If possible, a head with an address in
-the network of the BMCs is used, otherwise the answering head. The address of a BMC is
-the address of the interface BMC of the node. Passwords stay on the heads, and a
-credential with the role operator is sufficient. Luna stores the present password of
-each BMC. After a change of the password in a bmcsetup, the old password is used until
-the node boots and gets the new password.
+The heads connect to the BMCs over IPMI 2.0, or over Redfish if a BMC does not work
+with IPMI. If possible, a head with an address in the network of the BMCs is used,
+otherwise the answering head. The address of a BMC is the address of the interface BMC
+of the node. Passwords stay on the heads, and a credential with the role operator is
+sufficient. Luna stores the present password of each BMC. After a change of the
+password in a bmcsetup, the old password is used until the node boots and gets the new
+password.
 
 Ctrl-C also stops the work on the heads. Operations already sent to a BMC are
 completed.
@@ -53,7 +54,8 @@ the same result share a line, printed at the end. The lines have these forms:
 If a node or group does not exist, no node is switched.
 
 Many nodes that start at the same time need much current: see --parallel. The timeout
-for each BMC is 20 seconds, or the time in --timeout.
+for each BMC is 20 seconds, or the time in --timeout. Without --timeout, status waits
+5 seconds for a BMC that is completely silent and has not worked with IPMI before.
 
 Exit status: 0 success, 1 at least one node failed, 2 wrong usage, 255 a node or group
 does not exist.
@@ -180,6 +182,8 @@ func (p *power) printFinished(s *session) {
 			w, text = s.cmd.ErrOrStderr(), "Error "+terminal.Printable(r.Error)
 		case p.DryRun:
 			text = fmt.Sprintf("would ask %s for %s", r.Address, p.Do)
+		case p.Do == string(bmc.NextBoot):
+			text += " " + p.Boot.Device
 		case p.Do == string(bmc.Status):
 			text = r.Power
 		case p.Do == string(bmc.Cycle) && !r.Verified:

@@ -19,7 +19,7 @@ import (
 
 func nodeCommand(a *app) *cobra.Command {
 	return objectCommand(a, "node", "Manage nodes, the machines that Luna provisions", "  luna node list",
-		nodeList(a), nodeShow(a), nodeHardware(a), nodeAdd(a), nodeChange(a), nodeAssign(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a))
+		nodeList(a), nodeShow(a), nodeHardware(a), nodeAdd(a), nodeChange(a), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a))
 }
 
 // aboutSelections explains inventory.SelectNodes in the help of every command for existing nodes.
@@ -203,7 +203,8 @@ func nodeShow(a *app) *cobra.Command {
 		Short: "Show nodes or their boot scripts",
 		Long: `Show nodes. On a terminal, a single name shows the state of the node, and the stages of
 its last two boots. With --all or -o table, for several nodes, and in a pipe, show a
-table with all settings.
+table with all settings. A BMC with Redfish adds the serial number, the firmware versions
+and the health: see luna node bmc.
 
 With -o json, a single name returns an object, and any other selection returns an
 array. With --origin, also show the values that a node gets from its group,
@@ -229,8 +230,9 @@ credential with the role admin.
 				return printNodeOrigins(ctx, s, &out, nodes)
 			case comment:
 				return printComments(s, nodes, func(n api.Node) *string { return n.Comment })
-			case terminal.Is(s.stdout()) && !all && !out.raw && !s.given("output") && len(nodes) == 1:
-				return printNodeScreen(ctx, s, nodes[0].Name)
+			}
+			if refreshBMCFacts(ctx, s, nodes); terminal.Is(s.stdout()) && !all && !out.raw && !s.given("output") && len(nodes) == 1 {
+				return printNodeScreen(ctx, s, nodes[0])
 			}
 			return printSelected(s, &out, nodes, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now(), noAddress(s)) })
 		}),
@@ -423,12 +425,13 @@ func stateFilter(args []string) (states, names []string) {
 }
 
 // printNodeScreen prints the state and the last two boots of a node.
-func printNodeScreen(ctx context.Context, s *session, name string) error {
-	n, err := s.Node(ctx, name)
+func printNodeScreen(ctx context.Context, s *session, listed api.Node) error {
+	n, err := s.Node(ctx, listed.Name)
 	if err != nil {
 		return err
 	}
-	states, err := s.States(ctx, name)
+	n.BMC = listed.BMC
+	states, err := s.States(ctx, n.Name)
 	if err != nil {
 		return err
 	}

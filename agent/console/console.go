@@ -153,6 +153,11 @@ func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inve
 		c.mesh.Log.Info("console disconnected", "node", n.Name, "err", err)
 		p.failed(err)
 	})
+	if errors.Is(err, bmc.ErrNoAnswer) && inv.Redfish(n.ID).Only {
+		err = errors.New("the BMC answers only Redfish, and consoles need IPMI over LAN: enable it in the BMC, or use the web page of the BMC")
+	} else if errors.Is(err, bmc.ErrNoAnswer) {
+		err = fmt.Errorf("%w (consoles need IPMI over LAN)", err)
+	}
 	if err != nil {
 		if p.failed(err) {
 			c.mesh.Log.Warn("console not connected", "node", n.Name, "err", err)

@@ -1,4 +1,4 @@
-// Package power controls the BMCs of nodes, and records the present logins of the BMCs.
+// Package power controls the BMCs of nodes, and records their logins, certificates and facts.
 package power
 
 import (
@@ -17,17 +17,25 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// storeTimeout bounds the time to record which nodes are off.
-const storeTimeout = 3 * time.Second
+const (
+	// storeTimeout bounds the time to record which nodes are off, and the states of Redfish services.
+	storeTimeout = 3 * time.Second
+	// silence ends a query if the BMC answers nothing at all. A BMC that works with IPMI gets the whole timeout.
+	silence = 5 * time.Second
+)
 
 // Controller controls BMCs.
 type Controller struct {
-	mesh   *mesh.Mesh
-	logins *Logins
+	mesh      *mesh.Mesh
+	logins    *Logins
+	services  *services
+	inquiries inquiries
 }
 
 // New returns a Controller. The Controller adds accepted logins of BMCs to logins.
-func New(m *mesh.Mesh, logins *Logins) *Controller { return &Controller{m, logins} }
+func New(m *mesh.Mesh, logins *Logins) *Controller {
+	return &Controller{m, logins, newServices(m), inquiries{queue: make(chan *inquiry, 64), last: map[inventory.ID]*inquiry{}}}
+}
 
 // target is a node with its BMC.
 type target struct {
@@ -39,7 +47,7 @@ type target struct {
 
 // Power executes an operation on the BMCs of the selected nodes. No event contains a password.
 func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error {
-	op, err := bmc.ParseOp(r.Do)
+	op, err := operation(r)
 	if err != nil || r.Parallel < 0 || r.Timeout < 0 {
 		return inventory.Errorf(inventory.KindInvalid, "node", nodes, "%v", cmp.Or(err, errors.New("parallel and timeout cannot be negative")))
 	}
@@ -81,6 +89,21 @@ func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest
 	return nil
 }
 
+// operation returns the operation of a valid request.
+func operation(r api.PowerRequest) (bmc.Op, error) {
+	switch op := bmc.Op(r.Do); op {
+	case bmc.NextBoot:
+		return op, bootOf(r).Validate()
+	case bmc.Inspect, bmc.ListPorts:
+		return op, nil
+	}
+	return bmc.ParseOp(r.Do)
+}
+
+func bootOf(r api.PowerRequest) bmc.Boot {
+	return bmc.Boot{Device: bmc.Device(r.Boot.Device), Persistent: r.Boot.Persistent, Firmware: bmc.Firmware(r.Boot.Firmware)}
+}
+
 // BMC returns the BMC of a node with the possible logins.
 func BMC(inv *inventory.Inventory, n *inventory.Node) (bmc.Target, error) {
 	t := targetOf(inv, n, inventory.BMC)
@@ -120,7 +143,26 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 		t.User, t.Password = recorded.User, recorded.Password
 		t.Other = &bmc.Login{User: setup.User, Password: setup.Password}
 	}
+	if b, _ := inv.BMCSetupByID(g.BMCSetup); b.InitialUser != "" {
+		if initial := (bmc.Login{User: b.InitialUser, Password: b.InitialPassword}); initial != (bmc.Login{User: t.User, Password: t.Password}) {
+			t.Initial = &initial
+		}
+	}
 	return t
+}
+
+// redfish returns the settings for Redfish of an operation.
+func (p *Controller) redfish(g *guard, op bmc.Op, r api.PowerRequest) *bmc.RedfishService {
+	s := &bmc.RedfishService{Guard: g}
+	if _, known := p.mesh.View().RecordedLogin(g.node); p.services.state(g.node.ID).Only {
+		s.Last = bmc.Redfish
+	} else if known {
+		s.Last = bmc.IPMI
+	}
+	if r.Timeout == 0 && s.Last != bmc.IPMI && (op == bmc.Status || op == bmc.Inspect || op == bmc.ListPorts) {
+		s.Silence = silence
+	}
+	return s
 }
 
 // forward sends the request to a head with an address in the network of the BMCs, if the local head has no
@@ -169,14 +211,18 @@ func (p *Controller) forward(ctx context.Context, inv *inventory.Inventory, id i
 
 // execute executes the operation from the local head.
 func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r api.PowerRequest, progress func(api.JobEvent)) {
-	list := make([]bmc.Target, len(targets))
+	list, guards := make([]bmc.Target, len(targets)), make([]*guard, len(targets))
 	for i, t := range targets {
+		guards[i] = &guard{services: p.services, node: t.node, retry: r.Retry, background: r.Background}
+		t.Redfish, t.Boot = p.redfish(guards[i], op, r), bootOf(r)
 		list[i] = t.Target
 	}
 	var changes inventory.RecordStatus
 	for i, o := range bmc.Each(ctx, list, op, bmc.Options{Parallel: r.Parallel, Timeout: r.Timeout}) {
 		t := targets[i]
-		progress(event(t, o, p.mesh.Name))
+		e := event(t, o, p.mesh.Name)
+		e.Power.BMC = p.remember(guards[i], o)
+		progress(e)
 		if o.Err == nil {
 			known, ok := p.mesh.View().Status(t.node.ID)
 			if !ok {
@@ -188,10 +234,13 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 			login := inventory.BMCLogin{User: t.User, Password: t.Password}
 			if o.Other {
 				login = inventory.BMCLogin(*t.Other)
+			} else if o.Initial {
+				login = inventory.BMCLogin(*t.Initial)
 			}
 			p.logins.Add(t.node, login)
 		}
 	}
+	p.services.save(ctx)
 	p.store(ctx, changes)
 }
 

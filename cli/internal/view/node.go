@@ -129,6 +129,9 @@ func NodeTable(n api.Node, now time.Time, none string) *Table {
 	if n.Hardware != nil {
 		fields["hardware"] = strings.Join(hardwareLines(n.Hardware), "\n")
 	}
+	if n.BMC != nil {
+		fields["bmc"] = strings.Join(bmcLines(n.BMC, now), "\n")
+	}
 	if n.Status != nil {
 		fields["status"] = statusCell(n.Status, now)
 		if len(n.Status.Problems) > 0 { // Luna 1.2 did not have the row

@@ -51,6 +51,7 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	if n.Hardware != nil {
 		field("Hardware", hardwareSummary(n.Hardware))
 	}
+	field("BMC", strings.Join(bmcLines(n.BMC, now), ", "))
 	field("Comment", Deref(n.Comment))
 	s.boots(n.Boots)
 	section := func(name string, lines []string) {

@@ -1,0 +1,174 @@
+package power
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// firstLoginPause is the time in which a BMC does not get a refused login again. Each further refusal multiplies the
+	// pause by four, up to maxLoginPause.
+	firstLoginPause = 2 * time.Minute
+	maxLoginPause   = 24 * time.Hour
+	// maxRefused limits the stored refusals of a BMC.
+	maxRefused = 8
+	// redfishFormat is the first format with the states of Redfish services.
+	redfishFormat = 8
+)
+
+// services has the states of the Redfish services. A change stays in memory until the inventory has the change. So a head
+// also protects passwords and accounts without a leader, and during an upgrade.
+type services struct {
+	mesh *mesh.Mesh
+
+	mu      sync.Mutex
+	unsaved map[inventory.ID]*inventory.RedfishState
+	logins  map[inventory.ID]chan struct{} // of the running logins; closed at their end
+}
+
+func newServices(m *mesh.Mesh) *services {
+	return &services{mesh: m, unsaved: map[inventory.ID]*inventory.RedfishState{}, logins: map[inventory.ID]chan struct{}{}}
+}
+
+func (s *services) state(node inventory.ID) inventory.RedfishState {
+	return s.update(node, func(*inventory.RedfishState) {})
+}
+
+// update changes the state of a node, and returns the new state.
+func (s *services) update(node inventory.ID, change func(*inventory.RedfishState)) inventory.RedfishState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.mesh.View().Redfish(node)
+	if newer, ok := s.unsaved[node]; ok {
+		before = before.Merge(*newer)
+	}
+	after := before
+	after.Refused = slices.Clone(before.Refused)
+	if change(&after); !reflect.DeepEqual(before, after) {
+		s.unsaved[node] = &after
+	}
+	return after
+}
+
+// save stores the changed states. After a failure, the next call stores the states.
+func (s *services) save(ctx context.Context) {
+	s.mu.Lock()
+	states := maps.Clone(s.unsaved)
+	s.mu.Unlock()
+	if len(states) == 0 || s.mesh.View().Format() < redfishFormat {
+		return
+	}
+	var c inventory.RecordRedfish
+	for _, node := range slices.Sorted(maps.Keys(states)) {
+		c.States = append(c.States, *states[node])
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
+	defer cancel()
+	if err := s.mesh.Do(ctx, s.mesh.Self(), c); err != nil {
+		s.mesh.Log.Warn("certificates and facts of BMCs not stored yet", "nodes", len(states), "err", err)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.unsaved, func(node inventory.ID, state *inventory.RedfishState) bool { return states[node] == state })
+}
+
+// lock waits until no other login to the BMC of the node runs. Otherwise concurrent commands would all send a wrong password.
+func (s *services) lock(ctx context.Context, node inventory.ID) (unlock func(), _ error) {
+	for {
+		s.mu.Lock()
+		running, busy := s.logins[node]
+		if !busy {
+			running = make(chan struct{})
+			s.logins[node] = running
+		}
+		s.mu.Unlock()
+		if !busy {
+			return func() {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				delete(s.logins, node)
+				close(running)
+			}, nil
+		}
+		select {
+		case <-running:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: an earlier login has not ended", bmc.ErrNoAnswer)
+		}
+	}
+}
+
+// guard implements [bmc.Guard] for one operation on the BMC of a node.
+type guard struct {
+	*services
+	node       *inventory.Node
+	retry      bool   // send a refused login again at once
+	background bool   // never send a refused login again
+	presented  string // fingerprint of the certificate of the BMC
+}
+
+// Trust pins the first certificate of a BMC.
+func (g *guard) Trust(fingerprint string) error {
+	g.presented = fingerprint
+	state := g.update(g.node.ID, func(s *inventory.RedfishState) {
+		if s.Certificate == "" {
+			s.Certificate = fingerprint
+		}
+	})
+	if state.Certificate != fingerprint {
+		return fmt.Errorf("the BMC has another certificate than at the first contact, so Luna has not sent the password. "+
+			"After a new mainboard or a firmware update, accept the certificate with `luna node bmc %s --accept-certificate`", g.node.Name)
+	}
+	return nil
+}
+
+// Login records refused logins, and pauses them.
+func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error {
+	unlock, err := g.lock(ctx, g.node.ID)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	refusal := inventory.RefusedLogin{Login: fmt.Sprintf("%.8x", sha256.Sum256([]byte(l.User+"\x00"+l.Password)))}
+	same := func(r inventory.RefusedLogin) bool { return r.Login == refusal.Login }
+	refused := g.state(g.node.ID).Refused
+	if i := slices.IndexFunc(refused, same); i >= 0 {
+		refusal = refused[i]
+		if left := loginPause(refusal.Count) - g.mesh.Clocks.Now().Sub(refusal.At); g.background || left > 0 && !g.retry {
+			return fmt.Errorf("%w: the last login of user %q over Redfish has failed. To keep the account unlocked, the next attempt is in %d minutes: "+
+				"correct the password, or use `luna node bmc %s --retry`", bmc.ErrLogin, l.User, int(max(0, left).Minutes())+1, g.node.Name)
+		}
+	}
+	err = try()
+	g.update(g.node.ID, func(s *inventory.RedfishState) {
+		if err == nil {
+			s.Refused = nil
+		} else if errors.Is(err, bmc.ErrLogin) {
+			refusal.Count, refusal.At = refusal.Count+1, g.mesh.Clocks.Now().UTC()
+			s.Refused = append(slices.DeleteFunc(s.Refused, same), refusal)
+			s.Refused = s.Refused[max(0, len(s.Refused)-maxRefused):]
+		}
+	})
+	return err
+}
+
+// loginPause returns the pause after a number of refusals.
+func loginPause(refusals int) time.Duration {
+	pause := firstLoginPause
+	for ; refusals > 1 && pause < maxLoginPause; refusals-- {
+		pause *= 4
+	}
+	return min(pause, maxLoginPause)
+}

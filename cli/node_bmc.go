@@ -1,0 +1,171 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/view"
+)
+
+func nodeBMC(a *app) *cobra.Command {
+	var out output
+	var accept, retry, yes bool
+	c := named(&cobra.Command{
+		Use:   "bmc NAME",
+		Short: "Ask BMCs for serial numbers, firmware versions and health",
+		Long: `Ask the BMCs of nodes over Redfish for the serial number, the firmware versions and the
+health. luna node show has the same values, but does not wait for slow BMCs.
+
+Luna pins the certificate of a BMC at the first contact, and sends no password to a BMC
+with another certificate. --accept-certificate prints the fingerprints of the changed
+certificates, asks for a confirmation, and pins them. The option needs the role admin.
+
+After a failed login, Luna pauses this login, so that the BMC does not lock the account.
+--retry ends the pause.
+` + aboutSelections,
+		Example: `  luna node bmc %compute
+  luna node bmc node001 --accept-certificate
+  luna node bmc node001 --retry`,
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			r := api.PowerRequest{Do: string(bmc.Inspect), Retry: retry}
+			if s.given("timeout") {
+				r.Timeout = a.timeout
+			}
+			results, err := askBMCs(ctx, s, r)
+			if err != nil {
+				return err
+			}
+			if accept {
+				return acceptCertificates(ctx, s, &out, results, yes)
+			}
+			var value any = results
+			if isPlainName(s.name) {
+				value = results[0]
+			}
+			if err := out.print(s.stdout(), value, func() *view.Table { return view.BMCFactsTable(results) }); err != nil {
+				return err
+			}
+			return printFailures(s, results)
+		}),
+	})
+	out.list(c)
+	f := c.Flags()
+	f.BoolVar(&accept, "accept-certificate", false, "pin the present certificates of the BMCs")
+	f.BoolVar(&retry, "retry", false, "send a refused login again at once")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation")
+	return c
+}
+
+// askBMCs executes an operation that changes no machine. The results have the order of the selection.
+func askBMCs(ctx context.Context, s *session, r api.PowerRequest) ([]api.PowerResult, error) {
+	head := s.within(0) // the head limits the time of each BMC
+	head.DryRun = false
+	var results []api.PowerResult
+	at := map[string]int{}
+	err := head.Power(ctx, s.name, r, func(e api.JobEvent) {
+		for _, name := range e.Nodes {
+			at[name], results = len(results), append(results, api.PowerResult{Node: name, Error: "the head has sent no result"})
+		}
+		if e.Power != nil {
+			results[at[e.Power.Node]] = *e.Power
+		}
+	})
+	return results, err
+}
+
+// printFailures prints the errors of nodes, and returns an error if nodes failed.
+func printFailures(s *session, results []api.PowerResult) error {
+	var lines view.Results
+	failed := 0
+	for _, r := range results {
+		if r.Error != "" {
+			failed++
+			lines.Add(s.cmd.ErrOrStderr(), r.Node, r.Address, "Error "+terminal.Printable(r.Error))
+		}
+	}
+	if lines.Flush(); failed > 0 {
+		return refusef("node", "", "%d of %d nodes failed", failed, len(results))
+	}
+	return nil
+}
+
+// acceptCertificates pins exactly the certificates that the user has seen.
+func acceptCertificates(ctx context.Context, s *session, out *output, results []api.PowerResult, yes bool) error {
+	changed, certificates := []api.PowerResult{}, map[string]string{}
+	for i, r := range results {
+		if r.BMC == nil {
+			continue
+		}
+		if results[i].Error = ""; r.BMC.Certificate != r.BMC.Pinned {
+			changed, certificates[r.Node] = append(changed, results[i]), r.BMC.Certificate
+		}
+	}
+	if len(changed) == 0 && out.isTable() {
+		notices(s, []string{"no BMC has shown a changed certificate"})
+	} else if err := out.print(s.stdout(), changed, func() *view.Table { return view.CertificatesTable(changed) }); err != nil {
+		return err
+	}
+	if len(changed) > 0 && !s.DryRun {
+		if !yes {
+			if err := confirm(ctx, s, fmt.Sprintf("Accept %s?", view.Counted(len(changed), "certificate", "certificates"))); err != nil {
+				return err
+			}
+		}
+		if err := s.done(s.AcceptCertificates(ctx, certificates)); err != nil {
+			return err
+		}
+	}
+	return printFailures(s, results)
+}
+
+func nodeNextBoot(a *app) *cobra.Command {
+	var p power
+	c := &cobra.Command{
+		Use:   "nextboot NAME pxe|disk|cd|setup|none",
+		Short: "Select the device for the next boot through the BMC",
+		Long: `Select the device from which machines boot the next time, over IPMI or Redfish. The
+command reads the setting back, and does not restart the machines. setup is the setup of
+the firmware. none returns to the boot order of the firmware.
+
+Many BMCs with IPMI do not report the boot mode. Use --firmware uefi if such a machine
+boots with UEFI.
+` + aboutSelections,
+		Example: `  luna node nextboot node001 pxe
+  luna node nextboot %compute pxe --persistent --firmware uefi`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return usagef("two arguments are required: NAME and the device")
+			}
+			p.Boot.Device = strings.ToLower(args[1])
+			return bmc.Boot{Device: bmc.Device(p.Boot.Device)}.Validate()
+		},
+	}
+	run := a.do(func(ctx context.Context, s *session) error {
+		if p.Do = string(bmc.NextBoot); s.given("timeout") {
+			p.Timeout = a.timeout
+		}
+		return p.run(ctx, s, s.name)
+	})
+	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:1]) }
+	f := c.Flags()
+	f.BoolVar(&p.Boot.Persistent, "persistent", false, "also for all further boots")
+	f.Var(choice{&p.Boot.Firmware, []string{"uefi", "bios"}}, "firmware", "boot mode; by default the mode that the BMC reports")
+	return c
+}
+
+// refreshBMCFacts gives the nodes the newest facts of their BMCs. After an error, such as from a head of an older release, the
+// nodes keep the stored facts.
+func refreshBMCFacts(ctx context.Context, s *session, nodes []api.Node) {
+	facts, _ := s.BMCFacts(ctx, s.name)
+	for i, n := range nodes {
+		if f, ok := facts[n.Name]; ok {
+			nodes[i].BMC = &f
+		}
+	}
+}
