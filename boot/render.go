@@ -104,7 +104,7 @@ func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *PlanBMC {
 		return nil
 	}
 	login, _ := s.Inventory.SetupLogin(n) // exists, because the group has a bmcsetup
-	p := &PlanBMC{NetChannel: b.NetChannel, MgmtChannel: b.MgmtChannel, UserID: b.UserID, User: login.User, Password: login.Password}
+	p := &PlanBMC{NetChannel: b.NetChannel, MgmtChannel: b.MgmtChannel, UserID: b.UserID, User: login.User, Password: login.Password, KeepIPMI: b.KeepIPMI}
 	i, _ := g.Interface(inventory.BMC)
 	if network, ok := s.Inventory.NetworkByID(i.Network4); ok && n.Interfaces[i.ID].V4.IsValid() {
 		p.Address = netip.PrefixFrom(n.Interfaces[i.ID].V4, network.Prefix.Bits())

@@ -120,13 +120,14 @@ type Interface struct {
 
 // BMC is the configuration of the BMC. The installer writes the configuration on the node.
 type BMC struct {
-	NetChannel  int          `json:"netchannel"`       // channel that gets the address
-	MgmtChannel int          `json:"mgmtchannel"`      // channel on which the user may log in
-	UserID      int          `json:"userid"`           // number of the user in the BMC
-	User        string       `json:"user"`             // at most 16 bytes
-	Password    string       `json:"password"`         // at most 20 bytes
-	Address     netip.Prefix `json:"address,omitzero"` // IPv4; zero: do not change the address
-	Gateway     netip.Addr   `json:"gateway,omitzero"` // IPv4; zero: do not change the gateway
+	NetChannel  int          `json:"netchannel"`          // channel that gets the address
+	MgmtChannel int          `json:"mgmtchannel"`         // channel on which the user may log in
+	UserID      int          `json:"userid"`              // number of the user in the BMC
+	User        string       `json:"user"`                // at most 16 bytes
+	Password    string       `json:"password"`            // at most 20 bytes
+	Address     netip.Prefix `json:"address,omitzero"`    // IPv4; zero: do not change the address
+	Gateway     netip.Addr   `json:"gateway,omitzero"`    // IPv4; zero: do not change the gateway
+	KeepIPMI    bool         `json:"keep_ipmi,omitempty"` // do not enable IPMI over LAN and serial over LAN
 }
 
 // Login returns the user and the password that the BMC gets.

@@ -62,7 +62,10 @@ func (b bmcSetup) run(ctx context.Context, p plan.BMC) (login bool, _ error) {
 	}
 	lan, lanErr := b.lan(ctx, p)
 	user, userErr := b.user(ctx, p)
-	errs := []error{lanErr, userErr, b.remoteAccess(ctx, p)}
+	errs := []error{lanErr, userErr}
+	if !p.KeepIPMI {
+		errs = append(errs, b.remoteAccess(ctx, p))
+	}
 	if lan || user {
 		b.log.Info("resetting the BMC, which takes a minute")
 		_, err := b.execute(ctx, "", b.ipmitool, "mc", "reset", "cold") // only once: a BMC may restart without an answer

@@ -162,6 +162,19 @@ func TestSetupBMC(t *testing.T) {
 	}
 }
 
+// TestKeepIPMI: the BMC gets its address and its user, but IPMI over LAN stays off.
+func TestKeepIPMI(t *testing.T) {
+	t.Parallel()
+	b, dir := fakeBMC(t)
+	p := planBMC()
+	p.KeepIPMI = true
+	login, err := b.run(t.Context(), p)
+	calls := strings.Join(told(t, dir), "\n")
+	if err != nil || !login || !strings.Contains(calls, "lan set 1 ipaddr") || strings.Contains(calls, "access on") || strings.Contains(calls, "sol ") {
+		t.Errorf("login %t, error %v, calls:\n%s", login, err, calls)
+	}
+}
+
 // TestSetupBMCFails: an error does not prevent the remaining settings, and does not contain the password.
 func TestSetupBMCFails(t *testing.T) {
 	t.Parallel()
