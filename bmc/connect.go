@@ -115,10 +115,10 @@ func open(ctx context.Context, t Target, op Op) (connection, error) {
 	defer stop()
 	ipmi := startIPMI(search, t, op)
 	defer ipmi.cancel()
-	var found atomic.Bool
+	r := newRedfish(t, op)
 	if limit := t.Redfish.Silence; limit > 0 {
 		defer time.AfterFunc(limit, func() {
-			if !ipmi.heard.Load() && !found.Load() {
+			if !ipmi.heard.Load() && !r.answered.Load() {
 				stop()
 			}
 		}).Stop()
@@ -126,9 +126,8 @@ func open(ctx context.Context, t Target, op Op) (connection, error) {
 	if ipmi.wait(start.Add(leads[last])); ipmi.decides(last) {
 		return ipmi.connection, ipmi.err
 	}
-	r := newRedfish(t, op)
 	err := r.findBeside(search, ipmi)
-	found.Store(err == nil)
+	found := err == nil
 	if ipmi.decides(last) {
 		r.close()
 		return ipmi.connection, ipmi.err
@@ -140,7 +139,7 @@ func open(ctx context.Context, t Target, op Op) (connection, error) {
 		}
 	}
 	r.close()
-	if found.Load() && last != IPMI { // an answer to the second packet can still arrive
+	if found && last != IPMI { // an answer to the second packet can still arrive
 		if ipmi.wait(start.Add(longLead)); !ipmi.heard.Load() {
 			ipmi.cancel()
 		}
@@ -148,9 +147,9 @@ func open(ctx context.Context, t Target, op Op) (connection, error) {
 	switch <-ipmi.done; {
 	case ipmi.err == nil:
 		return ipmi.connection, nil
-	case ipmi.heard.Load() && (last != Redfish || !found.Load()):
+	case ipmi.heard.Load() && (last != Redfish || !found):
 		return connection{}, ipmi.err
-	case found.Load():
+	case found:
 		return connection{}, err
 	case ctx.Err() == nil && search.Err() != nil:
 		return connection{}, fmt.Errorf("%w: no answer from %s within %s: check the cable and the address", ErrNoAnswer, t.Addr.Addr(), t.Redfish.Silence)

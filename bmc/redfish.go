@@ -19,6 +19,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode"
@@ -73,6 +74,8 @@ type wire struct {
 	target Target
 	addr   netip.AddrPort
 	client *http.Client
+
+	answered atomic.Bool // the web server has answered a request
 
 	mu          sync.Mutex
 	fingerprint string // of the first connection; further connections must have the same certificate
@@ -229,6 +232,7 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 		return nil, w.unreachable(ctx, err)
 	}
 	defer resp.Body.Close()
+	w.answered.Store(true)
 	switch content, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1)); {
 	case err != nil:
 		return nil, w.unreachable(ctx, err)
