@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-boot bench-root bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-redfish bench-boot bench-root bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -148,6 +148,9 @@ bench-repack: deps build ## compare a pack after one changed file with the first
 
 bench-sync: deps build ## compare luna node sync with the module copy of Ansible, on 50 sshd processes (root)
 	$(TEST) -run '^$$' -bench Sync -benchtime 1x ./test/sync
+
+bench-redfish: deps build ## ask 1,000 simulated BMCs for the power state, and compare with sushy and redfishtool (root)
+	$(TEST) -run '^$$' -bench PowerState -benchtime 1x -v ./test/redfish
 
 bench-root: deps build ## compare memory and boot time of root=compressed and root=tmpfs, with a tree of 2 GB; RUNS=1 is shorter (root)
 	$(TEST) -timeout 3h -run '^$$' -bench Root -benchtime 1x ./test/compressed -runs $(RUNS)

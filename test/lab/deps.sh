@@ -22,6 +22,7 @@ set -eu
 # aria2                         BitTorrent client for the tests of the swarm
 # openipmi                      ipmi_sim, a simulated BMC (test/lab/bmcsim)
 # ipmitool                      IPMI client; the installer runs ipmitool too
+# python3-sushy, redfishtool    Redfish clients that check the simulator (test/lab/redfishsim)
 # snmpd                         SNMP server of simulated switches
 # bind9, bind9-utils
 # isc-dhcp-server               servers that load the exported configuration
@@ -51,7 +52,7 @@ set -eu
 build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
-zstd acl attr libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base
+zstd acl attr libcap2-bin cpio aria2 openipmi ipmitool python3-sushy redfishtool bash-completion zsh fish groff-base
 bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd
 rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 squashfs-tools busybox
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
