@@ -205,6 +205,15 @@ options:
   comment:
     description: "Comment. An empty text unsets it."
     type: str
+  initial_user:
+    description: "User of a BMC that Luna has not configured yet, such as the user of the vendor."
+    type: str
+  initial_password:
+    description: "Password of the initial_user."
+    type: str
+  keep_ipmi:
+    description: "Nodes do not enable IPMI over LAN and serial over LAN in their BMCs."
+    type: bool
 """
 
     GROUP = r"""

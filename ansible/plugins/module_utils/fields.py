@@ -80,6 +80,9 @@ FIELDS = {
         "netchannel": ("int", False, False),
         "mgmtchannel": ("int", False, False),
         "comment": ("str", True, False),
+        "initial_user": ("str", False, False),
+        "initial_password": ("str", False, True),
+        "keep_ipmi": ("bool", False, False),
     },
     "group": {
         "osimage": ("str", False, False),
