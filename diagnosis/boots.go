@@ -39,7 +39,7 @@ var bootRules = []rule{
 		name: "boots-from-disk", manual: setBootOrder, node: bootsFromDisk,
 		cause: "an operating system on the machine requests an address, but the firmware does not: the machine has not restarted, or the network is not first in the boot order",
 		remedies: try(
-			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
+			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
 			"lpower {nodes} cycle", "restart the machine"),
 	},
 	{
@@ -59,7 +59,7 @@ var bootRules = []rule{
 		name: "no-request", manual: setBootOrder, node: hasLinkOnly,
 		cause: "the machine is connected to switch {switch}, port {port}, and has sent no DHCP request: the network is not in the boot order of the firmware, or the machine does not restart",
 		remedies: try(
-			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
+			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
 			"lpower {nodes} cycle", "restart the machine"),
 	},
 	{
@@ -323,7 +323,7 @@ var furtherRules = []rule{
 		cause: "the address of the node answers pings, but the node has never booted from these heads: the machine runs an earlier installation, the network is not first in the boot order, or a different machine has the address",
 		remedies: try(
 			"ssh {node} uptime", "check which machine answers, and when the machine has started",
-			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network at the next start"),
+			"luna node nextboot {nodes} pxe --persistent", "boot from the network at the next start"),
 	},
 	{
 		name: "old-version", further: true, node: isOutdated,

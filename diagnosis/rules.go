@@ -122,7 +122,7 @@ var messageRules = []rule{
 		name: "boot-order", manual: setBootOrder, node: says(`(?i)no bootable device|no boot device|insert boot media|select proper boot device|operating system not found|grub rescue>`),
 		cause: "the firmware boots from a disk without an operating system: the network must be first in the boot order",
 		remedies: try(
-			"ipmitool -H BMC chassis bootdev pxe options=persistent", "boot from the network",
+			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
