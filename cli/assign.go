@@ -49,10 +49,8 @@ The command prints the assignment and asks for a confirmation.
 		switch {
 		case by == "bmc" && mac+from+network != "", by != "bmc" && nic != "":
 			return usagef("--nic needs --by bmc, and --by bmc excludes MAC, --switch and --network")
-		case by == "bmc" && s.given("timeout"):
-			return bmcAssignment{&out, nic, yes, a.timeout}.run(ctx, s)
 		case by == "bmc":
-			return bmcAssignment{&out, nic, yes, 0}.run(ctx, s)
+			return bmcAssignment{&out, nic, yes, bmcTimeout(a, s)}.run(ctx, s)
 		case mac != "":
 			return s.done(s.Change(ctx, "node", s.name, map[string]any{"mac": mac}, api.Edit{}))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -33,11 +34,7 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
   luna node bmc node001 --accept-certificate
   luna node bmc node001 --retry`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			r := api.PowerRequest{Do: string(bmc.Inspect), Retry: retry}
-			if s.given("timeout") {
-				r.Timeout = a.timeout
-			}
-			results, err := askBMCs(ctx, s, r)
+			results, err := askBMCs(ctx, s, api.PowerRequest{Do: string(bmc.Inspect), Retry: retry, Timeout: bmcTimeout(a, s)})
 			if err != nil {
 				return err
 			}
@@ -60,6 +57,14 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
 	f.BoolVar(&retry, "retry", false, "send a refused login again at once")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation")
 	return c
+}
+
+// bmcTimeout returns the time for each BMC, or 0 for the default of the heads.
+func bmcTimeout(a *app, s *session) time.Duration {
+	if s.given("timeout") {
+		return a.timeout
+	}
+	return 0
 }
 
 // askBMCs executes an operation that changes no machine. The results have the order of the selection.
@@ -147,9 +152,7 @@ boots with UEFI.
 		},
 	}
 	run := a.do(func(ctx context.Context, s *session) error {
-		if p.Do = string(bmc.NextBoot); s.given("timeout") {
-			p.Timeout = a.timeout
-		}
+		p.Do, p.Timeout = string(bmc.NextBoot), bmcTimeout(a, s)
 		return p.run(ctx, s, s.name)
 	})
 	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:1]) }

@@ -1,5 +1,15 @@
 components:
   schemas:
+    AcceptCertificates:
+      additionalProperties: false
+      properties:
+        certificates:
+          additionalProperties:
+            type: string
+          type: object
+      required:
+        - certificates
+      type: object
     Account:
       additionalProperties: false
       properties:
@@ -297,6 +307,73 @@ components:
         - known
         - pending
       type: object
+    BMCFacts:
+      additionalProperties: false
+      properties:
+        bios_version:
+          description: version of the BIOS or the UEFI firmware
+          type: string
+        bmc_version:
+          description: version of the firmware of the BMC
+          type: string
+        health:
+          description: "worst health of the machine and its parts: OK, Warning or Critical"
+          type: string
+        manufacturer:
+          type: string
+        model:
+          type: string
+        serial:
+          description: serial number of the machine
+          type: string
+        time:
+          description: time of the answer of the BMC
+          format: date-time
+          type: string
+      required:
+        - time
+      type: object
+    BMCPort:
+      additionalProperties: false
+      properties:
+        id:
+          description: ID in Redfish
+          type: string
+        mac:
+          type: string
+        up:
+          description: the BMC reports a link
+          type: boolean
+      required:
+        - id
+        - mac
+      type: object
+    BMCReport:
+      additionalProperties: false
+      properties:
+        certificate:
+          description: SHA-256 fingerprint of the present certificate of the BMC
+          type: string
+        facts:
+          $ref: "#/components/schemas/BMCFacts"
+          description: result of the operations inspect and ports
+        ipmi:
+          description: the BMC also works with IPMI
+          type: boolean
+        pinned:
+          description: fingerprint of the only certificate that gets a password
+          type: string
+        ports:
+          description: result of the operation ports
+          items:
+            $ref: "#/components/schemas/BMCPort"
+          type:
+            - array
+            - "null"
+      required:
+        - certificate
+        - pinned
+      type: object
     BMCSettings:
       additionalProperties: false
       properties:
@@ -305,6 +382,17 @@ components:
           type:
             - string
             - "null"
+        initial_password:
+          description: password of the initial_user
+          maxLength: 20
+          type: string
+        initial_user:
+          description: user of a BMC that Luna has not configured yet, such as the user of the vendor
+          maxLength: 16
+          type: string
+        keep_ipmi:
+          description: nodes do not enable IPMI over LAN and serial over LAN in their BMCs
+          type: boolean
         mgmtchannel:
           description: channel on which the user can log in
           format: int64
@@ -338,6 +426,9 @@ components:
         - netchannel
         - mgmtchannel
         - comment
+        - initial_user
+        - initial_password
+        - keep_ipmi
       type: object
     BMCSetup:
       additionalProperties: false
@@ -347,6 +438,17 @@ components:
           type:
             - string
             - "null"
+        initial_password:
+          description: password of the initial_user
+          maxLength: 20
+          type: string
+        initial_user:
+          description: user of a BMC that Luna has not configured yet, such as the user of the vendor
+          maxLength: 16
+          type: string
+        keep_ipmi:
+          description: nodes do not enable IPMI over LAN and serial over LAN in their BMCs
+          type: boolean
         mgmtchannel:
           description: channel on which the user can log in
           format: int64
@@ -383,6 +485,9 @@ components:
         - netchannel
         - mgmtchannel
         - comment
+        - initial_user
+        - initial_password
+        - keep_ipmi
       type: object
     Boot:
       additionalProperties: false
@@ -2481,9 +2586,36 @@ components:
         - rev_include
         - comment
       type: object
+    NextBoot:
+      additionalProperties: false
+      properties:
+        device:
+          description: none returns to the boot order of the firmware
+          enum:
+            - pxe
+            - disk
+            - cd
+            - setup
+            - none
+          type: string
+        firmware:
+          description: boot mode; by default the mode that the BMC reports
+          enum:
+            - uefi
+            - bios
+          type: string
+        persistent:
+          description: also for all further boots
+          type: boolean
+      required:
+        - device
+      type: object
     Node:
       additionalProperties: false
       properties:
+        bmc:
+          $ref: "#/components/schemas/BMCFacts"
+          description: last description of the machine by its BMC; only with Redfish
         bmc_mac:
           description: hardware address of the BMC; a BMC that uses DHCP gets the address of the interface BMC
           type:
@@ -3319,6 +3451,9 @@ components:
           description: address of the BMC
           format: ip
           type: string
+        bmc:
+          $ref: "#/components/schemas/BMCReport"
+          description: only after a contact with a Redfish service
         error:
           description: reason of the failure
           type: string
@@ -4354,6 +4489,38 @@ paths:
       summary: Back up the cluster with all secrets, without the images
       tags:
         - backup
+  /v1/bmc-certificates:
+    post:
+      description: "Role: admin"
+      operationId: post-bmc-certificates
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/AcceptCertificates"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Accept new certificates of BMCs
+      tags:
+        - bmc-certificates
   /v1/bmcsetups:
     get:
       description: "Role: reader"
@@ -4712,8 +4879,14 @@ paths:
             schema:
               additionalProperties: false
               properties:
+                background:
+                  description: never send a login that Redfish has refused again
+                  type: boolean
+                boot:
+                  $ref: "#/components/schemas/NextBoot"
+                  description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
                   enum:
                     - status
                     - "on"
@@ -4722,6 +4895,9 @@ paths:
                     - cycle
                     - identify
                     - noidentify
+                    - nextboot
+                    - inspect
+                    - ports
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -4733,6 +4909,9 @@ paths:
                   description: maximum number of concurrent connections to BMCs; 128 if 0
                   format: int64
                   type: integer
+                retry:
+                  description: send a login that Redfish has refused again at once
+                  type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0
                   format: int64
@@ -6742,6 +6921,36 @@ paths:
       summary: Show user and password of the BMCs of nodes
       tags:
         - nodes
+  /v1/nodes/{name}/bmc/facts:
+    get:
+      description: "Role: reader"
+      operationId: get-nodes-name-bmc-facts
+      parameters:
+        - description: name, hostlist such as node[001-003,007], @tag or %group
+          in: path
+          name: name
+          required: true
+          schema:
+            description: name, hostlist such as node[001-003,007], @tag or %group
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                additionalProperties:
+                  $ref: "#/components/schemas/BMCFacts"
+                type: object
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show serial numbers, firmware versions and health, and ask the BMCs for newer values
+      tags:
+        - nodes
   /v1/nodes/{name}/console:
     get:
       description: "Role: admin"
@@ -6873,8 +7082,14 @@ paths:
             schema:
               additionalProperties: false
               properties:
+                background:
+                  description: never send a login that Redfish has refused again
+                  type: boolean
+                boot:
+                  $ref: "#/components/schemas/NextBoot"
+                  description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
                   enum:
                     - status
                     - "on"
@@ -6883,6 +7098,9 @@ paths:
                     - cycle
                     - identify
                     - noidentify
+                    - nextboot
+                    - inspect
+                    - ports
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -6894,6 +7112,9 @@ paths:
                   description: maximum number of concurrent connections to BMCs; 128 if 0
                   format: int64
                   type: integer
+                retry:
+                  description: send a login that Redfish has refused again at once
+                  type: boolean
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0
                   format: int64
