@@ -29,7 +29,7 @@ var mkhead string
 
 const (
 	treeCache = "/var/cache/luna-lab"
-	treeTime  = 15 * time.Minute // limit for a build over a slow connection
+	treeTime  = 30 * time.Minute // limit for a build over a slow connection, or in an emulator
 )
 
 // DebianTree returns the root directory of a small Debian 12 image with systemd, systemd-networkd, the cloud kernel,

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"debug/elf"
 	"errors"
 	"fmt"
 
@@ -9,6 +10,21 @@ import (
 
 // EmulatorAdvice says how a machine can run the programs of another architecture.
 const EmulatorAdvice = "install qemu-user-static on this machine"
+
+// emulatorEnv returns the environment for the emulator of an arm64 tree. The default processor of QEMU has pointer authentication,
+// which makes the programs of new distributions several times slower.
+func emulatorEnv(tree string) []string {
+	shell, _ := FileIn(tree, "bin/sh")
+	f, err := elf.Open(shell)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	if f.Machine != elf.EM_AARCH64 {
+		return nil
+	}
+	return []string{"QEMU_CPU=cortex-a72"}
+}
 
 // withAdvice adds the remedy to the error of a program that the kernel cannot execute.
 func withAdvice(err error) error {

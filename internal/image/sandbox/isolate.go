@@ -45,7 +45,7 @@ var buildCapabilities = []uintptr{
 // mounts.
 func (c Isolated) Run(ctx context.Context, out io.Writer, command ...string) error {
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Env = append([]string{"PATH=" + BuildPath, "HOME=/root", "LC_ALL=C", "TERM=dumb"}, c.Env...)
+	cmd.Env = append([]string{"PATH=" + BuildPath, "HOME=/root", "LC_ALL=C", "TERM=dumb"}, slices.Concat(emulatorEnv(c.Tree), c.Env)...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS,
