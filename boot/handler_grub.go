@@ -63,8 +63,11 @@ func (h signedFiles) bootScript(q signedRequest) string {
 		return render("grub-unknown", wait)
 	}
 	report := s.bootRequest(n)
+	if report.isLocal() { // see program
+		return render("grub-restart", script{Reason: n.Name + " " + MessageLocalBoot})
+	}
 	data, err := grubKernel(s, n, q.ticket)
-	if step, version, _ := strings.Cut(query.Get("failed"), "-"); err == nil && version == data.Version && !report.isLocal() {
+	if step, version, _ := strings.Cut(query.Get("failed"), "-"); err == nil && version == data.Version {
 		// An unknown machine may have got the shim of another distribution.
 		if ipxe, own := h.chain(q); ipxe || own != nil && own.SecureBoot.Shim.SHA256 != loader.SecureBoot.Shim.SHA256 {
 			return render("grub-restart", script{Reason: "the kernel of " + n.Name + " needs another shim"})
@@ -72,17 +75,14 @@ func (h signedFiles) bootScript(q signedRequest) string {
 		v, _ := s.Inventory.Version(version) // exists, because the node boots it
 		err, wait.Retry = errors.New(grubFailure(step, data.Image, v)), !v.SecureBoot.UnsignedKernel
 	}
-	if err != nil && !report.isLocal() {
+	if err != nil {
 		report = Report{Stage: StageBootRequest, Failed: true, Message: err.Error()}
 	}
 	if q.Method != http.MethodHead {
 		h.Report(n, report)
 	}
-	wait.Node, wait.Reason = n.Name, report.Message
-	switch {
-	case report.isLocal():
-		return render("grub-local", wait)
-	case report.Failed:
+	if report.Failed {
+		wait.Node, wait.Reason = n.Name, report.Message
 		return render("grub-wait", wait)
 	}
 	boot := newGRUBScript(data, q.dir(), loader)

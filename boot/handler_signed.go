@@ -104,7 +104,19 @@ func (h signedFiles) holds(artifacts ...inventory.Artifact) bool {
 var errNoChain = fmt.Errorf("this head has no such signed boot loader for the machine (yet): %w", fs.ErrNotExist)
 
 // program opens a signed program for the machine.
+//
+// A node that boots from its disk gets no shim, so the firmware continues with its next entry. The command exit of Debian's GRUB
+// always reports a success, after which the firmware opens its menu.
 func (h signedFiles) program(q signedRequest, r role) (io.ReadSeekCloser, error) {
+	s := h.site(remote(q.Request))
+	if n, ok := s.Inventory.NodeByMAC(q.mac); ok && r == roleShim {
+		if report := s.bootRequest(n); report.isLocal() {
+			if q.Method != http.MethodHead {
+				h.Report(n, report)
+			}
+			return nil, fmt.Errorf("the node %s: %w", MessageLocalBoot, fs.ErrNotExist)
+		}
+	}
 	ipxe, v := h.chain(q)
 	if path := h.Loaders()[signedKey(q.arch, r)]; ipxe && path != "" {
 		return os.Open(path)

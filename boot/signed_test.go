@@ -137,8 +137,16 @@ func TestSignedFiles(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", name, got, want)
 		}
 	}
+	if got := s.get(dirOf(macTwo)+"shimx64.efi", fromNode2); got != "" || !slices.Equal(s.reports, []string{"node002 boot.request 0"}) {
+		t.Errorf("a node with localboot gets %q, with the reports %q", got, s.reports)
+	}
 	if !IsOptional("/"+dir+"revocations_sku.efi") || IsOptional(dir+"grubx64.efi") || IsOptional("missing.efi") {
 		t.Error("IsOptional is wrong")
+	}
+	for _, name := range []string{"/" + dir + "/grubx64.efi", "boot/" + versionA + "/initrd/" + ticketOf(macOne), "first/" + ticketOf(macOne)} {
+		if got := TicketIn(name); got != ticketOf(macOne) {
+			t.Errorf("the events would show the ticket in %s: got %q", name, got)
+		}
 	}
 	if err := os.Remove(filepath.Join(s.dir, hash("2"))); err != nil {
 		t.Fatal(err)

@@ -63,7 +63,8 @@ prometheus"
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware
 # qemu-user-static, arch-test   run the programs of arm64 trees; mmdebstrap needs arch-test
-soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test"
+# sbsigntool, openssl           sign iPXE with the test key of ovmf
+soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test sbsigntool openssl"
 
 case ${1:-} in
 --soak) packages="$packages $soak" ;;

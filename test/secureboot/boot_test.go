@@ -5,19 +5,48 @@ import (
 	"debug/pe"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestFailover boots a node whose first head loses power during the download of the kernel. Then the node boots locally.
+// firstHead returns the head from which the node loads its kernel, when all heads are alive and have the version.
+func (c cluster) firstHead() *site.Head {
+	c.t.Helper()
+	must(c.t, c.Settle(c.t.Context()))
+	script := c.says("set luna-head", "node", "show", node, "--script", "boot")
+	address := regexp.MustCompile(`set luna-head ([0-9.]+)`).FindStringSubmatch(script)[1]
+	return c.Heads[slices.IndexFunc(c.Heads, func(h *site.Head) bool { return h.Addr.String() == address })]
+}
+
+// cutPower stops a head without a last packet, while the head sends a file to the node.
+func (c cluster) cutPower(h *site.Head, file string) {
+	c.t.Helper()
+	ctx := c.t.Context()
+	must(c.t, h.Limit(ctx, 16))
+	must(c.t, site.Until(ctx, 15*time.Minute, "the download of "+file, func() error {
+		time.Sleep(500 * time.Millisecond) // leaves the processor to the machine
+		if !slices.ContainsFunc(c.events(), func(e api.Event) bool { return e.Head == h.Name && strings.Contains(e.File, file) && e.Last.IsZero() }) {
+			return errors.New("no transfer runs")
+		}
+		return nil
+	}))
+	must(c.t, h.Cut(ctx))
+	h.Agent.Kill9()
+}
+
+// TestFailover boots a node whose first head loses power during the download of the kernel, and in a second boot during the download
+// of the initrd. Then the node boots locally.
 func TestFailover(t *testing.T) {
 	c := newCluster(t, "sbfail", 3)
 	c.luna("cluster", "change", "replicas=3")
@@ -25,56 +54,59 @@ func TestFailover(t *testing.T) {
 	if out := c.luna("osimage", "pack", "compute"); strings.Contains(out, "Secure Boot") {
 		t.Errorf("the pack of a signed image warns:\n%s", out)
 	}
-	c.says("set luna-head", "node", "show", node, "--script", "boot")
-	address := regexp.MustCompile(`set luna-head ([0-9.]+)`).FindStringSubmatch(c.luna("node", "show", node, "--script", "boot"))[1]
-	var first *site.Head
-	for _, h := range c.Heads {
-		if h.Addr.String() == address {
-			first = h
-		}
-	}
+	first := c.firstHead()
 	m := c.switchOn(lab.UEFI)
-	m.wait(`Fetching Netboot Image \S*grubx64.efi`)
-	must(t, first.Limit(t.Context(), 8))
-	m.wait(`Luna: node001 boots compute`)
-	must(t, site.Until(t.Context(), 5*time.Minute, "the download of the kernel", func() error {
-		out, err := first.Command(t.Context(), "ss", "-Hti", "dst", "10.30.0.1").Output()
-		if err == nil && !regexp.MustCompile(`bytes_acked:\d{7}`).Match(out) {
-			err = errors.New("less than 1 MB is sent")
-		}
-		return err
-	}))
-	must(t, first.Cut(t.Context()))
-	first.Agent.Kill9()
+	c.cutPower(first, "/vmlinuz")
 	m.wait(`error: .*vmlinuz`)
 
 	m.login()
 	cmdline := m.run("cat /proc/cmdline")
 	t.Log(cmdline)
-	if !strings.HasSuffix(cmdline, ` "a=b c" d=$e;{f}`) || strings.Contains(strings.Fields(cmdline)[0], address) {
+	if !strings.HasSuffix(cmdline, ` "a=b c" d=$e;{f}`) || strings.Contains(strings.Fields(cmdline)[0], first.Addr.String()) {
 		t.Errorf("the options are changed, or the kernel came from the failed head: %s", cmdline)
 	}
 	if regexp.MustCompile(`[-\w]{32}|token`).MatchString(strings.ReplaceAll(cmdline, "default_device_timeout_sec", "")) {
 		t.Errorf("the command line has a ticket or a token: %s", cmdline)
 	}
-	if events := c.events(); !strings.Contains(events, "/initrd/TICKET") || regexp.MustCompile(`/[-\w]{32}`).MatchString(events) {
+	if events := fmt.Sprint(c.events()); !strings.Contains(events, "/initrd/TICKET") || regexp.MustCompile(`/[-\w]{32}`).MatchString(events) {
 		t.Errorf("the events lack the initrd, or have a ticket:\n%s", events)
 	}
 
-	// The installer has reported the network card, so the second boot gets the small initrd.
-	c.luna("node", "set", node, "kernopts=")
+	must(t, first.Heal(t.Context()))
+	must(t, first.Start(t.Context()))
+	first = c.firstHead()
 	must(t, m.Send("reboot -f\n"))
-	m.wait(`Luna: node001 boots compute`)
+	c.cutPower(first, "/initrd/")
+	m.wait(`error: .*initrd`)
 	m.login()
-	if sizes := c.initrdSizes(); len(sizes) != 2 || sizes[1] >= sizes[0] {
-		t.Errorf("the second initrd is not smaller than the first: %v", sizes)
+	var sizes []int64
+	for _, e := range c.events() {
+		if strings.Contains(e.File, "/initrd/") && e.Sent >= e.Size {
+			sizes = append(sizes, e.Size)
+		}
+	}
+	if len(sizes) != 2 || sizes[1] >= sizes[0] {
+		t.Errorf("the installer has reported the network card, but the second initrd is not the small one: %v", sizes)
 	}
 
 	c.luna("node", "set", node, "localboot=yes")
 	m.Kill()
 	m = c.switchOn(lab.UEFI)
-	m.wait(`Luna: node001 boots from its own disk`)
-	m.wait(`BdsDxe: failed to start .*PXEv4`) // after a success, the firmware would open its menu
+	m.wait(`(?s)BdsDxe: failed to load .*PXEv4.*failed to load .*HTTPv4`) // the firmware tries its next entries
+	c.says("boots from its own disk", "node", "show", node)
+}
+
+// TestFailoverAfterHTTPBoot is separate, because GRUB then uses the network stack of the firmware.
+func TestFailoverAfterHTTPBoot(t *testing.T) {
+	c := newCluster(t, "sbhttp", 3)
+	c.luna("cluster", "change", "replicas=3")
+	c.luna("node", "set", node, "mac="+mac.String())
+	c.luna("osimage", "pack", "compute")
+	first := c.firstHead()
+	m := c.switchOn(lab.UEFIHTTP)
+	c.cutPower(first, "/vmlinuz")
+	c.says("install.", "node", "show", node)
+	t.Log(m.Console())
 }
 
 // TestUnsignedKernel follows an unknown machine with UEFI HTTP boot. A user chooses its name. The kernel has no signature at first.
@@ -95,11 +127,11 @@ func TestUnsignedKernel(t *testing.T) {
 	c.says(mac.String(), "why")
 	m.wait(`Press Esc`)
 	must(t, m.Send("\x1b"))
-	m.wait(`Exit to the next boot device`)
+	m.wait(`Exit to the firmware`)
 	must(t, m.Send("\x0e\r")) // Ctrl-N selects the next entry
 	m.wait(`Luna: node001 cannot boot yet`)
 	m.wait(`no signature`)
-	c.says("the kernel has no signature", "why", node)
+	t.Log(c.says("the kernel has no signature", "why", node))
 
 	must(t, os.WriteFile(c.kernel(), signed, 0o644))
 	c.luna("osimage", "pack", "compute", "--boot")

@@ -79,10 +79,9 @@ func (c cluster) luna(args ...string) string {
 	return out
 }
 
-// says waits until a command prints the text. luna why fails if it finds a problem.
-func (c cluster) says(text string, args ...string) {
+// says waits until a command prints the text, and returns the output. luna why fails if it finds a problem.
+func (c cluster) says(text string, args ...string) (out string) {
 	c.t.Helper()
-	var out string
 	must(c.t, site.Until(c.t.Context(), 10*time.Minute, text, func() error {
 		if out, _ = c.try(args...); strings.Contains(out, text) {
 			return nil
@@ -90,24 +89,17 @@ func (c cluster) says(text string, args ...string) {
 		time.Sleep(2 * time.Second) // leaves the processor to the machine
 		return fmt.Errorf("luna %s prints:\n%s", args, out)
 	}))
-	c.t.Logf("luna %s:\n%s", args, out)
+	return out
 }
 
-// events returns the events of the node as lines of JSON.
-func (c cluster) events() string {
-	return imagetest.Run(c.t, "curl", "-sS", "--unix-socket", c.Other(nil).Socket(), "http://luna/v1/events?node="+node)
-}
-
-// initrdSizes returns the sizes of the initrds that the node has read completely.
-func (c cluster) initrdSizes() (sizes []int64) {
-	for line := range strings.Lines(c.events()) {
+// events returns the events of the node on all running heads.
+func (c cluster) events() (all []api.Event) {
+	for line := range strings.Lines(imagetest.Run(c.t, "curl", "-sS", "--unix-socket", c.Other(nil).Socket(), "http://luna/v1/events?node="+node)) {
 		var e api.Event
 		must(c.t, json.Unmarshal([]byte(line), &e))
-		if strings.Contains(e.File, "/initrd/") && e.Sent >= e.Size {
-			sizes = append(sizes, e.Size)
-		}
+		all = append(all, e)
 	}
-	return sizes
+	return all
 }
 
 // kernel returns the path of the kernel in the tree.
