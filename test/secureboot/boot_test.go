@@ -105,7 +105,7 @@ func TestFailoverAfterHTTPBoot(t *testing.T) {
 	first := c.firstHead()
 	m := c.switchOn(lab.UEFIHTTP)
 	c.cutPower(first, "/vmlinuz")
-	c.says("install.", "node", "show", node)
+	c.waitForInstaller()
 	t.Log(m.Console())
 }
 
@@ -167,9 +167,9 @@ func TestTFTP(t *testing.T) {
 	if out := c.luna("osimage", "pack", "compute"); !strings.Contains(out, "has no HTTP module") {
 		t.Errorf("the pack does not warn:\n%s", out)
 	}
-	m := c.switchOn(lab.UEFI)
-	m.login()
-	if cmdline := m.run("cat /proc/cmdline"); !strings.Contains(cmdline, "(tftp,") {
-		t.Errorf("the kernel did not come by TFTP: %s", cmdline)
+	c.switchOn(lab.UEFI)
+	c.waitForInstaller()
+	if events := c.events(); !slices.ContainsFunc(events, func(e api.Event) bool { return strings.HasPrefix(e.File, "boot/") }) {
+		t.Errorf("the kernel did not come by TFTP: %v", events)
 	}
 }

@@ -41,8 +41,8 @@ func TestSignedIPXE(t *testing.T) {
 	h := c.Heads[0]
 	h.Agent.Kill9()
 	must(t, h.StartAs(t.Context(), "--name", h.Name, "--data-dir", h.Dir(), "--bind", h.Addr.String(), "--socket", h.Socket(), "--ipxe-dir", dir))
-	m = c.switchOn(lab.UEFI)
-	m.login()
+	c.switchOn(lab.UEFI)
+	c.waitForInstaller()
 	if events := fmt.Sprint(c.events()); !strings.Contains(events, "/shim.efi") {
 		t.Errorf("iPXE has not needed the shim of the image:\n%s", events)
 	}

@@ -92,6 +92,12 @@ func (c cluster) says(text string, args ...string) (out string) {
 	return out
 }
 
+// waitForInstaller waits until the installer has used its token for a report.
+func (c cluster) waitForInstaller() {
+	c.t.Helper()
+	c.says(`"stage": "install.`, "node", "show", node, "-o", "json")
+}
+
 // events returns the events of the node on all running heads.
 func (c cluster) events() (all []api.Event) {
 	for line := range strings.Lines(imagetest.Run(c.t, "curl", "-sS", "--unix-socket", c.Other(nil).Socket(), "http://luna/v1/events?node="+node)) {
