@@ -32,6 +32,14 @@ func (c cluster) firstHead() *site.Head {
 // cutPower stops a head without a last packet, while the head sends a file to the node.
 func (c cluster) cutPower(h *site.Head, file string) {
 	c.t.Helper()
+	c.waitForTransfer(h, file)
+	must(c.t, h.Cut(c.t.Context()))
+	h.Agent.Kill9()
+}
+
+// waitForTransfer slows a head down, and waits until the head sends a file to the node.
+func (c cluster) waitForTransfer(h *site.Head, file string) {
+	c.t.Helper()
 	ctx := c.t.Context()
 	must(c.t, h.Limit(ctx, 16))
 	must(c.t, site.Until(ctx, 15*time.Minute, "the download of "+file, func() error {
@@ -41,8 +49,6 @@ func (c cluster) cutPower(h *site.Head, file string) {
 		}
 		return nil
 	}))
-	must(c.t, h.Cut(ctx))
-	h.Agent.Kill9()
 }
 
 // TestFailover boots a node whose first head loses power during the download of the kernel, and in a second boot during the download
@@ -96,17 +102,18 @@ func TestFailover(t *testing.T) {
 	c.says("boots from its own disk", "node", "show", node)
 }
 
-// TestFailoverAfterHTTPBoot is separate, because GRUB then uses the network stack of the firmware.
+// TestFailoverAfterHTTPBoot kills the agent of the first head. After UEFI HTTP boot, the GRUB of Debian uses the network stack of
+// the firmware, which has no timeout for the body of a file. So only a closed connection ends a transfer.
 func TestFailoverAfterHTTPBoot(t *testing.T) {
 	c := newCluster(t, "sbhttp", 3)
 	c.luna("cluster", "change", "replicas=3")
 	c.luna("node", "set", node, "mac="+mac.String())
 	c.luna("osimage", "pack", "compute")
 	first := c.firstHead()
-	m := c.switchOn(lab.UEFIHTTP)
-	c.cutPower(first, "/vmlinuz")
+	c.switchOn(lab.UEFIHTTP)
+	c.waitForTransfer(first, "/vmlinuz")
+	first.Agent.Kill9()
 	c.waitForInstaller()
-	t.Log(m.Console())
 }
 
 // TestUnsignedKernel follows an unknown machine with UEFI HTTP boot. A user chooses its name. The kernel has no signature at first.
