@@ -14,7 +14,10 @@ const EmulatorAdvice = "install qemu-user-static on this machine"
 // emulatorEnv returns the environment for the emulator of an arm64 tree. The default processor of QEMU has pointer authentication,
 // which makes the programs of new distributions several times slower.
 func emulatorEnv(tree string) []string {
-	shell, _ := FileIn(tree, "bin/sh")
+	shell, ok := FileIn(tree, "bin/sh")
+	if !ok {
+		return nil
+	}
 	f, err := elf.Open(shell)
 	if err != nil {
 		return nil
