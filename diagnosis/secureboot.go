@@ -73,9 +73,10 @@ var secureBootRules = []rule{
 	},
 	{
 		name: "grub-script-not-requested", node: stopsAt("/grub.cfg"),
-		cause: "GRUB has started, and has not requested its boot script: the port 7050/tcp of the heads must be open",
+		cause: "GRUB has started, and no live head has a request for its boot script: the port 7050/tcp of the heads is closed, or GRUB waits for a head that has failed",
 		remedies: try(
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head"),
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head",
+			"lpower {nodes} reset", "try again"),
 	},
 }
 

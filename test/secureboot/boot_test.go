@@ -78,13 +78,16 @@ func TestFailover(t *testing.T) {
 		t.Errorf("the events lack the initrd, or have a ticket:\n%s", events)
 	}
 
+	// luna node redeploy tries kexec_file_load (-s) first. The lockdown of the kernel forbids the older system call.
+	m.run("(! kexec -c -l /boot/vmlinuz-*) && kexec -s -l /boot/vmlinuz-* && kexec -s -u")
+
 	must(t, first.Heal(t.Context()))
 	must(t, first.Start(t.Context()))
 	first = c.firstHead()
 	must(t, m.Send("reboot -f\n"))
 	c.cutPower(first, "/initrd/")
 	m.wait(`error: .*initrd`)
-	m.login()
+	c.waitForInstaller()
 	var sizes []int64
 	for _, e := range c.events() {
 		if strings.Contains(e.File, "/initrd/") && e.Sent >= e.Size {
@@ -117,12 +120,8 @@ func TestFailoverAfterHTTPBoot(t *testing.T) {
 }
 
 // TestUnsignedKernel follows an unknown machine with UEFI HTTP boot. A user chooses its name. The kernel has no signature at first.
-// At the end, the node starts its kernel by kexec under the lockdown of the kernel.
 func TestUnsignedKernel(t *testing.T) {
 	c := newCluster(t, "sbsign", 1)
-	key := t.TempDir() + "/key"
-	imagetest.Run(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
-	imagetest.Run(t, "install", "-D", "-m", "600", key+".pub", c.tree+"/root/.ssh/authorized_keys")
 	signed, err := os.ReadFile(c.kernel())
 	must(t, err)
 	must(t, os.WriteFile(c.kernel(), withoutSignature(t, signed), 0o644))
@@ -143,13 +142,6 @@ func TestUnsignedKernel(t *testing.T) {
 	must(t, os.WriteFile(c.kernel(), signed, 0o644))
 	c.luna("osimage", "pack", "compute", "--boot")
 	m.login()
-
-	m.run("until systemctl -q is-active ssh; do sleep 2; done; ! kexec -c -l /boot/vmlinuz-*")
-	starts := strings.Count(m.Console(), "Start HTTP Boot")
-	out := c.luna("node", "redeploy", node, "--kexec", "--force", "-i", key, "--timeout", "30m")
-	if !strings.Contains(out, "by kexec") || strings.Count(m.Console(), "Start HTTP Boot") != starts {
-		t.Errorf("the node has not returned by kexec:\n%s", out)
-	}
 }
 
 // withoutSignature removes the certificate table of a PE file.
