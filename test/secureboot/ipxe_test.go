@@ -13,7 +13,7 @@ import (
 
 // TestSignedIPXE boots with secureboot=ipxe. No Debian release has the signed files of iPXE 2.0. So the firmware gets the test key
 // of the package ovmf, which signs the shim and the iPXE of Debian 13. The kernel keeps the signature of Debian, which only the
-// shim trusts.
+// shim of the image trusts. The firmware starts iPXE directly: a shim of Debian in the place of iPXE's shim would already trust the kernel.
 func TestSignedIPXE(t *testing.T) {
 	c := newCluster(t, "sbipxe", 1)
 	ipxe, err := lab.ScriptTree(t.Context(), "ipxe13", `mmdebstrap --variant=extract --include=ipxe trixie "$1" ${LUNA_LAB_MIRROR:+"$LUNA_LAB_MIRROR"} >&2`, labtest.Log(t))
@@ -24,7 +24,7 @@ func TestSignedIPXE(t *testing.T) {
 	must(t, os.Mkdir(dir+"/x86_64-sb", 0o755))
 	for _, f := range [][2]string{
 		{c.tree + shim, c.tree + shim + ".signed"},
-		{c.tree + shim, dir + "/x86_64-sb/shimx64.efi"},
+		{ipxe + "/usr/lib/ipxe/snponly.efi", dir + "/x86_64-sb/shimx64.efi"},
 		{ipxe + "/usr/lib/ipxe/snponly.efi", dir + "/x86_64-sb/snponly.efi"},
 	} {
 		imagetest.Run(t, "sbsign", "--key", dir+"/key", "--cert", testKey+".pem", "--output", f[1], f[0])
