@@ -28,6 +28,8 @@ const (
 	updateInterval = time.Second
 	// connectTimeout bounds a connection attempt. Heads wait 15 s for the answer of another head.
 	connectTimeout = 10 * time.Second
+	// onlyRedfishTimeout replaces connectTimeout for a BMC that did not work with IPMI at the last contact.
+	onlyRedfishTimeout = 3 * time.Second
 	// maxConnecting limits the concurrent connection attempts.
 	maxConnecting = 128
 	// firstRetry and maxRetry bound the time between two connection attempts.
@@ -149,11 +151,16 @@ func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inve
 		p.failed(err)
 		return err
 	}
+	onlyRedfish := inv.Redfish(n.ID).Only
+	if onlyRedfish {
+		ctx, cancel = context.WithTimeout(ctx, onlyRedfishTimeout)
+		defer cancel()
+	}
 	session, err := c.bmcs.Open(ctx, target, take, p.receive, func(err error) {
 		c.mesh.Log.Info("console disconnected", "node", n.Name, "err", err)
 		p.failed(err)
 	})
-	if errors.Is(err, bmc.ErrNoAnswer) && inv.Redfish(n.ID).Only {
+	if errors.Is(err, bmc.ErrNoAnswer) && onlyRedfish {
 		err = errors.New("the BMC answers only Redfish, and consoles need IPMI over LAN: enable it in the BMC, or use the web page of the BMC")
 	} else if errors.Is(err, bmc.ErrNoAnswer) {
 		err = fmt.Errorf("%w (consoles need IPMI over LAN)", err)

@@ -21,7 +21,7 @@ const (
 	// storeTimeout bounds the time to record which nodes are off, and the states of Redfish services.
 	storeTimeout = 3 * time.Second
 	// silence ends a query if the BMC answers nothing at all. A BMC that works with IPMI gets the whole timeout.
-	silence = 5 * time.Second
+	silence = 4 * time.Second
 )
 
 // Controller controls BMCs.

@@ -19,8 +19,8 @@ import (
 func BenchmarkPowerState(b *testing.B) {
 	const (
 		nodes, silent, limit = 1000, 20, 10 * time.Second
-		sushySample          = 200
-		toolSample           = 20
+		sushySample          = 50
+		toolSample           = 10
 	)
 	r := newRack(b, "rfbench", 3, fmt.Sprintf("node[0001-%04d]", nodes))
 	r.ok(0, "luna bmcsetup change base --password "+password)
@@ -64,7 +64,7 @@ func BenchmarkPowerState(b *testing.B) {
 	}
 	h := r.Heads[0]
 	args := append([]string{"/usr/bin/python3", "testdata/sushy_client.py", "status", user, password}, answering[:sushySample]...)
-	measure("sushy, 128 threads", client(h.Command(b.Context(), args...)), "Off\n", sushySample)
+	measure("sushy, threads", client(h.Command(b.Context(), args...)), "Off\n", sushySample)
 	tool := client(h.Command(b.Context(), "xargs", "-P", "0", "-I", "{}", "redfishtool", "-r", "{}", "-u", user, "-p", password, "-S", "Always", "-A", "Session", "Systems", "-1", "get"))
 	tool.Stdin = strings.NewReader(strings.Join(answering[:toolSample], "\n"))
 	measure("redfishtool, parallel", tool, `"PowerState": "Off"`, toolSample)

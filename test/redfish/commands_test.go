@@ -49,9 +49,7 @@ func TestCommands(t *testing.T) {
 		t.Errorf("the BMC has %+v", got)
 	}
 	r.fails(0, "lpower node003 status --timeout 1s", "the BMC does not answer")
-	var console sync.WaitGroup // waits for its timeout
-	console.Go(func() { r.fails(0, "luna node console node001", "consoles need IPMI over LAN") })
-	defer console.Wait()
+	r.fails(0, "luna node console node001", "the BMC answers only Redfish, and consoles need IPMI over LAN")
 
 	// A new certificate gets no password from any head, until an administrator accepts the certificate.
 	old := s.Fingerprint()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,7 +50,7 @@ func TestMachine(t *testing.T) {
 		t.FailNow()
 	}
 	must(t, m.Login(t.Context(), "root"))
-	if name, err := m.Run(t.Context(), "hostname -s"); err != nil || name != "node001" {
+	if name, err := m.Run(t.Context(), "hostname -s"); err != nil || strings.TrimSpace(name) != "node001" {
 		t.Errorf("the machine has the name %q: %v", name, err)
 	}
 	r.ok(0, "luna node show node001", "install.success", "BIOS version 2.4.1")
