@@ -70,10 +70,6 @@ var planFeatures = []planFeature{
 	{name: "router", what: "reach the heads through a router", used: behindRouter}, // the kernel argument luna.gateway
 	{name: installerRootType, fields: "root_type default_postscript"},              // older installers run the scripts with the same effect
 	{
-		name: "keep-ipmi", fields: "bmc.keep_ipmi", optional: true,
-		what: "leave IPMI over LAN of the BMC unchanged", used: func(p Plan) bool { return p.BMC != nil && p.BMC.KeepIPMI },
-	},
-	{
 		name: "ntp", fields: "time_servers", optional: true,
 		what: "set the time servers", used: func(p Plan) bool { return len(p.TimeServers) > 0 },
 	},
@@ -91,6 +87,10 @@ var planFeatures = []planFeature{
 		name: plan.FeatureCompressedRoot, optional: true,
 		fields: "compressed_root.sha256 compressed_root.size compressed_root.unpacked_size compressed_root.descriptor",
 		what:   "mount a compressed root", used: func(p Plan) bool { return p.CompressedRoot != nil },
+	},
+	{
+		name: "keep-ipmi", fields: "bmc.keep_ipmi", optional: true,
+		what: "leave IPMI over LAN of the BMC unchanged", used: func(p Plan) bool { return p.BMC != nil && p.BMC.KeepIPMI },
 	},
 }
 

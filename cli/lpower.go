@@ -55,7 +55,7 @@ If a node or group does not exist, no node is switched.
 
 Many nodes that start at the same time need much current: see --parallel. The timeout
 for each BMC is 20 seconds, or the time in --timeout. Without --timeout, status waits
-5 seconds for a BMC that is completely silent and has not worked with IPMI before.
+4 seconds for a BMC that is completely silent and has not worked with IPMI before.
 
 Exit status: 0 success, 1 at least one node failed, 2 wrong usage, 255 a node or group
 does not exist.
