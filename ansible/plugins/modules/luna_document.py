@@ -164,8 +164,9 @@ class Document(Task):
         ), required_one_of=[("nodes", "document")], no_log=True)  # without no_log, the system log would contain the passwords of the document
         bmcsetups = (self.module.params["document"] or {}).get("bmcsetups")
         for setup in bmcsetups.values() if isinstance(bmcsetups, dict) else ():
-            if isinstance(setup, dict) and setup.get("password"):
-                self.module.no_log_values.add(str(setup["password"]))
+            for field in ("password", "initial_password"):
+                if isinstance(setup, dict) and setup.get(field):
+                    self.module.no_log_values.add(str(setup[field]))
         self.name = "document"
         self.entry = 0
         self.sent = {}
