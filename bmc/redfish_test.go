@@ -179,8 +179,13 @@ func TestRedfishLight(t *testing.T) {
 func TestRedfishFacts(t *testing.T) {
 	t.Parallel()
 	s, to := redfishBMC(t, redfishsim.Config{Serial: " SN\x1b[2J1\n", Ports: []redfishsim.Port{
-		{ID: "1", MAC: "52-54-00-AB-00-01", Up: true}, {ID: "2", MAC: "52:54:00:AB:00:02"}, {ID: "again", MAC: "52:54:00:ab:00:02"},
-		{ID: "ToManager", MAC: "be:3a:f2:b6:05:9f", Up: true}, {ID: "zero", MAC: "00:00:00:00:00:00"}, {ID: "empty"}, {ID: "ib", MAC: "00:02:c9:03:00:0a:0b:0c"},
+		{ID: "1", MAC: "52-54-00-AB-00-01", Up: true},
+		{ID: "2", MAC: "52:54:00:AB:00:02"},
+		{ID: "again", MAC: "52:54:00:ab:00:02"},
+		{ID: "ToManager", MAC: "be:3a:f2:b6:05:9f", Up: true},
+		{ID: "zero", MAC: "00:00:00:00:00:00"},
+		{ID: "empty"},
+		{ID: "ib", MAC: "00:02:c9:03:00:0a:0b:0c"},
 	}})
 	s.Change(func(s *redfishsim.State) { s.Health = "Critical" })
 	got, err := bmc.Do(t.Context(), to, bmc.ListPorts)

@@ -49,8 +49,11 @@ func TestRedfishtool(t *testing.T) {
 	t.Parallel()
 	s := simulator(t)
 	for _, step := range [][2]string{
-		{"Systems -1 setBootOverride Once Pxe", ""}, {"Systems -1 setIndicatorLed Lit", ""}, {"Systems -1 reset On", ""},
-		{"Systems -1 get", `"PowerState": "On"`}, {"Managers -1 get", `"FirmwareVersion": "7.10.30"`},
+		{"Systems -1 setBootOverride Once Pxe", ""},
+		{"Systems -1 setIndicatorLed Lit", ""},
+		{"Systems -1 reset On", ""},
+		{"Systems -1 get", `"PowerState": "On"`},
+		{"Managers -1 get", `"FirmwareVersion": "7.10.30"`},
 	} {
 		args := append([]string{"-r", s.Addr().String(), "-u", user, "-p", password, "-S", "Always", "-A", "Session"}, strings.Fields(step[0])...)
 		if out, err := client(exec.CommandContext(t.Context(), "redfishtool", args...)).CombinedOutput(); err != nil || !strings.Contains(string(out), step[1]) {

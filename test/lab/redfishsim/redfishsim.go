@@ -142,7 +142,7 @@ func Serve(tb testing.TB, l net.Listener, c Config) *Sim {
 		state: State{Health: "OK", Boot: Boot{"None", "Disabled", "UEFI"}},
 	}
 	s.NewCertificate()
-	config := &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.cert, nil
