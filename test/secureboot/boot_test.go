@@ -52,7 +52,7 @@ func (c cluster) waitForTransfer(h *site.Head, file string) {
 }
 
 // TestFailover boots a node whose first head loses power during the download of the kernel, and in a second boot during the download
-// of the initrd. Then the node boots locally.
+// of the initrd.
 func TestFailover(t *testing.T) {
 	c := newCluster(t, "sbfail", 3)
 	c.luna("cluster", "change", "replicas=3")
@@ -86,7 +86,7 @@ func TestFailover(t *testing.T) {
 	first = c.firstHead()
 	must(t, m.Send("reboot -f\n"))
 	c.cutPower(first, "/initrd/")
-	m.wait(`error: .*initrd`)
+	m.wait(`Failed to load initrd`)
 	c.waitForInstaller()
 	var sizes []int64
 	for _, e := range c.events() {
@@ -97,12 +97,6 @@ func TestFailover(t *testing.T) {
 	if len(sizes) != 2 || sizes[1] >= sizes[0] {
 		t.Errorf("the installer has reported the network card, but the second initrd is not the small one: %v", sizes)
 	}
-
-	c.luna("node", "set", node, "localboot=yes")
-	m.Kill()
-	m = c.switchOn(lab.UEFI)
-	m.wait(`(?s)BdsDxe: failed to load .*PXEv4.*failed to load .*HTTPv4`) // the firmware tries its next entries
-	c.says("boots from its own disk", "node", "show", node)
 }
 
 // TestFailoverAfterHTTPBoot kills the agent of the first head. After UEFI HTTP boot, the GRUB of Debian uses the network stack of
@@ -155,7 +149,7 @@ func withoutSignature(t *testing.T, program []byte) []byte {
 	return bytes.Replace(program[:table.VirtualAddress], entry, make([]byte, len(entry)), 1)
 }
 
-// TestTFTP boots with the signed GRUB of Debian 12, which has no HTTP.
+// TestTFTP boots locally, and then with the signed GRUB of Debian 12, which has no HTTP.
 func TestTFTP(t *testing.T) {
 	c := newCluster(t, "sbtftp", 1)
 	const grub = "/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed"
@@ -166,6 +160,13 @@ func TestTFTP(t *testing.T) {
 	if out := c.luna("osimage", "pack", "compute"); !strings.Contains(out, "has no HTTP module") {
 		t.Errorf("the pack does not warn:\n%s", out)
 	}
+	c.luna("node", "set", node, "localboot=yes")
+	m := c.switchOn(lab.UEFI)
+	m.wait(`(?s)BdsDxe: failed to load .*PXEv4.*Start HTTP Boot`) // the firmware tries its next entry
+	c.says("boots from its own disk", "node", "show", node, "-o", "json")
+	m.Kill()
+
+	c.luna("node", "set", node, "localboot=no")
 	c.switchOn(lab.UEFI)
 	c.waitForInstaller()
 	if events := c.events(); !slices.ContainsFunc(events, func(e api.Event) bool { return strings.HasPrefix(e.File, "boot/") }) {
