@@ -23,7 +23,7 @@ const module = "github.com/clustervision/luna/"
 // mayImport lists, for each package, the packages of this module that the package may import. A new package must be
 // added here and, with a reason, to docs/DESIGN.md.
 var mayImport = map[string][]string{
-	"inventory":         {"internal/plan"},
+	"inventory":         {"internal/disklayout", "internal/plan"},
 	"netguard":          {},
 	"image":             {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
 	"pki":               {},
@@ -31,7 +31,7 @@ var mayImport = map[string][]string{
 	"consensus":         {"netguard"},
 	"swarm":             {"netguard"},
 	"boot/tftp":         {"netguard"},
-	"fsm":               {"internal/boothistory", "inventory"},
+	"fsm":               {"internal/boothistory", "internal/plan", "inventory"},
 	"internal/seeded":   {},
 	"internal/backup":   {"inventory"},
 	"internal/e94f7f4":  {"inventory"},
@@ -103,8 +103,8 @@ var mayImport = map[string][]string{
 	"internal/nodefiles":          {"internal/plan"},
 	"internal/rollout":            {"api", "internal/nodesync", "inventory"},
 	"internal/nodesync":           {"internal/nodefiles", "internal/plan", "internal/render", "inventory"},
-	"internal/bootpath":           {"internal/plan", "internal/textfile", "inventory"},
-	"installer":                   {"installer/internal/hardware", "installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/plan", "swarm"},
+	"internal/bootpath":           {"internal/disklayout", "internal/plan", "internal/textfile", "inventory"},
+	"installer":                   {"installer/internal/bootloader", "installer/internal/disks", "installer/internal/hardware", "installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/plan", "swarm"},
 	"installer/internal/host":     {"installer/internal/bmc", "installer/internal/efi", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/tree", "internal/plan"},
 	"installer/internal/bmc":      {"installer/internal/script", "installer/internal/tree", "installer/internal/wait", "internal/plan"},
 	"installer/internal/efi":      {},
@@ -115,6 +115,10 @@ var mayImport = map[string][]string{
 	"installer/internal/tree":     {},
 	"installer/internal/wait":     {},
 	"installer/internal/nodetest": {},
+
+	"internal/disklayout":           {"internal/plan", "internal/textfile"},
+	"installer/internal/disks":      {"installer/internal/wait", "internal/plan"},
+	"installer/internal/bootloader": {"installer/internal/disks", "installer/internal/efi", "installer/internal/tree", "internal/plan"},
 }
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.

@@ -161,6 +161,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	redfishRoutes(s)
 	syncRoutes(s)
 	redeployRoutes(s)
+	diskRoutes(s)
 	s.consoles()
 	s.headJobs()
 	s.why()

@@ -156,10 +156,11 @@ type Node struct {
 	Hostname   string                         `json:"hostname"`
 	Switch     string                         `json:"switch"`
 	inventory.NodeSettings
-	OSImage        string  `json:"osimage"`
-	OSImageVersion string  `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown"`
-	WantedVersion  string  `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
-	Status         *Status `json:"status"`
+	OSImage        string     `json:"osimage"`
+	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown"`
+	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
+	Status         *Status    `json:"status"`
+	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or declared disks"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
 	Initrd   *Initrd             `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
 	Hardware *NodeHardware       `json:"hardware,omitempty" doc:"what the installer has found in the machine; only for nodes that are requested by name"`
@@ -357,6 +358,7 @@ type nodeRenderer struct {
 
 // groupOfNodes has the common data of a group's nodes.
 type groupOfNodes struct {
+	disks                 string // see diskUse
 	name, domain, osimage string
 	interfaces            []inventory.Interface
 }
@@ -371,7 +373,7 @@ func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
 	}
 	c := &groupOfNodes{}
 	if g, ok := r.inv.GroupByID(id); ok {
-		c.name, c.interfaces = g.Name, g.Interfaces
+		c.name, c.interfaces, c.disks = g.Name, g.Interfaces, diskUse(g)
 		c.osimage, c.domain = nameOf(r.inv.OSImageByID(g.OSImage)), nameOf(r.inv.NetworkByID(g.Domain))
 	}
 	r.groups[id] = c
@@ -387,6 +389,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 		Interfaces: make(map[string]inventory.Addresses, len(g.interfaces)), Switch: nameOf(r.inv.SwitchByID(n.Switch)), NodeSettings: n.NodeSettings,
 	}
 	out.BMC = r.inv.Redfish(n.ID).Facts
+	out.Disks = disksOf(r.inv, n, g.disks)
 	if out.Tags == nil {
 		out.Tags = []string{}
 	}
@@ -395,7 +398,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	}
 	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
-		if version := boothistory.Version(n, s); version != "" || n.LocalBoot || boothistory.BootsLocally(n, s) {
+		if version := boothistory.Version(n, s); version != "" || r.inv.BootsLocally(n) || boothistory.BootsLocally(n, s) {
 			out.OSImageVersion = version
 		}
 	}

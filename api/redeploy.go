@@ -32,6 +32,8 @@ type Deployment struct {
 	Refusal   string     `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
 	Rollback  string     `json:"rollback,omitempty" doc:"command that replaces the wanted version with an earlier version"`
 	LocalBoot bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
+	Installed bool       `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
+	Reinstall bool       `json:"reinstall,omitempty" doc:"an administrator has ordered a reinstallation"`
 	Service   bool       `json:"service,omitempty" doc:"the node starts a shell instead of an installation"`
 	BMC       bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
 	MAC       string     `json:"mac,omitempty"`

@@ -143,7 +143,7 @@ func nodeWithNIC(inv *inventory.Inventory, hwdata string) (*inventory.Node, bool
 // cannot boot.
 func (s Site) bootRequest(n *inventory.Node) Report {
 	r := Report{Stage: StageBootRequest}
-	if n.LocalBoot {
+	if s.Inventory.BootsLocally(n) {
 		r.Message = MessageLocalBoot
 	} else if data, err := s.kernel(n, masked); err != nil {
 		r.Failed, r.Message = true, err.Error()

@@ -25,7 +25,7 @@ func Refusal(s Site, n *inventory.Node) error {
 
 // KexecOf returns what the boot script would give to the node. The error says why the node must use its firmware.
 func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
-	if n.LocalBoot {
+	if s.Inventory.BootsLocally(n) {
 		return Kexec{}, fmt.Errorf("the node %s", MessageLocalBoot)
 	}
 	data, err := s.kernel(n, masked)

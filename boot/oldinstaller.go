@@ -70,7 +70,7 @@ func (in installation) check() error {
 // OldInstaller returns the reason why the osimage must be packed again before the next installation of the node, or "".
 func OldInstaller(inv *inventory.Inventory, n *inventory.Node) string {
 	in, err := Site{Inventory: inv}.installation(n, "")
-	if err != nil || n.LocalBoot {
+	if err != nil || inv.BootsLocally(n) {
 		return ""
 	}
 	return in.unsupported(false)

@@ -92,6 +92,13 @@ var planFeatures = []planFeature{
 		name: "keep-ipmi", fields: "bmc.keep_ipmi", optional: true,
 		what: "leave IPMI over LAN of the BMC unchanged", used: func(p Plan) bool { return p.BMC != nil && p.BMC.KeepIPMI },
 	},
+	{
+		name: plan.FeatureDisks, fields: `disks.owner disks.tools disks.order disks.wipe disks.erase_kept disks.used disks.installed disks.run disks.sets.count
+			disks.sets.match.min_size disks.sets.match.max_size disks.sets.match.rotational disks.sets.match.transport disks.sets.match.model
+			disks.sets.match.serial disks.sets.match.wwn disks.sets.match.path disks.sets.volumes.mount disks.sets.volumes.filesystem
+			disks.sets.volumes.size disks.sets.volumes.percent disks.sets.volumes.raid disks.sets.volumes.options disks.sets.volumes.mode disks.sets.volumes.keep`,
+		what: "prepare declared disks", used: func(p Plan) bool { return p.Disks != nil },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

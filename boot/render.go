@@ -85,6 +85,7 @@ func (in installation) plan() Plan {
 	work := bootpath.Work(g)
 	plan.RootType, plan.DefaultPostScript = work.RootType, work.DefaultPostScript
 	plan.PreScript, plan.PartScript, plan.PostScript = work.PreScript, work.PartScript, work.PostScript
+	plan.Disks = bootpath.Disks(s.Inventory, n, version)
 	if a := version.CompressedRoot; bootpath.IsCompressed(g, version) {
 		plan.CompressedRoot = &PlanArtifact{SHA256: a.SHA256, Size: a.Size, UnpackedSize: version.UnpackedSize, Descriptor: a.Descriptor}
 	}

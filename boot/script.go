@@ -122,7 +122,7 @@ func (s Site) Menu(mac inventory.MAC, ticket string, list bool) string {
 // osimage. If the node cannot boot, the script prints the reason and asks again later. ticket is the machine's boot
 // ticket, or "masked" in a script for display.
 func (s Site) BootScript(n *inventory.Node, ticket string) string {
-	if n.LocalBoot {
+	if s.Inventory.BootsLocally(n) {
 		return render("localboot.ipxe", script{Node: n.Name})
 	}
 	data, err := s.kernel(n, ticket)
@@ -144,7 +144,7 @@ func (s Site) OtherNICScript(n *inventory.Node, ticket string) string {
 // Syslinux returns the pxelinux configuration that boots the node, for petitboot on OpenPOWER. A configuration
 // cannot name alternatives, so all files come from the first head. The error says why the node cannot boot.
 func (s Site) Syslinux(n *inventory.Node, ticket string) (string, error) {
-	if n.LocalBoot {
+	if s.Inventory.BootsLocally(n) {
 		return render("syslinux.cfg", script{Node: n.Name}), nil
 	}
 	data, err := s.kernel(n, ticket)

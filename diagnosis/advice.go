@@ -26,10 +26,14 @@ var (
 // hasScriptRoot reports whether a script provides the root file system. Such a script usually creates partitions.
 func hasScriptRoot(g *inventory.Group) bool { return bootpath.Root(g.GroupSettings) == plan.RootScript }
 
-func (n *node) installsOnDisk() bool { return n.group != nil && hasScriptRoot(n.group) }
+func (n *node) installsOnDisk() bool {
+	return n.group != nil && (hasScriptRoot(n.group) || bootpath.Root(n.group.GroupSettings) == plan.RootDisk)
+}
 
 // bootErases reports whether the next boot of the node can erase its disk.
-func (n *node) bootErases() bool { return n.installsOnDisk() && !n.LocalBoot }
+func (n *node) bootErases() bool {
+	return n.installsOnDisk() && !n.LocalBoot && !n.site.Inventory.IsInstalled(n.Node)
+}
 
 // advise returns the commands that work for the node. A command that can erase a disk says so, and comes after a harmless command.
 func (n *node) advise(all []api.Remedy) (list []api.Remedy) {
@@ -41,6 +45,9 @@ func (n *node) advise(all []api.Remedy) (list []api.Remedy) {
 		}
 		if strings.HasSuffix(r.Command, " localboot=no") || n.bootErases() && bootsAgain.MatchString(r.Command) {
 			r.Effect += erases
+		}
+		if nodes, ok := strings.CutSuffix(r.Command, " localboot=no"); ok && !n.LocalBoot && n.site.Inventory.IsInstalled(n.Node) {
+			r.Command = strings.Replace(nodes, "node set", "node reinstall", 1)
 		}
 		switch {
 		case needsBMC.MatchString(r.Command) && !n.hasBMC():

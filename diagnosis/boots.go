@@ -176,7 +176,7 @@ func bootsFromDisk(n *node) *match {
 
 // runsWithoutBoot applies only to selected nodes, because all nodes are in this state after a migration from Luna 1.2.
 func runsWithoutBoot(n *node) *match {
-	if !n.site.selected[n.Name] || !n.status.Up || n.status.Stage != "" || n.LocalBoot {
+	if !n.site.selected[n.Name] || !n.status.Up || n.status.Stage != "" || n.staysLocal {
 		return nil
 	}
 	return because()
@@ -375,7 +375,7 @@ func hasWrongPort(n *node) *match {
 
 // isOutdated leaves out nodes with localboot: these nodes are meant to keep their version.
 func isOutdated(n *node) *match {
-	if n.state.State != api.NodeUp || !n.state.Outdated || n.LocalBoot || n.isLocal {
+	if n.state.State != api.NodeUp || !n.state.Outdated || n.staysLocal || n.isLocal {
 		return nil
 	}
 	return n.withGroup(because()).with("version", n.state.Version).with("wanted", n.state.Wanted)

@@ -88,7 +88,7 @@ type finding struct {
 
 // add adds a node to the finding with the same cause, or to a new finding.
 func (s *site) add(r *rule, n *node, m *match) {
-	key := fmt.Sprint(r.name, " ", n.state.State, " ", api.Pattern(m.fill(r.cause)), n.isLocal, n.LocalBoot, n.bootErases())
+	key := fmt.Sprint(r.name, " ", n.state.State, " ", api.Pattern(m.fill(r.cause)), n.isLocal, n.LocalBoot, n.staysLocal, n.bootErases())
 	if r.apart {
 		key += n.Name
 	}

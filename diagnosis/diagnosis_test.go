@@ -121,6 +121,11 @@ func failed(stage, message string) []inventory.Status {
 	return []inventory.Status{{Stage: boot.StageBootRequest}, {Stage: stage, Failed: true, Message: message}}
 }
 
+func refusedDisks(reason string) []inventory.Status {
+	return failed("install.checkdisks", "disk sda (100G, sata): matches; empty\ndisk sdb (100G, sata): matches; has the signature xfs\n"+
+		"nothing was written to the disks: "+reason+". The node waits until a script, the image or the group changes")
+}
+
 func stages(names ...string) []inventory.Status {
 	var all []inventory.Status
 	for _, name := range names {
@@ -168,6 +173,9 @@ var (
 const localBoot = `{"nodes": {"node001": {"localboot": true}}}`
 
 var scenes = []scene{
+	{rule: "disks-kept", state: api.NodeFailed, reports: refusedDisks("the kept /data is ext4, but the layout has xfs. To permit this: luna node reinstall node001 --erase-kept")},
+	{rule: "disks-not-permitted", state: api.NodeFailed, reports: refusedDisks("2 disks match for /, but the count is 1. To permit this: luna node reinstall node001 --wipe")},
+	{rule: "disks-unsuitable", state: api.NodeFailed, reports: refusedDisks("2 of 3 disks for / were found")},
 	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageService}}, state: api.NodeService},
 	{rule: "no-mac", document: `{"nodes": {"node001": {"mac": null}}}`, state: api.NodeNew, facts: stranger("52:54:00:aa:bb:cc")},
 	{rule: "no-boot-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": ""}}}}}`, state: api.NodeNew},

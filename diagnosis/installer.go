@@ -25,7 +25,7 @@ func hasOldInstaller(n *node) *match {
 		return m
 	}
 	return beforeInstaller(func(n *node) *match {
-		if reason := boot.OldInstaller(n.site.Inventory, n.Node); reason != "" && !n.LocalBoot {
+		if reason := boot.OldInstaller(n.site.Inventory, n.Node); reason != "" && !n.staysLocal {
 			return because(reason)
 		}
 		return nil

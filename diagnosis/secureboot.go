@@ -84,7 +84,7 @@ var secureBootRules = []rule{
 // other nodes, and for a machine with a BIOS.
 func signedBoot(n *node) (chain string, _ inventory.SignedBoot) {
 	v, err := n.site.Inventory.WantedVersion(n.group, n.Node)
-	if err != nil || n.LocalBoot || strings.Contains(firmwareRequest(n).Firmware, "BIOS") {
+	if err != nil || n.staysLocal || strings.Contains(firmwareRequest(n).Firmware, "BIOS") {
 		return "", inventory.SignedBoot{}
 	}
 	return n.group.Chain(), v.SecureBoot

@@ -154,7 +154,7 @@ func lacksHolder(n *node) *match {
 
 // lacksVersion returns a match if the nodes cannot boot any version of the osimage. packed selects an osimage with a version.
 func (n *node) lacksVersion(packed bool) *match {
-	if n.image == nil || n.LocalBoot {
+	if n.image == nil || n.staysLocal {
 		return nil
 	}
 	if _, err := n.site.Inventory.WantedVersion(n.group, n.Node); err == nil {

@@ -43,15 +43,16 @@ type place struct {
 // node has the facts about a node.
 type node struct {
 	*inventory.Node
-	site    *site
-	state   api.NodeState
-	status  inventory.Status // zero if the node has never reported
-	boots   []inventory.Boot // the newest last
-	isLocal bool             // the present boot is from the disk of the node
-	group   *inventory.Group
-	network *inventory.Network // of the boot interface; nil if there is none
-	image   *inventory.OSImage // nil if the group has none
-	events  []api.Event        // requests and reports of the machine, the newest last
+	site       *site
+	state      api.NodeState
+	staysLocal bool             // the heads send the node to its disk at its next boot
+	status     inventory.Status // zero if the node has never reported
+	boots      []inventory.Boot // the newest last
+	isLocal    bool             // the present boot is from the disk of the node
+	group      *inventory.Group
+	network    *inventory.Network // of the boot interface; nil if there is none
+	image      *inventory.OSImage // nil if the group has none
+	events     []api.Event        // requests and reports of the machine, the newest last
 
 	systemRequest api.Event // last DHCP request of an operating system; zero if there is none
 }
@@ -88,6 +89,7 @@ func newSite(f Facts) *site {
 			n.network, _ = f.Inventory.NetworkByID(boots.Network4)
 			n.image, _ = f.Inventory.OSImageByID(n.group.OSImage)
 		}
+		n.staysLocal = f.Inventory.BootsLocally(of)
 		if status, ok := f.Inventory.Status(of.ID); ok {
 			n.status, n.boots, n.isLocal = *status, boothistory.Boots(status), boothistory.BootsLocally(of, status)
 			last := status.Reported().Stage

@@ -111,7 +111,11 @@ func (n *node) isSilent() bool {
 
 // diskEvidence describes what the heads know about the disk of a node with a local boot.
 func (n *node) diskEvidence() []string {
-	list := []string{"the node has localboot, and was sent to its disk " + n.site.ago(n.status.Time)}
+	reason := "has localboot"
+	if !n.LocalBoot && n.status.Disks.Bootable {
+		reason = "is installed"
+	}
+	list := []string{"the node " + reason + ", and was sent to its disk " + n.site.ago(n.status.Time)}
 	switch version := boothistory.Installed(&n.status); {
 	case version == "":
 		list = append(list, "the heads know no complete installation of the node")

@@ -26,7 +26,7 @@ func wrongPin(object string) rule {
 			"luna "+object+" set {name} version=", "remove the pin"),
 		node: beforeInstaller(func(n *node) *match {
 			pin, _ := inventory.PinOf(n.group, n.Node)
-			if pin.Object != object || n.LocalBoot {
+			if pin.Object != object || n.staysLocal {
 				return nil
 			}
 			if _, err := n.site.Inventory.Pinned(pin, n.group.OSImage); err == nil {
@@ -38,7 +38,7 @@ func wrongPin(object string) rule {
 }
 
 func lacksAllowedVersion(n *node) *match {
-	if n.image == nil || n.LocalBoot || isPinned(n) {
+	if n.image == nil || n.staysLocal || isPinned(n) {
 		return nil
 	}
 	versions := n.site.Inventory.SortedVersions(n.image.ID)

@@ -1104,6 +1104,9 @@ components:
         image_keys:
           description: the node may have the host keys of its osimage
           type: boolean
+        installed:
+          description: the node has root=disk and a finished installation
+          type: boolean
         localboot:
           description: the node boots from its own disk
           type: boolean
@@ -1112,6 +1115,9 @@ components:
         refusal:
           description: reason why the node cannot boot its osimage
           type: string
+        reinstall:
+          description: an administrator has ordered a reinstallation
+          type: boolean
         rollback:
           description: command that replaces the wanted version with an earlier version
           type: string
@@ -1561,6 +1567,11 @@ components:
         console:
           description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
           type: boolean
+        disks:
+          description: "declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID"
+          type:
+            - string
+            - "null"
         domain:
           type: string
         interfaces:
@@ -1594,7 +1605,7 @@ components:
             - string
             - "null"
         root:
-          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
           type:
             - string
             - "null"
@@ -1636,6 +1647,7 @@ components:
         - version
         - kernopts
         - secureboot
+        - disks
       type: object
     GroupHardware:
       additionalProperties: false
@@ -1736,6 +1748,11 @@ components:
         console:
           description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
           type: boolean
+        disks:
+          description: "declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID"
+          type:
+            - string
+            - "null"
         domain:
           description: network whose name is the domain of the nodes; the network of BOOTIF by default
           type:
@@ -1768,7 +1785,7 @@ components:
             - string
             - "null"
         root:
-          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
           type:
             - string
             - "null"
@@ -1809,6 +1826,7 @@ components:
         - version
         - kernopts
         - secureboot
+        - disks
       type: object
     HardwareDifference:
       additionalProperties: false
@@ -2633,6 +2651,9 @@ components:
           type:
             - string
             - "null"
+        disks:
+          $ref: "#/components/schemas/NodeDisks"
+          description: only if the group has root=disk or declared disks
         group:
           type: string
         hardware:
@@ -2790,6 +2811,26 @@ components:
         - "off"
         - service
         - silent
+      type: object
+    NodeDisks:
+      additionalProperties: false
+      properties:
+        erase_kept:
+          description: the next installation erases the kept file systems
+          type: boolean
+        state:
+          description: "installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has ordered an installation; scratch: the root is in memory"
+          enum:
+            - installed
+            - install
+            - reinstall
+            - scratch
+          type: string
+        wipe:
+          description: the next installation may erase data that Luna did not write for the node
+          type: boolean
+      required:
+        - state
       type: object
     NodeHardware:
       additionalProperties: false
@@ -3517,6 +3558,19 @@ components:
       required:
         - kind
         - message
+      type: object
+    Reinstall:
+      additionalProperties: false
+      properties:
+        cancel:
+          description: withdraw an earlier request
+          type: boolean
+        erase_kept:
+          description: the next installation erases the kept file systems; needs the role admin
+          type: boolean
+        wipe:
+          description: the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin
+          type: boolean
       type: object
     RelatedChange:
       additionalProperties: false
@@ -7170,6 +7224,43 @@ paths:
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
       summary: Switch nodes on or off through their BMCs, or show the power state
+      tags:
+        - nodes
+  /v1/nodes/{name}/reinstall:
+    post:
+      description: "Role: operator"
+      operationId: post-nodes-name-reinstall
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Reinstall"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Install the declared disks of nodes again at their next boot
       tags:
         - nodes
   /v1/nodes/{name}/restarts:

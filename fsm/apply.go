@@ -24,6 +24,8 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, rename(tx, c)
 	case inventory.ClaimNode:
 		return nil, claimNode(tx, c)
+	case inventory.ReinstallNodes:
+		return nil, reinstallNodes(tx, c)
 	case inventory.UndoChange:
 		return nil, undoChange(tx, c)
 	case inventory.DeleteVersion:

@@ -250,6 +250,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			status = status.Replacing(earlier)
 			status.Boots = status.AddBoot(earlier)
 		}
+		status.Disks = disksAfter(earlier, s.Status)
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 	}

@@ -372,7 +372,9 @@ func (generator) invite() inventory.Command {
 
 // head returns a random command of a head or about heads.
 func (g generator) head() inventory.Command {
-	switch g.between(0, 9) {
+	switch g.between(0, 10) {
+	case 10:
+		return inventory.ReinstallNodes{Nodes: g.nodeNames(), Cancel: g.yes()}
 	case 0:
 		return g.invite()
 	case 1, 2:

@@ -15,11 +15,11 @@ import (
 // initrdTimeout limits the download of the complete initrd. The next attempt gets a new plan with the current heads.
 const initrdTimeout = 10 * time.Minute
 
-// needsCompleteInitrd reports whether the installation must begin again in the complete initrd. Scripts need its shell. After a
-// failure, its shell and its drivers may help. A torrent_if needs its driver, and its name from udev.
+// needsCompleteInitrd reports whether the installation must begin again in the complete initrd. Scripts need its shell, and
+// declared disks need its tools. After a failure, its shell and its drivers may help. A torrent_if needs its driver, and its name from udev.
 func (in *Installer) needsCompleteInitrd() bool {
 	_, noTorrent := torrentInterface(in.plan)
-	return !in.host.HasTools() && (in.plan.Scripts().Names() != nil || (in.hasFailed || noTorrent == nil) && in.plan.Initrd != nil)
+	return !in.host.HasTools() && (in.plan.Scripts().Names() != nil || in.plan.Disks != nil || (in.hasFailed || noTorrent == nil) && in.plan.Initrd != nil)
 }
 
 // installCompleteInitrd makes the complete initrd the system on the target.

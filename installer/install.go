@@ -148,6 +148,9 @@ func (in *Installer) attempt(ctx context.Context) error {
 		}
 		in.planned = true
 	}
+	if err := in.confirmInstallation(ctx); err != nil {
+		return &stageError{stage: plan.StageRequest, err: err}
+	}
 	if err := checkKernel(in.plan, in.cfg.Boot, in.host.Kernel()); err != nil {
 		return &stageError{stage: plan.StageRequest, err: err}
 	}

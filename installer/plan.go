@@ -2,6 +2,7 @@ package installer
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/clustervision/luna/internal/plan"
@@ -18,6 +19,9 @@ func parsePlan(data []byte, node string) (plan.Plan, error) {
 	}
 	if p.Version != plan.Version {
 		return p, fmt.Errorf("the plan has version %d, but this luna-install supports version %d: pack the image again to update its initrd", p.Version, plan.Version)
+	}
+	if p.RootType == plan.RootDisk && p.Disks == nil {
+		return p, errors.New("the plan has the root on declared disks, but no disks")
 	}
 	if p.Node != node {
 		return p, fmt.Errorf("the plan is for node %q, but this is node %q", p.Node, node)

@@ -17,7 +17,7 @@ import (
 // changed, or if a later step requires a repetition. So after a failed postscript the disk is not partitioned again.
 //
 // Errors of the network, the heads and the download are temporary, so the node tries again forever. Each other stage is
-// tried maxTries times, and the check of init once. Then the node waits until the plan changes, or until an administrator
+// tried maxTries times, and the checks of the disks and of init once. Then the node waits until the plan changes, or until an administrator
 // leaves the shell on the console.
 
 const (
@@ -119,8 +119,11 @@ func (r *retries) transient() bool {
 	return r.stage == plan.StageRequest || r.stage == plan.StageDownload
 }
 
-// final reports whether the failure is a property of the image or of a script, so that another attempt would only load the heads.
-func (r *retries) final() bool { return r.stage == plan.StageHandOver }
+// final reports whether the failure is a property of the image, of a script or of the disks, so that another attempt would only
+// load the heads, or hide the reason.
+func (r *retries) final() bool {
+	return r.stage == plan.StageHandOver || r.stage == plan.StageCheckDisks
+}
 
 // stopped reports whether the node waits for a new plan.
 func (r *retries) stopped() bool { return r.final() || !r.transient() && r.failures >= maxTries }
@@ -202,6 +205,6 @@ func (in *Installer) awaitChange(ctx context.Context) bool {
 
 // sameWork reports whether two plans result in the same installation.
 func sameWork(p, q plan.Plan) bool {
-	p.Heads = q.Heads
+	p.Heads, p.Disks, q.Disks = q.Heads, diskWork(p), diskWork(q)
 	return reflect.DeepEqual(p, q)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/installer/internal/disks"
 	"github.com/clustervision/luna/installer/internal/hardware"
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/root"
@@ -31,6 +32,8 @@ type installation struct {
 	torrent  bool          // the download uses the torrent_if
 	unpacked bool          // the tree is complete
 	bmc      *plan.BMC     // the user and the password of the BMC are as in this setup; nil: not configured
+	layout   *disks.Layout // nil without declared disks
+	written  bool          // an attempt has written to the declared disks
 }
 
 // step is a part of the installation. Each step can be repeated.
@@ -49,6 +52,7 @@ type step struct {
 func (in *installation) steps() []step {
 	steps := []step{
 		{stage: plan.StagePreScript, run: in.preScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Pre) }},
+		{run: diskSteps{in}.checkDisks, input: func(p plan.Plan) any { return diskWork(p) }},
 		{
 			stage: plan.StagePartScript, run: in.mountRoot, undo: in.host.ReleaseRoot,
 			input: func(p plan.Plan) any { return []any{p.RootType == plan.RootTmpfs, scriptInput(p, p.Scripts().Part)} },
@@ -58,20 +62,21 @@ func (in *installation) steps() []step {
 			stage: plan.StageDownload, run: in.installImage, repeatFrom: plan.StagePartScript, undo: in.discard,
 			input: func(p plan.Plan) any { return []any{p.Root.SHA256, p.CompressedRoot} },
 		},
+		{run: diskSteps{in}.completeDisks, repeatFrom: plan.StagePartScript},
 		{stage: plan.StageSetNet, run: in.configure, input: func(p plan.Plan) any { return []any{p.Hostname, p.Interfaces} }},
 		{run: in.applySetup, input: func(p plan.Plan) any { return p.Setup }},
 		{stage: plan.StagePostScript, run: in.postScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Post) }},
+		{run: diskSteps{in}.installBootLoader},
 		{run: in.finish},
 		// A corrected postscript must not find the tree that the earlier postscript has damaged.
 		{run: in.checkStart, repeatFrom: plan.StagePartScript},
 		// The kernel reports lost data only once, so the data must be written again.
 		{run: func(context.Context) error { return in.host.Sync() }, repeatFrom: plan.StagePartScript},
 	}
-	before := plan.StagePartScript
-	if !in.host.HasTools() {
-		before = plan.StageSetNet // only the image has ipmitool
+	at := 1                  // after the prescript
+	if !in.host.HasTools() { // only the image has ipmitool
+		at = slices.IndexFunc(steps, func(s step) bool { return s.stage == plan.StageSetNet })
 	}
-	at := slices.IndexFunc(steps, func(s step) bool { return s.stage == before })
 	return slices.Insert(steps, at, step{run: in.setupBMC, input: func(p plan.Plan) any { return p.BMC }})
 }
 
@@ -94,7 +99,12 @@ func (in *installation) postScript(ctx context.Context) error {
 // mountRoot mounts the root file system of the node on the target.
 func (in *installation) mountRoot(ctx context.Context) error {
 	if in.plan.RootType == plan.RootTmpfs {
-		return in.host.MountTmpfs(plan.KernelOption(in.cfg.Boot.Options, "rootflags"))
+		if err := in.host.MountTmpfs(plan.KernelOption(in.cfg.Boot.Options, "rootflags")); err != nil {
+			return err
+		}
+	}
+	if in.plan.RootType == plan.RootTmpfs || in.plan.RootType == plan.RootDisk {
+		return diskSteps{in}.createDisks(ctx)
 	}
 	if err := in.script(ctx, plan.StagePartScript, in.plan.Scripts().Part); err != nil {
 		return err
@@ -211,6 +221,9 @@ func (in *installation) report(r plan.Report) {
 	r.Version = in.plan.ImageVersion
 	for _, b := range in.begun {
 		r.Problems = append(r.Problems, b.problems...)
+	}
+	if d := in.plan.Disks; d != nil && r.Stage == plan.StageSuccess {
+		r.Disks = &plan.DisksReport{Order: d.Order, Root: in.plan.RootType == plan.RootDisk}
 	}
 	if in.bmc != nil {
 		login := in.bmc.Login()

@@ -17,7 +17,7 @@ type Command interface {
 
 // since maps the names of commands to the format version that added the command. Commands of version 1 are not
 // listed.
-var since = map[string]int{"record-redfish": 8, "accept-bmc-certs": 8}
+var since = map[string]int{"record-redfish": 8, "accept-bmc-certs": 8, "reinstall-nodes": 8}
 
 // Since returns the first format version that supports the command and the values of its fields.
 func Since(c Command) int {
@@ -94,6 +94,7 @@ var verbs = map[string]reflect.Type{
 	"apply":             reflect.TypeFor[Apply](),
 	"rename":            reflect.TypeFor[Rename](),
 	"claim-node":        reflect.TypeFor[ClaimNode](),
+	"reinstall-nodes":   reflect.TypeFor[ReinstallNodes](),
 	"undo":              reflect.TypeFor[UndoChange](),
 	"publish-version":   reflect.TypeFor[PublishVersion](),
 	"record-holder":     reflect.TypeFor[RecordHolder](),

@@ -80,7 +80,7 @@ func (p Patch[T]) checkRules(name string) error {
 	case OSImageSettings:
 		return CheckKernopts(name, strings.Join(append(p.words("kernopts"), v.KernOpts), " "))
 	case GroupSpec:
-		return cmp.Or(v.check(name), checkKernopts(tGroup, name, strings.Join(append(p.words("kernopts"), v.KernOpts), " ")))
+		return cmp.Or(v.check(name), checkDisks(name, v.Disks), checkKernopts(tGroup, name, strings.Join(append(p.words("kernopts"), v.KernOpts), " ")))
 	case AccountSettings:
 		return v.check(name, any(p).(Patch[AccountSettings]))
 	case FileSettings:

@@ -286,7 +286,11 @@ func (c Change) Docs(before, after *Inventory) (was, is any) {
 	if !whole {
 		return rawOrNil(c.Before), rawOrNil(c.After)
 	}
-	return patchOf(before, b), patchOf(after, a)
+	was, is = patchOf(before, b), patchOf(after, a)
+	if old, ok := b.(*Node); ok && a != nil && old.Reinstall != a.(*Node).Reinstall {
+		return withOrder(was, old.Reinstall), withOrder(is, a.(*Node).Reinstall)
+	}
+	return was, is
 }
 
 // rawOrNil returns an untyped nil for empty JSON.

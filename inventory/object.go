@@ -166,6 +166,8 @@ type ImageVersion struct {
 	// UIDs and GIDs have the IDs of the users and the groups in the tree, by name. Both are empty if they are unknown.
 	UIDs map[string]int `json:"uids,omitempty" since:"6"`
 	GIDs map[string]int `json:"gids,omitempty" since:"6"`
+	// DiskTools lists what the tree has of the programs and boot loaders for declared disks. The list is empty if they are unknown.
+	DiskTools []string `json:"disk_tools,omitempty" since:"8"`
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.
@@ -202,10 +204,11 @@ type GroupSettings struct {
 	PostScript *string `json:"postscript" text:"long" doc:"bash script that runs after the installation"`
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
-	Root       *string `json:"root" choices:"tmpfs compressed@7 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
+	Root       *string `json:"root" choices:"tmpfs compressed@7 disk@8 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
 	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; the newest version by default"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
+	Disks      *string `json:"disks" text:"long" since:"8" doc:"declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.
@@ -251,6 +254,7 @@ type Node struct {
 	MAC        MAC              `json:"mac,omitempty"`
 	Interfaces map[ID]Addresses `json:"interfaces"` // by the ID of the group's interface
 	Switch     ID               `json:"switch,omitempty"`
+	Reinstall  Reinstallation   `json:"reinstall,omitzero" since:"8"`
 	NodeSettings
 }
 
@@ -318,6 +322,8 @@ type Status struct {
 	// Installed is the image version of the last installation, which may be older than all Boots. It is empty if this
 	// installation has failed. Only the state machine sets this field.
 	Installed string `json:"installed,omitempty" since:"5"`
+	// Disks describes the declared disks. Of the reports, only a success has this field.
+	Disks DiskStatus `json:"disks,omitzero" since:"8"`
 }
 
 // Before reports whether s is an earlier report than t of the same boot. Reports through different heads can arrive in the wrong

@@ -223,7 +223,7 @@ func (k *Checker) Notices(c inventory.Command) []string {
 
 // groupNotice warns about a changed group whose scripts do not run, or whose nodes cannot boot.
 func groupNotice(inv *inventory.Inventory, name string, p inventory.Patch[inventory.GroupSpec]) []string {
-	if !slices.ContainsFunc([]string{"osimage", "version", "secureboot", "root", "prescript", "partscript", "postscript"}, p.Has) {
+	if !slices.ContainsFunc([]string{"osimage", "version", "secureboot", "root", "disks", "prescript", "partscript", "postscript"}, p.Has) {
 		return nil
 	}
 	g := inventory.Group{Name: name}

@@ -192,7 +192,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	}
 	if old := p.oldTree; old != nil {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
-		v.UIDs, v.GIDs = old.UIDs, old.GIDs
+		v.UIDs, v.GIDs, v.DiskTools = old.UIDs, old.GIDs, old.DiskTools
 	} else if err := p.packTree(ctx, &v); err != nil {
 		return v, err
 	}
@@ -201,6 +201,11 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	}
 	if err := p.packSigned(ctx, &v); err != nil {
 		return v, err
+	}
+	for g := range p.mesh.View().Groups() {
+		if g.OSImage == p.osimage.ID {
+			p.warnings = append(p.warnings, bootpath.DiskWarnings(g, p.osimage, &v)...)
+		}
 	}
 	// The holders of an ID must have the same files.
 	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256 +
@@ -290,6 +295,7 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	}
 	v.UnpackedSize, v.NetworkManagers = s.Unpacked, imagecheck.NetworkManagers(p.osimage.Path)
 	v.UIDs, v.GIDs = imagecheck.IDs(p.osimage.Path, "/etc/passwd"), imagecheck.IDs(p.osimage.Path, "/etc/group")
+	v.DiskTools = imagecheck.DiskTools(p.osimage.Path)
 	p.progress(api.JobEvent{Phase: "describe", Message: fmt.Sprintf("describing %d MiB for the swarm", s.Packed>>20)})
 	v.Root, err = p.describe(ctx, s.SHA256, p.osimage.Name+".tar.zst")
 	return err

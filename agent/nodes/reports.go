@@ -96,6 +96,9 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 		Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
 		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots, CompleteInitrd: report.CompleteInitrd,
 	}
+	if d := report.Disks; d != nil {
+		s.Disks = inventory.DiskStatus{Order: d.Order, MAC: n.MAC, Bootable: d.Root}
+	}
 	if report.BMC != nil {
 		r.logins.Add(n, *report.BMC)
 	}

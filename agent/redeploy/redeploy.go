@@ -34,9 +34,10 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		ssh := nodesync.Locate(inv, n)
 		_, noBMC := power.BMC(inv, n)
 		d := api.Deployment{
-			State: api.NodeState{Name: n.Name}, LocalBoot: n.LocalBoot, Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
+			State: api.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
 			Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
 		}
+		d.Installed, d.Reinstall = inv.IsInstalled(n), inv.PendingReinstallation(n).Order > 0
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()
 		}

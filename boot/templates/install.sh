@@ -34,7 +34,12 @@ ipmitool mc reset cold
 {{- end}}
 
 # --- install.partscript
+{{- if ne .RootType "disk"}}
 {{.PartScript}}
+{{- end}}
+{{- with .Disks}}
+# luna-install checks, partitions and mounts the declared disks:{{range .Sets}}{{range .Volumes}} {{or .Mount .FileSystem}}{{end}}{{end}}
+{{- end}}
 
 # --- install.download, install.unpack
 # {{.Root.Size}} bytes, {{.Root.UnpackedSize}} unpacked, from the swarm, or from the heads if no peer sends data
@@ -58,6 +63,11 @@ echo {{quote .Hostname}} >/sysroot/etc/hostname
 # machine-id and SSH host keys of the node, unless the osimage keeps its own; /etc/fstab, if the root is on a disk
 
 # --- install.postscript
+{{- if not (and (eq .RootType "disk") .DefaultPostScript)}}
 {{.PostScript}}
+{{- end}}
+{{- if eq .RootType "disk"}}
+# luna-install installs GRUB
+{{- end}}
 
 # --- install.success, then start the system

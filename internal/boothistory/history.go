@@ -100,7 +100,7 @@ func End(b inventory.Boot) time.Time {
 func BootsLocally(n *inventory.Node, s *inventory.Status) bool {
 	if s.Stage == inventory.StageAddress {
 		boots := Boots(s)
-		return n.LocalBoot && len(boots) > 0 && IsLocal(boots[len(boots)-1])
+		return (n.LocalBoot || s.HasSystemOf(n)) && len(boots) > 0 && IsLocal(boots[len(boots)-1])
 	}
 	return s.Stage == inventory.StageRequest && s.Message == inventory.MessageLocalBoot
 }
@@ -122,7 +122,7 @@ func Version(n *inventory.Node, s *inventory.Status) string {
 	switch {
 	case s.Version != "":
 		return s.Version
-	case n.LocalBoot || BootsLocally(n, s):
+	case n.LocalBoot || s.HasSystemOf(n) || BootsLocally(n, s):
 		return Installed(s)
 	case len(s.Boots) > 0:
 		return s.Boots[len(s.Boots)-1].Version

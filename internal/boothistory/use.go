@@ -34,7 +34,7 @@ func Uses(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) map[string]
 			uses[*n.Version] = u
 		}
 		s, ok := inv.Status(n.ID)
-		if !ok || s.Off && !n.LocalBoot {
+		if !ok || s.Off && !inv.BootsLocally(n) {
 			continue
 		}
 		if id := Version(n, s); id != "" {

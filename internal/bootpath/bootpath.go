@@ -38,6 +38,9 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	if n.LocalBoot {
 		return Path{Initrd: None, Reason: "the node boots from its disk (localboot)"}
 	}
+	if inv.BootsLocally(n) {
+		return Path{Initrd: None, Reason: "the node is installed, and boots from its disk until luna node reinstall"}
+	}
 	g, _ := inv.GroupByID(n.Group)
 	image, _ := inv.OSImageByID(v.Image)
 	shell := ShellReason(g) // why the node needs a shell
@@ -46,6 +49,9 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	}
 	options := inv.KernelOptions(g, n)
 	if err := refusal(image, v, shell, options); err != nil {
+		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
+	}
+	if err := missingTools(g, image, v); err != nil && !n.Service {
 		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
 	}
 	status, hasStatus := inv.Status(n.ID)
@@ -85,7 +91,9 @@ func ownerOf(option string, image *inventory.OSImage, g *inventory.Group, n *inv
 func ShellReason(g *inventory.Group) string {
 	p := Work(g)
 	names := strings.Join(p.Scripts().Names(), " and ")
-	switch {
+	switch sets, _ := DiskSets(g.GroupSettings); {
+	case sets != nil:
+		return fmt.Sprintf("group '%s' has declared disks", g.Name)
 	case names == "":
 		return ""
 	case p.RootType == plan.RootScript:
@@ -96,7 +104,7 @@ func ShellReason(g *inventory.Group) string {
 
 // noRoot returns a message if nothing would mount the root of the nodes of a group, or "".
 func noRoot(g *inventory.Group) string {
-	if p := Work(g); p.RootType == plan.RootTmpfs || p.Scripts().Pre+p.Scripts().Part != "" {
+	if p := Work(g); p.RootType != plan.RootScript || p.Scripts().Pre+p.Scripts().Part != "" {
 		return ""
 	}
 	return fmt.Sprintf("nothing mounts the root: group '%s' needs a partscript, or root=tmpfs", g.Name)
@@ -122,18 +130,21 @@ func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell, options
 // Warnings returns what an administrator should know about the root and the scripts of a group, before a node boots.
 func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
 	if skipsPartScript(g.GroupSettings) {
-		place := strings.Replace(Root(g.GroupSettings), plan.RootTmpfs, "a tmpfs", 1)
+		place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on declared disks").Replace(Root(g.GroupSettings))
 		all = append(all, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is %[2]s. To run the partscript: luna group set %[1]s root=script", g.Name, place))
 	}
 	if text := noRoot(g); text != "" {
 		all = append(all, text)
+	}
+	if _, ignored := DiskSets(g.GroupSettings); ignored != "" {
+		all = append(all, fmt.Sprintf("the nodes of group '%[1]s' do not use the field disks, because %[2]s. To use the disks: luna group set %[1]s root=disk", g.Name, ignored))
 	}
 	image, _ := inv.OSImageByID(g.OSImage)
 	if v, err := inv.WantedVersion(g, nil); err == nil {
 		if err := refusal(image, v, ShellReason(g), inv.KernelOptions(g, nil)); err != nil {
 			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
 		}
-		all = append(all, NotCompressed(inv, g, nil, v)...)
+		all = slices.Concat(all, NotCompressed(inv, g, nil, v), DiskWarnings(g, image, v))
 	}
 	return append(all, SecureBootAdvice(inv, g)...)
 }

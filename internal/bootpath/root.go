@@ -14,7 +14,8 @@ import (
 // A new group has the partscript and the postscript of Luna 1.2, because programs read these fields and older installers run
 // them. A script that still has its default value counts as not set. No code examines the commands in a script.
 
-// Root returns where the nodes of a group have their root file system: plan.RootTmpfs, plan.RootCompressed or plan.RootScript.
+// Root returns where the nodes of a group have their root file system: plan.RootTmpfs, plan.RootCompressed, plan.RootDisk
+// or plan.RootScript.
 func Root(g inventory.GroupSettings) string {
 	switch {
 	case g.Root != nil:
@@ -98,7 +99,9 @@ func Work(g *inventory.Group) (p plan.Plan) {
 	p.RootType = Root(g.GroupSettings)
 	p.PreScript, p.PartScript, p.PostScript = text(g.PreScript), text(g.PartScript), text(g.PostScript)
 	if p.RootType != plan.RootScript {
-		p.RootType = plan.RootTmpfs // a compressed root has its changes in a tmpfs
+		if p.RootType == plan.RootCompressed {
+			p.RootType = plan.RootTmpfs // a compressed root has its changes in a tmpfs
+		}
 		if !isDefault(g.PartScript, inventory.DefaultPartScript) {
 			p.PartScript = inventory.DefaultPartScript
 		}

@@ -40,11 +40,13 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	PostScript string    `json:"postscript"`
 	// Setup can contain secret files and the hashes of passwords. Nil: the node has no files and no accounts.
 	Setup *Setup `json:"setup,omitempty"`
-	// RootType is RootTmpfs or RootScript. "" means RootScript. With RootTmpfs, PartScript is only for older installers.
+	// RootType is RootTmpfs, RootDisk or RootScript. "" means RootScript. With RootTmpfs, PartScript is only for older installers.
 	RootType string `json:"root_type,omitempty"`
 	// CompressedRoot has the files of Root as a squashfs. If it is not nil, the node mounts the squashfs under a tmpfs, and
 	// does not need Root.
 	CompressedRoot *Artifact `json:"compressed_root,omitempty"`
+	// Disks are the declared disks. Nil: the installer touches no disk.
+	Disks *Disks `json:"disks,omitempty"`
 	// DefaultPostScript means that PostScript is only for older installers, because the installer does the same work.
 	DefaultPostScript bool `json:"default_postscript,omitempty"`
 	// TorrentIF is the interface for the transfer of the image. "": the boot interface.
@@ -59,6 +61,7 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 const (
 	RootTmpfs  = "tmpfs"  // the installer mounts a tmpfs
 	RootScript = "script" // the partscript mounts the root file system
+	RootDisk   = "disk"   // the root file system is one of the declared disks
 	// RootCompressed is only a value of groups. Their plans have RootTmpfs and a CompressedRoot.
 	RootCompressed = "compressed"
 )
@@ -74,7 +77,7 @@ func (p Plan) Scripts() Scripts {
 		}
 		return text
 	}
-	return Scripts{runs(p.PreScript, false), runs(p.PartScript, p.RootType == RootTmpfs), runs(p.PostScript, p.DefaultPostScript)}
+	return Scripts{runs(p.PreScript, false), runs(p.PartScript, p.RootType == RootTmpfs || p.RootType == RootDisk), runs(p.PostScript, p.DefaultPostScript)}
 }
 
 // Names returns the names of the scripts that run. Each script needs the shell and the tools of the complete initrd.

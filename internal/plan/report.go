@@ -19,6 +19,8 @@ type ReportOf[BMCLogin any] struct {
 	BMC *BMCLogin `json:"bmc,omitempty"`
 	// Hardware is only in the reports of a success and of a failure.
 	Hardware *Hardware `json:"hardware,omitempty"`
+	// Disks is only in the report of a success with declared disks.
+	Disks *DisksReport `json:"disks,omitempty"`
 
 	// Run is a random name of a run of the installer, and Number counts the reports of the run from 1. Heads may
 	// store reports late and in a different order, so the two fields show which report is the newest. Reports that a
@@ -35,7 +37,8 @@ type ReportOf[BMCLogin any] struct {
 const (
 	StageRequest    = "install.request"
 	StagePreScript  = "install.prescript"
-	StageSetupBMC   = "install.setupbmc" // only if the plan has a BMC
+	StageSetupBMC   = "install.setupbmc"   // only if the plan has a BMC
+	StageCheckDisks = "install.checkdisks" // only if the plan has declared disks
 	StagePartScript = "install.partscript"
 	StageDownload   = "install.download"
 	StageUnpack     = "install.unpack"

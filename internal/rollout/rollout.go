@@ -263,8 +263,12 @@ func (r *rollout) decide(d api.Deployment) (state, reason string) {
 		return Skipped, "the node is off"
 	case s.State == api.NodeNew:
 		return Skipped, "the node has never booted"
+	case d.Reinstall && !d.LocalBoot:
+		return Pending, ""
 	case isWanted && (s.State == api.NodeUp || d.LocalBoot):
 		return Current, ""
+	case d.Installed:
+		return Skipped, "the node boots from its disk: an installation needs luna node reinstall"
 	case d.LocalBoot:
 		return Skipped, "the node boots from its disk: an installation needs localboot=false"
 	case isWanted && s.State == api.NodeDown:

@@ -19,6 +19,7 @@ set -eu
 # iproute2, util-linux          ip, tc, bridge; nsenter, unshare, flock
 # zstd, acl, attr,
 # libcap2-bin, cpio             compare an unpacked tree with the original
+# fdisk                         sfdisk checks the partition tables of the installer
 # aria2                         BitTorrent client for the tests of the swarm
 # openipmi                      ipmi_sim, a simulated BMC (test/lab/bmcsim)
 # ipmitool                      IPMI client; the installer runs ipmitool too
@@ -52,7 +53,7 @@ set -eu
 build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
-zstd acl attr libcap2-bin cpio aria2 openipmi ipmitool python3-sushy redfishtool bash-completion zsh fish groff-base
+zstd acl attr fdisk libcap2-bin cpio aria2 openipmi ipmitool python3-sushy redfishtool bash-completion zsh fish groff-base
 bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd
 rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 squashfs-tools busybox
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck

@@ -246,7 +246,7 @@ options:
     description: "The heads keep a connection to the serial console of each node over the BMC, and the last 500 lines."
     type: bool
   root:
-    description: "Place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
+    description: "Place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
     type: str
   version:
     description: "ID of the version of the osimage that the nodes boot; the newest version by default. An empty text unsets it."
@@ -256,6 +256,9 @@ options:
     type: str
   secureboot:
     description: "Signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE. An empty text unsets it."
+    type: str
+  disks:
+    description: "Declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID. An empty text unsets it."
     type: str
   vars:
     description: "Variables for the templates of files, with priority over those of the cluster."

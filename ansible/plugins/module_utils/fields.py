@@ -98,6 +98,7 @@ FIELDS = {
         "version": ("str", True, False),
         "kernopts": ("str", False, False),
         "secureboot": ("str", True, False),
+        "disks": ("str", True, False),
         "vars": ("dict", False, False),
     },
     "switch": {

@@ -123,6 +123,9 @@ func NodeTable(n api.Node, now time.Time, none string) *Table {
 	if len(n.Tags) > 0 {
 		fields["tags"] = strings.Join(n.Tags, ",")
 	}
+	if n.Disks != nil {
+		fields["disks"] = disksText(*n.Disks)
+	}
 	if n.Initrd != nil && n.Initrd.Kind != bootpath.Copied { // Luna 1.2 had no choice of initrds, and no such row
 		fields["initrd"] = initrdText(n.Initrd)
 	}

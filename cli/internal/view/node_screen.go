@@ -14,7 +14,7 @@ import (
 // bootStages are the stages in the history of a node, in their order.
 var bootStages = []string{
 	inventory.StageAddress, "boot.mac_assigned", "boot.request",
-	"install.request", "install.prescript", "install.setupbmc", "install.partscript", "install.download", "install.unpack",
+	"install.request", "install.prescript", "install.setupbmc", "install.checkdisks", "install.partscript", "install.download", "install.unpack",
 	"install.setnet", "install.postscript", "install.handover", "install.success",
 	inventory.StageUp, inventory.StageDown,
 }
@@ -45,6 +45,9 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	field("Node", settingsText(n))
 	field("Addresses", interfacesText(n))
 	field("Image", imageText(n, state))
+	if n.Disks != nil {
+		field("Disks", disksText(*n.Disks))
+	}
 	if n.Initrd != nil {
 		field("Initrd", initrdText(n.Initrd))
 	}
@@ -77,10 +80,27 @@ func imageText(n api.Node, state api.NodeState) string {
 	switch {
 	case n.LocalBoot && (n.OSImageVersion == "" || n.Status == nil):
 		return n.OSImage + ", the version on the disk is unknown"
-	case n.LocalBoot:
+	case n.LocalBoot, n.Disks != nil && n.Disks.State == api.DisksInstalled:
 		return n.OSImage + ", installed version " + versionText(n.OSImageVersion, state)
 	}
 	return strings.TrimSpace(n.OSImage + " " + versionText(n.OSImageVersion, state))
+}
+
+// disksText returns what the next boot of a node does with its declared disks.
+func disksText(d api.NodeDisks) string {
+	text := map[string]string{
+		api.DisksInstalled: "installed: the node boots from its disk until luna node reinstall",
+		api.DisksInstall:   "no finished installation on this machine: the next boot installs the node",
+		api.DisksReinstall: "reinstallation ordered: the next boot installs the node",
+		api.DisksScratch:   "each boot creates the file systems without keep",
+	}[d.State]
+	if d.Wipe {
+		text += "; foreign data may be erased"
+	}
+	if d.EraseKept {
+		text += "; the kept file systems are erased"
+	}
+	return text
 }
 
 // initrdText returns the initrd for the next boot of a node, with the reason.

@@ -242,7 +242,7 @@ func (t *Target) OwnFileSystems() (points []string, onDisk bool, _ error) {
 		point := path.Clean("/" + strings.TrimPrefix(m.point, t.Path))
 		if point == "/" {
 			onDisk = onDevice(m)
-		} else if onDevice(m) && m.fstype != "vfat" && !slices.Contains(m.options, "ro") && !slices.Contains(points, point) {
+		} else if onDevice(m) && m.fstype != "vfat" && !slices.Contains(m.options, "ro") && !slices.Contains(points, point) && !slices.Contains(t.Preserved, point) {
 			points = append(points, point)
 		}
 	}

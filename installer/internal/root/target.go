@@ -20,10 +20,12 @@ const WorkName = ".luna-install"
 
 // Target is the directory to install to, with the file systems mounted there.
 type Target struct {
-	Path   string
-	spare  string // directory for the artifact if the target has too little space
-	log    *slog.Logger
-	memory func() (total, available int64, _ error) // bytes
+	Path string
+	// Preserved are the mount points of file systems with earlier data, as paths in the tree.
+	Preserved []string
+	spare     string // directory for the artifact if the target has too little space
+	log       *slog.Logger
+	memory    func() (total, available int64, _ error) // bytes
 
 	// persistent are the fstab entries of this attempt.
 	persistent []fstabEntry

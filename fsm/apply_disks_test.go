@@ -1,0 +1,78 @@
+package fsm_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// TestBootsLocally applies events to a node with root=disk. "begin" and "finish" are the reports of one run of the installer.
+func TestBootsLocally(t *testing.T) {
+	t.Parallel()
+	const installed = "begin write finish "
+	for events, want := range map[string]string{
+		"":                                   "install",
+		"begin write":                        "install",
+		installed:                            "local",
+		installed + "boot":                   "local",
+		installed + "service":                "install",
+		installed + "reinstall":              "install",
+		installed + "reinstall " + installed: "local",
+		installed + "reinstall begin cancel": "local",
+		installed + "reinstall begin write boot cancel": "install",
+		"begin write reinstall finish":                  "install",
+		"begin write begin write late":                  "install",
+		installed + "mac":                               "install",
+		installed + "mac " + installed:                  "local",
+		installed + "tmpfs":                             "install",
+		installed + "tmpfs disk":                        "local",
+		installed + "tmpfs begin write disk":            "install",
+		"wipe begin write boot":                         "install with wipe",
+		"wipe mac":                                      "install",
+		"wipe " + installed + "reinstall":               "install",
+	} {
+		s := fullSite(t)
+		node := func() *inventory.Node { n, _ := s.View().Node("node001"); return n }
+		g, _ := s.View().GroupByID(node().Group)
+		apply := func(document string) { s.must(t, inventory.Apply{Document: kit.Document(document)}) }
+		var run string
+		var order uint64
+		report := func(r inventory.Status) {
+			r.Time, r.Head = epoch, "h1"
+			s.must(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: r}}})
+		}
+		apply(`{"nodes": {"node001": {"mac": "52:54:00:00:77:01", "localboot": false, "service": false}}}`)
+		for event := range strings.FieldsSeq("disk " + events) {
+			switch event {
+			case "boot":
+				report(inventory.Status{Stage: inventory.StageAddress})
+			case "begin":
+				run, order = run+"x", s.View().PendingReinstallation(node()).Order
+				report(inventory.Status{Stage: plan.StageRequest, Run: run})
+			case "write":
+				report(inventory.Status{Stage: plan.StagePartScript, Run: run})
+			case "finish", "late":
+				of := map[string]string{"finish": run, "late": run[1:]}[event]
+				report(inventory.Status{Stage: plan.StageSuccess, Run: of, Disks: inventory.DiskStatus{Order: order, MAC: node().MAC, Bootable: true}})
+			case "reinstall", "wipe", "cancel":
+				s.must(t, inventory.ReinstallNodes{Nodes: []string{"node001"}, Wipe: event == "wipe", Cancel: event == "cancel"})
+			case "mac":
+				apply(`{"nodes": {"node001": {"mac": "52:54:00:00:77:02"}}}`)
+			case "service":
+				apply(`{"nodes": {"node001": {"service": true}}}`)
+			default:
+				apply(`{"groups": {"` + g.Name + `": {"root": "` + event + `"}}}`)
+			}
+		}
+		got := map[bool]string{true: "local", false: "install"}[s.View().BootsLocally(node())]
+		if s.View().PendingReinstallation(node()).Wipe {
+			got += " with wipe"
+		}
+		if got != want {
+			t.Errorf("after %q: %s, want %s", events, got, want)
+		}
+	}
+}

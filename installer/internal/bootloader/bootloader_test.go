@@ -1,0 +1,79 @@
+package bootloader
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/installer/internal/disks"
+)
+
+// system returns a tree with files.
+func system(t *testing.T, files map[string]string) System {
+	t.Helper()
+	s := System{
+		Root: t.TempDir(), Kernel: "5.14", Options: `console=ttyS0 rootflags=size=1g dyndbg="file a +p" x=$y;z`,
+		Boot: disks.Boot{RootUUID: "R", BootUUID: "B", Arrays: []string{"1:2"}},
+	}
+	for name, text := range files {
+		if err := s.write(name, text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+func expect(t *testing.T, s System, err error, files map[string]string) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range files {
+		if got := s.read(name); !strings.Contains(got, want) || want == "" && s.has(name) {
+			t.Errorf("%s has\n%s\nwant %q", name, got, want)
+		}
+	}
+}
+
+func TestMenuOfDebian(t *testing.T) {
+	s := system(t, map[string]string{"/etc/debian_version": "12"})
+	s.BootDir = "/boot"
+	expect(t, s, s.writeMenu("vmlinuz-5.14", "initrd"), map[string]string{
+		"/boot/grub/grub.cfg": "linux /boot/vmlinuz-5.14 root=UUID=R ro rd.md.uuid=1:2 console=ttyS0 'dyndbg=file a +p' 'x=$y;z'\n\tinitrd /boot/initrd\n",
+	})
+	expect(t, s, s.writeDefaults(), map[string]string{"/etc/default/grub.d/zz-luna.cfg": `LINUX='rd.md.uuid=1:2 console=ttyS0 '\''dyndbg`})
+}
+
+// TestRHEL has the files of the packages of Rocky Linux 9, and a separate /boot.
+func TestRHEL(t *testing.T) {
+	arch, _ := efiArch()
+	s := system(t, map[string]string{
+		"/etc/redhat-release": "9", "/etc/machine-id": "m\n", "/usr/bin/grub2-editenv": "", "/usr/lib/kernel/install.d/20-grub.install": "",
+		"/etc/default/grub": "GRUB_TIMEOUT=5", "/boot/loader/entries/old-5.14.conf": "options root=/dev/builder", "/lib/modules/5.14/vmlinuz": "kernel",
+		"/boot/efi/EFI/rocky/shim" + arch + ".efi": "shim", "/boot/efi/EFI/rocky/grub" + arch + ".efi": "signed", "/boot/efi/EFI/BOOT/fb" + arch + ".efi": "fallback",
+	})
+	kernel, err := s.kernelFile()
+	expect(t, s, err, map[string]string{"/boot/vmlinuz-5.14": "kernel"})
+	expect(t, s, s.writeDefaults(), map[string]string{"/etc/default/grub": "GRUB_TIMEOUT=5\n#", "/etc/kernel/cmdline": "root=UUID=R ro rd.md"})
+	expect(t, s, s.writeMenu(kernel, "initramfs"), map[string]string{
+		"/boot/loader/entries/m-5.14.conf":   "linux /vmlinuz-5.14\ninitrd /initramfs\noptions root=UUID=R ro rd.md.uuid=1:2 console=ttyS0 dyndbg=\"file a +p\"",
+		"/boot/loader/entries/old-5.14.conf": "", "/boot/grub2/grub.cfg": "\nblscfg\n",
+	})
+	expect(t, s, s.fillESP(t.Context()), map[string]string{"/boot/efi/EFI/rocky/grub.cfg": "--set=dev B\nset prefix=($dev)/grub2\n"})
+	loader, err := s.writeFallback()
+	expect(t, s, err, map[string]string{
+		"/boot/efi/EFI/BOOT/BOOT" + strings.ToUpper(arch) + ".EFI": "shim", "/boot/efi/EFI/BOOT/grub" + arch + ".efi": "signed", "/boot/efi/EFI/BOOT/fb" + arch + ".efi": "",
+	})
+	if _, err := os.Stat(s.file(espDir + loader)); err != nil || !strings.Contains(loader, "rocky/shim") {
+		t.Errorf("the first program is %s: %v", loader, err)
+	}
+}
+
+func TestLacks(t *testing.T) {
+	const files = "usr/lib/modules/6/kernel/dm-mod.ko.xz\nusr/lib/modules/6/kernel/raid10.ko\nusr/sbin/mdadm\n"
+	got := lacks(files, "kernel/fs/ext4/ext4.ko\n", []string{"dm_mod", "ext4", "raid1"}, true)
+	if want := []string{"raid1", "mdadm"}; !slices.Equal(got, want) {
+		t.Errorf("the initrd lacks %v, want %v", got, want)
+	}
+}

@@ -1,0 +1,97 @@
+package bootloader
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The installer writes the menu itself. grub-mkconfig would start the newest kernel instead of the kernel of the version, and would add
+// the systems on other disks. A later grub-mkconfig or kernel-install on the node finds the same options in the usual files.
+
+var (
+	optionRE = regexp.MustCompile(`(?:[^\s"]|"[^"]*"?)+`) // as in the kernel, double quotes protect blanks
+	plainRE  = regexp.MustCompile(`^[\w.,:=/@+-]+$`)
+)
+
+// options returns the kernel options without the root. The options for the root of a network boot are left out.
+func (s System) options() (words []string) {
+	for _, array := range s.Arrays {
+		words = append(words, "rd.md.uuid="+array)
+	}
+	for _, word := range optionRE.FindAllString(s.Options, -1) {
+		if name, _, _ := strings.Cut(word, "="); !slices.Contains([]string{"root", "rootflags", "rootfstype", "BOOT_IMAGE"}, name) {
+			words = append(words, word)
+		}
+	}
+	return words
+}
+
+// quote returns a text as one word of a shell or of GRUB.
+func quote(text string) string {
+	if plainRE.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// grubWords returns the options for a script of GRUB. GRUB puts its own double quotes around a word with blanks.
+func (s System) grubWords() string {
+	words := s.options()
+	for i, word := range words {
+		words[i] = quote(strings.ReplaceAll(word, `"`, ""))
+	}
+	return strings.Join(words, " ")
+}
+
+func (s System) rootOption() string { return "root=UUID=" + s.RootUUID + " ro " }
+
+// usesBLS reports whether the packages of kernels write entries of the Boot Loader Specification, and leave grub.cfg alone. This is
+// true for the RHEL family from version 8 on.
+func (s System) usesBLS() bool {
+	return s.has("/usr/lib/kernel/install.d/20-grub.install") && !strings.Contains(s.read("/etc/default/grub"), "GRUB_ENABLE_BLSCFG=false")
+}
+
+const defaultsMark = "# The kernel options of the node, written by luna-install.\n"
+
+// writeDefaults writes the settings for the tools of the distribution. Later lines replace earlier lines.
+func (s System) writeDefaults() error {
+	// The graphical menu hangs on a machine without a graphics card.
+	text := defaultsMark + "GRUB_CMDLINE_LINUX=" + quote(s.grubWords()) + "\nGRUB_CMDLINE_LINUX_DEFAULT=\nGRUB_TERMINAL=console\nGRUB_DISABLE_OS_PROBER=true\n"
+	if s.has("/etc/debian_version") {
+		return s.write("/etc/default/grub.d/zz-luna.cfg", text)
+	}
+	var err error
+	if s.usesBLS() {
+		text += "GRUB_ENABLE_BLSCFG=true\n"
+		err = s.write("/etc/kernel/cmdline", s.rootOption()+strings.Join(s.options(), " ")+"\n")
+	}
+	old, _, _ := strings.Cut(s.read("/etc/default/grub"), defaultsMark)
+	return errors.Join(err, s.write("/etc/default/grub", strings.TrimLeft(strings.TrimRight(old, "\n")+"\n", "\n")+text))
+}
+
+// writeMenu writes grub.cfg for the files kernel and initrd in /boot.
+func (s System) writeMenu(kernel, initrd string) error {
+	kernel, initrd = s.BootDir+"/"+kernel, s.BootDir+"/"+initrd
+	menu := "# Written by luna-install.\nset timeout=1\nsearch --no-floppy --fs-uuid --set=root " + s.BootUUID + "\n"
+	config := "/boot/" + s.grub() + "/grub.cfg"
+	if !s.usesBLS() {
+		return s.write(config, menu+fmt.Sprintf("menuentry %s {\n\tlinux %s %s\n\tinitrd %s\n}\n", quote("Linux "+s.Kernel), quote(kernel), s.rootOption()+s.grubWords(), quote(initrd)))
+	}
+	// The entries of the image have the root and the machine-id of the machine on which the tree was made.
+	old, _ := filepath.Glob(s.file("/boot/loader/entries") + "/*.conf") // the pattern is valid
+	for _, file := range old {
+		if err := os.Remove(file); err != nil {
+			return err
+		}
+	}
+	id := strings.TrimSpace(s.read("/etc/machine-id")) + "-" + s.Kernel
+	entry := fmt.Sprintf("title Linux %[1]s\nversion %[1]s\nlinux %[2]s\ninitrd %[3]s\noptions %[4]s\n", s.Kernel, kernel, initrd, s.rootOption()+strings.Join(s.options(), " "))
+	return errors.Join(
+		s.write("/boot/loader/entries/"+id+".conf", entry),
+		s.write(config, menu+"set boot=$root\nif [ -f $prefix/grubenv ]; then load_env; fi\nset default=\"$saved_entry\"\ninsmod blscfg\nblscfg\n"))
+}

@@ -1,0 +1,277 @@
+package disks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/internal/plan"
+)
+
+// Sizes in bytes. The disks of the root get the partitions for both kinds of firmware, so a change of the firmware moves nothing.
+const (
+	biosSize = mib
+	efiSize  = 300 * mib // FAT32 needs 260 MiB with sectors of 4 KiB
+	minSize  = 16 * mib
+	minXFS   = 310 * mib // mkfs.xfs refuses less than 300 MiB, and RAID takes a part
+)
+
+const raidMember = "linux_raid_member" // for blkid
+
+// Layout is the result of the planning.
+type Layout struct {
+	owner   string
+	disks   []*target
+	volumes []*volume
+	// Notes are the differences between the document and the result.
+	Notes []string
+	// lacksKept means that a kept file system of the node may be on a disk that has not appeared yet.
+	lacksKept bool
+}
+
+// target is a selected disk with its new partitions.
+type target struct {
+	Disk
+	table table
+	boots bool // the disk has the partitions of the boot loader
+}
+
+// volume is a file system or swap with its partitions.
+type volume struct {
+	plan.Volume
+	key, format string
+	members     []member
+	preserved   bool // the file system exists
+
+	// After the creation.
+	device  string
+	uuids   []string // of the file system, or of each partition with swap
+	array   string   // UUID of the RAID
+	mounted bool
+}
+
+// member is a partition of a volume.
+type member struct {
+	disk   *target
+	number int
+	exists bool // the partition has a part of the preserved file system
+}
+
+func (m member) device() string { return m.disk.partitionDevice(m.number) }
+
+func (m member) partition() *Partition {
+	all := m.disk.table.partitions
+	return &all[slices.IndexFunc(all, func(p Partition) bool { return p.Number == m.number })]
+}
+
+// Plan selects the disks and places the partitions. rootSize is the space in bytes that the image needs. The error is a *Refusal.
+func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
+	r, l := &Refusal{}, &Layout{owner: p.Owner}
+	chosen := selectDisks(p, disks, r)
+	for s, set := range p.Sets {
+		if chosen[s] != nil {
+			l.addSet(p, s, set, chosen[s], r)
+		}
+	}
+	if !r.missing {
+		l.checkLosses(p, disks, r)
+		l.checkRoot(rootSize, r)
+	}
+	if r.Reasons != nil {
+		r.Disks = diskLines(p.Sets, disks, chosen)
+		return nil, r
+	}
+	return l, nil
+}
+
+// addSet plans the partitions on the disks of a set.
+func (l *Layout) addSet(p plan.Disks, s int, set plan.DiskSet, disks []Disk, r *Refusal) {
+	var targets []*target
+	for _, d := range disks {
+		targets = append(targets, &target{Disk: d, table: table{id: newID(l.owner, "table")}, boots: set.HasRoot()})
+	}
+	var volumes []*volume
+	for i, declared := range set.Volumes {
+		v := &volume{Volume: declared, key: keyOf(declared, s, i), format: formatOf(declared, len(disks))}
+		if v.Keep && !p.EraseKept {
+			l.preserve(v, targets, r)
+		}
+		volumes = append(volumes, v)
+	}
+	for _, t := range targets {
+		hasKept := t.table.partitions != nil
+		if what := l.place(t, volumes); what != "" && hasKept {
+			r.add(&r.eraseKept, "%s has no space for %s beside its kept file systems", t.Name, what)
+		} else if what != "" {
+			r.add(&r.final, "%s has no space for %s", t.Name, what)
+		}
+	}
+	l.disks, l.volumes = append(l.disks, targets...), append(l.volumes, volumes...)
+}
+
+// preserve adds the existing partitions of a volume to the new tables, at the same place.
+func (l *Layout) preserve(v *volume, targets []*target, r *Refusal) {
+	want := v.FileSystem
+	if v.RAID != "" {
+		want = raidMember
+	}
+	var finished, intact []Partition
+	for _, t := range targets {
+		for _, p := range t.Partitions {
+			if p.ID.hasKey(v.key) && p.label().state != stateNew {
+				if finished = append(finished, p); p.Content.Type == want {
+					intact = append(intact, p)
+				}
+			}
+		}
+	}
+	switch other := slices.IndexFunc(finished, func(p Partition) bool { return p.label().format != v.format }); {
+	case finished == nil:
+		return
+	case other >= 0:
+		r.add(&r.eraseKept, "the kept %s is %s, but the layout has %s", v.key, finished[other].label().format, v.format)
+	case intact == nil:
+		r.add(&r.eraseKept, "the partition of the kept %s has no signature %s", v.key, want)
+	case slices.ContainsFunc(intact, func(p Partition) bool { return p.Content.UUID != intact[0].Content.UUID }):
+		r.add(&r.eraseKept, "the disks have different copies of the kept %s", v.key)
+	default:
+		for _, t := range targets {
+			if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.ID.hasKey(v.key) && p.Content == intact[0].Content }); i >= 0 {
+				t.table.partitions = append(t.table.partitions, t.Partitions[i])
+				v.members = append(v.members, member{t, t.Partitions[i].Number, true})
+			}
+		}
+		if v.RAID == plan.RAID0 && len(v.members) < len(targets) {
+			r.add(&r.eraseKept, "the kept %s is a RAID 0, and only %d of its %d disks were found", v.key, len(v.members), len(targets))
+		}
+		if has := intact[0].Size; v.Size > 0 && alignUp(v.Size) != has {
+			l.Notes = append(l.Notes, fmt.Sprintf("the kept %s stays at %s, although the layout has %s", v.key, size(has), size(v.Size)))
+		}
+	}
+	v.preserved = true // after a refusal, too: one reason is enough
+}
+
+func alignUp(bytes int64) int64 { return (bytes + mib - 1) &^ (mib - 1) }
+
+// place adds the missing partitions to a disk. It returns the partition for which the disk has no space, or "".
+func (l *Layout) place(t *target, volumes []*volume) string {
+	add := func(key, format string, kind guid, bytes, least int64) int {
+		return t.add(Partition{Size: bytes, Type: kind, ID: newID(l.owner, key), Name: label{stateNew, format, key}.String()}, least)
+	}
+	usable := t.Size&^(mib-1) - 2*mib
+	if t.boots {
+		usable -= biosSize + efiSize
+		if add(keyBIOS, "grub", typeBIOS, biosSize, 0) == 0 || add(keyEFI, "vfat", typeEFI, efiSize, 0) == 0 {
+			return "the boot loader"
+		}
+	}
+	bytesOf := func(v *volume) int64 {
+		if len(v.members) > 0 && v.members[0].exists { // a new disk of a RAID 1
+			return v.members[0].partition().Size
+		} else if v.Percent > 0 {
+			return max(mib, usable/100*int64(v.Percent)&^(mib-1))
+		}
+		return alignUp(v.Size)
+	}
+	ordered := slices.Clone(volumes) // the remaining space is known last
+	slices.SortStableFunc(ordered, func(a, b *volume) int { return cmp.Compare(min(1, bytesOf(b)), min(1, bytesOf(a))) })
+	for _, v := range ordered {
+		if slices.ContainsFunc(v.members, func(m member) bool { return m.disk == t }) {
+			continue
+		}
+		kind, least := typeLinux, int64(minSize)
+		if v.RAID != "" {
+			kind = typeRAID
+		} else if v.FileSystem == plan.Swap {
+			kind = typeSwap
+		}
+		if v.FileSystem == "xfs" {
+			least = minXFS
+		}
+		number := add(v.key, v.format, kind, bytesOf(v), least)
+		if number == 0 {
+			return fmt.Sprintf("%s with %s", cmp.Or(v.Mount, plan.Swap), size(max(least, bytesOf(v))))
+		}
+		v.members = append(v.members, member{disk: t, number: number})
+	}
+	return ""
+}
+
+// add puts a partition into the first gap that is large enough, and returns its number, or 0. A partition without a size gets the
+// largest gap. A partition has at least the size least.
+func (t *target) add(p Partition, least int64) (number int) {
+	used := slices.SortedFunc(slices.Values(t.table.partitions), func(a, b Partition) int { return cmp.Compare(a.Start, b.Start) })
+	isRest, start := p.Size == 0, int64(mib)
+	if !isRest {
+		p.Size = max(p.Size, least)
+	}
+	for _, next := range append(used, Partition{Start: t.Size&^(mib-1) - mib}) {
+		switch gap := next.Start&^(mib-1) - start; {
+		case isRest && gap > p.Size:
+			p.Start, p.Size = start, gap
+		case !isRest && gap >= p.Size && p.Start == 0:
+			p.Start = start
+		}
+		start = alignUp(next.Start + next.Size)
+	}
+	if p.Start == 0 || p.Size < least {
+		return 0
+	}
+	for p.Number = 1; slices.ContainsFunc(used, func(u Partition) bool { return u.Number == p.Number }); {
+		p.Number++
+	}
+	t.table.partitions = append(t.table.partitions, p)
+	return p.Number
+}
+
+// checkLosses refuses the loss of foreign data and of kept file systems.
+func (l *Layout) checkLosses(p plan.Disks, disks []Disk, r *Refusal) {
+	for _, d := range disks {
+		isSelected := slices.ContainsFunc(l.disks, func(t *target) bool { return t.Name == d.Name })
+		if isSelected && d.Foreign != "" && !p.Wipe {
+			r.add(&r.wipe, "%s has data that Luna did not write for this node", d.Name)
+		}
+		for _, part := range d.Partitions {
+			i := slices.IndexFunc(l.volumes, func(v *volume) bool { return part.ID.hasKey(v.key) })
+			isKept, isDeclared := part.label().state == stateKeep && !p.EraseKept, i >= 0 && l.volumes[i].Keep
+			switch {
+			case isDeclared && l.volumes[i].preserved && slices.ContainsFunc(l.disks, func(t *target) bool { return t.Name == d.Name && t.hasVolume(l.volumes[i]) }):
+			case isKept && isSelected:
+				r.add(&r.eraseKept, "%s has the kept %s, but the layout does not keep it on this disk", d.Name, part.label().key)
+			case isKept && isDeclared && !l.volumes[i].preserved:
+				r.add(&r.eraseKept, "the kept %s is on %s, which is not selected", part.label().key, d.Name)
+			case isSelected && !p.Wipe && part.Content.Type != "" && !part.ID.hasKey(keyEFI) && !parseGUID(part.Content.UUID).belongsTo(p.Owner):
+				r.add(&r.wipe, "partition %d of %s has a signature %s that Luna did not write", part.Number, d.Name, part.Content.Type)
+			case !isSelected && part.ID.hasKey("/") && slices.ContainsFunc(p.Sets, plan.DiskSet.HasRoot):
+				l.Notes = append(l.Notes, fmt.Sprintf("%s is not selected, and has an earlier system of this node, which the firmware may start", d))
+			}
+		}
+	}
+	for _, v := range l.volumes {
+		if v.Keep && !v.preserved && p.Used && !p.EraseKept {
+			l.lacksKept = true
+			l.Notes = append(l.Notes, fmt.Sprintf("no disk has the kept %s, so the node has a new file system there", v.key))
+		}
+	}
+}
+
+// hasVolume reports whether the volume is planned on the disk, or has no plan after a refusal.
+func (t *target) hasVolume(v *volume) bool {
+	return len(v.members) == 0 || slices.ContainsFunc(v.members, func(m member) bool { return m.disk == t })
+}
+
+// checkRoot refuses a root file system that is smaller than the image.
+func (l *Layout) checkRoot(need int64, r *Refusal) {
+	for _, v := range l.volumes {
+		if v.Mount != "/" || len(v.members) == 0 {
+			continue
+		}
+		sum, least := int64(0), v.members[0].partition().Size
+		for _, m := range v.members {
+			sum, least = sum+m.partition().Size, min(least, m.partition().Size)
+		}
+		if has := map[bool]int64{true: sum, false: least}[v.RAID == plan.RAID0]; has < need {
+			r.add(&r.final, "/ would have %s, but the image needs %s", size(has), size(need))
+		}
+	}
+}

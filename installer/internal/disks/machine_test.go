@@ -1,0 +1,105 @@
+package disks
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/internal/plan"
+)
+
+func shell(t *testing.T, script string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v: %s", script, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// TestSignatures lets the real programs write to the file of a disk.
+func TestSignatures(t *testing.T) {
+	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
+	for script, want := range map[string]string{
+		`:`:                              "",
+		`mkfs.ext4 -q $1`:                "the signature ext4",
+		`mkswap $1`:                      "the signature swap",
+		`echo label:gpt | sfdisk -q $1`:  "a partition table gpt",
+		`echo , | sfdisk -q $1`:          "a partition table dos",
+		`echo ,8M | sfdisk -q -X gpt $1`: "foreign partitions: 8M",
+		`echo x | dd of=$1 bs=1M seek=31 conv=notrunc`: "data without a signature at 31M",
+	} {
+		file := filepath.Join(t.TempDir(), "disk")
+		shell(t, "truncate -s 64M $1; "+script, file)
+		if d := inspectDevice(t.Context(), Disk{Name: ".." + file, Size: 64 * mib, Sector: 512}, owner); d.Foreign != want || d.Unusable != "" {
+			t.Errorf("%s: found %q, want %q. %s", script, d.Foreign, want, d.Unusable)
+		}
+	}
+}
+
+// TestLoopDevice installs twice on a disk with sectors of 4 KiB that appears late. The second image is mounted before the disks, as a
+// compressed root is.
+func TestLoopDevice(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root: mounts a loop device")
+	}
+	dir := t.TempDir()
+	device := shell(t, "truncate -s 200M $1/disk; losetup --find --show --partscan --sector-size 4096 $1/disk", dir)
+	unmount := func() { shell(t, `for p in $1p*; do umount -q $p || :; done`, device) }
+	t.Cleanup(func() { unmount(); shell(t, "losetup -d $1", device) })
+	calls := 0
+	m := Machine{Late: time.Minute, Quiet: time.Millisecond, Log: slog.New(slog.DiscardHandler), List: func() ([]Disk, error) {
+		if calls++; calls < 5 {
+			return nil, nil
+		}
+		return []Disk{{Name: filepath.Base(device), Size: 200 * mib, Sector: 4096, Transport: "sata"}}, nil
+	}}
+	p := declared(t, "partitions: [{mount: /var, size: 40M, mode: 1777}, {filesystem: swap, size: 20M}, {mount: /home, keep: true, options: nodev}]")
+	install := func(image string, early bool) string {
+		root := filepath.Join(dir, image)
+		l, err := m.Check(t.Context(), p, 0)
+		must(t, err)
+		must(t, m.Create(t.Context(), l))
+		if early {
+			must(t, l.MountNew(t.Context(), root))
+		}
+		shell(t, `mkdir -p $1; cd $1; mkdir -p etc var home; touch var/$2 home/$2; printf '/dev/sda2 /var xfs defaults 0 0\nnas:/a /a nfs ro 0 0' >etc/fstab`, root, image)
+		must(t, l.MountRest(t.Context(), root, dir))
+		must(t, l.Commit())
+		must(t, errors.Join(l.Configure(t.Context(), root, ""), l.Configure(t.Context(), root, "")))
+		defer unmount()
+		return shell(t, `cd $1; mountpoint -q var; echo var/* home/* $(stat -c %a var) $(grep -v '^#' etc/fstab | cut -d' ' -f2-4)`, root)
+	}
+	const rest = " 1777 /home ext4 nodev /var ext4 defaults none swap defaults,nofail /a nfs ro"
+	if got, want := install("one", true), "var/lost+found var/one home/lost+found home/one"+rest; got != want {
+		t.Errorf("first installation:\n got %s\nwant %s", got, want)
+	}
+	if got, want := install("two", false), "var/lost+found var/two home/lost+found home/one"+rest; got != want {
+		t.Errorf("second installation:\n got %s\nwant %s", got, want)
+	}
+	if out := shell(t, "sfdisk --verify $1", device); !strings.Contains(out, "No errors detected") || !strings.Contains(out, "Using 3 out of 128") {
+		t.Errorf("sfdisk finds a fault:\n%s", out)
+	}
+	p.Owner = "cluster/2"
+	_, err := m.Check(t.Context(), p, 0)
+	if r := (*Refusal)(nil); !errors.As(err, &r) || !strings.HasSuffix(r.Disks[0], "a different node or cluster") {
+		t.Errorf("a different node gets %v", err)
+	}
+}
+
+func TestMissingTools(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	p := declared(t, "raid: 1")
+	p.Tools = []string{plan.ToolGRUBBIOS}
+	_, err := Machine{UEFI: true}.Check(t.Context(), p, 0)
+	for _, want := range []string{plan.ToolGRUBUEFI, "mdadm", "e2fsprogs", "dosfstools"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error %v does not name %s", err, want)
+		}
+	}
+}

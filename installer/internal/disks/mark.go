@@ -1,0 +1,74 @@
+package disks
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"github.com/clustervision/luna/internal/plan"
+)
+
+// The partition table has all that a later installation must know. Disks in the field have these marks, so their format never changes.
+
+// The keys of the partitions of the boot loader. The key of a file system is its mount point.
+const (
+	keyBIOS = "bios"
+	keyEFI  = "efi"
+)
+
+// keyOf returns the key of volume number v in set number s.
+func keyOf(volume plan.Volume, s, v int) string {
+	if volume.FileSystem == plan.Swap {
+		return fmt.Sprint("swap", s, ".", v)
+	}
+	return volume.Mount
+}
+
+func tag(text string) [6]byte {
+	sum := sha256.Sum256([]byte("luna disks " + text))
+	return [6]byte(sum[:])
+}
+
+// newID returns an ID for a table, a partition, an array or a file system. The ID begins with a hash of the owner, ends with a hash of
+// the key, and has random bits between them (a UUID of version 8).
+func newID(owner, key string) (g guid) {
+	_, _ = rand.Read(g[:]) // never fails
+	*(*[6]byte)(g[:6]), *(*[6]byte)(g[10:]) = tag(owner), tag(key)
+	g[6], g[8] = g[6]&0x0f|0x80, g[8]&0x3f|0x80
+	return g
+}
+
+func (g guid) belongsTo(owner string) bool { return [6]byte(g[:6]) == tag(owner) }
+func (g guid) hasKey(key string) bool      { return [6]byte(g[10:]) == tag(key) }
+
+// The states of a partition.
+const (
+	stateNew  = "new"  // the file system may be incomplete
+	stateMade = "made" // the file system is complete
+	stateKeep = "keep" // the file system is complete, and was declared with keep
+)
+
+// label is the name of a partition, such as "luna keep xfs+raid1x2 /data". The table cuts a long key, which is only for people.
+type label struct{ state, format, key string }
+
+const labelPrefix = "luna "
+
+func (l label) String() string { return labelPrefix + l.state + " " + l.format + " " + l.key }
+
+// label parses the name of an own partition. A name that somebody has changed counts as kept.
+func (p Partition) label() label {
+	words := strings.Fields(p.Name)
+	if len(words) != 4 || !strings.HasPrefix(p.Name, labelPrefix) {
+		return label{stateKeep, "unknown", "'" + printable([]byte(p.Name)) + "'"}
+	}
+	return label{words[1], words[2], words[3]}
+}
+
+// formatOf returns what must be the same for the preservation of a volume on a number of disks.
+func formatOf(v plan.Volume, disks int) string {
+	if v.RAID == "" {
+		return v.FileSystem
+	}
+	return fmt.Sprint(v.FileSystem, "+", v.RAID, "x", disks)
+}

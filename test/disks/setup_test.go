@@ -1,0 +1,183 @@
+package disks
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
+)
+
+const (
+	node = "node001"
+	life = time.Hour // of a machine, on a busy host
+)
+
+var (
+	must = imagetest.Must
+	mac  = net.HardwareAddr{0x52, 0x54, 0, 0, 0, 1}
+)
+
+// cluster has one head, the packed osimage and the group "compute", and one node.
+type cluster struct {
+	*site.Site
+	t   *testing.T
+	dir string // has the files of the disks
+}
+
+func newCluster(t *testing.T, settings ...string) cluster {
+	t.Helper()
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("boots an emulated machine several times; run make soak")
+	}
+	tree := diskTree(t)
+	bin, err := site.Bin()
+	must(t, err)
+	s, err := site.New(t.Context(), labtest.New(t, "disks"), bin, 1)
+	must(t, err)
+	must(t, s.Mesh(t.Context()))
+	_, err = s.ServeDHCP(t.Context())
+	must(t, err)
+	c := cluster{s, t, t.TempDir()}
+	c.luna("osimage", "add", "compute", "-p", tree)
+	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet rd.retry=60") // shortens the wait for a missing disk
+	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
+	// On a busy host, systemd would give up the serial port and the disks after 90 seconds.
+	c.luna("group", "set", "compute", "postscript=echo DefaultDeviceTimeoutSec=1800 >>$SYSROOT/etc/systemd/system.conf")
+	c.luna(append([]string{"group", "set", "compute"}, settings...)...)
+	c.luna("node", "add", node, "-g", "compute")
+	c.luna("node", "set", node, "mac="+mac.String(), "kernopts=lab.word=a;b")
+	t.Log(c.luna("osimage", "pack", "compute"))
+	return c
+}
+
+func (c cluster) try(args ...string) (string, error) {
+	h := c.Heads[0]
+	out, err := h.Command(c.t.Context(), append([]string{filepath.Join(c.Bin, "luna"), "--server", "unix://" + h.Socket()}, args...)...).CombinedOutput()
+	return string(out), err
+}
+
+// luna runs a command that must succeed, and returns the output with the warnings.
+func (c cluster) luna(args ...string) string {
+	c.t.Helper()
+	out, err := c.try(args...)
+	if err != nil {
+		c.t.Fatalf("luna %s: %v\n%s", args, err, out)
+	}
+	return out
+}
+
+// await waits until the output of a command has all patterns.
+func (c cluster) await(command string, patterns ...string) {
+	c.t.Helper()
+	var out string
+	must(c.t, site.Until(c.t.Context(), 2*time.Minute, "luna "+command, func() error {
+		out, _ = c.try(strings.Fields(command)...) // luna why fails if it finds a problem
+		for _, p := range patterns {
+			if !regexp.MustCompile(p).MatchString(strings.Join(strings.Fields(out), " ")) { // long lines are broken
+				return fmt.Errorf("the output lacks %q:\n%s", p, out)
+			}
+		}
+		return nil
+	}))
+	c.t.Logf("luna %s:\n%s", command, out)
+}
+
+// disk creates the file of a disk, with data at the beginning.
+func (c cluster) disk(name string, mib int64, data string) {
+	c.t.Helper()
+	must(c.t, os.WriteFile(filepath.Join(c.dir, name), []byte(data), 0o600))
+	must(c.t, os.Truncate(filepath.Join(c.dir, name), mib<<20))
+}
+
+// sums returns the checksums of disks.
+func (c cluster) sums(names ...string) (text string) {
+	c.t.Helper()
+	for _, name := range names {
+		f, err := os.Open(filepath.Join(c.dir, name))
+		must(c.t, err)
+		h := crc32.NewIEEE()
+		_, err = io.Copy(h, f)
+		must(c.t, err)
+		must(c.t, f.Close())
+		text += fmt.Sprintf("%s=%x ", name, h.Sum(nil))
+	}
+	return text
+}
+
+// machine is the running node.
+type machine struct {
+	*lab.Machine
+	t *testing.T
+}
+
+// switchOn starts the node with disks in this order. The disk "usb" is a USB disk, and the others are NVMe disks with their name as
+// the serial number.
+func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
+	c.t.Helper()
+	config := lab.MachineConfig{Name: node, MAC: mac, Firmware: firmware, Life: life}
+	for i, name := range disks {
+		config.Drives = append(config.Drives, fmt.Sprintf("if=none,id=%s,format=raw,cache=unsafe,file=%s", name, filepath.Join(c.dir, name)))
+		if name == "usb" {
+			config.Devices = append(config.Devices, "qemu-xhci,id=xhci,addr=0x18", "usb-storage,bus=xhci.0,drive=usb")
+		} else {
+			config.Devices = append(config.Devices, fmt.Sprintf("nvme,drive=%[1]s,serial=%[1]s,addr=%#[2]x,bootindex=%[3]d", name, 0x12+i, 2+i))
+		}
+	}
+	c.t.Logf("%s: power on with the disks %s", time.Now().Format(time.TimeOnly), disks)
+	m, err := c.Lab.Machine(c.t.Context(), config)
+	must(c.t, err)
+	c.t.Cleanup(m.Kill)
+	return machine{m, c.t}
+}
+
+// wait waits for a pattern on the console. A failed stage ends the test, unless the pattern matches its line.
+func (m machine) wait(pattern string) {
+	m.t.Helper()
+	ctx, cancel := context.WithTimeout(m.t.Context(), life)
+	defer cancel()
+	line, err := m.WaitFor(ctx, regexp.MustCompile(pattern+`|the stage failed.*\n`))
+	must(m.t, err)
+	if !regexp.MustCompile(pattern).MatchString(line) {
+		m.t.Fatalf("waiting for %q: %s", pattern, line)
+	}
+}
+
+// installed waits for the end of an installation, and logs in.
+func (m machine) installed() {
+	m.t.Helper()
+	m.wait(`stage=install\.success`)
+	must(m.t, m.Login(m.t.Context(), "root"))
+}
+
+// bootedLocally logs in to a system that has started from its disk, with the kernel options of the node.
+func (m machine) bootedLocally() {
+	m.t.Helper()
+	must(m.t, m.Login(m.t.Context(), "root"))
+	m.expect("cat /proc/cmdline", `BOOT_IMAGE=\S*/vmlinuz-\S+ root=UUID=.* console=ttyS0 .*lab\.word=a;b`)
+}
+
+// expect runs a command that must succeed, and compares the output with patterns.
+func (m machine) expect(command string, patterns ...string) string {
+	m.t.Helper()
+	out, err := m.Run(m.t.Context(), command)
+	must(m.t, err)
+	m.t.Logf("%s:\n%s", command, out)
+	for _, p := range patterns {
+		if !regexp.MustCompile(p).MatchString(out) {
+			m.t.Errorf("the output of %s lacks %q", command, p)
+		}
+	}
+	return out
+}
