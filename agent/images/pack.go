@@ -69,6 +69,7 @@ func newPacker(i *Images, o *inventory.OSImage, progress func(api.JobEvent)) (*p
 	return &packer{
 		Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: hasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
+		storesSigned: inv.Format() >= signedFormat, chain: bootpath.ChainOfImage(inv, o.ID),
 	}, err
 }
 
@@ -133,6 +134,9 @@ type packer struct {
 	arch, installer string
 	copyBoot        bool // use the initrd of the tree
 	hasKeys         bool // an account has SSH keys
+	// storesSigned is set if the format of the cluster has signed boot loaders. chain is the setting secureboot of a group, or "".
+	storesSigned bool
+	chain        string
 	// compressed is set if the version needs a compressed root. One of the earlier versions may have the same one.
 	compressed bool
 	earlier    []*inventory.ImageVersion

@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -20,13 +21,11 @@ const (
 )
 
 // packSigned adds the shim and the signed GRUB of the tree to a version, so that a group can select them without a new pack.
-// packSigned warns only if a group of the osimage uses Secure Boot.
+// packSigned warns only if a group of the osimage uses Secure Boot, or if the tree has a shim.
 func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err error) {
-	inv := p.mesh.View()
-	if inv.Format() < signedFormat {
+	if !p.storesSigned {
 		return nil
 	}
-	chain := bootpath.ChainOfImage(inv, p.osimage.ID)
 	found := imagecheck.FindSigned(p.osimage.Path, p.store.Path(v.Kernel.SHA256))
 	s := &v.SecureBoot
 	*s = inventory.SignedBoot{Arch: found.Arch, Problem: found.Problem, NoHTTP: found.NoHTTP, LinuxEFI: found.LinuxEFI, UnsignedKernel: found.UnsignedKernel}
@@ -41,15 +40,13 @@ func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err
 			return err
 		}
 	}
-	if chain != "" || found.Shim != "" {
-		if s.UnsignedModules, err = p.unsignedModules(ctx, chain != ""); err != nil {
-			return err
-		}
+	if p.chain == "" && found.Shim == "" {
+		return nil
 	}
-	if chain != "" {
-		p.warnings = append(p.warnings, bootpath.SecureBootFaults(chain, p.osimage.Name, *s)...)
-	}
-	return nil
+	s.UnsignedModules, err = p.unsignedModules(ctx, p.chain != "")
+	// Without a setting, the warnings are those of the chain that needs only the shim.
+	p.warnings = append(p.warnings, bootpath.SecureBootFaults(cmp.Or(p.chain, inventory.ChainIPXE), p.osimage.Name, *s)...)
+	return err
 }
 
 // unsignedModules names the modules without a signature. See kmod.Kernel.Unsigned for all.
