@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"strings"
 
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
@@ -11,6 +12,13 @@ const diskFields = "group root disks"
 
 // diskRules explain an installer that does not write to its declared disks. The message of the installer names the option that helps.
 var diskRules = []rule{
+	{
+		name: "disks-without-tools", fields: diskFields + " osimage version withdrawn", node: beforeInstaller(lacksDiskTools),
+		cause: "osimage {image} lacks tools for the declared disks",
+		remedies: try(
+			"lchroot {image}", "install the missing packages",
+			"luna osimage pack {image}", "make a version with the tools, on the head with the tree"),
+	},
 	{
 		name: "disks-kept", fields: diskFields, node: refusesDisks("--erase-kept"), apart: true,
 		cause: "the installation would lose a kept file system: {reason}",
@@ -52,4 +60,16 @@ func refusesDisks(option string) func(*node) *match {
 		}
 		return n.withGroup(m).with("reason", reason).with("options", options)
 	}
+}
+
+func lacksDiskTools(n *node) *match {
+	inv := n.site.Inventory
+	v, err := inv.WantedVersion(n.group, n.Node)
+	if err != nil {
+		return nil
+	}
+	if _, missing, ok := strings.Cut(bootpath.Of(inv, n.Node, v).Reason, bootpath.MissingTools); ok {
+		return because("missing: " + missing)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -29,5 +30,18 @@ func TestOtherArchitecture(t *testing.T) {
 	f := ruleFor(t, "other-architecture", c.explain(api.NodeState{State: api.NodeFailed}))
 	if want := "the machine has the architecture arm64, and osimage compute is for amd64"; f.Cause != want {
 		t.Errorf("the cause is %q, want %q", f.Cause, want)
+	}
+}
+
+func TestDisksWithoutTools(t *testing.T) {
+	c := newCluster(t)
+	packed, _ := c.View().Version("0123456789abcdef")
+	v := *packed
+	v.Features, v.DiskTools = boot.InstallerFeatures([]byte(boot.InstallerMark)), []string{"mkswap"}
+	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
+	c.change(t, time.Hour, `{"groups": {"compute": {"root": "disk"}}}`)
+	f := ruleFor(t, "disks-without-tools", c.explain(api.NodeState{State: api.NodeNew}))
+	if got := strings.Join(f.Evidence, "\n"); !strings.Contains(got, "mkfs.ext4") {
+		t.Errorf("the evidence is %q", got)
 	}
 }

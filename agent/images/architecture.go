@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -52,10 +53,8 @@ func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) 
 	if p.addsDracutModules() {
 		need = "the osimage has dracutmodules"
 	}
-	for g := range p.mesh.View().Groups() {
-		if g.OSImage == p.osimage.ID && need == "" {
-			need = bootpath.ShellReason(g)
-		}
+	for _, g := range p.groups {
+		need = cmp.Or(need, bootpath.ShellReason(g))
 	}
 	if need != "" {
 		return "", fmt.Errorf("%s: %w. The nodes need dracut, because %s", cause, failure, need)

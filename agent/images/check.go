@@ -19,11 +19,6 @@ func (p *packer) check() error {
 	if old := cmp.Or(p.oldBoot, p.oldTree); old != nil && old.Arch != "" && old.Arch != p.arch {
 		return fmt.Errorf("version %s is for %s, but the tree is for %s: pack all of it", old.ID, old.Arch, cmp.Or(p.arch, "an unknown architecture"))
 	}
-	if !p.copyBoot && p.oldBoot == nil {
-		if p.installer, err = installerFor(p.mesh.Config.Installer, p.arch); err != nil {
-			return err
-		}
-	}
 	warnings, err := imagecheck.Check(image)
 	p.warnings = append(p.warnings, warnings...)
 	return err

@@ -70,6 +70,7 @@ func newPacker(i *Images, o *inventory.OSImage, progress func(api.JobEvent)) (*p
 		Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: hasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
 		storesSigned: inv.Format() >= signedFormat, chain: bootpath.ChainOfImage(inv, o.ID),
+		groups: slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *inventory.Group) bool { return g.OSImage != o.ID }),
 	}, err
 }
 
@@ -128,6 +129,7 @@ func (i *Images) discard(v inventory.ImageVersion, before []string) {
 type packer struct {
 	*Images
 	osimage  *inventory.OSImage
+	groups   []*inventory.Group // of the osimage
 	kernel   initrd.Kernel
 	progress func(api.JobEvent)
 	// arch is the architecture of the tree, or "". installer is the path of luna-install for this architecture.
@@ -206,10 +208,8 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	if err := p.packSigned(ctx, &v); err != nil {
 		return v, err
 	}
-	for g := range p.mesh.View().Groups() {
-		if g.OSImage == p.osimage.ID {
-			p.warnings = append(p.warnings, bootpath.DiskWarnings(g, p.osimage, &v)...)
-		}
+	for _, g := range p.groups {
+		p.warnings = append(p.warnings, bootpath.DiskWarnings(g, p.osimage, &v)...)
 	}
 	// The holders of an ID must have the same files.
 	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256 +
@@ -222,6 +222,9 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 }
 
 func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {
+	if p.installer, err = installerFor(p.mesh.Config.Installer, p.arch); err != nil && !p.copyBoot {
+		return err
+	}
 	kernel, name := v.BootFiles(p.osimage.Name)
 	if v.Kernel, err = p.add(ctx, kernel, p.kernel.WriteImage); err != nil {
 		return err

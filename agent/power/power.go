@@ -120,7 +120,7 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 	g, _ := inv.GroupByID(n.Group)
 	i, ok := g.Interface(nic)
 	if !ok {
-		return refuse("it has no interface %s: add one to its group %s, or use --interface", nic, g.Name)
+		return refuse("it has no interface %[1]s: add one to its group %[2]s (luna group set %[2]s %[1]s=NETWORK), or use lpower --interface", nic, g.Name)
 	}
 	addresses := n.Interfaces[i.ID]
 	addr := addresses.V4

@@ -161,8 +161,14 @@ func adviceOn(inv *inventory.Inventory) []string {
 	for g := range inv.Groups() {
 		if v, err := inv.WantedVersion(g, nil); err == nil {
 			advice = append(advice, bootpath.NotCompressed(inv, g, nil, v)...)
+			image, _ := inv.OSImageByID(v.Image)
+			advice = append(advice, bootpath.DiskWarnings(g, image, v)...)
 		}
-		advice = append(advice, bootpath.SecureBootAdvice(inv, g)...)
+		for _, text := range bootpath.SecureBootAdvice(inv, g) {
+			if !slices.Contains(advice, text) { // groups can share an osimage
+				advice = append(advice, text)
+			}
+		}
 	}
 	advice = append(advice, bootpath.PinsNotCompressed(inv, inv.Nodes())...)
 	c, ok := inv.Cluster()

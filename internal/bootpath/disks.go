@@ -50,6 +50,9 @@ func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersio
 	return d
 }
 
+// MissingTools comes before the list of the tools in the refusal of a version.
+const MissingTools = "Missing: "
+
 // missingTools returns an error if no node of the group could prepare its disks with the version.
 func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.ImageVersion) error {
 	sets, ignored := DiskSets(g.GroupSettings)
@@ -71,7 +74,7 @@ func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.Ima
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-		"osimage '%[1]s' lacks tools for the disks: install them in the tree, and run 'luna osimage pack %[1]s'. Missing: %[2]s", image.Name, strings.Join(missing, "; "))
+		"osimage '%[1]s' lacks tools for the disks: install them in the tree, and run 'luna osimage pack %[1]s'. %[2]s", image.Name, MissingTools+strings.Join(missing, "; "))
 }
 
 // lacks returns the tools that a version does not have, each with its packages.

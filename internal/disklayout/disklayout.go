@@ -31,7 +31,10 @@ func Parse(text string) ([]plan.DiskSet, error) {
 	if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
 		return nil, nil
 	} else if err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+		return nil, fmt.Errorf("%s. The fault can be in a later line: indent with blanks, and put quotes around a value with * or [", strings.TrimPrefix(err.Error(), "yaml: "))
+	}
+	if top := doc.Content[0]; top.Kind == yaml.ScalarNode {
+		return nil, at(top, "a set of disks needs keys with values. To read the layout from a file, write disks=@FILE")
 	}
 	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
 		return nil, errors.New("the text has several YAML documents: write one list, without ---")
@@ -91,6 +94,8 @@ func (p parser) set(n *yaml.Node) (s plan.DiskSet, err error) {
 			return s, err
 		case isRest && hasRest:
 			return s, at(node, "only one partition can take the remaining space: give this partition a size")
+		case s.Match.MaxSize > 0 && v.Size > s.Match.MaxSize:
+			return s, at(node, "the partition is larger than max_size")
 		case percent > 100 || percent == 100 && len(partitions) > 1 && (hasRest || isRest):
 			return s, at(node, "the partitions need more than 100%% of the disk")
 		}

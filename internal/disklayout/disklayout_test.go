@@ -56,9 +56,13 @@ func TestDefaults(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"/dev/sda":                                          "line 1: a set of disks needs keys",
-		"- raid: 1\n  cuont: 2":                             "line 2: a set of disks has no key 'cuont'",
-		"raid: 1\nraid: 0":                                  "line 2: a set of disks has the key raid twice",
+		"/dev/sda":                  "line 1: a set of disks needs keys",
+		"- raid: 1\n  cuont: 2":     "line 2: a set of disks has no key 'cuont'",
+		"raid: 1\nraid: 0":          "line 2: a set of disks has the key raid twice",
+		"disks.yaml":                "disks=@FILE",
+		"match: {model: *Samsung*}": "put quotes around",
+		"partitions: {mount: /, options: noatime,nodev}":            "a value with commas needs quotes",
+		"{match: {max_size: 1G}, partitions: {mount: /, size: 2G}}": "larger than max_size",
 		"raid: 5":                                           "write 0, 1 or none",
 		"raid: 1\n---\nraid: 0":                             "several YAML documents",
 		"- raid: 1\n\tcount: 2":                             "line 2",

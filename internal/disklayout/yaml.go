@@ -32,6 +32,8 @@ func fields(n *yaml.Node, what string, known []field) error {
 		key := pair[0].Value
 		i := slices.Index(names, key)
 		switch {
+		case i < 0 && n.Style&yaml.FlowStyle != 0 && pair[1].Tag == "!!null":
+			return at(pair[0], "%s has no key '%.40s'. In braces, a value with commas needs quotes", what, key)
 		case i < 0:
 			return at(pair[0], "%s has no key '%.40s'. The keys are %s", what, key, strings.Join(names, ", "))
 		case slices.Contains(seen, key):

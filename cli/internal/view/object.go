@@ -13,9 +13,9 @@ import (
 
 // BMCSetupTable returns the rows of luna bmcsetup show.
 func BMCSetupTable(b api.BMCSetup) *Table {
-	return showTable(b.Name, map[string]any{
+	return showTable(b.Name, withModern("bmcsetup", map[string]any{
 		"mgmtchannel": b.MgmtChannel, "netchannel": b.NetChannel, "password": PasswordCell(b), "user": b.User, "userid": b.UserID,
-	}, b.Comment)
+	}, b), b.Comment)
 }
 
 // PasswordCell returns the password of a bmcsetup for a table.
