@@ -384,8 +384,10 @@ func (g generator) head() inventory.Command {
 	case 4:
 		return inventory.AssignDuties{DHCP: map[string]string{g.netName(): g.one("", "h1", "h2"), g.netName(): "h1"}}
 	case 5:
-		return inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: g.nodeNames()[0], Status: inventory.Status{Stage: "install.success", Time: epoch, Head: "h1"}}},
-			Hardware: []inventory.HardwareRecord{{Node: inventory.ID(g.between(1, 40)), Since: epoch}}}
+		return inventory.RecordStatus{
+			Statuses: []inventory.NodeStatus{{Name: g.nodeNames()[0], Status: inventory.Status{Stage: "install.success", Time: epoch, Head: "h1"}}},
+			Hardware: []inventory.HardwareRecord{{Node: inventory.ID(g.between(1, 40)), Since: epoch}},
+		}
 	case 6:
 		return inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{g.nodeNames()[0]: {User: "ladmin", Password: g.one("a", "b")}}}
 	case 7:

@@ -75,7 +75,7 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 	failure := &stageError{stage: plan.StageCheckDisks, err: err}
 	if r := (*disks.Refusal)(nil); errors.As(err, &r) {
 		for _, line := range r.Disks {
-			in.log.Error(line)
+			in.log.Error("the machine has", "device", line)
 			failure.tail = append(failure.tail, script.Shorten(line, maxDiskLines/len(r.Disks)))
 		}
 		if failure.err = errors.New(script.Shorten(r.Error(), 2*script.MaxProblem)); r.Options() != "" {

@@ -43,9 +43,9 @@ func (d Disk) partitionDevice(number int) string {
 // String describes the disk with the properties that a set can match.
 func (d Disk) String() string {
 	parts := []string{size(d.Size), d.Transport}
-	for _, p := range [][2]string{{"model", d.Model}, {"serial", d.Serial}, {"wwn", d.WWN}, {"path", cmp.Or(d.Paths...)}} {
-		if p[1] != "" && len(p[1]) <= 48 {
-			parts = append(parts, p[0]+" "+p[1])
+	for _, p := range []struct{ name, value string }{{"model", d.Model}, {"serial", d.Serial}, {"wwn", d.WWN}, {"path", cmp.Or(d.Paths...)}} {
+		if p.value != "" && len(p.value) <= 48 {
+			parts = append(parts, p.name+" "+p.value)
 		}
 	}
 	if d.Rotational {

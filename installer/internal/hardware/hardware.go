@@ -118,8 +118,17 @@ func (m machine) disks() (parts []plan.HardwarePart) {
 
 // classes has the beginnings of PCI class codes. The first match counts.
 var classes = [][2]string{
-	{"0x0106", "SATA"}, {"0x0108", "NVMe"}, {"0x01", "storage"}, {"0x0200", "Ethernet"}, {"0x0207", "InfiniBand"}, {"0x02", "network"},
-	{"0x03", "graphics"}, {"0x0b40", "accelerator"}, {"0x0c04", "Fibre Channel"}, {"0x0c06", "InfiniBand"}, {"0x12", "accelerator"},
+	{"0x0106", "SATA"},
+	{"0x0108", "NVMe"},
+	{"0x01", "storage"},
+	{"0x0200", "Ethernet"},
+	{"0x0207", "InfiniBand"},
+	{"0x02", "network"},
+	{"0x03", "graphics"},
+	{"0x0b40", "accelerator"},
+	{"0x0c04", "Fibre Channel"},
+	{"0x0c06", "InfiniBand"},
+	{"0x12", "accelerator"},
 }
 
 // cards returns the PCI functions with a class in classes, and whether a disk controller has no driver. The name has the width of
