@@ -22,7 +22,7 @@ type bmcAssignment struct {
 	timeout time.Duration
 }
 
-// run gives each node the MAC address from its BMC. The nodes do not depend on each other, so a failure concerns only its node.
+// run gives each node the MAC address from its BMC. A failure affects only one node.
 func (a bmcAssignment) run(ctx context.Context, s *session) error {
 	results, err := askBMCs(ctx, s, api.PowerRequest{Do: string(bmc.ListPorts), Timeout: a.timeout})
 	if err != nil {

@@ -17,7 +17,7 @@ type Disks struct {
 	// Wipe permits the erasure of data that Luna did not write for this node. EraseKept erases the kept file systems.
 	Wipe      bool `json:"wipe,omitempty"`
 	EraseKept bool `json:"erase_kept,omitempty"`
-	// Used means that the node has had declared disks before, so its kept file systems may exist.
+	// Used is set after an earlier installation with declared disks. Kept file systems may exist then.
 	Used bool `json:"used,omitempty"`
 	// Installed means that the disks have a finished installation, which the installer must not replace.
 	Installed bool `json:"installed,omitempty"`

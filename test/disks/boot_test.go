@@ -76,3 +76,32 @@ func TestDefaultLayout(t *testing.T) {
 	m.expect("findmnt -rno TARGET,SOURCE,FSTYPE,OPTIONS /; sfdisk --verify /dev/nvme0n1", `/ /dev/nvme0n1p3 ext4 rw`, `No errors detected`)
 	c.await("why "+node, `No problem|is up`)
 }
+
+// TestScratch boots a diskless node twice, with a RAID 0 for scratch and for a kept file system.
+func TestScratch(t *testing.T) {
+	layout := labtest.CodeBlocks(t, page, "Local scratch", 1)[0] + "    - {mount: /cache, size: 100M, keep: true}\n"
+	c := newCluster(t, "disks="+layout)
+	c.disk("left", 1024, "")
+	c.disk("right", 1024, "")
+	m := c.switchOn(lab.BIOS, "left", "right")
+	m.installed()
+	m.expect("touch /scratch/old /cache/old; sync; cat /proc/mdstat; findmnt -rno TARGET,SOURCE,FSTYPE; stat -c mode=%a /scratch",
+		`raid0`, `(?m)^/ tmpfs`, `(?m)^/scratch /dev/md\d+ xfs`, `mode=1777`)
+	m.Kill()
+
+	m = c.switchOn(lab.BIOS, "right", "left")
+	m.installed()
+	m.expect("test ! -e /scratch/old && ls /cache/old && findmnt -no SOURCE /scratch", `/dev/md`)
+}
+
+// TestNewInitrd installs an image without an initrd in /boot, and boots the disk with the initrd that the node has built.
+func TestNewInitrd(t *testing.T) {
+	c := newCluster(t, "root=disk", "postscript=rm $SYSROOT/boot/initrd.img-*; "+longTimeout)
+	c.disk("only", 2048, "")
+	m := c.switchOn(lab.UEFI, "only")
+	m.wait(`building the initrd of the disk`)
+	m.wait(`stage=install\.success`)
+	c.await("node show "+node, `installed: the node boots`)
+	m.Kill()
+	c.switchOn(lab.UEFI, "only").bootedLocally()
+}

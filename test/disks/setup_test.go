@@ -22,6 +22,8 @@ import (
 const (
 	node = "node001"
 	life = time.Hour // of a machine, on a busy host
+	// On a busy host, systemd would give up the serial port and the disks after 90 seconds.
+	longTimeout = "echo DefaultDeviceTimeoutSec=1800 >>$SYSROOT/etc/systemd/system.conf"
 )
 
 var (
@@ -53,8 +55,7 @@ func newCluster(t *testing.T, settings ...string) cluster {
 	c.luna("osimage", "add", "compute", "-p", tree)
 	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet rd.retry=60") // shortens the wait for a missing disk
 	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
-	// On a busy host, systemd would give up the serial port and the disks after 90 seconds.
-	c.luna("group", "set", "compute", "postscript=echo DefaultDeviceTimeoutSec=1800 >>$SYSROOT/etc/systemd/system.conf")
+	c.luna("group", "set", "compute", "postscript="+longTimeout)
 	c.luna(append([]string{"group", "set", "compute"}, settings...)...)
 	c.luna("node", "add", node, "-g", "compute")
 	c.luna("node", "set", node, "mac="+mac.String(), "kernopts=lab.word=a;b")

@@ -123,7 +123,7 @@ func loadModule(ctx context.Context, name string) bool {
 	return slices.Contains(strings.Fields(string(filesystems)), name) || strings.Contains(string(levels), "["+name+"]")
 }
 
-// settle waits until udev has handled all devices. A failure only means that there is nothing to wait for, or that a device hangs.
+// settle waits until udev has handled all devices. The result is ignored: udev may be absent, or a device may hang.
 func settle(ctx context.Context) { _ = exec.CommandContext(ctx, "udevadm", "settle").Run() }
 
 // run runs a tool. mdadm creates its devices itself, because the initrd has no udev rules for RAID.

@@ -9,7 +9,7 @@ import (
 	"github.com/clustervision/luna/internal/plan"
 )
 
-// The partition table has all that a later installation must know. Disks in the field have these marks, so their format never changes.
+// A later installation needs only the marks in the partition table. The format of the marks never changes.
 
 // The keys of the partitions of the boot loader. The key of a file system is its mount point.
 const (

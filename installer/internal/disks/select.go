@@ -30,7 +30,7 @@ func (r *Refusal) Options() string {
 	return strings.TrimSpace(map[bool]string{true: "--wipe "}[r.wipe] + map[bool]string{true: "--erase-kept"}[r.eraseKept])
 }
 
-// add adds a reason, and sets the field that describes its cure.
+// add adds a reason, and sets the field for the remedy.
 func (r *Refusal) add(cure *bool, format string, args ...any) {
 	*cure = true
 	if reason := fmt.Sprintf(format, args...); !slices.Contains(r.Reasons, reason) {
@@ -145,7 +145,7 @@ func hasKept(d Disk) bool {
 	return slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.label().state == stateKeep })
 }
 
-// describe names a set by its root or by its first volume.
+// describe returns the name of a set: the root, or the first volume.
 func describe(s plan.DiskSet) string {
 	if s.HasRoot() {
 		return "/"
