@@ -29,12 +29,12 @@ type Controller struct {
 	mesh      *mesh.Mesh
 	logins    *Logins
 	services  *services
-	inquiries inquiries
+	inquiries *inquiries
 }
 
 // New returns a Controller. The Controller adds accepted logins of BMCs to logins.
 func New(m *mesh.Mesh, logins *Logins) *Controller {
-	return &Controller{m, logins, newServices(m), inquiries{queue: make(chan *inquiry, 64), last: map[inventory.ID]*inquiry{}}}
+	return &Controller{m, logins, newServices(m), &inquiries{queue: make(chan *inquiry, 64), last: map[inventory.ID]*inquiry{}}}
 }
 
 // target is a node with its BMC.
