@@ -33,7 +33,7 @@ type controller interface {
 const (
 	// shortLead is the time in which a BMC normally answers the first packet of IPMI.
 	shortLead = 100 * time.Millisecond
-	// longLead also includes the second packet, which offers the other cipher suite.
+	// longLead also covers the second packet, with the second cipher suite.
 	longLead = firstLoginTimeout + loginPause + 400*time.Millisecond
 )
 

@@ -55,7 +55,7 @@ func (r *redfish) settled(ctx context.Context) (system *resource, power string, 
 		if system, err = r.system(ctx); err != nil {
 			return nil, "", err
 		}
-		// A machine can hang during its shutdown, so Off does not wait.
+		// Off does not wait, because a shutdown can hang.
 		if !strings.HasPrefix(system.PowerState, "Powering") || r.op == Off {
 			power, _ = r.powerOf(system) // a command can work with an unknown state
 			return system, power, nil

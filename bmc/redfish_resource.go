@@ -19,7 +19,7 @@ import (
 // maxMembers limits the members and the pages of a collection.
 const maxMembers = 64
 
-// resource has the properties that Luna uses, of all types of resources.
+// resource has the needed properties of all types of Redfish resources.
 type resource struct {
 	common.Entity
 	link       string          // from which the resource was read

@@ -207,7 +207,7 @@ func (s *session) notLoggedIn(ctx context.Context, err error) error {
 	}
 }
 
-// wrongPassword is the error for a user that exists with another password.
+// wrongPassword is the error for a known user with a wrong password.
 type wrongPassword struct{ error }
 
 func (e wrongPassword) Unwrap() error { return e.error }

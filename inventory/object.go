@@ -157,8 +157,8 @@ type ImageVersion struct {
 	Features []string `json:"features,omitempty" since:"3"`
 	// Arch is the architecture of the tree: amd64 or arm64. It is empty if it is unknown.
 	Arch string `json:"arch,omitempty" since:"8"`
-	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and no
-	// drivers for disks.
+	// NoShell marks a version of a tree without dracut. Its Initrd has all network drivers, but no shell, no tools and only
+	// common drivers for disks.
 	NoShell bool `json:"no_shell,omitempty" since:"4"`
 	// NetworkManagers are the programs that configure the network of the tree, and so define the format of params. The
 	// list is empty if they are unknown.

@@ -19,7 +19,7 @@ import (
 
 var (
 	must = imagetest.Must
-	// The heads reach all BMCs through one address, because the kernel has space for only 1,024 neighbours in all namespaces.
+	// The heads reach the BMCs through a single address. The kernel stores only 1,024 neighbours for the whole host.
 	bmcRange = netip.MustParsePrefix("10.30.64.0/20")
 	gateway  = netip.MustParseAddr("10.30.200.1")
 )

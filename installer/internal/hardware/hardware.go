@@ -133,6 +133,7 @@ var classes = [][2]string{
 
 // cards returns the PCI functions with a class in classes, and whether a disk controller has no driver. The name has the width of
 // the link, because a card with a bad contact uses fewer lanes. The speed of the link changes with the load.
+// Package boot reads the PCI IDs from names of the form "Ethernet VENDOR:DEVICE".
 func (m machine) cards() (parts []plan.HardwarePart, withoutDriver bool) {
 	for _, card := range m.list("sys/bus/pci/devices") {
 		class := m.text(card, "class")
