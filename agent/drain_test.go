@@ -181,8 +181,10 @@ func TestDrainWaitsForDownloads(t *testing.T) {
 		t.Errorf("safe: %+v", s)
 	}
 
-	short := heads[2].Client.Drain(t.Context(), "h2", api.DrainRequest{Wait: time.Second}, func(api.JobEvent) {})
-	refused(t, "drain with a short timeout", short, "still serves 1 download", "luna head drain h2")
+	for _, wait := range []time.Duration{time.Second, time.Nanosecond} { // the second time ends during the first check
+		short := heads[2].Client.Drain(t.Context(), "h2", api.DrainRequest{Wait: wait}, func(api.JobEvent) {})
+		refused(t, "drain with the timeout "+wait.String(), short, "still serves 1 download", "luna head drain h2")
+	}
 
 	says, done := make(chan string, 100), make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*timeout)
@@ -202,6 +204,20 @@ func TestDrainWaitsForDownloads(t *testing.T) {
 	noError(t, <-done)
 	if said := <-says; said != "head 'h2' may be rebooted" {
 		t.Errorf("said: %q", said)
+	}
+}
+
+// TestDrainWaitsForSilentHead: a head without an answer may be overloaded by downloads. Only a failed head has no activity.
+func TestDrainWaitsForSilentHead(t *testing.T) {
+	t.Parallel()
+	heads := agenttest.Mesh(t, 3)
+	_, err := drain(t, heads[0], "h3")
+	noError(t, err)
+	heads[2].Kill(t)
+	_, err = drain(t, heads[0], "h3")
+	noError(t, err)
+	if state := entryOf(t, heads[0], "h3").State; state != "failed" {
+		t.Errorf("the drain has ended, and the silent head is %s", state)
 	}
 }
 

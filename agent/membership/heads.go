@@ -107,7 +107,8 @@ func (h *Manager) othersServe(ctx context.Context, name string) bool {
 
 // waitDrained waits until a drained head has no activity.
 func (h *Manager) waitDrained(ctx context.Context, name string, timeout time.Duration, progress func(api.JobEvent)) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	// The timeout does not interrupt a check, because an interrupted check misses activities.
+	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	last := ""
 	for idle := 0; ; {
@@ -126,7 +127,7 @@ func (h *Manager) waitDrained(ctx context.Context, name string, timeout time.Dur
 			progress(api.JobEvent{Phase: api.JobDone, Message: fmt.Sprintf("head '%s' may be rebooted", name)})
 			return nil
 		}
-		if !mesh.Sleep(ctx, drainInterval) {
+		if !mesh.Sleep(waiting, drainInterval) {
 			return inventory.Errorf(inventory.KindUnavailable, "head", name, "head '%s' is drained and gets no new tasks, but after %s it still %s: wait again with `luna head drain %s`, or stop it, and the nodes continue with the other heads. `luna head undrain %s` ends the drain", name, timeout, cmp.Or(text, "may have a task"), name, name)
 		}
 	}
@@ -152,8 +153,8 @@ func (h *Manager) activities(ctx context.Context, name string) (list []string, e
 		list = append(list, "leads")
 	}
 	s, err := h.mesh.StatusOf(ctx, head)
-	if err != nil {
-		return list, nil //nolint:nilerr // the head is off already
+	if err != nil && h.mesh.IsAlive(name) { // a head that serves many downloads may answer late
+		list = append(list, "does not answer")
 	}
 	if s.Transfers > 0 {
 		list = append(list, "serves "+downloads(s.Transfers))
