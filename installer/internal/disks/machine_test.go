@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -45,8 +46,9 @@ func TestSignatures(t *testing.T) {
 // TestLoopDevice installs twice on a disk with sectors of 4 KiB that appears late. The second image is mounted before the disks, as a
 // compressed root is.
 func TestLoopDevice(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root: mounts a loop device")
+	// A new mount namespace of another process would copy the mounts of the host, and keep the disk busy.
+	if !nodetest.InNamespaces(t) {
+		return
 	}
 	dir := t.TempDir()
 	device := shell(t, "truncate -s 200M $1/disk; losetup --find --show --partscan --sector-size 4096 $1/disk", dir)
