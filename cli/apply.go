@@ -212,6 +212,7 @@ func (p *applying) preview(ctx context.Context, s *session, d *input.Document) (
 	if err != nil {
 		return api.Written{}, d.Explain(err)
 	}
+	defer s.notice(w) // after a long list of changes, and before the confirmation
 	return w, s.showChanges(p.out.format, w.Changes)
 }
 

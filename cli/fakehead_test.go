@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/faults"
@@ -291,7 +292,7 @@ func (h *testHead) Review(c inventory.Command, before, after *inventory.Inventor
 	return faults.Review(c, before, after)
 }
 
-func (h *testHead) Notices(inventory.Command) []string { return nil }
+func (h *testHead) Notices(c inventory.Command) []string { return checks.New("", h.machine).Notices(c) }
 
 // testKernels are the kernels in every osimage tree. The first kernel is the default.
 var testKernels = []string{"6.1.0-9-amd64", "6.1.0-10-amd64"}

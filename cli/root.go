@@ -246,13 +246,17 @@ func (s *session) done(w api.Written, err error) error {
 	if err != nil {
 		return err
 	}
-	if w.Notice != "" {
-		notices(s, strings.Split(w.Notice, "\n"))
-	}
+	s.notice(w)
 	if s.DryRun {
 		return s.showChanges(s.format, w.Changes)
 	}
 	return nil
+}
+
+func (s *session) notice(w api.Written) {
+	if w.Notice != "" {
+		notices(s, strings.Split(w.Notice, "\n"))
+	}
 }
 
 func (s *session) stdout() io.Writer { return s.cmd.OutOrStdout() }
