@@ -177,13 +177,14 @@ func (p *power) printFinished(s *session) {
 	for ; p.printed < len(p.nodes) && p.results[p.nodes[p.printed]] != nil; p.printed++ {
 		r := p.results[p.nodes[p.printed]]
 		w, text := s.stdout(), p.Do // the BMC only confirms that reset and identify were accepted
+		if p.Do == string(bmc.NextBoot) {
+			text += " " + p.Boot.Device
+		}
 		switch {
 		case r.Error != "":
 			w, text = s.cmd.ErrOrStderr(), "Error "+terminal.Printable(r.Error)
 		case p.DryRun:
-			text = fmt.Sprintf("would ask %s for %s", r.Address, p.Do)
-		case p.Do == string(bmc.NextBoot):
-			text += " " + p.Boot.Device
+			text = fmt.Sprintf("would ask %s for %s", r.Address, text)
 		case p.Do == string(bmc.Status):
 			text = r.Power
 		case p.Do == string(bmc.Cycle) && !r.Verified:

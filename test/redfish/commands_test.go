@@ -42,7 +42,7 @@ func TestCommands(t *testing.T) {
 			t.Errorf("lpower %s prints %q", step[0], out)
 		}
 	}
-	r.ok(1, "luna node nextboot node001 disk --dry-run", "would ask")
+	r.ok(1, "luna node nextboot node001 disk --dry-run", "would ask", "for nextboot disk")
 	r.ok(1, "luna node nextboot node001 pxe --persistent", "node001: nextboot pxe")
 	r.ok(1, "luna node bmc node001", "SN-0001", "Critical", "Redfish")
 	if got := s.State(); strings.Join(got.Resets, " ") != "On ForceRestart ForceOff" || !got.Light || got.Boot.Target != "Pxe" || got.Boot.Enabled != "Continuous" {
