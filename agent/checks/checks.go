@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/faults"
+	"github.com/clustervision/luna/internal/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -58,6 +59,11 @@ func (k *Checker) Prepare(_ context.Context, c inventory.Command) (inventory.Com
 			return c, err
 		}
 		a.Document.OSImages[name] = p
+	}
+	for _, p := range a.Document.Groups {
+		if layout := p.Value.Disks; layout != nil { // the same layout from any editor is no change
+			*layout = strings.TrimRight(textfile.Plain(*layout), "\n")
+		}
 	}
 	for name, p := range a.Document.Networks {
 		if _, exists := k.machine.View().Network(name); !exists {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -63,6 +64,21 @@ func TestGroupNotice(t *testing.T) {
 		got := strings.Join(groupNotice(inv, tt.name, patch[inventory.GroupSpec](t, tt.change)), "")
 		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}
+
+func TestLayoutFromAnyEditor(t *testing.T) {
+	const want = "- raid: 1\n  count: 2"
+	for _, text := range []string{want, want + "\n", "\ufeff- raid: 1\r\n  count: 2\r\n\r\n"} {
+		group := inventory.Given(inventory.GroupSpec{GroupSettings: inventory.GroupSettings{Disks: &text}})
+		document := inventory.Document{Luna: inventory.DocumentVersion, Groups: inventory.Objects[inventory.GroupSpec]{"compute": group}}
+		c, err := New(t.TempDir(), fsm.New()).Prepare(t.Context(), inventory.Apply{Document: document})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := *c.(inventory.Apply).Document.Groups["compute"].Value.Disks; got != want {
+			t.Errorf("the stored layout is %q", got)
 		}
 	}
 }
