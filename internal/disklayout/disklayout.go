@@ -50,6 +50,9 @@ func Parse(text string) ([]plan.DiskSet, error) {
 		if err != nil {
 			return nil, err
 		}
+		if s.TakesRest() && slices.ContainsFunc(sets, plan.DiskSet.TakesRest) {
+			return nil, at(entry, "an earlier set also takes all remaining disks: give one of the sets a match, or a number as its count")
+		}
 		sets = append(sets, s)
 	}
 	return sets, nil

@@ -1,6 +1,9 @@
 package plan
 
-import "slices"
+import (
+	"reflect"
+	"slices"
+)
 
 // FeatureDisks is the feature of an installer that can prepare Plan.Disks.
 const FeatureDisks = "disks"
@@ -74,6 +77,9 @@ const (
 func (s DiskSet) HasRoot() bool {
 	return slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Mount == "/" })
 }
+
+// TakesRest reports whether the set has no count and no match, and so takes all local disks that no other set selects.
+func (s DiskSet) TakesRest() bool { return s.Count == 0 && reflect.ValueOf(s.Match).IsZero() }
 
 // The parts of an image that declared disks can need, in addition to the programs mkfs.TYPE, mkswap, mdadm and blkid.
 const (

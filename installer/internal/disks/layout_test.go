@@ -125,6 +125,11 @@ func TestSelection(t *testing.T) {
 			[]Disk{a, b, big},
 			"/ a:0+100 b:0+100 /s big:0+900",
 		},
+		{
+			"all remaining disks", "[{count: all, raid: 0, partitions: {mount: /s}}, {match: {min_size: 200G}}]", "",
+			[]Disk{a, b, big},
+			"/s a:0+100 b:0+100 / big:0+900",
+		},
 		{"sizes", "partitions: [{mount: /a}, {mount: /, size: 25%}, {filesystem: swap, size: 8G}]", "", []Disk{a}, "/a a:33+67 / a:0+25 swap0.2 a:25+8"},
 		{"too large", "partitions: {mount: /, size: 1T}", "wipe", []Disk{a}, "a has no space for / with 1024G []"},
 		{"smaller than the image", "partitions: {mount: /, size: 1G}", "", []Disk{a}, "/ would have 1G, but the image needs 2G []"},

@@ -96,10 +96,19 @@ func earlierSet(sets []plan.DiskSet, d Disk) int {
 }
 
 // selectDisks returns the disks of each set. The sets choose in their order, but a disk stays in the set of its earlier installation.
-// The result does not depend on the names of the disks.
+// A set that takes all remaining disks chooses last. The result does not depend on the names of the disks.
 func selectDisks(p plan.Disks, disks []Disk, r *Refusal) [][]Disk {
 	chosen, taken := make([][]Disk, len(p.Sets)), map[string]bool{}
+	var first, last []int
 	for s, set := range p.Sets {
+		if set.TakesRest() {
+			last = append(last, s)
+		} else {
+			first = append(first, s)
+		}
+	}
+	for _, s := range append(first, last...) {
+		set := p.Sets[s]
 		var own, others []Disk
 		for _, d := range disks {
 			switch earlier := earlierSet(p.Sets, d); {
