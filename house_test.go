@@ -47,7 +47,7 @@ var mayImport = map[string][]string{
 	"agent/disk":        {"api"},
 	"agent/identity":    {"agent/disk", "consensus", "inventory", "pki"},
 	"agent/mesh":        {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
-	"agent/checks":      {"fsm", "image", "internal/bootpath", "internal/faults", "inventory"},
+	"agent/checks":      {"fsm", "image", "internal/bootpath", "internal/faults", "internal/textfile", "inventory"},
 	"agent/exports":     {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
 	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/bootpath", "internal/faults", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/imagecheck", "internal/plan", "inventory", "smallinitrd", "swarm"},
 	"agent/power":       {"agent/mesh", "api", "bmc", "inventory"},
@@ -95,7 +95,7 @@ var mayImport = map[string][]string{
 
 	"internal/plan":               {},
 	"internal/hardware":           {"internal/plan", "inventory"},
-	"installer/internal/hardware": {"internal/plan"},
+	"installer/internal/hardware": {"installer/internal/disks", "internal/plan"},
 	"internal/boothistory":        {"internal/plan", "inventory"},
 	"internal/render":             {"internal/plan", "internal/textfile", "inventory"},
 	"internal/faults":             {"dns", "internal/bootpath", "internal/netconf", "internal/render", "internal/textfile", "inventory"},

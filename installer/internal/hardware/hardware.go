@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/clustervision/luna/installer/internal/disks"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -100,18 +100,13 @@ func add(parts []plan.HardwarePart, name string, size int64, place string) []pla
 	return parts
 }
 
-// notLocal matches the path of a disk behind USB, Fibre Channel or iSCSI.
-var notLocal = regexp.MustCompile(`/(usb\d+|rport-[^/]+|session\d+)/`)
-
+// disks returns the local disks, like the default selection of a layout.
 func (m machine) disks() (parts []plan.HardwarePart) {
-	for _, disk := range m.list("sys/block") {
-		path, _ := os.Readlink(filepath.Join(string(m), disk))
-		sectors, _ := strconv.ParseInt(m.text(disk, "size"), 10, 64)
-		// A hidden disk is one path of an NVMe namespace.
-		if sectors == 0 || !m.has(disk, "device") || m.text(disk, "removable") == "1" || m.text(disk, "hidden") == "1" || notLocal.MatchString(path) {
-			continue
+	all, _ := disks.List(string(m)) // without sysfs, the report has no disks
+	for _, d := range all {
+		if slices.Contains(plan.LocalTransports, d.Transport) && !d.Removable {
+			parts = add(parts, cmp.Or(d.Model, "disk"), d.Size, "")
 		}
-		parts = add(parts, cmp.Or(m.text(disk, "device/model"), "disk"), sectors*512, "")
 	}
 	return parts
 }

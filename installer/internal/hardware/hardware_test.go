@@ -70,6 +70,7 @@ func TestRead(t *testing.T) {
 			files["sys/"+dir+"/"+d.flag] = "1\n"
 		}
 	}
+	files["sys/devices/virtual/nvme-subsys0/nvme0n1/device/nvme0"], files["sys/devices/pci0/nvme0/transport"] = "-> ../../../../pci0/nvme0", "pcie\n"
 	files["sys/block/loop0/size"] = "2000\n"
 	for address, c := range map[string][3]string{
 		"01:00.0": {"0x020700", "16", "driver"}, "02:00.0": {"0x020700", "8", "driver"}, "02:00.1": {"0x020700", "8", "physfn"},
