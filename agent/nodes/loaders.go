@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
 )
 
 const (
@@ -102,6 +103,27 @@ func (l *loaders) warnings() []string {
 		list = append(list, l.describe(kind, last.name))
 	}
 	slices.Sort(list)
+	return list
+}
+
+// signedWarnings names the groups that need a signed iPXE, if the local head has none for their architecture.
+func (l *loaders) signedWarnings(inv *inventory.Inventory) (list []string) {
+	installed := l.installed()
+	if installed == nil { // before the first search
+		return nil
+	}
+	for g := range inv.Groups() {
+		if g.Chain() != inventory.ChainIPXE {
+			continue
+		}
+		has := installed.HasSigned("x64") || installed.HasSigned("aa64")
+		if v, err := inv.WantedVersion(g, nil); err == nil && v.SecureBoot.Arch != "" {
+			has = installed.HasSigned(v.SecureBoot.Arch)
+		}
+		if !has {
+			list = append(list, fmt.Sprintf("group '%s' has secureboot=ipxe, but this head has no signed iPXE for its nodes: unpack ipxeboot.tar.gz of iPXE 2.0 or later in a directory of ipxe-dir", g.Name))
+		}
+	}
 	return list
 }
 

@@ -66,3 +66,34 @@ func TestUselessLoaderWarning(t *testing.T) {
 		t.Errorf("warnings: %q", got)
 	}
 }
+
+func TestSignedIPXEWarning(t *testing.T) {
+	tx := inventory.Empty().Begin()
+	for id, arch := range map[inventory.ID]string{1: "x64", 2: "aa64"} {
+		tx.Put(&inventory.OSImage{ID: id, Name: arch})
+		tx.Put(&inventory.ImageVersion{ID: arch, Image: id, Ready: true, Holders: []inventory.ID{9}, SecureBoot: inventory.SignedBoot{Arch: arch}})
+		tx.Put(&inventory.Group{ID: 2 + id, Name: arch, OSImage: id, GroupSettings: inventory.GroupSettings{SecureBoot: new(inventory.ChainIPXE)}})
+	}
+	tx.Put(&inventory.Group{ID: 5, Name: "grub", OSImage: 1, GroupSettings: inventory.GroupSettings{SecureBoot: new(inventory.ChainGRUB)}})
+	inv, dir, l := tx.Commit(1), t.TempDir(), &loaders{}
+	program := make([]byte, 0x78) // only the headers of an EFI program for x86-64
+	copy(program, "MZ")
+	program[0x3c] = 0x60
+	copy(program[0x60:], "PE\x00\x00\x64\x86")
+	install := func(name string) []string {
+		t.Helper()
+		if err := os.WriteFile(filepath.Join(dir, name), program, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if err := l.search([]string{dir}); err != nil {
+			t.Fatal(err)
+		}
+		return l.signedWarnings(inv)
+	}
+	if got := install("snponly.efi"); len(got) != 2 {
+		t.Errorf("without a shim: %q", got)
+	}
+	if got := install("shimx64.efi"); len(got) != 1 || !strings.HasPrefix(got[0], "group 'aa64' has secureboot=ipxe, but this head has no signed iPXE") {
+		t.Errorf("with the shim for x86: %q", got)
+	}
+}
