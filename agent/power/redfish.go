@@ -154,7 +154,7 @@ func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error 
 	err = try()
 	g.update(g.node.ID, func(s *inventory.RedfishState) {
 		if err == nil {
-			s.Refused = nil
+			s.Refused = slices.DeleteFunc(s.Refused, same)
 		} else if errors.Is(err, bmc.ErrLogin) {
 			refusal.Count, refusal.At = refusal.Count+1, g.mesh.Clocks.Now().UTC()
 			s.Refused = append(slices.DeleteFunc(s.Refused, same), refusal)

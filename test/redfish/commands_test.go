@@ -3,6 +3,7 @@ package redfish
 import (
 	"errors"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -112,6 +113,25 @@ func TestWrongPassword(t *testing.T) {
 	r.fails(0, "lpower node001 status", "the BMC refuses user and password")
 	r.ok(0, "luna bmcsetup change base --password Another-2")
 	r.ok(1, "lpower node001 status", "node001: off")
+}
+
+// TestExpiredInitialPassword: the BMC accepts the second login, but refuses the operation. The first login keeps its pause.
+func TestExpiredInitialPassword(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfold", 1, "node001")
+	s := r.bmc(0, redfishsim.Config{User: "root", Password: "calvin", Intercept: func(w http.ResponseWriter, r *http.Request, _ http.Handler) bool {
+		if r.URL.Path == redfishsim.System {
+			redfishsim.Fail(w, http.StatusForbidden, "Base.1.12.PasswordChangeRequired", "The password must be changed.")
+		}
+		return r.URL.Path == redfishsim.System
+	}})
+	r.ok(0, "luna bmcsetup set base initial_user=root initial_password=calvin")
+	for range 3 {
+		r.fails(0, "lpower node001 status", "demands a new password")
+	}
+	if n := s.State().Passwords; n != 1+3 {
+		t.Errorf("the BMC got %d passwords", n)
+	}
 }
 
 // TestLearnMACs: the BMCs of a new rack have the login of their vendor.
