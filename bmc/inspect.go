@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strings"
 
 	"github.com/stmcginnis/gofish/common"
 )
@@ -15,19 +13,14 @@ import (
 // Facts is the description of a machine by its Redfish service. A value that the BMC lacks is "".
 type Facts struct {
 	Manufacturer, Model, Serial string
+	// SKU is the service tag on machines of Dell, and the product number on most other machines.
+	SKU string
 	// BIOS and Firmware are the versions of the firmware of the machine and of the BMC.
 	BIOS, Firmware string
 	// Health is the worst health of the machine and its parts: OK, Warning or Critical.
 	Health string
 	// Ports is set only by [ListPorts].
 	Ports []Port
-}
-
-// Port is an Ethernet port of a machine.
-type Port struct {
-	ID  string // in Redfish, such as NIC.Integrated.1-1-1
-	MAC string // in lower case, with colons
-	Up  bool   // the BMC reports a link; many BMCs do not know the link of a machine that is off
 }
 
 // inspect reads the facts over Redfish. If the BMC answers IPMI, Redfish gets only the login that IPMI has accepted.
@@ -57,8 +50,12 @@ func inspect(ctx context.Context, t Target, op Op, c connection) (Result, error)
 	}
 	result := Result{}
 	result.Power, _ = r.powerOf(system) // the facts are useful without the state
-	if result.Facts, err = r.facts(ctx, system); err == nil && op == ListPorts {
-		result.Facts.Ports, err = r.ports(ctx, system)
+	chassis, err := r.first(ctx, system.Links.Chassis)
+	if err != nil {
+		return result, err
+	}
+	if result.Facts, err = r.facts(ctx, system, chassis); err == nil && op == ListPorts {
+		result.Facts.Ports, err = r.ports(ctx, system, chassis)
 	}
 	return result, err
 }
@@ -66,12 +63,8 @@ func inspect(ctx context.Context, t Target, op Op, c connection) (Result, error)
 // healths has the values of the health, the best value first.
 var healths = []common.Health{common.OKHealth, common.WarningHealth, common.CriticalHealth}
 
-// facts reads the system, its chassis with the fans and the power supplies, and its manager.
-func (r *redfish) facts(ctx context.Context, system *resource) (*Facts, error) {
-	chassis, err := r.first(ctx, system.Links.Chassis)
-	if err != nil {
-		return nil, err
-	}
+// facts describes the system, its chassis with the fans and the power supplies, and its manager.
+func (r *redfish) facts(ctx context.Context, system, chassis *resource) (*Facts, error) {
 	managers := system.Links.ManagedBy
 	if len(managers) == 0 && r.root.Managers != "" {
 		if all, err := common.GetCollection(r.library(ctx), r.root.Managers.String()); err == nil && len(all.ItemLinks) > 0 {
@@ -85,6 +78,7 @@ func (r *redfish) facts(ctx context.Context, system *resource) (*Facts, error) {
 	f := &Facts{
 		Manufacturer: cmp.Or(printable(system.Manufacturer), printable(chassis.Manufacturer)), Model: cmp.Or(printable(system.Model), printable(chassis.Model)),
 		Serial: cmp.Or(printable(system.SerialNumber), printable(chassis.SerialNumber)), BIOS: printable(system.BiosVersion), Firmware: printable(manager.FirmwareVersion),
+		SKU: cmp.Or(printable(system.SKU), printable(chassis.SKU)),
 	}
 	for _, h := range healths {
 		if slices.Contains([]common.Health{system.Status.Health, system.Status.HealthRollup, chassis.Status.Health, chassis.Status.HealthRollup}, h) {
@@ -104,30 +98,4 @@ func (r *redfish) first(ctx context.Context, links common.Links) (*resource, err
 		return &resource{}, nil
 	}
 	return found, err
-}
-
-// ports returns the ports from which the machine can boot. The USB link between the machine and its BMC is no such port.
-func (r *redfish) ports(ctx context.Context, system *resource) ([]Port, error) {
-	all, err := r.members(ctx, system.EthernetInterfaces.String())
-	var ports []Port
-	for _, p := range all {
-		about := strings.ToLower(p.ID + " " + p.Name + " " + p.Description)
-		if p.EthernetInterfaceType == "Virtual" || p.Status.State == common.AbsentState || strings.Contains(about, "usb") || strings.Contains(about, "tomanager") {
-			continue
-		}
-		mac := cmp.Or(unicast(p.PermanentMACAddress), unicast(p.MACAddress)) // a bond changes MACAddress, but the firmware boots with the permanent address
-		if mac != "" && !slices.ContainsFunc(ports, func(known Port) bool { return known.MAC == mac }) {
-			ports = append(ports, Port{ID: printable(p.ID), MAC: mac, Up: p.LinkStatus == "LinkUp"})
-		}
-	}
-	return ports, err
-}
-
-// unicast returns the normal form of the Ethernet address of a single port, or "".
-func unicast(text string) string {
-	mac, err := net.ParseMAC(strings.TrimSpace(text))
-	if err != nil || len(mac) != 6 || mac[0]&1 != 0 || slices.Max(mac) == 0 {
-		return ""
-	}
-	return mac.String()
 }

@@ -279,6 +279,8 @@ func (w *wire) unreachable(ctx context.Context, err error) error {
 		return interrupted(ctx)
 	case errors.Is(err, errCertificate):
 		return fmt.Errorf("%s: %w", w.addr, err)
+	case ctx.Err() != nil && w.answered.Load():
+		return fmt.Errorf("%w: %w from %s in time, after earlier answers: use a longer --timeout", ErrNoAnswer, errLost, w.addr)
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %w from %s: check the cable and the address", ErrNoAnswer, errLost, w.addr)
 	case w.certificate() != "": // the BMC has answered before

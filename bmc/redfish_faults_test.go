@@ -94,9 +94,32 @@ func TestRedfishInterrupted(t *testing.T) {
 		c.ResetTypes = []string{"On", "ForceOff"}
 		s, to := redfishBMC(t, c)
 		s.Change(func(s *redfishsim.State) { s.On = true })
-		if _, err := bmc.Do(ctx, to, bmc.Cycle); !errors.Is(err, context.Canceled) || !s.State().On || s.State().Passwords != 1 {
+		want := context.Canceled
+		if path == redfishsim.Reset { // the cycle has begun, and is completed
+			want = nil
+		}
+		if _, err := bmc.Do(ctx, to, bmc.Cycle); !errors.Is(err, want) || !s.State().On || s.State().Passwords != 1 {
 			t.Errorf("%s: %v, %+v", path, err, s.State())
 		}
+	}
+}
+
+// TestSlowPowerOff: the machine is off only after the timeout of a cycle.
+func TestSlowPowerOff(t *testing.T) {
+	t.Parallel()
+	for _, op := range []bmc.Op{bmc.Cycle, bmc.Reset} {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		c := at(redfishsim.Reset, 1, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			<-ctx.Done()
+			next.ServeHTTP(w, r)
+		})
+		c.ResetTypes = []string{"On", "ForceOff"}
+		s, to := redfishBMC(t, c)
+		s.Change(func(s *redfishsim.State) { s.On = true })
+		if got, err := bmc.Do(ctx, to, op); err != nil || got.Power != "on" || fmt.Sprint(s.State().Resets) != "[ForceOff On]" {
+			t.Errorf("%s: %+v, %v, %v", op, got, err, s.State().Resets)
+		}
+		cancel()
 	}
 }
 
@@ -126,6 +149,7 @@ func TestRedfishBadAnswers(t *testing.T) {
 		{path: systems, status: 403, body: `{"error":{"code":"Base.1.8.PasswordChangeRequired"}}`, want: "demands a new password"},
 		{path: redfishsim.Sessions, status: 500, body: `{"error":{"code":"x","message":"bad ` + password + `"}}`, want: "bad ********"},
 		{path: redfishsim.Root + "/", body: "<html>", want: "has no Redfish service"},
+		{path: redfishsim.Root + "/", status: 401, body: "<html>", want: "refuses GET /redfish/v1/ with HTTP status 401"},
 	} {
 		t.Run(tt.want, func(t *testing.T) {
 			_, to := redfishBMC(t, at(tt.path, 1000, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/stmcginnis/gofish/common"
@@ -21,8 +22,18 @@ const (
 	sessionGrace = 2 * time.Second
 )
 
-// find reads the service root, which needs no login (DSP0266, "Resource and operation authentication requirements").
+// find reads the service root, which needs no login (DSP0266, "Resource and operation authentication requirements"). Some BMCs
+// demand a login anyway. Then an error in the format of Redfish identifies the service, and the sessions have the standard link.
 func (r *redfish) find(ctx context.Context) error {
+	err := r.readRoot(ctx)
+	if f, ok := errors.AsType[*failure](err); ok && f.status == http.StatusUnauthorized && f.details.Code != "" {
+		r.sessions, r.systems = common.DefaultServiceRoot+"SessionService/Sessions", common.DefaultServiceRoot
+		return nil
+	}
+	return err
+}
+
+func (r *redfish) readRoot(ctx context.Context) error {
 	root, err := r.get(ctx, common.DefaultServiceRoot)
 	switch status := statusOf(err); {
 	case errors.Is(err, errNoJSON), status == http.StatusNotFound, status/100 == 3, err == nil && root.Systems == "":
@@ -96,9 +107,11 @@ func (w *wire) openSession(ctx context.Context, l Login) error {
 	defer resp.Body.Close()
 	var session common.Entity
 	_ = json.NewDecoder(resp.Body).Decode(&session) // the body is only a substitute for the header
-	// The header can have the host name of the BMC, so only the path counts.
-	if at, err := url.Parse(cmp.Or(resp.Header.Get("Location"), session.ODataID)); err == nil {
-		w.session = at.EscapedPath()
+	// The header can have the host name of the BMC, so only the path counts. Some BMCs send a relative path with a wrong base.
+	for _, link := range []string{session.ODataID, resp.Header.Get("Location")} {
+		if at, err := url.Parse(link); err == nil && (w.session == "" || strings.HasPrefix(at.Path, "/")) {
+			w.session = at.EscapedPath()
+		}
 	}
 	if w.token = resp.Header.Get("X-Auth-Token"); w.token == "" {
 		w.basic = &l

@@ -112,12 +112,14 @@ func (r *redfish) post(ctx context.Context, system *resource, resetType string) 
 
 var errUnknown = errors.New("it is not known")
 
-// switchOffAndOn continues after the end of ctx, so that an interruption does not leave the machine off.
+// switchOffAndOn returns when the machine is on again. The steps continue after the end of ctx, so that an interruption or a slow
+// machine does not end with the machine off.
 func (r *redfish) switchOffAndOn(ctx context.Context, system *resource) error {
 	if ctx.Err() != nil {
 		return r.unreachable(ctx, ctx.Err())
 	}
-	ctx, cancel := outlast(ctx, DefaultTimeout)
+	deadline, _ := ctx.Deadline() // see Do
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(DefaultTimeout))
 	defer cancel()
 	failed := r.post(ctx, system, "ForceOff")
 	if failed != nil && !errors.Is(failed, errUnknown) {
@@ -129,6 +131,9 @@ func (r *redfish) switchOffAndOn(ctx context.Context, system *resource) error {
 	}
 	if err == nil {
 		_, err = r.command(ctx, system, On)
+	}
+	if err == nil {
+		_, err = r.until(ctx, On)
 	}
 	if err != nil { // without %w: a refusal of On must not lead to a further reset type
 		return fmt.Errorf("%s; the machine can be off now", err.Error())
@@ -192,8 +197,11 @@ func (r *redfish) reset(ctx context.Context) (Result, error) {
 	case power == string(Off):
 		return Result{Power: power}, fmt.Errorf("%s cannot execute %q, because the machine is off: switch it on", r.addr, r.op)
 	}
-	if _, err := r.command(ctx, system, Reset); err != nil {
+	used, err := r.command(ctx, system, Reset)
+	if err != nil {
 		return Result{}, err
+	} else if used == offAndOn {
+		return Result{Power: string(On)}, nil
 	}
 	power, err = r.until(ctx, On)
 	return Result{Power: power}, err
@@ -212,8 +220,11 @@ func (r *redfish) cycle(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	wasOff := used == offAndOn
-	if used == "PowerCycle" {
+	wasOff := false
+	switch used {
+	case offAndOn:
+		return Result{Power: string(On), Verified: true}, nil
+	case "PowerCycle":
 		early, cancel := context.WithTimeout(ctx, cycleOffTimeout)
 		_, neverOff := r.until(early, Off)
 		cancel()

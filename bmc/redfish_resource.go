@@ -35,18 +35,25 @@ type resource struct {
 	Systems, Managers common.Link // of the service root
 
 	// Of a computer system, a chassis or a manager.
-	SystemType, PowerState                                          string
-	Manufacturer, Model, SerialNumber, BiosVersion, FirmwareVersion string
-	Boot                                                            override
-	LocationIndicatorActive                                         *bool
-	IndicatorLED                                                    common.IndicatorLED
-	EthernetInterfaces                                              common.Link
-	Actions                                                         struct {
+	SystemType, PowerState                                               string
+	Manufacturer, Model, SerialNumber, SKU, BiosVersion, FirmwareVersion string
+	Boot                                                                 override
+	LocationIndicatorActive                                              *bool
+	IndicatorLED                                                         common.IndicatorLED
+	EthernetInterfaces, NetworkAdapters                                  common.Link
+	Actions                                                              struct {
 		Reset resetAction `json:"#ComputerSystem.Reset"`
 	}
 
 	// Of a network port.
 	Description, MACAddress, PermanentMACAddress, LinkStatus, EthernetInterfaceType string
+	AssociatedNetworkAddresses                                                      []string
+	Ethernet                                                                        struct {
+		MACAddress, PermanentMACAddress string
+		AssociatedMACAddresses          []string
+	}
+
+	Ports, NetworkPorts, NetworkDeviceFunctions common.Link // of a network card
 
 	Parameters []struct { // of the description of an action
 		Name            string
@@ -179,6 +186,11 @@ func (r *resource) withETags(tags []string, send func() error) (err error) {
 func (r *redfish) system(ctx context.Context) (*resource, error) {
 	if r.path != "" {
 		return r.get(ctx, r.path)
+	}
+	if r.root.Systems == "" { // the service root has needed the login
+		if err := r.readRoot(ctx); err != nil {
+			return nil, err
+		}
 	}
 	all, err := r.members(ctx, r.systems)
 	if err != nil {

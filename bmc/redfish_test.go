@@ -64,14 +64,16 @@ func TestRedfishPower(t *testing.T) {
 		quirks  redfishsim.Quirks
 		want    string
 	}{
-		"all types":        {want: "On ForceRestart PowerCycle ForceOff"},
-		"no PowerCycle":    {allowed: few, want: "On ForceRestart ForceOff On ForceOff"},
-		"ActionInfo":       {allowed: []string{"ForceOn", "ForceOff"}, quirks: redfishsim.Quirks{ActionInfo: true}, want: "ForceOn ForceOff ForceOn ForceOff ForceOn ForceOff"},
-		"no list":          {allowed: few, quirks: redfishsim.Quirks{HidesResetTypes: true}, want: "On ForceRestart ForceOff On ForceOff"},
-		"power button":     {allowed: []string{"PushPowerButton", "PowerCycle"}, want: "PushPowerButton PowerCycle PowerCycle PushPowerButton"},
-		"no sessions":      {allowed: few, quirks: redfishsim.Quirks{NoSessions: true}, want: "On ForceRestart ForceOff On ForceOff"},
-		"expired sessions": {allowed: few, quirks: redfishsim.Quirks{SessionRequests: 2}, want: "On ForceRestart ForceOff On ForceOff"},
-		"board with GPUs":  {allowed: few, quirks: redfishsim.Quirks{Baseboard: true}, want: "On ForceRestart ForceOff On ForceOff"},
+		"all types":          {want: "On ForceRestart PowerCycle ForceOff"},
+		"no PowerCycle":      {allowed: few, want: "On ForceRestart ForceOff On ForceOff"},
+		"ActionInfo":         {allowed: []string{"ForceOn", "ForceOff"}, quirks: redfishsim.Quirks{ActionInfo: true}, want: "ForceOn ForceOff ForceOn ForceOff ForceOn ForceOff"},
+		"no list":            {allowed: few, quirks: redfishsim.Quirks{HidesResetTypes: true}, want: "On ForceRestart ForceOff On ForceOff"},
+		"power button":       {allowed: []string{"PushPowerButton", "PowerCycle"}, want: "PushPowerButton PowerCycle PowerCycle PushPowerButton"},
+		"no sessions":        {allowed: few, quirks: redfishsim.Quirks{NoSessions: true}, want: "On ForceRestart ForceOff On ForceOff"},
+		"expired sessions":   {allowed: few, quirks: redfishsim.Quirks{SessionRequests: 2}, want: "On ForceRestart ForceOff On ForceOff"},
+		"root needs a login": {allowed: few, quirks: redfishsim.Quirks{RootNeedsLogin: true}, want: "On ForceRestart ForceOff On ForceOff"},
+		"relative session":   {allowed: few, quirks: redfishsim.Quirks{RelativeLocation: true}, want: "On ForceRestart ForceOff On ForceOff"},
+		"board with GPUs":    {allowed: few, quirks: redfishsim.Quirks{Baseboard: true}, want: "On ForceRestart ForceOff On ForceOff"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -178,7 +180,7 @@ func TestRedfishLight(t *testing.T) {
 
 func TestRedfishFacts(t *testing.T) {
 	t.Parallel()
-	s, to := redfishBMC(t, redfishsim.Config{Serial: " SN\x1b[2J1\n", Ports: []redfishsim.Port{
+	s, to := redfishBMC(t, redfishsim.Config{Serial: " SN\x1b[2J1\n", SKU: "TAG1", Ports: []redfishsim.Port{
 		{ID: "1", MAC: "52-54-00-AB-00-01", Up: true},
 		{ID: "2", MAC: "52:54:00:AB:00:02"},
 		{ID: "again", MAC: "52:54:00:ab:00:02"},
@@ -190,11 +192,32 @@ func TestRedfishFacts(t *testing.T) {
 	s.Change(func(s *redfishsim.State) { s.Health = "Critical" })
 	got, err := bmc.Do(t.Context(), to, bmc.ListPorts)
 	want := &bmc.Facts{
-		Manufacturer: "Luna", Model: "Simulator", Serial: "SN [2J1", BIOS: "2.4.1", Firmware: "7.10.30", Health: "Critical",
+		Manufacturer: "Luna", Model: "Simulator", Serial: "SN [2J1", SKU: "TAG1", BIOS: "2.4.1", Firmware: "7.10.30", Health: "Critical",
 		Ports: []bmc.Port{{ID: "1", MAC: "52:54:00:ab:00:01", Up: true}, {ID: "2", MAC: "52:54:00:ab:00:02"}},
 	}
 	if diff := cmp.Diff(want, got.Facts); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
+	}
+}
+
+// TestPortsOfCards: the system has an unused port, and a port without its link. Only the chassis has the third port.
+func TestPortsOfCards(t *testing.T) {
+	t.Parallel()
+	for below, hasLinks := range map[string]bool{"Ports": true, "NetworkPorts": true, "NetworkDeviceFunctions": false} {
+		_, to := redfishBMC(t, redfishsim.Config{Ports: []redfishsim.Port{
+			{ID: "1", MAC: "52:54:00:00:00:01"},
+			{ID: "2", MAC: "52:54:00:00:00:02"},
+			{ID: "1", MAC: "52:54:00:00:00:02", Up: true, Below: below},
+			{ID: "2", MAC: "5254000000AB", Up: true, Below: below},
+		}})
+		got, err := bmc.Do(t.Context(), to, bmc.ListPorts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := []bmc.Port{{ID: "1", MAC: "52:54:00:00:00:01"}, {ID: "2", MAC: "52:54:00:00:00:02", Up: hasLinks}, {ID: "slot-1/2", MAC: "52:54:00:00:00:ab", Up: hasLinks}}
+		if diff := cmp.Diff(want, got.Facts.Ports); diff != "" {
+			t.Errorf("%s:\n%s", below, diff)
+		}
 	}
 }
 

@@ -326,6 +326,9 @@ components:
         serial:
           description: serial number of the machine
           type: string
+        sku:
+          description: service tag on machines of Dell; product number on most other machines
+          type: string
         time:
           description: time of the answer of the BMC
           format: date-time

@@ -15,7 +15,7 @@ type RedfishState struct {
 	Certificate string `json:"certificate,omitempty"`
 	// Only reports that the BMC did not work with IPMI at the last contact.
 	Only bool `json:"only,omitempty"`
-	// Refused has the logins that the BMC has refused since the last successful login. A BMC locks an account after a
+	// Refused has the logins that the BMC has refused since the last successful operation. A BMC locks an account after a
 	// few failed logins, so all heads need the list.
 	Refused []RefusedLogin `json:"refused,omitempty"`
 	Facts   *BMCFacts      `json:"facts,omitempty"`
@@ -33,6 +33,7 @@ type BMCFacts struct {
 	Manufacturer string    `json:"manufacturer,omitempty"`
 	Model        string    `json:"model,omitempty"`
 	Serial       string    `json:"serial,omitempty" doc:"serial number of the machine"`
+	SKU          string    `json:"sku,omitempty" doc:"service tag on machines of Dell; product number on most other machines"`
 	BIOS         string    `json:"bios_version,omitempty" doc:"version of the BIOS or the UEFI firmware"`
 	Firmware     string    `json:"bmc_version,omitempty" doc:"version of the firmware of the BMC"`
 	Health       string    `json:"health,omitempty" doc:"worst health of the machine and its parts: OK, Warning or Critical"`

@@ -178,7 +178,7 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 	report := &api.BMCReport{Certificate: g.presented}
 	if f := o.Facts; f != nil {
 		report.Facts = &inventory.BMCFacts{
-			Manufacturer: f.Manufacturer, Model: f.Model, Serial: f.Serial, BIOS: f.BIOS, Firmware: f.Firmware, Health: f.Health, Time: p.mesh.Clocks.Now().UTC(),
+			Manufacturer: f.Manufacturer, Model: f.Model, Serial: f.Serial, SKU: f.SKU, BIOS: f.BIOS, Firmware: f.Firmware, Health: f.Health, Time: p.mesh.Clocks.Now().UTC(),
 		}
 		for _, port := range f.Ports {
 			report.Ports = append(report.Ports, api.BMCPort{ID: port.ID, MAC: inventory.MAC(port.MAC), Up: port.Up})
@@ -187,6 +187,9 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 	state := p.services.update(g.node.ID, func(s *inventory.RedfishState) {
 		if o.Err == nil || o.Redfish {
 			s.Only = o.Redfish
+		}
+		if o.Err == nil && o.Redfish { // the next operation starts with the accepted login
+			s.Refused = nil
 		}
 		if report.Facts != nil && isNews(s.Facts, *report.Facts) {
 			s.Facts = report.Facts

@@ -37,7 +37,7 @@ const LockAfter = 3
 // Config describes a BMC.
 type Config struct {
 	User, Password string
-	Serial         string
+	Serial, SKU    string
 	Ports          []Port
 	// ResetTypes are the allowed values. Nil: On, ForceOff, ForceRestart, PowerCycle and GracefulShutdown.
 	ResetTypes []string
@@ -69,6 +69,10 @@ type Quirks struct {
 	ActionInfo, HidesResetTypes bool
 	// NoSessions permits only basic authentication.
 	NoSessions bool
+	// RootNeedsLogin refuses the service root without a login.
+	RootNeedsLogin bool
+	// RelativeLocation gives the link of a new session relative to the service root.
+	RelativeLocation bool
 	// SessionRequests is the number of requests after which a session expires. 0: never.
 	SessionRequests int
 	// Baseboard adds a second system that cannot boot, before the real system.
@@ -79,6 +83,8 @@ type Quirks struct {
 type Port struct {
 	ID, MAC string
 	Up      bool
+	// Below moves the port from the system to a collection of a card in the chassis: Ports, NetworkPorts or NetworkDeviceFunctions.
+	Below string
 }
 
 // Boot is the boot override.

@@ -44,7 +44,7 @@ func (s *Sim) serve(w http.ResponseWriter, r *http.Request) {
 	s.state.Requests++
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	found := s.resource(path)
-	switch public := r.Method == http.MethodGet && (path == Root || path == "/redfish"); {
+	switch public := r.Method == http.MethodGet && (path == Root || path == "/redfish") && !s.config.RootNeedsLogin; {
 	case r.Method == http.MethodPost && path == Sessions && !s.config.NoSessions:
 		s.login(w, body)
 	case !public && !s.authorized(r):
@@ -90,7 +90,9 @@ func (s *Sim) login(w http.ResponseWriter, body object) {
 		token, path := rand.Text(), fmt.Sprintf("%s/%d", Sessions, s.lastID)
 		s.sessions[token] = &session{path: path}
 		w.Header().Set("X-Auth-Token", token)
-		w.Header().Set("Location", path)
+		if w.Header().Set("Location", path); s.config.RelativeLocation {
+			w.Header().Set("Location", strings.TrimPrefix(path, Root+"/"))
+		}
 		reply(w, http.StatusCreated, resource(path, "Session.v1_3_0", object{"UserName": s.config.User}))
 	}
 }

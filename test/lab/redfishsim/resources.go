@@ -26,7 +26,7 @@ func collection(path, schema string, members ...string) object {
 
 // resource returns the resource with the path, or nil.
 func (s *Sim) resource(path string) object {
-	const ports, baseboard = System + "/EthernetInterfaces", Root + "/Systems/Baseboard"
+	const baseboard = Root + "/Systems/Baseboard"
 	c, status := &s.config, object{"State": "Enabled", "Health": "OK"}
 	switch path {
 	case "/redfish":
@@ -62,23 +62,60 @@ func (s *Sim) resource(path string) object {
 		return collection(path, "Chassis", Chassis)
 	case Chassis:
 		status["HealthRollup"] = s.state.Health
-		return resource(path, "Chassis.v1_19_0", s.withLight(c.ChassisLight, object{"ChassisType": "RackMount", "Status": status}))
+		return resource(path, "Chassis.v1_19_0", s.withLight(c.ChassisLight, object{"ChassisType": "RackMount", "Status": status, "NetworkAdapters": link(cards)}))
 	case Root + "/Managers":
 		return collection(path, "Manager", Manager)
 	case Manager:
 		return resource(path, "Manager.v1_14_0", object{"ManagerType": "BMC", "FirmwareVersion": "7.10.30", "Status": status})
 	}
-	var all []string
-	for _, p := range c.Ports {
-		if all = append(all, ports+"/"+p.ID); path == ports+"/"+p.ID {
-			state := map[bool]string{true: "LinkUp", false: "LinkDown"}[p.Up]
-			return resource(path, "EthernetInterface.v1_8_0", object{"MACAddress": p.MAC, "PermanentMACAddress": p.MAC, "LinkStatus": state, "Status": status})
+	return s.network(path)
+}
+
+const cards = Chassis + "/NetworkAdapters"
+
+// network returns the resource of a network port or card, or nil.
+func (s *Sim) network(path string) object {
+	const card = cards + "/slot-1"
+	collections := map[string]string{"": System + "/EthernetInterfaces"}
+	links := object{}
+	for _, name := range []string{"Ports", "NetworkPorts", "NetworkDeviceFunctions"} {
+		collections[name], links[name] = card+"/"+name, link(card+"/"+name)
+	}
+	schemas := map[string]string{"": "EthernetInterface", "Ports": "Port", "NetworkPorts": "NetworkPort", "NetworkDeviceFunctions": "NetworkDeviceFunction"}
+	switch path {
+	case cards:
+		return collection(path, "NetworkAdapter", card)
+	case card:
+		return resource(path, "NetworkAdapter.v1_9_0", links)
+	}
+	for below, at := range collections {
+		var members []string
+		for _, p := range s.config.Ports {
+			if p.Below != below {
+				continue
+			}
+			if members = append(members, at+"/"+p.ID); path == at+"/"+p.ID {
+				return resource(path, schemas[below]+".v1_4_0", p.properties())
+			}
+		}
+		if path == at {
+			return collection(path, schemas[below], members...)
 		}
 	}
-	if path == ports {
-		return collection(path, "EthernetInterface", all...)
-	}
 	return nil
+}
+
+func (p Port) properties() object {
+	state := map[bool]string{true: "Up", false: "Down"}[p.Up]
+	switch p.Below {
+	case "Ports":
+		return object{"LinkStatus": "Link" + state, "Ethernet": object{"AssociatedMACAddresses": []string{p.MAC}}}
+	case "NetworkPorts":
+		return object{"LinkStatus": state, "AssociatedNetworkAddresses": []string{p.MAC}}
+	case "NetworkDeviceFunctions":
+		return object{"Ethernet": object{"MACAddress": p.MAC, "PermanentMACAddress": p.MAC}}
+	}
+	return object{"MACAddress": p.MAC, "PermanentMACAddress": p.MAC, "LinkStatus": "Link" + state, "Status": object{"State": "Enabled", "Health": "OK"}}
 }
 
 func (s *Sim) system() object {
@@ -92,7 +129,7 @@ func (s *Sim) system() object {
 		reset["ResetType@Redfish.AllowableValues"] = c.ResetTypes
 	}
 	system := object{
-		"SystemType": "Physical", "Manufacturer": "Luna", "Model": "Simulator", "SerialNumber": c.Serial, "BiosVersion": "2.4.1", "PowerState": power,
+		"SystemType": "Physical", "Manufacturer": "Luna", "Model": "Simulator", "SerialNumber": c.Serial, "SKU": c.SKU, "BiosVersion": "2.4.1", "PowerState": power,
 		"Status": object{"State": "Enabled", "Health": "OK"}, "Boot": s.boot(), "EthernetInterfaces": link(System + "/EthernetInterfaces"),
 		"Links":   object{"Chassis": []object{link(Chassis)}, "ManagedBy": []object{link(Manager)}},
 		"Actions": object{"#ComputerSystem.Reset": reset},
