@@ -26,7 +26,7 @@ func DiskSets(g inventory.GroupSettings) (sets []plan.DiskSet, ignored string) {
 	case sets != nil && root == plan.RootScript:
 		return nil, "the partscript prepares the disks"
 	case slices.ContainsFunc(sets, plan.DiskSet.HasRoot):
-		return nil, "they have the mount /, but the root is in memory"
+		return nil, "the layout has the mount /, but the root is in memory"
 	}
 	return sets, ""
 }
