@@ -49,6 +49,8 @@ const (
 	ovmfVars  = "/usr/share/OVMF/OVMF_VARS_4M.fd"
 	aavmfCode = "/usr/share/AAVMF/AAVMF_CODE.fd"
 	aavmfVars = "/usr/share/AAVMF/AAVMF_VARS.fd"
+	// The same firmware has Secure Boot with these variables.
+	aavmfSecureVars = "/usr/share/AAVMF/AAVMF_VARS.ms.fd"
 	// The firmware with Secure Boot protects its variables with the system management mode.
 	ovmfSecureCode = "/usr/share/OVMF/OVMF_CODE_4M.ms.fd"
 	ovmfSecureVars = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
@@ -64,6 +66,8 @@ type MachineConfig struct {
 	SecureBoot bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
+	// NVMe has the serial numbers of NVMe disks with 4 GiB. A new disk is empty, and keeps its content for a later machine with the same name.
+	NVMe []string
 	// Devices are more devices of QEMU, as values of the option -device.
 	Devices []string
 	// Drives are the media of Devices, as values of the option -drive.
@@ -200,8 +204,15 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 			args = append(args, "-initrd", config.Initrd)
 		}
 	}
+	for i, serial := range config.NVMe {
+		if err := m.disk(serial, 4<<30); err != nil {
+			return nil, err
+		}
+		args = append(args, "-device", fmt.Sprintf("nvme,drive=%[1]s,serial=%[1]s,addr=%#[2]x,bootindex=%[3]d", serial, 0x12+i, 3+i),
+			"-drive", fmt.Sprintf("if=none,id=%s,format=raw,cache=unsafe,file=%s", serial, m.file(serial)))
+	}
 	if config.DiskMiB > 0 {
-		if err := m.disk(int64(config.DiskMiB) << 20); err != nil {
+		if err := m.disk("disk", int64(config.DiskMiB)<<20); err != nil {
 			return nil, err
 		}
 		device := "virtio-blk-pci"
@@ -224,9 +235,12 @@ func (m *Machine) firmware(config MachineConfig) (args []string, err error) {
 		args = append(args, "-boot", "reboot-timeout=3000")
 	case UEFI, UEFIHTTP, ARM64:
 		code, vars := ovmfCode, ovmfVars
-		if config.Firmware == ARM64 {
+		switch {
+		case config.Firmware == ARM64 && config.SecureBoot:
+			code, vars = aavmfCode, aavmfSecureVars
+		case config.Firmware == ARM64:
 			code, vars = aavmfCode, aavmfVars
-		} else if config.SecureBoot {
+		case config.SecureBoot:
 			code, vars = ovmfSecureCode, ovmfSecureVars
 			args = append(args, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
 		}
@@ -308,9 +322,9 @@ func (m *Machine) resetShell() {
 	}
 }
 
-// disk creates a sparse file for the disk if the file does not exist.
-func (m *Machine) disk(size int64) error {
-	f, err := os.OpenFile(m.file("disk"), os.O_CREATE|os.O_RDWR, 0o600)
+// disk creates a sparse file for a disk if the file does not exist.
+func (m *Machine) disk(name string, size int64) error {
+	f, err := os.OpenFile(m.file(name), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
 	}

@@ -39,12 +39,24 @@ type cluster struct {
 // newCluster returns a cluster whose osimage is not packed yet.
 func newCluster(t *testing.T, name string, heads int) cluster {
 	t.Helper()
+	requireSoak(t)
+	tree, err := lab.SecureBootTree(t.Context(), labtest.Log(t))
+	must(t, err)
+	return newClusterOf(t, name, heads, tree)
+}
+
+func requireSoak(t *testing.T) {
+	t.Helper()
 	if os.Getenv("LUNA_SOAK") == "" {
 		t.Skip("an emulated machine with Secure Boot needs minutes; run make soak")
 	}
+	labtest.RequireRoot(t)
+}
+
+// newClusterOf is like newCluster, with a copy of the given tree.
+func newClusterOf(t *testing.T, name string, heads int, tree string) cluster {
+	t.Helper()
 	l := labtest.New(t, name)
-	tree, err := lab.SecureBootTree(t.Context(), labtest.Log(t))
-	must(t, err)
 	bin, err := site.Bin()
 	must(t, err)
 	s, err := site.New(t.Context(), l, bin, heads)
@@ -124,9 +136,11 @@ type machine struct {
 	t *testing.T
 }
 
-func (c cluster) switchOn(firmware lab.Firmware) machine {
+// switchOn starts the node with empty NVMe disks of these names. A disk keeps its content for the next start.
+func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
 	c.t.Helper()
-	m, err := c.Lab.Machine(c.t.Context(), lab.MachineConfig{Name: node, MAC: mac, Firmware: firmware, SecureBoot: true, MemoryMiB: 1536, Life: life})
+	config := lab.MachineConfig{Name: node, MAC: mac, Firmware: firmware, SecureBoot: true, MemoryMiB: 1536, Life: life, NVMe: disks}
+	m, err := c.Lab.Machine(c.t.Context(), config)
 	must(c.t, err)
 	c.t.Cleanup(m.Kill)
 	return machine{m, c.t}
@@ -154,6 +168,11 @@ func (m machine) run(command string) string {
 func (m machine) login() {
 	m.t.Helper()
 	must(m.t, m.Login(m.t.Context(), "root"))
+	m.enforcesSecureBoot()
+}
+
+func (m machine) enforcesSecureBoot() {
+	m.t.Helper()
 	m.run("dmesg -n 1; bind 'set enable-bracketed-paste off'")
 	if got := m.run("mokutil --sb-state; cat /sys/kernel/security/lockdown"); !strings.Contains(got, "SecureBoot enabled") || !strings.Contains(got, "[integrity]") {
 		m.t.Errorf("the node does not enforce Secure Boot: %s", got)
