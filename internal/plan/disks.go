@@ -78,7 +78,7 @@ func (s DiskSet) HasRoot() bool {
 	return slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Mount == "/" })
 }
 
-// TakesRest reports whether the set has no count and no match, and so takes all local disks that no other set selects.
+// TakesRest reports whether the set has no count and no match. Such a set takes all remaining local disks.
 func (s DiskSet) TakesRest() bool { return s.Count == 0 && reflect.ValueOf(s.Match).IsZero() }
 
 // The parts of an image that declared disks can need, in addition to the programs mkfs.TYPE, mkswap, mdadm and blkid.

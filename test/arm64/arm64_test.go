@@ -47,9 +47,15 @@ func registerEmulator(t *testing.T) {
 }
 
 // armTree returns the tree of the recipe. The kernel package builds no initrd, which would take minutes in the emulator.
-func armTree(t *testing.T) string {
+// The options are for mmdebstrap.
+func armTree(t *testing.T, options string) string {
 	t.Helper()
-	recipe := strings.ReplaceAll(labtest.CodeBlocks(t, page, "Debian 13", 1)[0], treePath, `"$1"`)
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("the emulator needs minutes for the tree, the pack and each boot; run make soak")
+	}
+	labtest.RequireRoot(t)
+	registerEmulator(t)
+	recipe := strings.NewReplacer(treePath, `"$1"`, "mmdebstrap ", "mmdebstrap "+options).Replace(labtest.CodeBlocks(t, page, "Debian 13", 1)[0])
 	script := fmt.Sprintf("set -e; export INITRD=No\nyes %s | {\n%s}\n", labtest.FirstImagePassword, recipe)
 	tree, err := lab.ScriptTree(t.Context(), "arm13", script, labtest.Log(t))
 	must(t, err)
@@ -61,6 +67,8 @@ type cluster struct {
 	*testing.T
 	lab  *lab.Lab
 	head *site.Head
+	// hardware has the disks and the Secure Boot of the machines.
+	hardware lab.MachineConfig
 }
 
 func newCluster(t *testing.T, tree string) cluster {
@@ -87,7 +95,7 @@ func newCluster(t *testing.T, tree string) cluster {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	t.Logf("packed in %.0f s:\n%s", time.Since(start).Seconds(), out)
-	return cluster{t, l, h}
+	return cluster{T: t, lab: l, head: h}
 }
 
 func (c cluster) luna(args ...string) string {
@@ -100,7 +108,8 @@ func (c cluster) luna(args ...string) string {
 // switchOn starts a machine as the node.
 func (c cluster) switchOn(name string, firmware lab.Firmware, mac byte) *lab.Machine {
 	c.Helper()
-	config := lab.MachineConfig{Name: name, Firmware: firmware, MAC: []byte{2, 0, 0, 0, 0, mac}, MemoryMiB: 3072, Life: time.Hour}
+	config := c.hardware
+	config.Name, config.Firmware, config.MAC, config.MemoryMiB, config.Life = name, firmware, []byte{2, 0, 0, 0, 0, mac}, 3072, time.Hour
 	c.luna("node", "set", node, "mac="+config.MAC.String())
 	m, err := c.lab.Machine(c.Context(), config)
 	must(c.T, err)
@@ -142,12 +151,7 @@ func (c cluster) contains(text string, parts ...string) {
 
 // TestBoot: the image boots with the small initrd, and with the complete initrd of the emulated dracut. An x86 machine is refused.
 func TestBoot(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("the emulator needs minutes for the tree, the pack and each boot; run make soak")
-	}
-	labtest.RequireRoot(t)
-	registerEmulator(t)
-	c := newCluster(t, armTree(t))
+	c := newCluster(t, armTree(t, ""))
 	c.contains(c.luna("osimage", "show", "arm"), "arm64")
 
 	const reason = "the machine has the architecture amd64"
@@ -169,4 +173,18 @@ func TestBoot(t *testing.T) {
 	_, err := c.head.LunaIn(t.Context(), "echo script on $(uname -m) >/sysroot/etc/motd", "group", "change", "arm", "--postscript")
 	must(t, err)
 	c.contains(c.boot("cat /etc/motd"), "script on aarch64")
+}
+
+// TestSecureBootFromDisk installs a machine that has only the keys of Microsoft, and boots the machine from its disk.
+func TestSecureBootFromDisk(t *testing.T) {
+	// The hook builds the initrd in /boot, because the emulated machine would need much longer.
+	const options = `--include=shim-signed,grub-efi-arm64-signed,efibootmgr,dosfstools,e2fsprogs ` +
+		`--customize-hook='chroot "$1" dracut --no-hostonly --drivers "nvme ext4 crc32c_generic" /boot/initrd.img-$(ls "$1"/lib/modules) $(ls "$1"/lib/modules)' `
+	c := newCluster(t, armTree(t, options))
+	c.hardware = lab.MachineConfig{SecureBoot: true, NVMe: []string{"only"}}
+	c.luna("group", "set", "arm", "secureboot=grub", "root=disk", "kernopts=systemd.default_device_timeout_sec=1800")
+	c.luna("osimage", "pack", "arm", "--boot")
+	const state = "mokutil --sb-state; findmnt -rno SOURCE,FSTYPE /; cat /proc/cmdline; sync"
+	c.contains(c.boot(state), "SecureBoot enabled", "/dev/nvme0n1p3 ext4")
+	c.contains(c.boot(state), "SecureBoot enabled", "/dev/nvme0n1p3 ext4", "root=UUID=")
 }

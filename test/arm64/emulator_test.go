@@ -18,7 +18,7 @@ func TestWithoutEmulator(t *testing.T) {
 	s, err := site.New(t.Context(), l, bin, 1)
 	must(t, err)
 	must(t, s.Mesh(t.Context()))
-	c, tree := cluster{t, l, s.Heads[0]}, t.TempDir()
+	c, tree := cluster{T: t, lab: l, head: s.Heads[0]}, t.TempDir()
 	imagetest.Write(t, tree, map[string]string{
 		"boot/vmlinuz-1": strings.Repeat("\x00", 0x38) + "ARM\x64", "lib/modules/1/modules.dep": "", "usr/bin/dracut": "", "bin/sh": "no program",
 	})
