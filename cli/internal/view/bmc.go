@@ -15,8 +15,12 @@ func bmcLines(f *inventory.BMCFacts, now time.Time) (lines []string) {
 		return nil
 	}
 	for _, l := range [][2]string{
-		{"model", strings.TrimSpace(f.Manufacturer + " " + f.Model)}, {"serial number", f.Serial}, {"SKU", f.SKU},
-		{"BIOS version", f.BIOS}, {"BMC version", f.Firmware}, {"health", f.Health},
+		{"model", strings.TrimSpace(f.Manufacturer + " " + f.Model)},
+		{"serial number", f.Serial},
+		{"SKU", f.SKU},
+		{"BIOS version", f.BIOS},
+		{"BMC version", f.Firmware},
+		{"health", f.Health},
 	} {
 		if l[1] != "" {
 			lines = append(lines, l[0]+" "+l[1])
