@@ -74,6 +74,18 @@ func (c *Clocks) Now() time.Time {
 	return now
 }
 
+// At converts a time of the system clock to the clock of Now.
+func (c *Clocks) At(t time.Time) time.Time { return shifted(t, time.Until(c.Now())) }
+
+// shifted ignores a small difference, which is only the pause between the readings of two clocks. Such a difference would change the
+// order of a report and the events around the report.
+func shifted(t time.Time, ahead time.Duration) time.Time {
+	if ahead.Abs() < clockTolerance/2 {
+		return t
+	}
+	return t.Add(ahead)
+}
+
 // majorityClock returns the difference of a clock close to most clocks. Without such a clock, majorityClock
 // returns false: the wrong clock is then unknown.
 func majorityClock(all map[string]ClockDifference) (ClockDifference, bool) {

@@ -52,3 +52,12 @@ func TestMeasureClock(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestShifted(t *testing.T) {
+	at := time.Date(2026, 9, 1, 12, 0, 0, 0, time.UTC)
+	for ahead, want := range map[time.Duration]time.Duration{-30 * time.Millisecond: 0, clockTolerance: clockTolerance, -time.Hour: -time.Hour} {
+		if got := shifted(at, ahead).Sub(at); got != want {
+			t.Errorf("a difference of %s moves the time by %s, want %s", ahead, got, want)
+		}
+	}
+}

@@ -189,7 +189,6 @@ func (r *reports) progress() map[string]api.Progress {
 // store records a batch of stages in the inventory.
 func (r *reports) store(ctx context.Context, stages map[string][]inventory.Status) error {
 	c := inventory.RecordStatus{}
-	clusterTime := func(t time.Time) time.Time { return r.mesh.Clocks.Now().Add(-time.Since(t)).UTC() }
 	for node, list := range stages {
 		for _, s := range list {
 			// After a pause of the agent, the observations from before are old. The reports of an installer have
@@ -202,9 +201,9 @@ func (r *reports) store(ctx context.Context, stages map[string][]inventory.Statu
 				continue
 			}
 			if s.Stage == "" {
-				s.UpSince = clusterTime(s.UpSince)
+				s.UpSince = r.mesh.Clocks.At(s.UpSince).UTC()
 			} else {
-				s.Time = clusterTime(s.Time)
+				s.Time = r.mesh.Clocks.At(s.Time).UTC()
 			}
 			c.Statuses = append(c.Statuses, inventory.NodeStatus{Name: node, Status: s})
 		}
