@@ -72,7 +72,14 @@ func TestEvents(t *testing.T) {
 
 	node, err := s.Lab.Node(ctx, lab.NodeConfig{Name: "node001", MAC: nodeMAC(1)})
 	must(t, err)
-	must(t, site.BootOnce(ctx, s.Lab, s.Bin, node))
+	booted, err := node.Boot(ctx)
+	must(t, err)
+	// The history rounds the times of reports to 0.1 s. A real kernel needs longer to start, but the simulated installation could
+	// end within this time, and then appear before the download of the initrd.
+	time.Sleep(100 * time.Millisecond)
+	installer, err := node.Install(booted, filepath.Join(s.Bin, "luna-install"), t.TempDir(), "--once")
+	must(t, err)
+	must(t, installer.Wait(ctx))
 	must(t, node.Command(ctx, "ip", "address", "replace", "10.30.0.1/16", "dev", "eth0").Run()) // as the installed system
 	has(api.EventQuery{Node: "node001"}, "dhcp PXE", "report boot.address", "file undionly.kpxe 10.30.0.1 false true", "dhcp iPXE", "vmlinuz 10.30.0.1 false true",
 		"initrd/TICKET 10.30.0.1 false true", "report install.success", "up ")
