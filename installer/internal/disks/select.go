@@ -22,7 +22,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return plan.DisksRefused + strings.Join(r.Reasons, "; ") }
 
-// Options returns the options of luna node reinstall that remove all reasons, or "".
+// Options returns the options for luna node reinstall. The result is "" if no option permits the installation.
 func (r *Refusal) Options() string {
 	if r.final {
 		return ""
