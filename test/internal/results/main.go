@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -44,7 +45,7 @@ func report(events io.Reader, out io.Writer, expected string) (failures error) {
 		name := strings.TrimPrefix(e.Package, module) + " " + e.Test
 		switch {
 		case e.Action == "fail":
-			failures = errors.Join(failures, fmt.Errorf("FAIL: %s", name))
+			failures = errors.Join(failures, fmt.Errorf("FAIL: %s%s", name, lastMessages(running[name])))
 		case e.Test == "":
 			fmt.Fprint(out, strings.TrimPrefix(e.Output, "PASS\n"))
 		case e.Action == "skip" && !slices.Contains(maySkip, name):
@@ -59,4 +60,20 @@ func report(events io.Reader, out io.Writer, expected string) (failures error) {
 		delete(running, name)
 	}
 	return failures
+}
+
+// labLogs matches the logs that package labtest prints after the messages of a failed test.
+var labLogs = regexp.MustCompile(`(?ms)^ +labtest\.go:\d+: end of .*`)
+
+// lastMessages returns the last lines that a test has printed itself, each after a line break. So the summary has the reason of
+// a failure, also if a CI shows only the end of the output.
+func lastMessages(output []byte) string {
+	const keptLines = 12
+	var lines []string
+	for line := range strings.Lines(labLogs.ReplaceAllString(string(output), "")) {
+		if strings.HasPrefix(line, " ") {
+			lines = append(lines, "\n"+strings.TrimSuffix(line, "\n"))
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-keptLines):], "")
 }

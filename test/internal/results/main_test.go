@@ -29,3 +29,12 @@ func TestReport(t *testing.T) {
 		}
 	}
 }
+
+func TestLastMessages(t *testing.T) {
+	const reason = "\n    a_test.go:7: got:\n        one"
+	output := "=== RUN   TestA\n" + strings.Repeat("    a_test.go:5: step\n", 20) + reason[1:] +
+		"\n    labtest.go:33: end of h1-agent.log:\n        level=INFO\n--- FAIL: TestA (1s)\n"
+	if got, want := lastMessages([]byte(output)), strings.Repeat("\n    a_test.go:5: step", 10)+reason; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
