@@ -244,7 +244,9 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			}
 			earlier = *known
 		}
-		if tx.Format() >= boothistory.Format {
+		if marked, isLate := boothistory.RecordLate(earlier, status); isLate && tx.Format() >= boothistory.LateFormat {
+			status = marked
+		} else if tx.Format() >= boothistory.Format {
 			status = boothistory.Record(n, earlier, status)
 		} else {
 			status = status.Replacing(earlier)

@@ -218,6 +218,7 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 		list[i] = t.Target
 	}
 	var changes inventory.RecordStatus
+	begin := p.mesh.Clocks.Now().UTC()
 	for i, o := range bmc.Each(ctx, list, op, bmc.Options{Parallel: r.Parallel, Timeout: r.Timeout}) {
 		t := targets[i]
 		e := event(t, o, p.mesh.Name)
@@ -228,7 +229,7 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 			if !ok {
 				known = &inventory.Status{}
 			}
-			if s, ok := switched(known, op, p.mesh.Clocks.Now().UTC()); ok {
+			if s, ok := switched(known, op, begin, p.mesh.Clocks.Now().UTC()); ok {
 				changes.Statuses = append(changes.Statuses, inventory.NodeStatus{Name: t.node.Name, Status: s})
 			}
 			login := inventory.BMCLogin{User: t.User, Password: t.Password}
@@ -244,8 +245,9 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 	p.store(ctx, changes)
 }
 
-// switched returns the status of a node after an operation. Ok is false if the operation has no effect on the status.
-func switched(known *inventory.Status, op bmc.Op, now time.Time) (s inventory.Status, ok bool) {
+// switched returns the status of a node after an operation. Ok is false if the operation has no effect on the status. A start has
+// the time at which the operation began, because the boot can begin before the answer of the BMC arrives.
+func switched(known *inventory.Status, op bmc.Op, begin, now time.Time) (s inventory.Status, ok bool) {
 	switch {
 	case op == bmc.Off:
 		return inventory.Status{Off: true, UpSince: now}, true
@@ -254,7 +256,7 @@ func switched(known *inventory.Status, op bmc.Op, now time.Time) (s inventory.St
 	case len(known.Boots) == 0: // the node was never up
 		return s, known.Off
 	}
-	return inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: now}, true
+	return inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: begin}, true
 }
 
 // store records which nodes an administrator has switched off or on. Without a leader, the operation succeeds without the record.

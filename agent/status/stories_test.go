@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/api"
@@ -132,6 +133,8 @@ func (s *story) play(word string) {
 		report = inventory.Status{Up: word == "up", UpSince: s.at}
 	case word == "lpower":
 		report = inventory.Status{SwitchedOn: s.at}
+	case word == "late-lpower": // sent two minutes ago, when the old system was up
+		report = inventory.Status{Up: true, UpSince: reviewed.Add(-time.Hour), SwitchedOn: s.at.Add(-2 * time.Minute)}
 	case word == "local":
 		report.Stage, report.Message = boot.StageBootRequest, boot.MessageLocalBoot
 	case strings.HasPrefix(word, "install."):
@@ -217,6 +220,20 @@ func TestStatesAfterTheInstaller(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The record of lpower waits for the slowest BMC, so the record can arrive at each stage of the boot.
+func TestLateRecordOfLpower(t *testing.T) {
+	for _, events := range []string{"2:boot.address", "2:kernel", "2:crash", "2:install", "2:good"} {
+		early := newStory(t, inventory.FormatVersion, "60:good 3:lpower "+events)
+		late := newStory(t, inventory.FormatVersion, "60:good "+events+" 1:late-lpower")
+		if diff := cmp.Diff(early.boots(), late.boots()); diff != "" || !late.boots()[1].Ordered {
+			t.Errorf("%s: the boots are %+v (-early +late):\n%s", events, late.boots(), diff)
+		}
+		if diff := cmp.Diff(early.state(), late.state()); diff != "" {
+			t.Errorf("%s: the state (-early +late):\n%s", events, diff)
+		}
 	}
 }
 

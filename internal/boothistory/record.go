@@ -10,6 +10,9 @@ import (
 // Format is the first format in which the state machine uses Record.
 const Format = 5
 
+// LateFormat is the first format in which the state machine uses RecordLate.
+const LateFormat = 8
+
 // keptStages is the number of stages of a boot before a report. A report adds up to two stages, and a boot has at most 20.
 const keptStages = 18
 
@@ -46,6 +49,18 @@ func Record(n *inventory.Node, earlier, report inventory.Status) inventory.Statu
 	}
 	s.Installed = Installed(&s)
 	return s
+}
+
+// RecordLate returns the status after the record of a restart, if the boot of this restart has already begun. The record then only
+// marks the boot, because its other fields describe the old system. ok is false for all other reports.
+func RecordLate(earlier, report inventory.Status) (s inventory.Status, ok bool) {
+	last := len(earlier.Boots) - 1
+	if report.Stage != "" || last < 0 || !isOrdered(earlier.Boots[last], earlier, report) {
+		return s, false
+	}
+	earlier.Boots = slices.Clone(earlier.Boots)
+	earlier.Boots[last].Ordered = true
+	return earlier, true
 }
 
 // isOrdered reports whether the last boot b follows a command of lpower. The record of the command can arrive after the first stage.

@@ -44,23 +44,28 @@ func (m *machine) run(ctx context.Context) {
 	for calls := 0; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) { // poll interval
 		how := strings.TrimSpace(read(m.root + "/tmp/restart"))
 		if n := len(m.bmc.Calls()); n > calls {
-			how, calls = "reboot", n
+			how, calls = "reset", n
 		}
 		if how == "" {
 			continue
 		}
-		if err := m.restart(ctx, how == "kexec"); err != nil && ctx.Err() == nil {
+		if err := m.restart(ctx, how); err != nil && ctx.Err() == nil {
 			m.c.Errorf("%s: %s: %v", m.Name(), how, err)
 		}
 	}
 }
 
-func (m *machine) restart(ctx context.Context, kexec bool) (err error) {
+func (m *machine) restart(ctx context.Context, how string) (err error) {
+	if how != "reset" {
+		if err := m.shutDown(ctx); err != nil {
+			return err
+		}
+	}
 	m.sshd.Kill9()
 	old := m.root
 	m.boots++
 	m.root = m.c.path(fmt.Sprint(m.Name(), "-root", m.boots))
-	if kexec {
+	if how == "kexec" {
 		err = m.startLoaded(ctx, old+"/tmp/")
 	} else {
 		err = m.c.install(m.node, m.root)
@@ -69,6 +74,17 @@ func (m *machine) restart(ctx context.Context, kexec bool) (err error) {
 		return err
 	}
 	return m.start(ctx, m.c.head, "host", "no")
+}
+
+// shutDown stands for the seconds of a clean shutdown. In this time, luna tells the heads about the restart.
+func (m *machine) shutDown(ctx context.Context) error {
+	return site.Until(ctx, time.Minute, "the heads know about the restart", func() error {
+		states, err := m.c.client().States(ctx, m.Name())
+		if err == nil && states[0].State != api.NodeBooting {
+			err = fmt.Errorf("the state is %+v", states[0])
+		}
+		return err
+	})
 }
 
 // startLoaded runs the installer with the command line and the token that kexec has received.
