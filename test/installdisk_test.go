@@ -51,6 +51,14 @@ umount /sysroot/proc
 `
 )
 
+// repartition fails if a new partition disappears after parted has ended, because udev reads the table again.
+const repartition = `set -e
+for round in {1..20}; do
+	parted -s /dev/sda mklabel gpt mkpart first 1MiB 9MiB mkpart second 9MiB 20MiB
+	for probe in {1..1000}; do [ -b /dev/sda1 ] || { echo "the partition is gone in round $round"; exit 1; }; done
+done
+`
+
 // failedCommand is the problem report for a command of biosPartscript. The command always fails
 // because the new partition table has no partitions to remove.
 const failedCommand = "partscript: line 2: parted: exit 1"
@@ -73,6 +81,8 @@ func TestInstallToDisk(t *testing.T) {
 	luna(t, h, "osimage", "change", "compute", "--kernopts", "console=ttyS0")
 	luna(t, h, "osimage", "pack", "compute")
 	_, err = h.LunaIn(ctx, biosPartscript, "group", "change", "compute", "--partscript")
+	must(t, err)
+	_, err = h.LunaIn(ctx, repartition, "group", "change", "compute", "--prescript")
 	must(t, err)
 	luna(t, h, "node", "add", "-g", "compute", "-n", node)
 	luna(t, h, "node", "change", node, "--mac", nodeMAC(1).String())

@@ -77,6 +77,7 @@ func TestInitrdOfDebian(t *testing.T) {
 	for _, want := range []string{
 		"usr/bin/luna-install", "/hooks/pre-mount/99-luna-premount.sh", "/hooks/cmdline/99-luna-parse.sh", "/virtio_net.ko",
 		"/cuse.ko", "/ext4.ko", "/overlay.ko", "/squashfs.ko", "/nvme.ko", "/mkfs.ext4", "/99-default.link", "/wipefs",
+		"usr/local/sbin/sfdisk",
 	} {
 		if !strings.Contains(content, want+"\n") && !strings.Contains(content, want+".xz\n") {
 			t.Errorf("the initrd has no %s", want)

@@ -93,6 +93,16 @@ luna_names_interfaces() {
     grep -qsE '^([^#]*[ ,])?NAME *:?= *"[^/"]*"' "$@" # rules for other devices set paths
 }
 
+# Lets the partitioning tools of the initrd wait for udev.
+luna_install_partition_wrappers() {
+    local _tool
+    for _tool in parted partprobe fdisk sfdisk sgdisk; do
+        if find_binary "$_tool" > /dev/null; then
+            inst_simple "$moddir/luna-partition.sh" "/usr/local/sbin/$_tool" || return 1
+        fi
+    done
+}
+
 # called by dracut
 install() {
     local _d
@@ -104,6 +114,7 @@ install() {
     inst_hook pre-mount 99 "$moddir/luna-premount.sh" || return 1
     # shellcheck disable=SC2046
     inst_multiple -o $(luna_list "$moddir/commands")
+    luna_install_partition_wrappers || return 1
     inst_multiple -o /etc/mke2fs.conf
     # luna-install recognizes an initrd by this file. Without systemd, new versions of dracut create only the target.
     ln -sfn ../usr/lib/initrd-release "$initdir/etc/initrd-release" || return 1
