@@ -95,10 +95,10 @@ luna_names_interfaces() {
 
 # Lets the partitioning tools of the initrd wait for udev.
 luna_install_partition_wrappers() {
-    local _tool
-    for _tool in parted partprobe fdisk sfdisk sgdisk; do
-        if find_binary "$_tool" > /dev/null; then
-            inst_simple "$moddir/luna-partition.sh" "/usr/local/sbin/$_tool" || return 1
+    local _file
+    for _file in "$initdir"{/usr,}/{sbin,bin}/{parted,partprobe,fdisk,sfdisk,sgdisk}; do
+        if [[ -x $_file ]]; then
+            inst_simple "$moddir/luna-partition.sh" "/usr/local/sbin/${_file##*/}" || return 1
         fi
     done
 }
