@@ -24,7 +24,8 @@ import (
 //	6: files and accounts; the fields with the tag since:"6"
 //	7: root=compressed, ImageVersion.CompressedRoot
 //	8: the fields with the tag since:"8"; root=disk
-const FormatVersion = 8
+//	9: the fields with the tag since:"9"
+const FormatVersion = 9
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2
