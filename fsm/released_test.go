@@ -31,30 +31,42 @@ type recordedEntry struct {
 
 func logFile(format int) string { return fmt.Sprintf("testdata/v%d.log.zst", format) }
 
+// firstStoryFormat is the format of the first release that has recorded storyLogs.
+const firstStoryFormat = 8
+
+func storyFile(format int) string { return fmt.Sprintf("testdata/v%d.stories.zst", format) }
+
 // TestReleasedLogs replays Raft logs that the first release of each format has recorded. The snapshots
 // must have the same bytes as in that release. The logs also contain commands that the state machine refuses.
 func TestReleasedLogs(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat(logFile(inventory.FormatVersion)); os.IsNotExist(err) && *update {
+	if *update {
 		recordSamples(t)
 	}
 	for format := 1; format <= inventory.FormatVersion; format++ {
-		if format == inventory.ObsoleteFormat {
-			continue
+		if format != inventory.ObsoleteFormat {
+			replayFile(t, logFile(format), 25)
 		}
-		packed, err := os.ReadFile(logFile(format))
-		if err != nil {
-			t.Fatalf("%v: make generate writes the samples of a new format", err)
+		if format >= firstStoryFormat {
+			replayFile(t, storyFile(format), 1) // the next report can replace a wrong status
 		}
-		z, _ := zstd.NewReader(nil)
-		plain, err := z.DecodeAll(packed, nil)
-		var entries []recordedEntry
-		if err != nil || json.Unmarshal(plain, &entries) != nil || len(entries) == 0 {
-			t.Fatalf("%s is damaged: %v", logFile(format), err)
-		}
-		if firstDifference(t, entries, 25) != nil {
-			t.Errorf("a rule of format %d has changed: see fsm/DESIGN.md. This entry leads to another state: %s", format, firstDifference(t, entries, 1))
-		}
+	}
+}
+
+// replayFile applies recorded logs, and compares every nth state.
+func replayFile(t *testing.T, file string, n int) {
+	packed, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatalf("%v: make generate writes the samples of a new format", err)
+	}
+	z, _ := zstd.NewReader(nil)
+	plain, err := z.DecodeAll(packed, nil)
+	var entries []recordedEntry
+	if err != nil || json.Unmarshal(plain, &entries) != nil || len(entries) == 0 {
+		t.Fatalf("%s is damaged: %v", file, err)
+	}
+	if firstDifference(t, entries, n) != nil {
+		t.Errorf("%s: a released rule has changed: see fsm/DESIGN.md. This entry leads to another state: %s", file, firstDifference(t, entries, 1))
 	}
 }
 
@@ -78,8 +90,24 @@ func stateHash(t *testing.T, m *fsm.Machine) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(dump(t, m.View()))))
 }
 
-// recordSamples writes a snapshot and logs of the newest format.
+// recordSamples writes the missing samples of the newest format.
 func recordSamples(t *testing.T) {
+	for file, content := range map[string]func() string{
+		logFile(inventory.FormatVersion):                          func() string { return packLogs(t, generatedLogs(t)) },
+		storyFile(inventory.FormatVersion):                        func() string { return packLogs(t, storyLogs(t)) },
+		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): func() string { return dump(t, withContents(t, completeSite(t)).View()) },
+	} {
+		if _, err := os.Stat(file); err == nil {
+			continue
+		}
+		if err := os.WriteFile(file, []byte(content()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// generatedLogs returns the logs of the special cases and of random commands.
+func generatedLogs(t *testing.T) [][][]byte {
 	logs := [][][]byte{specialCases(t).log}
 	random := rapid.Custom(func(t *rapid.T) [][]byte {
 		r := &run{site: newSite(t), t: t}
@@ -92,6 +120,11 @@ func recordSamples(t *testing.T) {
 	for seed := range 30 {
 		logs = append(logs, random.Example(seed))
 	}
+	return logs
+}
+
+// packLogs returns the content of a file with the logs and their states.
+func packLogs(t *testing.T, logs [][][]byte) string {
 	var entries []recordedEntry
 	for _, log := range logs {
 		m := fsm.New()
@@ -105,17 +138,7 @@ func recordSamples(t *testing.T) {
 	if err := json.NewEncoder(z).Encode(entries); err != nil || z.Close() != nil {
 		t.Fatal(err)
 	}
-	for file, content := range map[string]string{
-		logFile(inventory.FormatVersion):                          packed.String(),
-		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): dump(t, withContents(t, completeSite(t)).View()),
-	} {
-		if _, err := os.Stat(file); err == nil {
-			continue
-		}
-		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	return packed.String()
 }
 
 // specialCases returns a site after commands that the generator does not make: values at the limits, doubtful values

@@ -1,0 +1,203 @@
+package fsm_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// storyActor translates the words of a story to commands about node n1 and osimage compute, and keeps their Raft log.
+type storyActor struct {
+	t      *testing.T
+	site   *site
+	format int
+
+	now     time.Time
+	run     int      // of the installer
+	reports int      // in the run
+	order   uint64   // that the run carries out
+	version string   // that the run installs
+	packs   int      // number of the last version
+	entries []uint64 // of the change log, for "undo"
+}
+
+// logOfStory returns the Raft log of a story in a cluster of the format. The log lacks the commands that the format cannot store.
+func logOfStory(t *testing.T, format int, story string) [][]byte {
+	a := &storyActor{t: t, site: &site{Machine: fsm.New()}, format: format, now: epoch}
+	for _, data := range basicSite(t).log {
+		e, err := inventory.Decode(data)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.send(e.Command)
+	}
+	a.send(generator{}.invite())
+	a.send(inventory.AdmitHead{Invite: "t", Secret: secret, Head: inventory.Head{Name: "h2", Key: "k", Address: addr("10.30.255.253")}})
+	for word := range strings.FieldsSeq("add pack hold " + story) {
+		a.act(word)
+	}
+	if got := a.site.View().Format(); got != format {
+		t.Fatalf("the log has format %d, want %d", got, format)
+	}
+	return a.site.log
+}
+
+func (a *storyActor) send(c inventory.Command) {
+	s := a.site
+	data, err := inventory.Envelope{Version: a.format, At: a.now, Asker: inventory.Asker{By: "test"}, Command: c}.Encode()
+	if err != nil || s.View().CheckRequest(c) != nil {
+		return
+	}
+	s.log = append(s.log, data)
+	result := s.Apply(&raft.Log{Index: uint64(len(s.log)), Data: data}).(inventory.Result)
+	if result.Entry != 0 {
+		a.entries = append(a.entries, result.Entry)
+	}
+}
+
+// act carries out a word. A duration moves the clock. "WORD:N" refers to the Nth version or log entry before the last one.
+func (a *storyActor) act(word string) {
+	if d, err := time.ParseDuration(word); err == nil {
+		a.now = a.now.Add(d)
+		return
+	}
+	word, suffix, _ := strings.Cut(word, ":")
+	back, _ := strconv.Atoi(suffix)
+	if word == "pack" {
+		a.packs++
+	}
+	version := fmt.Sprintf("%016x", max(0, a.packs-back))
+	if document, ok := storyDocuments[word]; ok {
+		a.send(inventory.Apply{Document: kit.Document(strings.ReplaceAll(document, "VERSION", version))})
+	} else if c := a.command(word, version, back); c != nil {
+		a.send(c)
+	} else {
+		status := a.status(word)
+		status.Time = a.now
+		status.Head = "h1"
+		a.send(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: status}}})
+	}
+}
+
+var storyDocuments = map[string]string{
+	"add":       `{"nodes": {"n1": {"group": "compute", "mac": "52:54:00:00:00:01"}, "n2": {"group": "compute"}}}`,
+	"card":      `{"nodes": {"n1": {"mac": "52:54:00:00:00:02"}}}`,
+	"no-card":   `{"nodes": {"n1": {"mac": null}}}`,
+	"give-card": `{"nodes": {"n2": {"mac": "52:54:00:00:00:01"}}}`,
+	"localboot": `{"nodes": {"n1": {"localboot": true}}}`,
+	"service":   `{"nodes": {"n1": {"service": true}}}`,
+	"netboot":   `{"nodes": {"n1": {"localboot": false, "service": false}}}`,
+	"move":      `{"groups": {"other": {"osimage": "compute"}}, "nodes": {"n1": {"group": "other"}}}`,
+	"disk":      `{"groups": {"compute": {"root": "disk"}}}`,
+	"tmpfs":     `{"groups": {"compute": {"root": "tmpfs"}}}`,
+	"layout":    `{"groups": {"compute": {"disks": "- partitions: [{mount: /, size: 5G}, {mount: /data, keep: true}]"}}}`,
+	"pin":       `{"nodes": {"n1": {"version": "VERSION"}}}`,
+	"pin-group": `{"groups": {"compute": {"version": "VERSION"}}}`,
+	"unpin":     `{"groups": {"compute": {"version": null}}, "nodes": {"n1": {"version": null}}}`,
+	"withdraw":  `{"osimages": {"compute": {"withdrawn+": "VERSION"}}}`,
+	"one-copy":  `{"cluster": {"replicas": 1}}`,
+	"spare":     `{"osimages": {"spare": {"path": "/images/spare"}}}`,
+}
+
+// command returns the command for a word, or nil.
+func (a *storyActor) command(word, version string, back int) inventory.Command {
+	nodes := []string{"n1"}
+	return map[string]inventory.Command{
+		"reinstall":    inventory.ReinstallNodes{Nodes: nodes},
+		"wipe":         inventory.ReinstallNodes{Nodes: nodes, Wipe: true},
+		"erase":        inventory.ReinstallNodes{Nodes: nodes, EraseKept: true},
+		"cancel":       inventory.ReinstallNodes{Nodes: nodes, Cancel: true},
+		"claim":        inventory.ClaimNode{Node: "n1", MAC: "52:54:00:00:00:03", Replaces: "52:54:00:00:00:01"},
+		"delete":       kit.Delete("node", "n1"),
+		"undo":         inventory.UndoChange{Entry: a.entries[max(0, len(a.entries)-1-back)]},
+		"restore":      inventory.AdoptCluster{Head: inventory.Head{Name: "h1", Key: "new", Address: addr("10.30.255.254")}, Forget: true},
+		"pack":         generator{}.publish(version, "compute", a.now),
+		"repack":       generator{}.publish(version, "compute", a.now),
+		"pack-spare":   generator{}.publish(version, "spare", a.now),
+		"delete-spare": kit.Delete("osimage", "spare"),
+		"hold":         inventory.RecordHolder{Version: version, Head: "h2", Held: true},
+		"lose":         inventory.RecordHolder{Version: version, Head: "h2"},
+		"drop":         inventory.DeleteVersion{Version: version},
+	}[word]
+}
+
+// status returns the report for a word.
+func (a *storyActor) status(word string) inventory.Status {
+	switch word {
+	case "address":
+		return inventory.Status{Stage: inventory.StageAddress}
+	case "script":
+		return inventory.Status{Stage: inventory.StageRequest, Version: a.wanted()}
+	case "local":
+		return inventory.Status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}
+	case "up", "down", "off":
+		return inventory.Status{Up: word == "up", Off: word == "off", UpSince: a.now}
+	case "restart":
+		return inventory.Status{UpSince: a.now, SwitchedOn: a.now}
+	}
+	return a.installerReport(word)
+}
+
+func (a *storyActor) wanted() string {
+	inv := a.site.View()
+	g, _ := inv.Group("compute")
+	n, _ := inv.Node("n1")
+	if v, err := inv.WantedVersion(g, n); err == nil {
+		return v.ID
+	}
+	return ""
+}
+
+func (a *storyActor) installerReport(word string) inventory.Status {
+	n, ok := a.site.View().Node("n1")
+	if !ok {
+		n = &inventory.Node{}
+	}
+	if word == "begin" {
+		a.run++
+		a.order = a.site.View().PendingReinstallation(n).Order
+		a.version = a.wanted()
+	}
+	a.reports++
+	s := inventory.Status{Stage: plan.StageSuccess, Run: fmt.Sprint("run", a.run), Number: a.reports, Version: a.version}
+	disks := inventory.DiskStatus{Order: a.order, MAC: n.MAC, Bootable: true}
+	switch word {
+	case "begin":
+		s.Stage = plan.StageRequest
+	case "write":
+		s.Stage = plan.StagePartScript
+	case "download":
+		s.Stage = plan.StageDownload
+	case "custom":
+		s.Stage = fmt.Sprint("install.step", a.reports)
+	case "overtaken":
+		s.Stage = plan.StagePartScript
+		s.Number = 0
+	case "old-write":
+		s.Stage = plan.StagePartScript
+		s.Run = "old"
+	case "success":
+	case "installed":
+		s.Disks = disks
+	case "scratch":
+		s.Disks = inventory.DiskStatus{Order: a.order, MAC: n.MAC}
+	case "old-installed":
+		s.Disks = disks
+		s.Run = "old"
+	case "fail":
+		s.Disks = disks
+		s.Failed = true
+	default:
+		a.t.Fatalf("a story has the unknown word %q", word)
+	}
+	return s
+}

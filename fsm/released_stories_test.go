@@ -1,0 +1,78 @@
+package fsm_test
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// ruleStories returns sequences that reach each rule about boots, disks and versions. Each limit of time has a case on both sides.
+// storyActor defines the words.
+func ruleStories() []string {
+	const (
+		diskless = " 1m address 1s script 1s begin 1s write 1s success "
+		install  = " 1m address 1s script 1s begin 1s write 1s installed "
+		local    = " address 1s local "
+		pack     = " 1h pack hold "
+		packs    = pack + pack + pack + pack
+	)
+	return []string{
+		// Local boots: further network entries, and answers of iPXE.
+		"localboot" + local + "9m59s" + local + "10m" + local + "1.26s address 59s up 1s up 1h down" + local,
+		"localboot" + local + "4.9s up 29.9s" + local + "5s up 1s" + local + "1s up 30s" + local + "-1s up",
+		"localboot" + local + "1s address 1s script 1s begin 1s" + local + "1s restart 1s" + local + "netboot 1s address 2m up",
+		"local 1m local 1s local 1h address 10m address 1s address -1s local -1s address",
+		"localboot" + strings.Repeat(local+"1s", 12),
+		// Restarts, with records that arrive in time and late.
+		"restart 1s address 1s off 1s script" + diskless + "1s up 1s off" + diskless + "1s up 1s restart" + diskless,
+		diskless + "1s up 1m address restart 1s script -2s restart 3s begin 1s success 1s up -10s restart",
+		// Long boots and long histories.
+		"address 1s script begin write download success 1s up 1s down" + strings.Repeat(" 1s custom", 15) + " success 1s up 1s down 1s up",
+		diskless + "localboot" + strings.Repeat(" 1h"+local+"1m up", 11) + packs + "off drop:4 netboot drop:4",
+		diskless + pack + "address script 1s up begin overtaken write 1m address script off 1s up",
+		// Reports about disks.
+		"disk" + install + "1m" + local + "1s address 1m up begin old-write begin old-installed begin fail write address installed begin success",
+		"layout erase begin write scratch cancel begin write scratch disk" + install + "card 1m" + local + "1s address 1m up",
+		// Orders.
+		"disk cancel wipe erase cancel wipe" + install + "cancel reinstall begin reinstall installed cancel reinstall" + install + install,
+		"disk wipe layout erase tmpfs disk wipe card wipe no-card wipe claim erase move undo restore" + install + "restore",
+		"disk" + install + "reinstall 1m" + local + "1s address 1m up claim" + install,
+		// Undo.
+		"disk erase undo undo cancel undo" + install + "undo undo wipe card undo:1 undo undo:2",
+		"disk erase" + install + "delete reinstall up undo" + install + "wipe delete undo delete add undo:1 undo give-card undo:3",
+		// Versions: order, copies, pins and running nodes.
+		packs + "-2h pack hold pack hold 5h repack:2 lose undo drop:2 drop drop hold lose",
+		"1h pack 1h pack" + packs + "1h pack 1h pack 1h pack one-copy",
+		"pin" + pack + "pin-group" + packs + "drop:5 drop:4 unpin drop:5" + pack + "withdraw" + pack + "withdraw undo",
+		diskless + packs + "drop:4 address drop:4",
+		diskless + packs + "off drop:4",
+		"disk" + install + packs + "address drop:4 off drop:4 service drop:4",
+		"pack-spare spare pack-spare pack-spare:1 hold:1 delete-spare undo delete-spare lose:1 repack:1 undo:1",
+	}
+}
+
+// storyLogs returns the logs of the stories in every format, because a release also contains the rules of the earlier formats.
+// The newest format gets mixtures of the stories, too.
+func storyLogs(t *testing.T) (logs [][][]byte) {
+	for format := 1; format <= inventory.FormatVersion; format++ {
+		if format == inventory.ObsoleteFormat {
+			continue
+		}
+		for _, story := range ruleStories() {
+			logs = append(logs, logOfStory(t, format, story))
+		}
+	}
+	words := strings.Fields(strings.Join(ruleStories(), " "))
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 20 {
+		var mixture []string
+		for range 15 {
+			from := random.IntN(len(words) - 6)
+			mixture = append(mixture, words[from:from+6]...)
+		}
+		logs = append(logs, logOfStory(t, inventory.FormatVersion, strings.Join(mixture, " ")))
+	}
+	return logs
+}
