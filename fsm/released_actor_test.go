@@ -53,7 +53,14 @@ func logOfStory(t *testing.T, format int, story string) [][]byte {
 
 func (a *storyActor) send(c inventory.Command) {
 	s := a.site
+	c, err := kit.Translate(s.View(), c)
+	if err != nil {
+		a.t.Fatal(err)
+	}
 	data, err := inventory.Envelope{Version: a.format, At: a.now, Asker: inventory.Asker{By: "test"}, Command: c}.Encode()
+	if err != nil && a.format == inventory.FormatVersion {
+		a.t.Fatal(err)
+	}
 	if err != nil || s.View().CheckRequest(c) != nil {
 		return
 	}

@@ -48,6 +48,7 @@ func ruleStories() []string {
 		"pin" + pack + "pin-group" + packs + "drop:5 drop:4 unpin drop:5" + pack + "withdraw" + pack + "withdraw undo",
 		diskless + packs + "drop:4 address drop:4",
 		diskless + packs + "off drop:4",
+		"restart" + pack + "drop:1",
 		"disk" + install + packs + "address drop:4 off drop:4 service drop:4",
 		"pack-spare spare pack-spare pack-spare:1 hold:1 delete-spare undo delete-spare lose:1 repack:1 undo:1",
 	}
