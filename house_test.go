@@ -33,6 +33,7 @@ var mayImport = map[string][]string{
 	"boot/tftp":         {"netguard"},
 	"fsm":               {"internal/boothistory", "internal/plan", "inventory"},
 	"internal/seeded":   {},
+	"internal/lineage":  {"inventory"},
 	"internal/backup":   {"inventory"},
 	"internal/e94f7f4":  {"inventory"},
 	"legacy":            {"internal/textfile", "inventory"},
@@ -49,7 +50,7 @@ var mayImport = map[string][]string{
 	"agent/mesh":        {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
 	"agent/checks":      {"fsm", "image", "internal/bootpath", "internal/faults", "internal/textfile", "inventory"},
 	"agent/exports":     {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/bootpath", "internal/faults", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/imagecheck", "internal/plan", "inventory", "smallinitrd", "swarm"},
+	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/boothistory", "internal/bootpath", "internal/faults", "internal/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/imagecheck", "internal/plan", "inventory", "smallinitrd", "swarm"},
 	"agent/power":       {"agent/mesh", "api", "bmc", "inventory"},
 	"agent/redeploy":    {"agent/mesh", "agent/power", "api", "boot", "internal/boothistory", "internal/nodesync", "inventory", "smallinitrd"},
 	"agent/console":     {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
@@ -73,6 +74,7 @@ var mayImport = map[string][]string{
 
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
+		"internal/image/source", "internal/lineage",
 		"internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/rollout", "internal/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"cli/internal/input", "internal/textfile", "inventory"},

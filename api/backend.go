@@ -335,6 +335,7 @@ type PackRequest struct {
 	Tree     bool `json:"tree,omitempty" doc:"pack only the root file system"`
 	Boot     bool `json:"boot,omitempty" doc:"pack only the kernel and the initrd"`
 	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the osimage's tree instead of building an initrd"`
+	Force    bool `json:"force,omitempty" doc:"also pack a tree that lacks the changes of another head"`
 }
 
 // CloneRequest is the name and the directory for the copy of an osimage.

@@ -1,11 +1,9 @@
 package api
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clustervision/luna/internal/boothistory"
@@ -84,6 +82,8 @@ type Version struct {
 	PinnedNodes  string    `json:"pinned_nodes,omitempty" doc:"hostlist of the nodes whose field version has this ID"`
 	Running      string    `json:"running,omitempty" doc:"hostlist of the nodes of the osimage that install or run the version"`
 	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose wanted version is a different one"`
+	Serial       uint64    `json:"serial,omitempty" doc:"place in the order of packs; missing for a version of an earlier release"`
+	PackedBy     string    `json:"packed_by,omitempty" doc:"head that has packed the version; missing for a version of an earlier release"`
 }
 
 // States of a Version.
@@ -264,11 +264,11 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 	r := OSImage{Name: o.Name, OSImageSettings: o.OSImageSettings, Versions: []Version{}}
 	boots, _ := inv.BootVersion(o.ID)
 	uses := usesOf(inv, o.ID)
-	for v := range inv.VersionsOf(o.ID) {
+	for _, v := range inv.SortedVersions(o.ID) {
 		use := uses[v.ID]
 		w := Version{
 			ID: v.ID, Created: v.Created, KernVer: v.KernVer, Arch: v.Arch, UnpackedSize: v.UnpackedSize, SHA256: v.Root.SHA256,
-			State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd,
+			State: VersionReplicating, Heads: []string{}, OldInitrd: !v.TokenInInitrd, Serial: v.Serial, PackedBy: v.PackedBy,
 			PinnedGroups: inventory.CompressHostlist(use.Groups), PinnedNodes: inventory.CompressHostlist(use.Nodes),
 			Running: inventory.CompressHostlist(use.Running), Outdated: inventory.CompressHostlist(use.Outdated),
 		}
@@ -295,9 +295,6 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 		r.KernFile, r.InitrdFile = boots.BootFiles(o.Name)
 		r.Tarball, r.Torrent = &boots.Root.SHA256, &boots.ID
 	}
-	slices.SortFunc(r.Versions, func(a, b Version) int {
-		return cmp.Or(b.Created.Compare(a.Created), strings.Compare(a.ID, b.ID))
-	})
 	return r
 }
 

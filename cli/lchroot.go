@@ -9,8 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -65,6 +68,21 @@ The exit status is the status of the command, or:
 	return c
 }
 
+// doubtOfTree returns why the local tree may lack changes of the newest version, or "".
+func doubtOfTree(img api.OSImage) string {
+	origin := lineage.Origin(source.ReadOrigin(img.Path))
+	for _, v := range img.Versions {
+		if v.State == api.VersionWithdrawn {
+			continue
+		}
+		if v.Serial == 0 && len(origin) == 0 { // an earlier release has recorded nothing
+			return ""
+		}
+		return origin.Doubt(img.Name, &inventory.ImageVersion{ID: v.ID, ImageLineage: inventory.ImageLineage{Serial: v.Serial, PackedBy: v.PackedBy}})
+	}
+	return ""
+}
+
 // enter runs a command in an osimage's tree.
 func enter(ctx context.Context, s *session, name string, command []string) error {
 	img, err := s.OSImage(ctx, name)
@@ -82,6 +100,9 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 		return refusef("osimage", name, "its tree %s is not on this machine: %s", img.Path, remedy)
 	}
 	fmt.Fprintf(s.stdout(), "IMAGE PATH: %s\n", img.Path)
+	if doubt := doubtOfTree(img); doubt != "" {
+		s.warn("%s. Get its changes before you work here: luna osimage unpack %s", doubt, name)
+	}
 	if s.DryRun {
 		return nil
 	}

@@ -34,7 +34,10 @@ boot the previous version.
 The command prints the ID of the new version on stdout, and the kernel version and
 the problems of the tree on stderr. With --image or --boot, the remaining
 files are copied from the newest version. Ctrl-C cancels the pack. After the pack,
-Ctrl-C only ends the wait.`,
+Ctrl-C only ends the wait.
+
+If the tree does not stem from the newest version, the command warns. If another head
+has packed that version, the command publishes nothing without --force.`,
 		Example: `  luna osimage pack compute
   luna osimage pack compute --boot`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
@@ -59,7 +62,8 @@ Ctrl-C only ends the wait.`,
 	f.BoolVarP(&r.Boot, "boot", "b", false, "pack only the kernel and the initrd")
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the tree instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
-	syntax12.Modern(c, "wait")
+	f.BoolVar(&r.Force, "force", false, "also pack a tree that lacks the changes of another head")
+	syntax12.Modern(c, "wait", "force")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
 	return c
 }

@@ -4171,6 +4171,9 @@ components:
         outdated:
           description: hostlist of the running nodes whose wanted version is a different one
           type: string
+        packed_by:
+          description: head that has packed the version; missing for a version of an earlier release
+          type: string
         pinned_groups:
           description: hostlist of the groups whose field version has this ID
           type: string
@@ -4180,6 +4183,11 @@ components:
         running:
           description: hostlist of the nodes of the osimage that install or run the version
           type: string
+        serial:
+          description: place in the order of packs; missing for a version of an earlier release
+          format: int64
+          minimum: 0
+          type: integer
         sha256:
           description: SHA-256 of the packed root file system
           type: string
@@ -7967,6 +7975,9 @@ paths:
                   type: boolean
                 copy_boot:
                   description: copy the initrd from the osimage's tree instead of building an initrd
+                  type: boolean
+                force:
+                  description: also pack a tree that lacks the changes of another head
                   type: boolean
                 tree:
                   description: pack only the root file system

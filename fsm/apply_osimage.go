@@ -72,6 +72,13 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		}
 		v.Holders, v.Ready = union(old.Holders, head.ID), old.Ready
 	}
+	if tx.Format() >= inventory.SerialFormat {
+		if err := c.CheckFollows(&tx.Inventory); err != nil {
+			return err
+		}
+		v.Serial = inventory.NextSerial(&tx.Inventory, o, v.ID)
+		v.PackedBy = head.Name
+	}
 	putVersion(tx, &v)
 	deleteOldVersions(tx, o)
 	return nil
@@ -142,11 +149,11 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 	}
 	var older []*inventory.ImageVersion
 	for v := range tx.VersionsOf(o.ID) {
-		if v.ID != boot.ID && v.Created.Before(boot.Created) {
+		if v.ID != boot.ID && v.Compare(boot) < 0 {
 			older = append(older, v)
 		}
 	}
-	slices.SortFunc(older, func(a, b *inventory.ImageVersion) int { return b.Created.Compare(a.Created) })
+	slices.SortFunc(older, func(a, b *inventory.ImageVersion) int { return b.Compare(a) })
 	uses := sync.OnceValue(func() map[string]boothistory.Use { return usesOf(tx) })
 	kept := 0
 	for _, v := range older {

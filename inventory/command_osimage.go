@@ -5,6 +5,8 @@ type PublishVersion struct {
 	OSImage string       `json:"osimage"`
 	Version ImageVersion `json:"version"` // ID, Created, KernVer, artifacts, UnpackedSize
 	Head    string       `json:"head"`
+	// Follows is the mark of the newest version at the start of the pack, or "" if there was none. Nil sets no condition.
+	Follows *string `json:"follows,omitempty" since:"9"`
 }
 
 func (c PublishVersion) Validate() error {

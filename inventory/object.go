@@ -168,12 +168,25 @@ type ImageVersion struct {
 	GIDs map[string]int `json:"gids,omitempty" since:"6"`
 	// DiskTools lists what the tree has of the programs and boot loaders for declared disks. The list is empty if they are unknown.
 	DiskTools []string `json:"disk_tools,omitempty" since:"8"`
+	ImageLineage
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
 	// Holders are the heads with verified copies of all artifacts, sorted by ID.
 	Holders []ID `json:"holders"`
 	// Ready is set when enough heads hold the version, and remains set.
 	Ready bool `json:"ready"`
+}
+
+// ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before SerialFormat.
+type ImageLineage struct {
+	// Serial is the place in the order of packs. The state machine sets Serial and PackedBy.
+	Serial uint64 `json:"serial,omitempty" since:"9"`
+	// PackedBy is the name of the head that has packed the version last.
+	PackedBy string `json:"packed_by,omitempty" since:"9"`
+	// Stems has the marks of the versions from which the root file system stems, if they existed at the pack.
+	Stems []string `json:"stems,omitempty" since:"9"`
+	// Modules has a fingerprint of the modules in the root file system, by the version of their kernel.
+	Modules map[string]string `json:"modules,omitempty" since:"9"`
 }
 
 // Artifact is a file that is identified by a hash.

@@ -15,9 +15,9 @@ func (o OSImageSettings) IsWithdrawn(id string) bool {
 	return o.Withdrawn != "" && slices.Contains(strings.Split(o.Withdrawn, ","), id)
 }
 
-// newestFirst orders versions by the time of their last pack.
+// newestFirst orders versions by their last pack.
 func newestFirst(a, b *ImageVersion) int {
-	return cmp.Or(b.Created.Compare(a.Created), strings.Compare(b.ID, a.ID))
+	return cmp.Or(b.Compare(a), strings.Compare(b.ID, a.ID))
 }
 
 // SortedVersions returns the versions of an osimage, the newest first.

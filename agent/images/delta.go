@@ -66,7 +66,12 @@ func (k *keeper) bases(v *inventory.ImageVersion, d swarm.Descriptor) (sums []st
 		rank, distance int64
 	}
 	var all []base
-	for old := range k.mesh.View().Versions() {
+	inv := k.mesh.View()
+	place := map[string]int64{}
+	for i, old := range inv.SortedVersions(v.Image) {
+		place[old.ID] = int64(i)
+	}
+	for old := range inv.Versions() {
 		for _, a := range old.Artifacts() {
 			if a.Size < d.Size/4 || a.Size > 4*d.Size || !k.store.Has(a.SHA256) {
 				continue
@@ -74,7 +79,8 @@ func (k *keeper) bases(v *inventory.ImageVersion, d swarm.Descriptor) (sums []st
 			b := base{a.SHA256, 1, max(a.Size-d.Size, d.Size-a.Size)}
 			if old.Image == v.Image {
 				if other, err := descriptor(a); err == nil && other.Name == d.Name {
-					b.rank, b.distance = 0, int64(v.Created.Sub(old.Created).Abs())
+					b.rank = 0
+					b.distance = max(place[v.ID]-place[old.ID], place[old.ID]-place[v.ID])
 				}
 			}
 			all = append(all, b)

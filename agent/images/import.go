@@ -13,7 +13,9 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/oci"
+	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/internal/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -88,7 +90,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	defer image.Close()
 	j.progress(api.JobEvent{Phase: "digest", Message: image.Digest})
 	if o := j.before; r.IfChanged && o != nil && o.Digest != nil && *o.Digest == image.Digest && o.Path == j.path {
-		if _, packed := newestVersion(j.mesh.View(), o); packed || r.NoPack {
+		if _, packed := inventory.NewestVersion(j.mesh.View(), o); packed || r.NoPack {
 			return api.JobEvent{Phase: api.JobDone, Message: "the osimage has this digest already"}, nil
 		}
 	}
@@ -114,15 +116,18 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	for _, w := range warnings {
 		j.progress(api.JobEvent{Phase: "warning", Message: w})
 	}
+	inv := j.mesh.View()
+	warnOfOrigin(inv, o, "The import replaces the changes of that version, too", j.progress)
+	origin := lineage.Imported(inv, o, source.ReadOrigin(j.Tree))
 	if r.NoPack {
-		last, err = j.commit(ctx, change, nil)
+		last, err = j.commit(ctx, origin, change, nil)
 		last.Message = "the tree is in " + j.path + "; nodes get it after luna osimage pack " + j.name
 		return last, err
 	}
 	if noKernel != nil {
 		return last, noKernel
 	}
-	return j.packAndCommit(ctx, *o, change)
+	return j.packAndCommit(ctx, inv, *o, origin, change)
 }
 
 func (j *treeJob) hasKernel() bool {
@@ -131,9 +136,9 @@ func (j *treeJob) hasKernel() bool {
 }
 
 // packAndCommit packs the draft with the settings of o, and then commits it.
-func (j *treeJob) packAndCommit(ctx context.Context, o inventory.OSImage, change inventory.Command) (last api.JobEvent, err error) {
+func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, origin lineage.Origin, change inventory.Command) (last api.JobEvent, err error) {
 	o.Path = j.Draft
-	p, err := newPacker(j.Images, &o, j.progress)
+	p, err := newPacker(j.Images, inv, &o, j.progress)
 	if err != nil {
 		return last, err
 	}
@@ -144,9 +149,9 @@ func (j *treeJob) packAndCommit(ctx context.Context, o inventory.OSImage, change
 		}
 	}
 	defer j.packing.Unlock()
-	err = p.run(ctx, api.PackRequest{}, func(publish inventory.PublishVersion) error {
-		last, err = j.commit(ctx, change, publish)
-		last.Version = publish.Version.ID
+	err = p.run(ctx, api.PackRequest{}, origin, func(d lineage.Decision) error {
+		last, err = j.commit(ctx, d.Origin, change, d.Command)
+		last.Version = d.Command.Version.ID
 		return err
 	})
 	return last, err

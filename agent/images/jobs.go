@@ -47,6 +47,7 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	if err := checkWritable(r.To, filepath.Dir(r.Path)); err != nil {
 		return err
 	}
+	warnOfOrigin(i.mesh.View(), from, "The copy may lack its changes", progress)
 	progress(api.JobEvent{Phase: "copy", Message: "copying " + from.Path + " to " + r.Path})
 	err = source.Clone(ctx, from.Path, r.Path, func(done, total int64) {
 		progress(api.JobEvent{Phase: "copy", Done: done, Total: total})
@@ -64,7 +65,7 @@ func needTree(inv *inventory.Inventory, o *inventory.OSImage) error {
 		return nil
 	}
 	remedy := "use a head that has the tree"
-	if _, packed := newestVersion(inv, o); packed {
+	if _, packed := inventory.NewestVersion(inv, o); packed {
 		remedy += ", or recreate the tree here with luna osimage unpack " + o.Name
 	}
 	return inventory.Errorf(inventory.KindInvalid, "osimage", o.Name, "%v: %s", err, remedy)
@@ -108,6 +109,9 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 	}
 	if err == nil {
 		err = checkWritable(name, o.Path)
+	}
+	if err == nil && !r.DryRun {
+		err = noteGrab(i.mesh.View(), o, r.Host) // first, because a failed grab can change files
 	}
 	if err != nil {
 		return err

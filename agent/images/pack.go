@@ -25,9 +25,10 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/faults"
-	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/internal/lineage"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/swarm"
@@ -36,17 +37,19 @@ import (
 // Pack makes a new version of an osimage from the tree on the local head. Published versions never change, and
 // nodes can boot during a pack.
 func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r api.PackRequest, progress func(api.JobEvent)) error {
-	o, ok := i.mesh.View().OSImage(name)
+	_ = i.mesh.CatchUp(ctx) // the state machine refuses a pack that has missed a version
+	inv := i.mesh.View()
+	o, ok := inv.OSImage(name)
 	if !ok {
 		return inventory.NotFound("osimage", name)
 	}
 	if err := i.checker.Tree(name, o.Path); err != nil {
 		return err
 	}
-	if err := needTree(i.mesh.View(), o); err != nil {
+	if err := needTree(inv, o); err != nil {
 		return err
 	}
-	p, err := newPacker(i, o, progress)
+	p, err := newPacker(i, inv, o, progress)
 	if err != nil {
 		return err
 	}
@@ -54,28 +57,31 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is packing an image already: wait until it is done", i.mesh.Name)
 	}
 	defer i.packing.Unlock()
-	return p.run(ctx, r, func(publish inventory.PublishVersion) error {
-		return i.finish(ctx, by, publish, progress, api.JobEvent{Version: publish.Version.ID})
+	file := source.OpenOrigin(o.Path)
+	defer file.Close()
+	origin := source.ReadOrigin(o.Path)
+	return p.run(ctx, r, origin, func(d lineage.Decision) error {
+		extendOrigin(file, origin, d.Origin, progress)
+		return i.finish(ctx, by, d.Command, progress, api.JobEvent{Version: d.Command.Version.ID})
 	})
 }
 
 // newPacker checks the settings of an osimage, and finds the kernel in its tree.
-func newPacker(i *Images, o *inventory.OSImage, progress func(api.JobEvent)) (*packer, error) {
+func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progress func(api.JobEvent)) (*packer, error) {
 	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
 		return nil, err
 	}
 	k, err := checks.Kernel(o.Name, o.Path, o.KernVer)
-	inv := i.mesh.View()
 	return &packer{
-		Images: i, osimage: o, kernel: initrd.Kernel(k), progress: progress,
+		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: hasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
 		storesSigned: inv.Format() >= signedFormat, chain: bootpath.ChainOfImage(inv, o.ID),
 		groups: slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *inventory.Group) bool { return g.OSImage != o.ID }),
 	}, err
 }
 
-// run packs the tree, and calls publish with the command for the new version. The caller must hold the lock packing.
-func (p *packer) run(ctx context.Context, r api.PackRequest, publish func(inventory.PublishVersion) error) error {
+// run packs the tree, and calls publish with the decision about the new version. The caller must hold the lock packing.
+func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Origin, publish func(lineage.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
 	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && newest.Version != p.kernel.Version {
 		message += fmt.Sprintf(", as set; the tree also has %[2]s: luna osimage change %[1]s --kernver %[2]s", o.Name, newest.Version)
@@ -104,8 +110,17 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, publish func(invent
 		p.discard(v, before)
 		return fmt.Errorf("pack osimage '%s': %w", o.Name, err)
 	}
-	p.progress(api.JobEvent{Phase: "publish", Message: "publishing version " + v.ID})
-	err = publish(inventory.PublishVersion{OSImage: o.Name, Version: v, Head: p.mesh.Name})
+	d, err := lineage.Pack{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: origin, BootOnly: r.Boot, Force: r.Force}.Decide(v)
+	if err == nil {
+		err = d.Command.CheckFollows(p.mesh.View()) // the state machine of an earlier format does not check
+	}
+	if err == nil {
+		if d.Warning != "" {
+			p.progress(api.JobEvent{Phase: "warning", Message: d.Warning})
+		}
+		p.progress(api.JobEvent{Phase: "publish", Message: "publishing version " + v.ID})
+		err = publish(d)
+	}
 	if err != nil && !errors.Is(err, inventory.ErrUnknown) { // otherwise the version may be published
 		p.discard(v, before)
 	}
@@ -115,6 +130,11 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, publish func(invent
 // discard removes the new artifacts of an unpublished version, except artifacts from before the pack. On a
 // full disk, the local head could not remove them later.
 func (i *Images) discard(v inventory.ImageVersion, before []string) {
+	for other := range i.mesh.View().Versions() { // another head may have published the same artifact meanwhile
+		for _, a := range other.Artifacts() {
+			before = append(before, a.SHA256)
+		}
+	}
 	for _, a := range v.Artifacts() {
 		if a.SHA256 == "" || slices.Contains(before, a.SHA256) {
 			continue
@@ -128,6 +148,7 @@ func (i *Images) discard(v inventory.ImageVersion, before []string) {
 // packer packs one osimage once.
 type packer struct {
 	*Images
+	start    *inventory.Inventory // at the start of the pack
 	osimage  *inventory.OSImage
 	groups   []*inventory.Group // of the osimage
 	kernel   initrd.Kernel
@@ -150,43 +171,12 @@ type packer struct {
 
 func (p *packer) warn(message string) { p.warnings = append(p.warnings, message) }
 
-// reuse finds the source of the unpacked part: the newest version that is not withdrawn.
-func (p *packer) reuse(r api.PackRequest) error {
-	name := p.osimage.Name
-	refuse := func(format string, args ...any) error {
-		return inventory.Errorf(inventory.KindRefused, "osimage", name, format, args...)
-	}
-	if r.Tree && r.Boot {
-		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "choose only the image or only the boot files: without an option, both are packed")
-	}
-	var newest *inventory.ImageVersion
-	for v := range p.mesh.View().VersionsOf(p.osimage.ID) {
-		if !p.osimage.IsWithdrawn(v.ID) && (newest == nil || v.Created.After(newest.Created)) {
-			newest = v
-		}
-	}
-	if newest == nil {
-		return refuse("osimage '%s' was never packed: pack all of it first", name)
-	}
-	here, _ := p.held(newest.ID)
-	switch {
-	case artifact.HasOldTrailer(p.store.Path(newest.Root.SHA256)):
-		return refuse("version %s of osimage '%s' has the format of an older release: pack all of it", newest.ID, name)
-	case !here:
-		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or pack where it was packed", newest.ID, name)
-	case r.Tree && newest.KernVer != p.kernel.Version:
-		return refuse("version %s of osimage '%s' boots kernel %s and the osimage says %s: pack the boot files too", newest.ID, name, newest.KernVer, p.kernel.Version)
-	case r.Tree:
-		p.oldBoot = newest
-	default:
-		p.oldTree = newest
-	}
-	return nil
-}
-
 func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	v := inventory.ImageVersion{Created: time.Now().UTC(), KernVer: p.kernel.Version}
 	if err := p.check(); err != nil {
+		return v, err
+	}
+	if err := checkKernel(p, &v); err != nil {
 		return v, err
 	}
 	v.Arch = p.arch
@@ -199,7 +189,11 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	if old := p.oldTree; old != nil {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
 		v.UIDs, v.GIDs, v.DiskTools = old.UIDs, old.GIDs, old.DiskTools
+		v.Modules = old.Modules
 	} else if err := p.packTree(ctx, &v); err != nil {
+		return v, err
+	}
+	if err := checkKernel(p, &v); err != nil {
 		return v, err
 	}
 	if err := p.packCompressed(ctx, &v); err != nil {
@@ -302,6 +296,7 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	}
 	v.UnpackedSize, v.NetworkManagers = s.Unpacked, imagecheck.NetworkManagers(p.osimage.Path)
 	v.UIDs, v.GIDs = imagecheck.IDs(p.osimage.Path, "/etc/passwd"), imagecheck.IDs(p.osimage.Path, "/etc/group")
+	v.Modules = moduleFingerprints(p.osimage.Path)
 	v.DiskTools = imagecheck.DiskTools(p.osimage.Path)
 	p.progress(api.JobEvent{Phase: "describe", Message: fmt.Sprintf("describing %d MiB for the swarm", s.Packed>>20)})
 	v.Root, err = p.describe(ctx, s.SHA256, p.osimage.Name+".tar.zst")

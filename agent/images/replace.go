@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -185,9 +186,10 @@ func (j *treeJob) kernel(otherwise string) string {
 
 // commit makes the draft the tree, and proposes the commands that are not nil. If one is refused, the old tree and the old
 // settings return. If the outcome is unknown, the new tree stays. commit returns the last event of the job.
-func (j *treeJob) commit(ctx context.Context, settings, publish inventory.Command) (api.JobEvent, error) {
+func (j *treeJob) commit(ctx context.Context, origin lineage.Origin, settings, publish inventory.Command) (api.JobEvent, error) {
 	last := api.JobEvent{Phase: api.JobDone}
 	var unknown error
+	j.Origin = origin
 	err := j.Commit(ctx, func() error {
 		// Ctrl-C must not end the job between two commands.
 		ctx := context.WithoutCancel(ctx)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -34,16 +36,6 @@ func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string,
 	return nil
 }
 
-// newestVersion returns the newest version of an osimage that no rollback has withdrawn.
-func newestVersion(inv *inventory.Inventory, o *inventory.OSImage) (*inventory.ImageVersion, bool) {
-	for _, v := range inv.SortedVersions(o.ID) {
-		if !o.IsWithdrawn(v.ID) {
-			return v, true
-		}
-	}
-	return nil, false
-}
-
 // versionToUnpack returns a version whose tree the local head holds. id is "" for the newest version.
 func versionToUnpack(i *Images, name, id string) (*inventory.ImageVersion, error) {
 	inv := i.mesh.View()
@@ -57,7 +49,7 @@ func versionToUnpack(i *Images, name, id string) (*inventory.ImageVersion, error
 			here = append(here, v.ID)
 		}
 	}
-	v, ok := newestVersion(inv, o)
+	v, ok := inventory.NewestVersion(inv, o)
 	if id != "" {
 		whole, err := inv.ExpandVersion(id)
 		if err != nil {
@@ -89,9 +81,14 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 		return last, err
 	}
 	defer file.Close()
+	origin := lineage.Unpacked(j.mesh.View(), v)
 	if r.IfChanged && !j.Empty() && j.before != nil && j.before.Path == j.path {
-		if same, err := j.hasFilesOf(ctx, v); err != nil || same {
-			return api.JobEvent{Phase: api.JobDone, Message: "the tree has the files of version " + v.ID + " already"}, err
+		same, err := j.hasFilesOf(ctx, v)
+		if err != nil {
+			return last, err
+		}
+		if same {
+			return api.JobEvent{Phase: api.JobDone, Message: "the tree has the files of version " + v.ID + " already"}, source.WriteOrigin(j.Tree, origin)
 		}
 	}
 	if !r.Force {
@@ -113,7 +110,7 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 	if err != nil {
 		return last, err
 	}
-	last, err = j.commit(ctx, change, nil)
+	last, err = j.commit(ctx, origin, change, nil)
 	last.Version, last.Message = v.ID, "the tree is in "+j.path
 	return last, err
 }

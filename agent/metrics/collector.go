@@ -177,14 +177,8 @@ func (c collector) collectNodes(o output) {
 func (c collector) collectImages(o output, inv *inventory.Inventory) {
 	alive := c.mesh.Alive()
 	for image := range inv.OSImages() {
-		var newest *inventory.ImageVersion
-		versions := 0
-		for v := range inv.VersionsOf(image.ID) {
-			versions++
-			if !image.IsWithdrawn(v.ID) && (newest == nil || v.Created.After(newest.Created)) {
-				newest = v
-			}
-		}
+		newest, _ := inventory.NewestVersion(inv, image)
+		versions := len(inv.SortedVersions(image.ID))
 		copies := 0
 		for h := range inv.Heads() {
 			if newest != nil && alive[h.Name] && slices.Contains(newest.Holders, h.ID) {

@@ -23,7 +23,7 @@ func rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, w
 		candidates = append(candidates, boothistory.Installed(s))
 	}
 	for _, v := range inv.SortedVersions(image.ID) {
-		if v.Created.Before(wanted.Created) {
+		if v.Compare(wanted) < 0 {
 			candidates = append(candidates, v.ID)
 		}
 	}

@@ -64,7 +64,9 @@ options:
       - In check mode, the task reports a change only if the head has no tree.
     type: str
   force:
-    description: Let O(source) and O(unpack) replace a directory with files that no version has.
+    description:
+      - Let O(source) and O(unpack) replace a directory with files that no version has.
+      - Let O(pack) pack a tree that lacks the changes of another head.
     type: bool
     default: false
 """
@@ -181,7 +183,7 @@ def pack(task):
             task.changed = True
         task.messages.append("osimage %s would be packed" % task.name)
         return
-    made = run_job(task, "pack", dict(copy_boot=task.params["copy_boot"])).get("version")
+    made = run_job(task, "pack", dict(copy_boot=task.params["copy_boot"], force=task.params["force"])).get("version")
     if made not in [v["id"] for v in before["versions"]]:
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))

@@ -43,12 +43,12 @@ func OSImageSummary(o api.OSImage) *Table {
 	return t
 }
 
-// versionsCell returns a line per version: ID, creation time, size, state, heads, architecture. Further lines name its users.
+// versionsCell returns a line per version: ID, creation time, size, state, heads, architecture. Further lines name the packing head and the users.
 func versionsCell(versions []api.Version) string {
 	var lines []string
 	for _, v := range versions {
 		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), v.State, inventory.CompressHostlist(v.Heads), v.Arch), "  "))
-		for _, use := range [][2]string{{"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
+		for _, use := range [][2]string{{"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
 			if use[1] != "" {
 				lines = append(lines, "  "+use[0]+" "+shorten(use[1], maxHostlist))
 			}

@@ -36,6 +36,9 @@ func clone(ctx context.Context, from, to string, progress artifact.Progress) err
 		return err
 	}
 	defer lock.Close()
+	if err := WriteOrigin(to, nil); err != nil { // of an earlier tree at this path
+		return err
+	}
 	draft := filepath.Join(filepath.Dir(to), "."+filepath.Base(to)+".cloning")
 	if err := errors.Join(os.RemoveAll(draft), os.Mkdir(draft, 0o700)); err != nil {
 		return err

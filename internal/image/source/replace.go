@@ -21,9 +21,10 @@ import (
 // Replacement creates a tree, or replaces it, in one step. The new tree grows in a directory beside the tree that only root
 // can enter. The next Replacement of the same tree removes what a killed process has left.
 type Replacement struct {
-	Tree    string // without symbolic links
-	Draft   string // the new tree, empty at first
-	Scratch string // a directory for other files
+	Tree    string   // without symbolic links
+	Draft   string   // the new tree, empty at first
+	Scratch string   // a directory for other files
+	Origin  []string // the marks that Commit gives the new tree: see ReadOrigin
 
 	lock *os.File
 	old  string // the fingerprint of the tree at the start
@@ -147,17 +148,34 @@ func (r *Replacement) Commit(ctx context.Context, record func() error) error {
 	} else if now != r.old {
 		return fmt.Errorf("'%s' has changed meanwhile: stop the programs that write to the tree, and try again", r.Tree)
 	}
-	if err := exchange(r.Draft, r.Tree); err != nil {
+	// No tree may have the origin of the other tree, also after a power cut.
+	origin := ReadOrigin(r.Tree)
+	if err := WriteOrigin(r.Tree, nil); err != nil {
 		return err
 	}
-	if err = artifact.SyncDir(filepath.Dir(r.Tree)); err == nil {
+	if err := exchange(r.Draft, r.Tree); err != nil {
+		return errors.Join(err, WriteOrigin(r.Tree, origin))
+	}
+	err = artifact.SyncDir(filepath.Dir(r.Tree))
+	if err == nil {
+		err = WriteOrigin(r.Tree, r.Origin)
+	}
+	if err == nil {
 		err = record()
 	}
 	if err != nil {
-		return errors.Join(err, exchange(r.Tree, r.Draft))
+		return errors.Join(err, r.putBack(origin))
 	}
 	_ = os.WriteFile(r.beside("state"), []byte(state), 0o644) // without the file, the tree counts as changed
 	return nil
+}
+
+// putBack restores the old tree with its origin.
+func (r *Replacement) putBack(origin []string) error {
+	if err := errors.Join(WriteOrigin(r.Tree, nil), exchange(r.Tree, r.Draft)); err != nil {
+		return err
+	}
+	return WriteOrigin(r.Tree, origin)
 }
 
 // exchange swaps two directories. The second directory may be missing.

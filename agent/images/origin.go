@@ -1,0 +1,62 @@
+package images
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/inventory"
+)
+
+// warnOfOrigin warns if the tree of an osimage does not stem from the newest version.
+func warnOfOrigin(inv *inventory.Inventory, o *inventory.OSImage, effect string, progress func(api.JobEvent)) {
+	newest, _ := inventory.NewestVersion(inv, o)
+	doubt := lineage.Origin(source.ReadOrigin(o.Path)).Doubt(o.Name, newest)
+	if doubt != "" {
+		progress(api.JobEvent{Phase: "warning", Message: doubt + ". " + effect})
+	}
+}
+
+// extendOrigin records the new marks of a tree. A tree in a read-only directory can be packed, so a failure is only a warning.
+func extendOrigin(file source.OriginFile, before, after lineage.Origin, progress func(api.JobEvent)) {
+	added := slices.DeleteFunc(slices.Clone(after), func(mark string) bool { return slices.Contains(before, mark) })
+	if err := file.Add(added); err != nil {
+		progress(api.JobEvent{Phase: "warning", Message: fmt.Sprintf("the next pack cannot know that the tree has this version (%v): make the directory writable for the agent", err)})
+	}
+}
+
+// noteGrab removes the versions that a node lacks from the origin of a tree. The version of other hosts is unknown.
+func noteGrab(inv *inventory.Inventory, o *inventory.OSImage, host string) error {
+	n, ok := nodeOfHost(inv, host)
+	if !ok {
+		return nil
+	}
+	status, ok := inv.Status(n.ID)
+	if !ok {
+		return nil
+	}
+	installed, ok := inv.Version(boothistory.Installed(status))
+	if !ok || installed.Image != o.ID {
+		return nil
+	}
+	return source.WriteOrigin(o.Path, lineage.Grabbed(inv, installed, source.ReadOrigin(o.Path)))
+}
+
+// nodeOfHost returns the node with an address or a host name.
+func nodeOfHost(inv *inventory.Inventory, host string) (*inventory.Node, bool) {
+	address, err := netip.ParseAddr(host)
+	if err != nil {
+		name, _, _ := strings.Cut(host, ".")
+		return inv.Node(name)
+	}
+	owner, ok := inv.Owner(address)
+	if !ok {
+		return nil, false
+	}
+	return inv.NodeByID(owner.ID)
+}

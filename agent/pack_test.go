@@ -1,0 +1,153 @@
+package agent_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/inventory"
+)
+
+const packCompute = "osimage pack compute --copy_boot"
+
+// packSite has two heads with a disk each. The heads share their files, so the path of the osimage has a link that selects the disk.
+type packSite struct {
+	*testing.T
+	heads     []*agenttest.Head
+	dir, tree string
+}
+
+func newPackSite(t *testing.T) packSite {
+	s := packSite{T: t, heads: agenttest.Mesh(t, 2), dir: t.TempDir()}
+	s.tree = filepath.Join(s.dir, "disk", "compute")
+	h1 := s.on(0)
+	s.install("6.1", "first build")
+	h1.luna("osimage add compute -p " + s.tree)
+	h1.packsQuietly("")
+	return s
+}
+
+// on selects the disk of a head.
+func (s packSite) on(head int) administrator {
+	h := s.heads[head]
+	noError(s.T, os.MkdirAll(filepath.Join(s.dir, h.Name), 0o755))
+	noError(s.T, os.RemoveAll(filepath.Dir(s.tree)))
+	noError(s.T, os.Symlink(h.Name, filepath.Dir(s.tree)))
+	return administrator{s.T, h}
+}
+
+func (s packSite) write(path, text string) {
+	imagetest.Write(s.T, s.tree, map[string]string{path: text})
+}
+
+func (s packSite) install(kernel, build string) {
+	s.write("boot/vmlinuz-"+kernel, kernel+build)
+	s.write("boot/initramfs-"+kernel+".img", kernel+build)
+	s.write("lib/modules/"+kernel+"/modules.dep", "")
+	s.write("lib/modules/"+kernel+"/kernel/a.ko", build)
+}
+
+func (a administrator) bootVersion() *inventory.ImageVersion {
+	inv := a.head.View()
+	o, _ := inv.OSImage("compute")
+	v, _ := inv.BootVersion(o.ID)
+	return v
+}
+
+func (a administrator) packsQuietly(options string) {
+	a.Helper()
+	if out := a.luna(packCompute + options); strings.Contains(out, "stem from") {
+		a.Errorf("the pack warns of its tree:\n%s", out)
+	}
+}
+
+func TestPackOfOlderTree(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h2 := s.on(1)
+	h2.luna("osimage unpack compute")
+	s.write("etc/fix", "fixed")
+	h2.packsQuietly("")
+	fix := h2.bootVersion().ID
+
+	h1 := s.on(0)
+	h1.refused(packCompute, fix, "head 'h2'", "luna osimage unpack compute", "--force")
+	h1.refused(packCompute+" --image", fix)
+	h1.luna("osimage show compute --all", "packed by h1", "packed by h2")
+	h1.luna("osimage clone compute --to copy -p "+s.tree+"-copy", "stem from version "+fix)
+	h1.luna("osimage unpack compute")
+	s.write("etc/more", "more")
+	h1.packsQuietly("")
+
+	s.write("etc/shared", "the heads have the same disk")
+	h2.packsQuietly("")
+
+	s.on(0)
+	s.write("etc/last", "last")
+	h1.packsQuietly("")
+	s.on(1).refused(packCompute, "head 'h1'")
+	h2.luna(packCompute+" --force", "stem from")
+	if got := h2.bootVersion().ID; got != fix {
+		t.Errorf("after a forced pack, nodes boot %s, want %s", got, fix)
+	}
+}
+
+func TestPacksOnOneHeadNeedNoForce(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1 := s.on(0)
+	first := h1.bootVersion().ID
+	s.write("etc/a", "broken")
+	h1.packsQuietly("")
+	h1.luna("osimage rollback compute")
+	s.write("etc/a", "repaired")
+	h1.packsQuietly("")
+	h1.luna("osimage delete compute")
+	h1.luna("undo")
+	s.write("etc/a", "after an undo")
+	h1.packsQuietly("")
+	h1.luna("osimage unpack compute --version " + first)
+	h1.luna(packCompute, "stem from")
+	s.write("etc/a", "again")
+	h1.packsQuietly("")
+}
+
+func TestPackKeepsKernelAndModulesTogether(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1 := s.on(0)
+	s.install("6.2", "first build")
+	h1.luna("osimage set compute kernver=6.2")
+	h1.refused(packCompute+" --boot", "modules of kernel 6.2")
+	h1.refused(packCompute+" --image", "pack the boot files too")
+	h1.packsQuietly("")
+	h1.luna("osimage set compute kernver=6.1")
+	h1.packsQuietly(" --boot") // the version has the modules of both kernels
+	s.write("boot/vmlinuz-6.1", "with a signature")
+	h1.packsQuietly(" --boot")
+	s.write("lib/modules/6.1/extra/b.ko", "a further driver")
+	h1.packsQuietly(" --image")
+	s.install("6.1", "a build with the same name")
+	h1.refused(packCompute+" --boot --force", "modules of kernel 6.1")
+	h1.refused(packCompute+" --image --force", "pack the boot files too")
+}
+
+func TestPackAfterWrongClock(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1 := s.on(0)
+	ahead := *h1.bootVersion()
+	ahead.Created = ahead.Created.Add(2 * time.Hour)
+	h1.head.Do(t, inventory.PublishVersion{OSImage: "compute", Version: ahead, Head: "h1"})
+	s.write("etc/a", "new")
+	h1.packsQuietly("")
+	o, err := agenttest.Client(h1.head.Config.Socket).OSImage(t.Context(), "compute")
+	noError(t, err)
+	if *o.Torrent == ahead.ID || o.Versions[0].ID == ahead.ID {
+		t.Errorf("the earlier version is the newest one: %+v", o.Versions)
+	}
+}

@@ -1,0 +1,36 @@
+package lineage
+
+import "github.com/clustervision/luna/inventory"
+
+// Kernel is the selected kernel of a tree. Two builds of a kernel can have the same Version.
+type Kernel struct {
+	Version string // as in uname -r
+	SHA256  string // of the artifact
+	Modules string // the fingerprint of its modules, as in ImageVersion.Modules
+}
+
+func (k Kernel) isOf(v *inventory.ImageVersion) bool {
+	return k.Version == v.KernVer && k.SHA256 == v.Kernel.SHA256
+}
+
+// MayKeepBoot returns an error unless the kernel of v fits the modules of the tree. This is the rule of pack --image.
+func (k Kernel) MayKeepBoot(osimage string, v *inventory.ImageVersion) error {
+	switch {
+	case k.isOf(v):
+		return nil
+	case k.Version == v.KernVer:
+		return inventory.Errorf(inventory.KindRefused, "osimage", osimage,
+			"version %s of osimage '%s' boots another build of kernel %s than the tree has: pack the boot files too", v.ID, osimage, v.KernVer)
+	}
+	return inventory.Errorf(inventory.KindRefused, "osimage", osimage,
+		"version %s of osimage '%s' boots kernel %s and the osimage says %s: pack the boot files too", v.ID, osimage, v.KernVer, k.Version)
+}
+
+// MayKeepRoot returns an error unless the kernel of the tree fits the modules of v. This is the rule of pack --boot.
+func (k Kernel) MayKeepRoot(osimage string, v *inventory.ImageVersion) error {
+	if k.isOf(v) || k.Modules != "" && k.Modules == v.Modules[k.Version] {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "osimage", osimage,
+		"version %s of osimage '%s' is not known to have the tree's modules of kernel %s, so nodes might load no drivers: pack without --boot", v.ID, osimage, k.Version)
+}

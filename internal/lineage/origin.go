@@ -1,0 +1,72 @@
+// Package lineage decides whether a pack would take a change back, and whether a kernel fits a root file system.
+// The functions read no disk and no clock. agent/images/DESIGN.md describes the rules.
+package lineage
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// Origin is the memory of a tree: the marks of the versions from which it stems. See [inventory.ImageVersion.Mark].
+// A tree that Luna has never packed or created has an empty Origin.
+type Origin []string
+
+// Has reports whether the tree stems from the version.
+func (o Origin) Has(v *inventory.ImageVersion) bool { return slices.Contains(o, v.Mark()) }
+
+func (o Origin) with(marks ...string) Origin {
+	o = slices.Clone(o)
+	for _, mark := range marks {
+		if !slices.Contains(o, mark) {
+			o = append(o, mark)
+		}
+	}
+	return o
+}
+
+// Unpacked returns the origin of a tree with the files of a version.
+func Unpacked(inv *inventory.Inventory, v *inventory.ImageVersion) Origin {
+	origin := Origin(v.Stems).with(v.Mark())
+	if v.Serial > 0 {
+		return origin
+	}
+	for _, old := range inv.SortedVersions(v.Image) { // earlier formats store only the order
+		if old.Compare(v) < 0 {
+			origin = origin.with(old.Mark())
+		}
+	}
+	return origin
+}
+
+// Imported returns the origin after an import. An import is the order to replace the files of the newest version.
+func Imported(inv *inventory.Inventory, o *inventory.OSImage, before Origin) Origin {
+	newest, ok := inventory.NewestVersion(inv, o)
+	if !ok {
+		return before
+	}
+	return before.with(newest.Mark())
+}
+
+// Grabbed returns the origin after a grab from a node that has installed a version. The tree then has files of both.
+func Grabbed(inv *inventory.Inventory, installed *inventory.ImageVersion, before Origin) Origin {
+	node := Unpacked(inv, installed)
+	return slices.DeleteFunc(slices.Clone(before), func(mark string) bool { return !slices.Contains(node, mark) })
+}
+
+// Doubt returns why a tree may lack changes of a version, or "" if the tree stems from the version. The version may be nil.
+func (o Origin) Doubt(osimage string, v *inventory.ImageVersion) string {
+	if v == nil || o.Has(v) {
+		return ""
+	}
+	verb := "does not"
+	if len(o) == 0 {
+		verb = "is not known to"
+	}
+	text := fmt.Sprintf("the tree of osimage '%s' %s stem from version %s", osimage, verb, v.ID)
+	if v.PackedBy != "" {
+		text += fmt.Sprintf(", which head '%s' has packed", v.PackedBy)
+	}
+	return text
+}

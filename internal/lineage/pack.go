@@ -1,0 +1,75 @@
+package lineage
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// Pack is what a head knows at the start of a pack.
+type Pack struct {
+	Inventory *inventory.Inventory // may be old: the state machine then refuses the command
+	OSImage   *inventory.OSImage
+	Head      string
+	Origin    Origin // of the tree
+	BootOnly  bool   // the root file system comes from the newest version
+	Force     bool
+}
+
+// Decision says how a head publishes a version.
+type Decision struct {
+	// Origin is the new origin of the tree. The head stores it before it proposes Command, so an interruption loses nothing.
+	// It stays true if Command fails.
+	Origin  Origin
+	Command inventory.PublishVersion
+	// Warning is not empty if the version may take changes back.
+	Warning string
+}
+
+// Decide returns how to publish the packed version v. If the tree does not stem from the newest version, the result has a
+// warning. If another head has packed that version, Decide refuses the pack without Force.
+func (p Pack) Decide(v inventory.ImageVersion) (Decision, error) {
+	name := p.OSImage.Name
+	newest, packed := inventory.NewestVersion(p.Inventory, p.OSImage)
+	same := packed && newest.ID == v.ID
+	doubt := p.Origin.Doubt(name, newest)
+	d := Decision{Origin: p.Origin}
+	switch {
+	case doubt == "" || same:
+	case p.Force || newest.PackedBy == p.Head || newest.PackedBy == "":
+		d.Warning = fmt.Sprintf("%s. The new version may lack its changes. To return to them: luna osimage rollback %s --to %s", doubt, name, newest.ID)
+	default:
+		return d, inventory.Errorf(inventory.KindRefused, "osimage", name,
+			"on head '%s', %s. A pack would take its changes back: pack on that head, or get them with `luna osimage unpack %s`, or discard them with --force", p.Head, doubt, name)
+	}
+	root := p.Origin // the origin of the root file system of v
+	if p.BootOnly {
+		root = Unpacked(p.Inventory, newest)
+	} else if same {
+		root = root.with(Unpacked(p.Inventory, newest)...)
+	}
+	p.place(&v, root)
+	if !p.BootOnly || doubt == "" {
+		d.Origin = p.Origin.with(root...).with(v.Mark())
+	}
+	d.Command = inventory.PublishVersion{OSImage: name, Version: v, Head: p.Head, Follows: new("")}
+	if packed {
+		d.Command.Follows = new(newest.Mark())
+	}
+	return d, nil
+}
+
+// place puts v after the other versions of the osimage.
+func (p Pack) place(v *inventory.ImageVersion, root Origin) {
+	v.Serial = inventory.NextSerial(p.Inventory, p.OSImage, v.ID)
+	v.Stems = nil
+	for _, old := range p.Inventory.SortedVersions(p.OSImage.ID) {
+		if old.ID != v.ID && root.Has(old) {
+			v.Stems = append(v.Stems, old.Mark())
+		}
+		if v.Serial == 0 && !v.Created.After(old.Created) { // earlier formats order by the time
+			v.Created = old.Created.Add(time.Millisecond)
+		}
+	}
+}
