@@ -49,7 +49,7 @@ class ModuleDocFragment:
 			docs += doc + "\"\"\"\n"
 		}
 	}
-	options += "}\n"
+	options += fmt.Sprintf("}\n\n# The newest format of these fields.\nFORMAT = %d\n", inventory.FormatVersion)
 	for file, want := range map[string]string{
 		"../ansible/plugins/module_utils/fields.py": options, "../ansible/plugins/doc_fragments/fields.py": docs,
 	} {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/backup"
+	"github.com/clustervision/luna/internal/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -93,6 +94,7 @@ func (c *Client) request(ctx context.Context, method, path string, in any) (*htt
 	if in != nil {
 		req.Header.Set("Content-Type", kind)
 	}
+	req.Header.Set(oldclient.Header, strconv.Itoa(inventory.FormatVersion))
 	if c.Local {
 		req.Header.Set(ReadHeader, ReadLocal)
 	}
@@ -458,14 +460,14 @@ func (c *Client) Undo(ctx context.Context, id uint64) (Written, error) {
 	return fetch[Written](ctx, c, "POST", fmt.Sprintf("/v1/log/%d/undo", id), nil)
 }
 
-// Export returns the whole inventory. With secrets, the passwords are not masked.
+// Export returns the whole inventory, without the fields of later releases. With secrets, the passwords are not masked.
 func (c *Client) Export(ctx context.Context, secrets bool) (inventory.Document, error) {
-	return fetch[inventory.Document](ctx, c, "GET", fmt.Sprintf("/v1/document?secrets=%t", secrets), nil)
+	return fetchDocument(ctx, c, fmt.Sprintf("secrets=%t", secrets))
 }
 
 // ExportObject returns the document of one object.
 func (c *Client) ExportObject(ctx context.Context, object, name string) (inventory.Document, error) {
-	return fetch[inventory.Document](ctx, c, "GET", "/v1/document?"+url.Values{"object": {object}, "name": {name}}.Encode(), nil)
+	return fetchDocument(ctx, c, url.Values{"object": {object}, "name": {name}}.Encode())
 }
 
 // Apply applies a document. The document is raw JSON, so that the head can refuse unknown fields.

@@ -20,6 +20,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/clustervision/luna/internal/backup"
+	"github.com/clustervision/luna/internal/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -211,7 +212,9 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 				return
 			}
 		}
-		mux.ServeHTTP(out, r.WithContext(context.WithValue(ctx, callerKey{}, c)))
+		if err := oldclient.Serve(mux, out, r.WithContext(context.WithValue(ctx, callerKey{}, c))); err != nil {
+			writeError(out, inventory.AsError(err))
+		}
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/e94f7f4"
+	"github.com/clustervision/luna/internal/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -105,6 +106,7 @@ func documentRoutes(s *server) {
 		if in.Object != "" && !d.Only(in.Object, in.Name) {
 			return nil, inventory.NotFound(in.Object, in.Name)
 		}
+		oldclient.Exported(ctx, inv, in.Object, in.Name)
 		return &body[inventory.Document]{d}, nil
 	})
 	on(s, RoleAdmin, "POST", "/v1/document", "Apply a document; if one change is refused, nothing is changed", func(ctx context.Context, in *struct {
@@ -119,6 +121,9 @@ func documentRoutes(s *server) {
 		}
 		var d inventory.Document
 		if err := readDocument(e94f7f4.Document(in.RawBody), &d); err != nil {
+			return nil, err
+		}
+		if err := oldclient.Complete(ctx, &d, mode, s.b); err != nil {
 			return nil, err
 		}
 		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -241,6 +242,9 @@ func stayingObjects(ctx context.Context, s *session, d *input.Document, changes 
 	for _, of := range inventory.Sections {
 		if of.Object != "node" { // the groups have the number of the nodes
 			all, err := listObjects(ctx, s.Client, of.Object)
+			if errors.Is(err, inventory.ErrNotFound) {
+				continue // the head is older than this type
+			}
 			if err != nil {
 				return "", err
 			}

@@ -64,8 +64,10 @@ func marshalFormat(v any, format int) (b []byte, lost string, err error) {
 
 // formatFilter removes the fields of later formats from JSON. The remaining bytes do not change.
 type formatFilter struct {
-	format int
-	lost   string
+	format     int
+	valuesUpTo int  // later fields up to this format stay if they have a value
+	anyChoice  bool // a later choice does not count as lost
+	lost       string
 }
 
 // filter returns the filtered JSON of a value of type t.
@@ -89,13 +91,16 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 			return nil, err
 		}
 		if field.Since > f.format {
-			if v := reflect.New(field.Type); json.Unmarshal(member, v.Interface()) != nil || !field.normal(v.Elem()).IsZero() {
-				f.lost = cmp.Or(f.lost, field.Name)
+			if v := reflect.New(field.Type); json.Unmarshal(member, v.Interface()) == nil && field.normal(v.Elem()).IsZero() {
+				continue
 			}
-			continue
+			if field.Since > f.valuesUpTo {
+				f.lost = cmp.Or(f.lost, field.Name)
+				continue
+			}
 		}
 		for choice, since := range field.choiceSince {
-			if since > f.format && string(member) == strconv.Quote(choice) {
+			if !f.anyChoice && since > f.format && string(member) == strconv.Quote(choice) {
 				f.lost = cmp.Or(f.lost, field.Name+"="+choice)
 			}
 		}

@@ -157,3 +157,6 @@ FIELDS = {
         "comment": ("str", True, False),
     },
 }
+
+# The newest format of these fields.
+FORMAT = 9

@@ -17,6 +17,8 @@ import tempfile
 import time
 from urllib.parse import quote, urlsplit
 
+from ansible_collections.clustervision.luna.plugins.module_utils.fields import FORMAT
+
 SOCKET = "unix:///run/luna/luna.sock"
 PORT = 7051
 # Timeout for a connection in seconds. It is short, because a head can be off.
@@ -82,6 +84,7 @@ class _Head:
         try:
             connection.sock.settimeout(timeout)
             headers = {} if body is None else {"Content-Type": "application/json"}
+            headers["Luna-Format"] = str(FORMAT)
             connection.request(method, path, body, headers)
             return connection.getresponse(), connection
         except ssl.SSLError as e:  # with TLS 1.3, the client gets the refusal of its certificate only here
