@@ -12,18 +12,20 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestDocumentedSteps upgrades three heads of the previous release to this source, with the commands of docs/upgrade.md.
-func TestDocumentedSteps(t *testing.T) {
+// TestDocumentedSteps upgrades three heads of each release to this source, with the commands of docs/upgrade.md.
+func TestDocumentedSteps(t *testing.T) { release.Each(t, testDocumentedSteps) }
+
+func testDocumentedSteps(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 10*time.Minute)
 	bin, err := site.Bin()
 	must(t, err)
-	s, err := site.New(ctx, labtest.New(t, "steps"), release.Programs(t, release.Previous), 3)
+	s, err := site.New(ctx, labtest.New(t, "steps"), release.Programs(t, r.Commit), 3)
 	must(t, err)
 	must(t, s.Mesh(ctx))
 	must(t, s.Settle(ctx))
 	steps := regexp.MustCompile(`(?m)^ {7}luna (.*)|^3\. Install`).FindAllStringSubmatch(readFile(t, release.Root(t), "docs", "upgrade.md"), -1)
 	for _, h := range s.Heads {
-		must(t, wantFormat(ctx, h, oldFormat))
+		must(t, wantFormat(ctx, h, r.Format))
 		replace := strings.NewReplacer("h2", h.Name, "before-upgrade", t.TempDir()+"/before-upgrade")
 		for _, step := range steps {
 			if step[1] == "" {

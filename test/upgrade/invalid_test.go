@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// invalidNow has commands that only the previous release accepts without a message, with a part of the message of today.
+// invalidNow has commands that only release 033978d accepts without a message, with a part of the message of today.
 var invalidNow = [][2]string{
 	{"group set compute eno2= bond0.members=eno2 bond0.options=miimon=100ms", "'miimon=100ms' is invalid"},
 	{"group set compute ib0=ib ib0.mtu=65520", "datagram mode"},
@@ -23,16 +23,16 @@ var invalidNow = [][2]string{
 	{"node add gw -g compute", "'gw.cluster.' is an alias"},
 }
 
-// TestValuesThatAreInvalidNow makes a data directory, a backup and an export with the previous release. Each of them must
+// TestValuesThatAreInvalidNow makes a data directory, a backup and an export with release 033978d. Each of them must
 // load, list its faults, and accept other changes.
 func TestValuesThatAreInvalidNow(t *testing.T) {
-	ctx, h, _ := sampleHead(t)
+	ctx, h := sampleHead(t)
 	tree, files := t.TempDir(), t.TempDir()
 	release.Run(t, tree, "sh", "-c", "mkdir -p boot lib/modules/6.1.0 && echo kernel >boot/vmlinuz-6.1.0 && touch lib/modules/6.1.0/modules.dep")
 	initialize := func() {
 		luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", t.TempDir())
 	}
-	h.Bin = release.Programs(t, release.Previous)
+	h.Bin = release.Programs(t, "033978d")
 	must(t, h.Start(ctx))
 	initialize()
 	for _, command := range []string{

@@ -13,14 +13,11 @@ import (
 	"github.com/clustervision/luna/test/internal/release"
 )
 
-// oldFormat and newFormat are the format versions of the two releases.
-const (
-	oldFormat = 1
-	newFormat = inventory.FormatVersion + 1
-)
+// newFormat is the format of the next release.
+const newFormat = inventory.FormatVersion + 1
 
 // buildNext builds the next release, and returns the directory with its programs. The next release is this source with
-// the next format and with typical changes: new fields, a stricter rule, another default and a new command.
+// the next format and with typical changes: new fields, a new choice, a stricter rule, another default and a new command.
 func buildNext(t *testing.T, current string) string {
 	t.Helper()
 	root, dir, files := release.Root(t), t.TempDir(), map[string]string{}
@@ -30,6 +27,15 @@ func buildNext(t *testing.T, current string) string {
 	for _, change := range []struct{ file, old, new string }{
 		{"inventory/format.go", fmt.Sprint("const FormatVersion = ", inventory.FormatVersion), fmt.Sprint("const FormatVersion = ", newFormat)},
 		{"inventory/object.go", "type NodeSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object.go", "type ClusterSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object.go", "type OSImageSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object.go", "type GroupSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_network.go", "type NetworkSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_device.go", "type BMCSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_device.go", "type SwitchSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_account.go", "type AccountSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_file.go", "type FileSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_device.go", `choices:"md5`, fmt.Sprint("$0 next@", newFormat)},
 		{"inventory/object.go", "type Status struct {", field("NextFact", "next_fact")},
 		{"inventory/head.go", "type Head struct {", field("NextRack", "next_rack")},
 		{"inventory/interface_type.go", "type InterfaceSettings struct {", field("NextZone", "next_zone")},

@@ -15,8 +15,8 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// sampleHead returns a head of this source that does not run yet, and the directory with the samples.
-func sampleHead(t *testing.T) (ctx context.Context, h *site.Head, samples string) {
+// sampleHead returns a head of this source that does not run yet.
+func sampleHead(t *testing.T) (ctx context.Context, h *site.Head) {
 	t.Helper()
 	ctx = labtest.Context(t, 5*time.Minute)
 	bin, err := site.Bin()
@@ -24,7 +24,12 @@ func sampleHead(t *testing.T) (ctx context.Context, h *site.Head, samples string
 	m := &mesh{Site: &site.Site{Lab: labtest.New(t, "sample"), Bin: bin}}
 	h = m.add(ctx, t)
 	must(t, os.MkdirAll(h.Dir(), 0o700))
-	return ctx, h, filepath.Join(release.Root(t), "test", "upgrade", "testdata", release.Previous)
+	return ctx, h
+}
+
+// samplesOf returns the directory with the data that a release has written.
+func samplesOf(t *testing.T, r release.Release) string {
+	return filepath.Join(release.Root(t), "test", "upgrade", "testdata", r.Commit)
 }
 
 // checkSample verifies that a head has the inventory, the change log and the packed image of the samples.
@@ -53,14 +58,18 @@ func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string
 }
 
 // outputFields returns the paths of the fields in the JSON output of commands.
-func outputFields(ctx context.Context, t *testing.T, h *site.Head) (fields []string) {
+func outputFields(ctx context.Context, t *testing.T, h *site.Head, r release.Release) (fields []string) {
 	t.Helper()
-	for _, command := range []string{
+	commands := []string{
 		"cluster show", "cluster status", "cluster makedhcp", "cluster sync", "head list", "head show h1", "log",
 		"network list", "network show cluster", "osimage list", "osimage show compute", "osimage sync compute", "bmcsetup list",
 		"bmcsetup show base", "group list", "group show compute", "group show compute --origin", "switch list", "switch show sw1",
 		"otherdev list", "otherdev show pdu1", "node list", "node show n1", "node show n1 --origin",
-	} {
+	}
+	if r.Format >= 8 {
+		commands = append(commands, "account list", "account show carol", "file list", "group show storage", "node show s1", "node show n3")
+	}
+	for _, command := range commands {
 		var v any
 		must(t, site.Until(ctx, time.Minute, command, func() error { return h.JSON(ctx, &v, strings.Fields(command)...) }))
 		fields = append(fields, describe(command, v, nil)...)
@@ -68,25 +77,31 @@ func outputFields(ctx context.Context, t *testing.T, h *site.Head) (fields []str
 	return fields
 }
 
-// TestSampleDataDirectory starts a head on the data directory of the previous release. The output of commands must have
-// every field that the previous release prints for the same data.
-func TestSampleDataDirectory(t *testing.T) {
-	ctx, h, samples := sampleHead(t)
+// TestSampleDataDirectory starts a head on the data directory of each release. The output of commands must have
+// every field that the release prints for the same data.
+func TestSampleDataDirectory(t *testing.T) { release.Each(t, testSampleDataDirectory) }
+
+func testSampleDataDirectory(t *testing.T, r release.Release) {
+	ctx, h := sampleHead(t)
+	samples := samplesOf(t, r)
 	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"))
-	h.Bin = release.Programs(t, release.Previous)
+	h.Bin = release.Programs(t, r.Commit)
 	must(t, h.Start(ctx))
-	was := outputFields(ctx, t, h)
+	was := outputFields(ctx, t, h, r)
 	h.Agent.Kill9()
 	h.Bin = ""
 	must(t, h.Start(ctx))
 	checkSample(ctx, t, h, samples)
-	checkKept(t, was, outputFields(ctx, t, h))
+	checkKept(t, was, outputFields(ctx, t, h, r))
 }
 
-// TestSampleTree verifies that a head recognizes the tree of a version although the previous release has split the artifact
+// TestSampleTree verifies that a head recognizes the tree of a version also if a release has split the artifact
 // into other frames.
-func TestSampleTree(t *testing.T) {
-	ctx, h, samples := sampleHead(t)
+func TestSampleTree(t *testing.T) { release.Each(t, testSampleTree) }
+
+func testSampleTree(t *testing.T, r release.Release) {
+	ctx, h := sampleHead(t)
+	samples := samplesOf(t, r)
 	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"))
 	must(t, h.Start(ctx))
 	checkSample(ctx, t, h, samples)
@@ -100,16 +115,22 @@ func TestSampleTree(t *testing.T) {
 	}
 }
 
-func TestSampleBackup(t *testing.T) {
-	ctx, h, samples := sampleHead(t)
+func TestSampleBackup(t *testing.T) { release.Each(t, testSampleBackup) }
+
+func testSampleBackup(t *testing.T, r release.Release) {
+	ctx, h := sampleHead(t)
+	samples := samplesOf(t, r)
 	release.Run(t, h.Dir(), "tar", "-xf", filepath.Join(samples, "data.tar.zst"), "./artifacts")
 	must(t, h.Start(ctx))
 	luna(ctx, t, h, "cluster", "restore", filepath.Join(samples, "backup"))
 	checkSample(ctx, t, h, samples)
 }
 
-func TestSampleExport(t *testing.T) {
-	ctx, h, samples := sampleHead(t)
+func TestSampleExport(t *testing.T) { release.Each(t, testSampleExport) }
+
+func testSampleExport(t *testing.T, r release.Release) {
+	ctx, h := sampleHead(t)
+	samples := samplesOf(t, r)
 	must(t, h.Start(ctx))
 	luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", t.TempDir())
 	luna(ctx, t, h, "apply", "-f", filepath.Join(samples, "export.yaml"))

@@ -37,9 +37,10 @@ func must(t *testing.T, err error) {
 // mesh is a cluster of three heads. At the beginning, every head runs the old release.
 type mesh struct {
 	*site.Site
-	old     string // the directory with the program of the old release
-	nodes   int    // number of nodes: node001 and so on
-	made    int    // number of heads created so far: h1 and so on
+	from    release.Release // the old release
+	old     string          // the directory with the program of the old release
+	nodes   int             // number of nodes: node001 and so on
+	made    int             // number of heads created so far: h1 and so on
 	clients []*client
 
 	random   *rand.Rand
@@ -48,13 +49,13 @@ type mesh struct {
 
 // newMesh returns a cluster with objects of several types. Two machines send DHCP requests until
 // the test ends: node001 and an unknown machine.
-func newMesh(ctx context.Context, t *testing.T, name string) *mesh {
+func newMesh(ctx context.Context, t *testing.T, name string, from release.Release) *mesh {
 	t.Helper()
 	labtest.RequireRoot(t)
 	current, err := site.Bin()
 	must(t, err)
-	old, bin, tree := release.Programs(t, release.Previous), buildNext(t, current), labtest.Tree(t)
-	m := &mesh{Site: &site.Site{Lab: labtest.New(t, name), Bin: bin}, old: old, random: rand.New(rand.NewPCG(1, 2))}
+	old, bin, tree := release.Programs(t, from.Commit), buildNext(t, current), labtest.Tree(t)
+	m := &mesh{Site: &site.Site{Lab: labtest.New(t, name), Bin: bin}, from: from, old: old, random: rand.New(rand.NewPCG(1, 2))}
 	t.Cleanup(func() { must(t, m.NeverDiverged()) })
 	for range 3 {
 		h := m.add(ctx, t)
@@ -148,7 +149,7 @@ func (m *mesh) ask(ctx context.Context, h *site.Head, args ...string) (string, e
 }
 
 // unsetNewField matches the lines that the new format adds to an export: fields of later releases without a value.
-var unsetNewField = func() *regexp.Regexp {
+func unsetNewField(oldFormat int) *regexp.Regexp {
 	fields, names := slices.Clone(inventory.FieldsOf("cluster")), []string{"next_tag"}
 	for _, s := range inventory.Sections {
 		fields = append(fields, inventory.FieldsOf(s.Object)...)
@@ -159,7 +160,7 @@ var unsetNewField = func() *regexp.Regexp {
 		}
 	}
 	return regexp.MustCompile(`(?m)^ +(` + strings.Join(names, "|") + `): (null|false|0|""|\[\]|\{\})\n`)
-}()
+}
 
 // everything returns the complete inventory and the change log of a head.
 func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
@@ -169,7 +170,7 @@ func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		all.WriteString(unsetNewField.ReplaceAllString(out, ""))
+		all.WriteString(unsetNewField(m.from.Format).ReplaceAllString(out, ""))
 	}
 	return all.String(), nil
 }
@@ -229,7 +230,7 @@ func (m *mesh) upgrade(ctx context.Context, t *testing.T, h *site.Head) {
 	m.write(ctx, t) // through the remaining heads
 	for _, other := range m.Heads {
 		if other != h && other.Bin == "" {
-			must(t, wantFormat(ctx, other, oldFormat)) // the stopped head must be able to read the log after the restart
+			must(t, wantFormat(ctx, other, m.from.Format)) // the stopped head must be able to read the log after the restart
 		}
 	}
 	before := m.waitForSameInventory(ctx, t)
@@ -271,6 +272,9 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 	for _, h := range m.running() {
 		m.nodes++
 		name := fmt.Sprintf("node%03d", m.nodes)
+		if m.from.Format >= 8 {
+			m.writeFormat8(ctx, t, h)
+		}
 		for _, args := range []string{
 			"node add -g compute -n " + name,
 			"node change " + name + " --mac " + fmt.Sprintf("02:00:00:00:00:%02x", m.nodes) + " --switch switch01 --tag " + h.Name,
@@ -296,6 +300,22 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 			t.Errorf("node %s was added but is missing", name)
 		}
 	}
+}
+
+// writeFormat8 makes changes that release 033978d does not have.
+func (m *mesh) writeFormat8(ctx context.Context, t *testing.T, h *site.Head) {
+	t.Helper()
+	name := fmt.Sprint("disk", m.nodes)
+	document := fmt.Appendf(nil, `{"luna": 1, "groups": {"disks": {"osimage": "unpacked", "root": "disk", "interfaces": {"BOOTIF": {"4": "cluster"}},
+		"disks": "- partitions: [{mount: /, size: %[2]dG}, {mount: /data, keep: true}]"}}, "osimages": {"unpacked": {"path": "/opt/luna/os/unpacked"}},
+		"nodes": {"%[1]s": {"group": "disks"}}, "accounts": {"%[1]s": {"uid": 30%[2]d}}, "files": {"%[1]s:/etc/motd": {"content": "x"}}}`, name, m.nodes)
+	_, err := socket(h).Apply(ctx, document, inventory.ModeApply)
+	must(t, err)
+	luna(ctx, t, h, "node", "reinstall", name)
+	deleted, err := socket(h).Delete(ctx, "node", name)
+	must(t, err)
+	_, err = socket(h).Undo(ctx, deleted.Entry)
+	must(t, err)
 }
 
 // leader returns the current leader, according to the head asked.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -32,10 +33,14 @@ const (
 // leader of the opposite release. A leader sends a snapshot to a head after a long absence.
 func TestSnapshotBetweenReleases(t *testing.T) {
 	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("takes ten minutes because heads write snapshots every two to four minutes; run make soak")
+		t.Skip("takes ten minutes for each release because heads write snapshots every two to four minutes; run make soak")
 	}
+	release.Each(t, testSnapshotBetweenReleases)
+}
+
+func testSnapshotBetweenReleases(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 40*time.Minute)
-	m := newMesh(ctx, t, "snapshots")
+	m := newMesh(ctx, t, "snapshots", r)
 	h1, h2, h3 := m.Heads[0], m.Heads[1], m.Heads[2]
 
 	must(t, h1.Agent.Stop(syscall.SIGTERM, 20*time.Second))

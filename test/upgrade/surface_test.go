@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/test/internal/release"
 )
 
-// TestNothingDisappears verifies that this source has every name that programs for the previous release can use.
+// TestNothingDisappears verifies that this source has every name that programs for a release can use.
 func TestNothingDisappears(t *testing.T) {
 	for name, surface := range map[string]struct {
 		list    func(t *testing.T, source string) []string
@@ -28,21 +28,26 @@ func TestNothingDisappears(t *testing.T) {
 		"metrics and alerts":                     {metrics, "luna_raft_term"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			was := surface.list(t, release.Source(t, release.Previous))
-			if !slices.Contains(was, surface.example) {
-				t.Fatalf("the %d names of the release lack %q", len(was), surface.example)
-			}
-			checkKept(t, was, surface.list(t, release.Root(t)))
+			is := surface.list(t, release.Root(t))
+			release.Each(t, func(t *testing.T, r release.Release) {
+				was := surface.list(t, release.Source(t, r.Commit))
+				if !slices.Contains(was, surface.example) {
+					t.Fatalf("the %d names of the release lack %q", len(was), surface.example)
+				}
+				checkKept(t, was, is)
+			})
 		})
 	}
 }
 
-// TestExportedNames compares the exported Go names with the previous release.
-func TestExportedNames(t *testing.T) {
+// TestExportedNames compares the exported Go names with each release.
+func TestExportedNames(t *testing.T) { release.Each(t, testExportedNames) }
+
+func testExportedNames(t *testing.T, r release.Release) {
 	const module = "github.com/clustervision/luna"
 	apidiff := release.Run(t, ".", "go", "tool", "-n", "apidiff")
 	was := filepath.Join(t.TempDir(), "was")
-	release.Run(t, release.Source(t, release.Previous), apidiff, "-m", "-w", was, module)
+	release.Run(t, release.Source(t, r.Commit), apidiff, "-m", "-w", was, module)
 	for change := range strings.Lines(release.Run(t, release.Root(t), apidiff, "-m", "-incompatible", was, module)) {
 		if !strings.Contains(change, "inventory.FormatVersion: value changed") {
 			t.Error(strings.TrimSpace(change))
@@ -57,7 +62,7 @@ func checkKept(t *testing.T, was, is []string) {
 	slices.Sort(is)
 	for _, name := range slices.Compact(was) {
 		if _, ok := slices.BinarySearch(is, name); !ok {
-			t.Errorf("release %s has %s: keep it, or leave an alias", release.Previous, name)
+			t.Errorf("the release has %s: keep it, or leave an alias", name)
 		}
 	}
 }

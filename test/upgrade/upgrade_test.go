@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -21,9 +23,11 @@ import (
 // format, heads of both releases can lead, and commands of the new format are refused. After the
 // last upgrade, the cluster switches to the new format automatically, and heads of the old release
 // are rejected.
-func TestRollingUpgrade(t *testing.T) {
+func TestRollingUpgrade(t *testing.T) { release.Each(t, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 25*time.Minute)
-	m := newMesh(ctx, t, "upgrade")
+	m := newMesh(ctx, t, "upgrade", r)
 	h1, h2, h3 := m.Heads[0], m.Heads[1], m.Heads[2]
 	step := func(what string, do func(t *testing.T)) {
 		t.Helper()
@@ -33,9 +37,16 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		t.Logf("%s: %.1f s", what, time.Since(began).Seconds())
 	}
+	// To save time, only the oldest release gets the slow steps outside of make soak.
+	slowStep := func(what string, do func(t *testing.T)) {
+		t.Helper()
+		if r == release.All[0] || os.Getenv("LUNA_SOAK") != "" {
+			step(what, do)
+		}
+	}
+	step("the old release packs an image", func(t *testing.T) { luna(ctx, t, h1, "osimage", "pack", "compute") })
+	slowStep("the change log is full", func(t *testing.T) { m.fillLog(ctx, t) })
 	step("every head runs the old release", func(t *testing.T) {
-		luna(ctx, t, h1, "osimage", "pack", "compute")
-		m.fillLog(ctx, t)
 		m.waitForDHCP(ctx, t)
 		m.write(ctx, t)
 	})
@@ -44,8 +55,8 @@ func TestRollingUpgrade(t *testing.T) {
 		m.testMixedReleases(ctx, t)
 	})
 	step("new commands are refused", func(t *testing.T) { m.checkRefusals(ctx, t, h1) })
-	step("heads of both releases join and leave", func(t *testing.T) { m.changeMembers(ctx, t, h1, h2) })
-	step("the upgraded head is killed", func(t *testing.T) {
+	slowStep("heads of both releases join and leave", func(t *testing.T) { m.changeMembers(ctx, t, h1, h2) })
+	slowStep("the upgraded head is killed", func(t *testing.T) {
 		h1.Agent.Kill9()
 		m.write(ctx, t)
 		must(t, h1.Start(ctx))
@@ -57,10 +68,8 @@ func TestRollingUpgrade(t *testing.T) {
 		m.waitForSameState(ctx, t)
 		m.restart(ctx, t, h1, "")
 	})
-	step("two of three heads are upgraded", func(t *testing.T) {
-		m.upgrade(ctx, t, h2)
-		m.testMixedReleases(ctx, t)
-	})
+	step("two of three heads are upgraded", func(t *testing.T) { m.upgrade(ctx, t, h2) })
+	slowStep("both releases lead two upgraded heads", func(t *testing.T) { m.testMixedReleases(ctx, t) })
 	step("every head is upgraded", func(t *testing.T) {
 		m.upgrade(ctx, t, h3)
 		for _, h := range m.Heads {
@@ -79,7 +88,7 @@ func TestRollingUpgrade(t *testing.T) {
 		m.checkExports(ctx, t)
 		m.waitForDHCP(ctx, t)
 	})
-	step("heads of the old release are rejected", func(t *testing.T) { m.checkDowngrade(ctx, t, h3) })
+	slowStep("heads of the old release are rejected", func(t *testing.T) { m.checkDowngrade(ctx, t, h3) })
 	step("a machine boots the image of the old release", func(t *testing.T) {
 		mac := net.HardwareAddr{0x52, 0x54, 0, 0, 0, 2}
 		luna(ctx, t, h2, "node", "set", "node002", "setupbmc=no", "mac="+mac.String())
@@ -103,7 +112,7 @@ func (m *mesh) testMixedReleases(ctx context.Context, t *testing.T) {
 		m.waitForDHCP(ctx, t)
 		for _, h := range m.Heads {
 			if h.Bin == "" {
-				must(t, wantFormat(ctx, h, oldFormat))
+				must(t, wantFormat(ctx, h, m.from.Format))
 			}
 		}
 	}

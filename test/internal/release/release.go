@@ -10,8 +10,22 @@ import (
 	"testing"
 )
 
-// Previous is the commit of the newest release. A cluster of this release can be upgraded head by head.
-const Previous = "033978d"
+// Release is a released commit with its newest format.
+type Release struct {
+	Commit string
+	Format int
+}
+
+// All has the releases whose clusters can be upgraded head by head, the oldest first.
+var All = []Release{{"033978d", 1}, {"0b8a2b7", 8}}
+
+// Each runs a subtest for each release.
+func Each(t *testing.T, test func(t *testing.T, r Release)) {
+	t.Helper()
+	for _, r := range All {
+		t.Run(r.Commit, func(t *testing.T) { test(t, r) })
+	}
+}
 
 // Root returns the root directory of the present source.
 func Root(tb testing.TB) string {
