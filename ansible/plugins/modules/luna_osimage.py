@@ -172,6 +172,8 @@ def run_job(task, name, body):
     for event in task.client.job(url("/v1/osimages/%s/" + name, task.name), {k: v for k, v in body.items() if v}):
         if event.get("message"):
             task.messages.append(event["message"])
+            if event.get("phase") == "warning":
+                task.module.warn(event["message"])
     return event
 
 
