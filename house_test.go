@@ -89,7 +89,7 @@ var mayImport = map[string][]string{
 	"internal/image/squashfs":  {"internal/image/artifact"},
 	"internal/image/sandbox":   {},
 	"internal/imagecheck":      {"internal/image/kmod", "internal/netconf", "internal/plan"},
-	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox", "internal/textfile"},
+	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox", "internal/nodefiles", "internal/textfile"},
 	"internal/image/oci":       {"internal/image/sandbox", "internal/textfile"},
 	"internal/image/kmod":      {},
 	"internal/image/initrd":    {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},

@@ -151,3 +151,31 @@ func TestPackAfterWrongClock(t *testing.T) {
 		t.Errorf("the earlier version is the newest one: %+v", o.Versions)
 	}
 }
+
+func TestPackRefusesSecretFile(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h1 := s.on(0)
+	s.write("opt/v1/key", "the key")
+	noError(t, os.Symlink("/opt/v1", s.tree+"/opt/now"))
+	h1.luna("file add /opt/now/key " + s.tree + "/opt/v1/key --secret")
+	h1.refused(packCompute+" --force", "/opt/v1/key has the content of the secret file")
+	h1.luna("file set /opt/now/key secret=false")
+	h1.packsQuietly("")
+	h1.luna("file set /opt/now/key secret=true")
+	s.write("opt/v1/key", "example")
+	h1.packsQuietly("")
+}
+
+func TestChrootWarnsOfOlderTree(t *testing.T) {
+	t.Parallel()
+	s := newPackSite(t)
+	h2 := s.on(1)
+	h2.luna("osimage unpack compute")
+	s.write("etc/fix", "fixed")
+	h2.packsQuietly("")
+	if out := h2.luna("lchroot --dry-run compute"); strings.Contains(out, "stem from") {
+		t.Errorf("lchroot warns of the newest tree:\n%s", out)
+	}
+	s.on(0).luna("lchroot --dry-run compute", "head 'h2'", "luna osimage unpack compute")
+}

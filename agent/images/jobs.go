@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 
@@ -99,6 +98,7 @@ func checkWritable(osimage, dir string) error {
 
 // Grab copies the file systems of a running host into the osimage's tree on the local head.
 func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progress func(api.JobEvent)) error {
+	_ = i.mesh.CatchUp(ctx) // without a leader, the record of the node names the newer secrets
 	o, ok := i.mesh.View().OSImage(name)
 	if !ok {
 		return inventory.NotFound("osimage", name)
@@ -117,10 +117,10 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 		return err
 	}
 	log := &lineWriter{line: func(l string) { progress(api.JobEvent{Phase: "grab", Message: l}) }}
-	err = source.Grab(ctx, source.GrabSpec{
+	err = source.GrabWithout(ctx, source.GrabSpec{
 		Host: r.Host, Tree: o.Path, Filesystems: strings.FieldsFunc(o.GrabFilesystems, func(c rune) bool { return c == ',' || c == ' ' }),
-		Never: append(secretPaths(i.mesh.View()), i.mesh.Config.DataDir, config.Defaults().DataDir), Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
-	})
+		Never: []string{i.mesh.Config.DataDir, config.Defaults().DataDir}, Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
+	}, source.Secrets{Paths: secretPaths(i.mesh.View()), Contents: secretContents(i.mesh.View())})
 	if err != nil {
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, "%v", err)
 	}
@@ -149,15 +149,4 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 			w.line(l)
 		}
 	}
-}
-
-// secretPaths returns the paths of all secret files. Every node of an osimage can read its files, so a grab must not copy a secret.
-func secretPaths(inv *inventory.Inventory) (paths []string) {
-	for f := range inv.Files() {
-		if _, path := inventory.SplitFileName(f.Name); f.Secret {
-			paths = append(paths, path)
-		}
-	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
 }

@@ -93,6 +93,9 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 			return err
 		}
 	}
+	if err := checkNoSecret(p.start, o); err != nil {
+		return err
+	}
 	before, err := p.store.List()
 	if err != nil {
 		return fmt.Errorf("pack osimage '%s': %w", o.Name, err)

@@ -165,8 +165,13 @@ func (spec *GrabSpec) grab(ctx context.Context, fs string) error {
 	case exit.ExitCode() == rsyncNoShell, exit.ExitCode() == rsyncProtocol && strings.Contains(said, "(0 bytes received so far)"):
 		hint = fmt.Sprintf(": check that 'ssh root@%s true' works on this machine without a password", spec.Host)
 	}
+	return fmt.Errorf("rsync ended with status %d%s: %s", exit.ExitCode(), hint, lastLines(said))
+}
+
+// lastLines returns the end of an output as one line.
+func lastLines(said string) string {
 	lines := strings.Split(strings.TrimSpace(said), "\n")
-	return fmt.Errorf("rsync ended with status %d%s: %s", exit.ExitCode(), hint, strings.Join(lines[max(0, len(lines)-6):], "; "))
+	return strings.Join(lines[max(0, len(lines)-6):], "; ")
 }
 
 func (spec *GrabSpec) arguments(fs string) []string {
@@ -211,13 +216,18 @@ func literal(path string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(path)
 }
 
-// shell returns the command line of ssh with the quoting of rsync's option -e.
-func (spec *GrabSpec) shell() string {
-	words := append(append([]string{"ssh"}, spec.SSH...),
+// sshOptions returns the options of ssh.
+func (spec *GrabSpec) sshOptions() []string {
+	return append(slices.Clone(spec.SSH),
 		"-o", "BatchMode=yes", // never ask for a password
 		"-o", "StrictHostKeyChecking=accept-new",
 		"-o", "ConnectTimeout=15",
 		"-o", "ServerAliveInterval=15", "-o", "ServerAliveCountMax=4") // the timeout for a dead host is one minute
+}
+
+// shell returns the command line of ssh with the quoting of rsync's option -e.
+func (spec *GrabSpec) shell() string {
+	words := append([]string{"ssh"}, spec.sshOptions()...)
 	for i, w := range words {
 		words[i] = "'" + strings.ReplaceAll(w, "'", "''") + "'"
 	}
