@@ -3,7 +3,6 @@ package test
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -41,16 +41,10 @@ func TestConsole(t *testing.T) {
 		t.Fatalf("no kernel in %s: %v", tree, err)
 	}
 	// The machine starts when the BMC connects to the serial port. After a panic, the machine boots again.
-	machine, err := host.Start("machine", "qemu-system-x86_64", "-machine", "q35", "-accel", "tcg", "-m", "512", "-display", "none", "-nodefaults",
+	_, err = host.Serve(ctx, "machine", lab.Listens("tcp", 4660),
+		"qemu-system-x86_64", "-machine", "q35", "-accel", "tcg", "-m", "512", "-display", "none", "-nodefaults",
 		"-kernel", kernels[0], "-append", "console=ttyS0,115200 panic=1 init=/nonexistent", "-serial", "tcp:127.0.0.1:4660,server=on,wait=on")
 	must(t, err)
-	must(t, site.Until(ctx, 20*time.Second, "the serial port listens", func() error {
-		table, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", machine.Pid()))
-		if err == nil && !strings.Contains(string(table), ":1234 00000000:0000 0A") { // 4660 is 0x1234, and 0A is LISTEN
-			err = errors.New("no socket")
-		}
-		return err
-	}))
 	bmcsim.StartConsole(t, host, netip.AddrPortFrom(at, 623), bmc.User, bmc.Password, "127.0.0.1:4660")
 	luna(t, h, "group", "set", "compute", "console=yes")
 

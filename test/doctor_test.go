@@ -66,7 +66,8 @@ func TestDoctor(t *testing.T) {
 
 	foreign, err := l.Host(ctx, "foreign", netip.MustParsePrefix("10.30.9.9/16"))
 	must(t, err)
-	_, err = foreign.Start("dnsmasq", "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--log-facility=-", "--port=0", "--no-ping",
+	_, err = foreign.Serve(ctx, "dnsmasq", lab.Listens("udp", 67),
+		"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--log-facility=-", "--port=0", "--no-ping",
 		"--dhcp-range=10.30.9.10,10.30.9.99", "--dhcp-leasefile=/dev/null")
 	must(t, err)
 	runOn(ctx, t, bridge, "ip link set eth1 mtu 1400")

@@ -140,7 +140,8 @@ func startPrometheus(ctx context.Context, t *testing.T, s *site.Site) prometheus
 
 	host, err := s.Lab.Host(ctx, "prometheus", netip.MustParsePrefix("10.30.255.100/16"))
 	must(t, err)
-	_, err = host.Start("prometheus", "prometheus", "--config.file="+dir+"/prometheus.yml", "--storage.tsdb.path="+dir+"/data", "--web.listen-address=10.30.255.100:9090")
+	_, err = host.Serve(ctx, "prometheus", lab.Listens("tcp", 9090),
+		"prometheus", "--config.file="+dir+"/prometheus.yml", "--storage.tsdb.path="+dir+"/data", "--web.listen-address=10.30.255.100:9090")
 	must(t, err)
 	p := prometheus{host}
 	must(t, site.Until(ctx, 20*time.Second, "Prometheus scrapes three heads", func() error {

@@ -56,7 +56,7 @@ func newPair(tb testing.TB, conf string) *pair {
 		must(tb, os.WriteFile(p.file(s.name+".conf"), text, 0o644))
 		must(tb, os.WriteFile(p.file(s.name+".leases"), nil, 0o644))
 		p.servers[i] = s
-		must(tb, p.start(&p.servers[i]))
+		must(tb, p.start(ctx, &p.servers[i]))
 	}
 	must(tb, p.settle(ctx))
 	return p
@@ -66,8 +66,9 @@ func (p *pair) file(name string) string { return filepath.Join(p.lab.Dir(), name
 
 // start starts a server. Without the option -d, dhcpd logs to syslog. Printing each packet would
 // distort the measurement.
-func (p *pair) start(s *server) (err error) {
-	s.process, err = s.host.Start("dhcpd", p.program, "-4", "-f", "-cf", p.file(s.name+".conf"), "-lf", p.file(s.name+".leases"), "--no-pid", "eth0")
+func (p *pair) start(ctx context.Context, s *server) (err error) {
+	s.process, err = s.host.Serve(ctx, "dhcpd", lab.Listens("udp", 67),
+		p.program, "-4", "-f", "-cf", p.file(s.name+".conf"), "-lf", p.file(s.name+".leases"), "--no-pid", "eth0")
 	return err
 }
 
@@ -103,7 +104,7 @@ func (p *pair) target(_ context.Context, round int) (server, error) {
 func (p *pair) restart(ctx context.Context, dead server) error {
 	for i := range p.servers {
 		if p.servers[i].name == dead.name {
-			if err := p.start(&p.servers[i]); err != nil {
+			if err := p.start(ctx, &p.servers[i]); err != nil {
 				return err
 			}
 		}

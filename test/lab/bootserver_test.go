@@ -29,7 +29,7 @@ func bootServer(t *testing.T, ctx context.Context, l *lab.Lab, handler http.Hand
 			t.Fatal(err)
 		}
 	}
-	_, err = server.Start("dnsmasq", "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--log-facility=-", "--log-dhcp",
+	_, err = server.Serve(t.Context(), "dnsmasq", lab.Listens("udp", 67, 69), "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--log-facility=-", "--log-dhcp",
 		"--user=root", "--port=0", "--interface=eth0", "--pid-file=", "--no-ping", "--dhcp-authoritative",
 		"--dhcp-leasefile="+filepath.Join(l.Dir(), "leases"),
 		"--dhcp-range=10.141.1.1,10.141.1.99,255.255.0.0", "--dhcp-option=option:router,10.141.0.250",

@@ -286,7 +286,7 @@ func (m *Machine) switchOn(config MachineConfig) error {
 	m.console = newConsole(consoleLog)
 	cmd.Stdout, cmd.Stderr = m.console, errorLog
 	if m.stdin, err = cmd.StdinPipe(); err == nil {
-		m.process, err = m.lab.start(m.name, m.file("log"), cmd)
+		m.process, err = m.lab.start(m.name, m.lab.bridges(), m.file("log"), cmd)
 	}
 	if err != nil {
 		cancel()

@@ -413,7 +413,7 @@ func (n *Node) Install(booted Booted, installer, root string, flags ...string) (
 		argv = append(argv, "--token", token)
 	}
 	argv = append(argv, flags...)
-	return n.Start("install", argv...)
+	return n.startNow("install", n.Command(context.Background(), argv...))
 }
 
 // tokenOf reads the boot token from the file of an initrd.

@@ -14,14 +14,16 @@ import (
 
 // Process is a program on a host.
 type Process struct {
-	cmd  *exec.Cmd
-	name string
-	log  string
-	done chan struct{}
-	err  error // result of cmd.Wait, valid after done is closed
+	cmd       *exec.Cmd
+	name      string
+	namespace string
+	log       string
+	done      chan struct{}
+	err       error // result of cmd.Wait, valid after done is closed
 }
 
 // Start runs a program on the host. The output is appended to the file HOST-NAME.log in the directory of the lab.
+// Start does not wait for the program: a server needs [Host.Serve].
 func (h *Host) Start(processName string, argv ...string) (*Process, error) {
 	// The process runs until the lab is closed, so the context of a caller is not used.
 	return h.StartCommand(processName, h.Command(context.Background(), argv...))
@@ -30,6 +32,14 @@ func (h *Host) Start(processName string, argv ...string) (*Process, error) {
 // StartCommand is like Start, for a command from [Host.Command] with a changed environment, directory or stdin. The
 // output must not be set.
 func (h *Host) StartCommand(processName string, cmd *exec.Cmd) (*Process, error) {
+	if err := Delay(cmd); err != nil {
+		return nil, err
+	}
+	return h.startNow(processName, cmd)
+}
+
+// startNow is StartCommand without [Delay].
+func (h *Host) startNow(processName string, cmd *exec.Cmd) (*Process, error) {
 	path := filepath.Join(h.lab.dir, h.name+"-"+processName+".log")
 	log, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -37,12 +47,12 @@ func (h *Host) StartCommand(processName string, cmd *exec.Cmd) (*Process, error)
 	}
 	defer log.Close() // the process has a copy
 	cmd.Stdout, cmd.Stderr = log, log
-	return h.lab.start(h.name+"-"+processName, path, cmd)
+	return h.lab.start(h.name+"-"+processName, h.namespace, path, cmd)
 }
 
 // start starts a command and stores the process for Close. The lock guarantees that no process starts after Close.
-func (l *Lab) start(processName, log string, cmd *exec.Cmd) (*Process, error) {
-	p := &Process{cmd: cmd, name: processName, log: log, done: make(chan struct{})}
+func (l *Lab) start(processName, namespace, log string, cmd *exec.Cmd) (*Process, error) {
+	p := &Process{cmd: cmd, name: processName, namespace: namespace, log: log, done: make(chan struct{})}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {

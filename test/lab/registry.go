@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 )
 
 // Registry is Debian's docker-registry on a host, with plain HTTP.
@@ -29,18 +28,12 @@ func (h *Host) StartRegistry(ctx context.Context, address string, settings ...st
 	if err := os.WriteFile(config, []byte(text+strings.Join(settings, "\n")), 0o600); err != nil {
 		return nil, err
 	}
-	p, err := h.Start("registry", "docker-registry", "serve", config)
+	answers := func(*Process) error {
+		return h.Command(ctx, "curl", "-s", "--noproxy", "*", "http://"+address+"/v2/").Run()
+	}
+	p, err := h.Serve(ctx, "registry", answers, "docker-registry", "serve", config)
 	if err != nil {
 		return nil, err
-	}
-	for h.Command(ctx, "curl", "-s", "--noproxy", "*", "http://"+address+"/v2/").Run() != nil {
-		select {
-		case <-p.Done():
-			return nil, fmt.Errorf("lab: the registry has ended:\n%s", tail(p.log, 5))
-		case <-ctx.Done():
-			return nil, fmt.Errorf("lab: the registry does not answer: %w", ctx.Err())
-		case <-time.After(20 * time.Millisecond):
-		}
 	}
 	return &Registry{Process: p, host: h, Address: address}, nil
 }

@@ -14,7 +14,7 @@ var bridgeMIB string
 
 // SNMP starts snmpd for the switch of a network. The switch has the real forwarding table of the bridge. The name of a port is
 // the name of the host or the node with ".0", and the name of a trunk is trunkN.0 or trunkN.1. config has the lines of
-// snmpd.conf for the access.
+// snmpd.conf for the access. SNMP waits until snmpd is ready.
 func (l *Lab) SNMP(ctx context.Context, network string, address netip.Prefix, config string) (*Process, error) {
 	bridge, err := l.network(ctx, network)
 	if err != nil {
@@ -43,5 +43,13 @@ func (l *Lab) SNMP(ctx context.Context, network string, address netip.Prefix, co
 	cmd := inNamespace(context.Background(), l.bridges(), []string{"snmpd", "-f", "-Lo", "-C", "-c", file})
 	cmd.Env = append(os.Environ(), "SNMP_PERSISTENT_DIR="+dir)
 	cmd.Stdout, cmd.Stderr = log, log
-	return l.start("snmpd-"+network, logPath, cmd)
+	if err := Delay(cmd); err != nil {
+		return nil, err
+	}
+	p, err := l.start("snmpd-"+network, l.bridges(), logPath, cmd)
+	if err != nil {
+		return nil, err
+	}
+	// All switches share a namespace, so an open port can belong to another snmpd. snmpd logs its version after it has opened the port.
+	return p, p.await(ctx, logs("NET-SNMP version"))
 }

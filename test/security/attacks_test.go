@@ -386,7 +386,7 @@ func removedHead(t *testing.T, c *cluster) {
 			}
 		}
 		// The attacker starts an agent with the data of the removed head. The agent must not disturb the cluster.
-		must(t, removed.Launch())
+		must(t, removed.Start(t.Context()))
 	})
 	before := c.inventory(t)
 	c.luna(t, "group", "change", "compute", "--torrent_if", "")

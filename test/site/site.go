@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -112,29 +111,20 @@ func (h *Head) settings() []string {
 }
 
 // StartAs is like Start, with different settings. The path of the socket must be the same.
-func (h *Head) StartAs(ctx context.Context, settings ...string) error {
-	if err := h.launch(settings); err != nil {
-		return err
-	}
-	return Until(ctx, 20*time.Second, "the agent of "+h.Name+" answers", func() error {
-		if !h.Agent.Running() {
-			return fmt.Errorf("it has ended: see %s", h.Agent.Log())
-		}
-		c, err := net.Dial("unix", h.Socket()) // the socket file of a killed agent still exists
-		if err == nil {
-			err = c.Close()
-		}
-		return err
-	})
+func (h *Head) StartAs(ctx context.Context, settings ...string) (err error) {
+	// The agent opens the socket before its ports, but answers only after it has opened them.
+	h.Agent, err = h.Serve(ctx, "agent", lab.AnswersHTTP(h.Socket()), h.agentCommand(settings)...)
+	return err
 }
 
-// Launch starts the agent without waiting.
-func (h *Head) Launch() error { return h.launch(h.settings()) }
-
-func (h *Head) launch(settings []string) (err error) {
-	argv := append(slices.Clone(h.Around), h.program(), "agent")
-	h.Agent, err = h.Host.Start("agent", append(argv, settings...)...)
+// Launch starts the agent without waiting. It is for agents that must fail, or that are killed during their start.
+func (h *Head) Launch() (err error) {
+	h.Agent, err = h.Host.Start("agent", h.agentCommand(h.settings())...)
 	return err
+}
+
+func (h *Head) agentCommand(settings []string) []string {
+	return slices.Concat(h.Around, []string{h.program(), "agent"}, settings)
 }
 
 func (h *Head) program() string { return filepath.Join(cmp.Or(h.Bin, h.site.Bin), "luna") }
@@ -247,7 +237,7 @@ func (s *Site) Relay(ctx context.Context, network string, gateway netip.Prefix) 
 			return fmt.Errorf("%s: %w: %s", route, err, out)
 		}
 	}
-	_, err = router.Start("relay", relay...)
+	_, err = router.Serve(ctx, "relay", lab.Listens("udp", 67), relay...)
 	return err
 }
 

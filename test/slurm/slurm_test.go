@@ -68,9 +68,9 @@ func (h *head) follow(ctx context.Context, blocks ...string) string {
 }
 
 // start runs a server in the container, without the limits of the container's own processes.
-func (h *head) start(ctx context.Context, name string, argv ...string) {
+func (h *head) start(ctx context.Context, name string, ready lab.Ready, argv ...string) {
 	h.t.Helper()
-	if _, err := h.StartCommand(name, h.Command(ctx, argv...)); err != nil {
+	if _, err := h.ServeCommand(ctx, name, ready, h.Command(ctx, argv...)); err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -111,9 +111,9 @@ EXPORT { Export_Id = 1; Path = /var/lib/luna/home; Pseudo = /home; Access_Type =
 	}
 	h := &head{Container: c, t: t}
 	h.run(ctx, "cp "+bin+"/luna "+bin+"/luna-install /usr/bin; mkdir -p /var/lib/luna/home /run/ganesha; mount --bind /var/lib/luna/home /home")
-	h.start(ctx, "ganesha", "ganesha.nfsd", "-F", "-L", "STDERR")
-	h.start(ctx, "agent", "luna", "agent", "--data-dir", "/var/lib/luna/data")
-	h.run(ctx, "until test -S /run/luna/luna.sock; do sleep 0.1; done")
+	h.start(ctx, "ganesha", lab.Listens("tcp", 2049), "ganesha.nfsd", "-F", "-L", "STDERR")
+	hasSocket := func(*lab.Process) error { return h.Command(ctx, "test", "-S", "/run/luna/luna.sock").Run() }
+	h.start(ctx, "agent", hasSocket, "luna", "agent", "--data-dir", "/var/lib/luna/data")
 	return h
 }
 

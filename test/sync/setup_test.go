@@ -135,16 +135,15 @@ func (c *cluster) install(n *node, root string) error {
 }
 
 func (n *node) start(ctx context.Context, from *site.Head, programs, pam string) (err error) {
-	if n.sshd, err = n.Start("sshd", "unshare", "--mount", "sh", "-c", runNode, "sh", n.root, programs, pam); err != nil {
-		return err
-	}
-	return site.Until(ctx, time.Minute, "sshd of "+n.Name()+" listens", func() error {
+	reachable := func(*lab.Process) error {
 		conn, err := from.Dial(ctx, "tcp", n.address+":22")
 		if err == nil {
 			err = conn.Close()
 		}
 		return err
-	})
+	}
+	n.sshd, err = n.Serve(ctx, "sshd", reachable, "unshare", "--mount", "sh", "-c", runNode, "sh", n.root, programs, pam)
+	return err
 }
 
 // with returns the cluster for a subtest.

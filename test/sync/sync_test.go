@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -268,13 +269,11 @@ func keys(c *cluster) {
 	c.must(os.Rename(c.path(".ssh/id_ed25519"), c.path("admin")))
 	c.contains(c.sync(1, "*"), "no SSH key for the login on the nodes")
 	c.sync(0, "node001", "-i", c.path("admin"))
-	agent, err := c.head.Host.Start("ssh-agent", "ssh-agent", "-D", "-a", c.path("agent.sock"))
+	agent, err := c.head.Serve(c.Context(), "ssh-agent", lab.Accepts(c.path("agent.sock")), "ssh-agent", "-D", "-a", c.path("agent.sock"))
 	c.must(err)
 	defer agent.Kill9()
 	c.Setenv("SSH_AUTH_SOCK", c.path("agent.sock"))
-	c.must(site.Until(c.Context(), 10*time.Second, "ssh-agent has the key", func() error {
-		return exec.CommandContext(c.Context(), "ssh-add", c.path("admin")).Run()
-	}))
+	c.run(exec.CommandContext(c.Context(), "ssh-add", c.path("admin")))
 	c.sync(0, "*")
 	c.must(os.Rename(c.path("admin"), c.path(".ssh/id_ed25519")))
 	for _, wrong := range [][]string{{"*", "--port", "70000"}, {"*", "-w", "0"}, {}} {

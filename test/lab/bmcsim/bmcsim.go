@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clustervision/luna/test/lab"
 )
 
 // UserID is the number of the user, an administrator. Higher numbers are free.
@@ -111,6 +113,9 @@ func (s *Sim) start(host Commander) {
 	s.cmd = host.Command(context.Background(), "ipmi_sim", "-n", // no console on stdin
 		"-c", filepath.Join(s.dir, "lan.conf"), "-f", filepath.Join(s.dir, "sim.emu"), "-s", filepath.Join(s.dir, "state"))
 	s.cmd.Stdout, s.cmd.Stderr = &output, &output
+	if err := lab.Delay(s.cmd); err != nil {
+		s.tb.Fatal(err)
+	}
 	if err := s.cmd.Start(); err != nil {
 		s.tb.Fatalf("bmcsim: %v", err)
 	}
