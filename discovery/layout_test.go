@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -187,6 +188,24 @@ func TestPartialRead(t *testing.T) {
 				t.Errorf("got %s, %v", summary(got), err)
 			}
 		})
+	}
+}
+
+// TestLostRequests: the first request and a request in the middle of a table get no answer.
+func TestLostRequests(t *testing.T) {
+	t.Parallel()
+	sw := simulated(1)
+	var requests atomic.Int32
+	sw.Refuse = func(string, int) gosnmp.SNMPError {
+		switch requests.Add(1) {
+		case 1, 10:
+			return snmpsim.Drop
+		}
+		return gosnmp.NoError
+	}
+	got, err := read(t, sw)
+	if err != nil || len(got.Ports) != 48 || len(got.Unread) > 0 || requests.Load() < 10 {
+		t.Errorf("got %s, %v after %d requests", summary(got), err, requests.Load())
 	}
 }
 

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	pingTimeout = 2 * time.Second
-	pings       = 3 // a single packet can be lost
+	// The pings have an interval, because a full queue drops the packets of a burst together.
+	pings        = 8
+	pingInterval = 250 * time.Millisecond
 
 	ipHeader, icmpHeader = 20, 8 // bytes
 	maxPacket            = 1<<16 - 1
@@ -53,14 +54,21 @@ func ping(from, to netip.Addr, size int) (answered bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	err = errors.Join(conn.SetReadDeadline(time.Now().Add(pingTimeout)), control(conn, func(fd int) error {
+	err = control(conn, func(fd int) error {
 		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE)
-	}))
-	for range pings {
+	})
+	for sent := 0; sent < pings && err == nil && !answered; sent++ {
+		_, err = conn.WriteTo(request, &net.IPAddr{IP: to.AsSlice()})
 		if err == nil {
-			_, err = conn.WriteTo(request, &net.IPAddr{IP: to.AsSlice()})
+			answered, err = awaitEcho(conn, id)
 		}
 	}
+	return answered, err
+}
+
+// awaitEcho reports whether the answer to a ping with the ID arrives within pingInterval.
+func awaitEcho(conn *net.IPConn, id int) (answered bool, err error) {
+	err = conn.SetReadDeadline(time.Now().Add(pingInterval))
 	for buf := make([]byte, maxPacket); err == nil && !answered; {
 		var n int
 		n, _, err = conn.ReadFrom(buf)

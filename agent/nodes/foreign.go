@@ -23,12 +23,15 @@ const (
 	foreignTimeout = time.Hour
 	// maxForeign and maxForeignClients limit the memory, because any machine can send forged DHCP requests.
 	maxForeign, maxForeignClients = 10, 1000
-	// arpTimeout is the time in which a machine on the local network answers an ARP request.
-	arpTimeout = time.Second
+	// arpTimeout is the time in which a machine on the local network answers an ARP request. The kernel sends three requests, one
+	// each second.
+	arpTimeout = 3 * time.Second
+	// arpInterval is the time between two reads of arpTable.
+	arpInterval = 250 * time.Millisecond
 )
 
 // arpTable is the neighbour table of the kernel for IPv4.
-const arpTable = "/proc/net/arp"
+const arpTable = "/proc/thread-self/net/arp"
 
 // foreignServer is a DHCP server on a network of the cluster whose address belongs to no head.
 type foreignServer struct {
@@ -138,11 +141,16 @@ func resolve(ctx context.Context, a netip.Addr) inventory.MAC {
 		return "" // no route
 	}
 	defer conn.Close()
-	if _, err := conn.Write([]byte{0}); err != nil || !mesh.Sleep(ctx, arpTimeout) {
+	if _, err := conn.Write([]byte{0}); err != nil {
 		return ""
 	}
-	table, _ := os.ReadFile(arpTable) // empty after an error
-	return macIn(table, a)
+	var mac inventory.MAC
+	deadline := time.Now().Add(arpTimeout)
+	for mac == "" && time.Now().Before(deadline) && mesh.Sleep(ctx, arpInterval) {
+		table, _ := os.ReadFile(arpTable) // empty after an error
+		mac = macIn(table, a)
+	}
+	return mac
 }
 
 // macIn returns the MAC address of an IPv4 address in the format of arpTable, or "". The columns are the IP address, the

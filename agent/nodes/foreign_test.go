@@ -2,11 +2,19 @@ package nodes
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/mdlayher/packet"
+	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -65,5 +73,48 @@ func TestMACIn(t *testing.T) {
 		if got := macIn(table, netip.MustParseAddr(address)); got != want {
 			t.Errorf("%s has the MAC address %q, want %q", address, got, want)
 		}
+	}
+}
+
+// TestResolveWithLostPackets: the machine answers only the third ARP request.
+func TestResolveWithLostPackets(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root: a veth pair in a network namespace")
+	}
+	runtime.LockOSThread() // never unlocked, so that the thread and the namespace end with the test
+	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+		t.Fatal(err)
+	}
+	const cable = "ip link add head type veth peer name machine; ip address add 10.30.0.1/16 dev head; ip link set head up; ip link set machine up"
+	out, err := exec.Command("sh", "-ec", cable).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	machine, err := net.InterfaceByName("machine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := packet.Listen(machine, packet.Datagram, unix.ETH_P_ARP, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	lostUntil := time.Now().Add(1500 * time.Millisecond)
+	go func() {
+		request := make([]byte, 28)
+		for {
+			_, from, err := conn.ReadFrom(request)
+			if err != nil {
+				return
+			}
+			if time.Now().After(lostUntil) {
+				const reply = 2
+				_, _ = conn.WriteTo(slices.Concat(request[:7], []byte{reply}, machine.HardwareAddr, request[24:], request[8:18]), from)
+			}
+		}
+	}()
+	got := resolve(t.Context(), netip.MustParseAddr("10.30.9.9"))
+	if string(got) != machine.HardwareAddr.String() {
+		t.Errorf("got %q, want %s", got, machine.HardwareAddr)
 	}
 }

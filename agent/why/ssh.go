@@ -21,7 +21,8 @@ const (
 	// sshDelay is the longest time between the first answer to a ping and the start of the SSH server.
 	sshDelay = time.Minute
 	// sshTimeout is the timeout of a connection. Without an answer, the head may have no route to the node: this is no finding.
-	sshTimeout = time.Second
+	// The kernel repeats a lost first packet after one second.
+	sshTimeout = 2 * time.Second
 	// acceptedAge is the time after which a server that has accepted a connection is checked again. Each check leaves a line in its log.
 	acceptedAge = 10 * time.Minute
 )

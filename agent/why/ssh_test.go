@@ -5,8 +5,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
@@ -75,5 +78,28 @@ func TestSSHTargets(t *testing.T) {
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("selected %q: %q, want %q", tt.selected, got, tt.want)
 		}
+	}
+}
+
+// TestRefusalWithLostPacket: a closed port is found although the first packet of the connection is lost.
+func TestRefusalWithLostPacket(t *testing.T) {
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // supports no filters
+	config.Control = func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) {
+			dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET}}
+			if err := unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	deaf, err := config.Listen(t.Context(), "tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(200*time.Millisecond, func() { deaf.Close() }) // the end of the loss
+	target := sshTarget{node: "node001", address: deaf.Addr().(*net.TCPAddr).AddrPort()}
+	if !new(sshChecks).refusing(t.Context(), []sshTarget{target})["node001"] {
+		t.Error("the closed port is not found")
 	}
 }

@@ -26,6 +26,9 @@ const probeMAC inventory.MAC = "02:4c:75:6e:61:00"
 // maxResponders limits the result of Probe, because a hostile machine can invent servers.
 const maxResponders = 10
 
+// probeRequests is the number of requests of Probe. A higher rate could exceed the limit of a switch with DHCP snooping.
+const probeRequests = 6
+
 // Responder is a DHCP server that has answered a request of Probe.
 type Responder struct {
 	Addr netip.Addr    `json:"addr"`
@@ -44,7 +47,7 @@ var toClient = []bpf.Instruction{
 }
 
 // Probe sends the DHCP request of a UEFI firmware to the network of a device, and returns the servers that answer in time. Heads do
-// not answer.
+// not answer. Probe repeats the request at equal intervals, also after an answer, because each server can lose packets.
 func Probe(device *net.Interface, timeout time.Duration) ([]Responder, error) {
 	failed := func(err error) ([]Responder, error) {
 		return nil, fmt.Errorf("look for DHCP servers on device %s: %w", device.Name, err)
@@ -66,23 +69,34 @@ func Probe(device *net.Interface, timeout time.Duration) ([]Responder, error) {
 	source := &sourceConn{Conn: raw}
 	conn := nclient4.NewBroadcastUDPConn(source, &net.UDPAddr{Port: clientPort})
 	defer conn.Close()
-	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
-		return failed(err)
-	}
-	if _, err := conn.WriteTo(request.ToBytes(), &net.UDPAddr{IP: net.IPv4bcast, Port: serverPort}); err != nil {
-		return failed(err)
-	}
 	var found []Responder
+	for range probeRequests {
+		if _, err := conn.WriteTo(request.ToBytes(), &net.UDPAddr{IP: net.IPv4bcast, Port: serverPort}); err != nil {
+			return failed(err)
+		}
+		if err := conn.SetReadDeadline(time.Now().Add(timeout / probeRequests)); err != nil {
+			return failed(err)
+		}
+		found, err = appendResponders(found, conn, source, request.TransactionID)
+		if err != nil {
+			return failed(err)
+		}
+	}
+	return found, nil
+}
+
+// appendResponders reads offers until the deadline of conn, and appends the new servers. source is the socket below conn.
+func appendResponders(found []Responder, conn net.PacketConn, source *sourceConn, id dhcpv4.TransactionID) ([]Responder, error) {
 	for buf := make([]byte, 4096); ; {
 		n, _, err := conn.ReadFrom(buf)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return found, nil
 		}
 		if err != nil {
-			return failed(err)
+			return nil, err
 		}
 		offer, err := dhcpv4.FromBytes(buf[:n])
-		if err != nil || offer.TransactionID != request.TransactionID || offer.MessageType() != dhcpv4.MessageTypeOffer {
+		if err != nil || offer.TransactionID != id || offer.MessageType() != dhcpv4.MessageTypeOffer {
 			continue
 		}
 		r := Responder{addr(offer.Options.Get(dhcpv4.OptionServerIdentifier)), inventory.MAC(source.last.String())}

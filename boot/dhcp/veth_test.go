@@ -255,7 +255,8 @@ func burst(t *testing.T, known bool) {
 	}
 }
 
-// TestProbe verifies that Probe finds a foreign DHCP server, and that heads neither answer nor record the request.
+// TestProbe verifies that Probe finds a foreign DHCP server, and that heads neither answer nor record the request. The first
+// two requests to the foreign server are lost.
 func TestProbe(t *testing.T) {
 	segment(t)
 	c := testConfig(fixture())
@@ -269,7 +270,11 @@ func TestProbe(t *testing.T) {
 	if found, err := Probe(device, 300*time.Millisecond); err != nil || len(found) != 0 {
 		t.Errorf("with a head: got %v, %v", found, err)
 	}
+	var requests atomic.Int32
 	foreign, err := server4.NewServer("machine", nil, func(conn net.PacketConn, _ net.Addr, request *dhcpv4.DHCPv4) {
+		if requests.Add(1) <= 2 {
+			return
+		}
 		offer, err := dhcpv4.NewReplyFromRequest(request, dhcpv4.WithMessageType(dhcpv4.MessageTypeOffer), dhcpv4.WithOption(dhcpv4.OptServerIdentifier(net.IPv4(10, 30, 9, 9))))
 		if err == nil {
 			_, err = conn.WriteTo(offer.ToBytes(), &net.UDPAddr{IP: net.IPv4bcast, Port: clientPort})
@@ -287,7 +292,7 @@ func TestProbe(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []Responder{{ip("10.30.9.9"), inventory.MAC(named(t, "machine").Attrs().HardwareAddr.String())}}
-	if found, err := Probe(device, 300*time.Millisecond); err != nil || !slices.Equal(found, want) {
+	if found, err := Probe(device, 2*time.Second); err != nil || !slices.Equal(found, want) {
 		t.Errorf("with a foreign server: got %v, %v, want %v", found, err, want)
 	}
 }

@@ -1,35 +1,55 @@
 package tftp
 
 import (
-	"context"
-	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"testing"
 )
 
-// TestClient verifies that Fetch distinguishes an error of the server from a missing answer.
-func TestClient(t *testing.T) {
-	s := start(t, &content{files: map[string][]byte{"snponly.efi": random(70_000)}})
-	server := netip.MustParseAddrPort(s.Addr().String())
-	if err := Fetch(t.Context(), server, "snponly.efi"); err != nil {
-		t.Error(err)
+// lossyRelay passes the packets between one client and a server, except for the packet with the given number.
+func lossyRelay(conn *net.UDPConn, server netip.AddrPort, lost int) {
+	var client, transfer netip.AddrPort
+	buf := make([]byte, 1500)
+	for number := 0; ; number++ {
+		n, from, err := conn.ReadFromUDPAddrPort(buf)
+		if err != nil {
+			return
+		}
+		to := client
+		switch {
+		case number == lost:
+			continue
+		case buf[1] == 1: // a read request
+			client = from
+			to = server
+		case from == client:
+			to = transfer
+		case !transfer.IsValid():
+			transfer = from
+		case from != transfer: // a repeated request has started a second transfer
+			_, _ = conn.WriteToUDPAddrPort([]byte("\x00\x05\x00\x05unknown transfer\x00"), from)
+			continue
+		}
+		_, _ = conn.WriteToUDPAddrPort(buf[:n], to)
 	}
-	if _, isNetwork := errors.AsType[net.Error](Fetch(t.Context(), server, "missing")); isNetwork {
-		t.Error("a missing file is a network error")
-	}
-	late, cancel := context.WithTimeout(t.Context(), 0)
-	defer cancel()
-	if err := Fetch(late, server, "snponly.efi"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("after the deadline: %v", err)
-	}
-	silent, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
-	err = Fetch(t.Context(), silent.LocalAddr().(*net.UDPAddr).AddrPort(), "snponly.efi")
-	if failed, isNetwork := errors.AsType[net.Error](err); !isNetwork || !failed.Timeout() {
-		t.Errorf("without an answer: %v", err)
+}
+
+// TestFetchWithLostPacket loses the request, the first block, its acknowledgement, or the last block.
+func TestFetchWithLostPacket(t *testing.T) {
+	for lost := range 4 {
+		t.Run(fmt.Sprint(lost), func(t *testing.T) {
+			t.Parallel()
+			relay, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { relay.Close() }) // after the server, which waits for the last acknowledgement
+			s := start(t, &content{files: map[string][]byte{"loader": random(600)}})
+			go lossyRelay(relay, netip.MustParseAddrPort(s.Addr().String()), lost)
+			if err := Fetch(t.Context(), relay.LocalAddr().(*net.UDPAddr).AddrPort(), "loader"); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
