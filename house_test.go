@@ -23,7 +23,7 @@ const module = "github.com/clustervision/luna/"
 // mayImport lists, for each package, the packages of this module that the package may import. A new package must be
 // added here and, with a reason, to docs/DESIGN.md.
 var mayImport = map[string][]string{
-	"inventory":         {"internal/disklayout", "internal/plan"},
+	"inventory":         {"internal/authkeys", "internal/disklayout", "internal/plan"},
 	"netguard":          {},
 	"image":             {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
 	"pki":               {},
@@ -40,7 +40,7 @@ var mayImport = map[string][]string{
 	"internal/textfile": {},
 	"dns":               {"internal/textfile", "inventory", "netguard"},
 	"discovery":         {"inventory"},
-	"api":               {"internal/backup", "internal/boothistory", "internal/bootpath", "internal/e94f7f4", "internal/hardware", "internal/nodesync", "internal/oldclient", "internal/plan", "internal/render", "inventory"},
+	"api":               {"internal/authkeys", "internal/backup", "internal/boothistory", "internal/bootpath", "internal/e94f7f4", "internal/hardware", "internal/nodesync", "internal/oldclient", "internal/plan", "internal/render", "inventory"},
 	"smallinitrd":       {"internal/image/kmod", "internal/image/squashfs", "internal/plan"},
 	"boot":              {"internal/bootpath", "internal/netconf", "internal/plan", "internal/render", "internal/textfile", "inventory", "smallinitrd"},
 	"boot/dhcp":         {"inventory", "boot"},
@@ -75,7 +75,7 @@ var mayImport = map[string][]string{
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
 		"internal/image/source", "internal/lineage",
-		"internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/rollout", "internal/textfile", "inventory", "legacy", "netguard",
+		"internal/authkeys", "internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/rollout", "internal/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"cli/internal/input", "internal/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/textfile", "inventory"},
@@ -102,10 +102,11 @@ var mayImport = map[string][]string{
 	"internal/render":             {"internal/plan", "internal/textfile", "inventory"},
 	"internal/faults":             {"dns", "internal/bootpath", "internal/netconf", "internal/render", "internal/textfile", "inventory"},
 	"internal/netconf":            {"internal/plan"},
-	"internal/nodefiles":          {"internal/plan"},
 	"internal/oldclient":          {"inventory"},
+	"internal/authkeys":           {},
+	"internal/nodefiles":          {"internal/authkeys", "internal/plan"},
 	"internal/rollout":            {"api", "internal/nodesync", "inventory"},
-	"internal/nodesync":           {"internal/nodefiles", "internal/plan", "internal/render", "inventory"},
+	"internal/nodesync":           {"internal/authkeys", "internal/nodefiles", "internal/plan", "internal/render", "inventory"},
 	"internal/bootpath":           {"internal/disklayout", "internal/plan", "internal/textfile", "inventory"},
 	"installer":                   {"installer/internal/bootloader", "installer/internal/disks", "installer/internal/hardware", "installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/plan", "swarm"},
 	"installer/internal/host":     {"installer/internal/bmc", "installer/internal/efi", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/tree", "internal/plan"},

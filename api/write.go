@@ -29,6 +29,7 @@ func (w *Written) Describe(c inventory.Command, changes []inventory.Change, now 
 
 func (w *Written) describe(intent inventory.Intent, changes []inventory.Change, now *inventory.Inventory) {
 	w.Summary, w.Undoable, w.Warnings = inventory.Summary(changes, now), inventory.Undoable(changes), intent.Losses(changes, now)
+	w.Warnings = append(w.Warnings, lostKeys(changes, now)...)
 }
 
 // WrittenOf returns the answer to an applied command.
@@ -137,6 +138,7 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 	if err == nil && dry {
 		out.Describe(c, changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)
+		out.Notice = strings.Join(lostKeys(changes, then), "\n") // the command line prints no warnings of a dry run
 	}
 	out.Warnings = append(out.Warnings, warnings...)
 	return r, out, err
@@ -186,7 +188,7 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written]
 	}
 	out.Undoable = out.Undoable && caller(ctx).Role >= RoleAdmin // an undo needs the role admin
 	if out.Entry != 0 || len(out.Changes) > 0 {
-		out.Notice = strings.Join(notices, "\n")
+		out.Notice = strings.TrimSpace(strings.Join(append(notices, out.Notice), "\n"))
 	}
 	return &body[Written]{out}, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/local"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/authkeys"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -72,7 +73,10 @@ func accountUpdate(a *app) *cobra.Command {
 		Short: "Copy accounts from this machine again",
 		Long: `Copy accounts from this machine again, for example after a new password or key. NAME can be
 a hostlist. Without NAME, the command copies all accounts that this machine knows. The
-copy replaces values that were set by hand: --dry-run shows the changes.`,
+copy replaces values that were set by hand: --dry-run shows the changes.
+
+The command names each SSH key that it removes. The account root also has the keys of
+other heads. So root loses keys only if NAME has root, and root has a key on this machine.`,
 		Example: "  luna account update alice",
 		RunE:    a.do(func(ctx context.Context, s *session) error { return copyAccounts(ctx, s, nil, false) }),
 	}
@@ -101,6 +105,8 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 	}
 	for _, name := range names {
 		switch _, exists := c.present[name]; {
+		case exists && adds && name == "root":
+			return inventory.Errorf(inventory.KindExists, "account", name, "account 'root' exists: `luna account set root ssh_keys+=@/root/.ssh/id_ed25519.pub` adds a key of this machine")
 		case exists && adds:
 			return inventory.Errorf(inventory.KindExists, "account", name, "account '%s' exists: `luna account update %[1]s` copies it again", name)
 		case !exists && !adds:
@@ -114,6 +120,9 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 		}
 	}
 	c.copyMembers()
+	for _, key := range c.keepRootKeys(s.name != "") {
+		s.warn("account 'root' keeps the SSH key %s, which this machine does not have: `luna account set root ssh_keys-=@FILE` removes a key", key.Name())
+	}
 	return applySection(ctx, s, "account", c.fields, inventory.ModeApply)
 }
 
@@ -184,6 +193,19 @@ func (c *accountCopy) copy(name string) bool {
 		}
 	}
 	return true
+}
+
+// keepRootKeys adds the keys of other machines to the copy of root, and returns them. Only a command that names root replaces its
+// keys, and never with none.
+func (c *accountCopy) keepRootKeys(named bool) []authkeys.Line {
+	own, copied := c.fields["root"]["ssh_keys"].(string)
+	old := c.present["root"].SSHKeys
+	if !copied || old == nil || named && own != "" {
+		return nil
+	}
+	c.fields["root"]["ssh_keys"] = authkeys.With(*old, own)
+	kept, _ := authkeys.Compare(*old, own)
+	return kept
 }
 
 // copyMembers copies the memberships between accounts, if the user or the group was copied.

@@ -76,7 +76,7 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 			return nil, input.BadFile("%s: %v", key, err)
 		}
 		if strings.TrimSpace(value) == "" {
-			return nil, input.BadFile("%s: %s is empty, and nothing was changed: %[1]s= erases the text", key, file)
+			return nil, input.BadFile("%s: %s is empty, and nothing was changed: %s= erases the text", key, file, strings.TrimRight(key, "+-"))
 		}
 		if complaint := scriptError(context.Background(), key, value); complaint != "" {
 			ch.warnings = append(ch.warnings, complaint)

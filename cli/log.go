@@ -133,6 +133,7 @@ disk space.`,
 			case err != nil:
 				return err
 			case s.DryRun:
+				s.notice(w)
 				return s.showChanges(out.format, w.Changes)
 			case !out.isTable():
 				return out.print(s.stdout(), w, nil)

@@ -22,6 +22,7 @@ import (
 //	maxLength         length of a text in bytes
 //	text              "path": an absolute path; "long": several lines; otherwise one line
 //	words             separator of a text with a list of words
+//	keysSince         format since which a patch can add and remove the keys of a text in the format of authorized_keys
 //	choices           the possible values of a text, separated by blanks; VALUE@N if format N added the value
 //	ref               type of the object that the field names
 //	secret            "true": masked, unless a caller with the role admin requests secrets
@@ -40,6 +41,7 @@ type Field struct {
 	index    []int // index of the field in the struct
 
 	choiceSince map[string]int // format versions of the choices that are newer than the field
+	keysSince   int
 }
 
 // fieldTable contains the fields of a struct type in their order, including the fields of embedded structs.
@@ -63,6 +65,10 @@ func fieldsOf(t reflect.Type) *fieldTable {
 		field := Field{
 			Name: name, Doc: f.Tag.Get("doc"), Type: f.Type, Min: number(f.Tag.Get("minimum"), 0), Max: number(f.Tag.Get("maximum"), 0),
 			Text: f.Tag.Get("text"), Words: f.Tag.Get("words"), Ref: f.Tag.Get("ref"), Secret: f.Tag.Get("secret") == "true", Since: number(f.Tag.Get("since"), 0), index: f.Index,
+		}
+		field.keysSince = number(f.Tag.Get("keysSince"), 0)
+		if field.keysSince > 0 {
+			field.Words = "\n"
 		}
 		if choices := f.Tag.Get("choices"); choices != "" {
 			field.choiceSince = map[string]int{}

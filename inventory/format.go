@@ -24,7 +24,7 @@ import (
 //	6: files and accounts; the fields with the tag since:"6"
 //	7: root=compressed, ImageVersion.CompressedRoot
 //	8: the fields with the tag since:"8"; root=disk
-//	9: the fields with the tag since:"9"
+//	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-
 const FormatVersion = 9
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
@@ -99,6 +99,9 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 				continue
 			}
 		}
+		if field.keysSince > f.format && bytes.ContainsAny(key, "+-") {
+			f.lost = cmp.Or(f.lost, strings.Trim(string(key), `":`))
+		}
 		for choice, since := range field.choiceSince {
 			if !f.anyChoice && since > f.format && string(member) == strconv.Quote(choice) {
 				f.lost = cmp.Or(f.lost, field.Name+"="+choice)
@@ -164,7 +167,7 @@ func newestField(t reflect.Type) int {
 		newest = newestField(t.Elem())
 	case reflect.Struct:
 		for _, f := range fieldsOf(t).fields {
-			newest = max(newest, f.Since, newestField(f.Type))
+			newest = max(newest, f.Since, f.keysSince, newestField(f.Type))
 			for _, since := range f.choiceSince {
 				newest = max(newest, since)
 			}

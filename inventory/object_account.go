@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clustervision/luna/internal/authkeys"
 )
 
 // Account is a user, a group of users, or both with one name. Every node merges the accounts by name into those of its
@@ -27,7 +29,7 @@ type AccountSettings struct {
 	Home     *string  `json:"home" text:"path" maxLength:"1024" doc:"home directory; /home/NAME by default"`
 	Shell    *string  `json:"shell" text:"path" maxLength:"1024" doc:"login shell; /bin/bash by default"`
 	Password string   `json:"password" maxLength:"512" secret:"true" doc:"hash of the password, as in /etc/shadow; no login with a password by default"`
-	SSHKeys  *string  `json:"ssh_keys" text:"long" maxLength:"65536" doc:"public keys that may log in, as lines of authorized_keys"`
+	SSHKeys  *string  `json:"ssh_keys" text:"long" keysSince:"9" maxLength:"65536" doc:"public keys that may log in, as lines of authorized_keys"`
 	Comment  *string  `json:"comment" text:"long" doc:"comment"`
 }
 
@@ -64,6 +66,20 @@ func (a AccountSettings) Keys() (keys []string) {
 	return keys
 }
 
+// changedKeys returns the value of SSHKeys with keys added or removed.
+func changedKeys(text, keys *string, remove bool) *string {
+	if keys == nil {
+		return text
+	}
+	if text == nil {
+		text = new("")
+	}
+	if remove {
+		return new(authkeys.Without(*text, *keys))
+	}
+	return new(authkeys.With(*text, *keys))
+}
+
 // checkAccountName returns an error if no user and no group can have the name. account is the object for the error.
 func checkAccountName(account, name string) error {
 	if !accountRE.MatchString(name) || strings.Trim(name, "0123456789") == "" {
@@ -91,7 +107,8 @@ func (a AccountSettings) check(name string, p Patch[AccountSettings]) error {
 	if !hashRE.MatchString(a.Password) && !strings.HasPrefix(a.Password, Masked) {
 		return invalid(tAccount, name, "the password of account '%s' must be a hash as in /etc/shadow: `openssl passwd -6` makes one", name)
 	}
-	for i, key := range a.Keys() {
+	edited := AccountSettings{SSHKeys: new(strings.Join(p.words("ssh_keys"), "\n"))}
+	for i, key := range slices.Concat(edited.Keys(), a.Keys()) {
 		if _, _, _, _, err := ssh.ParseAuthorizedKey([]byte(key)); err != nil || hasBreak(strings.ReplaceAll(key, "\t", " ")) {
 			return invalid(tAccount, name, "key %d in the ssh_keys of account '%s' is no public key: use a file such as id_ed25519.pub, with one key in each line", i+1, name)
 		}

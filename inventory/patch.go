@@ -136,6 +136,8 @@ func (l listChange) apply(f Field, list any) any {
 		return changed(list, l.items.([]netip.Addr), l.remove)
 	case Vars:
 		return list.with(l.items.(Vars), l.remove)
+	case *string:
+		return changedKeys(list, l.items.(*string), l.remove)
 	case string:
 		words := func(s string) []string {
 			return strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(f.Words, r) })
@@ -178,6 +180,10 @@ func (p Patch[T]) words(name string) []string {
 				words = append(words, items...)
 			case string:
 				words = append(words, items)
+			case *string:
+				if items != nil {
+					words = append(words, *items)
+				}
 			}
 		}
 	}
