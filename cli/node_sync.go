@@ -33,6 +33,9 @@ the host keys that Luna derives. For nodes with the host keys of their osimage, 
 ~/.ssh/known_hosts and /etc/ssh/ssh_known_hosts. The timeout for each node is two
 minutes, or the time in --timeout.
 
+The command leaves out a change of root's keys or account after which its own key could
+not log in, and reports a problem. A sync with another key removes the old key.
+
 Nodes with the same result share an entry. With --dry-run, the command shows what
 differs, but never the content of a secret file.
 
@@ -60,6 +63,7 @@ does not exist.
 	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.BoolVar(&o.onHead, "on-head", false, "let the head connect to the nodes, with the SSH keys of its root")
+	f.BoolVar(&o.AllowLockout, "allow-lockout", false, "also make the changes after which the SSH key of this sync cannot log in")
 	f.IntVar(&o.Port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
 	f.IntVarP(&o.Parallel, "parallel", "w", nodesync.DefaultParallel, "maximum number of concurrent connections to nodes")
 	c.MarkFlagsMutuallyExclusive("on-head", "identity")

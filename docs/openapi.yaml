@@ -7380,6 +7380,9 @@ paths:
             schema:
               additionalProperties: false
               properties:
+                allow_lockout:
+                  description: also make the changes after which the SSH key of this sync cannot log in
+                  type: boolean
                 dry_run:
                   description: change nothing, and report what differs
                   type: boolean

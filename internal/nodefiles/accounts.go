@@ -36,6 +36,7 @@ func (r *run) mergeAccounts() {
 		return
 	}
 	r.merge()
+	r.login.keepUser()
 	var keyFiles []string
 	for _, u := range r.users {
 		keyFiles = append(keyFiles, u.home+keyFile)
@@ -90,6 +91,13 @@ func (r *run) merge() {
 		return nil
 	})
 	each(r.mergeUser)
+	if refused[rootUser] { // another name can belong to another person on the node, but root is always the administrator
+		i := slices.IndexFunc(r.setup.Accounts, func(a plan.Account) bool { return a.Name == rootUser })
+		onlyKeys := plan.Account{Name: rootUser, SSHKeys: r.setup.Accounts[i].SSHKeys}
+		if r.tables.check(onlyKeys) == nil {
+			_ = r.mergeUser(onlyKeys) // the account already has its problem
+		}
+	}
 	for _, t := range []*table{group, r.tables[tGshadow]} { // as userdel does
 		for _, fields := range t.byName {
 			fields[fMembers] = without(fields[fMembers], func(m string) bool { return passwd.former[m] != nil && !passwd.has(m) })

@@ -16,6 +16,9 @@ type Options struct {
 	Diff func(old, wanted []byte) string
 	// Reload runs a reload command. After a failure it returns the last output. Nil: the node does not run yet.
 	Reload func(command string) (output string, _ error)
+	// LoginKey, if not "", is the public key with which the caller has logged in as root: the type, a blank, and the key in base64.
+	// Apply leaves out the changes after which the key would not work, and reports them.
+	LoginKey string
 }
 
 // Result is the result of [Apply]. It contains no secrets.
@@ -52,6 +55,7 @@ type run struct {
 	*disk
 	setup    plan.Setup
 	record   *record
+	login    login
 	tables   tables          // with the accounts of the setup
 	users    []user          // of the setup, without the refused ones
 	placed   map[string]bool // the resolved paths of the files of the setup
@@ -66,7 +70,7 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 		sys = dryRun{sys, map[string]Put{}}
 	}
 	r := &run{Options: o, setup: setup, placed: map[string]bool{}, failed: map[string]bool{}}
-	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}}
+	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}, guard: r.login.guard}
 	var err error
 	if r.mounts, err = sys.Mounts(); err != nil {
 		return Result{}, fmt.Errorf("list the file systems: %w", err)
@@ -75,11 +79,18 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	for _, f := range setup.Files {
 		paths = append(paths, f.Path)
 	}
+	if o.LoginKey != "" {
+		paths = append(paths, "/root"+keyFile) // the usual place
+	}
 	r.prefetch(paths, false)
 	if r.record, err = readRecord(r.disk); err != nil {
 		return Result{}, err
 	}
-	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, func() { checkShells(r) }, r.reload, r.finish} {
+	r.login = findLogin(r)
+	if r.lost != nil {
+		return Result{}, r.lost
+	}
+	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, r.login.report, func() { checkShells(r) }, r.reload, r.finish} {
 		if step(); r.lost != nil {
 			break
 		}

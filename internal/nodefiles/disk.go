@@ -24,6 +24,8 @@ type disk struct {
 	targets map[string]string // of links
 	mounts  map[string]string // see System.Mounts
 	lost    error             // the System has failed
+	// guard returns the write that takes the place of a wanted write, or refuses it. A removal is a Put of the kind Missing.
+	guard func(Put) (Put, error)
 }
 
 // check remembers the failure of the System.
@@ -74,6 +76,10 @@ var localTypes = strings.Fields("rootfs tmpfs ramfs overlay ext2 ext3 ext4 xfs b
 // elsewhere is the error for a path on a file system that is not local, or not mounted.
 type elsewhere struct{ error }
 
+func (e elsewhere) Unwrap() error { return e.error }
+
+var errNotLocal = errors.New("no local file system with write access")
+
 // resolve returns a path without symbolic links in its directory. With last, the file itself is followed, too. A link cannot lead
 // above "/", and only links of root in directories of root are followed.
 func (d *disk) resolve(p string, last bool) (string, error) {
@@ -105,7 +111,7 @@ func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
 		rest = rest[1:]
 		given = min(given, len(rest))
 		if kind, ok := d.mounts[next]; ok && next != "/" && !slices.Contains(localTypes, kind) {
-			return "", true, elsewhere{fmt.Errorf("%s is no local file system with write access (%s)", next, kind)}
+			return "", true, elsewhere{fmt.Errorf("%s is %w (%s)", next, errNotLocal, kind)}
 		}
 		switch info, ok := d.known[next]; {
 		case !ok:
@@ -151,6 +157,10 @@ func (d *disk) missing(p string) []string {
 
 // put writes to a resolved path, and creates the missing parents.
 func (d *disk) put(p Put) error {
+	p, err := d.guard(p)
+	if err != nil {
+		return err
+	}
 	for _, dir := range d.missing(p.Path) {
 		if err := d.put(Put{Path: dir, Info: Info{Kind: Directory, Mode: 0o755}}); err != nil {
 			return err
@@ -176,6 +186,13 @@ func (d *disk) put(p Put) error {
 func (d *disk) remove(p string) error {
 	if d.stat(p).Kind == Missing || d.lost != nil {
 		return d.lost
+	}
+	instead, err := d.guard(Put{Path: p})
+	if err != nil {
+		return err
+	}
+	if instead.Kind != Missing {
+		return d.put(instead)
 	}
 	if err := d.check(d.sys.Remove(p)); err != nil {
 		return err

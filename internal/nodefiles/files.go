@@ -92,7 +92,14 @@ func (r *run) wanted(f plan.File, p string) (Put, error) {
 	}
 	var err error
 	want.UID, want.GID, err = r.tables.owner(cmp.Or(f.Owner, "root"), f.Group)
-	return want, err
+	err = cmp.Or(err, r.login.check(want)) // before the file enters the record
+	if err != nil {
+		return want, err
+	}
+	if p == r.login.file {
+		want.Content = []byte(r.login.content(p, string(want.Content)))
+	}
+	return want, nil
 }
 
 // compare names the attributes in which an existing file differs, and reports whether the content is new.

@@ -48,6 +48,9 @@ func (r *run) leaveHomes() {
 			_ = r.remove(dir)
 		}
 	}
+	if r.login.kept { // a later run must remove the key
+		homes[rootUser] = r.login.home
+	}
 	r.record.Homes = homes
 }
 
@@ -158,12 +161,12 @@ func (r *run) writeKeys(u user) error {
 		return nil
 	}
 	old, err := r.read(u.keyFile, maxKeyFile)
-	text := withKeys(old, u.keys)
+	text := r.login.content(u.keyFile, withKeys(old, u.keys))
 	if err != nil || text == old {
 		return err
 	}
-	change := Change{Action: Update, Type: "keys", Name: u.name}
-	if len(u.keys) == 0 {
+	change := Change{Action: Update, Type: "keys", Name: u.name, Detail: removedKeys(old, text)}
+	if len(u.keys) == 0 && !strings.Contains(text, beginKeys) {
 		change.Action = Remove
 	} else if !strings.Contains(old, beginKeys) {
 		change.Action = Add
@@ -180,43 +183,4 @@ func (r *run) writeKeys(u user) error {
 		r.changed(change)
 	}
 	return err
-}
-
-// withKeys returns a file authorized_keys with the keys of Luna. A key that the file has already is not repeated.
-func withKeys(text string, keys []string) string {
-	if strings.HasSuffix(text+"\n", endKeys) { // an editor has removed the last line break
-		text += "\n"
-	}
-	before, after := text, ""
-	if end := strings.LastIndex(text, endKeys); end >= 0 {
-		if begin := strings.LastIndex(text[:end], beginKeys); begin >= 0 {
-			before, after = text[:begin], text[end+len(endKeys):]
-		}
-	}
-	has := map[string]bool{}
-	for line := range strings.Lines(before + after) {
-		has[withoutComment(line)] = true
-	}
-	block := ""
-	for _, key := range keys {
-		if !has[withoutComment(key)] {
-			has[withoutComment(key)], block = true, block+key+"\n"
-		}
-	}
-	if block == "" {
-		return before + after
-	}
-	if before != "" && !strings.HasSuffix(before, "\n") {
-		before += "\n"
-	}
-	return before + beginKeys + block + endKeys + after
-}
-
-// withoutComment returns the options and the key of a line. Every key begins with AAAA in base64.
-func withoutComment(line string) string {
-	fields := strings.Fields(line)
-	if i := slices.IndexFunc(fields, func(f string) bool { return strings.HasPrefix(f, "AAAA") }); i >= 0 {
-		fields = fields[:i+1]
-	}
-	return strings.Join(fields, " ")
 }

@@ -146,7 +146,9 @@ func (t *table) set(name string, field int, value string) {
 		if l.Fields == nil {
 			l.Fields = map[int]string{}
 		}
-		l.Fields[field] = fields[field]
+		if _, recorded := l.Fields[field]; !recorded {
+			l.Fields[field] = fields[field]
+		}
 	})
 	fields[field] = value
 }

@@ -173,9 +173,9 @@ func (l *Login) hostKeys(n NodeSetup, to netip.AddrPort) (keys []ssh.PublicKey, 
 
 var errHostKey = errors.New("the host key is not the known one: reboot the node, or name a file with its key in --known-hosts")
 
-// config returns the configuration for a node with one of the given host keys.
-func (l *Login) config(hostKeys []ssh.PublicKey) *ssh.ClientConfig {
-	c := &ssh.ClientConfig{User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(l.keys...)}}
+// config returns the configuration for a node with one of the given host keys. used receives the key of the login.
+func (l *Login) config(hostKeys []ssh.PublicKey, used *string) *ssh.ClientConfig {
+	c := &ssh.ClientConfig{User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(watch(l.keys, used)...)}}
 	c.HostKeyCallback = func(_ string, _ net.Addr, key ssh.PublicKey) error {
 		if !slices.ContainsFunc(hostKeys, func(k ssh.PublicKey) bool { return bytes.Equal(k.Marshal(), key.Marshal()) }) {
 			return errHostKey
@@ -209,7 +209,8 @@ func (l *Login) open(ctx context.Context, n NodeSetup, r SyncRequest) (*shell, e
 		return nil, fmt.Errorf("port %d: no answer", r.Port)
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	c, channels, requests, err := ssh.NewClientConn(quickAck{conn}, to.String(), l.config(hostKeys))
+	var used string
+	c, channels, requests, err := ssh.NewClientConn(quickAck{conn}, to.String(), l.config(hostKeys, &used))
 	if err != nil {
 		return nil, loginError(err)
 	}
@@ -230,6 +231,7 @@ func (l *Login) open(ctx context.Context, n NodeSetup, r SyncRequest) (*shell, e
 		_ = session.Wait() // for stderr
 		return nil, errors.New(strings.TrimSuffix("the login starts no shell: "+lastLine(append(noise, stderr...)), ": "))
 	}
+	sh.loginKey = used
 	return sh, err
 }
 
@@ -240,7 +242,7 @@ func loginError(err error) error {
 	case errors.Is(err, errHostKey) || failed && negotiation.What == "host key":
 		return errHostKey
 	case strings.Contains(text, "unable to authenticate"): // the library has no types for these errors
-		return errors.New("root cannot log in with your SSH keys: add a key to the account root and reboot the node, or use -i")
+		return errors.New("root cannot log in with your SSH keys: use -i, or add your key with `luna account set root ssh_keys+=@FILE`. Then sync from a head that can log in, or reboot the node")
 	case strings.Contains(text, "Too many authentication failures"):
 		return errors.New("the node refuses to try so many SSH keys: select a key with -i")
 	case broken || strings.HasSuffix(text, "EOF"):

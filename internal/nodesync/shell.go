@@ -33,6 +33,8 @@ type shell struct {
 	in   io.Writer
 	out  *bufio.Reader
 	mark string // begins the last line of each reply
+
+	loginKey string // see nodefiles.Options
 }
 
 // startShell defines the functions in a shell. It also returns what the login has printed.

@@ -35,6 +35,8 @@ type SyncRequest struct {
 	Port     int           `json:"port,omitempty" doc:"port of sshd on the nodes; 22 if 0"`
 	Parallel int           `json:"parallel,omitempty" doc:"maximum number of concurrent connections to nodes; 128 if 0"`
 	Timeout  time.Duration `json:"timeout,omitempty" doc:"timeout for each node in nanoseconds; two minutes if 0"`
+
+	AllowLockout bool `json:"allow_lockout,omitempty" doc:"also make the changes after which the SSH key of this sync cannot log in"`
 }
 
 // SyncResult is the result of a sync for one node. It contains no secrets.
@@ -102,8 +104,11 @@ func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r S
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, r.Timeout, fmt.Errorf("not done within %v", r.Timeout))
 	defer cancel() // closes the connection
-	sh, err := login.open(ctx, n, r)
+	sh, err := login.preferring(setup).open(ctx, n, r)
 	options := nodefiles.Options{DryRun: r.DryRun, Reload: sh.reload}
+	if err == nil && !r.AllowLockout {
+		options.LoginKey = sh.loginKey
+	}
 	if r.DryRun {
 		options.Diff = textDiff
 	} else if err == nil {

@@ -32,6 +32,13 @@ var restartPrograms = map[string]string{
 [ "$1 $2 $3 $4" = '-s -l kernel --initrd=initrd' ] && cp kernel initrd /tmp && printf %s "${5#--command-line=}" >/tmp/args`,
 }
 
+func (c *cluster) addRestartPrograms() {
+	c.must(os.MkdirAll(c.path("tree/usr/local/sbin"), 0o755))
+	for name, text := range restartPrograms {
+		c.must(os.WriteFile(c.path("tree/usr/local/sbin/"+name), []byte("#!/bin/sh\n"+text+"\n"), 0o755))
+	}
+}
+
 // machine restarts a node at the request of its system or of its BMC.
 type machine struct {
 	*node
@@ -175,10 +182,7 @@ func (c *cluster) redeploy(status int, args ...string) string {
 func TestRedeploy(t *testing.T) {
 	c := newCluster(t, 2, 3, false)
 	machines := c.startMachines()
-	c.must(os.MkdirAll(c.path("tree/usr/local/sbin"), 0o755))
-	for name, text := range restartPrograms {
-		c.must(os.WriteFile(c.path("tree/usr/local/sbin/"+name), []byte("#!/bin/sh\n"+text+"\n"), 0o755))
-	}
+	c.addRestartPrograms()
 	resets := func(want ...int) {
 		t.Helper()
 		var got []int

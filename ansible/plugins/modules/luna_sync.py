@@ -32,6 +32,10 @@ options:
     description: Timeout for each node in seconds.
     type: int
     default: 120
+  allow_lockout:
+    description: Also make the changes after which the SSH key of the head cannot log in. Otherwise such a change is a problem of the node.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -79,6 +83,8 @@ Result = Dict[str, Any]
 def sync(client: Client, params: Dict[str, Any], dry_run: bool) -> List[Result]:
     """Return the results of the nodes, sorted by name."""
     request = dict(dry_run=dry_run, port=params["port"], parallel=params["parallel"], timeout=params["node_timeout"] * 10**9)
+    if params["allow_lockout"]:  # older heads refuse the field
+        request["allow_lockout"] = True
     events = client.job(url("/v1/nodes/%s/sync", ",".join(params["nodes"])), request)
     return sorted((e["sync"] for e in events if "sync" in e), key=lambda r: r["node"])
 
@@ -105,6 +111,7 @@ def main() -> None:
         port=dict(type="int", default=22),
         parallel=dict(type="int", default=128),
         node_timeout=dict(type="int", default=120),
+        allow_lockout=dict(type="bool", default=False),
     ))
     params = module.params
     if not "".join(params["nodes"]):
