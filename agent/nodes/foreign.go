@@ -26,6 +26,8 @@ const (
 	// arpTimeout is the time in which a machine on the local network answers an ARP request. The kernel sends three requests, one
 	// each second.
 	arpTimeout = 3 * time.Second
+	// placeInterval is the time between two searches for the switch port of a server. The table of a switch can be old or missing.
+	placeInterval = 5 * time.Second
 	// arpInterval is the time between two reads of arpTable.
 	arpInterval = 250 * time.Millisecond
 )
@@ -49,9 +51,10 @@ type foreignServers struct {
 
 // foreignUse records the use of a foreign DHCP server.
 type foreignUse struct {
-	clients map[inventory.MAC]bool
-	last    time.Time
-	place   string // MAC address and switch port of the server, if known
+	clients  map[inventory.MAC]bool
+	last     time.Time
+	unplaced inventory.MAC // of the server, while its switch port is unknown
+	place    string        // MAC address and switch port of the server, if known
 }
 
 func newForeignServers() *foreignServers {
@@ -108,6 +111,12 @@ func (f *foreignServers) run(ctx context.Context, m *mesh.Mesh, ports SwitchPort
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-time.After(placeInterval):
+			for s, mac := range f.withoutPort() {
+				at := []api.Machine{{MAC: mac}}
+				ports.Locate(ctx, at)
+				f.setPlace(s, at[0])
+			}
 		case s := <-f.found:
 			mac := resolve(ctx, s.addr)
 			at := []api.Machine{{MAC: mac}}
@@ -120,6 +129,19 @@ func (f *foreignServers) run(ctx context.Context, m *mesh.Mesh, ports SwitchPort
 	}
 }
 
+// withoutPort returns the MAC addresses of the servers whose switch port is unknown.
+func (f *foreignServers) withoutPort() map[foreignServer]inventory.MAC {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	macs := map[foreignServer]inventory.MAC{}
+	for s, use := range f.all {
+		if use.unplaced != "" && time.Since(use.last) < foreignTimeout {
+			macs[s] = use.unplaced
+		}
+	}
+	return macs
+}
+
 func (f *foreignServers) setPlace(s foreignServer, at api.Machine) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -128,7 +150,9 @@ func (f *foreignServers) setPlace(s foreignServer, at api.Machine) {
 		return
 	}
 	use.place = fmt.Sprintf(" (%s)", at.MAC)
+	use.unplaced = at.MAC
 	if at.Switch != "" {
+		use.unplaced = ""
 		use.place = fmt.Sprintf(" (%s, at switch %s, port %s)", at.MAC, at.Switch, at.Port)
 	}
 }

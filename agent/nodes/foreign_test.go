@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -117,4 +118,28 @@ func TestResolveWithLostPackets(t *testing.T) {
 	if string(got) != machine.HardwareAddr.String() {
 		t.Errorf("got %q, want %s", got, machine.HardwareAddr)
 	}
+}
+
+// onePort is a switch with all machines at one port.
+type onePort struct{ SwitchPorts }
+
+func (onePort) Locate(_ context.Context, machines []api.Machine) {
+	machines[0].Switch = "leaf"
+	machines[0].Port = "eth7"
+}
+
+// TestLatePortOfForeignServer: the first search has not found the port.
+func TestLatePortOfForeignServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newForeignServers()
+		f.add(netip.MustParseAddr("10.30.0.7"), "cluster", "52:54:00:00:00:01")
+		server := <-f.found
+		f.setPlace(server, api.Machine{MAC: "52:54:00:00:00:07"})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err := f.run(ctx, nil, onePort{})
+		if err != nil || !strings.Contains(f.all[server].place, "port eth7") || len(f.withoutPort()) > 0 {
+			t.Errorf("the place is %q: %v", f.all[server].place, err)
+		}
+	})
 }
