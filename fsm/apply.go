@@ -25,7 +25,7 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 	case inventory.ClaimNode:
 		return nil, claimNode(tx, c)
 	case inventory.ReinstallNodes:
-		return nil, reinstallNodes(tx, c)
+		return nil, reinstallNodes(tx, c, e.At)
 	case inventory.UndoChange:
 		return nil, undoChange(tx, c)
 	case inventory.DeleteVersion:

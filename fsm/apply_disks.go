@@ -1,26 +1,40 @@
 package fsm
 
 import (
+	"reflect"
+	"slices"
+	"time"
+
 	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
+// This file has the rules of the orders for disks. Only ReinstallNodes begins an order. An order ends when the number in the status of
+// the node reaches the number of the order. No command lowers the number in the status.
+
+// orderFormat is the first format in which an ended order cannot return.
+const orderFormat = 9
+
 // reinstallNodes replaces the order of each node. The new order has a higher number than the installation that may run at the
 // moment, so only a later installation fulfills the order.
-func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes) error {
+func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) error {
 	for _, name := range c.Nodes {
 		old, ok := tx.Node(name)
 		if !ok {
 			return inventory.NotFound("node", name)
 		}
-		n, done := *old, uint64(0)
-		if s, ok := tx.Status(n.ID); ok {
-			done = s.Disks.Order
+		n := *old
+		ended := tx.StoredStatus(n.ID).Disks.Order
+		number := max(n.Reinstall.Order, ended) + 1
+		if tx.Format() >= orderFormat { // the disks may know orders that a restored backup does not have
+			number = max(number, uint64(max(0, at.Unix())))
 		}
 		switch {
 		case !c.Cancel:
-			n.Reinstall = inventory.Reinstallation{Order: max(n.Reinstall.Order, done) + 1, Wipe: c.Wipe, EraseKept: c.EraseKept, MAC: n.MAC}
-		case n.Reinstall.Order > done:
+			n.Reinstall = inventory.Reinstallation{
+				Order: number, MAC: n.MAC, Wipe: c.Wipe, EraseKept: c.EraseKept, Erase: c.Erase, Adopt: c.Adopt, KeepSystem: c.KeepSystem,
+			}
+		case n.Reinstall.Order > ended:
 			n.Reinstall = inventory.Reinstallation{}
 		default:
 			continue
@@ -30,18 +44,97 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes) error {
 	return nil
 }
 
-// disksAfter returns the state of the disks of a node after a report. Every installation may write to the disks from its
-// partscript on. Only the run that the heads know as the present run counts: a head without a leader delivers old reports late.
-func disksAfter(earlier, report inventory.Status) inventory.DiskStatus {
-	d := earlier.Disks
-	switch {
-	case report.Stage == plan.StageSuccess && !report.Failed && (earlier.Run == "" || earlier.Run == report.Run):
-		if d.Bootable = false; report.Disks.MAC != "" {
-			d = report.Disks
-			d.Order = max(d.Order, earlier.Disks.Order)
-		}
-	case report.Stage == plan.StagePartScript && earlier.Run == report.Run:
-		d.Bootable = false
+// endOrders ends the orders and permissions whose conditions a command has changed. It reads the changes of the Tx, and so works
+// for every command.
+func endOrders(tx *inventory.Tx, e inventory.Envelope) {
+	if tx.Format() < orderFormat {
+		return
 	}
-	return d
+	if _, ok := e.Command.(inventory.AdoptCluster); ok {
+		// The state may lack the newest changes. Disks may have the IDs of nodes that were added in those changes.
+		inventory.SkipIDs(tx, inventory.ID(max(0, e.At.UnixMilli())))
+		for _, n := range slices.Collect(tx.Nodes()) {
+			distrust(tx, n)
+		}
+		return
+	}
+	former := map[inventory.ID]*inventory.Group{}
+	for was, is := range inventory.Changed[inventory.Group](tx) {
+		if was == nil {
+			continue
+		}
+		former[was.ID] = was
+		if is != nil && !sameLayout(was, is) {
+			for _, n := range slices.Collect(tx.NodesOf(is.ID)) {
+				changeLayout(tx, n, was, is)
+			}
+		}
+	}
+	_, isUndo := e.Command.(inventory.UndoChange)
+	for was, is := range inventory.Changed[inventory.Node](tx) {
+		if was == nil && isUndo {
+			distrust(tx, is)
+		}
+		if was == nil || is == nil {
+			continue
+		}
+		if was.Reinstall != is.Reinstall {
+			endOrder(tx, was)
+			if isUndo {
+				endOrder(tx, is)
+			}
+		}
+		if was.MAC != "" && was.MAC != is.MAC {
+			endPermissions(tx, is)
+		}
+		if was.Group != is.Group {
+			from, changed := former[was.Group]
+			if !changed {
+				from, _ = tx.GroupByID(was.Group)
+			}
+			to, _ := tx.GroupByID(is.Group)
+			changeLayout(tx, is, from, to)
+		}
+	}
+}
+
+func sameLayout(a, b *inventory.Group) bool {
+	return reflect.DeepEqual(a.Root, b.Root) && reflect.DeepEqual(a.Disks, b.Disks)
+}
+
+func hasDiskRoot(g *inventory.Group) bool { return g.Root != nil && *g.Root == plan.RootDisk }
+
+// changeLayout ends the permissions of a node that gets another group or layout. Another root ends the whole order.
+func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group) {
+	endPermissions(tx, n)
+	if reflect.DeepEqual(from.Root, to.Root) {
+		return
+	}
+	endOrder(tx, n)
+	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = d.Unsure || d.ClosingRun != "" && hasDiskRoot(from) })
+}
+
+// distrust handles a node that returns from the log or from a backup. The machine may have finished an installation since.
+func distrust(tx *inventory.Tx, n *inventory.Node) {
+	endOrder(tx, n)
+	if g, ok := tx.GroupByID(n.Group); ok && hasDiskRoot(g) {
+		changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = !d.Bootable })
+	}
+}
+
+func endOrder(tx *inventory.Tx, n *inventory.Node) {
+	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Order = max(d.Order, n.Reinstall.Order) })
+}
+
+func endPermissions(tx *inventory.Tx, n *inventory.Node) {
+	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Revoked = max(d.Revoked, n.Reinstall.Order) })
+}
+
+func changeDisks(tx *inventory.Tx, n *inventory.Node, change func(*inventory.DiskStatus)) {
+	s := tx.StoredStatus(n.ID)
+	was := s.Disks
+	change(&s.Disks)
+	if s.Disks != was {
+		tx.Put(&s)
+	}
 }

@@ -234,10 +234,14 @@ func changeNodeGroup(tx *inventory.Tx, n *inventory.Node, group string) error {
 func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 	for _, s := range c.Statuses {
 		n, ok := tx.Node(s.Name)
+		if s.Node != 0 && tx.Format() >= orderFormat { // the name may belong to another node by now
+			n, ok = tx.NodeByID(s.Node)
+		}
 		if !ok {
 			continue
 		}
-		status, earlier := s.Status, inventory.Status{}
+		status := s.Status
+		earlier := diskFacts(tx, n)
 		if known, ok := tx.Status(n.ID); ok {
 			if status.Before(*known) {
 				continue // a late report: the head was suspended or had no leader
@@ -252,7 +256,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			status = status.Replacing(earlier)
 			status.Boots = status.AddBoot(earlier)
 		}
-		status.Disks = disksAfter(earlier, s.Status)
+		status.Disks = disksAfter(tx, n, earlier, s.Status)
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 	}

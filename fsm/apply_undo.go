@@ -162,7 +162,7 @@ func deleteObject(tx *inventory.Tx, o any, withData bool) {
 	}
 	switch o := o.(type) {
 	case *inventory.Node:
-		tx.ForgetStatus(o.ID)
+		forgetBoots(tx, o)
 		tx.ForgetHardware(o.ID)
 		tx.ForgetLogin(o)
 		tx.ForgetRedfish(o.ID)

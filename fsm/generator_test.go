@@ -374,7 +374,8 @@ func (generator) invite() inventory.Command {
 func (g generator) head() inventory.Command {
 	switch g.between(0, 10) {
 	case 10:
-		return inventory.ReinstallNodes{Nodes: g.nodeNames(), Cancel: g.yes()}
+		cancel := g.yes()
+		return inventory.ReinstallNodes{Nodes: g.nodeNames(), Cancel: cancel, Wipe: !cancel && g.yes()}
 	case 0:
 		return g.invite()
 	case 1, 2:

@@ -97,6 +97,7 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	if err != nil {
 		return inventory.Result{Error: inventory.AsError(err)}
 	}
+	endOrders(tx, e)
 	tx.Retire(index)
 	tx.FollowImages()
 	var result inventory.Result

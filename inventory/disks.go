@@ -3,44 +3,110 @@ package inventory
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/clustervision/luna/internal/disklayout"
 	"github.com/clustervision/luna/internal/plan"
 )
 
-// Reinstallation is the last luna node reinstall for a node. It is no part of documents, so an old export erases no disk.
+// Reinstallation is the last order for the disks of a node: luna node reinstall or luna node adopt. It is no part of documents, so an
+// old export erases no disk.
 type Reinstallation struct {
-	// Order is larger than DiskStatus.Order until the installation has finished.
+	// Order is larger than DiskStatus.Order until the order has ended.
 	Order uint64 `json:"order"`
-	// Wipe and EraseKept are as in ReinstallNodes. They apply only to the machine with MAC, or to any machine if the node had no
-	// address.
-	Wipe      bool `json:"wipe,omitempty"`
-	EraseKept bool `json:"erase_kept,omitempty"`
-	MAC       MAC  `json:"mac,omitempty"`
+	// The options are as in ReinstallNodes. Permissions apply only to the machine with MAC, or to the first machine if the node had
+	// no address.
+	Wipe       bool   `json:"wipe,omitempty"`
+	EraseKept  bool   `json:"erase_kept,omitempty"`
+	MAC        MAC    `json:"mac,omitempty"`
+	Erase      string `json:"erase,omitempty" since:"9"`
+	Adopt      bool   `json:"adopt,omitempty" since:"9"`
+	KeepSystem bool   `json:"keep_system,omitempty" since:"9"`
 }
 
-// DiskStatus describes the last finished installation with declared disks.
+// Permissions returns the permissions of an order as options of luna node reinstall, or "".
+func (r Reinstallation) Permissions() string {
+	var options []string
+	if r.Adopt {
+		options = append(options, "--adopt")
+	}
+	if r.Wipe {
+		options = append(options, "--wipe")
+	}
+	if r.EraseKept {
+		options = append(options, "--erase-kept")
+	}
+	if r.Erase != "" {
+		options = append(options, "--erase-kept="+r.Erase)
+	}
+	return strings.Join(options, " ")
+}
+
+// Replaces reports whether the order replaces a finished installation.
+func (r Reinstallation) Replaces() bool { return r.Order > 0 && !r.KeepSystem }
+
+// DiskStatus is what the heads know about the declared disks of a node. The log does not contain the status, so no undo takes it back.
 type DiskStatus struct {
-	Order uint64 `json:"order,omitempty"` // of the last Reinstallation that was carried out
-	MAC   MAC    `json:"mac,omitempty"`   // of the machine
+	Order uint64 `json:"order,omitempty"` // the last order that was carried out or withdrawn
+	MAC   MAC    `json:"mac,omitempty"`   // of the machine of the last finished installation
 	// Bootable means that the disks have a complete system, and that no later installation has begun to write.
 	Bootable bool `json:"bootable,omitempty"`
+	// Unsure means that the disks may have a complete system, although Bootable is not set.
+	Unsure bool `json:"unsure,omitempty" since:"9"`
+	// Revoked is the last order that has lost its permissions.
+	Revoked uint64 `json:"revoked,omitempty" since:"9"`
+	// ClosingRun is a run of the installer that has reported its last stages, but no result. ClosingOrder was pending at that time.
+	ClosingRun   string `json:"closing_run,omitempty" since:"9"`
+	ClosingOrder uint64 `json:"closing_order,omitempty" since:"9"`
 }
 
-// ReinstallNodes lets nodes install their declared disks at their next boot.
+// ReinstallNodes gives nodes an order for their declared disks. The next boot carries the order out.
 type ReinstallNodes struct {
 	Nodes     []string `json:"nodes"`
 	Wipe      bool     `json:"wipe,omitempty"`       // the installation may erase data that Luna did not write for the node
-	EraseKept bool     `json:"erase_kept,omitempty"` // the installation erases the kept file systems
+	EraseKept bool     `json:"erase_kept,omitempty"` // the installation erases all kept file systems
 	Cancel    bool     `json:"cancel,omitempty"`     // withdraws an earlier command
+	// Erase has the mount points of the kept file systems that the installation erases, with commas between them.
+	Erase string `json:"erase,omitempty" since:"9"`
+	// Adopt gives the node the partitions that Luna has created for another node or cluster.
+	Adopt bool `json:"adopt,omitempty" since:"9"`
+	// KeepSystem means that a finished installation stays, and gets the network settings of the node.
+	KeepSystem bool `json:"keep_system,omitempty" since:"9"`
 }
+
+// maxErase limits ReinstallNodes.Erase, in bytes.
+const maxErase = 1000
 
 // Validate implements Command.
 func (c ReinstallNodes) Validate() error {
-	if c.Cancel && (c.Wipe || c.EraseKept) {
+	erases := c.Wipe || c.EraseKept || c.Erase != ""
+	switch {
+	case c.Cancel && (erases || c.Adopt):
 		return invalid(tNode, "", "a cancellation cannot permit an erasure")
+	case c.KeepSystem && (erases || !c.Adopt):
+		return invalid(tNode, "", "only an adoption without an erasure keeps the system")
+	case c.EraseKept && c.Erase != "":
+		return invalid(tNode, "", "the order erases all kept file systems, but also names single ones: choose one form")
+	case len(c.Erase) > maxErase:
+		return invalid(tNode, "", "the list of kept file systems is longer than %d bytes", maxErase)
+	case c.Erase == "":
+		return nil
+	}
+	for mount := range strings.SplitSeq(c.Erase, ",") {
+		if !disklayout.IsMount(mount) {
+			return invalid(tNode, "", "%q is no mount point: name a kept file system as in the layout, such as /data", mount)
+		}
 	}
 	return nil
+}
+
+// StoredStatus returns the record with the status of a node, or an empty record. In contrast to [Inventory.Status], the node needs
+// no report. The record of a deleted node has only the fields about its disks.
+func (inv *Inventory) StoredStatus(node ID) Status {
+	if s, ok := get[Status](inv, tStatus, "id", idKey(node)); ok {
+		return *s
+	}
+	return Status{Node: node}
 }
 
 // BootsLocally reports whether the heads send a node to its own disk at its next boot.
@@ -50,8 +116,7 @@ func (inv *Inventory) BootsLocally(n *Node) bool {
 
 // IsInstalled reports whether a node has root=disk, and must not be installed again.
 func (inv *Inventory) IsInstalled(n *Node) bool {
-	s, ok := inv.Status(n.ID)
-	if !ok || !s.HasSystemOf(n) {
+	if !inv.StoredStatus(n.ID).HasSystemOf(n) {
 		return false
 	}
 	g, ok := inv.GroupByID(n.Group)
@@ -67,11 +132,15 @@ func (s Status) HasSystemOf(n *Node) bool {
 // PendingReinstallation returns the order for the next installation of a node, or the zero value.
 func (inv *Inventory) PendingReinstallation(n *Node) Reinstallation {
 	r := n.Reinstall
-	if s, ok := inv.Status(n.ID); ok && r.Order <= s.Disks.Order {
+	if r.Order == 0 {
+		return r
+	}
+	d := inv.StoredStatus(n.ID).Disks
+	if r.Order <= d.Order {
 		return Reinstallation{}
 	}
-	if r.MAC != "" && r.MAC != n.MAC {
-		r.Wipe, r.EraseKept = false, false
+	if r.Order <= d.Revoked || r.MAC != "" && r.MAC != n.MAC {
+		return Reinstallation{Order: r.Order, MAC: r.MAC, KeepSystem: r.KeepSystem}
 	}
 	return r
 }
@@ -83,13 +152,11 @@ func withOrder(node any, r Reinstallation) any {
 		return node
 	}
 	text := fmt.Sprint("order ", r.Order)
-	if r.Wipe {
-		text += " --wipe"
+	if r.KeepSystem {
+		fields["adopt"] = text
+	} else {
+		fields["reinstall"] = strings.TrimSpace(text + " " + r.Permissions())
 	}
-	if r.EraseKept {
-		text += " --erase-kept"
-	}
-	fields["reinstall"] = text
 	return fields
 }
 

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"iter"
 	"slices"
 	"sync/atomic"
 )
@@ -28,6 +29,19 @@ func changedNodes(changes []mutation) []ID {
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
+}
+
+// Changed returns the objects of a type that the Tx has changed so far: each before the Tx and now. A missing object is nil.
+func Changed[T any](tx *Tx) iter.Seq2[*T, *T] {
+	return func(yield func(before, after *T) bool) {
+		for _, m := range tx.mutations() {
+			before, _ := m.Before.(*T)
+			after, _ := m.After.(*T)
+			if (before != nil || after != nil) && !yield(before, after) {
+				return
+			}
+		}
+	}
 }
 
 // addToJournal records changed nodes, and forgets the oldest records.

@@ -172,6 +172,9 @@ func (tx *Tx) Log(e Envelope) uint64 {
 
 // action returns the name of a command for the log, such as "change node" for an Apply that changes nodes.
 func action(c Command) string {
+	if order, ok := c.(ReinstallNodes); ok && order.KeepSystem {
+		return "adopt-disks"
+	}
 	apply, ok := c.(Apply)
 	if !ok || apply.Mode == ModeApply || apply.Mode == ModeReplace || apply.Mode == ModePrune {
 		return Verb(c)

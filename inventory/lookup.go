@@ -260,7 +260,8 @@ func (inv *Inventory) FinishedBoots(node ID) uint64 {
 // SkipBoots sets the number of finished installations for a node without a status. Boot tokens with a lower number
 // become invalid.
 func (tx *Tx) SkipBoots(node ID, finished uint64) {
-	tx.Put(&Status{Node: node, FinishedBoots: finished})
+	s := tx.StoredStatus(node)
+	tx.Put(&Status{Node: node, FinishedBoots: finished, Installed: s.Installed, Disks: s.Disks})
 }
 
 // ForgetStatus deletes the status of a deleted node.

@@ -115,6 +115,13 @@ func (tx *Tx) Commit(index uint64) *Inventory {
 // Abort ends the Tx without a new state. After Commit, Abort has no effect.
 func (tx *Tx) Abort() { tx.store = store{trees: tx.trees} }
 
+// SkipIDs makes all later IDs larger than an ID.
+func SkipIDs(tx *Tx, last ID) {
+	s := tx.sequence()
+	s.NextID = max(s.NextID, last)
+	tx.put(tSequence, &s)
+}
+
 // NewID returns an unused ID.
 func (tx *Tx) NewID() ID {
 	s := tx.sequence()

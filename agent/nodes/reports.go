@@ -93,7 +93,7 @@ func (r *reports) handle(n *inventory.Node, report boot.Report) {
 func (r *reports) take(n *inventory.Node, report boot.Report) {
 	now := time.Now().UTC()
 	s := inventory.Status{
-		Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
+		Node: n.ID, Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
 		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots, CompleteInitrd: report.CompleteInitrd,
 	}
 	if d := report.Disks; d != nil {

@@ -276,3 +276,6 @@ func like(pattern, what string) func(string) (string, error) {
 		return text, nil
 	}
 }
+
+// IsMount reports whether a text is a mount point in the form that Parse returns.
+func IsMount(text string) bool { return mountRE.MatchString(text) && path.Clean(text) == text }

@@ -1,0 +1,105 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file has what the heads conclude about the disks of a node from its reports. Reports can be lost, late or repeated.
+
+var (
+	// closingStages follow the unpacking of the image.
+	closingStages = []string{plan.StageSetNet, plan.StagePostScript}
+	// writingStages are the stages in which any installation may have written to the disks.
+	writingStages = []string{plan.StagePartScript, plan.StageDownload, plan.StageUnpack, plan.StageSetNet, plan.StagePostScript, plan.StageSuccess}
+)
+
+// diskFacts returns the part of the status of a node that describes its declared disks.
+func diskFacts(tx *inventory.Tx, n *inventory.Node) inventory.Status {
+	s := tx.StoredStatus(n.ID)
+	if tx.Format() < orderFormat || s.Disks == (inventory.DiskStatus{}) {
+		return inventory.Status{}
+	}
+	return inventory.Status{Node: n.ID, Installed: s.Installed, Disks: s.Disks}
+}
+
+// forgetBoots deletes the status of a deleted node. The facts about its disks stay for an undo.
+func forgetBoots(tx *inventory.Tx, n *inventory.Node) {
+	facts := diskFacts(tx, n)
+	tx.ForgetStatus(n.ID)
+	if facts.Node != 0 {
+		tx.Put(&facts)
+	}
+}
+
+// disksAfter returns the state of the disks of a node after a report.
+func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.Status) inventory.DiskStatus {
+	if tx.Format() < orderFormat {
+		return disksInFormat8(earlier, report)
+	}
+	d := earlier.Disks
+	hasResult := report.Stage == plan.StageSuccess || report.Stage == plan.StageFound
+	switch {
+	case hasResult && !report.Failed && report.Disks.MAC != "":
+		d = afterResult(n, earlier, report)
+	case slices.Contains(writingStages, report.Stage) && earlier.Run == report.Run:
+		d.Unsure = d.Unsure || d.Bootable
+		d.Bootable = false
+	}
+	switch {
+	case report.Run == d.ClosingRun && (hasResult || report.Failed), d.Bootable && d.ClosingOrder <= d.Order && hasResult:
+		d.ClosingRun = ""
+		d.ClosingOrder = 0
+	case slices.Contains(closingStages, report.Stage) && !report.Failed && report.Run != "":
+		g, _ := tx.GroupByID(n.Group)
+		order := tx.PendingReinstallation(n).Order
+		if report.Run != d.ClosingRun && (order > 0 || hasDiskRoot(g)) {
+			d.Unsure = d.Unsure || d.ClosingRun != "" && hasDiskRoot(g) // the earlier run stays without a result
+			d.ClosingRun = report.Run
+			d.ClosingOrder = order
+		}
+	}
+	return d
+}
+
+// afterResult returns the state after an installer has finished with declared disks. Each result ends its order. Only the result of
+// the present run proves that the disks boot, because a head without a leader delivers old reports late.
+func afterResult(n *inventory.Node, earlier, report inventory.Status) inventory.DiskStatus {
+	d := earlier.Disks
+	result := report.Disks
+	switch {
+	case !result.Bootable: // scratch replaces a system only with an order
+		isReplaced := result.Order > d.Order && result.Order == n.Reinstall.Order && n.Reinstall.Replaces()
+		d.Unsure = (d.Unsure || d.Bootable) && !isReplaced
+		d.Bootable = false
+		if !d.Unsure || d.MAC == "" {
+			d.MAC = result.MAC
+		}
+	case earlier.Run == "" || earlier.Run == report.Run:
+		d.MAC = result.MAC
+		d.Bootable = true
+		d.Unsure = false
+	default:
+		d.Unsure = !d.Bootable
+	}
+	d.Order = max(d.Order, result.Order)
+	return d
+}
+
+// disksInFormat8 is disksAfter for the formats before orderFormat.
+func disksInFormat8(earlier, report inventory.Status) inventory.DiskStatus {
+	d := earlier.Disks
+	switch {
+	case report.Stage == plan.StageSuccess && !report.Failed && (earlier.Run == "" || earlier.Run == report.Run):
+		d.Bootable = false
+		if report.Disks.MAC != "" {
+			d = report.Disks
+			d.Order = max(d.Order, earlier.Disks.Order)
+		}
+	case report.Stage == plan.StagePartScript && earlier.Run == report.Run:
+		d.Bootable = false
+	}
+	return d
+}
