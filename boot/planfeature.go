@@ -99,6 +99,17 @@ var planFeatures = []planFeature{
 			disks.sets.volumes.size disks.sets.volumes.percent disks.sets.volumes.raid disks.sets.volumes.options disks.sets.volumes.mode disks.sets.volumes.keep`,
 		what: "prepare declared disks", used: func(p Plan) bool { return p.Disks != nil },
 	},
+	{
+		name: "disk-orders", fields: "disks.erase disks.adopt disks.keep_system", what: "adopt disks or erase a single kept file system",
+		used: func(p Plan) bool {
+			return p.Disks != nil && (p.Disks.Erase != nil || p.Disks.Adopt || p.Disks.KeepSystem)
+		},
+	},
+	{
+		name: plan.FeatureDiskRecord, fields: "disks.moved disks.guarded disks.doubtful",
+		what: "recognize a finished installation on the disks, and would erase it. Only luna node reinstall permits the erasure",
+		used: func(p Plan) bool { return p.Disks != nil && (p.Disks.Guarded || p.Disks.Doubtful) },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

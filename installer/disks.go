@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/bootloader"
@@ -22,9 +23,10 @@ const (
 )
 
 // confirmInstallation returns when the heads have stored a report of this run, and still want an installation on the disks. A head
-// without contact to the quorum may not know that the node is installed, and could not record the result.
+// without contact to the quorum may not know that the node is installed or that the order has ended, and could not
+// record the result.
 func (in *Installer) confirmInstallation(ctx context.Context) error {
-	for deadline := time.Now().Add(min(recordTimeout, in.cfg.PlanTimeout)); in.plan.RootType == plan.RootDisk && in.host.HasTools(); {
+	for deadline := time.Now().Add(min(recordTimeout, in.cfg.PlanTimeout)); (in.plan.RootType == plan.RootDisk || orderOf(in.plan) > 0) && in.host.HasTools(); {
 		switch d := in.plan.Disks; {
 		case d.Installed:
 			return fmt.Errorf("%w: the node is installed on its disks, and only luna node reinstall replaces the system", host.ErrRestart)
@@ -43,6 +45,14 @@ func (in *Installer) confirmInstallation(ctx context.Context) error {
 	return nil
 }
 
+// orderOf returns the number of the pending order, or 0.
+func orderOf(p plan.Plan) uint64 {
+	if p.Disks == nil {
+		return 0
+	}
+	return p.Disks.Order
+}
+
 // diskWork returns the declared disks of a plan without the values that do not change the installation.
 func diskWork(p plan.Plan) *plan.Disks {
 	if p.Disks == nil {
@@ -50,6 +60,8 @@ func diskWork(p plan.Plan) *plan.Disks {
 	}
 	d := *p.Disks
 	d.Run = ""
+	d.Guarded = false
+	d.Doubtful = false
 	return &d
 }
 
@@ -69,8 +81,16 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 	in.stage(plan.StageCheckDisks)
 	need := in.plan.Root.UnpackedSize
 	in.layout, err = disks.Local(in.log).Check(ctx, *in.plan.Disks, need+need/8+16*mib)
-	if err == nil {
-		return nil
+	if err == nil && orderOf(in.plan) > 0 && orderOf(in.plan) < in.layout.Order {
+		in.begun.problem("the order has no effect, because the disks have recorded a later order: give the order again if you need it")
+	}
+	if err == nil && in.layout.Found {
+		err = in.keepFound(ctx)
+	} else if err == nil {
+		err = in.layout.TryKept(ctx, host.WorkDir)
+	}
+	if _, hasStage := errors.AsType[*stageError](err); err == nil || hasStage {
+		return err
 	}
 	failure := &stageError{stage: plan.StageCheckDisks, err: err}
 	if r := (*disks.Refusal)(nil); errors.As(err, &r) {
@@ -78,8 +98,9 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 			in.log.Error("the machine has", "device", line)
 			failure.tail = append(failure.tail, script.Shorten(line, maxDiskLines/len(r.Disks)))
 		}
-		if failure.err = errors.New(script.Shorten(r.Error(), 2*script.MaxProblem)); r.Options() != "" {
-			failure.err = fmt.Errorf("%w. To permit this: luna node reinstall %s %s", failure.err, in.plan.Node, r.Options())
+		failure.err = errors.New(script.Shorten(r.Error(), 2*script.MaxProblem))
+		if r.Curable() {
+			failure.err = fmt.Errorf("%w. To permit this: luna node reinstall %s", failure.err, strings.TrimSpace(in.plan.Node+" "+r.Options()))
 		}
 	}
 	return failure
@@ -158,6 +179,19 @@ func (in diskSteps) installBootLoader(ctx context.Context) error {
 	}
 	in.begun.problem(problems...)
 	return err
+}
+
+// recordInstallation is the last step, so a system that has started always has its record.
+func (in diskSteps) recordInstallation(ctx context.Context) error {
+	if in.layout == nil {
+		return nil
+	}
+	return in.layout.Finish(ctx)
+}
+
+// protectsSystem reports whether the disks have a finished installation that a prescript could erase without an order.
+func (in diskSteps) protectsSystem(ctx context.Context) bool {
+	return in.hasDisks() && in.plan.RootType == plan.RootDisk && disks.Local(in.log).HasSystem(ctx, *in.plan.Disks)
 }
 
 func (in diskSteps) system() bootloader.System {

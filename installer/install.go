@@ -68,6 +68,10 @@ func (in *Installer) Run(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
+		if errors.Is(err, errFound) {
+			in.log.Info("the machine restarts from its disks")
+			err = errors.Join(err, in.cfg.Restart()) // returns only after a failure
+		}
 		if ctx.Err() == nil {
 			retry.count(err)
 			in.hasFailed = in.hasFailed || !retry.transient() && !retry.final()
@@ -178,7 +182,7 @@ func (in *Installer) attempt(ctx context.Context) error {
 			if known := (*stageError)(nil); errors.As(err, &known) {
 				return err
 			}
-			return &stageError{stage: stage, err: err}
+			return &stageError{stage: cmp.Or(s.failsAs, stage), err: err}
 		}
 		in.begun[i].done = true
 	}

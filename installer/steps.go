@@ -40,6 +40,8 @@ type installation struct {
 type step struct {
 	stage string // is reported when the step starts; "": the stage of the previous step
 	run   func(context.Context) error
+	// failsAs is the stage of a failure; "": the reported stage. A failure in the stage of the download is repeated forever.
+	failsAs string
 	// input returns the values of the plan that the step uses. If they change, the step and all later steps are repeated.
 	// nil: the step does not use the plan.
 	input func(plan.Plan) any
@@ -51,7 +53,7 @@ type step struct {
 // steps returns the steps after the request for the plan. The list is the same for all plans.
 func (in *installation) steps() []step {
 	steps := []step{
-		{stage: plan.StagePreScript, run: in.preScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Pre) }},
+		{stage: plan.StagePreScript, run: in.preScript, input: func(p plan.Plan) any { return []any{scriptInput(p, p.Scripts().Pre), orderOf(p)} }},
 		{run: diskSteps{in}.checkDisks, input: func(p plan.Plan) any { return diskWork(p) }},
 		{
 			stage: plan.StagePartScript, run: in.mountRoot, undo: in.host.ReleaseRoot,
@@ -62,7 +64,7 @@ func (in *installation) steps() []step {
 			stage: plan.StageDownload, run: in.installImage, repeatFrom: plan.StagePartScript, undo: in.discard,
 			input: func(p plan.Plan) any { return []any{p.Root.SHA256, p.CompressedRoot} },
 		},
-		{run: diskSteps{in}.completeDisks, repeatFrom: plan.StagePartScript},
+		{run: diskSteps{in}.completeDisks, failsAs: plan.StagePartScript, repeatFrom: plan.StagePartScript},
 		{stage: plan.StageSetNet, run: in.configure, input: func(p plan.Plan) any { return []any{p.Hostname, p.Interfaces} }},
 		{run: in.applySetup, input: func(p plan.Plan) any { return p.Setup }},
 		{stage: plan.StagePostScript, run: in.postScript, input: func(p plan.Plan) any { return scriptInput(p, p.Scripts().Post) }},
@@ -72,6 +74,7 @@ func (in *installation) steps() []step {
 		{run: in.checkStart, repeatFrom: plan.StagePartScript},
 		// The kernel reports lost data only once, so the data must be written again.
 		{run: func(context.Context) error { return in.host.Sync() }, repeatFrom: plan.StagePartScript},
+		{run: diskSteps{in}.recordInstallation},
 	}
 	at := 1                  // after the prescript
 	if !in.host.HasTools() { // only the image has ipmitool
@@ -89,6 +92,10 @@ func scriptInput(p plan.Plan, text string) any {
 }
 
 func (in *installation) preScript(ctx context.Context) error {
+	if in.plan.Scripts().Pre != "" && (diskSteps{in}).protectsSystem(ctx) {
+		in.log.Info("the prescript does not run, because the disks have a finished installation")
+		return nil
+	}
 	return in.script(ctx, plan.StagePreScript, in.plan.Scripts().Pre)
 }
 
@@ -222,14 +229,18 @@ func (in *installation) report(r plan.Report) {
 	for _, b := range in.begun {
 		r.Problems = append(r.Problems, b.problems...)
 	}
-	if d := in.plan.Disks; d != nil && r.Stage == plan.StageSuccess {
+	hasResult := r.Stage == plan.StageSuccess || r.Stage == plan.StageFound
+	if d := in.plan.Disks; d != nil && hasResult {
 		r.Disks = &plan.DisksReport{Order: d.Order, Root: in.plan.RootType == plan.RootDisk}
+		if in.layout != nil {
+			r.Disks.Order = in.layout.Order
+		}
 	}
 	if in.bmc != nil {
 		login := in.bmc.Login()
 		r.BMC = &login
 	}
-	if r.Failed || r.Stage == plan.StageSuccess { // the drivers have had time to find their disks
+	if r.Failed || hasResult { // the drivers have had time to find their disks
 		r.Hardware = new(hardware.Read("/"))
 	}
 	in.reporter.add(r)

@@ -40,14 +40,36 @@ func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersio
 	}
 	c, _ := inv.Cluster()
 	order := inv.PendingReinstallation(n)
+	s := inv.StoredStatus(n.ID)
 	d := &plan.Disks{
-		Sets: sets, Owner: fmt.Sprint(c.UUID, "/", n.ID), Tools: v.DiskTools,
-		Order: order.Order, Wipe: order.Wipe, EraseKept: order.EraseKept, Installed: inv.IsInstalled(n),
+		Sets: sets, Owner: fmt.Sprint(c.UUID, "/", n.ID), Tools: v.DiskTools, Installed: inv.IsInstalled(n), Run: s.Run,
+		Order: order.Order, Wipe: order.Wipe, EraseKept: order.EraseKept, Adopt: order.Adopt, KeepSystem: order.KeepSystem,
 	}
-	if s, ok := inv.Status(n.ID); ok {
-		d.Run, d.Used = s.Run, s.Disks.MAC != ""
+	if order.Erase != "" {
+		d.Erase = strings.Split(order.Erase, ",")
 	}
+	d.Used = s.Disks.MAC != ""
+	d.Moved = d.Used && s.Disks.MAC != n.MAC
+	d.Guarded = MayHaveSystem(s, g) && !d.Installed && !order.Replaces()
+	d.Doubtful = lacksResult(s) && order.Order > 0 && order.Order <= s.Disks.ClosingOrder
 	return d
+}
+
+// MayHaveSystem reports whether the disks of a node in the group may have a finished installation.
+func MayHaveSystem(s inventory.Status, g *inventory.Group) bool {
+	return s.Disks.Bootable || s.Disks.Unsure || lacksResult(s) && Root(g.GroupSettings) == plan.RootDisk
+}
+
+// KeepsSystem reports whether a node has root=disk, and its next boot is expected to keep a finished installation.
+func KeepsSystem(inv *inventory.Inventory, n *inventory.Node) bool {
+	g, _ := inv.GroupByID(n.Group)
+	order := inv.PendingReinstallation(n)
+	return Root(g.GroupSettings) == plan.RootDisk && !order.Replaces() && (order.KeepSystem || MayHaveSystem(inv.StoredStatus(n.ID), g))
+}
+
+// lacksResult reports whether the node has booted again after an installation whose result has not arrived.
+func lacksResult(s inventory.Status) bool {
+	return s.Disks.ClosingRun != "" && s.Disks.ClosingRun != s.Run
 }
 
 // MissingTools comes before the list of the tools in the refusal of a version.

@@ -8,6 +8,9 @@ import (
 // FeatureDisks is the feature of an installer that can prepare Plan.Disks.
 const FeatureDisks = "disks"
 
+// FeatureDiskRecord is the feature of an installer that records a finished installation and its order on the disks.
+const FeatureDiskRecord = "disk-record"
+
 // Disks are the declared disks of a node.
 type Disks struct {
 	Sets []DiskSet `json:"sets"`
@@ -15,7 +18,7 @@ type Disks struct {
 	Owner string `json:"owner"`
 	// Tools lists what the image has of the constants Tool... Nil: unknown.
 	Tools []string `json:"tools,omitempty"`
-	// Order is the number of the last luna node reinstall. The report of the success repeats the number.
+	// Order is the number of the pending order, or 0. A later order has a higher number.
 	Order uint64 `json:"order,omitempty"`
 	// Wipe permits the erasure of data that Luna did not write for this node. EraseKept erases the kept file systems.
 	Wipe      bool `json:"wipe,omitempty"`
@@ -26,6 +29,18 @@ type Disks struct {
 	Installed bool `json:"installed,omitempty"`
 	// Run is the run of the installer whose report the heads have stored last: see Report.Run.
 	Run string `json:"run,omitempty"`
+
+	// Erase has the mount points of single kept file systems that the order erases.
+	Erase []string `json:"erase,omitempty"`
+	// Adopt gives the node the partitions of another node or cluster. With KeepSystem, the order replaces no finished installation.
+	Adopt      bool `json:"adopt,omitempty"`
+	KeepSystem bool `json:"keep_system,omitempty"`
+	// Moved means that the last installation ran on a machine with another MAC address.
+	Moved bool `json:"moved,omitempty"`
+	// Guarded means that the disks may have a finished installation, and that no order replaces the installation.
+	Guarded bool `json:"guarded,omitempty"`
+	// Doubtful means that an earlier run may have carried out the order, because its result has not arrived.
+	Doubtful bool `json:"doubtful,omitempty"`
 }
 
 // DiskSet is a number of disks with the same partitions.
@@ -118,7 +133,7 @@ var DiskPackages = map[string]string{
 
 // DisksReport is a part of the report of a success with declared disks.
 type DisksReport struct {
-	Order uint64 `json:"order,omitempty"` // of the plan
+	Order uint64 `json:"order,omitempty"` // the last order that was carried out
 	Root  bool   `json:"root,omitempty"`  // the disks have the root file system and a boot loader
 }
 
@@ -128,3 +143,6 @@ const (
 	DisksRefused = "nothing was written to the disks: "
 	DiskLine     = "disk "
 )
+
+// OtherOwner is in the line of a disk whose partitions Luna has created for another node.
+const OtherOwner = "a different node or cluster"

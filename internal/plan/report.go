@@ -19,7 +19,7 @@ type ReportOf[BMCLogin any] struct {
 	BMC *BMCLogin `json:"bmc,omitempty"`
 	// Hardware is only in the reports of a success and of a failure.
 	Hardware *Hardware `json:"hardware,omitempty"`
-	// Disks is only in the report of a success with declared disks.
+	// Disks is only in the report of a success with declared disks, and of StageFound.
 	Disks *DisksReport `json:"disks,omitempty"`
 
 	// Run is a random name of a run of the installer, and Number counts the reports of the run from 1. Heads may
@@ -39,6 +39,7 @@ const (
 	StagePreScript  = "install.prescript"
 	StageSetupBMC   = "install.setupbmc"   // only if the plan has a BMC
 	StageCheckDisks = "install.checkdisks" // only if the plan has declared disks
+	StageFound      = "install.found"      // the disks have a finished installation, so the machine restarts without the following stages
 	StagePartScript = "install.partscript"
 	StageDownload   = "install.download"
 	StageUnpack     = "install.unpack"

@@ -14,10 +14,14 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/disks"
 	"github.com/clustervision/luna/installer/internal/efi"
+	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/plan"
 )
 
-const espDir = "/boot/efi"
+const (
+	espDir       = "/boot/efi"
+	variablesDir = "/sys/firmware/efi/efivars"
+)
 
 // MountESP mounts the EFI system partition of the first disk, with the files that the image has in /boot/efi. The image cannot be
 // unpacked to FAT, which has no owners and no links.
@@ -37,10 +41,7 @@ func (s System) MountESP(ctx context.Context) error {
 
 // installUEFI fills the EFI system partition of each disk, and adds the disks to the boot entries of the firmware.
 func (s System) installUEFI(ctx context.Context) (problems []string, _ error) {
-	variables := s.Root + "/sys/firmware/efi/efivars"
-	if unix.Mount("efivarfs", variables, "efivarfs", 0, "") == nil { // without it, efibootmgr reports the problem
-		defer unix.Unmount(variables, unix.MNT_DETACH) //nolint:errcheck // the mount exists
-	}
+	defer s.mountVariables()()
 	if err := s.fillESP(ctx); err != nil {
 		return nil, err
 	}
@@ -48,7 +49,7 @@ func (s System) installUEFI(ctx context.Context) (problems []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	if state, _ := os.ReadFile(variables + "/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"); len(state) == 5 && state[4] == 1 && !strings.Contains(loader, "shim") {
+	if state, _ := os.ReadFile(s.Root + variablesDir + "/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"); len(state) == 5 && state[4] == 1 && !strings.Contains(loader, "shim") {
 		problems = append(problems, "Secure Boot is on, but the image has no shim, so the firmware may refuse the disk: install "+plan.DiskPackages[plan.ToolShim])
 	}
 	for _, d := range s.Disks[1:] {
@@ -63,6 +64,43 @@ func (s System) installUEFI(ctx context.Context) (problems []string, _ error) {
 		problems = append(problems, "the disk boots only if the firmware has its own entry for the disk: "+err.Error())
 	}
 	return problems, nil
+}
+
+// mountVariables gives the tree the variables of the firmware. After a failure, efibootmgr reports the problem.
+func (s System) mountVariables() (unmount func()) {
+	if unix.Mount("efivarfs", s.Root+variablesDir, "efivarfs", 0, "") != nil {
+		return func() {}
+	}
+	return func() { _ = unix.Unmount(s.Root+variablesDir, unix.MNT_DETACH) } // the mount exists
+}
+
+// Register adds the disks of an installed system to the boot entries of the firmware. A new mainboard has no entries.
+func (s System) Register(ctx context.Context) error {
+	if !s.UEFI || s.Disks == nil {
+		return nil
+	}
+	if err := unix.Mount(s.Disks[0].EFIDevice, s.file(espDir), "vfat", unix.MS_RDONLY, ""); err != nil {
+		return fmt.Errorf("mount the EFI system partition %s: %w", s.Disks[0].EFIDevice, err)
+	}
+	vendor, program, err := s.firstProgram()
+	if err != nil {
+		return err
+	}
+	return tree.WithSystemMounts(s.Root, func() error {
+		defer s.mountVariables()()
+		return s.addEntries(ctx, strings.TrimPrefix(vendor, espDir)+"/"+program)
+	})
+}
+
+// firstProgram returns the directory and the name of the program that the firmware starts.
+func (s System) firstProgram() (vendor, name string, _ error) {
+	arch, _ := efiArch()
+	for _, name := range []string{"shim" + arch + ".efi", "shim.efi", "grub" + arch + ".efi"} {
+		if vendor := s.vendorDir(name); vendor != "" {
+			return vendor, name, nil
+		}
+	}
+	return "", "", errors.New("the EFI system partition has no GRUB: install " + plan.DiskPackages[plan.ToolGRUBUEFI])
 }
 
 // fillESP puts the programs into the directory of the distribution, in the way of the distribution.
@@ -102,22 +140,21 @@ func (s System) vendorDir(file string) string {
 // in the partition. The directory gets no fallback program of shim, which would put the disk before the network in the boot order.
 func (s System) writeFallback() (loader string, _ error) {
 	arch, _ := efiArch()
-	firsts := []string{"shim" + arch + ".efi", "shim.efi", "grub" + arch + ".efi"}
-	i := slices.IndexFunc(firsts, func(name string) bool { return s.vendorDir(name) != "" })
-	if i < 0 {
-		return "", errors.New("the EFI system partition has no GRUB: install " + plan.DiskPackages[plan.ToolGRUBUEFI])
+	vendor, first, err := s.firstProgram()
+	if err != nil {
+		return "", err
 	}
-	vendor, fallback := s.vendorDir(firsts[i]), s.file(espDir+"/EFI/BOOT")
+	fallback := s.file(espDir + "/EFI/BOOT")
 	if err := errors.Join(os.RemoveAll(fallback), os.Mkdir(fallback, 0o700)); err != nil {
 		return "", err
 	}
-	err := copyFile(s.file(vendor+"/"+firsts[i]), filepath.Join(fallback, "BOOT"+strings.ToUpper(arch)+".EFI"))
+	err = copyFile(s.file(vendor+"/"+first), filepath.Join(fallback, "BOOT"+strings.ToUpper(arch)+".EFI"))
 	for _, name := range []string{"grub" + arch + ".efi", "mm" + arch + ".efi", "grub.efi", "MokManager.efi", "grub.cfg"} {
 		if s.has(vendor + "/" + name) {
 			err = errors.Join(err, copyFile(s.file(vendor+"/"+name), filepath.Join(fallback, name)))
 		}
 	}
-	return strings.TrimPrefix(vendor, espDir) + "/" + firsts[i], err
+	return strings.TrimPrefix(vendor, espDir) + "/" + first, err
 }
 
 var ownEntry = regexp.MustCompile(`(?m)^Boot([0-9A-F]{4})\*? +Luna disk \d`)

@@ -76,6 +76,11 @@ func (t *target) open() (*os.File, error) {
 
 // partition writes the table, and gives the partitions to the kernel.
 func (t *target) partition(f *os.File) error {
+	return t.replacePartitions(f, t.table, t.write)
+}
+
+// replacePartitions removes the partitions from the kernel, calls between, and gives the partitions of a table to the kernel.
+func (t *target) replacePartitions(f *os.File, next table, between func(medium) error) error {
 	numbers, _ := filepath.Glob(filepath.Join("/sys/block", t.Name, "*/partition")) // the pattern is valid
 	for _, file := range numbers {
 		number, _ := strconv.Atoi(attribute(file))
@@ -83,10 +88,10 @@ func (t *target) partition(f *os.File) error {
 			return fmt.Errorf("remove partition %d from the kernel: %w", number, err)
 		}
 	}
-	if err := t.write(f); err != nil {
+	if err := between(f); err != nil {
 		return err
 	}
-	for _, p := range t.table.partitions {
+	for _, p := range next.partitions {
 		if err := blkpg(f, unix.BLKPG_ADD_PARTITION, p); err != nil {
 			return fmt.Errorf("add partition %d to the kernel: %w", p.Number, err)
 		}
@@ -141,7 +146,7 @@ func (l *Layout) createVolume(ctx context.Context, v *volume) (err error) {
 	if v.preserved {
 		s, err := blkid(ctx, v.device, 0, 0)
 		if v.uuids = []string{s.UUID}; err == nil && s.Type != v.FileSystem {
-			err = fmt.Errorf("%s has no file system %s: repair it in the service shell, or erase it with luna node reinstall --erase-kept", v.device, v.FileSystem)
+			err = fmt.Errorf("%s has no file system %s: repair it in the service shell, or erase it with luna node reinstall --erase-kept=%s", v.device, v.FileSystem, v.key)
 		}
 		return err
 	}
@@ -174,6 +179,48 @@ func (l *Layout) Commit() error {
 		}
 	}
 	return nil
+}
+
+// Finish records the installation and its order on the disks. From now on, only a later order replaces the installation.
+func (l *Layout) Finish(ctx context.Context) error {
+	defer settle(ctx)
+	for _, t := range l.finishOrder() {
+		f, err := os.OpenFile(t.device(), os.O_RDWR, 0)
+		if err == nil {
+			err = errors.Join(t.setID(f, l.finishedID()), f.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("record the installation on %s: %w", t.device(), err)
+		}
+	}
+	return nil
+}
+
+// finishOrder returns the disks of the root first. After a power cut between two disks, the next boot finds the root, and continues.
+func (l *Layout) finishOrder() (all []*target) {
+	for _, boots := range []bool{true, false} {
+		for _, t := range l.disks {
+			if t.boots == boots {
+				all = append(all, t)
+			}
+		}
+	}
+	return all
+}
+
+func (l *Layout) finishedID() guid { return record{order: l.Order, system: l.hasRoot}.tableID(l.owner) }
+
+// setID changes only the ID of the table, because a postscript may have changed the partitions.
+func (t *target) setID(m medium, id guid) error {
+	now, ok := readTable(m, t.Disk, t.Sector)
+	if !ok {
+		return errors.New("the partition table is damaged")
+	}
+	if recordOf(now.id) == recordOf(id) {
+		return nil
+	}
+	now.id = id
+	return amendTable(m, t.Disk, now)
 }
 
 func (l *Layout) markComplete() {

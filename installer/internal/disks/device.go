@@ -28,6 +28,10 @@ type Disk struct {
 	Inspected  bool
 	Foreign    string      // describes data that Luna did not write for this node
 	Partitions []Partition // that Luna has created for this node
+	others     []Partition // that Luna has created for another owner, with the ID that an adoption gives them
+	record     record
+	present    table     // with all partitions
+	whole      Signature // of the whole disk
 }
 
 func (d Disk) device() string { return "/dev/" + d.Name }

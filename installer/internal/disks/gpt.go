@@ -59,6 +59,7 @@ type Partition struct {
 	Start, Size int64 // bytes
 	Type, ID    guid
 	Name        string
+	Attributes  uint64
 	Content     Signature
 }
 
@@ -76,9 +77,9 @@ type header struct {
 }
 
 type entry struct {
-	Type, ID       guid
-	First, Last, _ uint64
-	Name           [nameUnits]uint16
+	Type, ID                guid
+	First, Last, Attributes uint64
+	Name                    [nameUnits]uint16
 }
 
 var gptMagic = [8]byte([]byte("EFI PART"))
@@ -120,6 +121,7 @@ func readTable(r io.ReaderAt, d Disk, offset int64) (t table, ok bool) {
 			name, _, _ := strings.Cut(string(utf16.Decode(e.Name[:])), "\x00")
 			t.partitions = append(t.partitions, Partition{
 				Number: i + 1, Start: int64(e.First) * d.Sector, Size: int64(e.Last-e.First+1) * d.Sector, Type: e.Type.swapped(), ID: e.ID.swapped(), Name: name,
+				Attributes: e.Attributes,
 			})
 		}
 	}
@@ -133,6 +135,7 @@ func encodeTable(d Disk, t table) (first, last []byte) {
 	for _, p := range t.partitions {
 		e := &entries[p.Number-1]
 		*e = entry{Type: p.Type.swapped(), ID: p.ID.swapped(), First: uint64(p.Start / d.Sector), Last: uint64((p.Start+p.Size)/d.Sector - 1)}
+		e.Attributes = p.Attributes
 		copy(e.Name[:], utf16.Encode([]rune(p.Name)))
 	}
 	raw, end, blocks := encode(entries), uint64(d.Size/d.Sector-1), uint64(tableBytes/d.Sector)
@@ -180,6 +183,21 @@ func writeTable(m medium, d Disk, t table) error {
 		_, empty := encodeTable(d, table{id: t.id})
 		writes = slices.Insert(writes, 0, write{d.Size - mib, empty})
 	}
+	return writeAll(m, writes)
+}
+
+// amendTable replaces the table of a disk in use. The boot code and all other sectors stay.
+func amendTable(m medium, d Disk, t table) error {
+	first, last := encodeTable(d, t)
+	length := d.Sector + tableBytes
+	writes := []write{{d.Sector, first[d.Sector:][:length]}, {d.Size - length, last[mib-length:]}}
+	if _, ok := readTable(m, d, d.Sector); ok {
+		slices.Reverse(writes)
+	}
+	return writeAll(m, writes)
+}
+
+func writeAll(m medium, writes []write) error {
 	for _, w := range writes {
 		if _, err := m.WriteAt(w.data, w.offset); err != nil {
 			return err

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/plan"
 )
 
 // prober returns the signature in a part of a disk.
@@ -42,32 +44,53 @@ func inspect(d *Disk, r io.ReaderAt, owner string, probe prober) error {
 	if !hasTable && isBlankOrProtective(r) {
 		t, hasTable = readTable(r, *d, d.Size-d.Sector)
 	}
-	var foreign []string
-	for _, p := range t.partitions {
-		if p.Content, err = probe(p.Start, p.Size); err != nil && p.ID.belongsTo(owner) {
+	for i, p := range t.partitions {
+		t.partitions[i].Content, err = probe(p.Start, p.Size)
+		if err != nil && p.ID.belongsTo(owner) {
 			return err
 		}
+	}
+	d.classify(owner, t, whole)
+	if hasTable || d.Foreign != "" {
+		return nil
+	}
+	d.Foreign, err = unknownData(r, d.Size)
+	return err
+}
+
+// classify divides the content of a disk into own partitions and foreign data. A disk without a table has an empty t.
+func (d *Disk) classify(owner string, t table, whole Signature) {
+	d.present = t
+	d.whole = whole
+	d.Partitions = nil
+	d.others = nil
+	var foreign []string
+	for _, p := range t.partitions {
 		if p.ID.belongsTo(owner) {
 			d.Partitions = append(d.Partitions, p)
+		} else if id, ok := p.markFor(owner); ok {
+			p.ID = id
+			d.others = append(d.others, p)
 		} else {
 			foreign = append(foreign, strings.TrimSpace(size(p.Size)+" "+p.Content.Type))
 		}
 	}
+	d.record = recordOf(t.id)
+	if !t.id.belongsTo(owner) {
+		d.record.order = 0 // each owner has its own orders
+	}
 	switch {
 	case whole.Type != "":
 		d.Foreign = "the signature " + whole.Type
-	case foreign != nil && !t.id.belongsTo(owner) && strings.HasPrefix(t.partitions[0].Name, labelPrefix):
-		d.Foreign = "the file systems of a different node or cluster"
+	case d.others != nil:
+		d.Foreign = "the file systems of " + plan.OtherOwner
 	case foreign != nil:
 		d.Foreign = "foreign partitions: " + strings.Join(foreign[:min(len(foreign), 4)], ", ")
-	case hasTable && t.id.belongsTo(owner) && whole.Table != "dos":
-	case hasTable || whole.Table != "":
-		d.Foreign = strings.TrimSpace("a partition table " + whole.Table)
+	case t.id.belongsTo(owner) && whole.Table != "dos", t.id == guid{} && whole.Table == "":
+		d.Foreign = ""
 	default:
-		d.Foreign, err = unknownData(r, d.Size)
-		return err
+		d.Foreign = strings.TrimSpace("a partition table " + whole.Table)
 	}
-	return nil
 }
 
 // isBlankOrProtective reports whether the first sector permits the use of the backup table. Otherwise a program has replaced the table.

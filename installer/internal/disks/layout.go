@@ -25,8 +25,14 @@ type Layout struct {
 	volumes []*volume
 	// Notes are the differences between the document and the result.
 	Notes []string
-	// lacksKept means that a kept file system of the node may be on a disk that has not appeared yet.
-	lacksKept bool
+	// Found means that the disks have a finished installation, which stays. The layout then describes this installation.
+	Found bool
+	// Order is the last order that the disks have carried out, after Finish.
+	Order uint64
+
+	earlierOrder uint64 // the same before Finish
+	hasRoot      bool
+	lacksDisk    bool // data of the node may be on a disk that has not appeared yet
 }
 
 // target is a selected disk with its new partitions.
@@ -66,7 +72,17 @@ func (m member) partition() *Partition {
 
 // Plan selects the disks and places the partitions. rootSize is the space in bytes that the image needs. The error is a *Refusal.
 func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
-	r, l := &Refusal{}, &Layout{owner: p.Owner}
+	disks = withAdopted(p, disks)
+	p, done := withoutUsedOrder(p, disks)
+	r := &Refusal{adopt: p.Adopt, erase: slices.Clone(p.Erase)}
+	l := &Layout{owner: p.Owner, Order: max(done, p.Order), earlierOrder: done, hasRoot: slices.ContainsFunc(p.Sets, plan.DiskSet.HasRoot)}
+	markOldSystems(p, disks)
+	if p.Doubtful && p.Order > 0 && !p.KeepSystem && slices.ContainsFunc(disks, lacksRecord) {
+		r.add(&r.order, "an older installer may have carried out the order already: give the order again, or withdraw it with --cancel")
+	}
+	if l.hasRoot && !replaces(p) && l.findSystem(p, disks, r) {
+		return l, nil
+	}
 	chosen := selectDisks(p, disks, r)
 	for s, set := range p.Sets {
 		if chosen[s] != nil {
@@ -88,20 +104,20 @@ func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
 func (l *Layout) addSet(p plan.Disks, s int, set plan.DiskSet, disks []Disk, r *Refusal) {
 	var targets []*target
 	for _, d := range disks {
-		targets = append(targets, &target{Disk: d, table: table{id: newID(l.owner, "table")}, boots: set.HasRoot()})
+		targets = append(targets, &target{Disk: d, table: table{id: record{order: l.earlierOrder}.tableID(l.owner)}, boots: set.HasRoot()})
 	}
 	var volumes []*volume
 	for i, declared := range set.Volumes {
 		v := &volume{Volume: declared, key: keyOf(declared, s, i), format: formatOf(declared, len(disks))}
-		if v.Keep && !p.EraseKept {
+		if v.Keep && !erases(p, newID(l.owner, v.key)) {
 			l.preserve(v, targets, r)
 		}
 		volumes = append(volumes, v)
 	}
 	for _, t := range targets {
-		hasKept := t.table.partitions != nil
-		if what := l.place(t, volumes); what != "" && hasKept {
-			r.add(&r.eraseKept, "%s has no space for %s beside its kept file systems", t.Name, what)
+		kept := mountsOf(volumes, t.table.partitions...)
+		if what := l.place(t, volumes); what != "" && kept != nil {
+			r.addLoss(kept, "%s has no space for %s beside its kept file systems", t.Name, what)
 		} else if what != "" {
 			r.add(&r.final, "%s has no space for %s", t.Name, what)
 		}
@@ -125,30 +141,51 @@ func (l *Layout) preserve(v *volume, targets []*target, r *Refusal) {
 			}
 		}
 	}
-	switch other := slices.IndexFunc(finished, func(p Partition) bool { return p.label().format != v.format }); {
+	lost := []string{v.key}
+	other := slices.IndexFunc(finished, func(p Partition) bool {
+		format := p.label().format
+		return format != v.format && (format != unknownFormat || v.RAID != "") // without RAID, the signature is sufficient
+	})
+	switch {
 	case finished == nil:
 		return
 	case other >= 0:
-		r.add(&r.eraseKept, "the kept %s is %s, but the layout has %s", v.key, finished[other].label().format, v.format)
+		r.addLoss(lost, "the kept %s is %s, but the layout has %s", v.key, finished[other].label().format, v.format)
 	case intact == nil:
-		r.add(&r.eraseKept, "the partition of the kept %s has no signature %s", v.key, want)
+		r.addLoss(lost, "the partition of the kept %s has no signature %s", v.key, want)
 	case slices.ContainsFunc(intact, func(p Partition) bool { return p.Content.UUID != intact[0].Content.UUID }):
-		r.add(&r.eraseKept, "the disks have different copies of the kept %s", v.key)
+		r.addLoss(lost, "the disks have different copies of the kept %s", v.key)
 	default:
 		for _, t := range targets {
 			if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.ID.hasKey(v.key) && p.Content == intact[0].Content }); i >= 0 {
-				t.table.partitions = append(t.table.partitions, t.Partitions[i])
+				kept := t.Partitions[i]
+				kept.Name = label{stateKeep, v.format, v.key}.String()
+				t.table.partitions = append(t.table.partitions, kept)
 				v.members = append(v.members, member{t, t.Partitions[i].Number, true})
 			}
 		}
 		if v.RAID == plan.RAID0 && len(v.members) < len(targets) {
-			r.add(&r.eraseKept, "the kept %s is a RAID 0, and only %d of its %d disks were found", v.key, len(v.members), len(targets))
+			r.addLoss(lost, "the kept %s is a RAID 0, and only %d of its %d disks were found", v.key, len(v.members), len(targets))
 		}
+		v.checkSectors(targets, r)
 		if has := intact[0].Size; v.Size > 0 && alignUp(v.Size) != has {
 			l.Notes = append(l.Notes, fmt.Sprintf("the kept %s stays at %s, although the layout has %s", v.key, size(has), size(v.Size)))
 		}
 	}
 	v.preserved = true // after a refusal, too: one reason is enough
+}
+
+// checkSectors refuses a new disk that would give a preserved array larger sectors. The file system could not be mounted then.
+func (v *volume) checkSectors(targets []*target, r *Refusal) {
+	var sector int64
+	for _, m := range v.members {
+		sector = max(sector, m.disk.Sector)
+	}
+	for _, t := range targets {
+		if t.Sector > sector {
+			r.addLoss([]string{v.key}, "%s has sectors of %d bytes, but the kept %s needs a disk with sectors of %d bytes", t.Name, t.Sector, v.key, sector)
+		}
+	}
 }
 
 func alignUp(bytes int64) int64 { return (bytes + mib - 1) &^ (mib - 1) }
@@ -222,42 +259,6 @@ func (t *target) add(p Partition, least int64) (number int) {
 	}
 	t.table.partitions = append(t.table.partitions, p)
 	return p.Number
-}
-
-// checkLosses refuses the loss of foreign data and of kept file systems.
-func (l *Layout) checkLosses(p plan.Disks, disks []Disk, r *Refusal) {
-	for _, d := range disks {
-		isSelected := slices.ContainsFunc(l.disks, func(t *target) bool { return t.Name == d.Name })
-		if isSelected && d.Foreign != "" && !p.Wipe {
-			r.add(&r.wipe, "%s has data that Luna did not write for this node", d.Name)
-		}
-		for _, part := range d.Partitions {
-			i := slices.IndexFunc(l.volumes, func(v *volume) bool { return part.ID.hasKey(v.key) })
-			isKept, isDeclared := part.label().state == stateKeep && !p.EraseKept, i >= 0 && l.volumes[i].Keep
-			switch {
-			case isDeclared && l.volumes[i].preserved && slices.ContainsFunc(l.disks, func(t *target) bool { return t.Name == d.Name && t.hasVolume(l.volumes[i]) }):
-			case isKept && isSelected:
-				r.add(&r.eraseKept, "%s has the kept %s, but the layout does not keep it on this disk", d.Name, part.label().key)
-			case isKept && isDeclared && !l.volumes[i].preserved:
-				r.add(&r.eraseKept, "the kept %s is on %s, which is not selected", part.label().key, d.Name)
-			case isSelected && !p.Wipe && part.Content.Type != "" && !part.ID.hasKey(keyEFI) && !parseGUID(part.Content.UUID).belongsTo(p.Owner):
-				r.add(&r.wipe, "partition %d of %s has a signature %s that Luna did not write", part.Number, d.Name, part.Content.Type)
-			case !isSelected && part.ID.hasKey("/") && slices.ContainsFunc(p.Sets, plan.DiskSet.HasRoot):
-				l.Notes = append(l.Notes, fmt.Sprintf("%s is not selected, and has an earlier system of this node, which the firmware may start", d))
-			}
-		}
-	}
-	for _, v := range l.volumes {
-		if v.Keep && !v.preserved && p.Used && !p.EraseKept {
-			l.lacksKept = true
-			l.Notes = append(l.Notes, fmt.Sprintf("no disk has the kept %s, so the node has a new file system there", v.key))
-		}
-	}
-}
-
-// hasVolume reports whether the volume is planned on the disk, or has no plan after a refusal.
-func (t *target) hasVolume(v *volume) bool {
-	return len(v.members) == 0 || slices.ContainsFunc(v.members, func(m member) bool { return m.disk == t })
 }
 
 // checkRoot refuses a root file system that is smaller than the image.

@@ -57,7 +57,7 @@ func (m Machine) Check(ctx context.Context, p plan.Disks, rootSize int64) (*Layo
 			continue // the inspection takes time
 		}
 		refusal := &Refusal{}
-		isIncomplete := errors.As(result, &refusal) && refusal.missing || result == nil && layout.lacksKept
+		isIncomplete := errors.As(result, &refusal) && refusal.missing || result == nil && layout.lacksDisk
 		if !isIncomplete && time.Since(changed) >= m.Quiet || time.Since(start) >= m.Late {
 			return layout, result
 		}
@@ -65,6 +65,19 @@ func (m Machine) Check(ctx context.Context, p plan.Disks, rootSize int64) (*Layo
 			return nil, err
 		}
 	}
+}
+
+// HasSystem reports whether the disks have a finished installation of any node, which no order replaces.
+func (m Machine) HasSystem(ctx context.Context, p plan.Disks) bool {
+	p.Adopt = true
+	if !p.Guarded {
+		m.Late = m.Quiet // the missing disks may need the prescript
+	}
+	l, err := m.Check(ctx, p, 0)
+	if r, ok := errors.AsType[*Refusal](err); ok {
+		return r.order
+	}
+	return err == nil && l.Found
 }
 
 func namesOf(disks []Disk) (names []string) {
@@ -77,7 +90,7 @@ func namesOf(disks []Disk) (names []string) {
 // inspectAll reads the local disks and the disks that a set matches. A read from a passive path of a SAN could hang.
 func inspectAll(ctx context.Context, p plan.Disks, disks []Disk) []Disk {
 	for i, d := range disks {
-		if mismatch(plan.DiskMatch{}, d) == "" || slices.ContainsFunc(p.Sets, func(s plan.DiskSet) bool { return mismatch(s.Match, d) == "" }) {
+		if mismatch(plan.DiskMatch{}, d) == "" || matchesAny(p.Sets, d) {
 			disks[i] = inspectDevice(ctx, d, p.Owner)
 		}
 	}

@@ -3,6 +3,7 @@ package disks
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -42,6 +43,64 @@ func newID(owner, key string) (g guid) {
 func (g guid) belongsTo(owner string) bool { return [6]byte(g[:6]) == tag(owner) }
 func (g guid) hasKey(key string) bool      { return [6]byte(g[10:]) == tag(key) }
 
+// isMark reports whether newID can have made the ID.
+func (g guid) isMark() bool { return g[6]>>4 == 8 && g[8]>>6 == 2 }
+
+// sameKey reports whether two IDs are marks with the same key.
+func (g guid) sameKey(other guid) bool { return [6]byte(g[10:]) == [6]byte(other[10:]) }
+
+// markFor returns an ID of the owner for a partition that Luna has created for anybody. If a person has replaced the ID of the
+// partition, the key comes from the file system or from the name.
+func (p Partition) markFor(owner string) (id guid, ok bool) {
+	isNamed := strings.HasPrefix(p.Name, labelPrefix)
+	content := parseGUID(p.Content.UUID)
+	id = newID(owner, p.label().key)
+	switch {
+	case isNamed && p.ID.isMark():
+		copy(id[6:], p.ID[6:])
+	case content.isMark() && p.Content.Type != "" && (isNamed || content.belongsTo(owner)):
+		copy(id[10:], content[10:])
+	case !isNamed:
+		return id, false
+	}
+	return id, true
+}
+
+// record is the part of the ID of a table that describes the installations. One sector has the ID, so a record changes completely or
+// not at all.
+type record struct {
+	order  uint64 // the last order that an installation has finished
+	system bool   // the disk is a part of a finished installation with a root
+	absent bool   // the table is from release 0b8a2b7, or a person has replaced its ID
+}
+
+const (
+	keyWithoutRecord = "table" // in the tables of release 0b8a2b7
+	systemBit        = 1 << 47
+)
+
+// tableID returns the ID of a table with the record in the place of the key.
+func (r record) tableID(owner string) guid {
+	id := newID(owner, keyWithoutRecord)
+	if r.absent {
+		return id
+	}
+	bits := r.order
+	if r.system {
+		bits |= systemBit
+	}
+	copy(id[10:], binary.BigEndian.AppendUint64(nil, bits)[2:])
+	return id
+}
+
+func recordOf(id guid) record {
+	if !id.isMark() || id.hasKey(keyWithoutRecord) {
+		return record{absent: true}
+	}
+	bits := binary.BigEndian.Uint64(id[8:])
+	return record{order: bits & (systemBit - 1), system: bits&systemBit != 0}
+}
+
 // The states of a partition.
 const (
 	stateNew  = "new"  // the file system may be incomplete
@@ -52,7 +111,10 @@ const (
 // label is the name of a partition, such as "luna keep xfs+raid1x2 /data". The table cuts a long key, which is only for people.
 type label struct{ state, format, key string }
 
-const labelPrefix = "luna "
+const (
+	labelPrefix   = "luna "
+	unknownFormat = "unknown"
+)
 
 func (l label) String() string { return labelPrefix + l.state + " " + l.format + " " + l.key }
 
@@ -60,7 +122,7 @@ func (l label) String() string { return labelPrefix + l.state + " " + l.format +
 func (p Partition) label() label {
 	words := strings.Fields(p.Name)
 	if len(words) != 4 || !strings.HasPrefix(p.Name, labelPrefix) {
-		return label{stateKeep, "unknown", "'" + printable([]byte(p.Name)) + "'"}
+		return label{stateKeep, unknownFormat, "'" + printable([]byte(p.Name)) + "'"}
 	}
 	return label{words[1], words[2], words[3]}
 }

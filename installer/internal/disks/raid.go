@@ -55,14 +55,9 @@ func mdUUID(g guid) string { return fmt.Sprintf("%x:%x:%x:%x", g[:4], g[4:8], g[
 
 // startArray creates the array of a volume, or assembles the preserved array.
 func (l *Layout) startArray(ctx context.Context, v *volume) error {
-	v.device = freeArray()
-	var devices []string
-	for _, m := range v.members {
-		if m.exists || !v.preserved {
-			devices = append(devices, m.device())
-		}
-	}
 	if !v.preserved {
+		v.device = freeArray()
+		devices := v.devices()
 		v.array = mdUUID(newID(l.owner, v.key))
 		// With the home host any, an initrd without the configuration of the node assembles the array under its name.
 		args := []string{"--create", v.device, "--run", "--force", "--metadata=1.2", "--homehost=any", "--name=" + v.arrayName(), "--uuid=" + v.array, "--level=" + v.RAID}
@@ -72,8 +67,7 @@ func (l *Layout) startArray(ctx context.Context, v *volume) error {
 		_, err := run(ctx, "mdadm", slices.Concat(args, []string{fmt.Sprint("--raid-devices=", len(devices))}, devices)...)
 		return err
 	}
-	v.array = mdUUID(parseGUID(v.members[0].partition().Content.UUID))
-	if _, err := run(ctx, "mdadm", append([]string{"--assemble", v.device, "--run"}, devices...)...); err != nil {
+	if err := v.assemble(ctx); err != nil {
 		return err
 	}
 	for _, m := range v.members {
@@ -82,6 +76,24 @@ func (l *Layout) startArray(ctx context.Context, v *volume) error {
 		}
 	}
 	return nil
+}
+
+// devices returns the partitions that have or get the data of a volume.
+func (v *volume) devices() (all []string) {
+	for _, m := range v.members {
+		if m.exists || !v.preserved {
+			all = append(all, m.device())
+		}
+	}
+	return all
+}
+
+// assemble starts the array of a preserved volume with its existing members.
+func (v *volume) assemble(ctx context.Context) error {
+	v.device = freeArray()
+	v.array = mdUUID(parseGUID(v.members[0].partition().Content.UUID))
+	_, err := run(ctx, "mdadm", append([]string{"--assemble", v.device, "--run"}, v.devices()...)...)
+	return err
 }
 
 // rejoin adds a new or outdated member to a preserved RAID 1. A member that has run without the present members may have data that

@@ -10,34 +10,6 @@ import (
 	"github.com/clustervision/luna/internal/plan"
 )
 
-// Refusal has the reasons why the installer does not write to the disks.
-type Refusal struct {
-	Reasons []string
-	Disks   []string // one line for each disk of the machine
-
-	wipe, eraseKept bool // the permission would remove a reason
-	final           bool // no permission removes a reason
-	missing         bool // a disk that appears later may remove a reason
-}
-
-func (r *Refusal) Error() string { return plan.DisksRefused + strings.Join(r.Reasons, "; ") }
-
-// Options returns the options for luna node reinstall. The result is "" if no option permits the installation.
-func (r *Refusal) Options() string {
-	if r.final {
-		return ""
-	}
-	return strings.TrimSpace(map[bool]string{true: "--wipe "}[r.wipe] + map[bool]string{true: "--erase-kept"}[r.eraseKept])
-}
-
-// add adds a reason, and sets the field for the remedy.
-func (r *Refusal) add(cure *bool, format string, args ...any) {
-	*cure = true
-	if reason := fmt.Sprintf(format, args...); !slices.Contains(r.Reasons, reason) {
-		r.Reasons = append(r.Reasons, reason)
-	}
-}
-
 // mismatch returns why a set cannot select a disk, or "".
 func mismatch(m plan.DiskMatch, d Disk) string {
 	isNamed := m.Serial != nil || m.WWN != nil || m.Path != nil
@@ -81,6 +53,10 @@ func matches(patterns []string, values ...string) bool {
 			return ok && value != ""
 		})
 	})
+}
+
+func matchesAny(sets []plan.DiskSet, d Disk) bool {
+	return slices.ContainsFunc(sets, func(s plan.DiskSet) bool { return mismatch(s.Match, d) == "" })
 }
 
 // earlierSet returns the number of the set that a disk matches and has a volume of, or -1.
@@ -131,10 +107,10 @@ func selectDisks(p plan.Disks, disks []Disk, r *Refusal) [][]Disk {
 			r.final = true
 			continue
 		case len(all) == count || len(own) == count:
-		case len(own) > count && slices.ContainsFunc(own, hasKept) && !p.EraseKept:
+		case len(own) > count && slices.ContainsFunc(own, func(d Disk) bool { return hasKept(p, d) }):
 			r.add(&r.final, "%s, and %d of them have file systems of this node: select the disks by their serial", ambiguous, len(own))
-		case !p.Wipe:
-			r.add(&r.wipe, "%s", ambiguous)
+		default:
+			r.needWipe(p, "%s", ambiguous)
 		}
 		chosen[s] = all[:count]
 		for _, d := range chosen[s] {
@@ -150,8 +126,9 @@ func preferred(a, b Disk) int {
 	return cmp.Or(data(a)-data(b), cmp.Compare(a.Size, b.Size), slices.Compare(a.Paths, b.Paths), cmp.Compare(a.Serial, b.Serial), cmp.Compare(a.Name, b.Name))
 }
 
-func hasKept(d Disk) bool {
-	return slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.label().state == stateKeep })
+// hasKept reports whether a disk has a kept file system that the order does not erase.
+func hasKept(p plan.Disks, d Disk) bool {
+	return slices.ContainsFunc(d.Partitions, func(part Partition) bool { return part.label().state == stateKeep && !erases(p, part.ID) })
 }
 
 // describe returns the name of a set: the root, or the first volume.
@@ -166,7 +143,7 @@ func describe(s plan.DiskSet) string {
 func diskLines(sets []plan.DiskSet, disks []Disk, chosen [][]Disk) (lines []string) {
 	for _, d := range disks {
 		use := "not selected: " + mismatch(sets[0].Match, d)
-		if slices.ContainsFunc(sets, func(s plan.DiskSet) bool { return mismatch(s.Match, d) == "" }) {
+		if matchesAny(sets, d) {
 			use = "matches"
 		}
 		for s, set := range sets {
@@ -175,7 +152,7 @@ func diskLines(sets []plan.DiskSet, disks []Disk, chosen [][]Disk) (lines []stri
 			}
 		}
 		var content []string
-		for _, p := range d.Partitions {
+		for _, p := range slices.Concat(d.Partitions, d.others) {
 			if l := p.label(); l.state == stateKeep {
 				content = append(content, "the kept "+l.key)
 			}

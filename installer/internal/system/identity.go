@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"strings"
 	"syscall"
 
 	"github.com/clustervision/luna/installer/internal/tree"
@@ -45,6 +46,17 @@ func identify(t tree.Tree, p plan.Plan, log *slog.Logger) error {
 		return err
 	}
 	return writeHostKeys(t, p)
+}
+
+// hasHostKeys reports whether the tree has the host keys of the node.
+func hasHostKeys(t tree.Tree, p plan.Plan) bool {
+	for _, key := range p.Identity.HostKeys {
+		public, _ := t.Root.ReadFile("etc/ssh/ssh_host_" + key.Type + "_key.pub") // a missing key differs
+		if !strings.HasPrefix(string(public), key.Public) {
+			return false
+		}
+	}
+	return true
 }
 
 // writeHostKeys replaces the host keys of the tree. Luna does not derive RSA keys. The system creates them at

@@ -30,3 +30,18 @@ func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logg
 	}
 	return append(problems, more...), linkInit(t)
 }
+
+// Move gives an installed system the host name and the network of the plan. After an adoption, the system also gets the SSH host keys
+// that the heads expect. The machine-id and the storage names stay, because data refers to them.
+func Move(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []string, err error) {
+	t, err := tree.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer t.Close()
+	problems, err = setnet(t, p, booted, log)
+	if err != nil || p.Identity == nil || !p.Disks.Adopt || hasHostKeys(t, p) {
+		return problems, err
+	}
+	return problems, writeHostKeys(t, p)
+}

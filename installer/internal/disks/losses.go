@@ -1,0 +1,145 @@
+package disks
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/internal/plan"
+)
+
+// This file decides what an installation may erase. Each partition of a selected disk stays, or needs the permission for its kind.
+
+// withoutUsedOrder removes an order from the plan if a disk has recorded this order or a later one. done is the last recorded order.
+func withoutUsedOrder(p plan.Disks, disks []Disk) (_ plan.Disks, done uint64) {
+	for _, d := range disks {
+		done = max(done, d.record.order)
+	}
+	if done == 0 || p.Order > done {
+		return p, done
+	}
+	return plan.Disks{Sets: p.Sets, Owner: p.Owner, Used: true, Guarded: p.Guarded}, done
+}
+
+// replaces reports whether the order replaces a finished installation.
+func replaces(p plan.Disks) bool { return p.Order > 0 && !p.KeepSystem }
+
+// erases reports whether the order erases the kept file system with the key of an ID.
+func erases(p plan.Disks, id guid) bool {
+	return p.EraseKept || slices.ContainsFunc(p.Erase, id.hasKey)
+}
+
+// mountsOf returns the mount points of partitions. A mount point is "" if the table has cut the name, and no volume has the key.
+func mountsOf(volumes []*volume, partitions ...Partition) (mounts []string) {
+	for _, p := range partitions {
+		mount := ""
+		if v := volumeOf(volumes, p); v != nil {
+			mount = v.Mount
+		} else if key := p.label().key; p.ID.hasKey(key) && key[0] == '/' {
+			mount = key
+		}
+		mounts = append(mounts, mount)
+	}
+	return mounts
+}
+
+// volumeOf returns the volume with the key of a partition, or nil.
+func volumeOf(volumes []*volume, p Partition) *volume {
+	for _, v := range volumes {
+		if p.ID.hasKey(v.key) {
+			return v
+		}
+	}
+	return nil
+}
+
+// isKept reports whether the disk or the layout keeps the file system of a partition, and the order does not erase the file system.
+func (l *Layout) isKept(p plan.Disks, part Partition) bool {
+	v := volumeOf(l.volumes, part)
+	state := part.label().state
+	return (state == stateKeep || state == stateMade && v != nil && v.Keep) && !erases(p, part.ID)
+}
+
+// checkLosses refuses each loss that the order does not permit.
+func (l *Layout) checkLosses(p plan.Disks, disks []Disk, r *Refusal) {
+	for _, d := range disks {
+		if i := slices.IndexFunc(l.disks, func(t *target) bool { return t.Name == d.Name }); i >= 0 {
+			l.checkSelected(p, l.disks[i], r)
+		} else {
+			l.checkUnselected(p, d, r)
+		}
+	}
+	if !p.Used && !p.Guarded {
+		return
+	}
+	l.lacksDisk = l.hasRoot && !slices.ContainsFunc(disks, func(d Disk) bool { return d.Partitions != nil })
+	for _, mount := range l.newKept(p) {
+		l.lacksDisk = true
+		l.Notes = append(l.Notes, fmt.Sprintf("no disk has the kept %s, so the node has a new file system there", mount))
+	}
+}
+
+// newKept returns the kept file systems that the installation creates, although the order does not erase them.
+func (l *Layout) newKept(p plan.Disks) (mounts []string) {
+	for _, v := range l.volumes {
+		if v.Keep && !v.preserved && !erases(p, newID(l.owner, v.key)) {
+			mounts = append(mounts, v.key)
+		}
+	}
+	return mounts
+}
+
+func (l *Layout) checkSelected(p plan.Disks, t *target, r *Refusal) {
+	if t.Foreign != "" {
+		r.needWipe(p, "%s has data that Luna did not write for this node", t.Name)
+	}
+	for _, part := range t.others {
+		if l.isKept(p, part) {
+			r.addLoss(mountsOf(l.volumes, part), "%s has the kept %s of %s", t.Name, part.label().key, plan.OtherOwner)
+		}
+	}
+	for _, part := range t.Partitions {
+		if !slices.ContainsFunc(t.table.partitions, func(next Partition) bool { return next.ID == part.ID }) {
+			l.checkLost(p, t, part, r)
+		}
+	}
+}
+
+// checkLost checks an own partition that is not in the new table.
+func (l *Layout) checkLost(p plan.Disks, t *target, part Partition, r *Refusal) {
+	v := volumeOf(l.volumes, part)
+	name := part.label().key
+	hasFiles := part.Type != typeBIOS && part.Type != typeEFI && name[0] == '/'
+	isInstalled := t.record.system && hasFiles
+	switch renamed := l.newKept(p); {
+	case v != nil && v.preserved && t.hasVolume(v): // the disk gets a copy, or preserve has refused
+	case l.isKept(p, part):
+		r.addLoss(mountsOf(l.volumes, part), "%s has the kept %s, but the layout does not keep it on this disk", t.Name, name)
+	case isInstalled && v == nil && renamed != nil && !slices.ContainsFunc(neverKept, part.ID.hasKey) && !erases(p, part.ID):
+		// The disk does not know a keep that was added after the installation.
+		r.addLoss(mountsOf(l.volumes, part), "the layout replaces %s on %s by the kept %s, which would be empty", name, t.Name, renamed[0])
+	case isInstalled && !replaces(p):
+		r.add(&r.order, "%s has a finished installation", t.Name)
+	}
+	if part.Content.Type != "" && !part.ID.hasKey(keyEFI) && !parseGUID(part.Content.UUID).sameKey(part.ID) {
+		r.needWipe(p, "partition %d of %s has a signature %s that Luna did not write", part.Number, t.Name, part.Content.Type)
+	}
+}
+
+// neverKept are the file systems for which a layout cannot have keep.
+var neverKept = []string{"/", "/boot", "/usr"}
+
+func (l *Layout) checkUnselected(p plan.Disks, d Disk, r *Refusal) {
+	for _, part := range d.Partitions {
+		switch v := volumeOf(l.volumes, part); {
+		case l.isKept(p, part) && v != nil && v.Keep && !v.preserved:
+			r.addLoss([]string{v.key}, "the kept %s is on %s, which is not selected", v.key, d.Name)
+		case part.ID.hasKey("/") && l.hasRoot:
+			l.Notes = append(l.Notes, fmt.Sprintf("%s is not selected, and has an earlier system of this node, which the firmware may start", d))
+		}
+	}
+}
+
+// hasVolume reports whether the volume is planned on the disk, or has no plan after a refusal.
+func (t *target) hasVolume(v *volume) bool {
+	return len(v.members) == 0 || slices.ContainsFunc(v.members, func(m member) bool { return m.disk == t })
+}
