@@ -173,6 +173,7 @@ type ClusterStatus struct {
 	Advice   []string      `json:"advice" doc:"recommended settings; without an effect on the exit status of luna cluster status --check"`
 	Problems []NodeProblem `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
 	Service  []string      `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
+	Armed    []ArmedNodes  `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a kept file system or foreign data"`
 }
 
 // NodeProblem is a problem of one or more nodes.
@@ -256,6 +257,7 @@ type RestoreReply struct {
 	Nodes      int       `json:"nodes" doc:"number of restored nodes"`
 	Missing    []string  `json:"missing" doc:"osimages to pack again: the backup contains no images, and the head has no complete version"`
 	Revoked    []string  `json:"revoked" doc:"names of the credentials in the backup: no head accepts these credentials any more, because they may have been revoked after the backup"`
+	Warnings   []string  `json:"warnings,omitempty" doc:"effects of the restore on the disks of nodes"`
 	Credential string    `json:"credential" doc:"new credential of the first administrator in PEM: CA, certificate and key"`
 }
 

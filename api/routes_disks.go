@@ -2,26 +2,34 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/erasure"
 	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
 // Reinstall has the options of a reinstallation.
 type Reinstall struct {
-	Wipe      bool `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin"`
-	EraseKept bool `json:"erase_kept,omitempty" doc:"the next installation erases the kept file systems; needs the role admin"`
-	Cancel    bool `json:"cancel,omitempty" doc:"withdraw an earlier request"`
+	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin"`
+	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the kept file systems; needs the role admin"`
+	Cancel    bool   `json:"cancel,omitempty" doc:"withdraw an earlier request"`
+	Erase     string `json:"erase,omitempty" doc:"mount points of single kept file systems that the next installation erases, with commas between them; needs the role admin"`
+	Adopt     bool   `json:"adopt,omitempty" doc:"the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin"`
 }
+
+// Adoption is the body of a request for an adoption, which has no options.
+type Adoption struct{}
 
 // NodeDisks is the state of the declared disks of a node.
 type NodeDisks struct {
 	State     string `json:"state" enum:"installed,install,reinstall,scratch" doc:"installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has ordered an installation; scratch: the root is in memory"`
 	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node"`
 	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the kept file systems"`
+	Erase     string `json:"erase,omitempty" doc:"mount points of single kept file systems that the next installation erases, with commas between them"`
+	Adopt     bool   `json:"adopt,omitempty" doc:"the next boot adopts the partitions that Luna has created for another node or cluster"`
 }
 
 // The values of NodeDisks.State.
@@ -51,62 +59,76 @@ func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *NodeDisks
 	order := inv.PendingReinstallation(n)
 	if inv.IsInstalled(n) {
 		use = DisksInstalled
-	} else if use == DisksInstall && order.Order > 0 {
+	} else if use == DisksInstall && order.Replaces() {
 		use = DisksReinstall
 	}
-	return &NodeDisks{State: use, Wipe: order.Wipe, EraseKept: order.EraseKept}
+	return &NodeDisks{State: use, Wipe: order.Wipe, EraseKept: order.EraseKept, Erase: order.Erase, Adopt: order.Adopt}
+}
+
+// ArmedNodes are nodes whose next boot erases data.
+type ArmedNodes struct {
+	Nodes  []string `json:"nodes" doc:"names of the nodes"`
+	Erases string   `json:"erases" doc:"what the next boot erases"`
 }
 
 // diskRoutes registers the operations on declared disks.
 func diskRoutes(s *server) {
 	on(s, RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Install the declared disks of nodes again at their next boot", func(ctx context.Context, in *change[Reinstall]) (*body[Written], error) {
-		r, inv := in.Body, s.b.View()
-		if c := caller(ctx); (r.Wipe || r.EraseKept) && c.Role < RoleAdmin {
+		r := in.Body
+		if c := caller(ctx); r != (Reinstall{Cancel: r.Cancel}) && c.Role < RoleAdmin {
 			return nil, denied(c, RoleAdmin)
 		}
-		nodes, err := selectNodes(inv, "", in.Name)
-		if err != nil {
-			return nil, err
-		}
-		c := inventory.ReinstallNodes{Wipe: r.Wipe, EraseKept: r.EraseKept, Cancel: r.Cancel}
-		var local []string
-		hasDisks := map[inventory.ID]bool{}
-		for _, n := range nodes {
-			if g, ok := inv.GroupByID(n.Group); ok && !r.Cancel && !hasDisks[g.ID] {
-				if hasDisks[g.ID] = diskUse(g) != ""; !hasDisks[g.ID] {
-					return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
-						"group '%s' of node '%s' has no declared disks, so each boot without localboot installs the node", g.Name, n.Name)
-				}
-			}
-			if c.Nodes = append(c.Nodes, n.Name); n.LocalBoot {
-				local = append(local, n.Name)
-			}
-		}
-		out, err := s.write(ctx, c)
-		if err == nil && !r.Cancel && len(nodes) > 0 {
-			describeReinstall(&out.Body, c, local)
-		}
-		return out, err
+		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Wipe: r.Wipe, EraseKept: r.EraseKept, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel})
+	})
+	on(s, RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the kept file systems on their disks at their next boot", func(ctx context.Context, in *change[Adoption]) (*body[Written], error) {
+		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})
 	})
 }
 
-// describeReinstall adds the effect of a command. local are the nodes with localboot.
-func describeReinstall(w *Written, c inventory.ReinstallNodes, local []string) {
-	erases := "the declared file systems without keep"
-	if c.EraseKept {
-		erases = "all declared file systems, also those with keep"
+// orderDisks gives the order c to a selection of nodes.
+func orderDisks(ctx context.Context, s *server, selection string, c inventory.ReinstallNodes) (*body[Written], error) {
+	inv := s.b.View()
+	nodes, err := selectNodes(inv, "", selection)
+	if err != nil {
+		return nil, err
 	}
-	if c.Wipe {
-		erases += ", and all other data on the selected disks"
+	hasDisks := map[inventory.ID]bool{}
+	for _, n := range nodes {
+		if g, ok := inv.GroupByID(n.Group); ok && !c.Cancel && !hasDisks[g.ID] && diskUse(g) == "" {
+			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
+				"group '%s' of node '%s' has no declared disks, so each boot without localboot installs the node", g.Name, n.Name)
+		}
+		hasDisks[n.Group] = true
+		c.Nodes = append(c.Nodes, n.Name)
 	}
-	nodes := inventory.CompressHostlist(c.Nodes)
-	w.Notice = fmt.Sprintf("the next boot of %[1]s erases %[2]s. A waiting installer continues at once. To restart: lpower %[1]s reset", nodes, erases)
-	if w.Entry == 0 {
-		w.Notice = "after this change, " + w.Notice
+	out, err := s.write(ctx, c)
+	if err != nil || len(nodes) == 0 {
+		return out, err
 	}
-	if local != nil {
-		w.Warnings = append(w.Warnings, fmt.Sprintf("localboot prevents the installation: luna node set %s localboot=no", inventory.CompressHostlist(local)))
+	w := &out.Body
+	if !c.Cancel {
+		w.Notice = erasure.Describe(c)
+		if w.Entry == 0 {
+			w.Notice = "after this change, " + w.Notice
+		}
 	}
+	w.announce(erasure.Obstacles(inv, c, nodes), w.Changes != nil)
+	return out, nil
+}
+
+// announce adds warnings about the disks of nodes. Clients print no warnings of a dry run, so these become notices, too.
+func (w *Written) announce(warnings []string, dry bool) {
+	w.Warnings = append(w.Warnings, warnings...)
+	if dry {
+		for _, text := range warnings {
+			w.Notice = strings.TrimSpace(w.Notice + "\nafter this change, " + text)
+		}
+	}
+}
+
+// AdoptDisks gives nodes the data that Luna has written to their disks for another node or cluster. nodes is a selection.
+func (c *Client) AdoptDisks(ctx context.Context, nodes string) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/nodes/"+url.PathEscape(nodes)+"/adopt", Adoption{})
 }
 
 // Reinstall lets nodes install their declared disks at their next boot. nodes is a selection.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -141,6 +142,9 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 		out.Notice = strings.Join(lostKeys(changes, then), "\n") // the command line prints no warnings of a dry run
 	}
 	out.Warnings = append(out.Warnings, warnings...)
+	if _, isOrder := c.(inventory.ReinstallNodes); !isOrder { // an order describes itself
+		out.announce(erasure.Announce(now, then), dry)
+	}
 	return r, out, err
 }
 

@@ -84,7 +84,7 @@ the cluster. Further heads join with luna head invite and luna join.
 The cluster has the certificate authority and the secret keys of the backup. The
 credentials of users are revoked, because some of them may have been revoked after the
 backup: issue new credentials. A backup contains no images: pack the osimages again,
-unless this head still has the images.
+unless this head still has the images. Pending orders of luna node reinstall are withdrawn.
 
 Stop all heads of the old cluster before the restore. If an old head still runs, the
 old head stops its services when it detects the restored cluster.`,
@@ -106,6 +106,9 @@ old head stops its services when it detects the restored cluster.`,
 			}
 			if len(r.Revoked) > 0 {
 				s.note("the credentials of the backup are not accepted any more: %s need new ones, see luna cluster credential", strings.Join(r.Revoked, ", "))
+			}
+			for _, text := range r.Warnings {
+				s.warn("%s", text)
 			}
 			s.keepCredential(r.UUID, r.Credential)
 			return nil
@@ -146,6 +149,7 @@ the head can run the command.`,
 			}
 			s.note("head '%s' goes on alone, with the %d changes that it had applied", self.Name, self.AppliedIndex)
 			s.note("it leads; the other heads are removed: let new ones join (luna head invite)")
+			s.note("pending orders of luna node reinstall are withdrawn, because nodes may have carried them out")
 			return nil
 		})),
 	}

@@ -1,7 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"path"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,9 +19,55 @@ The installation erases the declared file systems without keep.
 
 The installer stops before its first write if too many disks match, or if a disk has
 data that Luna did not write for the node. luna why lists the disks. --wipe lets the
-installer continue, but never erases a kept file system of the node. --wipe and
---erase-kept need the role admin, and end with the next finished installation.
+installer continue, but never erases a kept file system. --erase-kept erases all kept file
+systems, and --erase-kept=/cache erases one. --adopt preserves the kept file systems
+of a deleted node or of an earlier cluster.
+
+An order works once. These options need the role admin, and end if the node gets another
+MAC address, group or layout. luna status lists the nodes with a pending order.
 `
+
+const aboutAdopt = `Give the nodes in NAME the disks that Luna has installed for a deleted node, for another
+node or for an earlier cluster. The next boot carries the order out. The command restarts no node.
+
+The finished installation and the kept file systems stay. The system gets the host name, the
+network settings and the SSH host keys of the node, and then boots from its disks. Without a
+finished installation, the node is installed and preserves the kept file systems.
+The order replaces a pending reinstallation. luna node reinstall --cancel withdraws it.
+`
+
+// eraseKept is the option --erase-kept: a switch that also takes mount points.
+type eraseKept struct{ *api.Reinstall }
+
+func (eraseKept) Type() string     { return "bool" }
+func (eraseKept) IsBoolFlag() bool { return true }
+func (e eraseKept) String() string { return cmp.Or(e.Erase, strconv.FormatBool(e.EraseKept)) }
+
+func (e eraseKept) Set(text string) error {
+	if all, err := strconv.ParseBool(text); err == nil {
+		e.EraseKept = all
+		return nil
+	}
+	for mount := range strings.SplitSeq(text, ",") {
+		if !path.IsAbs(mount) {
+			return errors.New("name mount points, such as --erase-kept=/cache,/data")
+		}
+		e.Erase = strings.TrimPrefix(e.Erase+","+path.Clean(mount), ",")
+	}
+	return nil
+}
+
+func nodeAdopt(a *app) *cobra.Command {
+	return named(&cobra.Command{
+		Use:     "adopt NAME",
+		Short:   "Keep the installation and the data that the disks of nodes already have",
+		Long:    aboutAdopt + aboutSelections,
+		Example: "  luna node adopt node007",
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			return s.done(s.AdoptDisks(ctx, s.name))
+		}),
+	})
+}
 
 func nodeReinstall(a *app) *cobra.Command {
 	var r api.Reinstall
@@ -26,10 +77,11 @@ func nodeReinstall(a *app) *cobra.Command {
 		Long:  aboutReinstall + aboutSelections,
 		Example: `  luna node reinstall node[001-040] --dry-run
   luna node reinstall node007 --wipe
+  luna node reinstall node007 --erase-kept=/cache
   luna node reinstall %compute --cancel`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			if r.Cancel && (r.Wipe || r.EraseKept) {
-				return usagef("argument --cancel: not allowed with --wipe or --erase-kept")
+			if r.Cancel && r != (api.Reinstall{Cancel: true}) {
+				return usagef("argument --cancel: not allowed with --wipe, --erase-kept or --adopt")
 			}
 			w, err := s.Reinstall(ctx, s.name, r)
 			if err == nil && w.Entry == 0 && !s.DryRun {
@@ -40,7 +92,8 @@ func nodeReinstall(a *app) *cobra.Command {
 	})
 	f := c.Flags()
 	f.BoolVar(&r.Wipe, "wipe", false, "permit the erasure of foreign data, and a choice among the disks that match")
-	f.BoolVar(&r.EraseKept, "erase-kept", false, "also erase the file systems with keep")
+	f.VarPF(eraseKept{&r}, "erase-kept", "", "also erase the file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
+	f.BoolVar(&r.Adopt, "adopt", false, "treat the disks of a deleted node or of an earlier cluster as the node's own")
 	f.BoolVar(&r.Cancel, "cancel", false, "withdraw the command; a node whose installation has begun to write is still installed")
 	return c
 }

@@ -39,6 +39,7 @@ func (n *node) bootErases() bool {
 func (n *node) advise(all []api.Remedy) (list []api.Remedy) {
 	var harmful []api.Remedy
 	for _, r := range all {
+		r.Command = strings.TrimSpace(r.Command)                         // without options
 		if n.LocalBoot && strings.HasSuffix(r.Command, " service=yes") { // localboot has priority over service
 			r.Command += " localboot=no"
 			r.Effect += ". Afterwards, set service=no and localboot=yes together"

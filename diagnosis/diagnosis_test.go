@@ -175,6 +175,8 @@ const localBoot = `{"nodes": {"node001": {"localboot": true}}}`
 var scenes = []scene{
 	{rule: "disks-kept", state: api.NodeFailed, reports: refusedDisks("the kept /data is ext4, but the layout has xfs. To permit this: luna node reinstall node001 --erase-kept")},
 	{rule: "disks-not-permitted", state: api.NodeFailed, reports: refusedDisks("2 disks match for /, but the count is 1. To permit this: luna node reinstall node001 --wipe")},
+	{rule: "disks-of-another-node", state: api.NodeFailed, reports: refusedDisks("sdb has the kept /data of a different node or cluster. To permit this: luna node reinstall node001 --wipe --erase-kept=/data")},
+	{rule: "disks-installed", state: api.NodeFailed, reports: refusedDisks("sda has a finished installation. To permit this: luna node reinstall node001")},
 	{rule: "disks-unsuitable", state: api.NodeFailed, reports: refusedDisks("2 of 3 disks for / were found")},
 	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageService}}, state: api.NodeService},
 	{rule: "no-mac", document: `{"nodes": {"node001": {"mac": null}}}`, state: api.NodeNew, facts: stranger("52:54:00:aa:bb:cc")},

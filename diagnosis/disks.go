@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/bootpath"
@@ -8,7 +9,10 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-const diskFields = "group root disks"
+const (
+	diskFields = "group root disks"
+	reinstall  = "luna node reinstall "
+)
 
 // diskRules explain an installer that does not write to its declared disks. The message of the installer names the option that helps.
 var diskRules = []rule{
@@ -20,18 +24,33 @@ var diskRules = []rule{
 			"luna osimage pack {image}", "make a version with the tools, on the head with the tree"),
 	},
 	{
+		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
+		cause: "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
+		remedies: try(
+			"luna node adopt {nodes}", "keep the system and all its data",
+			"luna node reinstall {nodes} --adopt", "erase the system, and preserve the kept file systems",
+			"luna node reinstall {nodes} {options}", "erase the selected disks, with their kept file systems"),
+	},
+	{
 		name: "disks-kept", fields: diskFields, node: refusesDisks("--erase-kept"), apart: true,
 		cause: "the installation would lose a kept file system: {reason}",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits",
-			"luna node reinstall {nodes} {options}", "erase the kept file systems of the node"),
+			"luna node reinstall {nodes} {options}", "erase these kept file systems"),
 	},
 	{
 		name: "disks-not-permitted", fields: diskFields, node: refusesDisks("--wipe"),
 		cause: "the installer waits before its first write: {reason}",
 		remedies: try(
 			"luna group edit {group}", "select different disks in the field disks",
-			"luna node reinstall {nodes} --wipe", "permit one installation to erase the selected disks"),
+			"luna node reinstall {nodes} {options}", "permit one installation to erase the selected disks"),
+	},
+	{
+		name: "disks-installed", fields: diskFields, node: refusesDisks(reinstall),
+		cause: "the installer does not replace an installation without a new order: {reason}",
+		remedies: try(
+			"luna node set {nodes} localboot=yes", "start the system on the disks at the next boot",
+			"luna node reinstall {nodes} {options}", "erase the file systems without keep"),
 	},
 	{
 		name: "disks-unsuitable", fields: diskFields + " osimage version kernmodules", node: refusesDisks(""),
@@ -48,8 +67,9 @@ func refusesDisks(option string) func(*node) *match {
 	return func(n *node) *match {
 		reason, ok := strings.CutPrefix(inventory.LastLine(n.status.Message), plan.DisksRefused)
 		reason, _, _ = strings.Cut(reason, ". The node waits")
-		reason, options, _ := strings.Cut(reason, ". To permit this: luna node reinstall "+n.Name+" ")
-		if !n.status.Failed || !ok || !strings.Contains(options, option) {
+		reason, command, _ := strings.Cut(reason, ". To permit this: ")
+		_, options, _ := strings.Cut(strings.TrimPrefix(command, reinstall), " ")
+		if !n.status.Failed || !ok || !strings.Contains(command, option) {
 			return nil
 		}
 		m := because()
@@ -60,6 +80,18 @@ func refusesDisks(option string) func(*node) *match {
 		}
 		return n.withGroup(m).with("reason", reason).with("options", options)
 	}
+}
+
+// hasOtherOwner matches a refusal of disks with Luna's partitions of another node.
+func hasOtherOwner(n *node) *match {
+	m := refusesDisks(reinstall)(n)
+	isOther := func(line string) bool {
+		return strings.Contains(line, "selected for") && strings.Contains(line, plan.OtherOwner)
+	}
+	if m == nil || !slices.ContainsFunc(m.evidence, isOther) && !strings.Contains(inventory.LastLine(n.status.Message), plan.OtherOwner) {
+		return nil
+	}
+	return m
 }
 
 func lacksDiskTools(n *node) *match {

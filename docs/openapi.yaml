@@ -267,6 +267,9 @@ components:
         - time
         - csr
       type: object
+    Adoption:
+      additionalProperties: false
+      type: object
     Applied:
       additionalProperties: false
       properties:
@@ -279,6 +282,23 @@ components:
       required:
         - index
         - result
+      type: object
+    ArmedNodes:
+      additionalProperties: false
+      properties:
+        erases:
+          description: what the next boot erases
+          type: string
+        nodes:
+          description: names of the nodes
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - nodes
+        - erases
       type: object
     BMC:
       additionalProperties: false
@@ -939,6 +959,13 @@ components:
           description: number of voters alive
           format: int64
           type: integer
+        armed:
+          description: nodes whose next boot erases a finished installation, a kept file system or foreign data
+          items:
+            $ref: "#/components/schemas/ArmedNodes"
+          type:
+            - array
+            - "null"
         asked:
           description: name of the answering head
           type: string
@@ -2818,6 +2845,12 @@ components:
     NodeDisks:
       additionalProperties: false
       properties:
+        adopt:
+          description: the next boot adopts the partitions that Luna has created for another node or cluster
+          type: boolean
+        erase:
+          description: mount points of single kept file systems that the next installation erases, with commas between them
+          type: string
         erase_kept:
           description: the next installation erases the kept file systems
           type: boolean
@@ -3565,9 +3598,15 @@ components:
     Reinstall:
       additionalProperties: false
       properties:
+        adopt:
+          description: the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin
+          type: boolean
         cancel:
           description: withdraw an earlier request
           type: boolean
+        erase:
+          description: mount points of single kept file systems that the next installation erases, with commas between them; needs the role admin
+          type: string
         erase_kept:
           description: the next installation erases the kept file systems; needs the role admin
           type: boolean
@@ -3703,6 +3742,13 @@ components:
         uuid:
           description: UUID of the cluster
           type: string
+        warnings:
+          description: effects of the restore on the disks of nodes
+          items:
+            type: string
+          type:
+            - array
+            - "null"
       required:
         - uuid
         - head
@@ -6945,6 +6991,43 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Add nodes
+      tags:
+        - nodes
+  /v1/nodes/{name}/adopt:
+    post:
+      description: "Role: admin"
+      operationId: post-nodes-name-adopt
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Adoption"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Give nodes the installation and the kept file systems on their disks at their next boot
       tags:
         - nodes
   /v1/nodes/{name}/bmc:

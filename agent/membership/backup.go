@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/backup"
 	"github.com/clustervision/luna/internal/e94f7f4"
+	"github.com/clustervision/luna/internal/erasure"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
 )
@@ -126,6 +127,7 @@ func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply,
 		return api.RestoreReply{}, fmt.Errorf("store the backup: %w", err)
 	}
 	reply := api.RestoreReply{UUID: c.UUID, Head: l.cfg.Name, Taken: header.Taken, Missing: []string{}, Revoked: []string{}}
+	reply.Warnings = erasure.AfterRestore(inv)
 	for range inv.Nodes() {
 		reply.Nodes++
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/nodesync"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
@@ -37,7 +38,8 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 			State: api.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
 			Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
 		}
-		d.Installed, d.Reinstall = inv.IsInstalled(n), inv.PendingReinstallation(n).Order > 0
+		d.Reinstall = inv.PendingReinstallation(n).Replaces()
+		d.Installed = bootpath.KeepsSystem(inv, n)
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()
 		}

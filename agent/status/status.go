@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -130,6 +131,10 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),
 		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Warnings: headWarnings(m.Name, heads), Advice: adviceOn(inv),
 		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1,
+	}
+	armed := erasure.Armed(inv)
+	for _, erases := range slices.Sorted(maps.Keys(armed)) {
+		s.Armed = append(s.Armed, api.ArmedNodes{Nodes: armed[erases], Erases: erases})
 	}
 	for range inv.RetiredAddresses() {
 		s.Waiting++

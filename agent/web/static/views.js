@@ -64,7 +64,7 @@ const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?limit=" +
 	])), size);
 
 // milestones are the stages that the boot view shows. order lists all stages of a boot.
-const order = ["boot.address", "boot.mac_assigned", "boot.request", "install.request", "install.prescript", "install.setupbmc", "install.checkdisks",
+const order = ["boot.address", "boot.mac_assigned", "boot.request", "install.request", "install.prescript", "install.setupbmc", "install.checkdisks", "install.found",
 	"install.partscript", "install.download", "install.unpack", "install.setnet", "install.postscript", "install.success", "node.up"];
 const milestones = {
 	"boot.address": "Address", "boot.request": "Boot script", "install.request": "Installer", "install.download": "Image",

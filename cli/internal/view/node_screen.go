@@ -14,7 +14,7 @@ import (
 // bootStages are the stages in the history of a node, in their order.
 var bootStages = []string{
 	inventory.StageAddress, "boot.mac_assigned", "boot.request",
-	"install.request", "install.prescript", "install.setupbmc", "install.checkdisks", "install.partscript", "install.download", "install.unpack",
+	"install.request", "install.prescript", "install.setupbmc", "install.checkdisks", "install.found", "install.partscript", "install.download", "install.unpack",
 	"install.setnet", "install.postscript", "install.handover", "install.success",
 	inventory.StageUp, inventory.StageDown,
 }
@@ -90,7 +90,7 @@ func imageText(n api.Node, state api.NodeState) string {
 func disksText(d api.NodeDisks) string {
 	text := map[string]string{
 		api.DisksInstalled: "installed: the node boots from its disk until luna node reinstall",
-		api.DisksInstall:   "no finished installation on this machine: the next boot installs the node",
+		api.DisksInstall:   "no finished installation is known: the next boot installs the node, unless the disks have one",
 		api.DisksReinstall: "reinstallation ordered: the next boot installs the node",
 		api.DisksScratch:   "each boot creates the file systems without keep",
 	}[d.State]
@@ -99,6 +99,12 @@ func disksText(d api.NodeDisks) string {
 	}
 	if d.EraseKept {
 		text += "; the kept file systems are erased"
+	}
+	if d.Erase != "" {
+		text += "; the kept " + d.Erase + " is erased"
+	}
+	if d.Adopt {
+		text += "; the disks of another node or cluster are adopted"
 	}
 	return text
 }
