@@ -10,11 +10,16 @@ import (
 
 const page = "../../docs/disks.md"
 
-// TestRAID follows a machine with UEFI, two NVMe disks and a USB disk. The layout is that of the manual, with smaller sizes.
-func TestRAID(t *testing.T) {
+// mirror returns the layout of the manual, with smaller sizes.
+func mirror(t *testing.T) string {
+	t.Helper()
 	layout := labtest.CodeBlocks(t, page, "A layout", 2)[0]
-	layout = regexp.MustCompile(`size: (\d)\d*G`).ReplaceAllString(layout, "size: ${1}00M")
-	c := newCluster(t, "root=disk", "disks="+layout)
+	return regexp.MustCompile(`size: (\d)\d*G`).ReplaceAllString(layout, "size: ${1}00M")
+}
+
+// TestRAID follows a machine with UEFI, two NVMe disks and a USB disk.
+func TestRAID(t *testing.T) {
+	c := newCluster(t, "root=disk", "disks="+mirror(t))
 	c.disk("left", 2048, "")
 	c.disk("right", 2048, "data of somebody else")
 	c.disk("usb", 2048, "photos")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -36,9 +37,16 @@ type cluster struct {
 	*site.Site
 	t   *testing.T
 	dir string // has the files of the disks
+	mac net.HardwareAddr
 }
 
 func newCluster(t *testing.T, settings ...string) cluster {
+	t.Helper()
+	return newClusterOf(t, "", settings...)
+}
+
+// newClusterOf runs the programs of a released commit, or the present programs for "".
+func newClusterOf(t *testing.T, commit string, settings ...string) cluster {
 	t.Helper()
 	if os.Getenv("LUNA_SOAK") == "" {
 		t.Skip("boots an emulated machine several times; run make soak")
@@ -46,12 +54,15 @@ func newCluster(t *testing.T, settings ...string) cluster {
 	tree := diskTree(t)
 	bin, err := site.Bin()
 	must(t, err)
+	if commit != "" {
+		bin = release.Programs(t, commit)
+	}
 	s, err := site.New(t.Context(), labtest.New(t, "disks"), bin, 1)
 	must(t, err)
 	must(t, s.Mesh(t.Context()))
 	_, err = s.ServeDHCP(t.Context())
 	must(t, err)
-	c := cluster{s, t, t.TempDir()}
+	c := cluster{s, t, t.TempDir(), mac}
 	c.luna("osimage", "add", "compute", "-p", tree)
 	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet rd.retry=60") // shortens the wait for a missing disk
 	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
@@ -127,7 +138,7 @@ type machine struct {
 // the serial number.
 func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
 	c.t.Helper()
-	config := lab.MachineConfig{Name: node, MAC: mac, Firmware: firmware, Life: life}
+	config := lab.MachineConfig{Name: node, MAC: c.mac, Firmware: firmware, Life: life}
 	for i, name := range disks {
 		config.Drives = append(config.Drives, fmt.Sprintf("if=none,id=%s,format=raw,cache=unsafe,file=%s", name, filepath.Join(c.dir, name)))
 		if name == "usb" {
