@@ -228,11 +228,14 @@ func (m *match) fill(text string) string {
 // unquoted matches a value that a shell does not change.
 var unquoted = regexp.MustCompile(`^[\w@%+=:,./\[\]-]*$`)
 
+// optionList matches several options that a shell does not change.
+var optionList = regexp.MustCompile(`^( ?--[\w@+=,./-]+)+$`)
+
 // command replaces the names in braces with quoted values, because a machine or a switch can choose a value.
 func (m *match) command(text string) string {
 	quoted := match{values: map[string]string{}}
 	for name, v := range m.values {
-		if !unquoted.MatchString(v) {
+		if !unquoted.MatchString(v) && (name != "options" || !optionList.MatchString(v)) {
 			v = "'" + strings.ReplaceAll(v, "'", `'\''`) + "'"
 		}
 		quoted.values[name] = v

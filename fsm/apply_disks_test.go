@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,6 +32,13 @@ func TestBootsLocally(t *testing.T) {
 		installed + "tmpfs disk":                        "local",
 		installed + "tmpfs begin write disk":            "install",
 		"wipe begin write boot":                         "install with wipe",
+		"wipe mac undo":                                 "install",
+		"wipe cancel undo":                              "install",
+		"wipe delete undo":                              "install",
+		"wipe " + installed + "delete undo":             "local",
+		installed + "reinstall cancel undo":             "local",
+		installed + "reinstall tmpfs disk":              "local",
+		"wipe begin write cancel wipe finish":           "install with wipe",
 		"wipe mac":                                      "install",
 		"wipe " + installed + "reinstall":               "install",
 	} {
@@ -59,6 +67,10 @@ func TestBootsLocally(t *testing.T) {
 				report(inventory.Status{Stage: plan.StageSuccess, Run: of, Disks: inventory.DiskStatus{Order: order, MAC: node().MAC, Bootable: true}})
 			case "reinstall", "wipe", "cancel":
 				s.must(t, inventory.ReinstallNodes{Nodes: []string{"node001"}, Wipe: event == "wipe", Cancel: event == "cancel"})
+			case "delete":
+				s.must(t, kit.Delete("node", "node001"))
+			case "undo":
+				s.must(t, inventory.UndoChange{Entry: slices.Collect(s.View().Entries())[0].ID})
 			case "mac":
 				apply(`{"nodes": {"node001": {"mac": "52:54:00:00:77:02"}}}`)
 			case "service":

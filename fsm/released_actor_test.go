@@ -122,6 +122,8 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"reinstall":    inventory.ReinstallNodes{Nodes: nodes},
 		"wipe":         inventory.ReinstallNodes{Nodes: nodes, Wipe: true},
 		"erase":        inventory.ReinstallNodes{Nodes: nodes, EraseKept: true},
+		"erase-one":    inventory.ReinstallNodes{Nodes: nodes, Erase: "/a"},
+		"adopt":        inventory.ReinstallNodes{Nodes: nodes, Adopt: true, KeepSystem: true},
 		"cancel":       inventory.ReinstallNodes{Nodes: nodes, Cancel: true},
 		"claim":        inventory.ClaimNode{Node: "n1", MAC: "52:54:00:00:00:03", Replaces: "52:54:00:00:00:01"},
 		"delete":       kit.Delete("node", "n1"),
@@ -184,6 +186,11 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 		s.Stage = plan.StagePartScript
 	case "download":
 		s.Stage = plan.StageDownload
+	case "postscript":
+		s.Stage = plan.StagePostScript
+	case "found":
+		s.Stage = plan.StageFound
+		s.Disks = disks
 	case "custom":
 		s.Stage = fmt.Sprint("install.step", a.reports)
 	case "overtaken":

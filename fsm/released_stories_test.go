@@ -39,6 +39,9 @@ func ruleStories() []string {
 		"disk cancel wipe erase cancel wipe" + install + "cancel reinstall begin reinstall installed cancel reinstall" + install + install,
 		"disk wipe layout erase tmpfs disk wipe card wipe no-card wipe claim erase move undo restore" + install + "restore",
 		"disk" + install + "reinstall 1m" + local + "1s address 1m up claim" + install,
+		// Lost results and found installations.
+		"disk erase-one begin write postscript fail postscript address begin postscript address begin found card adopt begin found",
+		"disk restore delete undo begin found reinstall begin write postscript tmpfs layout adopt begin scratch reinstall begin postscript scratch",
 		// Undo.
 		"disk erase undo undo cancel undo" + install + "undo undo wipe card undo:1 undo undo:2",
 		"disk erase" + install + "delete reinstall up undo" + install + "wipe delete undo delete add undo:1 undo give-card undo:3",

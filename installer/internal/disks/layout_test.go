@@ -86,6 +86,13 @@ func checkPlans(t *testing.T, cases []planCase) {
 	for _, c := range cases {
 		p := declared(t, c.layout)
 		p.Wipe, p.EraseKept, p.Used = strings.Contains(c.options, "wipe"), strings.Contains(c.options, "erase"), strings.Contains(c.options, "used")
+		p.Adopt = strings.Contains(c.options, "adopt")
+		if strings.Contains(c.options, "order") {
+			p.Order = 7
+		}
+		if _, mount, ok := strings.Cut(c.options, "only "); ok {
+			p.Erase = []string{mount}
+		}
 		for range 2 { // the order of the disks has no effect
 			if got := outcome(Plan(p, c.disks, 2*gib)); got != c.want {
 				t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
@@ -176,5 +183,55 @@ func TestKeep(t *testing.T) {
 			[]Disk{with(one[0], func(d *Disk) { d.Partitions[2].Content = Signature{Type: "LVM2_member", UUID: "x"} })},
 			"partition 3 of a has a signature LVM2_member that Luna did not write [--wipe]",
 		},
+	})
+}
+
+// recorded returns installed disks with a record, as a node reads them. change alters each partition before.
+func recorded(disks []Disk, r record, change func(*Partition)) (all []Disk) {
+	for _, d := range disks {
+		found := table{r.tableID(owner), slices.Clone(d.Partitions)}
+		for i := range found.partitions {
+			change(&found.partitions[i])
+		}
+		d.classify(owner, found, Signature{})
+		all = append(all, d)
+	}
+	return all
+}
+
+func TestOrders(t *testing.T) {
+	const (
+		scratch = "{partitions: {mount: /scratch}}"
+		home    = "{partitions: [{mount: /, size: 10G}, {mount: /home}]}"
+		two     = "{partitions: [{mount: /cache, size: 10G, keep: true}, {mount: /data, keep: true}]}"
+	)
+	a := nvme("a", 100)
+	finished := func(layout string, r record) []Disk { return recorded(installed(t, layout, a), r, func(*Partition) {}) }
+	earlier := record{order: 6, system: true}
+	foreign := recorded(installed(t, single, a), earlier, func(p *Partition) { p.ID[0]++ })
+	recreated := recorded(installed(t, single, a), earlier, func(p *Partition) {
+		if p.ID.hasKey("/data") {
+			p.ID = guid{1}
+			p.Name = ""
+		}
+	})
+	largeSectors := []Disk{installed(t, mirror, a, nvme("b", 100))[0], with(nvme("c", 100), func(d *Disk) { d.Sector = 4096 })}
+	checkPlans(t, []planCase{
+		{"no order", single, "", finished(single, earlier), "/ a:0+10*"},
+		{"a new order", single, "order erase", finished(single, earlier), "/ a:0+10 /data a:10+90"},
+		{"a used order", single, "order erase", finished(single, record{order: 7, system: true}), "/ a:0+10*"},
+		{"an older order", single, "order erase", finished(single, record{order: 8, system: true}), "/ a:0+10*"},
+		{"release 0b8a2b7", single, "", finished(single, record{absent: true}), "/ a:0+10*"},
+		{"scratch over a system", scratch, "", finished(home, earlier), "a has a finished installation []"},
+		{"scratch of release 0b8a2b7", scratch, "", finished(scratch, record{absent: true}), "/scratch a:0+100"},
+		{"one kept file system", two, "order only /cache", finished(two, record{}), "/cache a:0+10 /data a:10+90*"},
+		{"a used order of a diskless node", two, "order erase", finished(two, record{order: 7}), "/cache a:0+10* /data a:10+90*"},
+		{"another node", single, "order wipe", foreign, "a has the kept /data of a different node or cluster [--wipe --erase-kept=/data]"},
+		{"an adoption", single, "order adopt", foreign, "/ a:0+10 /data a:10+90*"},
+		{"a recreated partition", single, "order wipe", recreated, "a has the kept /data of a different node or cluster [--wipe --erase-kept=/data]"},
+		{"an adopted partition", single, "order adopt", recreated, "/ a:0+10 /data a:10+90*"},
+		{"a late keep with a new name", single, "order", finished(home, earlier), "the layout replaces /home on a by the kept /data, which would be empty [--erase-kept=/home]"},
+		{"a first kept file system", single, "order", finished("{}", earlier), "/ a:0+10 /data a:10+90"},
+		{"larger sectors", mirror, "order", largeSectors, "c has sectors of 4096 bytes, but the kept /data needs a disk with sectors of 512 bytes [--erase-kept=/data]"},
 	})
 }

@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -94,7 +95,8 @@ func (l *Layout) checkSelected(p plan.Disks, t *target, r *Refusal) {
 	}
 	for _, part := range t.others {
 		if l.isKept(p, part) {
-			r.addLoss(mountsOf(l.volumes, part), "%s has the kept %s of %s", t.Name, part.label().key, plan.OtherOwner)
+			mounts := mountsOf(l.volumes, part)
+			r.addLoss(mounts, "%s has the kept %s of %s", t.Name, cmp.Or(mounts[0], part.label().key), plan.OtherOwner)
 		}
 	}
 	for _, part := range t.Partitions {

@@ -66,6 +66,7 @@ func TestLoopDevice(t *testing.T) {
 		root := filepath.Join(dir, image)
 		l, err := m.Check(t.Context(), p, 0)
 		must(t, err)
+		must(t, l.TryKept(t.Context(), dir))
 		must(t, m.Create(t.Context(), l))
 		if early {
 			must(t, l.MountNew(t.Context(), root))
@@ -74,9 +75,14 @@ func TestLoopDevice(t *testing.T) {
 		must(t, l.MountRest(t.Context(), root, dir))
 		must(t, l.Commit())
 		must(t, errors.Join(l.Configure(t.Context(), root, ""), l.Configure(t.Context(), root, "")))
+		shell(t, "printf GRUB | dd of=$1 conv=fsync", device)
+		must(t, l.Finish(t.Context()))
+		shell(t, `test "$(head -c4 $1)" = GRUB`, device)
 		defer unmount()
 		return shell(t, `cd $1; mountpoint -q var; echo var/* home/* $(stat -c %a var) $(grep -v '^#' etc/fstab | cut -d' ' -f2-4)`, root)
 	}
+	p.Order = 7 // works once
+	p.EraseKept = true
 	const rest = " 1777 /home ext4 nodev /var ext4 defaults none swap defaults,nofail /a nfs ro"
 	if got, want := install("one", true), "var/lost+found var/one home/lost+found home/one"+rest; got != want {
 		t.Errorf("first installation:\n got %s\nwant %s", got, want)
@@ -87,8 +93,14 @@ func TestLoopDevice(t *testing.T) {
 	if out := shell(t, "sfdisk --verify $1", device); !strings.Contains(out, "No errors detected") || !strings.Contains(out, "Using 3 out of 128") {
 		t.Errorf("sfdisk finds a fault:\n%s", out)
 	}
+	p.Sets[0].Volumes[2].Options = "misspelt"
+	l, err := m.Check(t.Context(), p, 0)
+	must(t, err)
+	if err := l.TryKept(t.Context(), dir); err == nil || !strings.Contains(err.Error(), plan.DisksRefused+"the kept /home cannot be mounted") {
+		t.Errorf("wrong options give %v", err)
+	}
 	p.Owner = "cluster/2"
-	_, err := m.Check(t.Context(), p, 0)
+	_, err = m.Check(t.Context(), p, 0)
 	if r := (*Refusal)(nil); !errors.As(err, &r) || !strings.HasSuffix(r.Disks[0], "a different node or cluster") {
 		t.Errorf("a different node gets %v", err)
 	}
