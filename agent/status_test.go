@@ -114,3 +114,18 @@ func TestStatusListsProblems(t *testing.T) {
 		t.Errorf("with room again: %q", text)
 	}
 }
+
+// TestStatusListsArmedNodes: an order appears in the status until it ends.
+func TestStatusListsArmedNodes(t *testing.T) {
+	t.Parallel()
+	h := agenttest.Start(t, "h1")
+	agenttest.Init(t, h)
+	h.Do(t, inventory.Apply{Document: kit.Document(`{"osimages": {"o": {"path": "/tree"}}, "groups": {"g": {"osimage": "o", "root": "disk"}},
+		"nodes": {"n1": {"group": "g"}, "n2": {"group": "g"}, "n3": {"group": "g"}}}`)},
+		inventory.ReinstallNodes{Nodes: []string{"n1", "n2"}, Erase: "/data"}, inventory.ReinstallNodes{Nodes: []string{"n1"}, Cancel: true})
+	s, err := h.Client.Status(t.Context())
+	noError(t, err)
+	if len(s.Armed) != 1 || strings.Join(s.Armed[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.Armed[0].Erases, "the kept /data") {
+		t.Errorf("armed nodes: %+v", s.Armed)
+	}
+}

@@ -128,6 +128,7 @@ command only as the last resort, if the remaining heads have no quorum.
 
   - This head keeps its data. Changes that this head has not received are lost.
     Run the command on the head with the highest applied_index in luna head show.
+  - Pending orders of luna node reinstall are withdrawn.
   - The lost heads are removed from the cluster. Make sure that they are off, and
     wipe their data before you use them again. If a lost head starts again, it
     answers nodes until it detects this head. Then it stops its services.
@@ -149,7 +150,6 @@ the head can run the command.`,
 			}
 			s.note("head '%s' goes on alone, with the %d changes that it had applied", self.Name, self.AppliedIndex)
 			s.note("it leads; the other heads are removed: let new ones join (luna head invite)")
-			s.note("pending orders of luna node reinstall are withdrawn, because nodes may have carried them out")
 			return nil
 		})),
 	}

@@ -44,7 +44,8 @@ func explainFlag(_ *cobra.Command, err error) error {
 	}
 	not := map[string]string{"int": "it is no whole number", "bool": "this option takes no value", "duration": "it is no time: give one such as 90s, 10m or 1h"}
 	words, ok := not[wrong.GetFlag().Value.Type()]
-	if !ok || wrong.Unwrap() == nil {
+	_, explainsItself := wrong.GetFlag().Value.(eraseKept)
+	if !ok || explainsItself || wrong.Unwrap() == nil {
 		return err
 	}
 	return errors.New(strings.Replace(err.Error(), wrong.Unwrap().Error(), words, 1))

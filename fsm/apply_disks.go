@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -58,18 +59,7 @@ func endOrders(tx *inventory.Tx, e inventory.Envelope) {
 		}
 		return
 	}
-	former := map[inventory.ID]*inventory.Group{}
-	for was, is := range inventory.Changed[inventory.Group](tx) {
-		if was == nil {
-			continue
-		}
-		former[was.ID] = was
-		if is != nil && !sameLayout(was, is) {
-			for _, n := range slices.Collect(tx.NodesOf(is.ID)) {
-				changeLayout(tx, n, was, is)
-			}
-		}
-	}
+	followLayouts(tx)
 	_, isUndo := e.Command.(inventory.UndoChange)
 	for was, is := range inventory.Changed[inventory.Node](tx) {
 		if was == nil && isUndo {
@@ -87,13 +77,35 @@ func endOrders(tx *inventory.Tx, e inventory.Envelope) {
 		if was.MAC != "" && was.MAC != is.MAC {
 			endPermissions(tx, is)
 		}
-		if was.Group != is.Group {
-			from, changed := former[was.Group]
-			if !changed {
-				from, _ = tx.GroupByID(was.Group)
-			}
+	}
+}
+
+// followLayouts finds the nodes that get another group or layout. One document can move a node and change both groups.
+func followLayouts(tx *inventory.Tx) {
+	former := map[inventory.ID]*inventory.Group{}
+	var changed []*inventory.Group
+	for was, is := range inventory.Changed[inventory.Group](tx) {
+		if was != nil {
+			former[was.ID] = was
+		}
+		if was != nil && is != nil && !sameLayout(was, is) {
+			changed = append(changed, is)
+		}
+	}
+	moved := map[inventory.ID]bool{}
+	for was, is := range inventory.Changed[inventory.Node](tx) {
+		if was != nil && is != nil && was.Group != is.Group {
+			from, _ := tx.GroupByID(was.Group)
 			to, _ := tx.GroupByID(is.Group)
-			changeLayout(tx, is, from, to)
+			changeLayout(tx, is, cmp.Or(former[was.Group], from), to)
+			moved[is.ID] = true
+		}
+	}
+	for _, g := range changed {
+		for _, n := range slices.Collect(tx.NodesOf(g.ID)) {
+			if !moved[n.ID] {
+				changeLayout(tx, n, former[g.ID], g)
+			}
 		}
 	}
 }

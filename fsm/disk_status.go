@@ -57,6 +57,7 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 		order := tx.PendingReinstallation(n).Order
 		if report.Run != d.ClosingRun && (order > 0 || hasDiskRoot(g)) {
 			d.Unsure = d.Unsure || d.ClosingRun != "" && hasDiskRoot(g) // the earlier run stays without a result
+			d.Doubted = max(d.Doubted, d.ClosingOrder)
 			d.ClosingRun = report.Run
 			d.ClosingOrder = order
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clustervision/luna/installer/internal/bootloader"
 	"github.com/clustervision/luna/installer/internal/system"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/plan"
@@ -48,7 +49,8 @@ func (in diskSteps) updateFound(ctx context.Context) error {
 	if err := in.layout.MountFound(ctx, in.target.Path); err != nil {
 		return err
 	}
-	if in.layout.Unproven() && !in.system().HasMenu() {
+	loader := bootloader.Found{System: in.system()}
+	if in.layout.Unproven() && !loader.HasMenu() {
 		return errors.New("the system has no boot loader")
 	}
 	if d := in.plan.Disks; !d.Moved && !d.KeepSystem {
@@ -63,7 +65,7 @@ func (in diskSteps) updateFound(ctx context.Context) error {
 			problems = append(problems, err.Error())
 		}
 	}
-	if err := in.system().Register(ctx); err != nil {
+	if err := loader.Register(ctx); err != nil {
 		problems = append(problems, "the disk boots only if the firmware has its own entry for the disk: "+err.Error())
 	}
 	for _, p := range problems {

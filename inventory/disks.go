@@ -58,6 +58,8 @@ type DiskStatus struct {
 	// ClosingRun is a run of the installer that has reported its last stages, but no result. ClosingOrder was pending at that time.
 	ClosingRun   string `json:"closing_run,omitempty" since:"9"`
 	ClosingOrder uint64 `json:"closing_order,omitempty" since:"9"`
+	// Doubted is the last ClosingOrder whose run has stayed without a result.
+	Doubted uint64 `json:"doubted,omitempty" since:"9"`
 }
 
 // ReinstallNodes gives nodes an order for their declared disks. The next boot carries the order out.

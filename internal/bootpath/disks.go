@@ -51,7 +51,7 @@ func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersio
 	d.Used = s.Disks.MAC != ""
 	d.Moved = d.Used && s.Disks.MAC != n.MAC
 	d.Guarded = MayHaveSystem(s, g) && !d.Installed && !order.Replaces()
-	d.Doubtful = lacksResult(s) && order.Order > 0 && order.Order <= s.Disks.ClosingOrder
+	d.Doubtful = order.Order > 0 && (order.Order <= s.Disks.Doubted || lacksResult(s) && order.Order <= s.Disks.ClosingOrder)
 	return d
 }
 

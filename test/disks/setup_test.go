@@ -138,7 +138,8 @@ type machine struct {
 // the serial number.
 func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
 	c.t.Helper()
-	config := lab.MachineConfig{Name: node, MAC: c.mac, Firmware: firmware, Life: life}
+	board := fmt.Sprint("board", c.mac[5]) // each mainboard has its own variables of UEFI
+	config := lab.MachineConfig{Name: board, MAC: c.mac, Firmware: firmware, Life: life}
 	for i, name := range disks {
 		config.Drives = append(config.Drives, fmt.Sprintf("if=none,id=%s,format=raw,cache=unsafe,file=%s", name, filepath.Join(c.dir, name)))
 		if name == "usb" {

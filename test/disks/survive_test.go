@@ -19,12 +19,15 @@ const (
 	restarts   = `the machine restarts from its disks`
 )
 
-// hasFiles logs in after a local boot, checks the files and the network, and cuts the power.
-func (m machine) hasFiles() {
+// hasFiles logs in after a local boot, checks the files, the network and further commands, and cuts the power.
+func (m machine) hasFiles(checks ...string) {
 	m.t.Helper()
 	m.bootedLocally()
 	m.expect("cat /file /data/file; sync", `system-42`, `data-42`)
 	m.expect(`timeout 120 sh -c 'until ip -4 -o address show scope global | grep inet; do sleep 1; done'`, `inet 10\.`)
+	for _, command := range checks {
+		m.expect(command)
+	}
 	m.Kill()
 }
 
@@ -83,11 +86,25 @@ func TestDataSurvives(t *testing.T) {
 	t.Log("a backup from before the installation is restored")
 	c.restore(backup)
 	findsSystem()
+}
 
-	t.Log("the machine gets a new network card")
+// TestNewIdentity gives an installed RAID 1 another mainboard, another group and another node. The files in / and /data must stay.
+func TestNewIdentity(t *testing.T) {
+	c := newCluster(t, "root=disk", "disks="+mirror(t))
+	c.disk("left", 2048, "")
+	c.disk("right", 2048, "")
+	boot := func() machine { return c.switchOn(lab.UEFI, "left", "right") }
+	m := boot()
+	m.installed()
+	m.expect(writeFiles)
+	m.Kill()
+
+	t.Log("the machine gets a new mainboard")
 	c.mac = net.HardwareAddr{0x52, 0x54, 0, 0, 0, 2}
 	c.says("A finished installation stays", "node", "set", node, "mac="+c.mac.String())
-	findsSystem()
+	m = boot()
+	m.wait(restarts)
+	m.hasFiles("efibootmgr | grep 'Luna disk 2'")
 
 	t.Log("the node moves to a group with scratch")
 	c.luna("group", "add", "diskless", "-o", "compute", "-N", "cluster")

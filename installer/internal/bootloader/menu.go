@@ -95,8 +95,3 @@ func (s System) writeMenu(kernel, initrd string) error {
 		s.write("/boot/loader/entries/"+id+".conf", entry),
 		s.write(config, menu+"set boot=$root\nif [ -f $prefix/grubenv ]; then load_env; fi\nset default=\"$saved_entry\"\ninsmod blscfg\nblscfg\n"))
 }
-
-// HasMenu reports whether Install has finished. The menu is its last file.
-func (s System) HasMenu() bool {
-	return strings.Contains(s.read("/boot/"+s.grub()+"/grub.cfg"), s.BootUUID)
-}

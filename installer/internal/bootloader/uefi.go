@@ -14,7 +14,6 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/disks"
 	"github.com/clustervision/luna/installer/internal/efi"
-	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/plan"
 )
 
@@ -72,24 +71,6 @@ func (s System) mountVariables() (unmount func()) {
 		return func() {}
 	}
 	return func() { _ = unix.Unmount(s.Root+variablesDir, unix.MNT_DETACH) } // the mount exists
-}
-
-// Register adds the disks of an installed system to the boot entries of the firmware. A new mainboard has no entries.
-func (s System) Register(ctx context.Context) error {
-	if !s.UEFI || s.Disks == nil {
-		return nil
-	}
-	if err := unix.Mount(s.Disks[0].EFIDevice, s.file(espDir), "vfat", unix.MS_RDONLY, ""); err != nil {
-		return fmt.Errorf("mount the EFI system partition %s: %w", s.Disks[0].EFIDevice, err)
-	}
-	vendor, program, err := s.firstProgram()
-	if err != nil {
-		return err
-	}
-	return tree.WithSystemMounts(s.Root, func() error {
-		defer s.mountVariables()()
-		return s.addEntries(ctx, strings.TrimPrefix(vendor, espDir)+"/"+program)
-	})
 }
 
 // firstProgram returns the directory and the name of the program that the firmware starts.

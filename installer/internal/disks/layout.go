@@ -90,7 +90,7 @@ func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
 		}
 	}
 	if !r.missing {
-		l.checkLosses(p, disks, r)
+		lossCheck{l, p, r}.check(disks)
 		l.checkRoot(rootSize, r)
 	}
 	if r.Reasons != nil {

@@ -53,88 +53,97 @@ func volumeOf(volumes []*volume, p Partition) *volume {
 	return nil
 }
 
-// isKept reports whether the disk or the layout keeps the file system of a partition, and the order does not erase the file system.
-func (l *Layout) isKept(p plan.Disks, part Partition) bool {
-	v := volumeOf(l.volumes, part)
-	state := part.label().state
-	return (state == stateKeep || state == stateMade && v != nil && v.Keep) && !erases(p, part.ID)
+// lossCheck compares a layout with the present disks.
+type lossCheck struct {
+	*Layout
+	plan    plan.Disks
+	refusal *Refusal
 }
 
-// checkLosses refuses each loss that the order does not permit.
-func (l *Layout) checkLosses(p plan.Disks, disks []Disk, r *Refusal) {
+// isKept reports whether the disk or the layout keeps the file system of a partition, and the order does not erase the file system.
+func (l lossCheck) isKept(part Partition) bool {
+	v := volumeOf(l.volumes, part)
+	state := part.label().state
+	return (state == stateKeep || state == stateMade && v != nil && v.Keep) && !erases(l.plan, part.ID)
+}
+
+// check refuses each loss that the order does not permit.
+func (l lossCheck) check(disks []Disk) {
 	for _, d := range disks {
 		if i := slices.IndexFunc(l.disks, func(t *target) bool { return t.Name == d.Name }); i >= 0 {
-			l.checkSelected(p, l.disks[i], r)
+			l.checkSelected(l.disks[i])
 		} else {
-			l.checkUnselected(p, d, r)
+			l.checkUnselected(d)
 		}
 	}
-	if !p.Used && !p.Guarded {
+	if !l.plan.Used && !l.plan.Guarded {
 		return
 	}
 	l.lacksDisk = l.hasRoot && !slices.ContainsFunc(disks, func(d Disk) bool { return d.Partitions != nil })
-	for _, mount := range l.newKept(p) {
+	for _, mount := range l.newKept() {
 		l.lacksDisk = true
-		l.Notes = append(l.Notes, fmt.Sprintf("no disk has the kept %s, so the node has a new file system there", mount))
+		if l.plan.Used {
+			l.Notes = append(l.Notes, fmt.Sprintf("no disk has the kept %s, so the node has a new file system there", mount))
+		}
 	}
 }
 
 // newKept returns the kept file systems that the installation creates, although the order does not erase them.
-func (l *Layout) newKept(p plan.Disks) (mounts []string) {
+func (l lossCheck) newKept() (mounts []string) {
 	for _, v := range l.volumes {
-		if v.Keep && !v.preserved && !erases(p, newID(l.owner, v.key)) {
+		if v.Keep && !v.preserved && !erases(l.plan, newID(l.owner, v.key)) {
 			mounts = append(mounts, v.key)
 		}
 	}
 	return mounts
 }
 
-func (l *Layout) checkSelected(p plan.Disks, t *target, r *Refusal) {
+func (l lossCheck) checkSelected(t *target) {
 	if t.Foreign != "" {
-		r.needWipe(p, "%s has data that Luna did not write for this node", t.Name)
+		l.refusal.needWipe(l.plan, "%s has data that Luna did not write for this node", t.Name)
 	}
 	for _, part := range t.others {
-		if l.isKept(p, part) {
+		if l.isKept(part) {
 			mounts := mountsOf(l.volumes, part)
-			r.addLoss(mounts, "%s has the kept %s of %s", t.Name, cmp.Or(mounts[0], part.label().key), plan.OtherOwner)
+			l.refusal.addLoss(mounts, "%s has the kept %s of %s", t.Name, cmp.Or(mounts[0], part.label().key), plan.OtherOwner)
 		}
 	}
 	for _, part := range t.Partitions {
 		if !slices.ContainsFunc(t.table.partitions, func(next Partition) bool { return next.ID == part.ID }) {
-			l.checkLost(p, t, part, r)
+			l.checkLost(t, part)
 		}
 	}
 }
 
 // checkLost checks an own partition that is not in the new table.
-func (l *Layout) checkLost(p plan.Disks, t *target, part Partition, r *Refusal) {
+func (l lossCheck) checkLost(t *target, part Partition) {
 	v := volumeOf(l.volumes, part)
 	name := part.label().key
 	hasFiles := part.Type != typeBIOS && part.Type != typeEFI && name[0] == '/'
 	isInstalled := t.record.system && hasFiles
-	switch renamed := l.newKept(p); {
+	switch renamed := l.newKept(); {
 	case v != nil && v.preserved && t.hasVolume(v): // the disk gets a copy, or preserve has refused
-	case l.isKept(p, part):
-		r.addLoss(mountsOf(l.volumes, part), "%s has the kept %s, but the layout does not keep it on this disk", t.Name, name)
-	case isInstalled && v == nil && renamed != nil && !slices.ContainsFunc(neverKept, part.ID.hasKey) && !erases(p, part.ID):
+	case l.isKept(part):
+		l.refusal.addLoss(mountsOf(l.volumes, part), "%s has the kept %s, but the layout does not keep it on this disk", t.Name, name)
+	case isInstalled && v == nil && renamed != nil && !slices.ContainsFunc(neverKept, part.ID.hasKey) && !erases(l.plan, part.ID):
 		// The disk does not know a keep that was added after the installation.
-		r.addLoss(mountsOf(l.volumes, part), "the layout replaces %s on %s by the kept %s, which would be empty", name, t.Name, renamed[0])
-	case isInstalled && !replaces(p):
-		r.add(&r.order, "%s has a finished installation", t.Name)
+		l.refusal.addLoss(mountsOf(l.volumes, part), "the layout replaces %s on %s by the kept %s, which would be empty", name, t.Name, renamed[0])
+	case isInstalled && !replaces(l.plan):
+		l.refusal.add(&l.refusal.order, "%s has a finished installation", t.Name)
 	}
 	if part.Content.Type != "" && !part.ID.hasKey(keyEFI) && !parseGUID(part.Content.UUID).sameKey(part.ID) {
-		r.needWipe(p, "partition %d of %s has a signature %s that Luna did not write", part.Number, t.Name, part.Content.Type)
+		l.refusal.needWipe(l.plan, "partition %d of %s has a signature %s that Luna did not write", part.Number, t.Name, part.Content.Type)
 	}
 }
 
 // neverKept are the file systems for which a layout cannot have keep.
 var neverKept = []string{"/", "/boot", "/usr"}
 
-func (l *Layout) checkUnselected(p plan.Disks, d Disk, r *Refusal) {
+func (l lossCheck) checkUnselected(d Disk) {
 	for _, part := range d.Partitions {
 		switch v := volumeOf(l.volumes, part); {
-		case l.isKept(p, part) && v != nil && v.Keep && !v.preserved:
-			r.addLoss([]string{v.key}, "the kept %s is on %s, which is not selected", v.key, d.Name)
+		case l.isKept(part) && v != nil && v.Keep && !v.preserved:
+			l.refusal.addLoss([]string{v.key}, "the kept %s is on %s, which is not selected", v.key, d.Name)
 		case part.ID.hasKey("/") && l.hasRoot:
 			l.Notes = append(l.Notes, fmt.Sprintf("%s is not selected, and has an earlier system of this node, which the firmware may start", d))
 		}

@@ -64,7 +64,10 @@ func (w *world) pack() {
 func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decision {
 	w.t.Logf("pack %s, force %v, of %+v", part, force, *tree)
 	inv := w.View()
-	o, _ := inv.OSImage("o")
+	o, exists := inv.OSImage("o")
+	if !exists { // after an undo
+		return nil
+	}
 	newest, ok := inventory.NewestVersion(inv, o)
 	c := tree.content
 	var err error
@@ -105,7 +108,10 @@ func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decisi
 
 // publish compares the version that nodes boot before and after a pack.
 func (w *world) publish(d *lineage.Decision) {
-	o, _ := w.View().OSImage("o")
+	o, exists := w.View().OSImage("o")
+	if !exists {
+		return
+	}
 	before, hadVersion := w.View().BootVersion(o.ID)
 	if d == nil || w.commit(d.Command) != nil {
 		return

@@ -25,7 +25,7 @@ func TestSequencesFindOldRules(t *testing.T) {
 		"only a report ends an order": {{"losses.go", "done == 0 || p.Order > done", "true"}},
 		"a restore keeps the orders":  {{orders, "distrust(tx, n)\n", "_ = n\n"}},
 		"a new card installs":         {{"losses.go", "p.Order > 0 && !p.KeepSystem", "p.Order > 0 && !p.KeepSystem || p.Moved"}},
-		"scratch needs no order":      {{"losses.go", "isInstalled && !replaces(p)", "isInstalled && !replaces(p) && l.hasRoot"}},
+		"scratch needs no order":      {{"losses.go", "isInstalled && !replaces(l.plan)", "isInstalled && !replaces(l.plan) && l.hasRoot"}},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			dir := t.TempDir()
