@@ -165,6 +165,10 @@ func TestPackRefusesSecretFile(t *testing.T) {
 	h1.luna("file set /opt/now/key secret=true")
 	s.write("opt/v1/key", "example")
 	h1.packsQuietly("")
+	s.write("etc/key.bak", "a copy of a deleted key")
+	h1.luna("file add /etc/key " + s.tree + "/etc/key.bak --secret")
+	h1.luna("file delete /etc/key")
+	h1.refused(packCompute, "/etc/key.bak has the content of the secret file")
 }
 
 func TestChrootWarnsOfOlderTree(t *testing.T) {

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/clustervision/luna/internal/image/sandbox"
@@ -22,52 +24,82 @@ func secretPaths(inv *inventory.Inventory) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// secretContents returns the contents of the secret files, and the earlier ones in the log. An earlier content does not count if it
-// is public now.
-func secretContents(inv *inventory.Inventory) (contents [][]byte) {
-	secret := map[string]bool{}
-	for e := range inv.Entries() {
+// secretFiles returns the secret files, and the earlier ones in the log. An earlier content does not count if it was public later.
+func secretFiles(inv *inventory.Inventory) (files []inventory.File) {
+	public := map[string]bool{}
+	for f := range inv.Files() {
+		if f.Secret {
+			files = append(files, *f)
+		} else {
+			public[f.Content] = true
+		}
+	}
+	for e := range inv.Entries() { // the newest first
 		for _, c := range e.Changes {
 			var f inventory.File
-			if c.Object == "file" && json.Unmarshal(c.Before, &f) == nil && f.Secret {
-				secret[f.Content] = true
+			switch {
+			case c.Object != "file" || json.Unmarshal(c.Before, &f) != nil:
+			case !f.Secret:
+				public[f.Content] = true
+			case !public[f.Content]:
+				files = append(files, f)
 			}
 		}
 	}
-	for f := range inv.Files() {
-		delete(secret, f.Content)
-	}
-	for f := range inv.Files() {
-		if f.Secret {
-			secret[f.Content] = true
-		}
-	}
-	for text := range secret {
-		content, _ := inventory.FileSettings{Content: text}.Bytes() // the heads store only valid contents
+	return files
+}
+
+func secretContents(inv *inventory.Inventory) (contents [][]byte) {
+	for _, f := range secretFiles(inv) {
+		content, _ := f.Bytes() // the heads store only valid contents
 		contents = append(contents, content)
 	}
 	return contents
 }
 
-// checkNoSecret refuses a tree that has a secret file at its path. A grab may have copied the file before it became secret.
+// minCopy is the size in bytes from which a secret counts at any path of a tree. Shorter contents can be equal by chance.
+const minCopy = 16
+
+// checkNoSecret refuses a tree with the content of a secret file. A grab may have copied the file before it became secret.
 func checkNoSecret(inv *inventory.Inventory, o *inventory.OSImage) error {
-	for f := range inv.Files() {
-		if !f.Secret {
-			continue
+	bySize := map[int64][]inventory.File{}
+	for _, f := range secretFiles(inv) {
+		content, _ := f.Bytes() // the heads store only valid contents
+		if size := int64(len(content)); size >= minCopy {
+			bySize[size] = append(bySize[size], f)
 		}
 		_, path := inventory.SplitFileName(f.Name)
-		content, _ := f.Bytes() // the heads store only valid contents
-		file, ok := sandbox.FileIn(o.Path, path)
-		if !ok || len(content) == 0 {
-			continue
+		if file, ok := sandbox.FileIn(o.Path, path); ok && len(content) > 0 {
+			if err := checkNoCopy(o, file, f); err != nil {
+				return err
+			}
 		}
+	}
+	if len(bySize) == 0 {
+		return nil
+	}
+	return filepath.WalkDir(o.Path+"/", func(file string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return nil //nolint:nilerr // the pack reports what it cannot read
+		}
+		if info, err := d.Info(); err == nil {
+			return checkNoCopy(o, file, bySize[info.Size()]...)
+		}
+		return nil
+	})
+}
+
+// checkNoCopy compares a file of a tree with secret files.
+func checkNoCopy(o *inventory.OSImage, file string, secrets ...inventory.File) error {
+	for _, f := range secrets {
+		content, _ := f.Bytes() // the heads store only valid contents
 		same, err := hasContent(file, content)
 		if err != nil {
 			return fmt.Errorf("compare with the secret file '%s': %w", f.Name, err)
 		}
 		if same {
 			return inventory.Errorf(inventory.KindRefused, "osimage", o.Name,
-				"%s has the content of the secret file '%s', and every node could read it in the image: remove it from the tree, or run luna file set %[2]s secret=false", file, f.Name)
+				"%s has the content of the secret file '%s', now or in the log, and every node could read it in the image: remove it from the tree, or give a file of Luna this content with secret=false", file, f.Name)
 		}
 	}
 	return nil

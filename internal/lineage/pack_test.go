@@ -124,6 +124,7 @@ func TestSequences(t *testing.T) {
 		"return to an ID":       "h1 pack b, h2 force a warns, h1 pack b refused",
 		"withdrawn change":      "h2 pack b, h2 rollback a, h1 pack c",
 		"older version":         "h1 pack b, h1 unpack a, h1 pack c warns, h1 pack d",
+		"older copy of a tree":  "h1 pack b, h1 pack a warns, h1 pack c",
 		"new path":              "h1 forget a, h1 pack b warns",
 		"grab":                  "h1 grab a, h1 pack b, h1 grab a, h1 pack c warns",
 		"import":                "h2 pack b, h1 import c, h1 pack c",
