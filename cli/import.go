@@ -63,6 +63,7 @@ changes and the fields that it cannot carry over, and asks for confirmation on a
 			case err != nil:
 				return d.Explain(err)
 			case s.DryRun:
+				s.notice(w)
 				return s.showChanges(out.format, w.Changes)
 			case !out.isTable():
 				return out.print(s.stdout(), w, nil)

@@ -68,6 +68,7 @@ func refusesDisks(option string) func(*node) *match {
 		reason, ok := strings.CutPrefix(inventory.LastLine(n.status.Message), plan.DisksRefused)
 		reason, _, _ = strings.Cut(reason, ". The node waits")
 		reason, command, _ := strings.Cut(reason, ". To permit this: ")
+		reason, _, _ = strings.Cut(reason, ". To keep the data: ")
 		_, options, _ := strings.Cut(strings.TrimPrefix(command, reinstall), " ")
 		if !n.status.Failed || !ok || !strings.Contains(command, option) {
 			return nil

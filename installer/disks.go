@@ -99,6 +99,9 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 			failure.tail = append(failure.tail, script.Shorten(line, maxDiskLines/len(r.Disks)))
 		}
 		failure.err = errors.New(script.Shorten(r.Error(), 2*script.MaxProblem))
+		if r.Adoptable {
+			failure.err = fmt.Errorf("%w. To keep the data: luna node adopt %s", failure.err, in.plan.Node)
+		}
 		if r.Curable() {
 			failure.err = fmt.Errorf("%w. To permit this: luna node reinstall %s", failure.err, strings.TrimSpace(in.plan.Node+" "+r.Options()))
 		}

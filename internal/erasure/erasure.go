@@ -38,7 +38,7 @@ type outlook struct {
 	order  inventory.Reinstallation
 	erases string // what the boot erases, or ""
 	note   string // what the boot does in place of an erasure, or ""
-	layout string
+	target string // the machine and the layout of an erasure
 }
 
 // reader reads the layout of each group once.
@@ -69,7 +69,7 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	switch root := bootpath.Root(g.GroupSettings); {
 	case o.order.Replaces() && r.declaresDisks(g):
 		o.erases = erasedBy(o.order)
-		o.layout = *cmp.Or(g.Disks, new(""))
+		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
 		if n.LocalBoot {
 			o.erases += ", as soon as localboot is off"
 		}
@@ -102,6 +102,9 @@ func erasedBy(order inventory.Reinstallation) string {
 	}
 	if order.Wipe {
 		text += ", and all other data on the selected disks"
+	}
+	if order.Wipe && !order.EraseKept {
+		text += " that is not kept"
 	}
 	return text
 }

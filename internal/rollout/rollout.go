@@ -79,7 +79,7 @@ type Result struct {
 	Method  string   `json:"method,omitempty"` // of the last restart
 	Seconds float64  `json:"seconds,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
-	Notes   []string `json:"notes,omitempty"` // why a method was given up
+	Notes   []string `json:"notes,omitempty"` // why a method was given up, and what a planned restart erases
 
 	isUntried bool // the node has failed before it has loaded its version
 }
@@ -243,6 +243,9 @@ func (r *rollout) next(open []*node, number int) []*node {
 		if n.Batch, n.Canary = number, len(canaries) > 0; r.DryRun {
 			n.State = Planned
 			n.Method, n.Reason = r.plan(n.api)
+			if n.api.Reinstall && !n.api.LocalBoot {
+				n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has ordered: see luna status")
+			}
 		}
 	}
 	return batch

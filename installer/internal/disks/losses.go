@@ -103,6 +103,7 @@ func (l lossCheck) checkSelected(t *target) {
 		l.refusal.needWipe(l.plan, "%s has data that Luna did not write for this node", t.Name)
 	}
 	for _, part := range t.others {
+		l.refusal.Adoptable = true
 		if l.isKept(part) {
 			mounts := mountsOf(l.volumes, part)
 			l.refusal.addLoss(mounts, "%s has the kept %s of %s", t.Name, cmp.Or(mounts[0], part.label().key), plan.OtherOwner)

@@ -12,6 +12,8 @@ import (
 type Refusal struct {
 	Reasons []string
 	Disks   []string // one line for each disk of the machine
+	// Adoptable means that a selected disk has partitions of another node or cluster.
+	Adoptable bool
 
 	order, wipe bool     // the installation needs an order, or an order with --wipe
 	adopt       bool     // the order adopts the disks

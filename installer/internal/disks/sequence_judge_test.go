@@ -187,7 +187,7 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 			return p.Start == d.place.Start && p.Size == d.place.Size && p.Content == d.place.Content
 		})
 		if stays {
-			if l.replaces && d.kind == "system" { // the layout has got a keep
+			if l.replaces && !r.found && d.kind == "system" { // the layout has got a keep
 				d.kind = "kept"
 			}
 			d.old = d.old || r.old

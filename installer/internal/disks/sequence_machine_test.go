@@ -37,7 +37,7 @@ type modelRun struct {
 	name        string
 	old         bool // the installer is from release 0b8a2b7
 	sent, heard int  // numbers of reports; the reports after heard are late or lost
-	root        bool
+	root, found bool
 	license     license
 }
 
@@ -176,6 +176,7 @@ func (r *modelRun) begin() (outcome string) {
 	}
 	r.root = p.RootType == plan.RootDisk
 	result := inventory.Status{Stage: plan.StageSuccess, Disks: inventory.DiskStatus{Order: l.Order, MAC: r.mac, Bootable: r.root}}
+	r.found = l.Found
 	outcome = "installs"
 	if l.Found {
 		outcome = "found"
