@@ -179,6 +179,13 @@ func (w *world) followAdvice() {
 	w.t.Fatalf("the advice leads to no installation: %v", m.refusal)
 }
 
+func (w *world) lastEntry() uint64 {
+	for e := range w.View().Entries() {
+		return e.ID
+	}
+	return 0
+}
+
 func (w *world) undo() {
 	w.try(inventory.UndoChange{Entry: pick(w, slices.Collect(w.View().Entries())...).ID})
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/inventory"
 )
 
 // The test of sequences runs the real state machine, plans, decisions about disks and decisions about packs:
@@ -20,7 +21,7 @@ import (
 //	sequence_pack_test.go     model trees and their packs
 //	sequence_judge_test.go    the guarantees about disks, from a separate record of all data and orders
 
-var sequenceCount = flag.Int("sequences", 1200, "number of sequences in TestSequences; 20 times as many with LUNA_SOAK")
+var sequenceCount = flag.Int("sequences", 600, "number of sequences in TestSequences; 40 times as many with LUNA_SOAK")
 
 type action struct {
 	name   string
@@ -57,7 +58,7 @@ var actions = []action{
 func TestSequences(t *testing.T) {
 	count := *sequenceCount
 	if os.Getenv("LUNA_SOAK") != "" {
-		count *= 20
+		count *= 40
 	}
 	must(t, flag.Set("rapid.checks", fmt.Sprint(count)))
 	must(t, flag.Set("rapid.steps", "50"))
@@ -76,8 +77,14 @@ func TestSequences(t *testing.T) {
 			a := pick(w, weighted...)
 			t.Logf("== %s", a.name)
 			seen["steps"]++
+			entry := w.lastEntry()
 			a.run(w)
 			w.judge.checkStatus()
+			if w.lastEntry() > entry && pick(w, false, false, false, true) { // most undos follow their command at once
+				t.Log("== undo")
+				w.try(inventory.UndoChange{Entry: w.lastEntry()})
+				w.judge.checkStatus()
+			}
 		}})
 	})
 	for _, event := range slices.Sorted(maps.Keys(seen)) {
