@@ -123,7 +123,11 @@ func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group
 		return
 	}
 	endOrder(tx, n)
-	changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = d.Unsure || d.ClosingRun != "" && hasDiskRoot(from) })
+	s := tx.StoredStatus(n.ID)
+	mayFinish := s.Run != "" && !s.Failed && s.Stage != plan.StageSuccess // the installer still has the earlier plan
+	if hasDiskRoot(from) && (mayFinish || s.Disks.ClosingRun != "") {
+		changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = !d.Bootable })
+	}
 }
 
 // distrust handles a node that returns from the log or from a backup. The machine may have finished an installation since.

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -85,6 +88,24 @@ func TestBootsLocally(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("after %q: %s, want %s", events, got, want)
+		}
+	}
+}
+
+// TestDoubtStays has sequences that only long runs of the test of sequences find. An old installer would erase a finished system.
+func TestDoubtStays(t *testing.T) {
+	t.Parallel()
+	for story, doubts := range map[string]func(inventory.DiskStatus) bool{
+		"disk begin write tmpfs postscript address":                   func(d inventory.DiskStatus) bool { return d.Unsure },
+		"disk reinstall begin write postscript begin postscript fail": func(d inventory.DiskStatus) bool { return d.Doubted > 0 },
+	} {
+		m := fsm.New()
+		for i, data := range logOfStory(t, inventory.FormatVersion, story) {
+			m.Apply(&raft.Log{Index: uint64(i + 1), Data: data})
+		}
+		n, _ := m.View().Node("n1")
+		if d := m.View().StoredStatus(n.ID).Disks; !doubts(d) {
+			t.Errorf("after %q, the heads have no doubt: %+v", story, d)
 		}
 	}
 }
