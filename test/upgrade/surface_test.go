@@ -40,6 +40,10 @@ func TestNothingDisappears(t *testing.T) {
 	}
 }
 
+// growing matches the constants that describe the present release. boot.TestEachFieldOfThePlanHasAFeature checks that the list of
+// features only grows.
+var growing = regexp.MustCompile(`/(inventory\.FormatVersion|boot\.InstallerMark|installer\.Features): value changed`)
+
 // TestExportedNames compares the exported Go names with each release.
 func TestExportedNames(t *testing.T) { release.Each(t, testExportedNames) }
 
@@ -49,7 +53,7 @@ func testExportedNames(t *testing.T, r release.Release) {
 	was := filepath.Join(t.TempDir(), "was")
 	release.Run(t, release.Source(t, r.Commit), apidiff, "-m", "-w", was, module)
 	for change := range strings.Lines(release.Run(t, release.Root(t), apidiff, "-m", "-incompatible", was, module)) {
-		if !strings.Contains(change, "inventory.FormatVersion: value changed") {
+		if !growing.MatchString(change) {
 			t.Error(strings.TrimSpace(change))
 		}
 	}
