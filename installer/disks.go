@@ -184,7 +184,7 @@ func (in diskSteps) installBootLoader(ctx context.Context) error {
 	return err
 }
 
-// recordInstallation is the last step, so a system that has started always has its record.
+// recordInstallation is the last step, so no system starts without a record on the disks.
 func (in diskSteps) recordInstallation(ctx context.Context) error {
 	if in.layout == nil {
 		return nil

@@ -69,7 +69,7 @@ func byKey(text string) map[string][]Line {
 	return lines
 }
 
-// Compare returns the lines of before whose key is missing in after, and those whose key has only other options in after.
+// Compare returns the old lines of the removed keys, and the old lines of the keys with changed options.
 func Compare(before, after string) (removed, changed []Line) {
 	remaining := byKey(after)
 	for _, l := range Parse(before) {

@@ -19,8 +19,8 @@ type Pack struct {
 
 // Decision says how a head publishes a version.
 type Decision struct {
-	// Origin is the new origin of the tree. The head stores it before it proposes Command, so an interruption loses nothing.
-	// It stays true if Command fails.
+	// Origin is the new origin of the tree. The head stores Origin before proposing Command, so an interruption loses nothing.
+	// Origin stays true if Command fails.
 	Origin  Origin
 	Command inventory.PublishVersion
 	// Warning is not empty if the version may take changes back.

@@ -77,7 +77,7 @@ func Listens(protocol string, ports ...int) Ready {
 	}
 }
 
-// inNetwork reports whether the process has entered its namespace. Before that, it sees the ports of the machine that runs the lab.
+// inNetwork reports whether the process has entered the namespace. Until then, /proc lists the ports of the real machine.
 func (p *Process) inNetwork() bool {
 	has, err := os.Stat(fmt.Sprintf("/proc/%d/ns/net", p.Pid()))
 	if err != nil {

@@ -50,6 +50,6 @@ func (l *Lab) SNMP(ctx context.Context, network string, address netip.Prefix, co
 	if err != nil {
 		return nil, err
 	}
-	// All switches share a namespace, so an open port can belong to another snmpd. snmpd logs its version after it has opened the port.
+	// All switches share a namespace, so an open port can belong to another snmpd. The version appears in the log after the port is open.
 	return p, p.await(ctx, logs("NET-SNMP version"))
 }

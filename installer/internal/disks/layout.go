@@ -25,7 +25,7 @@ type Layout struct {
 	volumes []*volume
 	// Notes are the differences between the document and the result.
 	Notes []string
-	// Found means that the disks have a finished installation, which stays. The layout then describes this installation.
+	// Found is set if a finished installation stays on the disks. The layout then describes the existing partitions.
 	Found bool
 	// Order is the last order that the disks have carried out, after Finish.
 	Order uint64
