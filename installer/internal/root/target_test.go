@@ -2,6 +2,7 @@ package root
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -154,6 +155,25 @@ func TestTargetDisk(t *testing.T) {
 	}
 }
 
+// writeToJournal creates a file with its directories, and commits the journal.
+func writeToJournal(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := f.WriteString(text); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Sync(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestSettle reads the disk without the journal, like GRUB after a power failure.
 func TestSettle(t *testing.T) {
 	if !nodetest.InNamespaces(t) {
@@ -162,28 +182,23 @@ func TestSettle(t *testing.T) {
 	const path = "/mnt/disk"
 	tg := testTarget(t, path, 1000)
 	image := ext4(t, path, "64M")
-	if err := os.MkdirAll(path+"/boot/grub", 0o755); err != nil {
-		t.Fatal(err)
+	isReadable := func(file string) bool {
+		return strings.Contains(nodetest.Command(t, "debugfs", "-R", "cat "+file, image), "set default=0")
 	}
-	f, err := os.Create(path + "/boot/grub/grub.cfg")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	if _, err := f.WriteString("set default=0\n"); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Sync(); err != nil {
-		t.Fatal(err)
-	}
-	if out := nodetest.Command(t, "debugfs", "-R", "cat /boot/grub/grub.cfg", image); strings.Contains(out, "set default=0") {
-		t.Fatal("this kernel writes beside the journal at once: the test would prove nothing")
+	// The test needs a file that only the journal knows. A sync by any other process of the machine also writes this file system.
+	var file string
+	for attempt := 0; file == "" || isReadable(file); attempt++ {
+		if attempt == 100 {
+			t.Fatal("this kernel writes beside the journal at once: the test would prove nothing")
+		}
+		file = fmt.Sprintf("/boot%d/grub/grub.cfg", attempt)
+		writeToJournal(t, path+file, "set default=0\n")
 	}
 	if err := tg.Settle(); err != nil {
 		t.Fatal(err)
 	}
-	if out := nodetest.Command(t, "debugfs", "-R", "cat /boot/grub/grub.cfg", image); !strings.Contains(out, "set default=0") {
-		t.Errorf("a boot loader that does not replay the journal finds no grub.cfg:\n%s", out)
+	if !isReadable(file) {
+		t.Errorf("a boot loader that does not replay the journal does not find %s", file)
 	}
 	// It is thawed again.
 	if err := os.WriteFile(path+"/after", bytes.Repeat([]byte("x"), mib), 0o644); err != nil {
