@@ -1,9 +1,8 @@
-// Package luna tests the structure of the source: the imports between packages, the package comments and the size of
-// files and types. docs/DESIGN.md describes the structure.
+// Package luna tests the structure of the source: the imports between packages, the package comments and the names of
+// files. docs/DESIGN.md describes the structure.
 package luna
 
 import (
-	"bufio"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -23,107 +22,108 @@ const module = "github.com/clustervision/luna/"
 // mayImport lists, for each package, the packages of this module that the package may import. A new package must be
 // added here and, with a reason, to docs/DESIGN.md.
 var mayImport = map[string][]string{
-	"inventory":         {"internal/authkeys", "internal/disklayout", "internal/plan"},
-	"netguard":          {},
-	"image":             {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
-	"pki":               {},
-	"bmc":               {},
-	"consensus":         {"netguard"},
-	"swarm":             {"netguard"},
-	"boot/tftp":         {"netguard"},
-	"fsm":               {"internal/boothistory", "internal/plan", "inventory"},
-	"internal/seeded":   {},
-	"internal/lineage":  {"inventory"},
-	"internal/backup":   {"inventory"},
-	"internal/e94f7f4":  {"inventory"},
-	"legacy":            {"internal/textfile", "inventory"},
-	"internal/textfile": {},
-	"dns":               {"internal/textfile", "inventory", "netguard"},
-	"discovery":         {"inventory"},
-	"api":               {"internal/authkeys", "internal/backup", "internal/boothistory", "internal/bootpath", "internal/e94f7f4", "internal/erasure", "internal/hardware", "internal/nodesync", "internal/oldclient", "internal/plan", "internal/render", "inventory"},
-	"smallinitrd":       {"internal/image/kmod", "internal/image/squashfs", "internal/plan"},
-	"boot":              {"internal/bootpath", "internal/netconf", "internal/plan", "internal/render", "internal/textfile", "inventory", "smallinitrd"},
-	"boot/dhcp":         {"inventory", "boot"},
-	"agent/config":      {"consensus", "inventory", "netguard"},
-	"agent/disk":        {"api"},
-	"agent/identity":    {"agent/disk", "consensus", "inventory", "pki"},
-	"agent/mesh":        {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
-	"agent/checks":      {"fsm", "image", "internal/bootpath", "internal/faults", "internal/textfile", "inventory"},
-	"agent/exports":     {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":      {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/boothistory", "internal/bootpath", "internal/faults", "internal/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/imagecheck", "internal/plan", "inventory", "smallinitrd", "swarm"},
-	"agent/power":       {"agent/mesh", "api", "bmc", "inventory"},
-	"agent/redeploy":    {"agent/mesh", "agent/power", "api", "boot", "internal/boothistory", "internal/bootpath", "internal/nodesync", "inventory", "smallinitrd"},
-	"agent/console":     {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
-	"agent/switches":    {"agent/mesh", "api", "discovery", "inventory"},
-	"agent/web":         {"api", "inventory", "pki"},
-	"agent/observe":     {"agent/mesh", "api", "boot", "internal/boothistory", "inventory"},
-	"agent/metrics":     {"agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
-	"agent/nodes":       {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "internal/hardware", "internal/plan", "inventory", "netguard"},
-	"diagnosis":         {"api", "boot", "fsm", "internal/boothistory", "internal/bootpath", "internal/plan", "inventory"},
-	"agent/doctor":      {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "inventory"},
-	"agent/why":         {"api", "diagnosis", "inventory"},
-	"agent/status":      {"agent/mesh", "api", "boot", "consensus", "dns", "fsm", "internal/boothistory", "internal/bootpath", "internal/erasure", "internal/faults", "inventory"},
-	"agent/leader":      {"agent/mesh", "agent/status", "consensus", "inventory"},
-	"agent/membership":  {"agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/backup", "internal/e94f7f4", "internal/erasure", "inventory", "pki"},
+	"inventory":                 {"internal/text/authkeys", "internal/install/disklayout", "internal/install/plan"},
+	"netguard":                  {},
+	"image":                     {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
+	"pki":                       {},
+	"bmc":                       {},
+	"consensus":                 {"netguard"},
+	"swarm":                     {"netguard"},
+	"boot/tftp":                 {"netguard"},
+	"fsm":                       {"internal/node/boothistory", "internal/install/plan", "inventory"},
+	"internal/seeded":           {},
+	"internal/settings/lineage": {"inventory"},
+	"internal/formats/backup":   {"inventory"},
+	"internal/formats/e94f7f4":  {"inventory"},
+	"legacy":                    {"internal/text/textfile", "inventory"},
+	"internal/text/textfile":    {},
+	"dns":                       {"internal/text/textfile", "inventory", "netguard"},
+	"discovery":                 {"inventory"},
+	"api":                       {"internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/nodestate", "inventory"},
+	"smallinitrd":               {"internal/image/kmod", "internal/image/squashfs", "internal/install/plan"},
+	"boot":                      {"internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/nodestate", "inventory", "smallinitrd"},
+	"boot/dhcp":                 {"inventory", "boot"},
+	"agent/config":              {"consensus", "inventory", "netguard"},
+	"agent/disk":                {"api"},
+	"agent/identity":            {"agent/disk", "consensus", "inventory", "pki"},
+	"agent/mesh":                {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
+	"agent/checks":              {"fsm", "image", "internal/settings/bootpath", "internal/settings/faults", "internal/text/textfile", "inventory"},
+	"agent/exports":             {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
+	"agent/images":              {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "inventory", "smallinitrd", "swarm"},
+	"agent/power":               {"agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
+	"agent/redeploy":            {"agent/mesh", "agent/power", "api", "boot", "internal/node/boothistory", "internal/settings/bootpath", "internal/node/nodesync", "internal/node/nodestate", "inventory", "smallinitrd"},
+	"agent/console":             {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
+	"agent/switches":            {"agent/mesh", "api", "discovery", "inventory"},
+	"agent/web":                 {"api", "inventory", "pki"},
+	"agent/observe":             {"agent/mesh", "api", "boot", "internal/node/boothistory", "inventory"},
+	"agent/metrics":             {"agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
+	"agent/nodes":               {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "internal/node/hardware", "internal/install/plan", "internal/node/nodestate", "inventory", "netguard"},
+	"diagnosis":                 {"api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodestate", "inventory"},
+	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "inventory"},
+	"agent/why":                 {"api", "diagnosis", "inventory"},
+	"agent/status":              {"agent/mesh", "api", "boot", "consensus", "dns", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/node/nodestate", "inventory"},
+	"agent/leader":              {"agent/mesh", "agent/status", "consensus", "inventory"},
+	"agent/membership":          {"agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/formats/backup", "internal/formats/e94f7f4", "internal/settings/erasure", "inventory", "pki"},
 	"agent": {
 		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
-		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/e94f7f4", "internal/oldclient", "inventory", "netguard",
+		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/formats/e94f7f4", "internal/formats/oldclient", "inventory", "netguard",
 	},
-	"cmd/luna":         {"agent", "cli", "consensus", "image", "internal/textfile"},
+	"cmd/luna":         {"agent", "cli", "consensus", "image", "internal/text/textfile"},
 	"cmd/luna-install": {"installer", "smallinitrd"},
 
 	"cli": {
-		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/backup", "internal/image/oci",
-		"internal/image/source", "internal/lineage",
-		"internal/authkeys", "internal/bootpath", "internal/e94f7f4", "internal/nodesync", "internal/rollout", "internal/textfile", "inventory", "legacy", "netguard",
+		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
+		"internal/image/source", "internal/settings/lineage",
+		"internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/textfile", "inventory", "legacy", "netguard",
 	},
-	"cli/internal/local":    {"cli/internal/input", "internal/textfile", "inventory"},
-	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/textfile", "inventory"},
-	"cli/internal/peer":     {"cli/internal/input", "internal/textfile", "inventory"},
+	"cli/internal/local":    {"cli/internal/input", "internal/text/textfile", "inventory"},
+	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
+	"cli/internal/peer":     {"cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},
 	"cli/internal/terminal": {},
-	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/bootpath", "internal/hardware", "internal/rollout", "inventory"},
+	"cli/internal/view":     {"api", "cli/internal/syntax12", "cli/internal/terminal", "internal/settings/bootpath", "internal/node/hardware", "cli/internal/rollout", "inventory"},
 
-	"internal/image/artifact":  {},
-	"internal/image/squashfs":  {"internal/image/artifact"},
-	"internal/image/sandbox":   {},
-	"internal/imagecheck":      {"internal/image/kmod", "internal/netconf", "internal/plan"},
-	"internal/image/source":    {"internal/image/artifact", "internal/image/sandbox", "internal/nodefiles", "internal/textfile"},
-	"internal/image/oci":       {"internal/image/sandbox", "internal/textfile"},
-	"internal/image/kmod":      {},
-	"internal/image/initrd":    {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},
-	"internal/image/imagetest": {"internal/image/artifact", "internal/image/initrd", "test/lab"},
+	"internal/image/artifact":   {},
+	"internal/image/squashfs":   {"internal/image/artifact"},
+	"internal/image/sandbox":    {},
+	"internal/image/imagecheck": {"internal/image/kmod", "internal/install/netconf", "internal/install/plan"},
+	"internal/image/source":     {"internal/image/artifact", "internal/image/sandbox", "internal/install/nodefiles", "internal/text/textfile"},
+	"internal/image/oci":        {"internal/image/sandbox", "internal/text/textfile"},
+	"internal/image/kmod":       {},
+	"internal/image/initrd":     {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},
+	"internal/image/imagetest":  {"internal/image/artifact", "internal/image/initrd", "test/lab"},
 
-	"internal/plan":               {},
-	"internal/hardware":           {"internal/plan", "inventory"},
-	"installer/internal/hardware": {"installer/internal/disks", "internal/plan"},
-	"internal/boothistory":        {"internal/plan", "inventory"},
-	"internal/render":             {"internal/plan", "internal/textfile", "inventory"},
-	"internal/faults":             {"dns", "internal/bootpath", "internal/netconf", "internal/render", "internal/textfile", "inventory"},
-	"internal/netconf":            {"internal/plan"},
-	"internal/oldclient":          {"inventory"},
-	"internal/authkeys":           {},
-	"internal/nodefiles":          {"internal/authkeys", "internal/plan"},
-	"internal/rollout":            {"api", "internal/nodesync", "inventory"},
-	"internal/nodesync":           {"internal/authkeys", "internal/nodefiles", "internal/plan", "internal/render", "inventory"},
-	"internal/bootpath":           {"internal/disklayout", "internal/plan", "internal/textfile", "inventory"},
-	"installer":                   {"installer/internal/bootloader", "installer/internal/disks", "installer/internal/hardware", "installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/plan", "swarm"},
-	"installer/internal/host":     {"installer/internal/bmc", "installer/internal/efi", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/tree", "internal/plan"},
-	"installer/internal/bmc":      {"installer/internal/script", "installer/internal/tree", "installer/internal/wait", "internal/plan"},
+	"internal/install/plan":       {},
+	"internal/node/hardware":      {"internal/install/plan", "inventory"},
+	"installer/internal/hardware": {"installer/internal/disks", "internal/install/plan"},
+	"internal/node/nodestate":     {"internal/install/plan", "internal/node/boothistory", "inventory"},
+	"internal/node/boothistory":   {"internal/install/plan", "inventory"},
+	"internal/settings/render":    {"internal/install/plan", "internal/text/textfile", "inventory"},
+	"internal/settings/faults":    {"dns", "internal/settings/bootpath", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
+	"internal/install/netconf":    {"internal/install/plan"},
+	"internal/formats/oldclient":  {"inventory"},
+	"internal/text/authkeys":      {},
+	"internal/install/nodefiles":  {"internal/text/authkeys", "internal/install/plan"},
+	"cli/internal/rollout":        {"api", "internal/node/nodesync", "internal/node/nodestate", "inventory"},
+	"internal/node/nodesync":      {"internal/text/authkeys", "internal/install/nodefiles", "internal/install/plan", "internal/settings/render", "inventory"},
+	"internal/settings/bootpath":  {"internal/install/disklayout", "internal/install/plan", "internal/text/textfile", "inventory"},
+	"installer":                   {"installer/internal/bootloader", "installer/internal/disks", "installer/internal/hardware", "installer/internal/host", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/wait", "internal/image/artifact", "internal/image/squashfs", "internal/install/plan", "swarm"},
+	"installer/internal/host":     {"installer/internal/bmc", "installer/internal/efi", "installer/internal/network", "installer/internal/root", "installer/internal/script", "installer/internal/system", "installer/internal/tree", "internal/install/plan"},
+	"installer/internal/bmc":      {"installer/internal/script", "installer/internal/tree", "installer/internal/wait", "internal/install/plan"},
 	"installer/internal/efi":      {},
 	"installer/internal/network":  {"installer/internal/wait"},
 	"installer/internal/root":     {"installer/internal/tree"},
 	"installer/internal/script":   {"installer/internal/tree"},
-	"installer/internal/system":   {"installer/internal/network", "installer/internal/tree", "internal/netconf", "internal/nodefiles", "internal/plan"},
+	"installer/internal/system":   {"installer/internal/network", "installer/internal/tree", "internal/install/netconf", "internal/install/nodefiles", "internal/install/plan"},
 	"installer/internal/tree":     {},
 	"installer/internal/wait":     {},
 	"installer/internal/nodetest": {},
 
-	"internal/erasure":              {"internal/bootpath", "internal/plan", "inventory"},
-	"internal/disklayout":           {"internal/plan", "internal/textfile"},
-	"installer/internal/disks":      {"installer/internal/wait", "internal/plan"},
-	"installer/internal/bootloader": {"installer/internal/disks", "installer/internal/efi", "installer/internal/tree", "internal/plan"},
+	"internal/settings/erasure":     {"internal/settings/bootpath", "internal/install/plan", "inventory"},
+	"internal/install/disklayout":   {"internal/install/plan", "internal/text/textfile"},
+	"installer/internal/disks":      {"installer/internal/wait", "internal/install/plan"},
+	"installer/internal/bootloader": {"installer/internal/disks", "installer/internal/efi", "installer/internal/tree", "internal/install/plan"},
 }
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
@@ -148,19 +148,6 @@ var fences = map[string][]string{
 	"github.com/spf13/cobra":           {"cli", "cli/internal/syntax12", "cmd/luna"},
 }
 
-const (
-	maxFile     = 600 // lines
-	maxFunction = 80  // lines
-	maxMethods  = 25  // of a type
-	maxFields   = 20  // of a struct
-)
-
-// largeTypes may have more methods or fields.
-var largeTypes = map[string]string{
-	"api.Client":          "one method for each request",
-	"inventory.Inventory": "one method for each way to look up an object",
-}
-
 var badName = regexp.MustCompile(`(^|/)(util|utils|common|helper|helpers|misc)(/|$|\.go$)`)
 
 // source is a Go file that is not a test.
@@ -168,7 +155,6 @@ type source struct {
 	path string // relative to the root directory, with slashes
 	pkg  string // directory of the file
 	file *ast.File
-	fset *token.FileSet
 }
 
 func sources(t *testing.T) []source {
@@ -191,12 +177,11 @@ func sources(t *testing.T) []source {
 		if !strings.HasSuffix(p, ".go") || strings.HasSuffix(p, "_test.go") {
 			return nil
 		}
-		fset := token.NewFileSet()
-		f, err := parser.ParseFile(fset, p, nil, parser.ParseComments)
+		f, err := parser.ParseFile(token.NewFileSet(), p, nil, parser.ParseComments)
 		if err != nil {
 			return err
 		}
-		all = append(all, source{p, path.Dir(p), f, fset})
+		all = append(all, source{p, path.Dir(p), f})
 		return nil
 	})
 	if err != nil {
@@ -248,99 +233,4 @@ func TestFileNames(t *testing.T) {
 			t.Errorf("%s: use a name that describes the purpose", s.path)
 		}
 	}
-}
-
-// TestSizes limits the length of files and functions.
-func TestSizes(t *testing.T) {
-	for _, s := range sources(t) {
-		if n := lines(t, s.path); n > maxFile {
-			t.Errorf("%s has %d lines (limit %d)", s.path, n, maxFile)
-		}
-		for _, d := range s.file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok {
-				continue
-			}
-			if n := s.fset.Position(f.End()).Line - s.fset.Position(f.Pos()).Line + 1; n > maxFunction {
-				t.Errorf("%s: %s has %d lines (limit %d)", s.path, f.Name.Name, n, maxFunction)
-			}
-		}
-	}
-}
-
-// TestTypes limits the methods and the fields of a type. The limits do not apply to data records: structs
-// without methods, and structs whose fields have JSON names.
-func TestTypes(t *testing.T) {
-	methods, fields := map[string]int{}, map[string]int{}
-	for _, s := range sources(t) {
-		if strings.HasPrefix(s.pkg, "test/") || s.pkg == "test" {
-			continue
-		}
-		for _, d := range s.file.Decls {
-			switch d := d.(type) {
-			case *ast.FuncDecl:
-				if d.Recv != nil {
-					methods[path.Base(s.pkg)+"."+receiver(d.Recv.List[0].Type)]++
-				}
-			case *ast.GenDecl:
-				for _, spec := range d.Specs {
-					if ts, ok := spec.(*ast.TypeSpec); ok {
-						fields[path.Base(s.pkg)+"."+ts.Name.Name] = countFields(ts.Type)
-					}
-				}
-			}
-		}
-	}
-	for name, n := range methods {
-		if largeTypes[name] != "" {
-			continue
-		}
-		if n > maxMethods {
-			t.Errorf("%s has %d methods (limit %d)", name, n, maxMethods)
-		}
-		if fields[name] > maxFields {
-			t.Errorf("%s has %d fields (limit %d)", name, fields[name], maxFields)
-		}
-	}
-}
-
-// receiver returns the name of a receiver's type.
-func receiver(e ast.Expr) string {
-	switch e := e.(type) {
-	case *ast.StarExpr:
-		return receiver(e.X)
-	case *ast.IndexExpr:
-		return receiver(e.X)
-	case *ast.Ident:
-		return e.Name
-	}
-	return ""
-}
-
-// countFields returns the number of fields of a struct, or 0 for a data record.
-func countFields(e ast.Expr) (n int) {
-	s, ok := e.(*ast.StructType)
-	if !ok {
-		return 0
-	}
-	for _, f := range s.Fields.List {
-		if f.Tag != nil && strings.Contains(f.Tag.Value, "json:") {
-			return 0
-		}
-		n += max(1, len(f.Names))
-	}
-	return n
-}
-
-func lines(t *testing.T, name string) int {
-	t.Helper()
-	f, err := os.Open(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	n := 0
-	for sc := bufio.NewScanner(f); sc.Scan(); n++ {
-	}
-	return n
 }

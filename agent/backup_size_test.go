@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/internal/backup"
+	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -18,8 +18,8 @@ import (
 
 	"github.com/clustervision/luna/agent/membership"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/e94f7f4"
-	"github.com/clustervision/luna/internal/oldclient"
+	"github.com/clustervision/luna/internal/formats/e94f7f4"
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 

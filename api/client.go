@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clustervision/luna/internal/backup"
-	"github.com/clustervision/luna/internal/oldclient"
+	"github.com/clustervision/luna/internal/formats/backup"
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"github.com/clustervision/luna/internal/backup"
-	"github.com/clustervision/luna/internal/oldclient"
+	"github.com/clustervision/luna/internal/formats/backup"
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 

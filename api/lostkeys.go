@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clustervision/luna/internal/authkeys"
+	"github.com/clustervision/luna/internal/text/authkeys"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/boothistory"
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -395,7 +395,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	}
 	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
-		if version := boothistory.Version(n, s); version != "" || r.inv.BootsLocally(n) || boothistory.BootsLocally(n, s) {
+		if version := boothistory.Version(n, s); version != "" || r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s) {
 			out.OSImageVersion = version
 		}
 	}

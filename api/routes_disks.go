@@ -5,9 +5,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/erasure"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 

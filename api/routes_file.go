@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/clustervision/luna/internal/render"
+	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/clustervision/luna/internal/hardware"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/hardware"
 	"github.com/clustervision/luna/inventory"
 )
 

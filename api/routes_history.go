@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/e94f7f4"
-	"github.com/clustervision/luna/internal/oldclient"
+	"github.com/clustervision/luna/internal/formats/e94f7f4"
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 

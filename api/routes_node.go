@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 

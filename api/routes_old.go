@@ -12,7 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/clustervision/luna/internal/e94f7f4"
+	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 
-	"github.com/clustervision/luna/internal/nodesync"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/erasure"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 

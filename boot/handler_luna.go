@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

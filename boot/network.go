@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/netconf"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

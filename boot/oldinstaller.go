@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

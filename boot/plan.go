@@ -1,7 +1,7 @@
 package boot
 
 import (
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 

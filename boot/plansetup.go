@@ -3,8 +3,8 @@ package boot
 import (
 	"slices"
 
-	"github.com/clustervision/luna/internal/plan"
-	setups "github.com/clustervision/luna/internal/render"
+	"github.com/clustervision/luna/internal/install/plan"
+	setups "github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 

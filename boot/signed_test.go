@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 

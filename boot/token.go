@@ -9,7 +9,7 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 

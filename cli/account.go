@@ -12,7 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/local"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/authkeys"
+	"github.com/clustervision/luna/internal/text/authkeys"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/e94f7f4"
+	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/backup"
+	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/inventory"
 )
 

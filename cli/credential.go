@@ -17,7 +17,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

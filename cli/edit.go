@@ -17,7 +17,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 // editor changes a text: --clear deletes the text, stdin replaces the text, and on a terminal an

@@ -20,7 +20,7 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/faults"
+	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 

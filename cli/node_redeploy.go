@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/rollout"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/nodesync"
-	"github.com/clustervision/luna/internal/rollout"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/nodesync"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/image/oci"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 func osimageImport(a *app) *cobra.Command {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/clustervision/luna/internal/e94f7f4"
+	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/inventory"
 )
 

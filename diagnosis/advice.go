@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -154,7 +155,7 @@ func restarts(n *node) *match {
 	}
 	m := n.withGroup(because(n.recentBoots()...))
 	if loop := n.loop(); len(loop) >= 2 {
-		m = m.with("stage", boothistory.LastStage(loop[len(loop)-2]))
+		m = m.with("stage", nodestate.LastStage(loop[len(loop)-2]))
 	}
 	return m
 }

@@ -9,8 +9,9 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/boothistory"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -57,7 +58,7 @@ type relatedChange struct {
 func (s *site) relatedChanges(n *node, names string, since time.Time) (list []relatedChange) {
 	fields := effectiveFields(n, strings.Fields(names))
 	from, to := n.period(cmp.Or(since, s.Now))
-	depends := append(boothistory.Dependencies(s.Inventory, n.Node), 0) // the ID of the cluster is 0
+	depends := append(nodestate.Dependencies(s.Inventory, n.Node), 0) // the ID of the cluster is 0
 	for _, c := range s.changes {
 		if c.At.After(to) {
 			continue
@@ -100,7 +101,7 @@ func effectiveFields(n *node, fields []string) []string {
 // add adds a changed object. A new object is no cause, because the problem of a node is not the existence of the node. The first
 // value of a field, such as the MAC address of a new node, belongs to the setup too.
 func (r *relatedChange) add(c inventory.Change, relevant []string) {
-	fields, _ := boothistory.ChangedFields(c)
+	fields, _ := nodestate.ChangedFields(c)
 	fields = slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(relevant, f) })
 	if len(fields) == 0 {
 		return
@@ -162,7 +163,7 @@ func undoErases(c inventory.Change) bool {
 		is, ok := after.(*inventory.Node)
 		return ok && (is.LocalBoot && !was.LocalBoot || is.Service && !was.Service)
 	case *inventory.Group:
-		fields, _ := boothistory.ChangedFields(c)
+		fields, _ := nodestate.ChangedFields(c)
 		return hasScriptRoot(was) && (slices.Contains(fields, "partscript") || slices.Contains(fields, "root"))
 	}
 	return false
@@ -200,7 +201,7 @@ func (n *node) period(since time.Time) (from, to time.Time) {
 
 // endsLike reports whether two boots have ended in the same way.
 func endsLike(a, b inventory.Boot) bool {
-	return boothistory.LastStage(a) == boothistory.LastStage(b) && a.Failed == b.Failed &&
+	return nodestate.LastStage(a) == nodestate.LastStage(b) && a.Failed == b.Failed &&
 		api.Pattern(inventory.LastLine(a.Message)) == api.Pattern(inventory.LastLine(b.Message))
 }
 
@@ -208,14 +209,14 @@ func endsLike(a, b inventory.Boot) bool {
 func (n *node) wasGood(i int, bad inventory.Boot) bool {
 	b, end := n.boots[i], n.boots[i+1].Start
 	if boothistory.Reached(b, inventory.StageUp) {
-		return !boothistory.Reached(bad, inventory.StageUp) || boothistory.UpTime(b, end) >= boothistory.Stable
+		return !boothistory.Reached(bad, inventory.StageUp) || nodestate.UpTime(b, end) >= nodestate.Stable
 	}
 	installed, ok := b.At(inventory.StageSuccess)
 	if !ok || !boothistory.Reached(bad, inventory.StageSuccess) {
 		return ok
 	}
 	// Without answers to pings in any boot, the time is the only sign of a working system.
-	return n.pingEvidence() == nil && end.Sub(installed) >= boothistory.Stable
+	return n.pingEvidence() == nil && end.Sub(installed) >= nodestate.Stable
 }
 
 // lastSettings returns the time at which a boot has received the settings with which it ended. The installer fetches its plan again
@@ -227,5 +228,5 @@ func lastSettings(b inventory.Boot) time.Time {
 	if at, ok := b.At(plan.StageRequest); ok {
 		return at
 	}
-	return boothistory.Configured(b)
+	return nodestate.Configured(b)
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

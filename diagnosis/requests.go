@@ -9,7 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -320,7 +320,7 @@ func waitsForScript(n *node) *match {
 
 // waitsForInstaller leaves out looping nodes whose installer has started in the previous boot.
 func waitsForInstaller(n *node) *match {
-	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(boothistory.LastStage(loop[len(loop)-2]), "boot.") {
+	if loop := n.loop(); len(loop) >= 2 && !strings.HasPrefix(nodestate.LastStage(loop[len(loop)-2]), "boot.") {
 		return nil
 	}
 	if n.status.Stage != boot.StageBootRequest || n.status.MayRun() || n.state.Queued > 0 || n.state.State == api.NodeBooting && n.site.Now.Sub(n.status.Time) < kernelTimeout {

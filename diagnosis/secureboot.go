@@ -7,7 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -91,7 +91,7 @@ func newSite(f Facts) *site {
 		}
 		n.staysLocal = f.Inventory.BootsLocally(of)
 		if status, ok := f.Inventory.Status(of.ID); ok {
-			n.status, n.boots, n.isLocal = *status, boothistory.Boots(status), boothistory.BootsLocally(of, status)
+			n.status, n.boots, n.isLocal = *status, boothistory.Boots(status), boothistory.InLocalBoot(of, status)
 			last := status.Reported().Stage
 			s.works[of.Group] = s.works[of.Group] || last != "" && !strings.HasPrefix(last, "boot.")
 		}

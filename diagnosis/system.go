@@ -8,7 +8,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -89,7 +90,7 @@ func returnsToNetwork(n *node) *match {
 		return nil
 	}
 	b := n.boots[len(n.boots)-1]
-	if boothistory.End(b).Sub(b.Start) <= boothistory.FirmwareTime {
+	if boothistory.End(b).Sub(b.Start) <= nodestate.FirmwareTime {
 		return nil
 	}
 	m := because("the first request of this boot came " + n.site.ago(b.Start))

@@ -6,15 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file has the rules of the orders for disks. Only ReinstallNodes begins an order. An order ends when the number in the status of
 // the node reaches the number of the order. No command lowers the number in the status.
-
-// orderFormat is the first format in which an ended order cannot return.
-const orderFormat = 9
 
 // reinstallNodes replaces the order of each node. The new order has a higher number than the installation that may run at the
 // moment, so only a later installation fulfills the order.
@@ -27,7 +24,7 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 		n := *old
 		ended := tx.StoredStatus(n.ID).Disks.Order
 		number := max(n.Reinstall.Order, ended) + 1
-		if tx.Format() >= orderFormat { // the disks may know orders that a restored backup does not have
+		if tx.Format() >= inventory.FormatFinalOrders { // the disks may know orders that a restored backup does not have
 			number = max(number, uint64(max(0, at.Unix())))
 		}
 		switch {
@@ -48,7 +45,7 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 // endOrders ends the orders and permissions whose conditions a command has changed. It reads the changes of the Tx, and so works
 // for every command.
 func endOrders(tx *inventory.Tx, e inventory.Envelope) {
-	if tx.Format() < orderFormat {
+	if tx.Format() < inventory.FormatFinalOrders {
 		return
 	}
 	if _, ok := e.Command.(inventory.AdoptCluster); ok {

@@ -103,7 +103,7 @@ func (d *document) setInterfaces(g *inventory.Group, specs map[string]*inventory
 	if err := g.CheckInterfaces(); err != nil {
 		return err
 	}
-	if d.tx.Format() < 3 || !sameNetworks(had, g.Interfaces) {
+	if d.tx.Format() < inventory.FormatLargeClusters || !sameNetworks(had, g.Interfaces) {
 		d.groups[g.ID] = true
 	}
 	for _, was := range had {

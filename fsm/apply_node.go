@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -234,7 +234,7 @@ func changeNodeGroup(tx *inventory.Tx, n *inventory.Node, group string) error {
 func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 	for _, s := range c.Statuses {
 		n, ok := tx.Node(s.Name)
-		if s.Node != 0 && tx.Format() >= orderFormat { // the name may belong to another node by now
+		if s.Node != 0 && tx.Format() >= inventory.FormatFinalOrders { // the name may belong to another node by now
 			n, ok = tx.NodeByID(s.Node)
 		}
 		if !ok {
@@ -248,9 +248,9 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			}
 			earlier = *known
 		}
-		if marked, isLate := boothistory.RecordLate(earlier, status); isLate && tx.Format() >= boothistory.LateFormat {
+		if marked, isLate := boothistory.RecordLate(earlier, status); isLate && tx.Format() >= inventory.FormatLateRestarts {
 			status = marked
-		} else if tx.Format() >= boothistory.Format {
+		} else if tx.Format() >= inventory.FormatLocalBoots {
 			status = boothistory.Record(n, earlier, status)
 		} else {
 			status = status.Replacing(earlier)

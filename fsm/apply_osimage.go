@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -72,7 +72,7 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		}
 		v.Holders, v.Ready = union(old.Holders, head.ID), old.Ready
 	}
-	if tx.Format() >= inventory.SerialFormat {
+	if tx.Format() >= inventory.FormatVersionSerials {
 		if err := c.CheckFollows(&tx.Inventory); err != nil {
 			return err
 		}
@@ -137,9 +137,6 @@ func recordHolder(tx *inventory.Tx, c inventory.RecordHolder) error {
 	return nil
 }
 
-// pinFormat is the first format with pins and rollbacks.
-const pinFormat = 6
-
 // deleteOldVersions deletes the versions older than the boot version. The newest versionsKept that nodes can boot stay, and so do
 // the versions that are pinned or running.
 func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
@@ -158,7 +155,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 	kept := 0
 	for _, v := range older {
 		if kept < versionsKept && !o.IsWithdrawn(v.ID) {
-			if v.Ready || tx.Format() < pinFormat {
+			if v.Ready || tx.Format() < inventory.FormatPins {
 				kept++
 			}
 		} else if !uses()[v.ID].IsUsed() {
@@ -169,7 +166,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 
 // usesOf returns the uses that protect versions. The function reads all nodes.
 func usesOf(tx *inventory.Tx) map[string]boothistory.Use {
-	if tx.Format() < pinFormat {
+	if tx.Format() < inventory.FormatPins {
 		return nil
 	}
 	return boothistory.Uses(&tx.Inventory, tx.Nodes())

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -87,7 +87,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		// log.
 		tx.SkipBoots(n.ID, e.ID<<32)
 	}
-	if tx.Format() >= 3 && validAfterUndo(&tx.Inventory, restored, current) {
+	if tx.Format() >= inventory.FormatLargeClusters && validAfterUndo(&tx.Inventory, restored, current) {
 		return nil
 	}
 	if err := Check(&tx.Inventory); err != nil {
@@ -99,7 +99,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 // insteadOfUndo returns the end of a message with the command that reverts a pack, or "" for a different entry.
 func insteadOfUndo(tx *inventory.Tx, e *inventory.Entry) string {
 	for _, change := range e.Changes {
-		if o, ok := tx.OSImageByID(boothistory.PackedImage(change)); ok && tx.Format() >= pinFormat {
+		if o, ok := tx.OSImageByID(boothistory.PackedImage(change)); ok && tx.Format() >= inventory.FormatPins {
 			return ". To boot the previous version: luna osimage rollback " + o.Name
 		}
 	}

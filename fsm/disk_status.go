@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,7 +19,7 @@ var (
 // diskFacts returns the part of the status of a node that describes its declared disks.
 func diskFacts(tx *inventory.Tx, n *inventory.Node) inventory.Status {
 	s := tx.StoredStatus(n.ID)
-	if tx.Format() < orderFormat || s.Disks == (inventory.DiskStatus{}) {
+	if tx.Format() < inventory.FormatFinalOrders || s.Disks == (inventory.DiskStatus{}) {
 		return inventory.Status{}
 	}
 	return inventory.Status{Node: n.ID, Installed: s.Installed, Disks: s.Disks}
@@ -36,7 +36,7 @@ func forgetBoots(tx *inventory.Tx, n *inventory.Node) {
 
 // disksAfter returns the state of the disks of a node after a report.
 func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.Status) inventory.DiskStatus {
-	if tx.Format() < orderFormat {
+	if tx.Format() < inventory.FormatFinalOrders {
 		return disksInFormat8(earlier, report)
 	}
 	d := earlier.Disks
@@ -89,7 +89,7 @@ func afterResult(n *inventory.Node, earlier, report inventory.Status) inventory.
 	return d
 }
 
-// disksInFormat8 is disksAfter for the formats before orderFormat.
+// disksInFormat8 is disksAfter for the formats before inventory.FormatFinalOrders.
 func disksInFormat8(earlier, report inventory.Status) inventory.DiskStatus {
 	d := earlier.Disks
 	switch {

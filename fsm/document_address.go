@@ -361,7 +361,7 @@ func (d *documentAddresses) checkGateway(n *inventory.Network) error {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "the gateway cannot be "+format, args...)
 	}
 	a := *n.Gateway
-	if d.tx.Format() >= 5 && !n.Prefix.Contains(a) && inventory.OnLink(n.Prefix, a) {
+	if d.tx.Format() >= inventory.FormatLinkLocalGateway && !n.Prefix.Contains(a) && inventory.OnLink(n.Prefix, a) {
 		return nil // a link-local address of IPv6
 	}
 	if err := checkHostAddress(n, a); err != nil {

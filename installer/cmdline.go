@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Boot has the parameters that a head writes on the kernel command line. Most have the names of Luna 1.2.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/internal/image/squashfs"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // installImage puts the files of the image on the target. A machine that cannot mount a compressed root unpacks the tar instead.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/internal/image/squashfs"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

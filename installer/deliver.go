@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/image/artifact"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/bootloader"
 	"github.com/clustervision/luna/installer/internal/system"
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // errFound ends the steps if the disks have a finished installation. The machine restarts, because the system has its own kernel.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // flushTimeout is how long the installer waits for its last reports.

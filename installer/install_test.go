@@ -19,7 +19,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

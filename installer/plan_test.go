@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // goodPlan returns a valid plan without an artifact.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // A failed installation continues with the failed step. Earlier steps are repeated only if their input in the plan has

@@ -15,7 +15,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // TestRetry: after the third failure the node waits for a new plan, and then repeats only the steps that depend

@@ -20,7 +20,7 @@ import (
 	"github.com/clustervision/luna/image"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/root"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

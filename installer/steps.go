@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/system"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // installation has the steps and their results, which are kept after a failed attempt.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/swarm"
 )
 

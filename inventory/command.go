@@ -17,7 +17,7 @@ type Command interface {
 
 // since maps the names of commands to the format version that added the command. Commands of version 1 are not
 // listed.
-var since = map[string]int{"record-redfish": 8, "accept-bmc-certs": 8, "reinstall-nodes": 8}
+var since = map[string]int{"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks}
 
 // Since returns the first format version that supports the command and the values of its fields.
 func Since(c Command) int {

@@ -13,7 +13,7 @@ const packAbove = 1 << 20
 
 // pack compresses a large command, if the format allows compression.
 func (w *wireEnvelope) pack() error {
-	if w.Version < 3 || len(w.Body) <= packAbove {
+	if w.Version < FormatLargeClusters || len(w.Body) <= packAbove {
 		return nil
 	}
 	var packed bytes.Buffer

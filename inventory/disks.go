@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clustervision/luna/internal/disklayout"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/disklayout"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Reinstallation is the last order for the disks of a node: luna node reinstall or luna node adopt. It is no part of documents, so an

@@ -27,6 +27,21 @@ import (
 //	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-
 const FormatVersion = 9
 
+// The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
+const (
+	FormatLargeClusters    = 3 // the rules for large documents and commands: see FormatVersion
+	FormatLocalBoots       = 5 // the attempts of a local boot are one boot, and a boot is marked as ordered
+	FormatLinkLocalGateway = 5 // the gateway of an IPv6 network can be a link-local address
+	FormatPins             = 6 // pins and rollbacks of image versions
+	FormatDisks            = 8 // orders for declared disks
+	FormatLateRestarts     = 8 // the record of a restart can arrive after the first stage of its boot
+	FormatRedfish          = 8 // the heads store the states of Redfish services
+	FormatSignedBoot       = 8 // an image version has its signed boot loaders
+	FormatFinalOrders      = 9 // an ended order for disks cannot return
+	FormatRepeatedProbes   = 9 // all heads repeat the DHCP request of luna doctor
+	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
+)
+
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
 const ObsoleteFormat = 2
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 const (

@@ -177,7 +177,7 @@ type ImageVersion struct {
 	Ready bool `json:"ready"`
 }
 
-// ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before SerialFormat.
+// ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before FormatVersionSerials.
 type ImageLineage struct {
 	// Serial is the place in the order of packs. The state machine sets Serial and PackedBy.
 	Serial uint64 `json:"serial,omitempty" since:"9"`

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/clustervision/luna/internal/authkeys"
+	"github.com/clustervision/luna/internal/text/authkeys"
 )
 
 // Account is a user, a group of users, or both with one name. Every node merges the accounts by name into those of its

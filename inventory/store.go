@@ -86,7 +86,7 @@ type Tx struct {
 func (inv *Inventory) Begin() *Tx {
 	tx := &Tx{*inv, inv}
 	tx.store, tx.taken = inv.open(), map[ID]netip.Addr{}
-	if inv.Format() < 3 { // a head that has read a snapshot has no cache, so later formats use the cache only within a Tx
+	if inv.Format() < FormatLargeClusters { // a head that has read a snapshot has no cache, so later formats use the cache only within a Tx
 		maps.Copy(tx.taken, inv.taken)
 	}
 	return tx

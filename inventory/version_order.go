@@ -5,11 +5,8 @@ import (
 	"fmt"
 )
 
-// SerialFormat is the first format in which the state machine numbers the versions of an osimage.
-const SerialFormat = 9
-
 // Compare returns a negative number if v is older than another version of its osimage, and a positive number if v is newer.
-// The time decides only between versions from before SerialFormat.
+// The time decides only between versions from before FormatVersionSerials.
 func (v *ImageVersion) Compare(other *ImageVersion) int {
 	return cmp.Or(cmp.Compare(v.Serial, other.Serial), v.Created.Compare(other.Created))
 }
@@ -32,7 +29,7 @@ func NewestVersion(inv *Inventory, o *OSImage) (*ImageVersion, bool) {
 func NextSerial(inv *Inventory, o *OSImage, id string) uint64 {
 	versions := inv.SortedVersions(o.ID)
 	switch {
-	case inv.Format() < SerialFormat:
+	case inv.Format() < FormatVersionSerials:
 		return 0
 	case len(versions) == 0:
 		return 1

@@ -14,9 +14,9 @@ import (
 
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image"
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/faults"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

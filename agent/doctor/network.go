@@ -21,6 +21,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/boot/tftp"
+	"github.com/clustervision/luna/inventory"
 )
 
 const (
@@ -29,8 +30,6 @@ const (
 	listenTime = 5 * time.Second
 	// startDelay is the longest time between the starts of the tests on two heads.
 	startDelay = 3 * time.Second
-	// repeatingFormat is the first format in which all heads repeat their DHCP request for longer than startDelay.
-	repeatingFormat = 9
 	// fileTimeout bounds a download.
 	fileTimeout = 5 * time.Second
 	// foreignPeriod is the age of accepted offers of a foreign DHCP server that are reported.
@@ -160,7 +159,7 @@ func (d *Doctor) acceptedOffers(ctx context.Context) []result {
 // awaitProbe checks that the DHCP server of the local head receives the test request of any remote head.
 func (d *Doctor) awaitProbe(ctx context.Context, r *result) error {
 	since := time.Now() // an earlier request can be from the previous test
-	if d.mesh.View().Format() < repeatingFormat {
+	if d.mesh.View().Format() < inventory.FormatRepeatedProbes {
 		since = since.Add(-startDelay)
 	}
 	if !mesh.Sleep(ctx, listenTime) {

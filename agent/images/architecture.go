@@ -8,10 +8,10 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 )
 
 // installerFor returns the path of luna-install for an architecture: the configured installer, or the file beside it with the

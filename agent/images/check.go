@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/inventory"
 )
 

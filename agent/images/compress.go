@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/bootpath"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/image/squashfs"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

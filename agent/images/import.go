@@ -12,10 +12,10 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/oci"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/imagecheck"
-	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 

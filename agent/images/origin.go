@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/boothistory"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 

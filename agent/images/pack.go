@@ -23,12 +23,12 @@ import (
 	"github.com/clustervision/luna/agent/checks"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/faults"
+	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/imagecheck"
-	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/swarm"
@@ -75,7 +75,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 	return &packer{
 		Images: i, start: inv, osimage: o, kernel: initrd.Kernel(k), progress: progress,
 		hasKeys: hasKeys(inv), compressed: wantsCompressed(inv, o), earlier: inv.SortedVersions(o.ID),
-		storesSigned: inv.Format() >= signedFormat, chain: bootpath.ChainOfImage(inv, o.ID),
+		storesSigned: inv.Format() >= inventory.FormatSignedBoot, chain: bootpath.ChainOfImage(inv, o.ID),
 		groups: slices.DeleteFunc(slices.Collect(inv.Groups()), func(g *inventory.Group) bool { return g.OSImage != o.ID }),
 	}, err
 }

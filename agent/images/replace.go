@@ -16,7 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 

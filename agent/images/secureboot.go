@@ -7,15 +7,13 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/kmod"
-	"github.com/clustervision/luna/internal/imagecheck"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
 const (
-	// signedFormat is the first format that stores ImageVersion.SecureBoot.
-	signedFormat = 8
 	// namedModules is the number of unsigned modules that a version names.
 	namedModules = 10
 )

@@ -16,9 +16,9 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/backup"
-	"github.com/clustervision/luna/internal/e94f7f4"
-	"github.com/clustervision/luna/internal/erasure"
+	"github.com/clustervision/luna/internal/formats/backup"
+	"github.com/clustervision/luna/internal/formats/e94f7f4"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
 )

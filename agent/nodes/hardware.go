@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/hardware"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/hardware"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -87,7 +87,7 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 	if ok {
 		from, ok = boothistory.RunsFrom(n, status)
 	}
-	if ok && (status.MayRun() || p.inv.Format() >= boothistory.Format) { // earlier formats would ignore the answer
+	if ok && (status.MayRun() || p.inv.Format() >= inventory.FormatLocalBoots) { // earlier formats would ignore the answer
 		address = n.Interfaces[p.pinged[n.Group]].V4
 	}
 	t := p.byNode[id]

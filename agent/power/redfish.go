@@ -23,8 +23,6 @@ const (
 	maxLoginPause   = 24 * time.Hour
 	// maxRefused limits the stored refusals of a BMC.
 	maxRefused = 8
-	// redfishFormat is the first format with the states of Redfish services.
-	redfishFormat = 8
 )
 
 // services has the states of the Redfish services. A change stays in memory until the inventory has the change. So a head
@@ -66,7 +64,7 @@ func (s *services) save(ctx context.Context) {
 	s.mu.Lock()
 	states := maps.Clone(s.unsaved)
 	s.mu.Unlock()
-	if len(states) == 0 || s.mesh.View().Format() < redfishFormat {
+	if len(states) == 0 || s.mesh.View().Format() < inventory.FormatRedfish {
 		return
 	}
 	var c inventory.RecordRedfish

@@ -1,5 +1,5 @@
 // Package redeploy is the part of a head for luna node redeploy: it describes nodes, gives out what kexec needs, and records
-// restarts. Package internal/rollout decides which node restarts when.
+// restarts. Package cli/internal/rollout decides which node restarts when.
 package redeploy
 
 import (
@@ -11,8 +11,8 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/nodesync"
+	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
 )

@@ -3,7 +3,7 @@ package status
 import (
 	"sync"
 
-	"github.com/clustervision/luna/internal/faults"
+	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -12,7 +12,8 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -82,7 +83,7 @@ func (r *Reporter) LastNodes() (api.NodeCounts, []api.NodeProblem) {
 // nodeReview has the states and the problems of all nodes.
 type nodeReview struct {
 	now      time.Time
-	loops    *boothistory.Loops
+	loops    *nodestate.Loops
 	progress map[string]api.Progress // of running downloads
 	wanted   boothistory.Wanted
 	pings    map[inventory.ID]bool // by group: a node has answered a ping in one of its last boots
@@ -104,7 +105,7 @@ func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]ap
 func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
 	r := &nodeReview{
 		now: now, progress: progress, wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{}, states: []api.NodeState{}, service: []string{},
-		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{}, loops: boothistory.NewLoops(inv, now),
+		problems: map[problemKey]*api.NodeProblem{}, speeds: map[string]float64{}, loops: nodestate.NewLoops(inv, now),
 	}
 	speeds := map[string][]float64{}
 	for n := range compared {
@@ -191,7 +192,7 @@ func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState
 	set := func(name string, since time.Time, reason string) {
 		state.State, state.Since, state.Reason = name, since, oneLine(reason)
 	}
-	boots, isLocal, stalled := r.loops.Of(n, s), boothistory.BootsLocally(n, s), r.stalled(n, s)
+	boots, isLocal, stalled := r.loops.Of(n, s), boothistory.InLocalBoot(n, s), r.stalled(n, s)
 	if isLocal {
 		stalled = r.stalledLocally(n, s)
 	}
@@ -204,7 +205,7 @@ func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState
 	case s.Failed:
 		set(api.NodeFailed, s.Time, cmp.Or(inventory.LastLine(s.Message), "no reason was given"))
 	case len(boots) > 0:
-		set(api.NodeLooping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), boothistory.LastStage(boots[len(boots)-2])))
+		set(api.NodeLooping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), nodestate.LastStage(boots[len(boots)-2])))
 		state.Boots = len(boots)
 	case s.Up:
 		set(api.NodeUp, s.UpSince, "")
@@ -237,8 +238,8 @@ func (r *nodeReview) state(n *inventory.Node, s *inventory.Status) api.NodeState
 // firmware returns to the network.
 func (r *nodeReview) stalledLocally(n *inventory.Node, s *inventory.Status) string {
 	silent := r.now.Sub(s.Time)
-	if boots := boothistory.Boots(s); len(boots) > 0 && silent < boothistory.FirmwareTime {
-		if b := boots[len(boots)-1]; boothistory.End(b).Sub(b.Start) > boothistory.FirmwareTime {
+	if boots := boothistory.Boots(s); len(boots) > 0 && silent < nodestate.FirmwareTime {
+		if b := boots[len(boots)-1]; boothistory.End(b).Sub(b.Start) > nodestate.FirmwareTime {
 			return "sent to its own disk, but the machine has returned to the network for " + inWords(r.now.Sub(b.Start))
 		}
 	}

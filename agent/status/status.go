@@ -15,9 +15,9 @@ import (
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/boothistory"
-	"github.com/clustervision/luna/internal/bootpath"
-	"github.com/clustervision/luna/internal/erasure"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/boothistory"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -158,7 +158,7 @@ func (s *story) finding() api.Finding {
 
 // inFormats runs a test with the statuses of the present format, and of the last format before boothistory.Record.
 func inFormats(t *testing.T, name string, isNew bool, test func(t *testing.T, format int)) {
-	for _, format := range []int{inventory.FormatVersion, boothistory.Format - 1} {
+	for _, format := range []int{inventory.FormatVersion, inventory.FormatLocalBoots - 1} {
 		if format == inventory.FormatVersion || !isNew {
 			t.Run(fmt.Sprintf("%s, format %d", name, format), func(t *testing.T) { test(t, format) })
 		}

@@ -17,7 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/agent"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 // settings is the configuration of the agent. Each setting is a flag, an environment variable LUNA_* and a key of

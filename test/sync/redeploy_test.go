@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/rollout"
+	"github.com/clustervision/luna/cli/internal/rollout"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"

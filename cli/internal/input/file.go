@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

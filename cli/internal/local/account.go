@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 // User is a user of this machine.

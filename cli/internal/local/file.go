@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/hardware"
+	"github.com/clustervision/luna/internal/node/hardware"
 )
 
 // HardwareText returns the output of luna node hardware. Each difference is one line, for grep.

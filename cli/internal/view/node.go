@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/bootpath"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 

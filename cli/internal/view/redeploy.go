@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/cli/internal/rollout"
 	"github.com/clustervision/luna/cli/internal/terminal"
-	"github.com/clustervision/luna/internal/rollout"
 	"github.com/clustervision/luna/inventory"
 )
 

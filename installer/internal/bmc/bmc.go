@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // bmcTimeout limits the setup of the BMC, because a node works without its BMC.

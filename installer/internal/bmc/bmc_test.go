@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 )
 

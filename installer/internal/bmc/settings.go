@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Section numbers refer to the IPMI specification, version 2.0.

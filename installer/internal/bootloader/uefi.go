@@ -14,7 +14,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/disks"
 	"github.com/clustervision/luna/installer/internal/efi"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 const (

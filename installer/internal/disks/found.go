@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // This file recognizes a finished installation by the marks on the disks.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Sizes in bytes. The disks of the root get the partitions for both kinds of firmware, so a change of the firmware moves nothing.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/internal/disklayout"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/disklayout"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/wait"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 const (

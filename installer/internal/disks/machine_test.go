@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 func shell(t *testing.T, script string, args ...string) string {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Refusal has the reasons why the installer does not write to the disks.

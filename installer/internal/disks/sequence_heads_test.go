@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/fsm"
-	"github.com/clustervision/luna/internal/erasure"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )

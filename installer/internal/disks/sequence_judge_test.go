@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/erasure"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/internal/lineage"
+	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
 )
 

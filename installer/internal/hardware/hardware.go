@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/disks"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // machine is the directory with proc and sys.

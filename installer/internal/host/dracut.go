@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/bmc"
 	"github.com/clustervision/luna/installer/internal/efi"
 	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // dracut is the complete initrd. It has a shell, tools, udev and all drivers.

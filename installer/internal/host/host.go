@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Host is the environment of the installer: everything that an installation does outside of the tree.

@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/system"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // WorkDir is the directory for the files of the installer in an initrd. It is not below the target, because the partscript

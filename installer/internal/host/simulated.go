@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // simulated installs to any directory of a running system. The network, the kernel and all files outside of the directory stay

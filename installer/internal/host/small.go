@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/bmc"
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // small is the small initrd. It has no shell, no udev, and only few drivers. Other programs come from the unpacked tree.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // randomSeeds are the files with the random seed for the next boot: of systemd, RHEL 6, and Debian without

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 func TestIdentify(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // goldenFiles returns the files of setnet in testdata that match the pattern, by path.

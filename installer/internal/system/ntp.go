@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // timeClient is a program that sets the clock by NTP.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // When the first policy is loaded, the kernel gives all files of a tmpfs the same label. So labels in the image do not help a

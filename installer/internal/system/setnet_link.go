@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/network"
-	"github.com/clustervision/luna/internal/netconf"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // settings has the values of an interface for the templates.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/netconf"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // withUsableParams returns the plan without the entries of params that the manager cannot use, and a problem for each of

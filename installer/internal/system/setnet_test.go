@@ -15,8 +15,8 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/netconf"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 

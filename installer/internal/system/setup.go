@@ -4,8 +4,8 @@ import (
 	"log/slog"
 
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/nodefiles"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/nodefiles"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // ApplySetup writes files and accounts into the tree in dir. Without a setup, it only takes back those of an earlier attempt.

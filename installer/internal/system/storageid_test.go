@@ -10,7 +10,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // storageTree runs identify on a tree with these files, and returns the new files.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/tree"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // Configure writes the network configuration and the identity of the node into the tree in dir. booted is the boot interface.

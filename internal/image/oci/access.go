@@ -22,7 +22,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	"golang.org/x/net/http/httpproxy"
 
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 // Access is what a user has for a registry. The agent is a service without the home and the environment of the user, so

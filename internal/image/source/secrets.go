@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/nodefiles"
-	"github.com/clustervision/luna/internal/textfile"
+	"github.com/clustervision/luna/internal/install/nodefiles"
+	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 // temporaryFiles matches what an interrupted installer or sync leaves beside a file.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/image/source"
-	"github.com/clustervision/luna/internal/nodefiles"
-	"github.com/clustervision/luna/internal/plan"
+	"github.com/clustervision/luna/internal/install/nodefiles"
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 const secretMark = "s3cr3t of "

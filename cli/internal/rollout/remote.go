@@ -1,0 +1,168 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/inventory"
+)
+
+// recordTimeout limits the record of a restart, which also has to happen after an interruption.
+const recordTimeout = 10 * time.Second
+
+// Remote is the Cluster behind the API of the heads and the SSH servers of the nodes.
+type Remote struct {
+	Head *api.Client
+	// Patient is a client for the requests that take long: BMCs and downloads.
+	Patient *api.Client
+	// Login returns the SSH keys. A rollout through BMCs needs none.
+	Login func() (*nodesync.Login, error)
+	Port  int
+	// Warn receives problems that do not change the result of a node. Calls are concurrent.
+	Warn func(node string, err error)
+
+	mu    sync.Mutex
+	files map[[3]string][]byte // by version, file and card
+	once  sync.Once
+	slots chan struct{}
+}
+
+// slot limits the concurrent connections to nodes and BMCs. The result releases the slot.
+func (r *Remote) slot() func() {
+	r.once.Do(func() { r.slots = make(chan struct{}, nodesync.DefaultParallel) })
+	r.slots <- struct{}{}
+	return func() { <-r.slots }
+}
+
+// fresh makes a stale answer an error: a head without contact to the others does not see the nodes return.
+func fresh[T any](head api.Client, ask func(*api.Client) (T, error)) (T, error) {
+	var stale error
+	head.Stale = func(reason string) { stale = inventory.Errorf(inventory.KindUnavailable, "", "", "%s", reason) }
+	answer, err := ask(&head)
+	if err == nil && stale != nil {
+		return *new(T), stale
+	}
+	return answer, err
+}
+
+// Deployments implements Cluster.
+func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.Deployments(ctx, nodes, kexec) })
+}
+
+// States implements Cluster.
+func (r *Remote) States(ctx context.Context, nodes string) ([]api.NodeState, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]api.NodeState, error) { return c.States(ctx, nodes) })
+}
+
+// Power implements Cluster.
+func (r *Remote) Power(ctx context.Context, node, do string) (state string, err error) {
+	defer r.slot()()
+	var failed error
+	err = r.Patient.Power(ctx, node, api.PowerRequest{Do: do}, func(e api.JobEvent) {
+		if e.Power == nil {
+			return
+		}
+		if state = e.Power.Power; e.Power.Error != "" {
+			failed = errors.New(e.Power.Error)
+		}
+	})
+	return state, errors.Join(err, failed)
+}
+
+// Answers implements Cluster.
+func (r *Remote) Answers(ctx context.Context, d api.Deployment) bool {
+	defer r.slot()()
+	return d.Address.IsValid() && nodesync.Answers(ctx, netip.AddrPortFrom(d.Address, uint16(r.Port)))
+}
+
+// on calls do with a login on the node.
+func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*nodesync.Session) error) error {
+	defer r.slot()()
+	login, err := r.Login()
+	if err != nil {
+		return err
+	}
+	s, err := login.Open(ctx, nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: d.Address, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}, r.Port)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return do(s)
+}
+
+// Check implements Cluster.
+func (r *Remote) Check(ctx context.Context, d api.Deployment, command string) error {
+	return r.on(ctx, d, func(s *nodesync.Session) error { return s.Run(command) })
+}
+
+// Reboot implements Cluster.
+func (r *Remote) Reboot(ctx context.Context, d api.Deployment) error {
+	return r.on(ctx, d, func(s *nodesync.Session) error { return r.record(ctx, d, "", s.Reboot()) })
+}
+
+// Kexec implements Cluster.
+func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
+	return r.on(ctx, d, func(s *nodesync.Session) error {
+		card, err := s.Card(d.MAC)
+		if err != nil {
+			return err
+		}
+		k, err := patiently(ctx, func(string) {}, func() (api.Kexec, error) { return r.Head.Kexec(ctx, d.State.Name) })
+		if err != nil {
+			return err
+		}
+		if !k.SmallInitrd {
+			card = ""
+		}
+		kernel, err := r.file(ctx, k.Version, "kernel", "")
+		if err != nil {
+			return err
+		}
+		initrd, err := r.file(ctx, k.Version, "initrd", card)
+		if err != nil {
+			return err
+		}
+		return r.record(ctx, d, k.Version, s.Kexec(k.Args, kernel, k.Token, initrd))
+	})
+}
+
+// file downloads a kernel or an initrd once for all nodes.
+func (r *Remote) file(ctx context.Context, version, name, card string) ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	key := [3]string{version, name, card}
+	if content, ok := r.files[key]; ok {
+		return content, nil
+	}
+	content, err := r.Patient.BootFile(ctx, version, name, card)
+	if err != nil {
+		return nil, err
+	}
+	if r.files == nil {
+		r.files = map[[3]string][]byte{}
+	}
+	r.files[key] = content
+	return content, nil
+}
+
+// record tells the heads about a restart, unless the restart has failed. It returns failed.
+func (r *Remote) record(ctx context.Context, d api.Deployment, kexec string, failed error) error {
+	if failed != nil {
+		return failed
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	_, err := patiently(ctx, func(string) {}, func() (any, error) {
+		return nil, r.Head.RecordRestart(ctx, d.State.Name, api.Restart{Reported: d.State.Reported, Kexec: kexec})
+	})
+	if err != nil {
+		r.Warn(d.State.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package nodesync
+
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"reflect"
+	"slices"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Setups has the files and accounts of many nodes. Equal files and equal lists of accounts appear once.
+type Setups struct {
+	Nodes    []NodeSetup      `json:"nodes" doc:"in the order of the selection"`
+	Files    []SetupFile      `json:"files" doc:"rendered files, with their secrets"`
+	Accounts [][]SetupAccount `json:"accounts" doc:"lists of accounts, with the hashes of their passwords"`
+}
+
+// SetupFile is a file as a node gets it.
+type SetupFile plan.File
+
+// SetupAccount is an account as a node gets it.
+type SetupAccount plan.Account
+
+// NodeSetup describes how to reach a node, and what the node must have.
+type NodeSetup struct {
+	Name       string     `json:"name"`
+	Hostname   string     `json:"hostname"`
+	Address    netip.Addr `json:"address,omitzero" doc:"of BOOTIF, or else of the first interface with an address"`
+	HostKeys   []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
+	ImageKeys  bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage, which only known_hosts can confirm"`
+	Files      []int      `json:"files,omitempty" doc:"indexes in files"`
+	Accounts   int        `json:"accounts" doc:"index in accounts"`
+	Unrendered []string   `json:"unrendered,omitempty" doc:"paths of the files whose templates have failed"`
+	Problems   []string   `json:"problems,omitempty" doc:"errors of these templates"`
+}
+
+// maxSetups limits the different contents in one Setups, in bytes.
+const maxSetups = 256 << 20
+
+// Collect renders the setups of nodes.
+func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) {
+	type attributes struct {
+		path, link, owner, group, reload string
+		mode                             uint32
+		secret                           bool
+	}
+	all := Setups{Nodes: make([]NodeSetup, 0, len(nodes)), Files: []SetupFile{}, Accounts: [][]SetupAccount{}}
+	renderer, indexes, size := render.New(inv), map[attributes]map[string]int{}, 0
+	var accounts []plan.Account // the last list
+	for _, n := range nodes {
+		setup, problems := renderer.Setup(n)
+		node := Locate(inv, n)
+		node.Unrendered, node.Problems = setup.Unrendered, problems
+		for _, f := range setup.Files {
+			key := attributes{f.Path, f.Link, f.Owner, f.Group, f.Reload, f.Mode, f.Secret}
+			i, ok := indexes[key][string(f.Content)]
+			if !ok {
+				if size += len(f.Content); size > maxSetups {
+					return Setups{}, inventory.Errorf(inventory.KindInvalid, "node", "", "the nodes have more than %d MiB of different files: sync fewer nodes at a time", maxSetups>>20)
+				}
+				if indexes[key] == nil {
+					indexes[key] = map[string]int{}
+				}
+				i, all.Files = len(all.Files), append(all.Files, SetupFile(f))
+				indexes[key][string(f.Content)] = i
+			}
+			node.Files = append(node.Files, i)
+		}
+		if len(all.Accounts) == 0 || !reflect.DeepEqual(accounts, setup.Accounts) {
+			list := make([]SetupAccount, len(setup.Accounts))
+			for i, a := range setup.Accounts {
+				list[i] = SetupAccount(a)
+			}
+			accounts, all.Accounts = setup.Accounts, append(all.Accounts, list)
+		}
+		node.Accounts = len(all.Accounts) - 1
+		all.Nodes = append(all.Nodes, node)
+	}
+	return all, nil
+}
+
+// Locate returns the address and the host keys of a node.
+func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
+	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n)}
+	identity, derived := inv.Identity(n)
+	for _, key := range identity.HostKeys {
+		node.HostKeys = append(node.HostKeys, key.Public)
+	}
+	var version *inventory.ImageVersion
+	if g, ok := inv.GroupByID(n.Group); ok {
+		for _, i := range g.Interfaces {
+			a := cmp.Or(n.Interfaces[i.ID].V4, n.Interfaces[i.ID].V6)
+			if a.IsValid() && i.Name != inventory.BMC && (i.Name == inventory.BootIF || !node.Address.IsValid()) {
+				node.Address = a
+			}
+		}
+		version, _ = inv.WantedVersion(g, n) // nil after an error
+	}
+	if s, ok := inv.Status(n.ID); ok {
+		if running, ok := inv.Version(cmp.Or(s.Installed, s.Version)); ok {
+			version = running
+		}
+	}
+	// An installer that has its token in the initrd writes the identity. Later installers also list their features.
+	node.ImageKeys = !derived || version != nil && !version.TokenInInitrd && !slices.Contains(version.Features, "identity")
+	return node
+}
+
+// setup returns what a node must have.
+func (s Setups) setup(n NodeSetup) (plan.Setup, error) {
+	outside := func(i int) bool { return i < 0 || i >= len(s.Files) }
+	if slices.ContainsFunc(n.Files, outside) || n.Accounts < 0 || n.Accounts >= len(s.Accounts) {
+		return plan.Setup{}, errors.New("the answer of the head is incomplete")
+	}
+	setup := plan.Setup{Unrendered: n.Unrendered}
+	for _, i := range n.Files {
+		setup.Files = append(setup.Files, plan.File(s.Files[i]))
+	}
+	for _, a := range s.Accounts[n.Accounts] {
+		setup.Accounts = append(setup.Accounts, plan.Account(a))
+	}
+	return setup, nil
+}

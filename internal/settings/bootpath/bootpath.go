@@ -1,0 +1,192 @@
+// Package bootpath decides what a node loads: which initrd, which root file system and which scripts. The boot server follows
+// the decision, and luna node show prints the reason.
+package bootpath
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
+)
+
+// The initrds that a node can load.
+const (
+	None          = "none"           // the node boots from its disk
+	Refused       = "refused"        // the node cannot boot
+	Small         = "small"          // the installer and the driver of one network card
+	SmallComplete = "small+complete" // the small initrd downloads the complete initrd from the swarm
+	Complete      = "complete"       // all drivers and tools, directly from a head
+	Copied        = "copied"         // the initrd of the tree, so Luna has no choice
+)
+
+// Path is what a node loads at a boot.
+type Path struct {
+	Initrd  string
+	Reason  string
+	Refusal error // not nil if the node cannot boot the version
+}
+
+// StartsSmall reports whether the boot script requests the small initrd. A head sends the complete initrd instead if the small
+// initrd has no driver for the network card in the request.
+func (p Path) StartsSmall() bool { return p.Initrd == Small || p.Initrd == SmallComplete }
+
+// Of returns the path for a boot of a node. v is a version of the osimage of the node.
+func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) Path {
+	if n.LocalBoot {
+		return Path{Initrd: None, Reason: "the node boots from its disk (localboot)"}
+	}
+	if inv.BootsLocally(n) {
+		return Path{Initrd: None, Reason: "the node is installed, and boots from its disk until luna node reinstall"}
+	}
+	g, _ := inv.GroupByID(n.Group)
+	image, _ := inv.OSImageByID(v.Image)
+	shell := ShellReason(g) // why the node needs a shell
+	if n.Service {
+		shell = "the node opens a shell (service)"
+	}
+	options := inv.KernelOptions(g, n)
+	if err := refusal(image, v, shell, options); err != nil {
+		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
+	}
+	if err := missingTools(g, image, v); err != nil && !n.Service {
+		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
+	}
+	status, hasStatus := inv.Status(n.ID)
+	switch option := optionForComplete(options); {
+	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
+		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy_boot, or by release e94f7f4", v.ID)}
+	case n.Service:
+		return Path{Initrd: Complete, Reason: shell}
+	case v.SmallInitrd.SHA256 == "":
+		return Path{Initrd: Complete, Reason: fmt.Sprintf("version %s has no small initrd; 'luna osimage pack %s' prints the reason", v.ID, image.Name)}
+	case option != "":
+		return Path{Initrd: Complete, Reason: ownerOf(option, image, g, n) + " has the kernel option " + option}
+	case hasStatus && status.CompleteInitrd == v.ID:
+		return Path{Initrd: Complete, Reason: "the installer did not start in an earlier boot of this version"}
+	case NoInstallerStarted(inv, n):
+		return Path{Initrd: Complete, Reason: "the installer has not started since the last boot script"}
+	case shell != "":
+		return Path{Initrd: SmallComplete, Reason: shell}
+	case IsCompressed(g, v):
+		return Path{Initrd: Small, Reason: "the root is compressed, and no script runs"}
+	}
+	return Path{Initrd: Small, Reason: cmp.Or(noRoot(g), strings.Join(NotCompressed(inv, g, n, v), ""), "the root is a tmpfs, and no script runs")}
+}
+
+// ownerOf returns the last object whose kernel options contain the text.
+func ownerOf(option string, image *inventory.OSImage, g *inventory.Group, n *inventory.Node) string {
+	switch {
+	case strings.Contains(n.KernOpts, option):
+		return "node '" + n.Name + "'"
+	case strings.Contains(g.KernOpts, option):
+		return "group '" + g.Name + "'"
+	}
+	return "osimage '" + image.Name + "'"
+}
+
+// ShellReason returns why the nodes of a group need a shell, or "".
+func ShellReason(g *inventory.Group) string {
+	p := Work(g)
+	names := strings.Join(p.Scripts().Names(), " and ")
+	switch sets, _ := DiskSets(g.GroupSettings); {
+	case sets != nil:
+		return fmt.Sprintf("group '%s' has declared disks", g.Name)
+	case names == "":
+		return ""
+	case p.RootType == plan.RootScript:
+		return fmt.Sprintf("group '%s' has root=script, and runs its %s", g.Name, names)
+	}
+	return fmt.Sprintf("group '%s' runs its %s", g.Name, names)
+}
+
+// noRoot returns a message if nothing would mount the root of the nodes of a group, or "".
+func noRoot(g *inventory.Group) string {
+	if p := Work(g); p.RootType != plan.RootScript || p.Scripts().Pre+p.Scripts().Part != "" {
+		return ""
+	}
+	return fmt.Sprintf("nothing mounts the root: group '%s' needs a partscript, or root=tmpfs", g.Name)
+}
+
+// refusal returns an error if the version lacks a part that the boot needs. shell is the reason for a shell, or "". options are
+// all kernel options. The command comes first, because installers print only 200 bytes of a refusal.
+func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell, options string) error {
+	settings := image.OSImageSettings
+	settings.KernOpts = options
+	switch {
+	case shell != "" && v.NoShell:
+		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
+			"osimage '%[1]s' has no dracut: install dracut in the tree, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
+	// A version with added dracut modules has no small initrd.
+	case WantsFIPS(settings) && CheckFIPS(image.Name, settings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
+		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
+			"run 'luna osimage pack %[1]s': osimage '%[1]s' has fips=1, but version %[2]s was packed without the dracut module fips", image.Name, v.ID)
+	}
+	return nil
+}
+
+// Warnings returns what an administrator should know about the root and the scripts of a group, before a node boots.
+func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
+	if skipsPartScript(g.GroupSettings) {
+		place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on declared disks").Replace(Root(g.GroupSettings))
+		all = append(all, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is %[2]s. To run the partscript: luna group set %[1]s root=script", g.Name, place))
+	}
+	if text := noRoot(g); text != "" {
+		all = append(all, text)
+	}
+	if _, ignored := DiskSets(g.GroupSettings); ignored != "" {
+		all = append(all, fmt.Sprintf("the nodes of group '%[1]s' do not use the field disks, because %[2]s. To use the disks: luna group set %[1]s root=disk", g.Name, ignored))
+	}
+	image, _ := inv.OSImageByID(g.OSImage)
+	if v, err := inv.WantedVersion(g, nil); err == nil {
+		if err := refusal(image, v, ShellReason(g), inv.KernelOptions(g, nil)); err != nil {
+			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
+		}
+		all = slices.Concat(all, NotCompressed(inv, g, nil, v), DiskWarnings(g, image, v))
+	}
+	return append(all, SecureBootAdvice(inv, g)...)
+}
+
+// optionForComplete returns the name of a kernel option that works only in the complete initrd, or "".
+func optionForComplete(options string) string {
+	for option := range strings.FieldsSeq(options) {
+		if strings.HasPrefix(option, "rd.") { // for dracut
+			name, _, _ := strings.Cut(option, "=")
+			return name
+		}
+	}
+	// The kernel numbers the interfaces of all cards. With a single driver, the numbers would change.
+	if plan.KernelOption(options, "net.ifnames") == "0" {
+		return "net.ifnames=0"
+	}
+	return ""
+}
+
+// NoInstallerStarted reports whether the installer did not start after the last boot script. The small initrd may have no working
+// driver for the node.
+func NoInstallerStarted(inv *inventory.Inventory, n *inventory.Node) bool {
+	status, ok := inv.Status(n.ID)
+	if !ok {
+		return false
+	}
+	last := status.Reported()
+	return last.Stage == inventory.StageRequest && !last.Failed && last.Message == ""
+}
+
+// WantsFIPS reports whether the kernel options of an osimage select the FIPS mode.
+func WantsFIPS(image inventory.OSImageSettings) bool {
+	value := plan.KernelOption(image.KernOpts, "fips")
+	return value != "" && value != "0"
+}
+
+// CheckFIPS returns an error if the osimage would boot with an incomplete FIPS mode.
+func CheckFIPS(name string, image inventory.OSImageSettings) error {
+	hasModule := slices.ContainsFunc(strings.Split(image.DracutModules, ","), func(m string) bool { return strings.TrimSpace(m) == "fips" })
+	if !WantsFIPS(image) || hasModule {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "osimage", name,
+		"osimage '%s' cannot use fips=1: Luna's initrds do not verify the kernel and do not run the FIPS self-tests, so the FIPS mode would be incomplete. Remove the kernel option, or add the module fips to the dracutmodules", name)
+}

@@ -1,0 +1,131 @@
+package bootpath
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/install/disklayout"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
+)
+
+// DiskSets returns the declared disks that the nodes of a group use. If the group has a layout that its nodes do not use, ignored
+// has the reason.
+func DiskSets(g inventory.GroupSettings) (sets []plan.DiskSet, ignored string) {
+	var err error
+	if g.Disks != nil {
+		sets, err = disklayout.Parse(*g.Disks)
+	}
+	switch root := Root(g); {
+	case err != nil: // the rules were different when the layout was set
+		return nil, err.Error()
+	case root == plan.RootDisk:
+		return disklayout.WithRoot(sets), ""
+	case sets != nil && root == plan.RootScript:
+		return nil, "the partscript prepares the disks"
+	case slices.ContainsFunc(sets, plan.DiskSet.HasRoot):
+		return nil, "the layout has the mount /, but the root is in memory"
+	}
+	return sets, ""
+}
+
+// Disks returns the declared disks for the plan of a node, or nil.
+func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) *plan.Disks {
+	g, _ := inv.GroupByID(n.Group)
+	sets, _ := DiskSets(g.GroupSettings)
+	if sets == nil {
+		return nil
+	}
+	c, _ := inv.Cluster()
+	order := inv.PendingReinstallation(n)
+	s := inv.StoredStatus(n.ID)
+	d := &plan.Disks{
+		Sets: sets, Owner: fmt.Sprint(c.UUID, "/", n.ID), Tools: v.DiskTools, Installed: inv.IsInstalled(n), Run: s.Run,
+		Order: order.Order, Wipe: order.Wipe, EraseKept: order.EraseKept, Adopt: order.Adopt, KeepSystem: order.KeepSystem,
+	}
+	if order.Erase != "" {
+		d.Erase = strings.Split(order.Erase, ",")
+	}
+	d.Used = s.Disks.MAC != ""
+	d.Moved = d.Used && s.Disks.MAC != n.MAC
+	d.Guarded = MayHaveSystem(s, g) && !d.Installed && !order.Replaces()
+	d.Doubtful = order.Order > 0 && (order.Order <= s.Disks.Doubted || lacksResult(s) && order.Order <= s.Disks.ClosingOrder)
+	return d
+}
+
+// MayHaveSystem reports whether the disks of a node in the group may have a finished installation.
+func MayHaveSystem(s inventory.Status, g *inventory.Group) bool {
+	return s.Disks.Bootable || s.Disks.Unsure || lacksResult(s) && Root(g.GroupSettings) == plan.RootDisk
+}
+
+// KeepsSystem reports whether a node has root=disk, and its next boot is expected to keep a finished installation.
+func KeepsSystem(inv *inventory.Inventory, n *inventory.Node) bool {
+	g, _ := inv.GroupByID(n.Group)
+	order := inv.PendingReinstallation(n)
+	return Root(g.GroupSettings) == plan.RootDisk && !order.Replaces() && (order.KeepSystem || MayHaveSystem(inv.StoredStatus(n.ID), g))
+}
+
+// lacksResult reports whether the node has booted again after an installation whose result has not arrived.
+func lacksResult(s inventory.Status) bool {
+	return s.Disks.ClosingRun != "" && s.Disks.ClosingRun != s.Run
+}
+
+// MissingTools comes before the list of the tools in the refusal of a version.
+const MissingTools = "Missing: "
+
+// missingTools returns an error if no node of the group could prepare its disks with the version.
+func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.ImageVersion) error {
+	sets, ignored := DiskSets(g.GroupSettings)
+	isRoot := Root(g.GroupSettings) == plan.RootDisk
+	if isRoot && ignored != "" {
+		return inventory.Errorf(inventory.KindRefused, "group", g.Name, "correct the disks of group '%s': %s", g.Name, ignored)
+	}
+	if sets == nil || v.DiskTools == nil {
+		return nil
+	}
+	need := plan.DiskPrograms(sets)
+	if isRoot && len(lacks(v, plan.ToolGRUBBIOS)) > 0 { // so only UEFI remains
+		if need = append(need, plan.ToolGRUBUEFI, plan.ToolFAT); len(lacks(v, plan.ToolGRUBUEFI)) > 0 && v.Arch != "arm64" {
+			need = append(need, plan.ToolGRUBBIOS)
+		}
+	}
+	missing := lacks(v, need...)
+	if missing == nil {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
+		"osimage '%[1]s' lacks tools for the disks: install them in the tree, and run 'luna osimage pack %[1]s'. %[2]s", image.Name, MissingTools+strings.Join(missing, "; "))
+}
+
+// lacks returns the tools that a version does not have, each with its packages.
+func lacks(v *inventory.ImageVersion, tools ...string) (missing []string) {
+	for _, tool := range tools {
+		if !slices.Contains(v.DiskTools, tool) {
+			missing = append(missing, fmt.Sprintf("%s (%s)", tool, plan.DiskPackages[tool]))
+		}
+	}
+	return missing
+}
+
+// DiskWarnings returns the reasons why some or all nodes of a group cannot prepare their disks with a version.
+func DiskWarnings(g *inventory.Group, image *inventory.OSImage, v *inventory.ImageVersion) []string {
+	if sets, _ := DiskSets(g.GroupSettings); sets != nil && !slices.Contains(v.Features, plan.FeatureDisks) {
+		return []string{fmt.Sprintf("the nodes of group '%s' cannot boot: the installer in osimage '%[2]s' is too old for declared disks: run 'luna osimage pack %[2]s'", g.Name, image.Name)}
+	}
+	if err := missingTools(g, image, v); err != nil {
+		return []string{fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err)}
+	}
+	if Root(g.GroupSettings) != plan.RootDisk || v.DiskTools == nil {
+		return nil
+	}
+	firmware, missing := "UEFI", lacks(v, plan.ToolGRUBUEFI, plan.ToolFAT)
+	if missing == nil && cmp.Or(v.Arch, "amd64") == "amd64" {
+		firmware, missing = "BIOS", lacks(v, plan.ToolGRUBBIOS)
+	}
+	if missing == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("machines with %s in group '%s' cannot be installed, because osimage '%s' lacks %s", firmware, g.Name, image.Name, strings.Join(missing, " and "))}
+}

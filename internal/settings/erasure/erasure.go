@@ -1,0 +1,206 @@
+// Package erasure tells what the next boot of a node does to the data on its disks. The status lists the result, and a head compares
+// the results before and after each command. So no command needs its own warning.
+package erasure
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/inventory"
+)
+
+// nodes stands for the names of the nodes in a text. No mount point has this character.
+const nodes = "\x00"
+
+// messages has the names of the nodes for each text.
+type messages map[string][]string
+
+func (m messages) add(n *inventory.Node, texts ...string) {
+	for _, text := range texts {
+		m[text] = append(m[text], n.Name)
+	}
+}
+
+func (m messages) texts() (all []string) {
+	for _, text := range slices.Sorted(maps.Keys(m)) {
+		all = append(all, strings.ReplaceAll(text, nodes, inventory.CompressHostlist(m[text])))
+	}
+	return all
+}
+
+// outlook describes the next boot of a node.
+type outlook struct {
+	order  inventory.Reinstallation
+	erases string // what the boot erases, or ""
+	note   string // what the boot does in place of an erasure, or ""
+	target string // the machine and the layout of an erasure
+}
+
+// reader reads the layout of each group once.
+type reader struct {
+	inv      *inventory.Inventory
+	hasDisks map[inventory.ID]bool
+}
+
+func newReader(inv *inventory.Inventory) reader { return reader{inv, map[inventory.ID]bool{}} }
+
+func (r reader) declaresDisks(g *inventory.Group) bool {
+	has, known := r.hasDisks[g.ID]
+	if !known {
+		sets, _ := bootpath.DiskSets(g.GroupSettings)
+		has = sets != nil
+		r.hasDisks[g.ID] = has
+	}
+	return has
+}
+
+func (r reader) outlook(n *inventory.Node) outlook {
+	s := r.inv.StoredStatus(n.ID)
+	o := outlook{order: r.inv.PendingReinstallation(n)}
+	if o.order.Order == 0 && s.Disks == (inventory.DiskStatus{}) {
+		return o
+	}
+	g, _ := r.inv.GroupByID(n.Group)
+	switch root := bootpath.Root(g.GroupSettings); {
+	case o.order.Replaces() && r.declaresDisks(g):
+		o.erases = erasedBy(o.order)
+		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
+		if n.LocalBoot {
+			o.erases += ", as soon as localboot is off"
+		}
+	case n.LocalBoot, !bootpath.MayHaveSystem(s, g), r.inv.IsInstalled(n):
+	case root == plan.RootScript && s.Disks.Bootable:
+		o.erases = "whatever the partscript erases, also the finished installation and its kept file systems"
+	case root == plan.RootScript:
+		o.note = "the disks of " + nodes + " may have a finished installation and kept file systems, which the partscript can erase"
+	case r.declaresDisks(g) && oldImage(r.inv, g, n) != "":
+		o.note = "the next boot of " + nodes + " waits, because the old installer would erase a finished installation. To keep it: luna osimage pack " +
+			oldImage(r.inv, g, n) + ". To erase it: luna node reinstall " + nodes
+	case root == plan.RootDisk && !o.order.KeepSystem:
+		o.note = "the next boot of " + nodes + " looks at the disks. A finished installation stays, and empty disks are installed"
+		if s.Disks.MAC != "" && s.Disks.MAC != n.MAC {
+			o.note += ". The installer writes the network settings again, for the new MAC address"
+		}
+	case root != plan.RootDisk && r.declaresDisks(g):
+		o.note = "the disks of " + nodes + " may have a finished installation. The boot stops if the layout needs these disks. To erase the installation: luna node reinstall " + nodes
+	}
+	return o
+}
+
+// erasedBy returns what an order erases.
+func erasedBy(order inventory.Reinstallation) string {
+	text := "the declared file systems without keep"
+	if order.EraseKept {
+		text = "all declared file systems, also those with keep"
+	} else if order.Erase != "" {
+		text += ", and the kept " + strings.ReplaceAll(order.Erase, ",", " and ")
+	}
+	if order.Wipe {
+		text += ", and all other data on the selected disks"
+	}
+	if order.Wipe && !order.EraseKept {
+		text += " that is not kept"
+	}
+	return text
+}
+
+// Armed returns the names of the nodes whose next boot erases data, by the description of the data. Scratch is left out.
+func Armed(inv *inventory.Inventory) map[string][]string {
+	armed := map[string][]string{}
+	r := newReader(inv)
+	for g := range inv.Groups() {
+		if !r.declaresDisks(g) && bootpath.Root(g.GroupSettings) != plan.RootScript {
+			continue
+		}
+		for n := range inv.NodesOf(g.ID) {
+			if o := r.outlook(n); o.erases != "" {
+				armed[o.erases] = append(armed[o.erases], n.Name)
+			}
+		}
+	}
+	return armed
+}
+
+// Announce returns a warning for each erasure that a change arms, for each order that the change ends, and for each installation that
+// the change concerns.
+func Announce(before, after *inventory.Inventory) []string {
+	all := messages{}
+	earlier := newReader(before)
+	later := newReader(after)
+	for n := range affected(before, after) {
+		var was outlook
+		old, existed := before.NodeByID(n.ID)
+		if existed {
+			was = earlier.outlook(old)
+		}
+		is := later.outlook(n)
+		all.add(n, differences(was, is)...)
+		if was.order.Replaces() && was.order != is.order && isInstalling(after.StoredStatus(n.ID)) {
+			all.add(n, tooLate)
+		}
+		hasOldOrder := n.Reinstall.Order > 0 && (!existed || old.Reinstall != n.Reinstall)
+		if hasOldOrder && was.order.Order == 0 && is.order.Order == 0 {
+			all.add(n, "no order is pending for the disks of "+nodes+": an undo never gives an order again")
+		}
+	}
+	return all.texts()
+}
+
+func differences(was, is outlook) (texts []string) {
+	switch {
+	case was.order.Order > 0 && is.order.Order == 0:
+		texts = append(texts, "the pending order for the disks of "+nodes+" is withdrawn")
+	case was.order.Order == is.order.Order && was.order != is.order:
+		texts = append(texts, "the order for the disks of "+nodes+" loses "+was.order.Permissions()+", because the machine, the group or the layout changes")
+	}
+	if is.erases != "" && is != was {
+		texts = append(texts, "the next boot of "+nodes+" erases "+is.erases)
+	}
+	if is.note != "" && is.note != was.note {
+		texts = append(texts, is.note)
+	}
+	return texts
+}
+
+// affected returns the nodes whose outlook may differ.
+func affected(before, after *inventory.Inventory) iter.Seq[*inventory.Node] {
+	ids, few := after.NodesChangedSince(before)
+	if !few || before.Revision("group") != after.Revision("group") {
+		return after.Nodes()
+	}
+	var all []*inventory.Node
+	for _, id := range ids {
+		if n, ok := after.NodeByID(id); ok {
+			all = append(all, n)
+		}
+	}
+	return slices.Values(all)
+}
+
+// AfterRestore returns the warnings for a state that a restore is about to load.
+func AfterRestore(backup *inventory.Inventory) []string {
+	all := messages{}
+	for n := range backup.Nodes() {
+		if backup.PendingReinstallation(n).Order > 0 {
+			all.add(n, "the pending order for the disks of "+nodes+" is withdrawn, because it may have been carried out after the backup")
+		}
+		g, _ := backup.GroupByID(n.Group)
+		d := backup.StoredStatus(n.ID).Disks
+		switch root := bootpath.Root(g.GroupSettings); {
+		case n.LocalBoot:
+		case root == plan.RootScript:
+			all.add(n, "the next boot of "+nodes+" runs the partscript, which can erase the disks. To prevent this: luna node set "+nodes+" localboot=yes")
+		case root != plan.RootDisk, d.Bootable && d.MAC == n.MAC:
+		case oldImage(backup, g, n) != "":
+			all.add(n, "the backup knows no installation of "+nodes+", and the old installer would erase one. The boot waits for: luna osimage pack "+oldImage(backup, g, n))
+		default:
+			all.add(n, "the backup knows no installation of "+nodes+". At the next boot, a finished installation stays, and empty disks are installed")
+		}
+	}
+	return all.texts()
+}

@@ -1,0 +1,87 @@
+package erasure
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Describe returns the effect of a new order.
+func Describe(c inventory.ReinstallNodes) string {
+	effect := "erases " + erasedBy(inventory.Reinstallation{Wipe: c.Wipe, EraseKept: c.EraseKept, Erase: c.Erase})
+	if c.KeepSystem {
+		effect = "keeps their finished installation and their kept file systems"
+	}
+	if c.Adopt {
+		effect = "adopts the disks, and " + effect
+	}
+	return fmt.Sprintf("the next boot of %[1]s %[2]s. A waiting installer continues at once. To restart: lpower %[1]s reset", inventory.CompressHostlist(c.Nodes), effect)
+}
+
+// Obstacles returns the reasons why an order or a cancellation may have another effect than the administrator expects.
+func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []*inventory.Node) []string {
+	all := messages{}
+	unknown := map[inventory.ID][]string{}
+	for _, n := range selected {
+		if c.Cancel {
+			if inv.PendingReinstallation(n).Replaces() && isInstalling(inv.StoredStatus(n.ID)) {
+				all.add(n, tooLate)
+			}
+			continue
+		}
+		if n.LocalBoot {
+			all.add(n, "localboot prevents the installation: luna node set "+nodes+" localboot=no")
+		}
+		g, _ := inv.GroupByID(n.Group)
+		if _, known := unknown[g.ID]; !known {
+			unknown[g.ID] = undeclared(g, c.Erase)
+		}
+		for _, mount := range unknown[g.ID] {
+			all.add(n, "the layout of "+nodes+" has no "+mount+", so --erase-kept concerns only a file system of an earlier layout")
+		}
+		switch image := oldImage(inv, g, n); {
+		case image == "":
+		case c.Adopt || c.Erase != "":
+			all.add(n, "the installer of "+nodes+" is too old for this order, so the boot waits: luna osimage pack "+image)
+		case c.Wipe && !c.EraseKept:
+			all.add(n, "the old installer of "+nodes+" also erases the kept file systems of "+plan.OtherOwner+". To protect them: luna osimage pack "+image)
+		}
+	}
+	return all.texts()
+}
+
+const tooLate = "the installer of " + nodes + " has started, and may still carry out the order: switch the machine off to stop it"
+
+// isInstalling reports whether an installer runs, and does not wait for a new plan.
+func isInstalling(s inventory.Status) bool {
+	return s.Run != "" && !s.Failed && !s.Off && s.Stage != plan.StageSuccess && s.Stage != plan.StageFound
+}
+
+// undeclared returns the mount points of a list with commas that the layout of a group does not have.
+func undeclared(g *inventory.Group, list string) []string {
+	if list == "" {
+		return nil
+	}
+	mounts := strings.Split(list, ",")
+	sets, _ := bootpath.DiskSets(g.GroupSettings)
+	for _, set := range sets {
+		for _, v := range set.Volumes {
+			mounts = slices.DeleteFunc(mounts, func(mount string) bool { return mount == v.Mount })
+		}
+	}
+	return mounts
+}
+
+// oldImage returns the name of the osimage of a node if its installer cannot read the record on the disks, or "".
+func oldImage(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
+	v, err := inv.WantedVersion(g, n)
+	if err != nil || slices.Contains(v.Features, plan.FeatureDiskRecord) {
+		return ""
+	}
+	image, _ := inv.OSImageByID(v.Image)
+	return image.Name
+}

@@ -1,0 +1,229 @@
+package faults
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Limits of the MTU in bytes.
+const (
+	minMTU      = 68   // RFC 791
+	minMTU6     = 1280 // RFC 8200 §5. Below this value, Linux switches IPv6 off on the interface
+	maxDatagram = 4092 // IP over InfiniBand in datagram mode: the largest packet of the fabric without the header
+)
+
+func ofNetwork(n *inventory.Network) (all []fault) {
+	add := func(key, format string, args ...any) {
+		all = append(all, fault{"network", n.Name, "network '" + n.Name + "': " + fmt.Sprintf(format, args...), fmt.Sprint(n.ID, key), invalid})
+	}
+	if n.Prefix.Addr().Is6() && n.MTU != nil && *n.MTU < minMTU6 {
+		add(fmt.Sprint(" mtu ", *n.MTU), "IPv6 needs an MTU of at least %d, not %d", minMTU6, *n.MTU)
+	}
+	first, last := inventory.Hosts(n.Prefix)
+	for _, a := range slices.Concat(n.NTP, n.Relays) {
+		if n.Prefix.Contains(a) && !(inventory.AddrRange{Start: first, End: last}).Contains(a) {
+			add(" server "+a.String(), "no machine can have the address %s: use the address of the time server or the relay", a)
+		}
+	}
+	for domain := range strings.FieldsSeq(n.Search) {
+		if strings.Contains(domain, "..") {
+			add(" search "+domain, "the search domain '%s' has an empty label: remove a dot", domain)
+		}
+	}
+	if n.Prefix.Addr().Is6() && len(n.Relays) > 0 {
+		add(" relays", "relays have no effect, because the heads serve DHCP only in IPv4 networks")
+	}
+	return all
+}
+
+// link is an interface of a group with its place among the other interfaces.
+type link struct {
+	inventory.Interface // with resolved settings
+	networks            []*inventory.Network
+	master              *link
+}
+
+// top returns the bond or bridge that has the addresses and the MTU of the interface, or the interface itself. The state
+// machine refuses circles.
+func (l *link) top() *link {
+	for l.master != nil {
+		l = l.master
+	}
+	return l
+}
+
+// ownMTU returns the MTU of the interface or of its networks, or 0.
+func (l *link) ownMTU() (mtu int) {
+	for _, n := range l.networks {
+		if n.MTU != nil && (mtu == 0 || *n.MTU < mtu) {
+			mtu = *n.MTU
+		}
+	}
+	return cmp.Or(l.MTU, mtu)
+}
+
+// group collects the faults of the interfaces of a group.
+type group struct {
+	*inventory.Group
+	links  []*link
+	faults []fault
+}
+
+func newGroup(inv *inventory.Inventory, of *inventory.Group) *group {
+	g := &group{Group: of}
+	for _, i := range g.Interfaces {
+		l := &link{Interface: i}
+		l.InterfaceSettings = i.Resolve(i.Name)
+		for _, id := range []inventory.ID{i.Network4, i.Network6} {
+			if n, ok := inv.NetworkByID(id); ok {
+				l.networks = append(l.networks, n)
+			}
+		}
+		g.links = append(g.links, l)
+	}
+	for _, l := range g.links {
+		for _, name := range l.Members {
+			if member := g.link(name); member != nil {
+				member.master = l
+			}
+		}
+	}
+	return g
+}
+
+func (g *group) link(name string) *link {
+	if at := slices.IndexFunc(g.links, func(l *link) bool { return l.Name == name }); at >= 0 {
+		return g.links[at]
+	}
+	return nil
+}
+
+// add adds a fault. key identifies the fault within the interface.
+func (g *group) add(l *link, s severity, key, format string, args ...any) {
+	text := fmt.Sprintf("interface '%s' of group '%s': ", l.Name, g.Name) + fmt.Sprintf(format, args...)
+	g.faults = append(g.faults, fault{"group", g.Name, text, fmt.Sprint(g.ID, l.ID, " ", key), s})
+}
+
+// joined returns the top bond or bridge of an interface, and then all members.
+func (g *group) joined(l *link) []*link {
+	top := l.top()
+	return append([]*link{top}, slices.DeleteFunc(slices.Clone(g.links), func(o *link) bool { return o == top || o.top() != top })...)
+}
+
+// mtu returns the MTU that the installer gives to the interface, or 0 for the default.
+func (g *group) mtu(l *link) (mtu int) {
+	for _, o := range g.joined(l) {
+		mtu = cmp.Or(mtu, o.ownMTU())
+	}
+	return mtu
+}
+
+func ofGroup(inv *inventory.Inventory, of *inventory.Group) []fault {
+	g := newGroup(inv, of)
+	for _, l := range g.links {
+		if l.Name == inventory.BMC {
+			if l.MTU != 0 || len(l.Routes) > 0 {
+				g.add(l, invalid, "bmc", "Luna cannot set an MTU or routes in a BMC: remove the setting")
+			}
+			continue
+		}
+		if l.Parent != "" && inventory.CheckName("interface", l.Parent) != nil {
+			g.add(l, invalid, "parent "+l.Parent, "%v", inventory.CheckName("interface", l.Parent))
+		}
+		_, wrong := netconf.ParseOptions(l.Options)
+		for _, why := range wrong {
+			g.add(l, invalid, why, "%s", why)
+		}
+		g.checkMTU(l)
+		g.checkRoutes(l)
+	}
+	if v, err := inv.WantedVersion(of, nil); err == nil {
+		g.checkParams(v.NetworkManagers)
+	}
+	return append(g.faults, ofBoot(inv, of, nil)...)
+}
+
+func (g *group) checkMTU(l *link) {
+	mtu := g.mtu(l)
+	add := func(key, format string, args ...any) {
+		g.add(l, invalid, fmt.Sprint("mtu ", mtu, key), format, args...)
+	}
+	hasIPv6 := slices.ContainsFunc(l.networks, func(n *inventory.Network) bool { return n.Prefix.Addr().Is6() && (n.MTU == nil || *n.MTU >= minMTU6) })
+	switch {
+	case mtu == 0:
+		return
+	case l.MTU != 0 && l.MTU != mtu:
+		add(fmt.Sprint(" member ", l.MTU), "a member has the MTU of '%s', which is %d and not %d: set only %[1]s.mtu", l.top().Name, mtu, l.MTU)
+	case mtu < minMTU && l.MTU != 0:
+		add("", "the MTU must be at least %d, not %d", minMTU, mtu)
+	case mtu < minMTU6 && hasIPv6:
+		add(" IPv6", "IPv6 needs an MTU of at least %d, not %d", minMTU6, mtu)
+	case l.Type == inventory.TypeInfiniBand && mtu > maxDatagram && !strings.Contains(strings.ToLower(l.Params), "connected"):
+		add(" datagram", "InfiniBand in datagram mode has an MTU of at most %d, not %d: lower the MTU, or select the connected mode in the params", maxDatagram, mtu)
+	}
+	// The installer raises the MTU of a parent without a setting.
+	if parent := g.link(l.Parent); parent != nil && g.mtu(parent) != 0 && g.mtu(parent) < mtu {
+		add(fmt.Sprint(" parent ", g.mtu(parent)), "the MTU %d is larger than the MTU %d of the parent: set %s.mtu=%[1]d, or lower the MTU", mtu, g.mtu(parent), parent.top().Name)
+	}
+}
+
+func (g *group) checkRoutes(l *link) {
+	var prefixes []netip.Prefix
+	unknown := false // the addresses come from DHCP or from params
+	for _, o := range g.joined(l) {
+		unknown = unknown || o.Name == inventory.BootIF || o.Params != ""
+		for _, n := range o.networks {
+			prefixes = append(prefixes, n.Prefix)
+		}
+	}
+	for _, route := range l.Routes {
+		_, via, _ := strings.Cut(route, "=")
+		router, _ := netip.ParseAddr(via) // the state machine has checked the address
+		reaches := func(p netip.Prefix) bool {
+			first, last := inventory.Hosts(p)
+			return inventory.OnLink(p, router) && (router.Is6() || inventory.AddrRange{Start: first, End: last}.Contains(router))
+		}
+		if !slices.ContainsFunc(prefixes, reaches) && (!unknown || prefixes != nil) {
+			g.add(l, entered, "route "+route, "the router of the route %s is in no network of the interface: use a router in its network, or remove the route", route)
+		}
+	}
+}
+
+// checkParams adds the entries that none of the network managers can use.
+func (g *group) checkParams(managers []string) {
+	hasPartition := slices.ContainsFunc(g.links, func(l *link) bool { return l.Type == inventory.TypeInfiniBand && l.Parent != "" })
+	for _, l := range g.links {
+		refusals := map[int]int{}
+		for _, m := range managers {
+			for _, e := range netconf.ParseParams(netconf.Format(m, hasPartition), textfile.Plain(l.Params)) {
+				if e.Fault == "" || l.Name == inventory.BMC {
+					continue
+				}
+				// Params can contain secrets, so the message does not quote them.
+				if refusals[e.Line]++; refusals[e.Line] == len(managers) {
+					g.add(l, paramsLine, e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or pack the osimage if its network manager has changed", e.Line, e.Fault)
+				}
+			}
+		}
+	}
+}
+
+// OfParams returns the params in the groups of an osimage that a tree with the network managers cannot use.
+func OfParams(inv *inventory.Inventory, osimage inventory.ID, managers []string) []string {
+	var all []fault
+	for of := range inv.Groups() {
+		if of.OSImage == osimage {
+			g := newGroup(inv, of)
+			g.checkParams(managers)
+			all = append(all, g.faults...)
+		}
+	}
+	return texts(all, maxWarnings, "luna cluster status")
+}

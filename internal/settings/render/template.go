@@ -1,0 +1,315 @@
+package render
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"text/template"
+	"text/template/parse"
+	"time"
+
+	"github.com/clustervision/luna/internal/text/textfile"
+	"github.com/clustervision/luna/inventory"
+)
+
+// A hosts file has a line for each node. Rendering the file for each node would need quadratic time, also if only its first
+// line names the node. So a template is cut into segments at the top level. A segment that has not read the node keeps its
+// result for all nodes. A segment that has read only the variables keeps its result for the nodes with these variables.
+
+// source is the content of a file: plain bytes, or the segments of a template.
+type source struct {
+	file     *inventory.File
+	site     *site
+	plain    []byte
+	segments []*segment
+	err      error
+}
+
+// segment is a part of a template.
+type segment struct {
+	template *template.Template
+	mu       sync.Mutex
+	perNode  bool                    // a rendering has read the node, so other nodes do not wait for a common result
+	results  map[inventory.ID]result // by Node.varsOf; 0: for all nodes
+}
+
+type result struct {
+	text []byte
+	err  error
+}
+
+// mainName is the name of each template in the errors of text/template.
+const mainName = "file"
+
+// compile prepares a file. missingKey is the option of text/template with this name.
+func compile(f *inventory.File, site *site, missingKey string) *source {
+	s := &source{file: f, site: site}
+	if s.plain, s.err = f.Bytes(); s.err != nil || !f.Template {
+		return s
+	}
+	t, err := template.New(mainName).Option("missingkey=" + missingKey).Funcs(site.functions()).Parse(textfile.Plain(string(s.plain)))
+	if s.plain = nil; err != nil || t.Tree == nil {
+		s.err = s.explain(err, "")
+		return s
+	}
+	cuts := cut(t.Root)
+	for _, defined := range t.Templates() {
+		guard(defined.Root)
+	}
+	for i, nodes := range cuts {
+		tree := *t.Tree
+		tree.Root = &parse.ListNode{NodeType: parse.NodeList, Nodes: nodes}
+		part, err := t.AddParseTree("\x00"+strconv.Itoa(i), &tree)
+		s.segments, s.err = append(s.segments, &segment{template: part, results: map[inventory.ID]result{}}), cmp.Or(s.err, err)
+	}
+	return s
+}
+
+// walk calls visit for a node and all nodes below.
+func walk(n parse.Node, visit func(parse.Node)) {
+	visit(n)
+	var below []parse.Node
+	branch := func(b parse.BranchNode) {
+		if below = append(below, b.Pipe, b.List); b.ElseList != nil {
+			below = append(below, b.ElseList)
+		}
+	}
+	switch n := n.(type) {
+	case *parse.ListNode:
+		below = n.Nodes
+	case *parse.ActionNode:
+		below = append(below, n.Pipe)
+	case *parse.PipeNode:
+		for _, c := range n.Cmds {
+			below = append(below, c.Args...)
+		}
+	case *parse.ChainNode:
+		below = append(below, n.Node)
+	case *parse.TemplateNode:
+		if n.Pipe != nil {
+			below = append(below, n.Pipe)
+		}
+	case *parse.IfNode:
+		branch(n.BranchNode)
+	case *parse.WithNode:
+		branch(n.BranchNode)
+	case *parse.RangeNode:
+		branch(n.BranchNode)
+	}
+	for _, child := range below {
+		walk(child, visit)
+	}
+}
+
+// guard adds an empty text to each loop and to the template itself. So each endless rendering calls the writer, which has
+// the time limit.
+func guard(root *parse.ListNode) {
+	add := func(list *parse.ListNode) {
+		list.Nodes = slices.Concat([]parse.Node{&parse.TextNode{NodeType: parse.NodeText}}, list.Nodes)
+	}
+	walk(root, func(n parse.Node) {
+		if loop, ok := n.(*parse.RangeNode); ok {
+			add(loop.List)
+		}
+	})
+	add(root)
+}
+
+// maxCuts limits the search for the variables of segments.
+const maxCuts = 100
+
+// cut returns the segments of a template. Each top-level node that can read many nodes is a segment, with the declarations
+// of its variables before it. The nodes between two such nodes are one segment.
+func cut(root *parse.ListNode) (segments [][]parse.Node) {
+	var declarations, between []parse.Node
+	flush := func() {
+		if len(between) > 0 {
+			segments, between = append(segments, withDeclarations(between, declarations)), nil
+		}
+	}
+	for _, n := range root.Nodes {
+		large, shares := examine(n)
+		switch {
+		case shares || len(segments) > maxCuts:
+			return [][]parse.Node{root.Nodes}
+		case declared(n) != "":
+			flush()
+			segments = append(segments, withDeclarations([]parse.Node{n}, declarations)) // an unused declaration can fail too
+			declarations = append(declarations, n)
+		case large:
+			flush()
+			between = append(between, n)
+			flush()
+		default:
+			between = append(between, n)
+		}
+	}
+	flush()
+	return segments
+}
+
+// declared returns the variable that a top-level node declares, or "".
+func declared(n parse.Node) string {
+	if a, ok := n.(*parse.ActionNode); ok && len(a.Pipe.Decl) > 0 {
+		return a.Pipe.Decl[0].Ident[0]
+	}
+	return ""
+}
+
+// examine reports whether a top-level node can read many nodes, and whether later nodes can depend on it in another way than by
+// a plain declaration.
+func examine(top parse.Node) (large, shares bool) {
+	walk(top, func(n parse.Node) {
+		switch n := n.(type) {
+		case *parse.RangeNode:
+			large = true
+		case *parse.TemplateNode:
+			large, shares = true, shares || n.Pipe != nil && len(n.Pipe.Decl) > 0
+		case *parse.IdentifierNode:
+			large = large || n.Ident == "hostlist" || n.Ident == "join"
+		case *parse.PipeNode:
+			shares = shares || n.IsAssign || slices.ContainsFunc(n.Cmds, func(c *parse.CommandNode) bool { return slices.ContainsFunc(c.Args, declares) })
+		}
+	})
+	return large, shares
+}
+
+// declares reports whether an argument in parentheses declares a variable.
+func declares(argument parse.Node) bool {
+	if chain, ok := argument.(*parse.ChainNode); ok {
+		argument = chain.Node
+	}
+	p, ok := argument.(*parse.PipeNode)
+	return ok && len(p.Decl) > 0
+}
+
+// withDeclarations returns the nodes after the declarations that the nodes need.
+func withDeclarations(nodes, declarations []parse.Node) []parse.Node {
+	needed := map[string]bool{"$": true}
+	need := func(top parse.Node) {
+		walk(top, func(n parse.Node) {
+			if v, ok := n.(*parse.VariableNode); ok {
+				needed[v.Ident[0]] = true
+			}
+		})
+	}
+	need(&parse.ListNode{Nodes: nodes})
+	var before []parse.Node
+	for _, d := range slices.Backward(declarations) {
+		if needed[declared(d)] {
+			need(d)
+			before = append(before, d)
+		}
+	}
+	slices.Reverse(before)
+	return append(before, nodes...)
+}
+
+// render returns the parts of the content for a node.
+func (s *source) render(n *Node, limit time.Duration) ([][]byte, error) {
+	if s.err != nil || s.segments == nil {
+		return [][]byte{s.plain}, s.err
+	}
+	parts, deadline := make([][]byte, len(s.segments)), time.Now().Add(limit)
+	for i, g := range s.segments {
+		r := g.render(&Data{site: s.site, node: n}, deadline)
+		if parts[i] = r.text; r.err == nil && sizeOf(parts) > maxOutput {
+			r.err = errTooLarge
+		}
+		if errors.Is(r.err, errTooSlow) {
+			r.err = fmt.Errorf("%w than %v", errTooSlow, limit)
+		}
+		if r.err != nil {
+			return nil, s.explain(r.err, n.Name)
+		}
+	}
+	return parts, nil
+}
+
+func (g *segment) render(d *Data, deadline time.Time) result {
+	g.mu.Lock()
+	for _, key := range []inventory.ID{0, d.node.varsOf} {
+		if r, ok := g.results[key]; ok {
+			g.mu.Unlock()
+			return r
+		}
+	}
+	if g.perNode {
+		g.mu.Unlock()
+		return g.execute(d, deadline)
+	}
+	defer g.mu.Unlock()
+	r := g.execute(d, deadline)
+	switch {
+	case d.usedNode, len(g.results) > maxKept, errors.Is(r.err, errTooSlow):
+		g.perNode = true
+	case d.usedVars:
+		g.results[d.node.varsOf] = r
+	default:
+		g.results[0] = r
+	}
+	return r
+}
+
+// maxKept limits the results of a segment, because each node can have its own variables.
+const maxKept = 100
+
+func (g *segment) execute(d *Data, deadline time.Time) result {
+	w := output{deadline: deadline}
+	err := g.template.Execute(&w, d)
+	return result{slices.Clip(w.text), err}
+}
+
+var errTooSlow = errors.New("the rendering takes longer")
+
+// output collects a result within the limits.
+type output struct {
+	text     []byte
+	deadline time.Time
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	switch {
+	case len(p) == 0 && time.Now().After(o.deadline): // see guard
+		return 0, errTooSlow
+	case len(o.text)+len(p) > maxOutput:
+		return 0, errTooLarge
+	}
+	o.text = append(o.text, p...)
+	return len(p), nil
+}
+
+// errorRE matches an error of text/template: the line, the action and the reason.
+var errorRE = regexp.MustCompile(`(?s)^template: ` + mainName + `:([0-9]+)(?::[0-9]+)?: (?:executing ".*?" at <(.*?)>: )?(.*)`)
+
+// reasons translates the parts of errors that name Go types.
+var reasons = strings.NewReplacer(
+	"map has no entry for key", "nothing has the name", "can't evaluate field", "there is no field", "in type *render.Data", "in the template's data",
+	"in type *render.", "in a ", "in type render.", "in a ", "in type ", "in ", "started at "+mainName+":", "started in line ",
+)
+
+// explain returns an error with the file, the line and the node. The reason can quote the template, so a secret file has none.
+func (s *source) explain(err error, node string) error {
+	if err == nil {
+		return nil
+	}
+	place, reason := s.file.Name, err.Error()
+	if m := errorRE.FindStringSubmatch(reason); m != nil {
+		place, reason = place+":"+m[1], fmt.Sprintf("%.300s", reasons.Replace(m[3]))
+		if m[2] != "" {
+			reason = fmt.Sprintf("at <%.60s>: %s", m[2], reason)
+		}
+	}
+	if s.file.Secret && !errors.Is(err, errTooSlow) && err != errTooLarge { //nolint:errorlint // a wrapped error quotes the template
+		reason = "the reason is hidden, because the file is secret"
+	}
+	if node == "" {
+		return fmt.Errorf("%s: the template is invalid: %s", place, reason)
+	}
+	return fmt.Errorf("%s: the template fails for node '%s': %s", place, node, reason)
+}
