@@ -94,7 +94,8 @@ type Finding struct {
 	Since    time.Time       `json:"since,omitzero" doc:"start of the problem"`
 	Evidence []string        `json:"evidence" doc:"observations, one text for each"`
 	Output   []string        `json:"output,omitempty" doc:"last lines of the failed script or of the console. The lines may contain passwords, so readers do not receive the field"`
-	Change   *RelatedChange  `json:"change,omitempty" doc:"last change of a related object before the problem began"`
+	Change   *RelatedChange  `json:"change,omitempty" doc:"the first element of changes"`
+	Changes  []RelatedChange `json:"changes,omitempty" doc:"all changes that have reached the first node and can be the cause, the newest first"`
 	Remedies []Remedy        `json:"remedies" doc:"commands to type, the best first"`
 }
 

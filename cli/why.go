@@ -15,8 +15,8 @@ func whyCommand(a *app) *cobra.Command {
 		Use:   "why [NAME ...]",
 		Short: "Explain why nodes do not boot or do not work",
 		Long: `Explain the problems of nodes: the probable cause, the observations that led to the
-cause, nodes with the same problem, the last change of the inventory before the
-problem, and the commands against the problem. Without NAME, the command explains all
+cause, nodes with the same problem, the changes of the inventory that can be the
+cause, and the commands against the problem. Without NAME, the command explains all
 problems of the cluster, the worst first: also unknown machines and heads.
 
 The heads observe the requests of the machines, the reports of the installer, the

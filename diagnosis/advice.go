@@ -16,7 +16,7 @@ const erases = ". An installation can erase the disk"
 
 var (
 	// bootsAgain matches the commands after which a machine boots from the heads.
-	bootsAgain = regexp.MustCompile(`^lpower \S+ (on|reset|cycle)$|^ssh \S+ reboot$| nextboot \S+ pxe| service=no$|^luna node assign `)
+	bootsAgain = regexp.MustCompile(`^lpower \S+ (on|reset|cycle)$|^ssh \S+ reboot$| nextboot \S+ pxe| service=no$|^luna node (assign|redeploy) `)
 	// aboutImage matches the commands for the osimage and the scripts, which a system on a disk no longer uses.
 	aboutImage = regexp.MustCompile(`^(lchroot|luna osimage|luna log group/)`)
 	// needsBMC matches the commands that work only with a BMC.

@@ -301,11 +301,18 @@ var furtherRules = []rule{
 			"ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC"),
 	},
 	{
+		name: "failed-setup", further: true, node: lacksSetup,
+		cause: "the node did not get a file or an account at its boot: {problem}",
+		remedies: try(
+			"luna node sync {nodes} --dry-run", "show what the node still lacks, with the reason",
+			"luna node sync {nodes}", "after the correction: give the node its files and accounts"),
+	},
+	{
 		name: "failed-command", further: true, node: hasProblems,
 		cause: "an error did not stop the boot: {problem}",
 		remedies: try(
 			"luna node show {node}", "show all errors of the boot in the row problems",
-			"luna log group/{group} --diff", "show the changes of the scripts"),
+			showGroupLog, "show the changes of the scripts"),
 	},
 	{
 		name: "shared-port", further: true, node: sharesPort,
@@ -329,7 +336,7 @@ var furtherRules = []rule{
 	{
 		name: "old-version", further: true, node: isOutdated,
 		cause:    "the node runs version {version} of osimage {image}, and its wanted version is {wanted}",
-		remedies: try("lpower {nodes} reset", "when no job runs: the next boot installs the wanted version"),
+		remedies: try("luna node redeploy {nodes}", "when no job runs: restart the nodes with the wanted version"),
 	},
 }
 
@@ -343,14 +350,6 @@ func (n *node) bmcError(silent bool) *match {
 		m = because("the request came from head " + answer.Head)
 	}
 	return n.withGroup(m).with("reason", answer.Error)
-}
-
-// hasProblems returns the first error. A failed stage has a finding with the reason.
-func hasProblems(n *node) *match {
-	if n.status.Failed || len(n.status.Problems) == 0 {
-		return nil
-	}
-	return n.withGroup(because(n.status.Problems[:min(len(n.status.Problems), shownLines)]...)).with("problem", n.status.Problems[0])
 }
 
 func sharesPort(n *node) *match {

@@ -120,7 +120,7 @@ func (s *site) add(r *rule, n *node, m *match) {
 	}
 }
 
-// complete fills in the texts, the related change and the commands.
+// complete fills in the texts, the related changes and the commands.
 func (s *site) complete(f *finding) api.Finding {
 	r, m, out := f.rule, f.match, f.Finding
 	all := slices.Concat(f.Nodes, f.Others)
@@ -133,16 +133,9 @@ func (s *site) complete(f *finding) api.Finding {
 	if total := s.Inventory.Count("node"); s.selected != nil && !r.apart && len(s.nodes) >= maxCompared && len(s.nodes) < total {
 		out.Evidence = append(out.Evidence, fmt.Sprintf("%d of %d nodes were compared: luna why lists all nodes with this problem", len(s.nodes), total))
 	}
-	remedies := append(f.first.byHand(r), m.remedies(r)...)
-	if changes := s.relatedChanges(f.first, r.fields+" "+m.fields, f.Since); len(changes) > 0 {
-		out.Change = &changes[0].RelatedChange
-		undo, evidence := s.undo(f.first, changes)
-		for _, c := range undo {
-			remedies = append(remedies, api.Remedy{Command: m.command(c.Command), Effect: c.Effect})
-		}
-		out.Evidence = append(out.Evidence, evidence...)
-	}
-	out.Remedies = f.first.advise(remedies)
+	out.Remedies = append(f.first.byHand(r), m.remedies(r)...)
+	f.first.addChanges(&out, r, m)
+	out.Remedies = f.first.advise(out.Remedies)
 	if out.Evidence == nil {
 		out.Evidence = []string{}
 	}
@@ -247,6 +240,9 @@ func (m *match) command(text string) string {
 func (m *match) remedies(r *rule) []api.Remedy {
 	list := []api.Remedy{}
 	for _, c := range r.remedies {
+		if c.Command == m.useless {
+			continue
+		}
 		list = append(list, api.Remedy{Command: m.command(c.Command), Effect: m.fill(c.Effect)})
 	}
 	return list

@@ -246,7 +246,7 @@ func TestNodeWithoutBMC(t *testing.T) {
 // TestAdviceThatErases verifies for each scene with a group that installs on a disk: a command that leads to an installation
 // names the danger, and is not the first command.
 func TestAdviceThatErases(t *testing.T) {
-	installs := regexp.MustCompile(`^lpower \S+ (on|cycle|reset)|\breboot|nextboot|service=no|localboot=no|node assign`)
+	installs := regexp.MustCompile(`^lpower \S+ (on|cycle|reset)|\breboot|nextboot|service=no|localboot=no|node (assign|redeploy)`)
 	warned := 0
 	for _, c := range scenes {
 		if c.document != "" && c.document != localBoot {

@@ -42,12 +42,15 @@ type match struct {
 	output   []string        // last lines of a script or of the console, which may contain passwords
 	machines []inventory.MAC // unknown machines that belong to the finding
 	fields   string          // in addition to rule.fields
+	paths    []string        // if set, only the changes of these files can be the cause
+	useless  string          // command of the rule that does not help in this case
 }
 
 // Settings that determine the same part of a boot: see rule.fields.
 const (
 	scriptFields   = "group osimage version withdrawn root prescript partscript postscript"
-	softwareFields = scriptFields + " interfaces kernver kernopts kernmodules dracutmodules"
+	setupFields    = "files accounts vars"
+	softwareFields = scriptFields + " " + setupFields + " interfaces kernver kernopts kernmodules dracutmodules"
 	networkFields  = "group interfaces network gateway mtu"
 	addressFields  = "interfaces network" // the only settings that matter for a system on a disk
 )

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,10 +26,10 @@ var messageRules = []rule{
 			"luna log group/{group} --diff", "show the changes of the postscript"),
 	},
 	{
-		name: "memory", fields: scriptFields, node: says(`needs (?P<need>\d+) MiB of memory, but only (?P<free>\d+)`),
+		name: "memory", fields: scriptFields + " kernopts", node: lacksMemory,
 		cause: "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
 		remedies: try(
-			"luna group show {group}", "check whether root=compressed or a disk can replace the tmpfs",
+			"luna group show {group}", "check whether the nodes can use {alternative}",
 			"luna osimage show {image} --all", "compare the sizes of the versions"),
 	},
 	{
@@ -67,7 +69,7 @@ var messageRules = []rule{
 		remedies: try("luna log group/{group} --diff", "show the changes of the partscript"),
 	},
 	{
-		name: "command-missing", fields: scriptFields, node: says(`(?P<command>[\w./+-]+): (command )?not found`),
+		name: "command-missing", fields: scriptFields + " files", node: says(`(?P<command>[\w./+-]+): (command )?not found`),
 		cause: "the command {command} is missing in osimage {image}, or in its initrd",
 		remedies: try(
 			"lchroot {image}", "install the package with the command in the tree",
@@ -84,14 +86,14 @@ var messageRules = []rule{
 		remedies: try("luna node set {nodes} service=yes", "start a shell at the next boot, to set the clock with date and hwclock -w"),
 	},
 	{
-		name: "name-resolution", fields: scriptFields + " dns dns_forwarders nameservers", node: says(`Could not resolve host|Name or service not known|Temporary failure in name resolution`),
+		name: "name-resolution", fields: scriptFields + " files vars dns dns_forwarders nameservers", node: says(`Could not resolve host|Name or service not known|Temporary failure in name resolution`),
 		cause: "a script of group {group} uses a name that the node cannot resolve",
 		remedies: try(
 			"luna cluster change dns_forwarders=ADDRESS", "let the heads resolve names outside of the cluster",
 			"luna network set {network} nameservers=ADDRESS", "use different name servers"),
 	},
 	{
-		name: "server-unreachable", fields: scriptFields + " gateway", node: says(`(?i)no route to host|network is unreachable|connection refused|connection timed out`),
+		name: "server-unreachable", fields: scriptFields + " files vars gateway", node: says(`(?i)no route to host|network is unreachable|connection refused|connection timed out`),
 		cause: "the node cannot reach a server at {stage}",
 		remedies: try(
 			"luna network show {network} --all", "check the gateway of the network",
@@ -140,7 +142,7 @@ var messageRules = []rule{
 			"luna osimage show {image}", "check the kernel modules of the osimage"),
 	},
 	{
-		name: "killed", system: true, fields: scriptFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
+		name: "killed", system: true, fields: softwareFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
 		cause:    "the machine has too little memory: the kernel has killed {process}",
 		remedies: try("luna osimage show {image} --all", "show the size of the osimage"),
 	},
@@ -150,7 +152,7 @@ var messageRules = []rule{
 		remedies: try("ipmitool -H BMC sel list", "show the log of the BMC"),
 	},
 	{
-		name: "script-failed", fields: scriptFields, node: says(`the (?P<script>\w+script) failed: (exit status |signal: )(?P<status>\S+)`),
+		name: "script-failed", fields: scriptFields + " " + setupFields, node: says(`the (?P<script>\w+script) failed: (exit status |signal: )(?P<status>\S+)`),
 		cause: "the {script} of group {group} has failed with status {status}",
 		remedies: try(
 			"luna node show {node} --script install", "show the script of the node",
@@ -163,6 +165,19 @@ var messageRules = []rule{
 			"luna node show {node}", "show the last lines of the failed stage",
 			"lpower {nodes} reset", "try again"),
 	},
+}
+
+var saysNoMemory = says(`needs (?P<need>\d+) MiB of memory, but only (?P<free>\d+)`)
+
+func lacksMemory(n *node) *match {
+	m := saysNoMemory(n)
+	switch {
+	case m == nil:
+		return nil
+	case n.group != nil && bootpath.Root(n.group.GroupSettings) == plan.RootCompressed:
+		return m.with("alternative", "a disk for the root")
+	}
+	return m.with("alternative", "root=compressed, or a disk for the root")
 }
 
 // failure matches each failed stage.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -48,11 +49,72 @@ func lacksAllowedVersion(n *node) *match {
 	return because()
 }
 
+// versionFields are the settings that have an effect only through the version of a boot.
+var versionFields = []string{nodestate.FieldPack, "version", "withdrawn", "kernver", "dracutmodules"}
+
+func isPack(e nodestate.Effect) bool { return e.Field == nodestate.FieldPack }
+
+// withoutOtherVersions removes the changes that have not led to the version of the bad boot, or that have led to a good version.
+func (n *node) withoutOtherVersions(effects []nodestate.Effect, o onset) []nodestate.Effect {
+	if o.worked[o.bad.Version] {
+		return slices.DeleteFunc(effects, func(e nodestate.Effect) bool { return slices.Contains(versionFields, e.Field) })
+	}
+	var booted uint64 // log entry of the pack
+	for _, e := range effects {
+		if isPack(e) && len(o.bad.Stages) > 0 && (e.Item == o.bad.Version || o.bad.Version == "" && !n.image.IsWithdrawn(e.Item)) {
+			booted = e.Entry.ID
+		}
+	}
+	return slices.DeleteFunc(effects, func(e nodestate.Effect) bool {
+		if !isPack(e) {
+			return false
+		}
+		if e.Entry.ID > booted {
+			return true
+		}
+		// Of the packs before all known boots, only the last one counts. The first version of an osimage is no change.
+		return n.isBeforeBoots(e.Entry.At) && (e.Entry.ID < booted || !n.hasVersionBefore(e.Item))
+	})
+}
+
+func (n *node) hasVersionBefore(id string) bool {
+	versions := n.site.Inventory.SortedVersions(n.image.ID)
+	return len(versions) > 1 && versions[len(versions)-1].ID != id
+}
+
+// newVersion returns the last version in the boots, and the different version before it. ok is false if the boots have no two
+// versions, or if the last version has worked.
+func (o onset) newVersion(boots []inventory.Boot) (version, before string, ok bool) {
+	for _, b := range boots {
+		if b.Version != "" && b.Version != version {
+			before = version
+			version = b.Version
+		}
+	}
+	return version, before, before != "" && !o.worked[version]
+}
+
+// isUpgrade reports whether the problem has begun with a newer version of the same osimage. The log may have no such pack in the
+// period: a pack can return to an earlier ID, and the heads need time to fetch a version.
+func (n *node) isUpgrade(o onset) bool {
+	if o.bad.Version == "" {
+		return false
+	}
+	id, before, isNew := o.newVersion(n.boots[:o.first+1])
+	is, exists := n.site.Inventory.Version(id)
+	was, existed := n.site.Inventory.Version(before)
+	return isNew && exists && existed && was.Image == is.Image && is.Compare(was) > 0
+}
+
 // rollback returns the commands against a problem that has begun with a pack.
-func rollback(n *node) []api.Remedy {
+func rollback(n *node, o onset) []api.Remedy {
 	inv := n.site.Inventory
 	if n.state.Outdated { // after a rollback or a further pack
-		return try("lpower {nodes} reset", "install version "+n.state.Wanted+", which has replaced the version with the problem")
+		command := "lpower {nodes} reset"
+		if n.state.State == api.NodeUp {
+			command = "luna node redeploy {nodes}"
+		}
+		return try(command, "install version "+n.state.Wanted+", which has replaced the version with the problem")
 	}
 	r, err := inventory.RollbackOf(inv, n.image.Name, "")
 	if err != nil {
@@ -61,11 +123,13 @@ func rollback(n *node) []api.Remedy {
 	command := "luna osimage rollback " + n.image.Name
 	// The previous version may have the problem too.
 	for _, b := range slices.Backward(n.boots) {
-		if b.Version == "" || b.Version == r.Withdrawn[0] || !boothistory.Reached(b, inventory.StageUp) || n.image.IsWithdrawn(b.Version) {
+		isGood := o.worked[b.Version] || o.from.IsZero() && boothistory.Reached(b, inventory.StageUp)
+		if b.Version == "" || b.Version == r.Withdrawn[0] || !isGood || n.image.IsWithdrawn(b.Version) {
 			continue
 		}
 		if good, err := inventory.RollbackOf(inv, n.image.Name, b.Version); err == nil && good.To != r.To {
-			r, command = good, command+" --to "+b.Version
+			r = good
+			command += " --to " + b.Version
 		}
 		break
 	}

@@ -242,23 +242,23 @@ func TestProposedUndo(t *testing.T) {
 	const loop = " 9:crash 6:crash 3:crash"
 	for name, tt := range map[string]struct {
 		events, change string
-		undo           bool
+		undo           string // the changes with a command
 	}{
-		"after a short good boot":        {"20:console 15:good 12:postscript" + loop, "postscript", true},
-		"after a boot without pings":     {"20:console 15:install 12:postscript" + loop, "postscript", true},
-		"before a system that crashes":   {"30:console 25:good 20:postscript 12:good 9:good 6:good 3:good", "postscript", true},
-		"before a hang":                  {"30:console 25:good 20:postscript 12:install", "postscript", true},
-		"before an early end of pings":   {"30:console 25:good 20:postscript 12:good 11:down", "postscript", true},
-		"only before a good boot":        {"20:console 15:good" + loop, "", false},
-		"not the attempt to repair":      {"40:good 30:postscript 25:crash 20:crash 12:console" + loop, "postscript", true},
-		"not the attempt after a hang":   {"60:good 50:postscript 45:install 20:console 12:install", "postscript", true},
-		"the object has changed since":   {"40:good 30:quiet" + loop + " 1:note", "quiet", false},
-		"already reverted":               {"40:good 35:console 30:postscript" + loop + " 1:undo-postscript", "postscript", false},
-		"reverted before the first boot": {"40:good 35:console 30:postscript 20:undo-postscript" + loop, "console", true},
-		"a pack":                         {"40:good 35:console 30:pack" + loop, "pack", false},
-		"an address before installation": {"90:address 20:install 19:localboot 18:entry 13:entry 8:entry 6:entry", "", false},
-		"an address after installation":  {"90:good 80:localboot 70:address 10:uefi", "address", true},
-		"no option reaches a disk":       {"90:good 80:localboot 70:console 10:uefi", "", false},
+		"after a short good boot":        {"20:console 15:good 12:postscript" + loop, "postscript", "postscript"},
+		"after a boot without pings":     {"20:console 15:install 12:postscript" + loop, "postscript", "postscript"},
+		"before a system that crashes":   {"30:console 25:good 20:postscript 12:good 9:good 6:good 3:good", "postscript", "postscript"},
+		"before a hang":                  {"30:console 25:good 20:postscript 12:install", "postscript", "postscript"},
+		"before an early end of pings":   {"30:console 25:good 20:postscript 12:good 11:down", "postscript", "postscript"},
+		"only before a good boot":        {"20:console 15:good" + loop, "", ""},
+		"not the attempt to repair":      {"40:good 30:postscript 25:crash 20:crash 12:console" + loop, "postscript", "postscript"},
+		"not the attempt after a hang":   {"60:good 50:postscript 45:install 20:console 12:install", "postscript", "postscript"},
+		"the object has changed since":   {"40:good 30:quiet" + loop + " 1:note", "quiet", ""},
+		"already reverted":               {"40:good 35:console 30:postscript" + loop + " 1:undo-postscript", "postscript", "console"},
+		"reverted before the first boot": {"40:good 35:console 30:postscript 20:undo-postscript" + loop, "console", "console"},
+		"a pack":                         {"40:good 35:console 30:pack" + loop, "pack", "console"},
+		"an address before installation": {"90:address 20:install 19:localboot 18:entry 13:entry 8:entry 6:entry", "", ""},
+		"an address after installation":  {"90:good 80:localboot 70:address 10:uefi", "address", "address"},
+		"no option reaches a disk":       {"90:good 80:localboot 70:console 10:uefi", "", ""},
 	} {
 		inFormats(t, name, false, func(t *testing.T, format int) {
 			s := newStory(t, format, tt.events)
@@ -267,15 +267,15 @@ func TestProposedUndo(t *testing.T) {
 			if f.Change != nil {
 				named = f.Change.ID
 			}
-			undo := slices.IndexFunc(f.Remedies, func(r api.Remedy) bool { return strings.HasPrefix(r.Command, "luna undo") })
-			if f.Rule == "" || named != s.entries[tt.change] || undo >= 0 != tt.undo {
+			undos := slices.DeleteFunc(slices.Clone(f.Remedies), func(r api.Remedy) bool { return !strings.HasPrefix(r.Command, "luna undo") })
+			if f.Rule == "" || named != s.entries[tt.change] || len(undos) != len(strings.Fields(tt.undo)) {
 				t.Fatalf("%s names change %d, want %d: %+v", f.Rule, named, s.entries[tt.change], f.Remedies)
 			}
-			if tt.undo {
-				if got := f.Remedies[undo].Command; got != fmt.Sprint("luna undo ", named) {
-					t.Errorf("the command is %s", got)
+			for i, word := range strings.Fields(tt.undo) {
+				if undos[i].Command != fmt.Sprint("luna undo ", s.entries[word]) {
+					t.Errorf("the command is %s", undos[i].Command)
 				}
-				s.do(inventory.UndoChange{Entry: named})
+				s.do(inventory.UndoChange{Entry: s.entries[word]})
 			}
 		})
 	}

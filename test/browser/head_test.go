@@ -176,7 +176,7 @@ func (h *fakeHead) Why(_ context.Context, names []string) []api.Finding {
 	failed := api.Finding{
 		Rule: "no-disk", State: api.NodeFailed, Problem: "The partition script fails", Cause: h.failure, Since: h.start,
 		Evidence: []string{"install.partscript failed on 9 nodes"},
-		Change:   &api.RelatedChange{ID: 253, Time: h.start, By: "root", Objects: []string{"group/compute"}},
+		Changes:  []api.RelatedChange{{ID: 253, Time: h.start, By: "root", Objects: []string{"group/compute"}}},
 		Remedies: []api.Remedy{{Command: "luna undo 253", Effect: "restores the previous partition script"}},
 	}
 	for i := 181; i < 190; i++ {

@@ -54,7 +54,7 @@ const problemsPanel = names => panel("Problems", "/v1/why" + (names ? "?names=" 
 		el("p", {}, f.nodes?.length > 0 && [badge(f.state), " ", ...nodeLinks(f.nodes)], (f.machines ?? []).join(", "), f.since && ` since ${time(f.since)}`),
 		f.cause !== f.problem && el("p", {}, f.cause),
 		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.problem}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
-		f.change && el("p", {}, `Change ${f.change.id} by ${f.change.by} at ${time(f.change.time)}: ${f.change.objects.join(", ")}`),
+		(f.changes ?? []).map(c => el("p", {}, `Change ${c.id} by ${c.by} at ${time(c.time)}: ${c.objects.join(", ")}`)),
 		(f.remedies ?? []).map(r => command(r.command, r.effect)))), "wide");
 
 const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?limit=" + limit, entries =>

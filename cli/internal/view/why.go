@@ -49,6 +49,9 @@ func WhyText(findings []api.Finding) string {
 // whyIndent is the indentation of the texts behind the labels of a finding.
 const whyIndent = "          "
 
+// shownObjects limits the objects of a change in the text.
+const shownObjects = 10
+
 func writeFinding(b *strings.Builder, f api.Finding) {
 	title := f.Problem
 	if len(f.Nodes) > 0 {
@@ -70,12 +73,18 @@ func writeFinding(b *strings.Builder, f api.Finding) {
 	if len(f.Others) > 0 {
 		row("Also", SomeNodes(f.Others)+" with the same problem")
 	}
-	if c := f.Change; c != nil {
-		text := fmt.Sprintf("change %d by %s, %s: %s", c.ID, c.By, shortTime(c.Time), strings.Join(c.Objects, ", "))
+	if len(f.Changes) == 0 && f.Change != nil { // from an older head
+		f.Changes = []api.RelatedChange{*f.Change}
+	}
+	for i, c := range f.Changes {
+		text := fmt.Sprintf("change %d by %s, %s: %s", c.ID, c.By, shortTime(c.Time), strings.Join(c.Objects[:min(len(c.Objects), shownObjects)], ", "))
+		if len(c.Objects) > shownObjects {
+			text += fmt.Sprintf(" and %d more", len(c.Objects)-shownObjects)
+		}
 		if len(c.Fields) > 0 {
 			text += " (" + strings.Join(c.Fields, ", ") + ")"
 		}
-		row("Before", text)
+		row(labelAt(i, "Before"), text)
 	}
 	for i, r := range f.Remedies { // people copy the commands, so the commands are not wrapped
 		fmt.Fprintf(b, "  %-*s%s\n", len(whyIndent)-2, labelAt(i, "Try"), terminal.Printable(r.Command))

@@ -1,9 +1,8 @@
 package nodestate
 
 import (
-	"bytes"
-	"encoding/json"
-	"maps"
+	"cmp"
+	"iter"
 	"slices"
 	"time"
 
@@ -11,91 +10,195 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// changesAge limits the changes that can separate two boots of a loop: the history has ten boots.
-const changesAge = 10 * loopTime
+const (
+	// changesAge limits the changes that can separate two boots of a loop: the history has ten boots.
+	changesAge = 10 * loopTime
+	// maxEntries limits the log entries that Reached examines.
+	maxEntries = 1000
+)
 
-// labels are the fields that have no effect on a boot.
-var labels = []string{"comment", "tags", "switch", "port", "path", "grab_exclude_list", "grab_filesystems"}
+// Changes finds the logged changes that reach a node. A change reaches a node if the settings that the node gets differ before and
+// after the change. Changes reads the log at the first request, and is not safe for concurrent use.
+type Changes = changes
 
-// changes finds the changes of the objects that determine a boot. It reads the log at the first request.
 type changes struct {
-	inv      *inventory.Inventory
-	since    time.Time
-	byObject map[inventory.ID][]*change
+	inv   *inventory.Inventory
+	since time.Time
+	past  *past
 }
 
-type change struct {
-	*inventory.Change
-	at            time.Time
-	read, matters bool
+// NewChanges returns the Changes of the whole log.
+func NewChanges(inv *inventory.Inventory) *Changes { return &changes{inv: inv} }
+
+// Effect is the change of one setting of a node.
+type Effect struct {
+	Setting
+	Templates []string // paths of the files that can read a variable
+	// Only Reached sets Entry and Object.
+	Entry  *inventory.Entry
+	Object string // TYPE/NAME of the object that Entry has changed
+
+	was, is sourced
+	edited  inventory.ID // of Object
 }
 
-// between reports whether the node, its group, its osimage or its networks have changed in a period.
-func (c *changes) between(n *inventory.Node, from, to time.Time) bool {
-	if c.byObject == nil {
-		c.readLog()
+// IsNew reports whether the setting had no value before.
+func (e Effect) IsNew() bool { return e.was.value == nil }
+
+func (c *changes) log() *past {
+	if c.past == nil {
+		c.past = readPast(c.inv, c.since)
 	}
-	for _, id := range Dependencies(c.inv, n) {
-		for _, one := range c.byObject[id] {
-			if one.at.After(from) && !one.at.After(to) && one.changesBoot() {
-				return true
-			}
-		}
+	return c.past
+}
+
+// between reports whether a node gets different settings or a new version at the end of a period.
+func (c *changes) between(n *inventory.Node, from, to time.Time) bool {
+	for range c.Differences(n, from, to) {
+		return true
 	}
 	return false
 }
 
-func (c *changes) readLog() {
-	c.byObject = map[inventory.ID][]*change{}
-	for e := range c.inv.Entries() {
-		if e.At.Before(c.since) {
-			return
+// Differences returns the settings of a node that differ between two times, in no order.
+func (c *changes) Differences(n *inventory.Node, from, to time.Time) iter.Seq[Effect] {
+	p := c.log()
+	first := p.momentAt(from)
+	last := p.momentAt(to)
+	if first >= last {
+		return slices.Values([]Effect{})
+	}
+	final := p.settingsOf(n.ID, last)
+	return p.effects(first, last, differences(p.settingsOf(n.ID, first).values, final.values), final)
+}
+
+// Reached returns the changes that have led from the settings of a good boot to the settings at a later time, the oldest first. The
+// time good is zero if no good boot is known. Changes that were reverted or hidden within the period are left out.
+func (c *changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
+	p := c.log()
+	last := p.momentAt(to)
+	first := max(p.momentAt(good), last-maxEntries)
+	final := p.settingsOf(n.ID, last)
+	before := p.settingsOf(n.ID, first)
+	chains := map[Setting][]Effect{}
+	for moment := first; moment < last; moment++ {
+		after := before
+		if !p.changesOthers(n, moment) {
+			after = p.settingsOf(n.ID, moment+1)
 		}
-		for i := range e.Changes {
-			switch o := &e.Changes[i]; {
-			case boothistory.PackedImage(*o) != 0:
-				id := boothistory.PackedImage(*o)
-				c.byObject[id] = append(c.byObject[id], &change{at: e.At, read: true, matters: true})
-			case o.Before != nil && o.After != nil:
-				c.byObject[o.ID] = append(c.byObject[o.ID], &change{Change: o, at: e.At})
+		for e := range p.effects(moment, moment+1, differences(before.values, after.values), final) {
+			if e.Field != FieldPack || after.follows == final.follows {
+				chains[e.Setting] = c.extend(chains[e.Setting], p.attribute(e, moment, after), n, !good.IsZero())
+			}
+		}
+		before = after
+	}
+	var all []Effect
+	for _, chain := range chains {
+		for _, e := range chain {
+			if !e.isHiddenBy(chain[len(chain)-1]) {
+				all = append(all, e)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Effect) int { return cmp.Compare(a.Entry.ID, b.Entry.ID) })
+	return all
+}
+
+// extend adds an effect to the earlier effects on its setting. The return to an earlier value removes the effects since that value.
+// The return itself counts if the node has booted in between, unless the value is known to be good.
+func (c *changes) extend(chain []Effect, e Effect, n *inventory.Node, startsGood bool) []Effect {
+	i := slices.IndexFunc(chain, func(earlier Effect) bool { return earlier.was.value == e.is.value })
+	switch {
+	case i < 0:
+		return append(chain, e)
+	case i == 0 && startsGood, !c.hasBooted(n, chain[i].Entry.At, e.Entry.At):
+		return chain[:i]
+	}
+	return append(chain[:i], e)
+}
+
+func (c *changes) hasBooted(n *inventory.Node, from, to time.Time) bool {
+	s, ok := c.inv.Status(n.ID)
+	return ok && slices.ContainsFunc(boothistory.Boots(s), func(b inventory.Boot) bool {
+		return Configured(b).After(from) && Configured(b).Before(to)
+	})
+}
+
+// isHiddenBy reports whether e has set a value of an object from which the node no longer gets the setting.
+func (e Effect) isHiddenBy(last Effect) bool {
+	return e.is.isFrom(e.edited) && !last.is.isFrom(e.edited)
+}
+
+func (s sourced) isFrom(object inventory.ID) bool {
+	if s.source == nil {
+		return false
+	}
+	_, id, _ := inventory.Identify(s.source)
+	return id == object
+}
+
+// effects returns the differences in the settings of a node between two moments, together with the packs, the accounts and the
+// variables of other objects. The settings final decide which packs and variables count.
+func (p *past) effects(from, to int, own []Effect, final *settings) iter.Seq[Effect] {
+	return func(yield func(Effect) bool) {
+		for _, e := range during(p.byType["version"], from, to) {
+			pack := Effect{Setting: Setting{Field: FieldPack, Item: e.Name}, is: sourced{value: e.moment}}
+			if e.packed != 0 && e.packed == final.follows && !yield(pack) {
+				return
+			}
+		}
+		for _, e := range during(p.byType["account"], from, to) {
+			account := Effect{Setting: Setting{Field: FieldAccounts, Item: e.Name}, was: p.account(e.ID, from), is: p.account(e.ID, to)}
+			if account.was.value != account.is.value && !yield(account) {
+				return
+			}
+		}
+		lists := [][]Effect{own}
+		if final.readsOthers() {
+			lists = append(lists, p.changedVars(from, to))
+		}
+		for _, list := range lists {
+			for _, e := range list {
+				if e.Field == FieldVars {
+					e.Templates = final.readers(e.Setting)
+				}
+				if (e.Field != FieldVars || len(e.Templates) > 0) && !yield(e) {
+					return
+				}
 			}
 		}
 	}
 }
 
-func (c *change) changesBoot() bool {
-	if !c.read {
-		changed, added := ChangedFields(*c.Change)
-		c.read = true
-		c.matters = slices.ContainsFunc(append(changed, added...), func(f string) bool { return !slices.Contains(labels, f) })
-	}
-	return c.matters
-}
-
-// Dependencies returns the IDs of the objects that determine the boot of a node, without the cluster.
-func Dependencies(inv *inventory.Inventory, n *inventory.Node) []inventory.ID {
-	ids := []inventory.ID{n.ID}
-	if g, ok := inv.GroupByID(n.Group); ok {
-		ids = append(ids, g.ID, g.OSImage, g.BMCSetup)
-		for _, i := range g.Interfaces {
-			ids = append(ids, i.Network4, i.Network6)
+func differences(before, after map[Setting]sourced) (list []Effect) {
+	for setting, is := range after {
+		if before[setting].value != is.value {
+			list = append(list, Effect{Setting: setting, was: before[setting], is: is})
 		}
 	}
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id inventory.ID) bool { return id == 0 })
+	for setting, was := range before {
+		if _, stays := after[setting]; !stays {
+			list = append(list, Effect{Setting: setting, was: was})
+		}
+	}
+	return list
 }
 
-// ChangedFields returns the sorted names of the fields that a change has replaced or deleted, and of the fields with a first value.
-func ChangedFields(c inventory.Change) (changed, added []string) {
-	var before, after map[string]json.RawMessage
-	if json.Unmarshal(c.Before, &before) != nil || json.Unmarshal(c.After, &after) != nil {
-		return nil, nil
+// attribute adds the entry and its object to an effect. If no source of the value has changed, the group or the node has selected a
+// different source.
+func (p *past) attribute(e Effect, moment int, s *settings) Effect {
+	e.Entry = p.entries[moment]
+	if e.Field == FieldPack {
+		e.Object = "version/" + e.Item
+		return e
 	}
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if !bytes.Equal(before[name], after[name]) {
-			changed = append(changed, name)
+	for _, o := range []any{e.is.source, e.was.source, s.group, s.node} {
+		if changed := p.editOf(o, moment); changed != nil {
+			e.Object = changed.Object + "/" + changed.Name
+			e.edited = changed.ID
+			break
 		}
-		delete(after, name)
 	}
-	return changed, slices.Sorted(maps.Keys(after))
+	return e
 }

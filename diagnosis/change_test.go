@@ -1,0 +1,273 @@
+package diagnosis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/fsm"
+	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+const firstVersion = "0123456789abcdef"
+
+const filesAndAccounts = `{
+	"groups": {"gpu": {"osimage": "compute"}, "compute": {"vars": {"hidden": "1", "g": "1"}}},
+	"nodes": {"node001": {"tags": ["rack1"]}},
+	"accounts": {"bob": {"uid": 2000}, "eve": {"uid": 2001}},
+	"files": {
+		"/etc/changed": {}, "%compute:/etc/deleted": {}, "/etc/hidden": {}, "node001:/etc/hidden": {}, "@new:/etc/tagged": {}, "/etc/noted": {},
+		"/etc/own": {"template": true, "content": "{{.Vars.c}} {{.Vars.g}} {{index .Vars \"n\"}} {{.Vars.hidden}}"},
+		"/etc/all": {"template": true, "content": "{{range .Groups}}{{.Vars.cpus}}{{end}}"}
+	}
+}`
+
+// reaching are changes that reach node001. No change hides another one. See story.step for the syntax.
+var reaching = map[string]string{
+	"pack":         "pack",
+	"cluster-file": `{"files": {"/etc/ssh/sshd_config.d/site.conf": {"content": "Prot 22"}}}`,
+	"group-file":   `{"files": {"%compute:/etc/g": {}}}`,
+	"tag-file":     `{"files": {"@rack1:/etc/t": {}}}`,
+	"node-file":    `{"files": {"node001:/etc/n": {}}}`,
+	"mode":         `{"files": {"/etc/changed": {"mode": "0600"}}}`,
+	"no-file":      `delete {"files": {"%compute:/etc/deleted": {}}}`,
+	"tag":          `{"nodes": {"node001": {"tags+": ["new"]}}}`,
+	"account":      `{"accounts": {"sshd": {"uid": 3000}}}`,
+	"shell":        `{"accounts": {"eve": {"shell": "/bin/false"}}}`,
+	"no-account":   `delete {"accounts": {"bob": {}}}`,
+	"cluster-var":  `{"cluster": {"vars+": {"c": "2"}}}`,
+	"group-var":    `{"groups": {"compute": {"vars+": {"g": ""}}}}`,
+	"node-var":     `{"nodes": {"node001": {"vars+": {"n": "2"}}}}`,
+	"listed-var":   `{"groups": {"gpu": {"vars+": {"cpus": "2"}}}}`,
+	"image-opts":   `{"osimages": {"compute": {"kernopts": "quiet"}}}`,
+	"node-opts":    `{"nodes": {"node001": {"kernopts": "mem=220M"}}}`,
+	"script":       `{"groups": {"compute": {"postscript": "true"}}}`,
+}
+
+// unrelated are changes that cannot stop the SSH server of node001.
+var unrelated = map[string]string{
+	"bmc-address":  `{"nodes": {"node001": {"interfaces": {"BMC": {"4": "10.31.0.77"}}}}}`,
+	"bmc-user":     `{"bmcsetups": {"base": {"user": "x"}}}`,
+	"other-file":   `{"files": {"%gpu:/etc/changed": {}, "node002:/etc/x": {}, "@rack2:/etc/x": {}}}`,
+	"hidden-file":  `{"files": {"/etc/hidden": {"content": "x"}}}`,
+	"hidden-var":   `{"cluster": {"vars+": {"hidden": "2"}}}`,
+	"unused-var":   `{"groups": {"compute": {"vars+": {"unused": "2"}}}}`,
+	"other-var":    `{"nodes": {"node002": {"vars+": {"n": "2"}}}}`,
+	"other-script": `{"groups": {"gpu": {"postscript": "false"}}}`,
+	"unused-tag":   `{"nodes": {"node001": {"tags+": ["unused"]}}}`,
+	"comments":     `{"files": {"/etc/noted": {"comment": "x", "reload": "true"}}, "accounts": {"eve": {"comment": "x"}}}`,
+	"undone":       `{"files": {"/etc/undone": {}}}; undo`,
+	"taken-back":   `{"files": {"/etc/back": {}}}; delete {"files": {"/etc/back": {}}}`,
+}
+
+var otherWords = map[string]string{
+	"pin":       `{"groups": {"compute": {"version": "` + firstVersion + `"}}}`,
+	"unpin":     `{"groups": {"compute": {"version": null}}}`,
+	"hide-mode": `{"files": {"node001:/etc/changed": {"content": "x"}}}`,
+	"no-g":      `delete {"files": {"%compute:/etc/g": {}}}`,
+	"setup":     `{"files": {"/etc/s": {}}, "nodes": {"node009": {"group": "compute"}}}`,
+}
+
+// story plays changes, and boots of node001.
+type story struct {
+	*cluster
+	t       *testing.T
+	ago     time.Duration
+	words   map[uint64]string // by log entry
+	version string            // of the last boot
+}
+
+// newStory plays a boot that is up for the given time, and then the words.
+func newStory(t *testing.T, up string, words ...string) *story {
+	s := &story{cluster: newCluster(t), t: t, ago: 45 * time.Hour, words: map[uint64]string{}}
+	s.step(filesAndAccounts)
+	for _, word := range append([]string{up}, words...) {
+		s.play(word)
+	}
+	return s
+}
+
+func (s *story) play(word string) {
+	steps := reaching[word] + unrelated[word] + otherWords[word]
+	if steps == "" {
+		steps = word
+	}
+	for step := range strings.SplitSeq(steps, "; ") {
+		last := s.Log()[0]
+		s.step(step)
+		if s.Log()[0] != last {
+			s.words[s.Log()[0]] = word
+		}
+	}
+}
+
+// step applies a document or a command. A duration is a boot that is up for this time.
+func (s *story) step(text string) {
+	s.ago -= time.Second
+	up, err := time.ParseDuration(text)
+	deleted, deletes := strings.CutPrefix(text, "delete ")
+	switch {
+	case err == nil:
+		s.boot(inventory.Status{Stage: boot.StageSuccess})
+		s.ago -= up
+	case text == "local":
+		s.boot(fromDisk)
+		s.ago -= 2 * time.Hour
+	case text == "pack", text == "pack-first":
+		v := *s.wanted()
+		v.ID = fmt.Sprintf("%016d", s.index)
+		if text == "pack-first" {
+			v.ID = firstVersion
+		}
+		s.do(s.t, s.ago, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v})
+	case text == "rollback":
+		r, _ := inventory.RollbackOf(s.View(), "compute", "")
+		s.do(s.t, s.ago, r.Command())
+	case text == "undo":
+		s.do(s.t, s.ago, inventory.UndoChange{Entry: s.Log()[0]})
+	case deletes:
+		s.do(s.t, s.ago, inventory.Apply{Document: kit.Document(deleted), Mode: inventory.ModeDelete})
+	default:
+		s.change(s.t, s.ago, text)
+	}
+}
+
+func (s *story) wanted() *inventory.ImageVersion {
+	n, _ := s.View().Node("node001")
+	g, _ := s.View().GroupByID(n.Group)
+	v, err := s.View().WantedVersion(g, n)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return v
+}
+
+// boot plays a boot with its last report.
+func (s *story) boot(last inventory.Status) {
+	if last.Message != boot.MessageLocalBoot {
+		s.version = s.wanted().ID
+		last.Version = s.version
+		s.report(s.t, s.ago-time.Second, inventory.Status{Stage: boot.StageBootRequest})
+	}
+	s.report(s.t, s.ago-2*time.Second, last)
+	s.ago -= time.Minute
+	if !last.Failed {
+		s.report(s.t, s.ago, inventory.Status{Up: true, UpSince: now.Add(-s.ago)})
+	}
+}
+
+func (s *story) finding(rule, state string) api.Finding {
+	s.t.Helper()
+	s.facts.RefusesSSH = map[string]bool{"node001": rule == ruleNoSSH}
+	wanted := s.wanted().ID
+	return ruleFor(s.t, rule, s.explain(api.NodeState{State: state, Version: s.version, Wanted: wanted, Outdated: wanted != s.version}, "node001"))
+}
+
+// blamed returns the words of the changes in a finding, the oldest first.
+func (s *story) blamed(f api.Finding) string {
+	var words []string
+	for _, c := range slices.Backward(f.Changes) {
+		words = append(words, s.words[c.ID])
+	}
+	return strings.TrimSpace(strings.Join(words, " "))
+}
+
+// TestAllChangesThatReachedTheNode plays random changes and boots without an SSH server. Each of the reaching changes can be the cause.
+func TestAllChangesThatReachedTheNode(t *testing.T) {
+	words := slices.Concat(slices.Sorted(maps.Keys(reaching)), slices.Sorted(maps.Keys(unrelated)))
+	rapid.Check(t, func(r *rapid.T) {
+		all := rapid.Permutation(words).Draw(r, "changes")
+		good := rapid.IntRange(0, 10).Draw(r, "before the good boot")
+		bad := rapid.IntRange(good+1, len(all)).Draw(r, "before the last boot")
+		again := rapid.SliceOfN(rapid.SampledFrom([]string{"1m", "20m"}), 0, 4).Draw(r, "further boots")
+		between := rapid.Permutation(slices.Concat(all[good:bad], again)).Draw(r, "order")
+		s := newStory(t, "1m", slices.Concat(all[:good], []string{"25h"}, between, []string{"2m"}, all[bad:])...)
+		f := s.finding(ruleNoSSH, api.NodeUp)
+		want := slices.DeleteFunc(between, func(word string) bool { return reaching[word] == "" })
+		if s.blamed(f) != strings.Join(want, " ") || len(f.Changes) != len(want) {
+			r.Fatalf("changes %q, want %q: %+v", s.blamed(f), want, f)
+		}
+		if len(want) > 0 && f.Change.ID != f.Changes[0].ID {
+			r.Errorf("the field change is %+v", f.Change)
+		}
+		if strings.Contains(fmt.Sprint(f.Remedies), "rollback") != slices.Contains(want, "pack") {
+			r.Errorf("commands %v after %q", f.Remedies, want)
+		}
+		for _, c := range f.Remedies {
+			var id uint64
+			_, err := fmt.Sscanf(c.Command, "luna undo %d", &id)
+			if err == nil && (!slices.Contains(want, s.words[id]) || fsm.CheckUndo(s.View(), id) != nil) {
+				r.Errorf("%s reverts %q", c.Command, s.words[id])
+			}
+		}
+	})
+}
+
+func TestChangesBeforeAMissingSSHServer(t *testing.T) {
+	for name, tc := range map[string]struct{ words, blamed, has, lacks string }{
+		"a pack and a file":         {"2h pack cluster-file 2m", "pack cluster-file", "luna undo 6", ""},
+		"a good pack and a file":    {"2h pack 2h cluster-file 2m", "cluster-file", "luna undo 6", "version"},
+		"only short boots":          {"2m bmc-address pack 2m", "pack", "luna osimage rollback compute", "undo"},
+		"long boots with the fault": {"2h pack 3h 3h 2m", "pack", "luna osimage rollback compute", ""},
+		"a day with the version":    {"2h pack 25h 2m", "", "", "version"},
+		"a pin":                     {"1m pack 2h pin 2m", "pin", "luna undo 6", "rollback"},
+		"the end of a pin":          {"1m pin pack 2h unpin 2m", "unpin", "luna undo 7", ""},
+		"a pack behind a pin":       {"2h pack pin mode 2m", "mode", "", "version"},
+		"a rollback":                {"1m pack 2h rollback 2m", "rollback", "luna undo 6", "rollback"},
+		"back to a good version":    {"2h pack 2h rollback mode 2m", "mode", "", "rollback"},
+		"a pack without an entry":   {"1m pack 2h pack-first 2m", "", "luna osimage rollback compute", ""},
+		"hidden before the boot":    {"2h mode hide-mode 2m", "hide-mode", "", ""},
+		"deleted after a boot":      {"1m group-file 2m no-g 2m", "no-g", "", ""},
+		"undone after a boot":       {"2h mode 2m undo script 2m", "script", "", ""},
+		"before a local boot":       {"2h mode local script 2m", "mode script", "", ""},
+		"an undo that deletes more": {"2h setup 2m", "setup", "luna log file//etc/s --diff", "luna undo"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			words := strings.Fields(tc.words)
+			s := newStory(t, words[0], words[1:]...)
+			f := s.finding(ruleNoSSH, api.NodeUp)
+			text := fmt.Sprint(f.Evidence)
+			for _, r := range f.Remedies {
+				text += "\n" + r.Command
+			}
+			if s.blamed(f) != tc.blamed || !strings.Contains(text, tc.has) || tc.lacks != "" && strings.Contains(text, tc.lacks) {
+				t.Errorf("changes %q, want %+v:\n%s", s.blamed(f), tc, text)
+			}
+		})
+	}
+}
+
+func TestTooLittleMemoryForACompressedRoot(t *testing.T) {
+	s := newStory(t, "1m", `{"groups": {"compute": {"root": "compressed"}}}`, "1m", "node-opts", "mode")
+	s.boot(inventory.Status{Stage: boot.StagePartScript, Failed: true, Message: "the installation needs 271 MiB of memory, but only 166 of 220 MiB are free"})
+	f := s.finding("memory", api.NodeFailed)
+	if s.blamed(f) != "node-opts" || strings.Contains(fmt.Sprint(f.Remedies), "compressed") {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestChangesBeforeAnErrorOfTheInstaller(t *testing.T) {
+	for _, tc := range []struct{ problem, rule, blamed string }{
+		{"file /etc/own: the head cannot render the file", "failed-setup", "group-var"},
+		{"file /etc/changed: the node has no user x", "failed-setup", "mode account"},
+		{"account sshd: the uid is in use", "failed-setup", "account"},
+		{"postscript: line 3: false: exit 1", "failed-command", "script"},
+		{"cannot configure the BMC: timeout", "failed-command", ""},
+	} {
+		s := newStory(t, "2h", "group-var", "listed-var", "mode", "account", "script")
+		s.boot(inventory.Status{Stage: boot.StageSuccess, Run: "r", Number: 1, Problems: []string{tc.problem}})
+		f := s.finding(tc.rule, api.NodeUp)
+		if s.blamed(f) != tc.blamed || strings.Contains(fmt.Sprint(f.Remedies), "script") != (tc.blamed == "script") {
+			t.Errorf("%s: changes %q: %v", tc.problem, s.blamed(f), f.Remedies)
+		}
+	}
+}
