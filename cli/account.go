@@ -116,7 +116,7 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 		case s.name != "":
 			return inventory.Errorf(inventory.KindNotFound, "account", name, "this machine has no user and no group '%s': create it here, or give its uid= or gid=", name)
 		default:
-			s.warn("account '%s' stays on the nodes, although this machine has no such user or group: `luna account delete %[1]s` deletes the account", name)
+			s.warn("account '%s' stays on the nodes unchanged: this machine has no such user or group. That is normal for an account that was added with uid= or gid=", name)
 		}
 	}
 	c.copyMembers()
