@@ -97,6 +97,7 @@ type Finding struct {
 	Change   *RelatedChange  `json:"change,omitempty" doc:"the first element of changes"`
 	Changes  []RelatedChange `json:"changes,omitempty" doc:"all changes that have reached the first node and can be the cause, the newest first"`
 	Remedies []Remedy        `json:"remedies" doc:"commands to type, the best first"`
+	Note     bool            `json:"note,omitempty" doc:"the finding is a hint and no problem; only with notes=true"`
 }
 
 // RelatedChange is a change that may have caused a problem.

@@ -3,18 +3,21 @@ package api
 import (
 	"context"
 	"net/url"
+	"slices"
+	"strings"
 )
 
 // DiagnosisBackend explains the problems of nodes.
 type DiagnosisBackend interface {
 	// Why returns the problems of the named nodes with their probable causes, the worst problem first. Nil selects the whole
-	// cluster, with unknown machines and heads.
+	// cluster, with unknown machines and heads. Notes follow the problems.
 	Why(ctx context.Context, nodes []string) []Finding
 }
 
 func (s *server) why() {
 	on(s, RoleReader, "GET", "/v1/why", "Explain the problems of nodes, unknown machines and heads", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the whole cluster by default"`
+		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are no problems"`
 	},
 	) (*body[[]Finding], error) {
 		var names []string
@@ -28,7 +31,7 @@ func (s *server) why() {
 				names[i] = n.Name
 			}
 		}
-		findings := s.b.Why(ctx, names)
+		findings := slices.DeleteFunc(s.b.Why(ctx, names), func(f Finding) bool { return f.Note && !in.Notes })
 		if caller(ctx).Role < RoleOperator {
 			for i := range findings {
 				findings[i].Output = nil
@@ -42,4 +45,20 @@ func (s *server) why() {
 // the whole cluster.
 func (c *Client) Why(ctx context.Context, names string) ([]Finding, error) {
 	return fetch[[]Finding](ctx, c, "GET", "/v1/why?names="+url.QueryEscape(names), nil)
+}
+
+// WhyWithNotes is like Why, and also returns the hints about the selected nodes that are no problems.
+func (c *Client) WhyWithNotes(ctx context.Context, names string) (problems, notes []Finding, _ error) {
+	all, err := fetch[[]Finding](ctx, c, "GET", "/v1/why?notes=true&names="+url.QueryEscape(names), nil)
+	if err != nil && strings.Contains(err.Error(), "unknown query parameter") { // an older head
+		all, err = c.Why(ctx, names)
+	}
+	for _, f := range all {
+		if f.Note {
+			notes = append(notes, f)
+		} else {
+			problems = append(problems, f)
+		}
+	}
+	return problems, notes, err
 }

@@ -32,11 +32,15 @@ a head, 255 a node does not exist.`,
   luna why @rack6 -o json`,
 		Args: cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			findings, err := s.Why(ctx, strings.Join(s.cmd.Flags().Args(), ","))
+			findings, notes, err := s.WhyWithNotes(ctx, strings.Join(s.cmd.Flags().Args(), ","))
 			if err != nil {
 				return noAnswer(ctx, err)
 			}
-			err = out.text(s.stdout(), nonNil(findings), view.WhyText(findings))
+			text := view.WhyText(findings)
+			if len(notes) > 0 {
+				text += "\n" + view.WhyText(notes)
+			}
+			err = out.text(s.stdout(), nonNil(findings), text)
 			if err == nil && len(findings) > 0 {
 				return &exitError{code: exitRefused}
 			}

@@ -15,7 +15,7 @@ import (
 // Why returns a problem of the nodes with the group gpu, and a full disk.
 func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
 	if len(nodes) == 1 && nodes[0] == "node002" {
-		return []api.Finding{}
+		return []api.Finding{{Rule: "changed-setup", Note: true, Nodes: nodes, Problem: "may need a sync"}}
 	}
 	return []api.Finding{
 		{

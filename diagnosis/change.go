@@ -85,9 +85,10 @@ func (n *node) reached(o onset, fields, paths []string) []nodestate.Effect {
 	return n.withoutOtherVersions(effects, o)
 }
 
-func isSetup(e nodestate.Effect) bool {
-	return e.Field == nodestate.FieldFiles || e.Field == nodestate.FieldAccounts || e.Field == nodestate.FieldVars
-}
+// setupNames has the words for the settings that a sync applies.
+var setupNames = map[string]string{nodestate.FieldFiles: "file", nodestate.FieldAccounts: "account", nodestate.FieldVars: "variable"}
+
+func isSetup(e nodestate.Effect) bool { return setupNames[e.Field] != "" }
 
 // effectiveFields returns the fields that have an effect on the present stage of the node.
 func (n *node) effectiveFields(fields []string) []string {

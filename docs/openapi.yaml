@@ -1508,7 +1508,14 @@ components:
           type: string
         change:
           $ref: "#/components/schemas/RelatedChange"
-          description: last change of a related object before the problem began
+          description: the first element of changes
+        changes:
+          description: all changes that have reached the first node and can be the cause, the newest first
+          items:
+            $ref: "#/components/schemas/RelatedChange"
+          type:
+            - array
+            - "null"
         evidence:
           description: observations, one text for each
           items:
@@ -1530,6 +1537,9 @@ components:
           type:
             - array
             - "null"
+        note:
+          description: the finding is a hint and no problem; only with notes=true
+          type: boolean
         others:
           description: nodes with the same problem outside of the selection
           items:
@@ -8994,6 +9004,13 @@ paths:
           schema:
             description: "selection of nodes: a hostlist, @tag or %group; the whole cluster by default"
             type: string
+        - description: also return hints about the selected nodes that are no problems
+          explode: false
+          in: query
+          name: notes
+          schema:
+            description: also return hints about the selected nodes that are no problems
+            type: boolean
       responses:
         "200":
           content:

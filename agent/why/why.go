@@ -93,7 +93,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
 	})
 	parts.Wait()
-	return diagnosis.Explain(f)
+	return append(diagnosis.Explain(f), diagnosis.Notes(f)...)
 }
 
 // events returns the events of the nodes for which package diagnosis looks for a cause. A running node has no cause, and an installed
