@@ -132,26 +132,48 @@ can_kexec() {
 	command -v systemctl >/dev/null || fail "the running system has no systemd"
 }
 
+# unload_kernel tries both system calls. Without -p, the crash kernel of kdump stays.
+unload_kernel() { { kexec -s -u || kexec -c -u; } >/dev/null 2>&1 </dev/null; }
+
 # load_kernel ARGS KERNEL_SIZE TOKEN_SIZE INITRD_SIZE. Secure Boot permits only the system call kexec_file_load (-s), which some
-# kernels lack. The kernel copies the files, so they exist only during the call.
+# kernels lack. The kernel copies the files. The end of the call unloads the kernel, unless start_kernel has begun the shutdown.
 load_kernel() {
-	trap 'rm -rf $run/kexec' EXIT
-	trap 'exit 1' HUP PIPE TERM
+	trap 'trap "" HUP INT PIPE TERM; unload_kernel; rm -rf $run/kexec' EXIT
+	trap 'exit 1' HUP INT PIPE TERM
 	rm -rf $run/kexec && mkdir $run/kexec && cd $run/kexec || exit
 	receive "$2" && mv new kernel && receive "$3" && mv new initrd && receive "$4" && cat new >>initrd && rm new || exit
 	set -- -l kernel --initrd=initrd --command-line="$1"
 	reason=$(kexec -s "$@" 2>&1 </dev/null) || kexec -c "$@" >/dev/null 2>&1 </dev/null || fail "$reason"
+	cd / && rm -rf $run/kexec
 }
 
-# restart must reach the firmware. kexec-tools of Debian 12 would start the old kernel, unless this file exists.
-restart() {
-	[ ! -e /etc/init.d/kexec-load ] || touch /no-kexec-reboot
-	systemctl reboot </dev/null
+# confirmed reports a success in the middle of a call, and takes the line of the next call as the order to continue. A broken
+# network does not end the input, so the wait has a limit.
+confirmed() {
+	reply 0
+	[ -n "$(timeout --foreground 30 head -n 1)" ] || fail "the order to start the kernel has not arrived"
 }
 
-# start_kernel stops the services and unmounts the file systems first. After a failure, a later reboot must not find the kernel.
+# start_kernel stops the services and unmounts the file systems first. The shutdown can end systemctl, so the state of systemd
+# decides after a failure. Late in the shutdown, systemd no longer answers.
 start_kernel() {
-	systemctl kexec </dev/null && return
-	{ kexec -s -u; kexec -c -u; } >/dev/null 2>&1 </dev/null
-	return 1
+	trap : HUP INT PIPE TERM
+	reason=$(systemctl kexec 2>&1 </dev/null)
+	status=$?
+	if [ $status != 0 ]; then
+		case $(systemctl is-system-running 2>/dev/null </dev/null) in
+		stopping) ;;
+		'' | unknown) [ $status -gt 128 ] || fail "$reason" ;;
+		*) fail "$reason" ;;
+		esac
+	fi
+	trap - EXIT
+}
+
+# restart must reach the firmware. systemctl would start a loaded kernel, and kexec-tools of Debian 12 would load the old kernel
+# without the file /no-kexec-reboot.
+restart() {
+	unload_kernel
+	[ ! -e /etc/init.d/kexec-load ] || touch /no-kexec-reboot
+	SYSTEMCTL_SKIP_AUTO_KEXEC=1 SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT=1 systemctl reboot </dev/null
 }

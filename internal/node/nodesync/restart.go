@@ -62,14 +62,16 @@ func busID(cards string) string {
 }
 
 // Kexec loads a kernel, and begins a clean shutdown that ends in this kernel. The node gets the token before the initrd.
+// If the session ends before the shutdown, the node itself unloads the kernel.
 func (s *Session) Kexec(args string, kernel, token, initrd []byte) error {
-	if _, err := s.sh.call(command("load_kernel", args, len(kernel), len(token), len(initrd)), kernel, token, initrd); err != nil {
+	load := command("load_kernel", args, len(kernel), len(token), len(initrd))
+	if _, err := s.sh.call(load+" && confirmed && start_kernel", kernel, token, initrd); err != nil {
 		return fmt.Errorf("load the kernel: %w", err)
 	}
-	return s.restart("start_kernel")
+	return s.restart(":") // the first call is still running, and takes this call as its confirmation
 }
 
-// Reboot begins a clean shutdown that ends in the firmware.
+// Reboot unloads a loaded kernel, and begins a clean shutdown that ends in the firmware.
 func (s *Session) Reboot() error { return s.restart("restart") }
 
 func (s *Session) restart(commands string) error {
