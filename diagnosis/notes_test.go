@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
 )
 
 func TestNoteAboutASync(t *testing.T) {
@@ -27,6 +29,25 @@ func TestNoteAboutASync(t *testing.T) {
 		}
 		if got != want || len(Explain(f)) > 0 {
 			t.Errorf("%s: note %q, want %q; problems %+v", words, got, want, Explain(f))
+		}
+	}
+}
+
+// Similar nodes share the search for changes. A tag, a file or a variable of one node must not count for the others.
+func TestNoteNamesOnlyAffectedNodes(t *testing.T) {
+	for word, want := range map[string]string{"tag-file": "node[001,004]", "hidden-file": "node[002-004]", "cluster-var": "node[001-002,004]"} {
+		s := newStory(t, "1m", `{"nodes": {"node003": {"vars": {"c": "1"}}, "node004": {"tags": ["rack1"]}}}`, `delete {"files": {"/etc/all": {}}}`, "1m")
+		f := Facts{Now: now}
+		for n := range s.View().Nodes() {
+			installed := inventory.NodeStatus{Name: n.Name, Status: inventory.Status{Stage: boot.StageSuccess, Time: now.Add(-s.ago)}}
+			s.do(t, s.ago, inventory.RecordStatus{Statuses: []inventory.NodeStatus{installed}})
+			f.Selected = append(f.Selected, n.Name)
+			f.States = append(f.States, api.NodeState{Name: n.Name, State: api.NodeUp})
+		}
+		s.play(word)
+		f.Inventory = s.View()
+		if got := inventory.CompressHostlist(Notes(f)[0].Nodes); got != want {
+			t.Errorf("%s: a note for %s, want %s", word, got, want)
 		}
 	}
 }

@@ -2,7 +2,9 @@ package nodestate
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -68,8 +70,24 @@ func (c *changes) Differences(n *inventory.Node, from, to time.Time) iter.Seq[Ef
 	if first >= last {
 		return slices.Values([]Effect{})
 	}
+	key, isShared := p.likeness(n, first, last)
+	if effects, known := p.shared[key]; known {
+		return effects
+	}
 	final := p.settingsOf(n.ID, last)
-	return p.effects(first, last, differences(p.settingsOf(n.ID, first).values, final.values), final)
+	effects := p.effects(first, last, differences(p.settingsOf(n.ID, first).values, final.values), final)
+	if isShared {
+		p.shared[key] = effects
+	}
+	return effects
+}
+
+// likeness returns a key for the nodes with the same differences in a period. A node with its own changes or files has no key.
+func (p *past) likeness(n *inventory.Node, first, last int) (key string, ok bool) {
+	if len(during(p.byObject[n.ID], first, len(p.entries))) > 0 || len(p.files[n.Name]) > 0 || len(p.filesIn(n.Name, last)) > 0 {
+		return "", false
+	}
+	return fmt.Sprint(first, last, n.Group, n.Tags, n.Version == nil, slices.Sorted(maps.Keys(n.Vars))), true
 }
 
 // Reached returns the changes that have led from the settings of a good boot to the settings at a later time, the oldest first. The

@@ -3,6 +3,7 @@ package nodestate
 import (
 	"bytes"
 	"encoding/json"
+	"iter"
 	"maps"
 	"slices"
 	"sort"
@@ -21,7 +22,8 @@ type past struct {
 	files    map[string][]inventory.ID // changed files, by each scope that they have had
 	fields   map[any]map[string]string
 	uses     map[*inventory.File]varUse
-	vars     map[[2]int][]Effect // results of changedVars
+	vars     map[[2]int][]Effect         // results of changedVars
+	shared   map[string]iter.Seq[Effect] // results of Differences, by likeness
 }
 
 // edit is the change of an object that has ended a moment.
@@ -36,6 +38,7 @@ func readPast(inv *inventory.Inventory, since time.Time) *past {
 	p := &past{
 		inv: inv, byObject: map[inventory.ID][]*edit{}, byType: map[string][]*edit{}, files: map[string][]inventory.ID{},
 		fields: map[any]map[string]string{}, uses: map[*inventory.File]varUse{}, vars: map[[2]int][]Effect{},
+		shared: map[string]iter.Seq[Effect]{},
 	}
 	for e := range inv.Entries() {
 		if e.At.Before(since) || e.Forgotten {
