@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -262,11 +263,7 @@ type RestoreReply struct {
 }
 
 // Progress is the progress of a node's download.
-type Progress struct {
-	Percent float64 `json:"percent" doc:"downloaded part in percent, 0 to 100"`
-	Age     float64 `json:"age" doc:"seconds since the last report of the node"`
-	Queued  float64 `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd: a head sends them to a few nodes at a time"`
-}
+type Progress = nodestate.Progress
 
 // InitReply is the result of luna cluster init.
 type InitReply struct {

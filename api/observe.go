@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -48,39 +49,23 @@ type Event struct {
 
 // States of a node, the most urgent first.
 const (
-	NodeFailed  = "failed"  // a stage of the boot failed
-	NodeLooping = "looping" // the node boots again and again
-	NodeStalled = "stalled" // no report for longer than the timeout of the stage
-	NodeDown    = "down"    // the node was up, and does not answer
-	NodeBooting = "booting"
-	NodeService = "service" // the node was started in service mode
-	NodeNew     = "new"     // no head has seen the node
-	NodeOff     = "off"     // an administrator has switched the node off with Luna
-	NodeBooted  = "booted"  // installed, or sent to its own disk, and no answer to pings yet. The node may be off
-	NodeUp      = "up"      // the operating system answers pings
+	NodeFailed  = nodestate.Failed  // a stage of the boot failed
+	NodeLooping = nodestate.Looping // the node boots again and again
+	NodeStalled = nodestate.Stalled // no report for longer than the timeout of the stage
+	NodeDown    = nodestate.Down    // the node was up, and does not answer
+	NodeBooting = nodestate.Booting
+	NodeService = nodestate.Service // the node was started in service mode
+	NodeNew     = nodestate.New     // no head has seen the node
+	NodeOff     = nodestate.Off     // an administrator has switched the node off with Luna
+	NodeBooted  = nodestate.Booted  // installed, or sent to its own disk, and no answer to pings yet. The node may be off
+	NodeUp      = nodestate.Up      // the operating system answers pings
 )
 
 // NodeStates lists the states of a node, the most urgent first.
 var NodeStates = []string{NodeFailed, NodeLooping, NodeStalled, NodeDown, NodeBooting, NodeService, NodeNew, NodeOff, NodeBooted, NodeUp}
 
 // NodeState is the present state of a node.
-type NodeState struct {
-	Name     string    `json:"name"`
-	State    string    `json:"state" enum:"failed,looping,stalled,down,booting,service,new,off,booted,up"`
-	Since    time.Time `json:"since,omitzero" doc:"start of the state"`
-	Boot     time.Time `json:"boot,omitzero" doc:"start of the last boot"`
-	Reported time.Time `json:"reported,omitzero" doc:"time of the last reported stage"`
-	Stage    string    `json:"stage,omitempty" doc:"last reported stage of the boot"`
-	Up       bool      `json:"up,omitempty" doc:"the operating system answers pings; a looping node can be up for some minutes"`
-	Reason   string    `json:"reason,omitempty" doc:"reason for the state in one line"`
-	Percent  float64   `json:"percent,omitempty" doc:"progress of the download in percent, 0 to 100"`
-	Slower   float64   `json:"slower,omitempty" doc:"slow download: the median speed of the nodes divided by the speed of the node"`
-	Queued   float64   `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd"`
-	Boots    int       `json:"boots,omitempty" doc:"looping: number of boots since the start of the state"`
-	Version  string    `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
-	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not the wanted one"`
-	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
-}
+type NodeState = nodestate.NodeState
 
 // Finding explains a problem of one or more nodes or machines.
 type Finding struct {

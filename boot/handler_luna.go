@@ -12,14 +12,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
 // The stages before the installer runs, with the names of Luna 1.2.
 const (
-	StageMACAssigned = "boot.mac_assigned"    // a user has selected the name of this node in the boot menu
-	StageBootRequest = inventory.StageRequest // the machine has received its boot script
+	StageMACAssigned = nodestate.StageMACAssigned // a user has selected the name of this node in the boot menu
+	StageBootRequest = inventory.StageRequest     // the machine has received its boot script
 )
 
 const (

@@ -3,11 +3,12 @@ package boot
 import (
 	"fmt"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
 // MessageKexec is the message of StageBootRequest for a node whose running system starts the next kernel.
-const MessageKexec = "starts its kernel by kexec"
+const MessageKexec = nodestate.MessageKexec
 
 // Kexec has the values of the boot script for a node that starts its kernel without firmware.
 type Kexec struct {

@@ -2,6 +2,7 @@ package boot
 
 import (
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,7 +30,7 @@ func (p PlanBMC) Login() inventory.BMCLogin { return inventory.BMCLogin(plan.BMC
 // the settings may change later.
 const (
 	MessageLocalBoot = inventory.MessageLocalBoot
-	MessageService   = "starts a shell instead of an installation"
+	MessageService   = nodestate.MessageService
 )
 
 // The stages of an installation in their order, with the names of Luna 1.2.

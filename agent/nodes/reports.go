@@ -12,12 +12,11 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
 const (
-	// repeatTimeout is the time to ignore a repeated report. A node can fail again and again.
-	repeatTimeout = 5 * time.Second
 	// storeTimeout bounds the wait until the end of an installation is in the inventory. The installer
 	// waits longer for an answer.
 	storeTimeout = 3 * time.Second
@@ -106,17 +105,11 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 		r.hardware.add(n, *report.Hardware)
 	}
 	if known, ok := r.mesh.View().Status(n.ID); ok {
-		problems := s.Replacing(*known).Problems
-		same := s.Stage == known.Stage && s.Failed == known.Failed && s.Version == known.Version
-		switch {
-		case same && s.Stage == boot.StageDownload && !s.Failed:
+		if nodestate.IsProgress(known, s) {
 			r.setPercent(n.Name, report.Percent, now)
 			return
-		case s.Run != "" && s.Run == known.Run && s.Number == known.Number:
-			return // a waiting node repeats its last report
-		case same && s.Failed && s.Run == "" && s.Message == known.Message:
-			return // the boot menu asks again until the node can boot
-		case same && s.Run == known.Run && s.Message == known.Message && slices.Equal(problems, known.Problems) && r.mesh.Clocks.Now().Sub(known.Time).Abs() < repeatTimeout:
+		}
+		if nodestate.IsRepetition(known, s, r.mesh.Clocks.Now()) {
 			return
 		}
 	}
@@ -141,27 +134,15 @@ func (r *reports) add(node string, s inventory.Status, percent float64) {
 // the machine after a long pause. The note describes a problem, or is empty.
 func (r *reports) address(n *inventory.Node, firmware boot.Firmware, awake time.Time, note string) {
 	known, ok := r.mesh.View().Status(n.ID)
-	if !ok || beginsBoot(known, firmware, awake) {
-		s := inventory.Status{Stage: inventory.StageAddress, Time: time.Now().UTC(), Head: r.mesh.Name, Message: note}
+	if !ok || nodestate.IsNewRequest(known, firmware == boot.IPXE, awake) {
+		s := nodestate.Address(r.mesh.Name, time.Now().UTC(), note)
 		r.stages.Add(n.Name, []inventory.Status{s}, mesh.Urgent)
 	}
 }
 
-// beginsBoot reports whether a DHCP request belongs to a new boot. A machine sends further requests in the same boot if its
-// firmware loads iPXE, if iPXE loads a different iPXE, and if the firmware or the boot menu repeats its attempts.
-func beginsBoot(known *inventory.Status, firmware boot.Firmware, awake time.Time) bool {
-	switch {
-	case known.Stage == inventory.StageAddress:
-		return awake.After(known.Time)
-	case firmware == boot.IPXE && known.Stage == boot.StageBootRequest && known.Failed:
-		return false // the boot menu asks again until the node can boot
-	}
-	return true
-}
-
 // up records that the operating system of a node answers pings, or no longer.
 func (r *reports) up(node string, up bool) {
-	r.stages.Add(node, []inventory.Status{{Up: up, UpSince: time.Now().UTC()}}, stageDelay)
+	r.stages.Add(node, []inventory.Status{nodestate.Ping(up, time.Now().UTC())}, stageDelay)
 }
 
 func (r *reports) setPercent(node string, p float64, at time.Time) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -75,7 +76,7 @@ func TestBeginsBoot(t *testing.T) {
 		"the boot menu asks again":            {inventory.Status{Stage: boot.StageBootRequest, Failed: true}, boot.IPXE, -time.Minute, false},
 	} {
 		test.known.Time = now
-		if got := beginsBoot(&test.known, test.firmware, now.Add(test.awake)); got != test.want {
+		if got := nodestate.IsNewRequest(&test.known, test.firmware == boot.IPXE, now.Add(test.awake)); got != test.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -225,13 +226,7 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 		e.Power.BMC = p.remember(guards[i], o)
 		progress(e)
 		if o.Err == nil {
-			known, ok := p.mesh.View().Status(t.node.ID)
-			if !ok {
-				known = &inventory.Status{}
-			}
-			if s, ok := switched(known, op, begin, p.mesh.Clocks.Now().UTC()); ok {
-				changes.Statuses = append(changes.Statuses, inventory.NodeStatus{Name: t.node.Name, Status: s})
-			}
+			changes.Statuses = append(changes.Statuses, p.switched(t.node, op, begin)...)
 			login := inventory.BMCLogin{User: t.User, Password: t.Password}
 			if o.Other {
 				login = inventory.BMCLogin(*t.Other)
@@ -245,18 +240,17 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 	p.store(ctx, changes)
 }
 
-// switched returns the status of a node after an operation. Ok is false if the operation has no effect on the status. A start has
-// the time at which the operation began, because the boot can begin before the answer of the BMC arrives.
-func switched(known *inventory.Status, op bmc.Op, begin, now time.Time) (s inventory.Status, ok bool) {
+// switched returns the records of an operation. A start has the time at which the operation began, because the boot can begin
+// before the answer of the BMC arrives.
+func (p *Controller) switched(n *inventory.Node, op bmc.Op, begin time.Time) []inventory.NodeStatus {
+	inv := p.mesh.View()
 	switch {
 	case op == bmc.Off:
-		return inventory.Status{Off: true, UpSince: now}, true
-	case op != bmc.On && op != bmc.Cycle && op != bmc.Reset, op == bmc.On && known.Up:
-		return s, false
-	case len(known.Boots) == 0: // the node was never up
-		return s, known.Off
+		return nodestate.SwitchOff(n, p.mesh.Clocks.Now().UTC())
+	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !nodestate.StatusOf(inv, n).Up:
+		return nodestate.Restart{At: begin}.Records(inv, n)
 	}
-	return inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: begin}, true
+	return nil
 }
 
 // store records which nodes an administrator has switched off or on. Without a leader, the operation succeeds without the record.

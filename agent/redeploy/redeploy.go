@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
@@ -93,24 +94,16 @@ func (s *Steps) open(v *inventory.ImageVersion, a inventory.Artifact) (*os.File,
 	return nil, inventory.Errorf(inventory.KindRefused, "version", v.ID, "head '%s' has no complete copy of version %s: name a different head in --server", s.mesh.Name, v.ID)
 }
 
-// RecordRestart marks the next boot of a node as intended, as lpower does. A kexec sends no DHCP request and fetches no boot script,
-// so the record also begins its boot.
+// RecordRestart marks the next boot of a node as intended, as lpower does.
 func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Restart) error {
-	inv, now := s.mesh.View(), s.mesh.Clocks.Now().UTC()
+	inv := s.mesh.View()
 	if _, ok := inv.Version(r.Kexec); !ok && r.Kexec != "" {
 		return inventory.NotFound("version", r.Kexec)
 	}
-	known, ok := inv.Status(n.ID)
-	if !ok {
-		known = &inventory.Status{}
+	restart := nodestate.Restart{At: s.mesh.Clocks.Now().UTC(), Reported: &r.Reported, Kexec: r.Kexec, Head: s.mesh.Name}
+	records := restart.Records(inv, n)
+	if records == nil {
+		return nil
 	}
-	if !known.Time.Equal(r.Reported) {
-		return nil // the new boot has begun, and a late record would begin a further boot
-	}
-	statuses := []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: now}}}
-	if r.Kexec != "" {
-		begin := inventory.Status{Stage: boot.StageBootRequest, Time: now, Head: s.mesh.Name, Version: r.Kexec, Message: boot.MessageKexec}
-		statuses = append(statuses, inventory.NodeStatus{Name: n.Name, Status: begin})
-	}
-	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: statuses})
+	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: records})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -235,7 +236,7 @@ func TestProblemsAreGrouped(t *testing.T) {
 	if got := list[0].Reason; got != "[2Jneeds 271 MiB, has 0 free" {
 		t.Errorf("reason: %q", got)
 	}
-	if got := oneLine(strings.Repeat("ä", 1000)); len([]rune(got)) != maxReason {
+	if got := nodestate.OneLine(strings.Repeat("ä", 1000)); len([]rune(got)) != 200 {
 		t.Errorf("a long reason has %d characters", len([]rune(got)))
 	}
 }

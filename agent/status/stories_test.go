@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -147,7 +148,7 @@ func (s *story) state() api.NodeState { return reviewNodes(s.View(), reviewed, n
 
 func (s *story) boots() []inventory.Boot {
 	n, _ := s.View().Node("node001")
-	return boothistory.Boots(statusOf(s.View(), n))
+	return boothistory.Boots(nodestate.StatusOf(s.View(), n))
 }
 
 // finding returns the first finding of luna why without arguments.

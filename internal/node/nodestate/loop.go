@@ -33,7 +33,8 @@ func NewLoops(inv *inventory.Inventory, now time.Time) *Loops {
 // new image version, and after a change of the settings.
 func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 	boots := boothistory.Boots(s)
-	first, end := len(boots), l.now
+	first := len(boots)
+	end := l.now
 	for first > 0 && end.Sub(boots[first-1].Start) <= loopTime && UpTime(boots[first-1], end) < Stable {
 		first--
 		end = boots[first].Start
@@ -57,7 +58,8 @@ func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 // unintended returns the last intended boot and the boots after it.
 func (l *Loops) unintended(n *inventory.Node, boots []inventory.Boot) []inventory.Boot {
 	for i := len(boots) - 1; i > 0; i-- {
-		b, before := boots[i], boots[i-1]
+		b := boots[i]
+		before := boots[i-1]
 		isNewVersion := b.Version != "" && before.Version != "" && b.Version != before.Version
 		if b.Ordered || isNewVersion || l.changes.between(n, Configured(before), l.configured(boots, i)) {
 			return boots[i:]
