@@ -83,6 +83,7 @@ type backend struct {
 var (
 	_ api.Backend         = backend{}
 	_ api.RedeployBackend = backend{}
+	_ api.TurnBackend     = backend{}
 	_ api.BMCFactsBackend = backend{}
 )
 

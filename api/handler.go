@@ -162,6 +162,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	redfishRoutes(s)
 	syncRoutes(s)
 	redeployRoutes(s)
+	turnRoutes(s)
 	diskRoutes(s)
 	s.consoles()
 	s.headJobs()

@@ -41,6 +41,7 @@ type Deployment struct {
 	Address   netip.Addr `json:"address,omitzero" doc:"address for SSH"`
 	HostKeys  []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
 	ImageKeys bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
+	Standing  *Standing  `json:"standing,omitempty" doc:"results of earlier rollouts. The field is missing until all heads can store them"`
 }
 
 // Kexec has the values of the boot script for a node that starts its kernel by kexec.
@@ -73,6 +74,7 @@ func redeployRoutes(s *server) {
 	redeployRoute(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their wanted version", func(ctx context.Context, b RedeployBackend, in *struct {
 		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
+		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
 	},
 	) (*body[[]Deployment], error) {
 		if c := caller(ctx); in.Kexec && c.Role < RoleAdmin { // before the first restart
@@ -83,7 +85,11 @@ func redeployRoutes(s *server) {
 		if err != nil {
 			return nil, err
 		}
-		return &body[[]Deployment]{withStates(ctx, s.b, b.Deployments(inv, nodes))}, nil
+		all := b.Deployments(inv, nodes)
+		if b, ok := b.(TurnBackend); ok {
+			b.AddStandings(inv, all, in.Turns)
+		}
+		return &body[[]Deployment]{withStates(ctx, s.b, all)}, nil
 	})
 	redeployRoute(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, b RedeployBackend, in *named) (*body[Kexec], error) {
 		n, ok := s.b.View().Node(in.Name)

@@ -16,9 +16,11 @@ import (
 )
 
 const aboutRedeploy = `Restart the nodes in NAME that do not run their wanted version, and wait until they have
-returned. A canary for each version goes first, then the other nodes follow in batches.
-Current nodes do not restart, so repeat the command after an interruption. They must pass
---check, too. The command does not wait for jobs: with Slurm, make it the RebootProgram.
+returned. A canary tries each new version or new setting first, then the other nodes follow
+in batches. The heads keep the result for all commands: a proven change needs no further
+canary, and a failed change reaches no further node without --overrule.
+Current nodes do not restart, so repeat the command after an interruption. They must be
+healthy, too. The command does not wait for jobs: with Slurm, make it the RebootProgram.
 
 A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
 node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
@@ -26,12 +28,13 @@ does not return, the node restarts through its firmware. The SSH login is that o
 node sync.
 
 A node has returned when it is installed, and its new system answers pings or SSH. If
-the old system answered SSH, the new system must do so, too. A failed canary, a failed
+the old system answered SSH, the new system must do so, too. The node must have no new
+problem with files or accounts, and must pass --check. A failed canary, a failed
 current node, or more failed nodes than --max-failures, stop the command. If a failed
 node was to get another version, the command prints the commands for the rollback.
 
-Exit status: 0 success, 1 a node has failed or could not be restarted, 2 wrong usage or
-no answer of a head, 130 interrupted, 255 a node does not exist.
+Exit status: 0 success, 1 a node or its canary has failed or could not be restarted, 2 wrong
+usage or no answer of a head, 130 interrupted, 255 a node does not exist.
 `
 
 func nodeRedeploy(a *app) *cobra.Command {
@@ -69,6 +72,7 @@ func nodeRedeploy(a *app) *cobra.Command {
 	f.DurationVar(&o.Timeout, "timeout", rollout.DefaultTimeout, "timeout for each boot of a node; 0 means no timeout")
 	f.StringVar(&o.Check, "check", "", "shell command that must succeed on each new system, and on each current node")
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
+	f.BoolVar(&o.Overrule, "overrule", false, "forget the failures of the nodes and of their canaries first; needs the role admin")
 	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
 	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
 	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
@@ -124,6 +128,9 @@ func (o *redeploying) run(ctx context.Context, s *session) error {
 		if names := report.In(state); names != nil {
 			problems = append(problems, state+": "+inventory.CompressHostlist(names))
 		}
+	}
+	if problems == nil && report.Stopped != "" {
+		problems = []string{"not restarted: " + inventory.CompressHostlist(report.In(rollout.Pending))}
 	}
 	if problems != nil {
 		return refusef("node", "", "%s", strings.Join(problems, "\n"))

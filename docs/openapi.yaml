@@ -1154,6 +1154,9 @@ components:
         service:
           description: the node starts a shell instead of an installation
           type: boolean
+        standing:
+          $ref: "#/components/schemas/Standing"
+          description: results of earlier rollouts. The field is missing until all heads can store them
         state:
           $ref: "#/components/schemas/NodeState"
         wanted:
@@ -1772,6 +1775,19 @@ components:
           minimum: 0
           type: integer
       type: object
+    GroupPeer:
+      additionalProperties: false
+      properties:
+        address:
+          format: ip
+          type: string
+        name:
+          type: string
+        version:
+          type: string
+      required:
+        - name
+      type: object
     GroupSpec:
       additionalProperties: false
       properties:
@@ -2134,6 +2150,20 @@ components:
         - time
         - disks
         - key_step
+      type: object
+    Health:
+      additionalProperties: false
+      properties:
+        problems:
+          description: old problems with files and accounts, which the node may still have
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        ssh:
+          description: the SSH server must answer; otherwise an answer to pings is enough
+          type: boolean
       type: object
     ImageStatus:
       additionalProperties: false
@@ -3143,6 +3173,9 @@ components:
           description: "looping: number of boots since the start of the state"
           format: int64
           type: integer
+        incomplete:
+          description: problems of the last boot with files and accounts, one on each line
+          type: string
         name:
           type: string
         outdated:
@@ -3945,6 +3978,52 @@ components:
         - files
         - accounts
       type: object
+    Standing:
+      additionalProperties: false
+      properties:
+        busy:
+          description: a rollout works on the node
+          type: boolean
+        check:
+          description: digest of the check that the present boot has failed
+          type: string
+        curable:
+          description: the last turn has no good result, and a restart may have another result
+          type: boolean
+        damaged:
+          description: the node has failed as a canary, so its hardware is probably not the cause
+          type: boolean
+        exact:
+          description: the present boot has the wanted system, or will get it
+          type: boolean
+        failure:
+          description: why the last turn has failed
+          type: string
+        health:
+          $ref: "#/components/schemas/Health"
+          description: what the node needs to be healthy
+        known:
+          description: the node has had a turn, so the field health comes from the node itself
+          type: boolean
+        open:
+          description: the last turn has no result
+          type: boolean
+        peers:
+          description: some other running nodes of the group
+          items:
+            $ref: "#/components/schemas/GroupPeer"
+          type:
+            - array
+            - "null"
+        resumable:
+          description: the result of the open turn needs no further restart
+          type: boolean
+        system:
+          $ref: "#/components/schemas/System"
+          description: wanted system
+      required:
+        - health
+      type: object
     Status:
       additionalProperties: false
       properties:
@@ -4199,6 +4278,192 @@ components:
       required:
         - node
         - state
+      type: object
+    System:
+      additionalProperties: false
+      properties:
+        settings:
+          description: digest of the files, accounts, variables, kernel options, scripts and networks
+          type: string
+        version:
+          description: image version
+          type: string
+      type: object
+    Turn:
+      additionalProperties: false
+      properties:
+        canary:
+          type: boolean
+        health:
+          $ref: "#/components/schemas/Health"
+          description: what the node needs for its return
+        kexec:
+          description: the restart may use kexec
+          type: boolean
+        no_kexec:
+          description: why the restart may not use kexec
+          type: string
+        node:
+          type: string
+        resumed:
+          description: an earlier rollout has begun the turn
+          type: boolean
+        round:
+          description: "plan: number of the batch, from 0"
+          format: int64
+          type: integer
+      required:
+        - node
+        - health
+      type: object
+    TurnObstacle:
+      additionalProperties: false
+      properties:
+        by_check:
+          description: the canary has failed a check that this rollout does not have
+          type: boolean
+        failure:
+          description: why the canary has failed; empty if it has no result
+          type: string
+        node:
+          type: string
+        retry:
+          description: a restart of the canary would try the system again
+          type: boolean
+        version:
+          type: string
+        wait:
+          description: another rollout waits for the result of the node
+          type: boolean
+      required:
+        - node
+      type: object
+    TurnRequest:
+      additionalProperties: false
+      properties:
+        batch:
+          description: largest number of turns; 0 means no limit
+          format: int64
+          minimum: 0
+          type: integer
+        canaries:
+          description: number of nodes that try a system first
+          format: int64
+          minimum: 0
+          type: integer
+        check:
+          description: digest of the command that tests each node
+          maxLength: 64
+          type: string
+        kexec:
+          description: the rollout prefers kexec
+          type: boolean
+        overrule:
+          description: nodes for which the heads forget all failures, also those of their wanted systems
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        plan:
+          description: change nothing, and return all turns of a rollout without failures
+          type: boolean
+        results:
+          description: results of earlier turns
+          items:
+            $ref: "#/components/schemas/TurnResult"
+          type:
+            - array
+            - "null"
+        rollout:
+          description: random name of the rollout
+          maxLength: 64
+          minLength: 1
+          type: string
+        wishes:
+          description: nodes that need a turn, the best canary first
+          items:
+            $ref: "#/components/schemas/TurnWish"
+          type:
+            - array
+            - "null"
+      required:
+        - rollout
+      type: object
+    TurnResult:
+      additionalProperties: false
+      properties:
+        by_check:
+          description: the check is the reason
+          type: boolean
+        kexec:
+          description: a kexec has begun
+          type: boolean
+        no_kexec:
+          description: why the kexec has not begun, or why the node has not returned from it
+          type: string
+        node:
+          type: string
+        outcome:
+          enum:
+            - running
+            - healthy
+            - failed
+            - untouched
+            - interrupted
+          type: string
+        reason:
+          description: why the node has failed
+          type: string
+        restarted:
+          description: the rollout has restarted the node in this turn
+          type: boolean
+        ssh:
+          description: the SSH server of the new system answers
+          type: boolean
+      required:
+        - node
+        - outcome
+      type: object
+    TurnWish:
+      additionalProperties: false
+      properties:
+        node:
+          type: string
+        peer_ssh:
+          description: the SSH server of another node in the group answers
+          type: boolean
+        reported:
+          description: field of the state of the node, as the rollout has read it
+          format: date-time
+          type: string
+        restart:
+          description: the turn begins with a restart, and not with the wait for a boot
+          type: boolean
+        ssh:
+          description: the SSH server of the node answers
+          type: boolean
+        system:
+          $ref: "#/components/schemas/System"
+          description: wanted system, as the rollout has read it
+      required:
+        - node
+      type: object
+    Turns:
+      additionalProperties: false
+      properties:
+        obstacles:
+          items:
+            $ref: "#/components/schemas/TurnObstacle"
+          type:
+            - array
+            - "null"
+        turns:
+          items:
+            $ref: "#/components/schemas/Turn"
+          type:
+            - array
+            - "null"
       type: object
     Version:
       additionalProperties: false
@@ -7178,6 +7443,13 @@ paths:
           schema:
             description: the caller is going to use kexec, which needs the role admin
             type: boolean
+        - description: the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system
+          explode: false
+          in: query
+          name: turns
+          schema:
+            description: the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system
+            type: boolean
       responses:
         "200":
           content:
@@ -8904,6 +9176,32 @@ paths:
       summary: Compare the ports of the nodes at a switch with the table of the switch
       tags:
         - switches
+  /v1/turns:
+    post:
+      description: "Role: operator"
+      operationId: post-turns
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/TurnRequest"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Turns"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Record the results of a rollout, and ask which nodes may restart
+      tags:
+        - turns
   /v1/versions/{name}:
     delete:
       description: "Role: admin"

@@ -248,8 +248,10 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			}
 			earlier = *known
 		}
-		if marked, isLate := boothistory.RecordLate(earlier, status); isLate && tx.Format() >= inventory.FormatLateRestarts {
+		if marked, isLate := boothistory.RecordLate(earlier, s); isLate && tx.Format() >= inventory.FormatLateRestarts {
 			status = marked
+		} else if tx.Format() >= inventory.FormatRestartsOverSSH {
+			status = boothistory.Record(n, boothistory.BeginUnannounced(n, earlier, status), status)
 		} else if tx.Format() >= inventory.FormatLocalBoots {
 			status = boothistory.Record(n, earlier, status)
 		} else {

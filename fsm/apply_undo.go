@@ -166,6 +166,7 @@ func deleteObject(tx *inventory.Tx, o any, withData bool) {
 		tx.ForgetHardware(o.ID)
 		tx.ForgetLogin(o)
 		tx.ForgetRedfish(o.ID)
+		tx.ForgetAttempt(o.ID)
 	case *inventory.OSImage:
 		for _, v := range slices.Collect(tx.VersionsOf(o.ID)) {
 			tx.Delete(v)

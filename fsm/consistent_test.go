@@ -36,6 +36,8 @@ type state struct {
 	Invites   []inventory.Invite
 	Logins    []inventory.BMCRecord
 	Redfish   []inventory.RedfishState
+	Proofs    []inventory.Proof
+	Attempts  []inventory.Attempt
 	Accounts  []inventory.Account
 	Files     []inventory.File
 }
@@ -107,6 +109,10 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return appendJSON(&s.Files, raw)
 	case "bmc-login":
 		return appendJSON(&s.Logins, raw)
+	case "proof":
+		return appendJSON(&s.Proofs, raw)
+	case "attempt":
+		return appendJSON(&s.Attempts, raw)
 	case "redfish":
 		return appendJSON(&s.Redfish, raw)
 	}
@@ -314,6 +320,9 @@ func (s *state) checkReferences() error {
 		}
 	}
 	for _, o := range s.Statuses {
+		refs = append(refs, ref("node", o.Node))
+	}
+	for _, o := range s.Attempts {
 		refs = append(refs, ref("node", o.Node))
 	}
 	for _, o := range s.Redfish {

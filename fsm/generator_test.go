@@ -372,7 +372,14 @@ func (generator) invite() inventory.Command {
 
 // head returns a random command of a head or about heads.
 func (g generator) head() inventory.Command {
-	switch g.between(0, 10) {
+	switch g.between(0, 11) {
+	case 11:
+		trials := []inventory.Trial{{Settings: "s", Canaries: []inventory.Canary{{Node: 1, Failure: inventory.Failure{Reason: "r", At: epoch}}}}}
+		c := inventory.RecordRollout{Proofs: []inventory.Proof{{Version: g.one("a", "b"), Revision: uint64(g.between(0, 1)), Trials: trials[:g.between(0, 1)]}}}
+		if n, ok := g.inv.Node(g.nodeNames()[0]); ok {
+			c.Attempts = []inventory.Attempt{{Node: n.ID, Open: true, Seen: epoch}}
+		}
+		return c
 	case 10:
 		cancel := g.yes()
 		return inventory.ReinstallNodes{Nodes: g.nodeNames(), Cancel: cancel, Wipe: !cancel && g.yes()}

@@ -87,6 +87,12 @@ func (a *storyActor) act(word string) {
 		a.send(inventory.Apply{Document: kit.Document(strings.ReplaceAll(document, "VERSION", version))})
 	} else if c := a.command(word, version, back); c != nil {
 		a.send(c)
+	} else if word == "kexec" { // the node has last reported an hour before
+		after := a.now.Add(-time.Hour)
+		a.send(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
+			{Name: "n1", After: &after, Status: inventory.Status{SwitchedOn: a.now}},
+			{Name: "n1", After: &after, Status: inventory.Status{Stage: inventory.StageRequest, Time: a.now, Head: "h1"}},
+		}})
 	} else {
 		status := a.status(word)
 		status.Time = a.now

@@ -17,7 +17,9 @@ type Command interface {
 
 // since maps the names of commands to the format version that added the command. Commands of version 1 are not
 // listed.
-var since = map[string]int{"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks}
+var since = map[string]int{
+	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
+}
 
 // Since returns the first format version that supports the command and the values of its fields.
 func Since(c Command) int {
@@ -103,6 +105,7 @@ var verbs = map[string]reflect.Type{
 	"revoke-credential": reflect.TypeFor[RevokeCredential](),
 	"record-status":     reflect.TypeFor[RecordStatus](),
 	"record-bmcs":       reflect.TypeFor[RecordBMCs](),
+	"record-rollout":    reflect.TypeFor[RecordRollout](),
 	"record-redfish":    reflect.TypeFor[RecordRedfish](),
 	"accept-bmc-certs":  reflect.TypeFor[AcceptCertificates](),
 	"create-invite":     reflect.TypeFor[CreateInvite](),

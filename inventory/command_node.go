@@ -18,6 +18,9 @@ func (c RecordStatus) Validate() error { return nil }
 type NodeStatus struct {
 	Name string `json:"name"`
 	Status
+	// After is the time of the last report before a restart, in the records of this restart. If a later boot has begun, the
+	// records only mark this boot as ordered.
+	After *time.Time `json:"after,omitempty" since:"9"`
 }
 
 // LeaseAddress leases an address of the DHCP range to an unknown machine, or renews the lease. The result is the

@@ -24,7 +24,7 @@ import (
 //	6: files and accounts; the fields with the tag since:"6"
 //	7: root=compressed, ImageVersion.CompressedRoot
 //	8: the fields with the tag since:"8"; root=disk
-//	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-
+//	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts
 const FormatVersion = 9
 
 // The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
@@ -39,6 +39,8 @@ const (
 	FormatSignedBoot       = 8 // an image version has its signed boot loaders
 	FormatFinalOrders      = 9 // an ended order for disks cannot return
 	FormatRepeatedProbes   = 9 // all heads repeat the DHCP request of luna doctor
+	FormatRestartsOverSSH  = 9 // the reports after a kexec or a reboot can arrive before the record of the restart
+	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
 )
 

@@ -37,6 +37,8 @@ const (
 	tFile       = "file"
 	tHardware   = "hardware"
 	tRedfish    = "redfish"
+	tProof      = "proof"
+	tAttempt    = "attempt"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was

@@ -1,5 +1,5 @@
 // Package redeploy is the part of a head for luna node redeploy: it describes nodes, gives out what kexec needs, and records
-// restarts. Package cli/internal/rollout decides which node restarts when.
+// restarts. Package canary decides which nodes may restart, and package rollout restarts them.
 package redeploy
 
 import (
@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -22,11 +23,12 @@ import (
 type Steps struct {
 	mesh  *mesh.Mesh
 	files func(sha256 string) (path string, ok bool)
+	turns *canary.Head
 }
 
 // New returns the Steps of a head. files finds the artifacts on the local head.
 func New(m *mesh.Mesh, files func(sha256 string) (path string, ok bool)) *Steps {
-	return &Steps{m, files}
+	return &Steps{m, files, newTurns(m)}
 }
 
 // Deployments describes the nodes. A state has only the name of its node.

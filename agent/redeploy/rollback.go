@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -16,7 +17,7 @@ func rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, w
 	var candidates []string
 	if s, ok := inv.Status(n.ID); ok {
 		for _, b := range slices.Backward(s.Boots) {
-			if boothistory.Reached(b, inventory.StageUp) {
+			if boothistory.Reached(b, inventory.StageUp) || canary.IsProven(inv.Proof(b.Version)) {
 				candidates = append(candidates, b.Version)
 			}
 		}
@@ -29,7 +30,7 @@ func rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, w
 	}
 	for _, id := range candidates {
 		switch v, ok := inv.Version(id); {
-		case !ok || id == wanted.ID || v.Image != image.ID || !v.Ready || image.IsWithdrawn(id):
+		case !ok || id == wanted.ID || v.Image != image.ID || !v.Ready || image.IsWithdrawn(id) || canary.IsSuspect(inv.Proof(id)):
 		case pinned:
 			return fmt.Sprintf("luna %s set %s version=%s", pin.Object, pin.Name, id)
 		default: // the wanted version is the newest one

@@ -63,11 +63,6 @@ func (m *machine) run(ctx context.Context) {
 }
 
 func (m *machine) restart(ctx context.Context, how string) (err error) {
-	if how != "reset" {
-		if err := m.shutDown(ctx); err != nil {
-			return err
-		}
-	}
 	m.sshd.Kill9()
 	old := m.root
 	m.boots++
@@ -81,17 +76,6 @@ func (m *machine) restart(ctx context.Context, how string) (err error) {
 		return err
 	}
 	return m.start(ctx, m.c.head, "host", "no")
-}
-
-// shutDown stands for the seconds of a clean shutdown. In this time, luna tells the heads about the restart.
-func (m *machine) shutDown(ctx context.Context) error {
-	return site.Until(ctx, time.Minute, "the heads know about the restart", func() error {
-		states, err := m.c.client().States(ctx, m.Name())
-		if err == nil && states[0].State != api.NodeBooting {
-			err = fmt.Errorf("the state is %+v", states[0])
-		}
-		return err
-	})
 }
 
 // startLoaded runs the installer with the command line and the token that kexec has received.
@@ -156,17 +140,6 @@ func (c *cluster) client() *api.Client {
 	}}}
 }
 
-// awaitPings waits until the heads know that all nodes are up. A redeployment ends earlier if the SSH servers answer.
-func (c *cluster) awaitPings() {
-	c.must(site.Until(c.Context(), time.Minute, "all nodes are up", func() error {
-		states, err := c.client().States(c.Context(), "*")
-		if err == nil && slices.ContainsFunc(states, func(s api.NodeState) bool { return s.State != api.NodeUp }) {
-			err = fmt.Errorf("the states are %+v", states)
-		}
-		return err
-	}))
-}
-
 // redeploy checks the exit status of luna node redeploy, and returns stdout.
 func (c *cluster) redeploy(status int, args ...string) string {
 	c.Helper()
@@ -199,7 +172,6 @@ func TestRedeploy(t *testing.T) {
 	resets(0, 0, 0)
 	c.equal(c.redeploy(0, "*"), "node[001-003]: redeployed to version "+version+" through the BMC")
 	c.equal(c.redeploy(0, "*"), "node[001-003]: current")
-	c.awaitPings()
 	c.equal(c.redeploy(0, "*", "--check", "test -e /etc/second"), "node[001-003]: current")
 	out := c.redeploy(1, "node001", "--check", "exit 3", "--timeout", "1s")
 	if c.contains(out, "stopped: the current node node001 has failed"); strings.Contains(out, "roll back") {
@@ -219,12 +191,17 @@ node003: redeployed to version %[1]s through the BMC
 	resets(1, 1, 2)
 	c.contains(c.luna("node", "show", "node001", "--script", "boot"), "imgargs kernel "+read(c.path("node001-root1/tmp/args"))+" ||")
 
-	c.awaitPings() // a rollback prefers the last version that was up
 	c.pack("etc/broken")
 	var report rollout.Report
-	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--kexec", "--timeout", "4s", "-o", "json"))).Decode(&report))
+	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--timeout", "4s", "-o", "json"))).Decode(&report))
 	c.equal(fmt.Sprint(report.In(rollout.Failed), report.In(rollout.Pending), report.Stopped), "[node001] [node002 node003]the canary node001 has failed")
-	c.equal(strings.Join(report.Rollback, "\n"), "luna osimage rollback compute --to "+good+"\nluna node redeploy node001 --kexec")
+	c.equal(strings.Join(report.Rollback, "\n"), "luna osimage rollback compute --to "+good+"\nluna node redeploy node001")
+	c.contains(c.redeploy(1, "node[002-003]", "--force", "--kexec", "--batch", "0"), "stopped: the canary node001 has failed with version")
+	c.contains(c.redeploy(1, "node002", "--overrule", "--server", "https://"+c.head.Addr.String(), "--credential", c.path("operator.pem")), "this needs the role admin")
+	c.contains(c.redeploy(0, "node002", "--overrule", "--dry-run"), "node002: canary")
+	forOldClient, err := c.client().Deployments(t.Context(), "node002", false)
+	c.must(err)
+	c.contains(forOldClient[0].Refusal, "the canary node001 has not returned")
 	resets(2, 1, 2)
 	c.luna(strings.Fields(report.Rollback[0])[1:]...)
 	c.contains(c.luna(strings.Fields(report.Rollback[1])[1:]...), "node001: redeployed to version "+good+" through the BMC")
@@ -236,4 +213,13 @@ node003: redeployed to version %[1]s through the BMC
 	if len(last.Boots) != 4 || slices.ContainsFunc(last.Boots[1:], func(b inventory.Boot) bool { return !b.Ordered }) {
 		t.Errorf("want three ordered boots after the first boot: %+v", last.Boots)
 	}
+
+	c.write("conf", "{{ .Vars.cpus }}")
+	c.luna("group", "set", "compute", "vars.cpus=4")
+	c.luna("file", "add", "/etc/slurm.conf", "content=@"+c.path("conf"), "template=true")
+	c.luna("group", "set", "compute", "vars.cpus=")
+	c.contains(c.redeploy(1, "*", "--force", "--kexec"), "node001: failed: installed, but with a new problem: file /etc/slurm.conf")
+	c.contains(c.redeploy(1, "node001"), "stopped: the current node node001 has failed")
+	c.luna("group", "set", "compute", "vars.cpus=8")
+	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\nnode[002-003]: current")
 }

@@ -11,13 +11,15 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
 
 const (
 	pollInterval = time.Second
 	// logInterval is the time between two lines about the stages of a batch, and repeatInterval the time between equal lines.
-	logInterval, repeatInterval = 10 * time.Second, time.Minute
+	logInterval    = 10 * time.Second
+	repeatInterval = time.Minute
 	// headTimeout is the longest time without an answer of a head.
 	headTimeout = 2 * time.Minute
 )
@@ -29,90 +31,148 @@ type observation struct {
 	at time.Duration
 }
 
-// event is a note about a node, or its result.
+// event is a note about a node, or the end of its turn.
 type event struct {
-	*node
-	note   string
-	result *Result
+	node  *node
+	note  string
+	ended *turn
+}
+
+// batch has the turns that run at the same time.
+type batch struct {
+	*rollout
+	title   string
+	open    map[*node]chan observation
+	results []api.TurnResult // that the heads do not have yet
+	renewed time.Time
+
+	clock    time.Duration // see observation
+	polled   time.Time
+	logged   time.Duration
+	lastLine string
 }
 
 // run redeploys the nodes of a batch at the same time. One request reads the states of all these nodes.
-func (r *rollout) run(ctx context.Context, batch []*node) error {
+func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	title := fmt.Sprint("batch ", batch[0].Batch)
-	if batch[0].Canary {
-		title = "canary"
-	} else if batch[0].isTested {
-		title = "test of the current nodes"
-	}
-	r.progress(title + ": " + hostlist(batch))
-	events, open := make(chan event), map[*node]chan observation{}
-	for _, n := range batch {
-		seen := make(chan observation, 1)
-		open[n] = seen
-		t := &turn{Options: r.Options, Result: n.Result, cluster: r.cluster, node: n.api, seen: seen, tell: func(note string) { events <- event{node: n, note: note} }}
+	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now()}
+	r.progress(b.title + ": " + hostlist(nodes))
+	events := make(chan event)
+	for _, n := range nodes {
+		b.open[n] = make(chan observation, 1)
+		t := r.newTurn(n, b.open[n], func(note string) { events <- event{node: n, note: note} })
 		go func() {
-			// An installed system that answers SSH is current, also if no ping has reached it.
-			run := t.run
-			if n.isTested = n.isTested || r.Check != "" && r.mayBeCurrent(n.api) && r.cluster.Answers(ctx, n.api); n.isTested {
-				run = t.test
-			}
-			events <- event{node: n, result: run(ctx)}
+			t.run(ctx)
+			events <- event{node: n, ended: t}
 		}()
 	}
-	var failure error
-	var lastLine string
-	var clock, logged time.Duration
-	ticker, last := time.NewTicker(pollInterval), time.Now()
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	for len(open) > 0 {
+	var failure error
+	for len(b.open) > 0 {
 		select {
 		case e := <-events:
-			if e.result != nil {
-				e.Result = *e.result
-				delete(open, e.node)
-			}
-			if text := e.text(); text != "" {
-				r.progress(e.Node + ": " + text)
-			}
+			b.handle(e)
 		case <-ticker.C:
-			states, err := patiently(ctx, r.progress, func() ([]api.NodeState, error) {
-				defer func() { last = time.Now() }()
-				states, err := r.cluster.States(ctx, hostlist(slices.Collect(maps.Keys(open))))
-				if err == nil {
-					clock += time.Since(last)
-				}
-				return states, err
-			})
-			if err != nil {
-				failure = cmp.Or(failure, err)
+			if failure == nil {
+				failure = b.poll(ctx)
+			}
+			if failure != nil {
 				cancel()
-				continue
-			}
-			for _, s := range states {
-				replace(open[r.byName[s.Name]], observation{s, clock})
-			}
-			line := fmt.Sprintf("%s: %s; %d of %d nodes done", title, stages(states), len(r.nodes)-len(r.in(Pending)), len(r.nodes))
-			if clock-logged >= logInterval && line != lastLine || clock-logged >= repeatInterval {
-				logged, lastLine = clock, line
-				r.progress(line)
 			}
 		}
+	}
+	if failure == nil {
+		failure = b.record(ctx)
+	}
+	if ctx.Err() != nil {
+		b.recordAtExit(ctx)
 	}
 	return cmp.Or(failure, ctx.Err())
 }
 
-func (e event) text() string {
+func titleOf(first *node) string {
 	switch {
-	case e.result == nil:
-		return e.note
-	case e.State == Failed || e.State == Missed:
-		return e.State + ": " + e.Reason
-	case e.State == Redeployed && e.Canary:
-		return fmt.Sprintf("returned after %.0f s", e.Seconds)
+	case first.isTested:
+		return "test of the current nodes"
+	case first.Canary:
+		return "canary"
 	}
-	return ""
+	return fmt.Sprint("batch ", first.Batch)
+}
+
+func (b *batch) handle(e event) {
+	n := e.node
+	if e.ended == nil {
+		b.progress(n.Node + ": " + e.note)
+		return
+	}
+	delete(b.open, n)
+	n.Result = e.ended.Result
+	n.mustRestart = e.ended.mustRestart
+	if e.ended.record.Outcome != "" {
+		b.results = append(b.results, e.ended.record)
+	}
+	switch {
+	case n.State == Failed || n.State == Missed:
+		b.progress(n.Node + ": " + n.State + ": " + n.Reason)
+	case n.State == Redeployed && n.Canary:
+		b.progress(fmt.Sprintf("%s: returned after %.0f s", n.Node, n.Seconds))
+	}
+}
+
+// poll gives the turns the states of their nodes, and gives the heads the new results.
+func (b *batch) poll(ctx context.Context) error {
+	open := slices.Collect(maps.Keys(b.open))
+	states, err := patiently(ctx, b.progress, func() ([]api.NodeState, error) {
+		states, err := b.cluster.States(ctx, hostlist(open))
+		if err == nil {
+			b.clock += time.Since(b.polled)
+		}
+		b.polled = time.Now()
+		return states, err
+	})
+	if err != nil {
+		return err
+	}
+	for _, s := range states {
+		replace(b.open[b.byName[s.Name]], observation{s, b.clock})
+	}
+	line := fmt.Sprintf("%s: %s; %d of %d nodes done", b.title, stages(states), len(b.nodes)-len(b.in(Pending)), len(b.nodes))
+	if b.clock-b.logged >= logInterval && line != b.lastLine || b.clock-b.logged >= repeatInterval {
+		b.logged = b.clock
+		b.lastLine = line
+		b.progress(line)
+	}
+	if time.Since(b.renewed) >= canary.RenewInterval {
+		b.renewed = time.Now()
+		for _, n := range only(open, func(n *node) bool { return n.Canary }) {
+			b.results = append(b.results, api.TurnResult{Node: n.Node, Outcome: canary.Running})
+		}
+	}
+	return b.record(ctx)
+}
+
+func (b *batch) record(ctx context.Context) error {
+	if b.results == nil {
+		return nil
+	}
+	if _, err := b.ask(ctx, api.TurnRequest{Results: b.results}); err != nil {
+		return err
+	}
+	b.results = nil
+	b.polled = time.Now() // the request may have waited for a head
+	return nil
+}
+
+// recordAtExit makes a short last attempt after an interruption. Without the results, the heads keep the turns open.
+func (b *batch) recordAtExit(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	if err := b.record(ctx); err != nil {
+		b.progress("the heads have not recorded the last results: repeat the command")
+	}
 }
 
 // replace puts a value into a channel, in place of a value that nobody has read.
@@ -144,14 +204,15 @@ func stages(states []api.NodeState) string {
 	return strings.Join(parts, ", ")
 }
 
-// patiently repeats a request while no head answers. The next request can reach a different head.
+// patiently repeats a request while no head answers. The next request can reach a different head. A repetition must be harmless.
 func patiently[T any](ctx context.Context, progress func(string), ask func() (T, error)) (T, error) {
-	for begin, first := time.Now(), true; ; first = false {
+	begin := time.Now()
+	for first := true; ; first = false {
 		answer, err := ask()
-		if ctx.Err() != nil {
+		if err != nil && ctx.Err() != nil {
 			return answer, ctx.Err()
 		}
-		if !errors.Is(err, inventory.ErrUnavailable) || time.Since(begin) > headTimeout {
+		if !lacksHead(err) || time.Since(begin) > headTimeout {
 			return answer, err
 		}
 		if first {
@@ -162,4 +223,9 @@ func patiently[T any](ctx context.Context, progress func(string), ask func() (T,
 		case <-time.After(pollInterval):
 		}
 	}
+}
+
+// lacksHead reports whether a request has failed because of the heads.
+func lacksHead(err error) bool {
+	return errors.Is(err, inventory.ErrUnavailable) || errors.Is(err, inventory.ErrUnknown)
 }

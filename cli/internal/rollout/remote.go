@@ -52,12 +52,25 @@ func fresh[T any](head api.Client, ask func(*api.Client) (T, error)) (T, error) 
 
 // Deployments implements Cluster.
 func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error) {
-	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.Deployments(ctx, nodes, kexec) })
+	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.DeploymentsForTurns(ctx, nodes, kexec) })
 }
 
 // States implements Cluster.
 func (r *Remote) States(ctx context.Context, nodes string) ([]api.NodeState, error) {
 	return fresh(*r.Head, func(c *api.Client) ([]api.NodeState, error) { return c.States(ctx, nodes) })
+}
+
+// Turns implements Cluster. The request gets two seconds after an interruption, because the rollout has to give granted turns back.
+func (r *Remote) Turns(ctx context.Context, request api.TurnRequest) (api.Turns, error) {
+	if err := ctx.Err(); err != nil {
+		return api.Turns{}, err
+	}
+	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(2*time.Second, cancel) })()
+	head := *r.Head
+	head.DryRun = false // the request has the field Plan
+	return head.Turns(own, request)
 }
 
 // Power implements Cluster.
@@ -68,7 +81,8 @@ func (r *Remote) Power(ctx context.Context, node, do string) (state string, err 
 		if e.Power == nil {
 			return
 		}
-		if state = e.Power.Power; e.Power.Error != "" {
+		state = e.Power.Power
+		if e.Power.Error != "" {
 			failed = errors.New(e.Power.Error)
 		}
 	})

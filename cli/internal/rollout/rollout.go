@@ -1,19 +1,19 @@
 // Package rollout brings running nodes to their wanted version: a canary for each version first, then batches.
 //
-// A rollout has no stored state. Before each batch it reads the nodes from a head, so a repeated rollout continues where an
-// interrupted one has ended, and a version that appears during a rollout gets its own canary.
+// The heads decide which nodes may restart, and keep the results: see package canary. Before each batch, the rollout reads the
+// nodes again. So a repeated rollout continues an interrupted one, and a change during a rollout gets its own canary.
 package rollout
 
 import (
-	"cmp"
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -32,6 +32,7 @@ type Options struct {
 	Kexec       bool
 	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
 	Check       string // command that must succeed on a current node, and on a node before the node has returned
+	Overrule    bool   // forget the failures of the nodes and of their wanted systems first
 	DryRun      bool
 	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
 	// Guard, a node gets no second boot after the end of its installation.
@@ -45,6 +46,8 @@ type Cluster interface {
 	Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error)
 	// States fails if the answer may be stale.
 	States(ctx context.Context, nodes string) ([]api.NodeState, error)
+	// Turns records results, and asks which nodes may restart.
+	Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error)
 	// Power executes an operation of lpower, and returns the power state.
 	Power(ctx context.Context, node, do string) (string, error)
 	Kexec(ctx context.Context, d api.Deployment) error
@@ -54,102 +57,40 @@ type Cluster interface {
 	Check(ctx context.Context, d api.Deployment, command string) error
 }
 
-// The states of a Result.
-const (
-	Current    = "current"    // the node runs its wanted version
-	Redeployed = "redeployed" // the node has returned
-	Skipped    = "skipped"    // the node does not run, or takes no installation
-	Planned    = "planned"    // a dry run would restart the node
-	Missed     = "missed"     // the node could not be restarted
-	Failed     = "failed"     // the node has not returned, or is current and has failed its test
-	Restarted  = "restarted"  // the rollout ended before the node could return
-	Pending    = "pending"    // the rollout ended before the turn of the node
-)
-
-// The methods of a Result.
-const (
-	ByKexec  = "kexec"
-	ByBMC    = "bmc"
-	ByReboot = "reboot"
-)
-
-// Result is the result for a node.
-type Result struct {
-	Node    string   `json:"node"`
-	State   string   `json:"state"`
-	From    string   `json:"from,omitempty"` // image version before the rollout
-	To      string   `json:"to,omitempty"`
-	Batch   int      `json:"batch,omitempty"` // counts from 1
-	Canary  bool     `json:"canary,omitempty"`
-	Method  string   `json:"method,omitempty"` // of the last restart
-	Seconds float64  `json:"seconds,omitempty"`
-	Reason  string   `json:"reason,omitempty"`
-	Notes   []string `json:"notes,omitempty"` // why a method was given up, and what a planned restart erases
-
-	isUntried bool // the node has failed before it has loaded its version
-}
-
-// Report is the result of a rollout.
-type Report struct {
-	Nodes    []Result `json:"nodes"`              // in the order of the selection
-	Stopped  string   `json:"stopped,omitempty"`  // why the rollout ended early
-	Rollback []string `json:"rollback,omitempty"` // commands that take back the versions of the failed nodes
-}
-
-// In returns the names of the nodes with one of the states.
-func (r Report) In(states ...string) (names []string) {
-	for _, n := range r.Nodes {
-		if slices.Contains(states, n.State) {
-			names = append(names, n.Node)
-		}
-	}
-	return names
-}
-
 // rollout is the state of Run.
 type rollout struct {
 	Options
+	id       string
 	cluster  Cluster
 	progress func(string)
 	nodes    []*node
 	byName   map[string]*node
-	proven   map[string]bool // versions whose canaries have returned
+	batches  int
+	missed   []*node // canaries in a row that could not be restarted
+	waitsFor string  // nodes of other rollouts, as last announced
 }
 
 // node is a selected node.
 type node struct {
 	Result
-	api api.Deployment // as before its batch
+	api  api.Deployment // as before its batch
+	turn canary.Turn
+	ssh  probe
 	// isTested is set for a current node whose turn is a test without a restart.
 	isTested bool
+	// mustRestart is set for a node that needs a restart, although it is current or booting.
+	mustRestart bool
+	isRetried   bool // as a canary
 }
 
 // Run redeploys the selected nodes, and calls progress with lines for people, one call at a time. After an error, the report has the
 // results so far. The nodes that have restarted then continue their boots.
 func Run(ctx context.Context, c Cluster, selection string, o Options, progress func(string)) (Report, error) {
-	r := &rollout{Options: o, cluster: c, progress: progress, byName: map[string]*node{}, proven: map[string]bool{}}
-	all, err := c.Deployments(ctx, selection, o.Kexec)
-	for _, d := range all {
-		n := &node{Result: Result{Node: d.State.Name, State: Pending, From: d.State.Version}}
-		r.nodes, r.byName[n.Node] = append(r.nodes, n), n
-	}
+	r := &rollout{Options: o, id: rand.Text(), cluster: c, progress: progress, byName: map[string]*node{}}
 	stopped := ""
-	for number := 1; err == nil && stopped == ""; {
-		open, current := r.classify(all)
-		batch := r.toTest(ctx, open, current)
-		if batch == nil {
-			batch = r.next(open, number)
-			number++
-		}
-		if len(batch) == 0 {
-			break
-		}
-		if !o.DryRun {
-			err = r.run(ctx, batch)
-		}
-		if stopped = r.review(batch); err == nil && stopped == "" && !o.DryRun && len(r.in(Pending)) > 0 {
-			all, err = patiently(ctx, progress, func() ([]api.Deployment, error) { return c.Deployments(ctx, hostlist(r.in(Pending)), o.Kexec) })
-		}
+	err := r.begin(ctx, selection)
+	for err == nil && stopped == "" && len(r.in(Pending)) > 0 {
+		stopped, err = r.step(ctx)
 	}
 	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped}
 	for i, n := range r.nodes {
@@ -165,141 +106,90 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 	return report, err
 }
 
+// begin selects the nodes.
+func (r *rollout) begin(ctx context.Context, selection string) error {
+	all, err := r.cluster.Deployments(ctx, selection, r.Kexec)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	for _, d := range all {
+		n := &node{Result: Result{Node: d.State.Name, State: Pending, From: d.State.Version}}
+		r.nodes = append(r.nodes, n)
+		r.byName[n.Node] = n
+	}
+	if all[0].Standing == nil {
+		r.progress("warning: other commands do not learn the results of the canaries until all heads are upgraded")
+		r.cluster = withOwnRecords(r.cluster, all)
+	}
+	if r.Overrule && !r.DryRun {
+		_, err = r.ask(ctx, api.TurnRequest{Overrule: names(r.nodes)})
+	}
+	return err
+}
+
+// step runs the next batch, or waits for another rollout. It returns the reason to stop, or "".
+func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
+	all, err := r.read(ctx, hostlist(r.in(Pending)))
+	if err != nil {
+		return "", err
+	}
+	open, batch := r.classify(ctx, all)
+	if r.DryRun {
+		return r.plan(ctx, open)
+	}
+	if batch == nil && open != nil {
+		answer, err := r.ask(ctx, api.TurnRequest{Wishes: r.wishes(ctx, open)})
+		if err != nil {
+			return "", err
+		}
+		if len(answer.Turns) == 0 {
+			return r.overcome(ctx, answer.Obstacles)
+		}
+		r.batches++
+		batch = r.assign(answer.Turns)
+	}
+	if batch != nil {
+		err = r.run(ctx, batch)
+	}
+	return r.review(batch), err
+}
+
+// read describes nodes, and waits for a head if necessary.
+func (r *rollout) read(ctx context.Context, nodes string) ([]api.Deployment, error) {
+	all, err := patiently(ctx, r.progress, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec) })
+	if slices.ContainsFunc(all, func(d api.Deployment) bool { return d.Standing == nil }) {
+		return nil, errors.New("the heads no longer have the records of the rollout: repeat the command")
+	}
+	return all, err
+}
+
 // in returns the nodes with a state.
 func (r *rollout) in(state string) []*node {
-	return slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return n.State != state })
+	return only(r.nodes, func(n *node) bool { return n.State == state })
 }
 
-func hostlist(nodes []*node) string {
-	names := make([]string, len(nodes))
+// only returns the nodes that fulfill a condition, or nil.
+func only(nodes []*node, condition func(*node) bool) (some []*node) {
+	for _, n := range nodes {
+		if condition(n) {
+			some = append(some, n)
+		}
+	}
+	return some
+}
+
+func names(nodes []*node) []string {
+	all := make([]string, len(nodes))
 	for i, n := range nodes {
-		names[i] = n.Node
-	}
-	return inventory.CompressHostlist(names)
-}
-
-// classify decides about the pending nodes. The results are the nodes that need a turn, in their order, and the current nodes
-// that are up.
-func (r *rollout) classify(all []api.Deployment) (open, current []*node) {
-	for _, d := range all {
-		if n := r.byName[d.State.Name]; n.State == Pending {
-			n.api, n.To, n.isTested = d, d.Wanted, false
-			if n.State, n.Reason = r.decide(d); n.State == Pending {
-				open = append(open, n)
-			} else if n.State == Current && d.State.State == api.NodeUp {
-				current = append(current, n)
-			}
-		}
-	}
-	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(rank(a.api), rank(b.api)) })
-	return open, current
-}
-
-// toTest returns the current nodes that need a test before further nodes restart. Such a node may be the failed canary of an
-// earlier rollout, which answers pings.
-func (r *rollout) toTest(ctx context.Context, open, current []*node) []*node {
-	if r.DryRun {
-		return nil
-	}
-	if r.Check == "" {
-		current = r.withoutSSH(ctx, open, current)
-	}
-	for _, n := range current {
-		n.State, n.isTested = Pending, true
-	}
-	return current
-}
-
-// sshSamples is the number of current nodes that show whether a version has an SSH server.
-const sshSamples = 3
-
-// withoutSSH returns samples of the current nodes for each version that seems to have lost the SSH server. The old systems of
-// these nodes are gone, so the next node for the version stands for them.
-func (r *rollout) withoutSSH(ctx context.Context, open, current []*node) (all []*node) {
-	answers := func(n *node) bool { return r.cluster.Answers(ctx, n.api) }
-	isKnown := maps.Clone(r.proven)
-	for _, next := range open {
-		if isKnown[next.To] || next.api.State.Version == next.To {
-			continue
-		}
-		isKnown[next.To] = true
-		samples := slices.DeleteFunc(slices.Clone(current), func(n *node) bool { return n.To != next.To })
-		if samples = samples[:min(len(samples), sshSamples)]; len(samples) > 0 && answers(next) && !slices.ContainsFunc(samples, answers) {
-			all = append(all, samples...)
-		}
+		all[i] = n.Node
 	}
 	return all
 }
 
-// next returns the next batch of the open nodes.
-func (r *rollout) next(open []*node, number int) []*node {
-	var batch []*node
-	canaries := map[string]int{}
-	for _, n := range open {
-		if !r.proven[n.To] && !n.api.LocalBoot && canaries[n.To] < r.Canaries {
-			canaries[n.To]++
-			batch = append(batch, n)
-		}
-	}
-	if batch == nil {
-		batch = open[:min(len(open), cmp.Or(r.Batch, len(open)))]
-	}
-	for _, n := range batch {
-		if n.Batch, n.Canary = number, len(canaries) > 0; r.DryRun {
-			n.State = Planned
-			n.Method, n.Reason = r.plan(n.api)
-			if n.api.Reinstall && !n.api.LocalBoot {
-				n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has ordered: see luna status")
-			}
-		}
-	}
-	return batch
-}
-
-// decide returns Pending for a node that needs a restart or a wait.
-func (r *rollout) decide(d api.Deployment) (state, reason string) {
-	s := d.State
-	isWanted := s.Version == d.Wanted && d.Wanted != ""
-	switch {
-	case d.Service && !d.LocalBoot:
-		return Skipped, "the node is in service mode"
-	case d.Refusal != "" && !d.LocalBoot:
-		return Missed, d.Refusal
-	case r.Force:
-		return Pending, ""
-	case s.State == api.NodeOff:
-		return Skipped, "the node is off"
-	case s.State == api.NodeNew:
-		return Skipped, "the node has never booted"
-	case d.Reinstall && !d.LocalBoot:
-		return Pending, ""
-	case isWanted && (s.State == api.NodeUp || d.LocalBoot):
-		return Current, ""
-	case d.Installed:
-		return Skipped, "the node boots from its disk: an installation needs luna node reinstall"
-	case d.LocalBoot:
-		return Skipped, "the node boots from its disk: an installation needs localboot=false"
-	case isWanted && s.State == api.NodeDown:
-		return Skipped, "the node has its wanted version, but is down"
-	}
-	return Pending, ""
-}
-
-// rank sorts the nodes for their turns. A node that has begun its wanted version is the best canary: otherwise each repetition of a
-// stopped rollout would break a further node. Nodes with other problems are the worst canaries.
-func rank(d api.Deployment) int {
-	s := d.State
-	hasBegun := s.Version == d.Wanted || s.Version == "" && s.Stage == inventory.StageRequest // the boot script records no version
-	switch {
-	case s.State == api.NodeBooting, hasBegun && s.State != api.NodeUp && s.State != api.NodeDown && s.State != api.NodeOff:
-		return 0
-	case s.State == api.NodeUp && hasBegun: // with Force
-		return 1
-	case s.State == api.NodeUp || s.State == api.NodeBooted:
-		return 2
-	}
-	return 3
-}
+func hostlist(nodes []*node) string { return inventory.CompressHostlist(names(nodes)) }
 
 // maxMissed is the number of missed canaries that stop a rollout. These nodes probably have a common problem, such as a wrong SSH key.
 const maxMissed = 10
@@ -307,51 +197,21 @@ const maxMissed = 10
 // review returns the reason to stop after a batch, or "".
 func (r *rollout) review(batch []*node) string {
 	failed := r.in(Failed)
-	if tested := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.isTested }); len(tested) > 0 {
+	if tested := only(failed, func(n *node) bool { return n.isTested }); tested != nil {
 		return "the current node " + hostlist(tested) + " has failed"
 	}
-	if canaries := slices.DeleteFunc(slices.Clone(failed), func(n *node) bool { return !n.Canary }); len(canaries) > 0 {
+	if canaries := only(failed, func(n *node) bool { return n.Canary }); canaries != nil {
 		return "the canary " + hostlist(canaries) + " has failed"
 	}
 	if len(failed) > r.MaxFailures {
 		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)
 	}
-	for _, n := range batch {
-		if n.Canary && (n.State == Redeployed || n.State == Current || n.State == Planned) {
-			r.proven[n.To] = true
-		}
+	r.missed = append(r.missed, only(batch, func(n *node) bool { return n.Canary && n.State == Missed })...)
+	if only(batch, func(n *node) bool { return n.State == Redeployed }) != nil {
+		r.missed = nil
 	}
-	if missed := slices.DeleteFunc(r.in(Missed), func(n *node) bool { return !n.Canary || r.proven[n.To] }); len(missed) >= maxMissed {
-		return "the canaries " + hostlist(missed) + " could not be restarted"
+	if len(r.missed) >= maxMissed {
+		return "the canaries " + hostlist(r.missed) + " could not be restarted"
 	}
 	return ""
 }
-
-// rollback returns the commands that take back the versions of the failed nodes, and redeploy the nodes that have got these versions.
-func (r *rollout) rollback() (commands []string) {
-	bad := map[string]bool{}
-	for _, n := range r.in(Failed) {
-		// The version of such a node was not to change. Without Force, other nodes with From == To have never ended their boot.
-		if n.isUntried || n.From == n.To && (r.Force || n.isTested) {
-			continue
-		}
-		// One rollback serves a whole osimage, but each pin needs its own command.
-		isDone := bad[n.To] && slices.ContainsFunc(commands, isImageRollback) && isImageRollback(n.api.Rollback)
-		if c := n.api.Rollback; c != "" && !n.api.LocalBoot && !isDone && !slices.Contains(commands, c) {
-			commands, bad[n.To] = append(commands, c), true
-		}
-	}
-	if commands == nil {
-		return nil
-	}
-	touched := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool {
-		return !bad[n.To] || n.State != Failed && n.State != Redeployed && n.State != Current
-	})
-	again := "luna node redeploy " + hostlist(touched)
-	if r.Kexec {
-		again += " --kexec"
-	}
-	return append(commands, again)
-}
-
-func isImageRollback(command string) bool { return strings.HasPrefix(command, "luna osimage ") }

@@ -28,7 +28,7 @@ type machine struct {
 	noPings, noSSH, noLogin, hangsAfterKexec, dead, off, noNetboot bool
 }
 
-// site is a simulated Cluster.
+// site is a simulated Cluster with heads that store no results. See world for the other heads.
 type site struct {
 	mu       sync.Mutex
 	machines []*machine
@@ -104,6 +104,11 @@ func (s *site) States(ctx context.Context, nodes string) (states []api.NodeState
 		states = append(states, d.State)
 	}
 	return states, err
+}
+
+// Turns is missing, as on the heads of release 0b8a2b7.
+func (s *site) Turns(context.Context, api.TurnRequest) (api.Turns, error) {
+	return api.Turns{}, inventory.ErrNotFound
 }
 
 func (s *site) on(name string, do func(*machine) error) error {
@@ -238,6 +243,17 @@ var scenarios = []scenario{
 		}
 		s.machines[2].off = true
 	}, "", "current current skipped skipped"},
+	{"a reinstallation of a node without pings", func(s *site, _ *Options) {
+		s.want("old")
+		m := s.machines[0]
+		m.Reinstall = true
+		m.State.State = api.NodeBooted
+		m.State.Up = false
+	}, "0 n1 reset", "redeployed current current current"},
+	{"no kexec after a canary could not begin it", func(s *site, o *Options) {
+		o.Kexec = true
+		s.machines[0].noLogin = true
+	}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
 	{"force", func(s *site, o *Options) {
 		o.Force, o.Kexec, o.Canaries, o.Batch = true, true, 0, 0
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Refusal, s.machines[3].State.Version = true, true, "no version", "new"
@@ -261,9 +277,9 @@ var scenarios = []scenario{
 	{"a dry run checks nothing", func(s *site, o *Options) {
 		o.DryRun, o.Check, s.machines[1].State.Version, s.machines[1].fault = true, "gpu", "new", "check"
 	}, "", "planned current planned planned"},
-	{"one current node with SSH is enough", func(s *site, _ *Options) {
+	{"each current node needs the SSH server of its group", func(s *site, _ *Options) {
 		s.machines[0].State.Version, s.machines[1].State.Version, s.machines[0].noSSH = "new", "new", true
-	}, "0 n3 reset, 1 n4 reset", "current current redeployed redeployed"},
+	}, "", "failed (" + notRestarted + "installed, but the SSH server does not answer) current pending pending; the current node n1 has failed"},
 	{"no node has SSH", func(s *site, _ *Options) {
 		for _, m := range s.machines {
 			m.noSSH = true

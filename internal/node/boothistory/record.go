@@ -47,14 +47,28 @@ func Record(n *inventory.Node, earlier, report inventory.Status) inventory.Statu
 
 // RecordLate returns the status after the record of a restart, if the boot of this restart has already begun. The record then only
 // marks the boot, because its other fields describe the old system. ok is false for all other reports.
-func RecordLate(earlier, report inventory.Status) (s inventory.Status, ok bool) {
+func RecordLate(earlier inventory.Status, report inventory.NodeStatus) (s inventory.Status, ok bool) {
 	last := len(earlier.Boots) - 1
-	if report.Stage != "" || last < 0 || !isOrdered(earlier.Boots[last], earlier, report) {
+	if last < 0 {
+		return s, false
+	}
+	isAfter := report.After != nil && earlier.Boots[last].Start.After(*report.After)
+	if !isAfter && (report.Stage != "" || !isOrdered(earlier.Boots[last], earlier, report.Status)) {
 		return s, false
 	}
 	earlier.Boots = slices.Clone(earlier.Boots)
 	earlier.Boots[last].Ordered = true
 	return earlier, true
+}
+
+// BeginUnannounced returns the earlier status with a new boot, if the report is from a new installer on a node that was running.
+// The record of the kexec or of the boot script is then late or lost.
+func BeginUnannounced(n *inventory.Node, earlier, report inventory.Status) inventory.Status {
+	wasRunning := earlier.MayRun() && earlier.Stage != "" && earlier.Stage != inventory.StageRequest
+	if !wasRunning || report.Stage != plan.StageRequest || report.Run == "" || report.Run == earlier.Run || !report.Time.After(earlier.Time) {
+		return earlier
+	}
+	return Record(n, earlier, inventory.Status{Stage: inventory.StageRequest, Time: report.Time, Head: report.Head})
 }
 
 // isOrdered reports whether the last boot b follows a command of lpower. The record of the command can arrive after the first stage.

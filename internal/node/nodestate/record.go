@@ -87,8 +87,12 @@ type Restart struct {
 // also begin the boot.
 func (r Restart) Records(inv *inventory.Inventory, n *inventory.Node) []inventory.NodeStatus {
 	known := StatusOf(inv, n)
-	if r.Reported != nil && !known.Time.Equal(*r.Reported) {
-		return nil // the new boot has begun, and a late record would begin a further boot
+	after := r.Reported
+	if after != nil && inv.Format() < inventory.FormatRestartsOverSSH {
+		if !known.Time.Equal(*after) {
+			return nil // the new boot has begun, and a late record would begin a further boot
+		}
+		after = nil
 	}
 	if len(known.Boots) == 0 && r.Reported == nil { // the node stays new
 		if known.Off {
@@ -97,10 +101,10 @@ func (r Restart) Records(inv *inventory.Inventory, n *inventory.Node) []inventor
 		return nil
 	}
 	start := inventory.Status{Up: known.Up, UpSince: known.UpSince, SwitchedOn: r.At}
-	records := []inventory.NodeStatus{{Name: n.Name, Status: start}}
+	records := []inventory.NodeStatus{{Name: n.Name, Status: start, After: after}}
 	if r.Kexec != "" {
 		boot := inventory.Status{Stage: inventory.StageRequest, Time: r.At, Head: r.Head, Version: r.Kexec, Message: MessageKexec}
-		records = append(records, inventory.NodeStatus{Name: n.Name, Status: boot})
+		records = append(records, inventory.NodeStatus{Name: n.Name, Status: boot, After: after})
 	}
 	return records
 }

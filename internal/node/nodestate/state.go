@@ -43,6 +43,8 @@ type NodeState struct {
 	Version  string    `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
 	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not the wanted one"`
 	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
+
+	Incomplete string `json:"incomplete,omitempty" doc:"problems of the last boot with files and accounts, one on each line"`
 }
 
 // Review finds the states of nodes at one time. A Review is not safe for concurrent use.
@@ -50,6 +52,7 @@ type Review struct {
 	inv      *inventory.Inventory
 	now      time.Time
 	loops    *Loops
+	changes  changes
 	progress map[string]Progress // of running downloads
 	wanted   boothistory.Wanted
 	pings    map[inventory.ID]bool // results of answersPings
@@ -58,7 +61,10 @@ type Review struct {
 
 // NewReview returns a Review for a state of the inventory. The progress of downloads has the names of nodes as its keys.
 func NewReview(inv *inventory.Inventory, now time.Time, progress map[string]Progress) *Review {
-	return &Review{inv: inv, now: now, progress: progress, loops: NewLoops(inv, now), wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{}}
+	return &Review{
+		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now), changes: changes{inv: inv},
+		wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{},
+	}
 }
 
 // StatusOf returns the status of a node, or an empty status.
@@ -77,7 +83,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	version := boothistory.Version(n, s)
 	state := NodeState{
 		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
-		Version: version, Outdated: version != "" && wanted != "" && version != wanted,
+		Version: version, Outdated: version != "" && wanted != "" && version != wanted, Incomplete: incomplete(s.Problems),
 	}
 	if state.Outdated {
 		state.Wanted = wanted

@@ -1,0 +1,44 @@
+package redeploy
+
+import (
+	"context"
+	"time"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/inventory"
+)
+
+func newTurns(m *mesh.Mesh) *canary.Head {
+	return &canary.Head{
+		Read: func(ctx context.Context) (*inventory.Inventory, time.Time, error) {
+			if err := m.Fresh(ctx); err != nil {
+				return nil, time.Time{}, inventory.Errorf(inventory.KindUnavailable, "", "", "%v", err)
+			}
+			return m.View(), m.Clocks.Now().UTC(), nil
+		},
+		Commit: func(ctx context.Context, c inventory.Command) error { return m.Do(ctx, m.Self(), c) },
+	}
+}
+
+// AddStandings implements [api.TurnBackend].
+func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, asksForTurns bool) {
+	if inv.Format() < inventory.FormatRollouts {
+		return
+	}
+	view := s.turns.View(inv, s.mesh.Clocks.Now())
+	for i := range all {
+		d := &all[i]
+		n, _ := inv.Node(d.State.Name)
+		d.Standing = view.Standing(n)
+		if !asksForTurns && d.Refusal == "" {
+			d.Refusal = view.Refusal(n)
+		}
+	}
+}
+
+// Turns implements [api.TurnBackend].
+func (s *Steps) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+	return s.turns.Turns(ctx, r)
+}

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/inventory"
+)
+
+// The messages between a rollout and the heads.
+type (
+	// TurnRequest has the results of a rollout, and the nodes that need a turn.
+	TurnRequest = canary.TurnRequest
+	// TurnWish asks for the turn of a node.
+	TurnWish = canary.TurnWish
+	// TurnResult is the result of a turn.
+	TurnResult = canary.TurnResult
+	// Turns has the nodes that may restart, or the canaries that keep them from it.
+	Turns = canary.Turns
+	// Standing is what the records of rollouts say about a node.
+	Standing = canary.Standing
+)
+
+// TurnBackend keeps the results of canaries for all rollouts. It is an optional part of a [RedeployBackend].
+type TurnBackend interface {
+	// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
+	AddStandings(inv *inventory.Inventory, all []Deployment, asksForTurns bool)
+	// Turns handles a request of a rollout.
+	Turns(ctx context.Context, r TurnRequest) (Turns, error)
+}
+
+func turnRoutes(s *server) {
+	on(s, RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[TurnRequest]) (*body[Turns], error) {
+		b, ok := s.b.(TurnBackend)
+		if !ok {
+			return nil, inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
+		}
+		if in.Body.Overrule != nil && !in.Body.Plan {
+			if c := caller(ctx); c.Role < RoleAdmin {
+				return nil, denied(c, RoleAdmin)
+			}
+			actionOf(ctx).begin("POST /v1/turns (overrule)", inventory.CompressHostlist(in.Body.Overrule))
+		}
+		answer, err := b.Turns(ctx, in.Body)
+		return &body[Turns]{answer}, err
+	})
+}
+
+// DeploymentsForTurns is [Client.Deployments] for a caller that restarts a node only with a turn.
+func (c *Client) DeploymentsForTurns(ctx context.Context, nodes string, kexec bool) ([]Deployment, error) {
+	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?turns=true&kexec="+strconv.FormatBool(kexec), nil)
+}
+
+// Turns records the results of a rollout, and asks which nodes may restart.
+func (c *Client) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
+	return fetch[Turns](ctx, c, "POST", "/v1/turns", r)
+}

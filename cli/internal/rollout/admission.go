@@ -1,0 +1,163 @@
+package rollout
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/inventory"
+)
+
+// waitInterval is the time between two questions about the canary of another rollout.
+const waitInterval = 2 * time.Second
+
+// ask completes a request, and sends it to the heads.
+func (r *rollout) ask(ctx context.Context, request api.TurnRequest) (api.Turns, error) {
+	request.Rollout = r.id
+	request.Canaries = r.Canaries
+	request.Batch = r.Batch
+	request.Kexec = r.Kexec
+	request.Check = r.checkDigest()
+	return patiently(ctx, r.progress, func() (api.Turns, error) { return r.cluster.Turns(ctx, request) })
+}
+
+// checkDigest identifies the check. The heads do not get the text, which may contain a secret.
+func (o Options) checkDigest() string {
+	if o.Check == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(o.Check))
+	return hex.EncodeToString(sum[:8])
+}
+
+func (r *rollout) wishes(ctx context.Context, open []*node) []api.TurnWish {
+	peers := r.newPeers()
+	all := make([]api.TurnWish, len(open))
+	for i, n := range open {
+		all[i] = api.TurnWish{
+			Node: n.Node, System: n.api.Standing.System, Reported: n.api.State.Reported, Restart: r.restarts(n),
+			SSH: n.ssh.answers, PeerSSH: !n.ssh.answers && peers.answer(ctx, n.api.Standing.Peers),
+		}
+	}
+	return all
+}
+
+// assign gives the turns to their nodes.
+func (r *rollout) assign(turns []canary.Turn) (batch []*node) {
+	for _, turn := range turns {
+		n := r.byName[turn.Node]
+		n.turn = turn
+		n.Batch = r.batches + turn.Round
+		n.Canary = turn.Canary
+		if turn.NoKexec != "" {
+			n.Notes = append(n.Notes, "no kexec: "+turn.NoKexec)
+		}
+		batch = append(batch, n)
+	}
+	return batch
+}
+
+// overcome returns "" if a further request may get a turn, and otherwise the reason to stop.
+func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle) (stopped string, _ error) {
+	if r.retry(obstacles) {
+		return "", nil
+	}
+	var busy []string
+	for _, o := range obstacles {
+		if o.Wait && !slices.Contains(busy, o.Node) {
+			busy = append(busy, o.Node)
+		}
+	}
+	if busy == nil && len(obstacles) > 0 {
+		return explain(obstacles[0]), nil
+	}
+	return "", r.await(ctx, inventory.CompressHostlist(busy))
+}
+
+// retry orders a further restart for the selected canaries that are healthy now. Only a new boot shows that the system works
+// without a repair by hand.
+func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
+	for _, o := range obstacles {
+		n := r.byName[o.Node]
+		if n != nil && o.Retry && !o.ByCheck && !n.isRetried && (n.State == Current || n.State == Redeployed && n.Method == "") {
+			n.State = Pending
+			n.mustRestart = true
+			n.isRetried = true
+			found = true
+		}
+	}
+	return found
+}
+
+// await waits until other rollouts have ended the turn of one of the nodes. Without nodes, await only pauses.
+func (r *rollout) await(ctx context.Context, nodes string) error {
+	if nodes != "" && nodes != r.waitsFor {
+		r.waitsFor = nodes
+		r.progress("waiting for another command, which redeploys " + nodes)
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(waitInterval):
+		}
+		if nodes == "" {
+			return nil
+		}
+		all, err := r.read(ctx, nodes)
+		if errors.Is(err, inventory.ErrNotFound) {
+			return nil // the heads know the new name of the node
+		}
+		if err != nil || slices.ContainsFunc(all, func(d api.Deployment) bool { return !d.Standing.Busy }) {
+			return err
+		}
+	}
+}
+
+// plan is the step of a dry run.
+func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ error) {
+	if stopped := r.review(nil); stopped != "" || open == nil {
+		return stopped, nil
+	}
+	request := api.TurnRequest{Plan: true, Wishes: r.wishes(ctx, open)}
+	if r.Overrule {
+		request.Overrule = names(r.nodes)
+	}
+	answer, err := r.ask(ctx, request)
+	if err != nil || r.retry(answer.Obstacles) {
+		return "", err
+	}
+	r.batches = 1
+	for _, n := range r.assign(answer.Turns) {
+		r.describePlan(n)
+	}
+	switch {
+	case len(answer.Obstacles) == 0:
+		return "", nil
+	case answer.Obstacles[0].Wait:
+		return "the command would wait for another command, which redeploys " + answer.Obstacles[0].Node, nil
+	}
+	return explain(answer.Obstacles[0]), nil
+}
+
+func (r *rollout) describePlan(n *node) {
+	n.State = Planned
+	switch {
+	case !r.restarts(n):
+		n.Reason = "the node has begun a boot, and restarts only if it does not return"
+	case n.turn.Kexec:
+		n.Method = ByKexec
+	case n.api.BMC:
+		n.Method = ByBMC
+	default:
+		n.Method = ByReboot
+	}
+	if n.api.Reinstall && !n.api.LocalBoot {
+		n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has ordered: see luna status")
+	}
+}

@@ -1,0 +1,76 @@
+package rollout
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
+)
+
+// ownRecords is a Cluster whose heads cannot store the results of canaries. The same rules then run in the memory of the command.
+type ownRecords struct {
+	Cluster
+
+	mu     sync.Mutex
+	ledger *canary.Ledger
+	facts  map[string]canary.Facts
+	peers  map[string]canary.Sample // by wanted version
+}
+
+func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
+	o := &ownRecords{Cluster: c, facts: map[string]canary.Facts{}, peers: map[string]canary.Sample{}}
+	o.ledger = canary.NewLedger(inventory.Empty(), time.Now(), func(node string) (canary.Facts, bool) {
+		f, ok := o.facts[node]
+		return f, ok
+	})
+	for i, d := range selected {
+		s := d.State
+		o.facts[s.Name] = canary.Facts{ID: inventory.ID(i + 1), State: s}
+		if nodestate.MayRun(s) && o.peers[d.Wanted].Needs(s.Version) {
+			peer := canary.GroupPeer{Name: s.Name, Address: d.Address, Version: s.Version, Problems: nodestate.SetupProblems(s)}
+			o.peers[d.Wanted] = append(o.peers[d.Wanted], peer)
+		}
+	}
+	return o
+}
+
+// Deployments implements Cluster.
+func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error) {
+	all, err := o.Cluster.Deployments(ctx, nodes, kexec)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.ledger.Now = time.Now()
+	for i, d := range all {
+		s := d.State
+		f := canary.Facts{
+			ID: o.facts[s.Name].ID, State: s, Wanted: inventory.System{Version: d.Wanted}, Local: d.LocalBoot,
+			Exact: !s.Outdated || nodestate.IsInFirmware(s),
+		}
+		o.facts[s.Name] = f
+		all[i].Standing = o.ledger.Standing(f, o.peers[d.Wanted])
+	}
+	return all, err
+}
+
+// Turns implements Cluster.
+func (o *ownRecords) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+	var ended []string
+	for _, result := range r.Results {
+		if result.Outcome != canary.Running {
+			ended = append(ended, result.Node)
+		}
+	}
+	if ended != nil {
+		if _, err := o.Deployments(ctx, inventory.CompressHostlist(ended), false); err != nil {
+			return api.Turns{}, err
+		}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.ledger.Now = time.Now()
+	return o.ledger.Handle(r), nil
+}

@@ -1,0 +1,234 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/clustervision/luna/internal/node/nodestate"
+)
+
+// expect runs a command, and compares its restarts and its report. Restarts in the same batch may have any order.
+func (w *world) expect(selection string, o Options, restarts, want string) {
+	w.t.Helper()
+	w.restarts = nil
+	report, _ := w.newProcess().redeploy(w.t.Context(), selection, o)
+	slices.Sort(w.restarts)
+	if got := strings.Join(w.restarts, ", "); got != restarts {
+		w.t.Errorf("restarts: %s\nwant:     %s", got, restarts)
+	}
+	if got := summary(report); !regexp.MustCompile("^" + want + "$").MatchString(got) {
+		w.t.Errorf("report: %s\nwant:   %s", got, want)
+	}
+}
+
+// expectCanaries runs a successful command, and compares the canaries with those of a dry run, too.
+func (w *world) expectCanaries(selection string, o Options, want ...string) {
+	w.t.Helper()
+	for _, o.DryRun = range []bool{true, false} {
+		report, ok := w.newProcess().redeploy(w.t.Context(), selection, o)
+		var got []string
+		for _, n := range report.Nodes {
+			if n.Canary {
+				got = append(got, n.Node)
+			}
+		}
+		if !ok || !slices.Equal(got, want) {
+			w.t.Errorf("dry run %t: canaries %v, want %v: %s", o.DryRun, got, want, summary(report))
+		}
+	}
+}
+
+// with returns the options for flags of the command.
+func with(flags string) Options {
+	has := func(flag string) bool { return slices.Contains(strings.Fields(flags), flag) }
+	o := Options{Canaries: 1, Timeout: time.Minute, Force: has("force"), Kexec: has("kexec"), Overrule: has("overrule"), DryRun: has("dry-run")}
+	if has("check") {
+		o.Check = "gpu"
+	}
+	if has("no-canary") {
+		o.Canaries = 0
+	}
+	return o
+}
+
+const (
+	n1Fails = "failed .* pending pending; the canary n1 has failed"
+	n1Stops = "pending; the canary n1 has failed with version .*--overrule.*"
+)
+
+var stories = map[string]func(w *world){
+	"a proven system needs no canary": func(w *world) {
+		w.pack("")
+		w.expectCanaries("n2", with(""), "n2")
+		w.expectCanaries("*", with(""))
+		w.apply(`{"nodes": {"n1": {"comment": "x", "tags": ["a"]}, "n9": {"group": "cpu"}}, "groups": {"cpu": {"comment": "x"}}}`)
+		w.expectCanaries("n[1-3]", with("force"))
+	},
+	"new settings, kexec and a new check need a canary": func(w *world) {
+		w.expectCanaries("*", with("force"), "n1")
+		for _, change := range []string{
+			`{"cluster": {"vars": {"a": "1"}}}`, `{"accounts": {"bob": {"uid": 2000}}}`, `{"groups": {"cpu": {"postscript": "true"}}}`,
+			`{"osimages": {"compute": {"kernopts": "quiet"}}}`, `{"nodes": {"n1": {"vars": {"rank": "9"}}}}`,
+		} {
+			w.apply(change)
+			w.expectCanaries("*", with("force"), "n1")
+		}
+		w.expectCanaries("*", with("force kexec"), "n1")
+		w.expectCanaries("*", with("force check"), "n1")
+		w.expectCanaries("*", with("force kexec check"))
+		w.apply(`{"nodes": {"n2": {"kernopts": "mem=1G"}, "n3": {"kernopts": "mem=2G"}}}`)
+		w.expectCanaries("*", with("force"), "n1", "n2")
+	},
+	"no option but overrule passes a failure": func(w *world) {
+		w.pack("sshd")
+		w.expect("*", with("force kexec"), "n1 kexec", n1Fails) // n1 answers pings, so it gets no reset
+		w.expect("*", with("force kexec"), "n1 reset", n1Fails)
+		w.expect("n1", with(""), "", "failed .*SSH server.*; the current node n1 has failed")
+		w.setFile("good and unrelated")
+		for _, flags := range []string{"", "force", "no-canary", "dry-run"} {
+			w.expect("n2", with(flags), "", n1Stops)
+		}
+		w.expect("n2", with("overrule dry-run"), "", "planned")
+		w.expect("n2", with(""), "", n1Stops)
+		w.expect("*", with("overrule"), "n2 reset", "current failed .* pending; the canary n2 has failed")
+		w.expect("n3", with("overrule no-canary"), "n3 reset", "failed .*")
+	},
+	"a failure survives a rollback and the deletion of the canary": func(w *world) {
+		w.pack("init")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.withdraw(w.versions[1])
+		w.expect("*", with(""), "n1 reset", "redeployed current current")
+		w.withdraw("")
+		w.expect("n2", with(""), "", n1Stops)
+		w.apply(`{"nodes": {"n1": null}}`)
+		w.expect("n2", with(""), "", n1Stops)
+	},
+	"a repair by hand proves nothing": func(w *world) {
+		w.pack("sshd")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.hosts[0].faults = nil
+		w.expect("n1", with(""), "", "current")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+	},
+	"only the same check clears a failed check": func(w *world) {
+		w.pack("check")
+		w.expect("*", with("check"), "n1 reset", n1Fails)
+		w.expect("n1", with(""), "", "failed .*another --check.*")
+		w.expect("*", with("force"), "", "pending pending pending; .* with the same --check.*")
+	},
+	"a new problem fails, and its correction passes": func(w *world) {
+		w.setFile("template")
+		w.expect("*", with("force kexec"), "n1 kexec", "failed .*new problem: file /etc/site.* pending pending; the canary n1 has failed")
+		w.expect("*", with("force kexec"), "n1 kexec", n1Fails)
+		w.setFile("good")
+		w.expect("*", with(""), "n1 reset", "redeployed current current")
+	},
+	"an old problem of all nodes is no failure": func(w *world) {
+		w.setFile("template")
+		w.powerOn(w.hosts...)
+		w.pack("")
+		report, err := Run(w.t.Context(), w.newProcess(), "*", with(""), func(string) {})
+		if last := report.Nodes[2]; err != nil || last.State != Redeployed || last.Canary || len(last.Notes) != 1 {
+			w.t.Errorf("%+v (%v)", report, err)
+		}
+	},
+	"a node that lpower has broken proves nothing": func(w *world) {
+		w.pack("sshd")
+		w.powerOn(w.hosts[0])
+		w.expect("n1", with(""), "", "failed .*")
+		w.expect("*", with("force"), "n1 reset", n1Fails)
+	},
+	"a node with an old problem proves nothing for the others": func(w *world) {
+		w.setFile("template")
+		w.powerOn(w.hosts[0])
+		w.expect("n1", with(""), "", "failed .*")
+		if _, err := Run(w.t.Context(), w.newProcess(), "n1", with("force"), func(string) {}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.expect("n[2-3]", with("force"), "n2 reset", "failed .* pending; the canary n2 has failed")
+	},
+	"no kexec after its failure on the canary": func(w *world) {
+		w.pack("kexec")
+		w.hosts[1].noBMC = true
+		w.expect("n[1-2]", with("kexec"), "n1 kexec, n1 reset, n2 reboot", "redeployed redeployed")
+		w.expect("n3", with("kexec"), "n3 reset", "redeployed")
+	},
+	"a dead machine does not stop a proven version": func(w *world) {
+		o := with("force")
+		o.Timeout = DefaultTimeout
+		w.expect("n3", o, "n3 reset", "redeployed")
+		w.hosts[0].isDead = true
+		w.setFile("good and new")
+		w.expect("n1", o, "n1 reset", "failed .*")
+		w.expectCanaries("n[2-3]", o, "n2")
+	},
+	"a guard forbids restarts": func(w *world) {
+		o := with("force kexec")
+		o.Guard = func(_ context.Context, node string) error { return map[string]error{"n1": errors.New("jobs")}[node] }
+		var done []string
+		o.Done = func(r Result) { done = append(done, r.State) }
+		w.pack("init")
+		w.expect("*", o, "n2 kexec", "skipped failed .* pending; the canary n2 has failed")
+		if !slices.Equal(done, []string{Skipped, Failed}) {
+			w.t.Errorf("Done has got %v", done)
+		}
+	},
+	"a repetition takes the interrupted canary over": func(w *world) {
+		w.pack("")
+		ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
+		defer cancel()
+		w.newProcess().redeploy(ctx, "*", with(""))
+		w.expect("n2", with(""), "", "pending; the canary n1 has no result .*")
+		time.Sleep(time.Hour)
+		w.expectCanaries("*", with(""), "n1")
+		if w.hosts[0].boots != 2 {
+			w.t.Errorf("n1 has had %d boots", w.hosts[0].boots)
+		}
+	},
+	"a call for each node survives a minute without heads": func(w *world) {
+		w.pack("")
+		time.AfterFunc(3*time.Second, func() { w.locked(func() { w.outage = time.Now().Add(time.Minute) }) })
+		var calls sync.WaitGroup
+		for _, h := range w.hosts {
+			calls.Go(func() {
+				if report, ok := w.newProcess().redeploy(w.t.Context(), h.name, with("force kexec")); !ok {
+					w.t.Error(summary(report))
+				}
+			})
+		}
+		calls.Wait()
+	},
+	"a late record of a restart marks its boot": func(w *world) {
+		h := w.hosts[0]
+		n, _ := w.machine.View().Node(h.name)
+		for _, delay := range []time.Duration{0, 5 * time.Second, 10 * time.Second, time.Minute} {
+			for method, kexec := range map[string]string{ByKexec: w.versions[0], ByReboot: ""} {
+				before := nodestate.StatusOf(w.machine.View(), n)
+				w.locked(func() { w.boot(h, method) })
+				time.Sleep(delay)
+				w.locked(func() { w.recordRestart(h, nodestate.Restart{At: time.Now(), Reported: &before.Time, Kexec: kexec}) })
+				time.Sleep(time.Minute)
+				s := nodestate.StatusOf(w.machine.View(), n)
+				state := nodestate.NewReview(w.machine.View(), time.Now(), nil).State(n)
+				if len(s.Boots) != len(before.Boots)+1 || !s.Boots[len(s.Boots)-1].Ordered || state.State != nodestate.Up {
+					w.t.Errorf("%s, record after %v: %s with %+v", method, delay, state.State, s.Boots)
+				}
+			}
+		}
+	},
+}
+
+func TestStories(t *testing.T) {
+	for name, story := range stories {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { story(newWorld(t, 0, 3, 0)) })
+		})
+	}
+}

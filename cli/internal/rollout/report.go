@@ -1,0 +1,55 @@
+package rollout
+
+import "slices"
+
+// The states of a Result.
+const (
+	Current    = "current"    // the node runs its wanted version
+	Redeployed = "redeployed" // the node has returned
+	Skipped    = "skipped"    // the node does not run, or takes no installation
+	Planned    = "planned"    // a dry run would restart the node
+	Missed     = "missed"     // the node could not be restarted
+	Failed     = "failed"     // the node has not returned, or is current and has failed its test
+	Restarted  = "restarted"  // the rollout ended before the node could return
+	Pending    = "pending"    // the rollout ended before the turn of the node
+)
+
+// The methods of a Result.
+const (
+	ByKexec  = "kexec"
+	ByBMC    = "bmc"
+	ByReboot = "reboot"
+)
+
+// Result is the result for a node.
+type Result struct {
+	Node    string   `json:"node"`
+	State   string   `json:"state"`
+	From    string   `json:"from,omitempty"` // image version before the rollout
+	To      string   `json:"to,omitempty"`
+	Batch   int      `json:"batch,omitempty"` // counts from 1
+	Canary  bool     `json:"canary,omitempty"`
+	Method  string   `json:"method,omitempty"` // of the last restart
+	Seconds float64  `json:"seconds,omitempty"`
+	Reason  string   `json:"reason,omitempty"`
+	Notes   []string `json:"notes,omitempty"` // why a method was given up, and what a planned restart erases
+
+	isUntried bool // the node has failed before it has loaded its version
+}
+
+// Report is the result of a rollout.
+type Report struct {
+	Nodes    []Result `json:"nodes"`              // in the order of the selection
+	Stopped  string   `json:"stopped,omitempty"`  // why the rollout ended early
+	Rollback []string `json:"rollback,omitempty"` // commands that take back the versions of the failed nodes
+}
+
+// In returns the names of the nodes with one of the states.
+func (r Report) In(states ...string) (names []string) {
+	for _, n := range r.Nodes {
+		if slices.Contains(states, n.State) {
+			names = append(names, n.Node)
+		}
+	}
+	return names
+}

@@ -1,0 +1,175 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
+)
+
+// missed is the error of a restart that has not begun.
+type missed struct{ error }
+
+// spared is the reason not to restart a node.
+type spared struct{ error }
+
+var errOff error = spared{errors.New("the node is off")}
+
+// redeploy returns nil if the node has returned.
+func (t *turn) redeploy(ctx context.Context) error {
+	if !t.restarts {
+		return t.follow(ctx)
+	}
+	before := t.node.State.Reported
+	if !t.granted.Kexec {
+		return t.firmware(ctx, before)
+	}
+	if err := t.mayRestart(ctx); err != nil {
+		return err
+	}
+	noKexec := t.cluster.Kexec(ctx, t.node)
+	if noKexec == nil {
+		t.Method = ByKexec
+		t.record.Kexec = true
+		return t.afterKexec(ctx, t.await(ctx, before))
+	}
+	if ctx.Err() != nil {
+		return noKexec
+	}
+	t.note("no kexec: %v", noKexec)
+	err := t.firmware(ctx, before)
+	if t.Method != "" && t.hadSSH && !lacksHead(noKexec) {
+		t.record.NoKexec = noKexec.Error()
+	}
+	return err
+}
+
+// mayRestart comes directly before each restart.
+func (t *turn) mayRestart(ctx context.Context) error {
+	if err := ctx.Err(); err != nil || t.Guard == nil {
+		return err
+	}
+	if err := t.Guard(ctx, t.Node); err != nil {
+		return spared{err}
+	}
+	return nil
+}
+
+// follow waits for a boot that has begun before the turn.
+func (t *turn) follow(ctx context.Context) error {
+	if t.node.BMC && !t.Force && !t.node.State.Up {
+		if state, err := t.cluster.Power(ctx, t.Node, "status"); err == nil && state == "off" {
+			return errOff
+		}
+	}
+	err := t.await(ctx, time.Time{})
+	switch {
+	case err == nil, ctx.Err() != nil, t.node.LocalBoot && !t.Force:
+		return err
+	case t.isUntried && !t.granted.Resumed, !t.node.Standing.Exact: // the node has not tried the wanted system
+		t.mustRestart = true
+		t.note("restarting: %v", err)
+		return err
+	case t.granted.Kexec:
+		t.record.Kexec = true
+		return t.afterKexec(ctx, err)
+	}
+	return t.secondBoot(ctx, err)
+}
+
+// afterKexec handles the result of a kexec. Devices may fail after kexec, and work after a reset.
+func (t *turn) afterKexec(ctx context.Context, failure error) error {
+	if failure == nil || ctx.Err() != nil || t.isFinal {
+		return failure
+	}
+	t.record.NoKexec = failure.Error()
+	return t.secondBoot(ctx, failure)
+}
+
+// secondBoot resets a node that has not returned, if this is safe.
+func (t *turn) secondBoot(ctx context.Context, failure error) error {
+	if !t.node.BMC || t.isFinal {
+		return failure
+	}
+	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false) })
+	if err != nil || all[0].Standing == nil || all[0].Standing.System != t.node.Standing.System { // a new system needs its own turn
+		return failure
+	}
+	now := all[0]
+	// A node that answers may run jobs again. Only a failed check asks for a reset of its devices.
+	answers := now.State.Up || t.record.SSH
+	if answers && !(t.record.ByCheck && t.record.Kexec) || t.Guard != nil && nodestate.MayRun(now.State) {
+		return failure
+	}
+	t.note("reset through the BMC: %v", failure)
+	isSent, err := t.power(ctx, t.Method != "")
+	switch {
+	case errors.Is(err, errOff):
+		return err
+	case !isSent:
+		return fmt.Errorf("%w; BMC: %s", failure, err.Error())
+	case err != nil:
+		t.note("the node may have restarted: BMC: %v", err)
+	}
+	t.node.LocalBoot = now.LocalBoot
+	return t.await(ctx, now.State.Reported)
+}
+
+// firmware restarts the node through its firmware, and waits for the node.
+func (t *turn) firmware(ctx context.Context, before time.Time) error {
+	noBMC := errors.New("the node has no BMC")
+	if t.node.BMC {
+		_, err := t.power(ctx, false)
+		if err == nil {
+			return t.await(ctx, before)
+		}
+		if _, isSpared := errors.AsType[spared](err); isSpared || ctx.Err() != nil {
+			return err
+		}
+		noBMC = fmt.Errorf("BMC: %w", err)
+	}
+	noSSH := t.mayRestart(ctx)
+	if noSSH != nil && t.Method == "" {
+		return noSSH
+	}
+	if noSSH == nil {
+		noSSH = t.cluster.Reboot(ctx, t.node)
+	}
+	if noSSH == nil {
+		t.Method = ByReboot
+		if t.node.BMC {
+			t.note("restarted over SSH: %v", noBMC)
+		}
+		return t.await(ctx, before)
+	}
+	neither := missed{fmt.Errorf("%w; SSH: %w", noBMC, noSSH)}
+	if t.Method == "" {
+		return neither
+	}
+	t.note("the node may have restarted: %v", neither)
+	return t.await(ctx, before)
+}
+
+// power resets the machine. A machine that is off stays off, unless it has to run. isSent reports that the BMC may have got
+// the order: an error does not prove that the machine still runs.
+func (t *turn) power(ctx context.Context, mustRun bool) (isSent bool, _ error) {
+	state, err := patiently(ctx, func(string) {}, func() (string, error) { return t.cluster.Power(ctx, t.Node, "status") })
+	do := "reset"
+	switch {
+	case err != nil:
+		return false, err
+	case state == "off" && !mustRun && !t.Force:
+		return false, errOff
+	case state == "off":
+		do = "on"
+	}
+	if err := t.mayRestart(ctx); err != nil {
+		return false, err
+	}
+	t.Method = ByBMC
+	_, err = t.cluster.Power(ctx, t.Node, do)
+	return true, err
+}

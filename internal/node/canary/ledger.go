@@ -1,0 +1,157 @@
+package canary
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	// RenewInterval is the time between two requests of a rollout that waits for a canary.
+	RenewInterval = 5 * time.Second
+	// busyTime is the time after a request in which no other rollout takes the turn over.
+	busyTime = 30 * time.Second
+	// patience is the time after a request in which other rollouts wait for a canary. A rollout survives two minutes without a head.
+	patience = 3 * time.Minute
+	// maxTrials limits the trials of a version. A forgotten system needs a canary again.
+	maxTrials = 200
+)
+
+// Facts describe a node.
+type Facts struct {
+	ID     inventory.ID
+	State  nodestate.NodeState
+	Wanted inventory.System
+	Local  bool // the next boot is from the disk, and installs nothing
+	Exact  bool // the present boot has the wanted system, or will get it
+}
+
+// Ledger applies requests to the records of an inventory, and keeps the changed records. It is not safe for concurrent use.
+type Ledger struct {
+	Now time.Time
+
+	inv      *inventory.Inventory
+	facts    func(node string) (Facts, bool)
+	proofs   map[string]*inventory.Proof
+	attempts map[inventory.ID]inventory.Attempt
+}
+
+// NewLedger returns a Ledger without changes.
+func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
+	return &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
+}
+
+// Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
+func (l *Ledger) Handle(r TurnRequest) Turns {
+	for _, name := range r.Overrule {
+		if f, ok := l.facts(name); ok {
+			l.overrule(f)
+		}
+	}
+	for _, result := range r.Results {
+		if f, ok := l.facts(result.Node); ok {
+			l.finish(r, f, result)
+		}
+	}
+	if r.Plan {
+		return l.plan(r)
+	}
+	return l.admit(r)
+}
+
+// changes returns the command that stores the changed records.
+func (l *Ledger) changes() (c inventory.RecordRollout) {
+	for _, version := range slices.Sorted(maps.Keys(l.proofs)) {
+		p := *l.proofs[version]
+		if !bytes.Equal(l.inv.Marshal(p), l.inv.Marshal(l.inv.Proof(version))) {
+			c.Proofs = append(c.Proofs, p)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(l.attempts)) {
+		c.Attempts = append(c.Attempts, l.attempts[node])
+	}
+	return c
+}
+
+func (l *Ledger) attempt(node inventory.ID) inventory.Attempt {
+	if a, ok := l.attempts[node]; ok {
+		return a
+	}
+	return l.inv.Attempt(node)
+}
+
+// proof returns a copy of the stored record, which the caller can change.
+func (l *Ledger) proof(version string) *inventory.Proof {
+	if p, ok := l.proofs[version]; ok {
+		return p
+	}
+	p := l.inv.Proof(version)
+	p.Trials = slices.Clone(p.Trials)
+	for i := range p.Trials {
+		t := &p.Trials[i]
+		t.Canaries = slices.Clone(t.Canaries)
+		t.Checks = slices.Clone(t.Checks)
+	}
+	l.proofs[version] = &p
+	return &p
+}
+
+// trial returns the trial of a system for reading.
+func (l *Ledger) trial(s inventory.System) inventory.Trial {
+	for _, t := range l.proof(s.Version).Trials {
+		if t.Settings == s.Settings {
+			return t
+		}
+	}
+	return inventory.Trial{Settings: s.Settings}
+}
+
+// editTrial returns the trial of a system for a change. The result is valid until the next call.
+func (l *Ledger) editTrial(s inventory.System) *inventory.Trial {
+	p := l.proof(s.Version)
+	for i := range p.Trials {
+		if p.Trials[i].Settings == s.Settings {
+			return &p.Trials[i]
+		}
+	}
+	if len(p.Trials) >= maxTrials {
+		oldest := max(0, slices.IndexFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) == 0 }))
+		p.Trials = slices.Delete(p.Trials, oldest, oldest+1)
+	}
+	p.Trials = append(p.Trials, inventory.Trial{Settings: s.Settings})
+	return &p.Trials[len(p.Trials)-1]
+}
+
+// wasSeen reports whether a rollout has asked about an open turn within a time.
+func (l *Ledger) wasSeen(a inventory.Attempt, within time.Duration) bool {
+	return a.Rollout != "" && l.Now.Sub(a.Seen).Abs() < within
+}
+
+// canaryIn returns the entry of a node in a trial, or nil.
+func canaryIn(t inventory.Trial, node inventory.ID) *inventory.Canary {
+	for i := range t.Canaries {
+		if t.Canaries[i].Node == node {
+			return &t.Canaries[i]
+		}
+	}
+	return nil
+}
+
+// IsProven reports whether the canaries of a version have returned healthy, with any settings.
+func IsProven(p inventory.Proof) bool {
+	return slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool {
+		return t.Returned && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
+	})
+}
+
+// IsSuspect reports whether a version is not proven, although nodes have tried it.
+func IsSuspect(p inventory.Proof) bool {
+	return !IsProven(p) && slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
+}
+
+// isUnsettled reports whether the last turn may have damaged the node.
+func isUnsettled(a inventory.Attempt) bool { return a.Open || a.Failure.Reason != "" }

@@ -1,0 +1,113 @@
+package inventory
+
+import (
+	"iter"
+	"time"
+)
+
+// This file has the records of luna node redeploy. The state machine only stores them. Package internal/node/canary has the rules.
+
+// System identifies what a node gets from a boot.
+type System struct {
+	Version  string `json:"version,omitempty" doc:"image version"`
+	Settings string `json:"settings,omitempty" doc:"digest of the files, accounts, variables, kernel options, scripts and networks"`
+}
+
+// Proof has the results of the canaries of an image version.
+type Proof struct {
+	Version  string  `json:"version"`
+	Revision uint64  `json:"revision"`
+	Trials   []Trial `json:"trials,omitempty"` // the newest last
+}
+
+// Trial has the results of the canaries of a System.
+type Trial struct {
+	Settings string `json:"settings"`
+	// Canaries are the nodes that may have the system, and have not returned healthy with it.
+	Canaries []Canary `json:"canaries,omitempty"`
+
+	Returned bool     `json:"returned,omitempty"` // a node has returned healthy
+	SSH      bool     `json:"ssh,omitempty"`      // such a node had an SSH server
+	Checks   []string `json:"checks,omitempty"`   // digests of the commands that such nodes have passed
+	Problems []string `json:"problems,omitempty"` // old problems that all such nodes still had
+
+	Kexec       bool   `json:"kexec,omitempty"`         // a node has returned from a kexec
+	NoKexec     string `json:"no_kexec,omitempty"`      // why the kexec of a canary has failed
+	NoKexecFrom string `json:"no_kexec_from,omitempty"` // if set, NoKexec applies only to nodes that run this version
+}
+
+// Canary is a node in a Trial.
+type Canary struct {
+	Node    ID     `json:"node"`
+	Name    string `json:"name"`    // for messages about a deleted node
+	Rollout string `json:"rollout"` // that has selected the node
+	// Minor reports that the healthy return of another node counts more. The node only tries kexec, or was in a batch without a canary.
+	Minor   bool    `json:"minor,omitempty"`
+	Failure Failure `json:"failure,omitzero"`
+}
+
+// Failure describes a node that has not returned healthy.
+type Failure struct {
+	System   System    `json:"system,omitzero"` // empty if the node may have booted other settings
+	Reason   string    `json:"reason"`
+	Check    string    `json:"check,omitempty"` // digest of the command that has failed
+	At       time.Time `json:"at"`
+	Reported time.Time `json:"reported,omitzero"` // Status.Time at the failure
+	NoBoot   bool      `json:"no_boot,omitempty"` // no head has seen a boot after the restart
+}
+
+// Attempt is the last turn of a node in a rollout.
+type Attempt struct {
+	Node     ID     `json:"node"`
+	Revision uint64 `json:"revision"`
+	System   System `json:"system,omitzero"` // empty for a boot from the disk
+
+	Open     bool      `json:"open,omitempty"`    // the turn has no result
+	Rollout  string    `json:"rollout,omitempty"` // that waits for the result
+	Seen     time.Time `json:"seen,omitzero"`     // last request of this rollout about the node
+	Reported time.Time `json:"reported,omitzero"` // Status.Time before the turn
+	From     string    `json:"from,omitempty"`    // image version before the turn
+	Restart  bool      `json:"restart,omitempty"` // the turn begins with a restart, and not with a wait
+	Kexec    bool      `json:"kexec,omitempty"`   // the restart may use kexec
+
+	// SSH and Problems describe the node before its first turn, or after its last good turn.
+	SSH      bool     `json:"ssh,omitempty"`
+	Problems []string `json:"problems,omitempty"`
+	// Failure stays until the node is healthy again.
+	Failure Failure `json:"failure,omitzero"`
+}
+
+// Proof returns the results for an image version. Before the first canary, the Proof has no trials.
+func (inv *Inventory) Proof(version string) Proof {
+	if p, ok := get[Proof](inv, tProof, "id", nameKey(version)); ok {
+		return *p
+	}
+	return Proof{Version: version}
+}
+
+// Proofs returns the stored results. Some may belong to deleted versions.
+func (inv *Inventory) Proofs() iter.Seq[*Proof] { return each[Proof](inv, tProof, "id") }
+
+// Attempt returns the last turn of a node. Before the first turn, the revision is 0.
+func (inv *Inventory) Attempt(node ID) Attempt {
+	if a, ok := get[Attempt](inv, tAttempt, "id", idKey(node)); ok {
+		return *a
+	}
+	return Attempt{Node: node}
+}
+
+// ForgetAttempt deletes the last turn of a deleted node.
+func (tx *Tx) ForgetAttempt(node ID) {
+	if a, ok := get[Attempt](&tx.Inventory, tAttempt, "id", idKey(node)); ok {
+		tx.drop(tAttempt, a)
+	}
+}
+
+// RecordRollout replaces records, and raises their revisions. Each record has the revision that it replaces. If one revision
+// differs, the command fails with KindInUse. A Proof without trials is deleted if its version is deleted.
+type RecordRollout struct {
+	Proofs   []Proof   `json:"proofs,omitempty"`
+	Attempts []Attempt `json:"attempts,omitempty"`
+}
+
+func (c RecordRollout) Validate() error { return nil }
