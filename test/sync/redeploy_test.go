@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/rollout"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
@@ -192,9 +191,13 @@ node003: redeployed to version %[1]s through the BMC
 	c.contains(c.luna("node", "show", "node001", "--script", "boot"), "imgargs kernel "+read(c.path("node001-root1/tmp/args"))+" ||")
 
 	c.pack("etc/broken")
-	var report rollout.Report
+	var report struct {
+		Nodes    []struct{ Node, State string }
+		Stopped  string
+		Rollback []string
+	}
 	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--timeout", "4s", "-o", "json"))).Decode(&report))
-	c.equal(fmt.Sprint(report.In(rollout.Failed), report.In(rollout.Pending), report.Stopped), "[node001] [node002 node003]the canary node001 has failed")
+	c.equal(fmt.Sprint(report.Nodes, report.Stopped), "[{node001 failed} {node002 pending} {node003 pending}]the canary node001 has failed")
 	c.equal(strings.Join(report.Rollback, "\n"), "luna osimage rollback compute --to "+good+"\nluna node redeploy node001")
 	c.contains(c.redeploy(1, "node[002-003]", "--force", "--kexec", "--batch", "0"), "stopped: the canary node001 has failed with version")
 	c.contains(c.redeploy(1, "node002", "--overrule", "--server", "https://"+c.head.Addr.String(), "--credential", c.path("operator.pem")), "this needs the role admin")
