@@ -212,6 +212,28 @@ func TestImports(t *testing.T) {
 	}
 }
 
+// layers are the folders of internal/, the lowest first.
+var layers = []string{"text", "install", "image", "settings", "node", "formats"}
+
+func TestLayers(t *testing.T) {
+	layerOf := func(pkg string) int {
+		return slices.IndexFunc(layers, func(layer string) bool { return strings.HasPrefix(pkg, "internal/"+layer+"/") })
+	}
+	for pkg, imports := range mayImport {
+		if !strings.HasPrefix(pkg, "internal/") || pkg == "internal/seeded" {
+			continue
+		}
+		if layerOf(pkg) < 0 {
+			t.Errorf("%s is in none of the folders %v", pkg, layers)
+		}
+		for _, to := range imports {
+			if layerOf(to) > layerOf(pkg) || to == "inventory" && layerOf(pkg) < slices.Index(layers, "settings") {
+				t.Errorf("%s may not import %s, which is in a higher layer", pkg, to)
+			}
+		}
+	}
+}
+
 func TestPackageComments(t *testing.T) {
 	docs := map[string]int{}
 	for _, s := range sources(t) {

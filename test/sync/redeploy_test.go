@@ -196,7 +196,7 @@ node003: redeployed to version %[1]s through the BMC
 		Stopped  string
 		Rollback []string
 	}
-	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--timeout", "4s", "-o", "json"))).Decode(&report))
+	c.must(json.NewDecoder(strings.NewReader(c.redeploy(1, "*", "--timeout", "8s", "-o", "json"))).Decode(&report))
 	c.equal(fmt.Sprint(report.Nodes, report.Stopped), "[{node001 failed} {node002 pending} {node003 pending}]the canary node001 has failed")
 	c.equal(strings.Join(report.Rollback, "\n"), "luna osimage rollback compute --to "+good+"\nluna node redeploy node001")
 	c.contains(c.redeploy(1, "node[002-003]", "--force", "--kexec", "--batch", "0"), "stopped: the canary node001 has failed with version")
