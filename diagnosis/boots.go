@@ -231,7 +231,7 @@ func (n *node) stoppedAtStart() bool {
 		return false
 	}
 	b := n.boots[len(n.boots)-1]
-	return boothistory.Reached(b, inventory.StageUp) && n.state.Since.Sub(n.status.Time) < startTimeout
+	return boothistory.Reached(b, inventory.StageUp) && n.state.Since.Sub(n.status.Time) < nodestate.StartTime()
 }
 
 func installerStopped(n *node) *match {
@@ -299,6 +299,13 @@ var furtherRules = []rule{
 		remedies: try(
 			"luna node show {nodes} --bmc", "show the user of the BMC",
 			"ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC"),
+	},
+	{
+		name: "failed-redeployment", further: true, node: failedRedeployment,
+		cause: "the last redeployment of the node has failed: {reason}",
+		remedies: try(
+			"luna node show {node}", "show the last boots and their problems",
+			"luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options"),
 	},
 	{
 		name: "failed-setup", further: true, node: lacksSetup,

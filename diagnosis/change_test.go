@@ -132,6 +132,8 @@ func (s *story) step(text string) {
 	case text == "rollback":
 		r, _ := inventory.RollbackOf(s.View(), "compute", "")
 		s.do(s.t, s.ago, r.Command())
+	case slices.Contains([]string{"healthy", "failed", "failed-check", "no-boot"}, text):
+		s.record(text)
 	case text == "undo":
 		s.do(s.t, s.ago, inventory.UndoChange{Entry: s.Log()[0]})
 	case deletes:

@@ -51,11 +51,7 @@ func Notes(f Facts) []api.Finding {
 // changedSetup names the files, accounts and variables of a node that have changed since its installation. It ends as soon as a note
 // cannot show all of them.
 func changedSetup(f Facts, changes *nodestate.Changes, n *inventory.Node) (items []string) {
-	status, ok := f.Inventory.Status(n.ID)
-	if !ok {
-		return nil
-	}
-	b, ok := nodestate.LastInstallation(boothistory.Boots(status))
+	b, ok := nodestate.LastInstallation(boothistory.Boots(nodestate.StatusOf(f.Inventory, n)))
 	if !ok {
 		return nil
 	}

@@ -41,6 +41,12 @@ func (n *node) onset(stable time.Duration) onset {
 	o.bad = n.boots[o.first]
 	o.to = nodestate.LastSettings(o.bad)
 	for i, b := range n.boots[:o.first] {
+		if n.state.State == api.NodeUp || n.state.State == api.NodeBooted { // only a redeployment has tested these systems
+			if n.wasRejected(i) {
+				continue
+			}
+			o.worked[b.Version] = o.worked[b.Version] || n.hasProvenVersion(b)
+		}
 		if !n.wasGood(i, n.example(), stable) {
 			continue
 		}

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
 // This file explains the errors of the installer that did not stop a boot.
@@ -11,14 +13,13 @@ import (
 const showGroupLog = "luna log group/{group} --diff"
 
 var (
-	// aboutSetup matches the errors of package nodefiles, with the path of a file.
-	aboutSetup  = regexp.MustCompile(`^(?:(?:remove )?file (/.*?)|(?:account|keys of|home of) \S+): `)
+	aboutFile   = regexp.MustCompile(`^(?:remove )?file (/.*?): `)
 	aboutScript = regexp.MustCompile(`^(\w+script): `)
 )
 
 // problems returns the errors with files and accounts, or all other errors. A failed stage has its own finding.
 func (n *node) problems(ofSetup bool) (*match, []string) {
-	all := slices.DeleteFunc(slices.Clone(n.status.Problems), func(p string) bool { return aboutSetup.MatchString(p) != ofSetup })
+	all := slices.DeleteFunc(slices.Clone(n.status.Problems), func(p string) bool { return nodestate.IsSetupProblem(p) != ofSetup })
 	if n.status.Failed || len(all) == 0 {
 		return nil, nil
 	}
@@ -28,8 +29,8 @@ func (n *node) problems(ofSetup bool) (*match, []string) {
 func lacksSetup(n *node) *match {
 	m, all := n.problems(true)
 	for _, p := range all {
-		if path := aboutSetup.FindStringSubmatch(p)[1]; path != "" {
-			m.paths = append(m.paths, path)
+		if file := aboutFile.FindStringSubmatch(p); file != nil {
+			m.paths = append(m.paths, file[1])
 			m.fields += " files vars"
 		}
 		if !strings.Contains(p, "cannot render") { // the node needs owners and directories

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
@@ -12,9 +11,6 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
-
-// startTimeout is the time in which an installed operating system starts.
-const startTimeout = 5 * time.Minute
 
 const (
 	ruleNoSSH     = "no-ssh"
@@ -107,7 +103,7 @@ func isSilentOnDisk(n *node) *match {
 
 // isSilent reports whether the operating system has had the time to start, and has not answered a ping.
 func (n *node) isSilent() bool {
-	return (n.state.State == api.NodeStalled || n.state.State == api.NodeBooted) && n.site.Now.Sub(n.status.Time) >= startTimeout
+	return (n.state.State == api.NodeStalled || n.state.State == api.NodeBooted) && n.site.Now.Sub(n.status.Time) >= nodestate.StartTime()
 }
 
 // diskEvidence describes what the heads know about the disk of a node with a local boot.

@@ -2,6 +2,7 @@ package nodestate
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
@@ -35,4 +36,12 @@ func LastInstallation(boots []inventory.Boot) (inventory.Boot, bool) {
 		}
 	}
 	return inventory.Boot{}, false
+}
+
+// StartTime returns the time in which an installed operating system starts.
+func StartTime() time.Duration { return stageTimeout(plan.StageSuccess) }
+
+// IsSetupProblem reports whether a problem of a boot is surely about files or accounts. The end of a shortened list is not.
+func IsSetupProblem(text string) bool {
+	return setupProblem.MatchString(text) && !strings.HasPrefix(text, "and ")
 }

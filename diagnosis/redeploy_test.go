@@ -1,0 +1,57 @@
+package diagnosis
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
+)
+
+// record stores the result of a redeployment with node001 as its canary.
+func (s *story) record(result string) {
+	n, _ := s.View().Node("node001")
+	attempt := s.View().Attempt(n.ID)
+	attempt.Failure = inventory.Failure{}
+	trial := inventory.Trial{Settings: fmt.Sprint(s.index), Returned: result == "healthy", SSH: result == "healthy"}
+	if !trial.Returned {
+		attempt.Failure = inventory.Failure{Reason: "reason of " + result, At: now.Add(-s.ago), NoBoot: result == "no-boot"}
+		if result == "failed-check" {
+			attempt.Failure.Check = "digest"
+		}
+		trial.Canaries = []inventory.Canary{{Node: n.ID, Name: n.Name, Failure: attempt.Failure}}
+	}
+	proof := s.View().Proof(s.version)
+	proof.Trials = append(proof.Trials, trial)
+	s.do(s.t, s.ago, inventory.RecordRollout{Proofs: []inventory.Proof{proof}, Attempts: []inventory.Attempt{attempt}})
+}
+
+func TestFailedRedeployment(t *testing.T) {
+	for words, blamed := range map[string]string{
+		"pack mode 1m failed":                  "pack mode",
+		"pack 1m healthy mode 1m failed":       "mode",
+		"pack 1m healthy mode 1m failed-check": "pack mode", // the version has never passed the check
+		"mode 25h failed script 1m failed":     "mode script",
+		"mode 1m pack no-boot":                 "",
+	} {
+		s := newStory(t, "2h", strings.Fields(words)...)
+		f := s.finding("failed-redeployment", api.NodeUp)
+		if s.blamed(f) != blamed || strings.Contains(fmt.Sprint(f.Remedies), "rollback") != strings.Contains(blamed, "pack") {
+			t.Errorf("%s: changes %q, want %q: %v", words, s.blamed(f), blamed, f.Remedies)
+		}
+		isSecret := strings.HasSuffix(words, "check")
+		if strings.Contains(f.Cause, "reason of") == isSecret || len(f.Output) > 0 != isSecret {
+			t.Errorf("%s: cause %q, output %q", words, f.Cause, f.Output)
+		}
+	}
+}
+
+func TestEndOfAFailedRedeployment(t *testing.T) {
+	for _, end := range []string{"1m", "healthy"} {
+		s := newStory(t, "2h", "mode", "1m", "failed", end)
+		if all := s.explain(api.NodeState{State: api.NodeUp}, "node001"); len(all) > 0 {
+			t.Errorf("after %s: %+v", end, all)
+		}
+	}
+}
