@@ -26,15 +26,32 @@ type (
 type TurnBackend interface {
 	// AddStandings completes deployments. If the caller asks for no turns, an unproven canary also becomes a refusal.
 	AddStandings(inv *inventory.Inventory, all []Deployment, asksForTurns bool)
+	// Busy returns those of the nodes on which a rollout works.
+	Busy(inv *inventory.Inventory, nodes []*inventory.Node) []string
 	// Turns handles a request of a rollout.
 	Turns(ctx context.Context, r TurnRequest) (Turns, error)
 }
 
+var errNoTurns = inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
+
 func turnRoutes(s *server) {
+	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
+	on(s, RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) (*body[[]string], error) {
+		b, ok := s.b.(TurnBackend)
+		if !ok {
+			return nil, errNoTurns
+		}
+		inv := s.b.View()
+		nodes, err := selectNodes(inv, "", in.Name)
+		if err != nil {
+			return nil, err
+		}
+		return &body[[]string]{b.Busy(inv, nodes)}, nil
+	})
 	on(s, RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[TurnRequest]) (*body[Turns], error) {
 		b, ok := s.b.(TurnBackend)
 		if !ok {
-			return nil, inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
+			return nil, errNoTurns
 		}
 		if in.Body.Overrule != nil && !in.Body.Plan {
 			if c := caller(ctx); c.Role < RoleAdmin {
@@ -55,4 +72,9 @@ func (c *Client) DeploymentsForTurns(ctx context.Context, nodes string, kexec bo
 // Turns records the results of a rollout, and asks which nodes may restart.
 func (c *Client) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
 	return fetch[Turns](ctx, c, "POST", "/v1/turns", r)
+}
+
+// Busy returns the selected nodes on which a rollout works.
+func (c *Client) Busy(ctx context.Context, nodes string) ([]string, error) {
+	return fetch[[]string](ctx, c, "GET", p("/v1/turns/%s", nodes), nil)
 }

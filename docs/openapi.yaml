@@ -9202,6 +9202,36 @@ paths:
       summary: Record the results of a rollout, and ask which nodes may restart
       tags:
         - turns
+  /v1/turns/{name}:
+    get:
+      description: "Role: operator"
+      operationId: get-turns-name
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  type: string
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List the selected nodes on which a rollout works
+      tags:
+        - turns
   /v1/versions/{name}:
     delete:
       description: "Role: admin"

@@ -42,3 +42,14 @@ func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, ask
 func (s *Steps) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
 	return s.turns.Turns(ctx, r)
 }
+
+// Busy implements [api.TurnBackend].
+func (s *Steps) Busy(inv *inventory.Inventory, nodes []*inventory.Node) []string {
+	busy := []string{}
+	for _, n := range nodes {
+		if canary.IsBusy(inv.Attempt(n.ID), s.mesh.Clocks.Now()) {
+			busy = append(busy, n.Name)
+		}
+	}
+	return busy
+}

@@ -76,7 +76,7 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 	if busy == nil && len(obstacles) > 0 {
 		return explain(obstacles[0]), nil
 	}
-	return "", r.await(ctx, inventory.CompressHostlist(busy))
+	return "", r.await(ctx, busy)
 }
 
 // retry orders a further restart for the selected canaries that are healthy now. Only a new boot shows that the system works
@@ -95,7 +95,8 @@ func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
 }
 
 // await waits until other rollouts have ended the turn of one of the nodes. Without nodes, await only pauses.
-func (r *rollout) await(ctx context.Context, nodes string) error {
+func (r *rollout) await(ctx context.Context, busy []string) error {
+	nodes := inventory.CompressHostlist(busy)
 	if nodes != "" && nodes != r.waitsFor {
 		r.waitsFor = nodes
 		r.progress("waiting for another command, which redeploys " + nodes)
@@ -109,11 +110,11 @@ func (r *rollout) await(ctx context.Context, nodes string) error {
 		if nodes == "" {
 			return nil
 		}
-		all, err := r.read(ctx, nodes)
+		still, err := patiently(ctx, r.progress, func() ([]string, error) { return r.cluster.Busy(ctx, nodes) })
 		if errors.Is(err, inventory.ErrNotFound) {
 			return nil // the heads know the new name of the node
 		}
-		if err != nil || slices.ContainsFunc(all, func(d api.Deployment) bool { return !d.Standing.Busy }) {
+		if err != nil || len(still) < len(busy) {
 			return err
 		}
 	}

@@ -73,6 +73,11 @@ func (r *Remote) Turns(ctx context.Context, request api.TurnRequest) (api.Turns,
 	return head.Turns(own, request)
 }
 
+// Busy implements Cluster.
+func (r *Remote) Busy(ctx context.Context, nodes string) ([]string, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]string, error) { return c.Busy(ctx, nodes) })
+}
+
 // Power implements Cluster.
 func (r *Remote) Power(ctx context.Context, node, do string) (state string, err error) {
 	defer r.slot()()

@@ -48,6 +48,8 @@ type Cluster interface {
 	States(ctx context.Context, nodes string) ([]api.NodeState, error)
 	// Turns records results, and asks which nodes may restart.
 	Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error)
+	// Busy returns the nodes on which a rollout works.
+	Busy(ctx context.Context, nodes string) ([]string, error)
 	// Power executes an operation of lpower, and returns the power state.
 	Power(ctx context.Context, node, do string) (string, error)
 	Kexec(ctx context.Context, d api.Deployment) error

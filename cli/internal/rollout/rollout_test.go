@@ -111,6 +111,8 @@ func (s *site) Turns(context.Context, api.TurnRequest) (api.Turns, error) {
 	return api.Turns{}, inventory.ErrNotFound
 }
 
+func (s *site) Busy(context.Context, string) ([]string, error) { return nil, inventory.ErrNotFound }
+
 func (s *site) on(name string, do func(*machine) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -348,6 +348,15 @@ func (p *process) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, erro
 	return answer, nil
 }
 
+func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
+	inv := p.machine.View()
+	selected, err := inv.SelectNodes(nodes)
+	return slices.DeleteFunc(selected, func(name string) bool {
+		n, _ := inv.Node(name)
+		return !canary.IsBusy(inv.Attempt(n.ID), time.Now())
+	}), cmp.Or(p.reach(), err)
+}
+
 func (p *process) restart(h *host, method string) {
 	p.boot(h, method)
 	p.restarted[h.name] = time.Now()

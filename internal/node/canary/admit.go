@@ -67,7 +67,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	switch {
 	case a.Rollout == r.Rollout:
 		return decision{class: repeated, noKexec: noKexec(l.trial(a.System), a.From)}
-	case l.wasSeen(a, busyTime):
+	case IsBusy(a, l.Now):
 		return decision{class: blocked, obstacles: []TurnObstacle{{Node: w.Node, Wait: true}}}
 	case w.System != f.Wanted, w.Restart && !w.Reported.Equal(f.State.Reported):
 		return decision{class: blocked} // the wish is out of date
@@ -106,7 +106,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 // decideKexec decides about a proven system that no node has started by kexec yet.
 func (l *Ledger) decideKexec(t inventory.Trial) decision {
 	for _, c := range t.Canaries {
-		if l.wasSeen(l.attempt(c.Node), busyTime) {
+		if IsBusy(l.attempt(c.Node), l.Now) {
 			return decision{class: blocked, obstacles: []TurnObstacle{{Node: l.nameOf(c), Wait: true}}}
 		}
 		if c.Failure.Reason == "" {
@@ -172,7 +172,7 @@ func (l *Ledger) obstacles(doubts []inventory.Canary, s inventory.System, check 
 		o := &all[position[c.Node]]
 		a := l.attempt(c.Node)
 		f, exists := l.facts(o.Node)
-		o.Wait = l.wasSeen(a, patience) && a.System.Version == s.Version
+		o.Wait = wasSeen(a, l.Now, patience) && a.System.Version == s.Version
 		o.Failure = cmp.Or(c.Failure.Reason, o.Failure)
 		o.ByCheck = o.ByCheck || c.Failure.Check != "" && c.Failure.Check != check
 		o.Retry = exists && f.ID == c.Node && !f.Local && f.Wanted.Version == s.Version && (f.Wanted == s || !IsProven(*l.proof(s.Version)))

@@ -145,11 +145,11 @@ func (l *Ledger) overrule(f Facts) {
 		if isProven && t.Settings != f.Wanted.Settings {
 			continue
 		}
-		t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool { return !l.wasSeen(l.attempt(c.Node), busyTime) })
+		t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) })
 		t.NoKexec = ""
 		t.NoKexecFrom = ""
 	}
-	if a := l.attempt(f.ID); !l.wasSeen(a, busyTime) {
+	if a := l.attempt(f.ID); !IsBusy(a, l.Now) {
 		l.attempts[f.ID] = inventory.Attempt{Node: f.ID, Revision: a.Revision, Seen: l.Now, Problems: nodestate.SetupProblems(f.State)}
 	}
 }

@@ -126,9 +126,12 @@ func (l *Ledger) editTrial(s inventory.System) *inventory.Trial {
 	return &p.Trials[len(p.Trials)-1]
 }
 
+// IsBusy reports whether the turn of a node belongs to a running rollout.
+func IsBusy(a inventory.Attempt, now time.Time) bool { return wasSeen(a, now, busyTime) }
+
 // wasSeen reports whether a rollout has asked about an open turn within a time.
-func (l *Ledger) wasSeen(a inventory.Attempt, within time.Duration) bool {
-	return a.Rollout != "" && l.Now.Sub(a.Seen).Abs() < within
+func wasSeen(a inventory.Attempt, now time.Time, within time.Duration) bool {
+	return a.Rollout != "" && now.Sub(a.Seen).Abs() < within
 }
 
 // canaryIn returns the entry of a node in a trial, or nil.

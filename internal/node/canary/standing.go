@@ -57,7 +57,7 @@ func (s Sample) Needs(version string) bool {
 func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	a := l.attempt(f.ID)
 	s := &Standing{
-		System: f.Wanted, Exact: f.Exact, Busy: l.wasSeen(a, busyTime), Open: a.Open, Resumable: isResumable(a, f), Failure: a.Failure.Reason,
+		System: f.Wanted, Exact: f.Exact, Busy: IsBusy(a, l.Now), Open: a.Open, Resumable: isResumable(a, f), Failure: a.Failure.Reason,
 		Known: !a.Seen.IsZero(), Health: nodestate.Health{SSH: a.SSH, Problems: a.Problems},
 		Peers: slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
 	}
