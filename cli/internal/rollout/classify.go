@@ -124,7 +124,7 @@ func rank(d api.Deployment) int {
 	switch {
 	case s.State == api.NodeBooting, nodestate.IsTrying(s, d.Wanted) && !nodestate.MayRun(s), d.Standing.Damaged:
 		return 0
-	case !nodestate.MayRun(s) || s.Incomplete != "":
+	case !nodestate.MayRun(s) || s.Incomplete != "" || d.Standing.Failure != "":
 		return 3
 	case s.Version == d.Wanted:
 		return 1

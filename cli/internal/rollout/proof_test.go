@@ -160,14 +160,21 @@ var stories = map[string]func(w *world){
 		w.expect("n[1-2]", with("kexec"), "n1 kexec, n1 reset, n2 reboot", "redeployed redeployed")
 		w.expect("n3", with("kexec"), "n3 reset", "redeployed")
 	},
-	"a dead machine does not stop a proven version": func(w *world) {
-		o := with("force")
-		o.Timeout = DefaultTimeout
-		w.expect("n3", o, "n3 reset", "redeployed")
+	"a dead machine gives its place up after the time for a self-test": func(w *world) {
 		w.hosts[0].isDead = true
-		w.setFile("good and new")
-		w.expect("n1", o, "n1 reset", "failed .*")
-		w.expectCanaries("n[2-3]", o, "n2")
+		w.pack("")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.expect("n2", with(""), "", n1Stops)
+		time.Sleep(nodestate.SelfTestTime)
+		w.expectCanaries("n[2-3]", with(""), "n2")
+	},
+	"a machine that the version has killed keeps its place": func(w *world) {
+		w.pack("sshd")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+		w.hosts[0].isDead = true
+		w.expect("*", with("force"), "n1 reset", n1Fails)
+		time.Sleep(time.Hour)
+		w.expect("n2", with(""), "", n1Stops)
 	},
 	"a guard forbids restarts": func(w *world) {
 		o := with("force kexec")

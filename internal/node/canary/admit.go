@@ -139,7 +139,7 @@ func (l *Ledger) doubts(s inventory.System) (all []inventory.Canary) {
 			continue
 		}
 		for _, c := range t.Canaries {
-			if !(c.Minor && t.Returned) && !(isProven && l.isDead(c)) {
+			if !(c.Minor && t.Returned) && !l.isDead(c) {
 				all = append(all, c)
 			}
 		}
@@ -147,11 +147,13 @@ func (l *Ledger) doubts(s inventory.System) (all []inventory.Canary) {
 	return all
 }
 
-// isDead reports whether a canary has not even begun a boot, long after its restart. Such a machine says nothing about settings.
+// isDead reports whether a canary has not even begun a boot, long after its restart. Such a machine says nothing about a system.
 func (l *Ledger) isDead(c inventory.Canary) bool {
-	a := l.attempt(c.Node)
-	f, ok := l.facts(l.nameOf(c))
-	return ok && c.Failure.NoBoot && !a.Open && f.State.Reported.Equal(c.Failure.Reported) && f.State.State != nodestate.Booting
+	s, ok := l.inv.Status(c.Node)
+	if !ok || !c.Failure.NoBoot || l.attempt(c.Node).Open {
+		return false
+	}
+	return s.Time.Equal(c.Failure.Reported) && nodestate.HasMissedStart(s, l.Now)
 }
 
 func (l *Ledger) nameOf(c inventory.Canary) string {

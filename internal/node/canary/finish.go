@@ -51,7 +51,7 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	case Failed:
 		a.Failure = inventory.Failure{
 			System: blamed(a, f, isOwnBoot), Reason: cmp.Or(nodestate.OneLine(result.Reason), "no reason was given"),
-			At: l.Now, Reported: f.State.Reported, NoBoot: isOwnBoot && !hasBooted,
+			At: l.Now, Reported: f.State.Reported, NoBoot: isOwnBoot && !hasBooted && !result.Kexec,
 		}
 		if result.ByCheck {
 			a.Failure.Check = r.Check

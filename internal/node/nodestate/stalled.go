@@ -13,6 +13,11 @@ import (
 // SelfTestTime is the longest time between lpower on and the first DHCP request: the self-test of some machines takes minutes.
 const SelfTestTime = 10 * time.Minute
 
+// HasMissedStart reports whether no head has seen a boot within SelfTestTime after the last restart of a node.
+func HasMissedStart(s *inventory.Status, now time.Time) bool {
+	return !s.SwitchedOn.IsZero() && now.Sub(s.SwitchedOn) >= SelfTestTime
+}
+
 // stageTimeout returns the longest time without a report in a stage. After a longer time, the node has
 // stopped, or has lost the network or the power.
 func stageTimeout(stage string) time.Duration {
