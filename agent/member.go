@@ -94,6 +94,13 @@ func (b backend) Machines(ctx context.Context) []api.Machine {
 	return all
 }
 
+// Status returns the state of the cluster, with advice about the trees on the local head.
+func (b backend) Status(ctx context.Context) (api.ClusterStatus, error) {
+	s, err := b.Reporter.Status(ctx)
+	s.Advice = append(s.Advice, b.MissingKernels(ctx)...)
+	return s, err
+}
+
 // Notices returns warnings about a valid command, also from the tables of the switches.
 func (b backend) Notices(c inventory.Command) []string {
 	return append(b.Checker.Notices(c), b.PortNotices(c)...)

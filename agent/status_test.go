@@ -92,11 +92,13 @@ func TestStatusListsProblems(t *testing.T) {
 		t.Errorf("boots: %+v", n.Boots)
 	}
 
-	if len(s.Advice) != 1 || !strings.Contains(s.Advice[0], "dns_forwarders=") {
+	if len(s.Advice) != 3 || !strings.Contains(s.Advice[0], "gateway=") || !strings.Contains(s.Advice[1], "--read") || !strings.Contains(s.Advice[2], "dns_forwarders=") {
 		t.Errorf("without dns_forwarders: %q", s.Advice)
 	}
-	_, err = h.Client.Apply(t.Context(), json.RawMessage(`{"luna":1,"cluster":{"dns_forwarders":["192.0.2.1"]}}`), "")
+	_, err = h.Client.Apply(t.Context(), json.RawMessage(`{"luna":1,"cluster":{"dns_forwarders":["192.0.2.1"]},
+		"networks":{"net1":{"gateway":"10.1.200.1"}}}`), "")
 	noError(t, err)
+	administrator{t, h}.luna("switch delete sw01")
 	if s := status(); len(s.Advice) > 0 {
 		t.Errorf("with dns_forwarders: %q", s.Advice)
 	}

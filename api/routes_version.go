@@ -33,7 +33,7 @@ func versionRoutes(s *server) {
 	})
 }
 
-// describeRollback adds the new boot version, and the objects that still use the withdrawn versions.
+// describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
 func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
 	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, packed at %s. The tree does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
 	uses := boothistory.Uses(inv, inv.Nodes())
@@ -43,14 +43,11 @@ func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback
 			line += ", and stays on these nodes until their next installation: " + inventory.CompressHostlist(running)
 		}
 		lines = append(lines, line)
-		if pins := uses[id].Pins(); pins != "" {
-			w.Warnings = append(w.Warnings, fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s. To remove a pin, set version= without a value", id, pins))
-		}
 	}
 	if w.Entry == 0 {
 		lines[0] = "after this change, " + lines[0]
 	}
-	w.Notice = strings.Join(lines, "\n")
+	w.Notice = strings.TrimSpace(strings.Join(append(lines, w.Notice), "\n"))
 }
 
 // Rollback lets the nodes of an osimage boot the version with the ID to. An empty ID selects the version before the boot version.

@@ -139,7 +139,7 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 	if err == nil && dry {
 		out.Describe(c, changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)
-		out.Notice = strings.Join(lostKeys(changes, then), "\n") // the command line prints no warnings of a dry run
+		out.Notice = strings.Join(append(lostKeys(changes, then), warnings...), "\n") // the command line prints no warnings of a dry run
 	}
 	out.Warnings = append(out.Warnings, warnings...)
 	if _, isOrder := c.(inventory.ReinstallNodes); !isOrder { // an order describes itself

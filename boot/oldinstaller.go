@@ -76,6 +76,22 @@ func OldInstaller(inv *inventory.Inventory, n *inventory.Node) string {
 	return in.unsupported(false)
 }
 
+// OldInstallerOf is OldInstaller for the settings of a group with a version, without the state of single nodes.
+func OldInstallerOf(inv *inventory.Inventory, g *inventory.Group, v *inventory.ImageVersion) string {
+	image, ok := inv.OSImageByID(v.Image)
+	_, hasCluster := inv.Cluster()
+	if !ok || !hasCluster {
+		return ""
+	}
+	typical := &inventory.Node{Group: g.ID}
+	for n := range inv.NodesOf(g.ID) {
+		typical.MAC = n.MAC
+		typical.Interfaces = n.Interfaces
+		break
+	}
+	return installation{Site{Inventory: inv}, typical, image, v}.unsupported(false)
+}
+
 // withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan, root=compressed
 // or fips=1.
 func (s Site) withIgnored(n *inventory.Node, r Report) Report {

@@ -284,11 +284,8 @@ func (h *testHead) Prepare(_ context.Context, c inventory.Command) (inventory.Co
 	return c, nil
 }
 
-// Review checks files and accounts as a head does. The tests of package faults cover the remaining rules.
+// Review applies the rules of a head.
 func (h *testHead) Review(c inventory.Command, before, after *inventory.Inventory) ([]string, error) {
-	if after.Count("file")+after.Count("account") == 0 {
-		return nil, nil
-	}
 	return faults.Review(c, before, after)
 }
 

@@ -1,12 +1,10 @@
 // Package checks examines commands on the receiving head, before Raft gets the commands. The checks need data
-// of the local machine: directories, kernels, users and the rules of the name server.
+// of the local machine: directories, kernels and users. Package faults has the rules about stored settings.
 package checks
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/user"
 	"slices"
@@ -14,7 +12,6 @@ import (
 
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
@@ -24,10 +21,13 @@ import (
 type Checker struct {
 	dataDir string
 	machine *fsm.Machine
+	reading chan struct{} // full while MissingKernels reads trees
 }
 
 // New returns a Checker. Images must not contain the data directory.
-func New(dataDir string, machine *fsm.Machine) *Checker { return &Checker{dataDir, machine} }
+func New(dataDir string, machine *fsm.Machine) *Checker {
+	return &Checker{dataDir, machine, make(chan struct{}, 1)}
+}
 
 // Prepare completes a command, and refuses a command with invalid local paths or names. A document of a whole site
 // (luna apply) can name trees, users and directories of other heads: the local head checks them only for a command
@@ -87,9 +87,6 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 		}
 		p = p.Drop("kernver").Or(inventory.Given(inventory.OSImageSettings{KernVer: kernel.Version}))
 	}
-	if err := fips(k.machine.View(), name, p, mode); err != nil {
-		return p, err
-	}
 	if _, exists := k.machine.View().OSImage(name); !exists {
 		p = p.Or(inventory.Given(inventory.OSImageSettings{GrabExcludeList: image.DefaultGrabExclude}))
 	}
@@ -97,21 +94,6 @@ func (k *Checker) osimage(name string, p inventory.Patch[inventory.OSImageSettin
 		return p, k.Tree(name, p.Value.Path)
 	}
 	return p, nil
-}
-
-// fips refuses a change that switches on an incomplete FIPS mode. An export of an earlier release must remain valid. So a
-// stored option passes, and so does a new osimage in a document, which pack refuses later.
-func fips(inv *inventory.Inventory, name string, p inventory.Patch[inventory.OSImageSettings], mode inventory.Mode) error {
-	old, exists := inv.OSImage(name)
-	if exists && bootpath.CheckFIPS(name, old.OSImageSettings) != nil || !exists && mode != inventory.ModeAdd {
-		return nil
-	}
-	var settings inventory.OSImageSettings
-	if exists {
-		settings = old.OSImageSettings
-	}
-	p.Into(&settings)
-	return bootpath.CheckFIPS(name, settings)
 }
 
 // hostname returns the short name of the machine for the name server, or "" for an invalid name.
@@ -205,78 +187,4 @@ func (k *Checker) Kernels(osimage string) ([]string, error) {
 		return nil, inventory.Errorf(inventory.KindInternal, "osimage", osimage, "%v", err)
 	}
 	return versions(kernels), nil
-}
-
-// Notices returns warnings about a valid change: an unused port, a missing kernel, or scripts that cannot run.
-func (k *Checker) Notices(c inventory.Command) []string {
-	a, ok := c.(inventory.Apply)
-	if !ok {
-		return nil
-	}
-	inv := k.machine.View()
-	var all []string
-	if p := a.Document.Cluster; p != nil && p.Has("frontend_port") {
-		all = portNotice(inv, p.Value.FrontendPort)
-	}
-	for _, name := range a.Document.OSImages.Names() {
-		all = append(all, kernelNotice(inv, name, a.Document.OSImages[name])...)
-	}
-	for _, name := range a.Document.Groups.Names() {
-		all = append(all, groupNotice(inv, name, a.Document.Groups[name])...)
-	}
-	return append(all, k.torrentNotices(a)...)
-}
-
-// groupNotice warns about a changed group whose scripts do not run, or whose nodes cannot boot.
-func groupNotice(inv *inventory.Inventory, name string, p inventory.Patch[inventory.GroupSpec]) []string {
-	if !slices.ContainsFunc([]string{"osimage", "version", "secureboot", "root", "disks", "prescript", "partscript", "postscript"}, p.Has) {
-		return nil
-	}
-	g := inventory.Group{Name: name}
-	g.PartScript, g.PostScript = new(inventory.DefaultPartScript), new(inventory.DefaultPostScript)
-	if old, ok := inv.Group(name); ok {
-		g = *old
-	}
-	p.Into(&g.GroupSettings)
-	if image, ok := inv.OSImage(p.Value.OSImage); ok {
-		g.OSImage = image.ID
-	}
-	return bootpath.Warnings(inv, &g)
-}
-
-// portNotice warns about a new frontend_port without a head on the port.
-func portNotice(inv *inventory.Inventory, port int) []string {
-	if c, ok := inv.Cluster(); ok && c.FrontendPort == port {
-		return nil
-	}
-	var ports []string
-	for h := range inv.Heads() {
-		if h.HTTPPort == port {
-			return nil
-		}
-		if p := fmt.Sprint(h.HTTPPort); !slices.Contains(ports, p) {
-			ports = append(ports, p)
-		}
-	}
-	return []string{fmt.Sprintf("frontend_port %d has no effect: the heads serve nodes on port %s. To change the port, set http-port in agent.yaml on each head", port, strings.Join(ports, ", "))}
-}
-
-// kernelNotice warns about a kernel missing in the tree of the osimage.
-func kernelNotice(inv *inventory.Inventory, name string, p inventory.Patch[inventory.OSImageSettings]) []string {
-	version, tree := p.Value.KernVer, p.Value.Path
-	if version == "" || version == anyKernel {
-		return nil
-	}
-	if o, ok := inv.OSImage(name); ok {
-		if o.KernVer == version {
-			return nil
-		}
-		tree = cmp.Or(tree, o.Path)
-	}
-	kernels, err := image.Kernels(tree)
-	have := versions(kernels)
-	if err != nil || slices.Contains(have, version) { // an error: the tree is on a remote head, or packing reports the error
-		return nil
-	}
-	return []string{fmt.Sprintf("osimage '%s' cannot be packed with kernver %s: %s has no such kernel, it has %s", name, version, tree, strings.Join(have, ", "))}
 }

@@ -106,7 +106,10 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 		p.warnings = nil
 		v, err = p.pack(ctx)
 	}
-	for _, w := range append(p.warnings, faults.OfParams(p.mesh.View(), o.ID, v.NetworkManagers)...) { // last, so that people see them
+	if err == nil {
+		p.warnings = append(p.warnings, faults.OfVersion(p.mesh.View(), o.ID, v)...)
+	}
+	for _, w := range p.warnings { // last, so that people see them
 		p.progress(api.JobEvent{Phase: "warning", Message: w})
 	}
 	if err != nil {
@@ -204,9 +207,6 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	}
 	if err := p.packSigned(ctx, &v); err != nil {
 		return v, err
-	}
-	for _, g := range p.groups {
-		p.warnings = append(p.warnings, bootpath.DiskWarnings(g, p.osimage, &v)...)
 	}
 	// The holders of an ID must have the same files.
 	id := sha256.Sum256([]byte(strings.Join([]string{p.osimage.Name, v.KernVer, v.Kernel.SHA256, v.Initrd.SHA256, v.Root.SHA256, v.SmallInitrd.SHA256}, "\n") + v.CompressedRoot.SHA256 +

@@ -7,28 +7,26 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
 )
 
 // Reporter answers the requests for the status.
 type Reporter struct {
 	mesh   *mesh.Mesh
-	faults *faultList
+	faults *faults.Cache
 }
 
 // New returns a Reporter.
-func New(m *mesh.Mesh) *Reporter { return &Reporter{m, new(faultList)} }
+func New(m *mesh.Mesh) *Reporter { return &Reporter{m, new(faults.Cache)} }
 
 // Self returns the status of the local head.
 func (r *Reporter) Self(context.Context) (api.HeadStatus, error) { return r.mesh.Status(), nil }
@@ -129,7 +127,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	nodes, votes := reviewNodes(inv, now, r.Progress(ctx, nil)), m.Votes()
 	s := api.ClusterStatus{
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),
-		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Warnings: headWarnings(m.Name, heads), Advice: adviceOn(inv),
+		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Warnings: headWarnings(m.Name, heads),
 		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1,
 	}
 	armed := erasure.Armed(inv)
@@ -151,36 +149,11 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		}
 	}
 	s.Warnings = append(s.Warnings, fullPools(inv)...)
-	for _, i := range s.Images {
-		if i.Version == "" {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("osimage '%s' has no version that nodes can boot: luna osimage pack %s", i.Name, i.Name))
-		}
-	}
-	s.Warnings = append(s.Warnings, slices.Concat(bootNetworks(inv), r.faults.of(inv), expiringCredentials(inv, now))...)
+	problems, advice := r.faults.Status(inv)
+	s.Warnings = append(s.Warnings, problems...)
+	s.Warnings = append(s.Warnings, expiringCredentials(inv, now)...)
+	s.Advice = append([]string{}, advice...)
 	return s, nil
-}
-
-// adviceOn returns recommendations for the settings of the cluster.
-func adviceOn(inv *inventory.Inventory) []string {
-	advice := []string{}
-	for g := range inv.Groups() {
-		if v, err := inv.WantedVersion(g, nil); err == nil {
-			advice = append(advice, bootpath.NotCompressed(inv, g, nil, v)...)
-			image, _ := inv.OSImageByID(v.Image)
-			advice = append(advice, bootpath.DiskWarnings(g, image, v)...)
-		}
-		for _, text := range bootpath.SecureBootAdvice(inv, g) {
-			if !slices.Contains(advice, text) { // groups can share an osimage
-				advice = append(advice, text)
-			}
-		}
-	}
-	advice = append(advice, bootpath.PinsNotCompressed(inv, inv.Nodes())...)
-	c, ok := inv.Cluster()
-	if !ok || !c.DNS || len(dns.Forwarders(inv)) > 0 || len(slices.Collect(inv.Networks())) == 0 {
-		return advice
-	}
-	return append(advice, "the heads resolve only names of the cluster. For other names, set name servers: luna cluster change dns_forwarders=ADDRESS")
 }
 
 // headWarnings describes the problems of the heads.
@@ -231,34 +204,6 @@ func fullPools(inv *inventory.Inventory) []string {
 		}
 	}
 	return full
-}
-
-// bootNetworks describes the boot networks without a DHCP server. If a node of a group has started the
-// installer, the site has an external DHCP server, and the group is left out.
-func bootNetworks(inv *inventory.Inventory) []string {
-	works, nodes := map[inventory.ID]bool{}, map[inventory.ID]int{}
-	for n := range inv.Nodes() {
-		nodes[n.Group]++
-		if s, ok := inv.Status(n.ID); ok {
-			last := s.Reported().Stage
-			works[n.Group] = works[n.Group] || last != "" && !strings.HasPrefix(last, "boot.")
-		}
-	}
-	var wrong []string
-	for g := range inv.Groups() {
-		i, _ := g.Interface(inventory.BootIF)
-		n, ok := inv.NetworkByID(i.Network4)
-		if !ok || nodes[g.ID] == 0 || works[g.ID] {
-			continue
-		}
-		switch why := inventory.Unreachable(inv, g); {
-		case why != "":
-			wrong = append(wrong, why)
-		case !n.ServesDHCP():
-			wrong = append(wrong, fmt.Sprintf("the nodes of group '%s' are to boot from network '%s', on which no head answers DHCP: luna cluster makedhcp -N %s -s START -e END", g.Name, n.Name, n.Name))
-		}
-	}
-	return wrong
 }
 
 // imagesOf lists the osimages with the version for nodes, and the holders of the version.

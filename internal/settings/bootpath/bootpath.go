@@ -43,17 +43,11 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	}
 	g, _ := inv.GroupByID(n.Group)
 	image, _ := inv.OSImageByID(v.Image)
-	shell := ShellReason(g) // why the node needs a shell
-	if n.Service {
-		shell = "the node opens a shell (service)"
+	if err := Refusal(inv, g, n, v); err != nil {
+		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
 	}
+	shell := shellReasonOf(g, n)
 	options := inv.KernelOptions(g, n)
-	if err := refusal(image, v, shell, options); err != nil {
-		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
-	}
-	if err := missingTools(g, image, v); err != nil && !n.Service {
-		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
-	}
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(options); {
 	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
@@ -73,7 +67,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	case IsCompressed(g, v):
 		return Path{Initrd: Small, Reason: "the root is compressed, and no script runs"}
 	}
-	return Path{Initrd: Small, Reason: cmp.Or(noRoot(g), strings.Join(NotCompressed(inv, g, n, v), ""), "the root is a tmpfs, and no script runs")}
+	return Path{Initrd: Small, Reason: cmp.Or(NoRoot(g), strings.Join(NotCompressed(inv, g, n, v), ""), "the root is a tmpfs, and no script runs")}
 }
 
 // ownerOf returns the last object whose kernel options contain the text.
@@ -102,19 +96,29 @@ func ShellReason(g *inventory.Group) string {
 	return fmt.Sprintf("group '%s' runs its %s", g.Name, names)
 }
 
-// noRoot returns a message if nothing would mount the root of the nodes of a group, or "".
-func noRoot(g *inventory.Group) string {
+// NoRoot returns a message if nothing would mount the root of the nodes of a group, or "".
+func NoRoot(g *inventory.Group) string {
 	if p := Work(g); p.RootType != plan.RootScript || p.Scripts().Pre+p.Scripts().Part != "" {
 		return ""
 	}
 	return fmt.Sprintf("nothing mounts the root: group '%s' needs a partscript, or root=tmpfs", g.Name)
 }
 
-// refusal returns an error if the version lacks a part that the boot needs. shell is the reason for a shell, or "". options are
-// all kernel options. The command comes first, because installers print only 200 bytes of a refusal.
-func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell, options string) error {
+// shellReasonOf returns why a node needs a shell, or "". n is nil for the nodes of the group without own settings.
+func shellReasonOf(g *inventory.Group, n *inventory.Node) string {
+	if n != nil && n.Service {
+		return "the node opens a shell (service)"
+	}
+	return ShellReason(g)
+}
+
+// Refusal returns an error if the version lacks a part that the boot needs. n is nil, or a node of the group. The command comes
+// first, because installers print only 200 bytes of a refusal.
+func Refusal(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, v *inventory.ImageVersion) error {
+	image, _ := inv.OSImageByID(v.Image)
+	shell := shellReasonOf(g, n)
 	settings := image.OSImageSettings
-	settings.KernOpts = options
+	settings.KernOpts = inv.KernelOptions(g, n)
 	switch {
 	case shell != "" && v.NoShell:
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
@@ -123,30 +127,10 @@ func refusal(image *inventory.OSImage, v *inventory.ImageVersion, shell, options
 	case WantsFIPS(settings) && CheckFIPS(image.Name, settings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
 			"run 'luna osimage pack %[1]s': osimage '%[1]s' has fips=1, but version %[2]s was packed without the dracut module fips", image.Name, v.ID)
+	case n != nil && n.Service:
+		return nil
 	}
-	return nil
-}
-
-// Warnings returns what an administrator should know about the root and the scripts of a group, before a node boots.
-func Warnings(inv *inventory.Inventory, g *inventory.Group) (all []string) {
-	if skipsPartScript(g.GroupSettings) {
-		place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on declared disks").Replace(Root(g.GroupSettings))
-		all = append(all, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is %[2]s. To run the partscript: luna group set %[1]s root=script", g.Name, place))
-	}
-	if text := noRoot(g); text != "" {
-		all = append(all, text)
-	}
-	if _, ignored := DiskSets(g.GroupSettings); ignored != "" {
-		all = append(all, fmt.Sprintf("the nodes of group '%[1]s' do not use the field disks, because %[2]s. To use the disks: luna group set %[1]s root=disk", g.Name, ignored))
-	}
-	image, _ := inv.OSImageByID(g.OSImage)
-	if v, err := inv.WantedVersion(g, nil); err == nil {
-		if err := refusal(image, v, ShellReason(g), inv.KernelOptions(g, nil)); err != nil {
-			all = append(all, fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err))
-		}
-		all = slices.Concat(all, NotCompressed(inv, g, nil, v), DiskWarnings(g, image, v))
-	}
-	return append(all, SecureBootAdvice(inv, g)...)
+	return missingTools(g, image, v)
 }
 
 // optionForComplete returns the name of a kernel option that works only in the complete initrd, or "".

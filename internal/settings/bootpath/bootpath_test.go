@@ -96,7 +96,7 @@ func TestScriptsForOlderInstallers(t *testing.T) {
 	if p.PartScript != inventory.DefaultPartScript || p.PostScript != inventory.DefaultPostScript || p.Scripts().Names() != nil {
 		t.Errorf("got the plan %+v", p)
 	}
-	if !skipsPartScript(s.group.GroupSettings) || skipsPartScript(newSite().group.GroupSettings) {
+	if !SkipsPartScript(s.group.GroupSettings) || SkipsPartScript(newSite().group.GroupSettings) {
 		t.Error("only an own partscript is skipped")
 	}
 	// An older head sends no root.

@@ -109,23 +109,19 @@ func lacks(v *inventory.ImageVersion, tools ...string) (missing []string) {
 	return missing
 }
 
-// DiskWarnings returns the reasons why some or all nodes of a group cannot prepare their disks with a version.
-func DiskWarnings(g *inventory.Group, image *inventory.OSImage, v *inventory.ImageVersion) []string {
-	if sets, _ := DiskSets(g.GroupSettings); sets != nil && !slices.Contains(v.Features, plan.FeatureDisks) {
-		return []string{fmt.Sprintf("the nodes of group '%s' cannot boot: the installer in osimage '%[2]s' is too old for declared disks: run 'luna osimage pack %[2]s'", g.Name, image.Name)}
-	}
-	if err := missingTools(g, image, v); err != nil {
-		return []string{fmt.Sprintf("the nodes of group '%s' cannot boot: %v", g.Name, err)}
-	}
+// UnsupportedFirmware returns a message if a group has root=disk, and the version lacks the boot loader for one firmware, or "".
+func UnsupportedFirmware(g *inventory.Group, image *inventory.OSImage, v *inventory.ImageVersion) string {
 	if Root(g.GroupSettings) != plan.RootDisk || v.DiskTools == nil {
-		return nil
+		return ""
 	}
-	firmware, missing := "UEFI", lacks(v, plan.ToolGRUBUEFI, plan.ToolFAT)
+	firmware := "UEFI"
+	missing := lacks(v, plan.ToolGRUBUEFI, plan.ToolFAT)
 	if missing == nil && cmp.Or(v.Arch, "amd64") == "amd64" {
-		firmware, missing = "BIOS", lacks(v, plan.ToolGRUBBIOS)
+		firmware = "BIOS"
+		missing = lacks(v, plan.ToolGRUBBIOS)
 	}
 	if missing == nil {
-		return nil
+		return ""
 	}
-	return []string{fmt.Sprintf("machines with %s in group '%s' cannot be installed, because osimage '%s' lacks %s", firmware, g.Name, image.Name, strings.Join(missing, " and "))}
+	return fmt.Sprintf("machines with %s in group '%s' cannot be installed, because osimage '%s' lacks %s", firmware, g.Name, image.Name, strings.Join(missing, " and "))
 }

@@ -2,7 +2,6 @@ package bootpath
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
@@ -62,35 +61,8 @@ func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) s
 	return text
 }
 
-// PinsNotCompressed returns the messages of NotCompressed for the nodes with their own pin. Nodes with the same group and the
-// same version share a message.
-func PinsNotCompressed(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) (all []string) {
-	type pin struct {
-		group   *inventory.Group
-		version *inventory.ImageVersion
-	}
-	names, samples := map[pin][]string{}, map[pin]*inventory.Node{}
-	for n := range nodes {
-		if n.Version == nil {
-			continue
-		}
-		g, ok := inv.GroupByID(n.Group)
-		if v, exists := inv.Version(*n.Version); ok && exists && v.Image == g.OSImage {
-			p := pin{g, v}
-			names[p], samples[p] = append(names[p], n.Name), n
-		}
-	}
-	for p, n := range samples {
-		for _, text := range NotCompressed(inv, p.group, n, p.version) {
-			all = append(all, inventory.CompressHostlist(names[p])+": "+text)
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
-// skipsPartScript reports whether the installer ignores a partscript that an administrator has set.
-func skipsPartScript(g inventory.GroupSettings) bool {
+// SkipsPartScript reports whether the installer ignores a partscript that an administrator has set.
+func SkipsPartScript(g inventory.GroupSettings) bool {
 	return Root(g) != plan.RootScript && g.PartScript != nil && !isDefault(g.PartScript, inventory.DefaultPartScript)
 }
 

@@ -2,7 +2,6 @@ package bootpath
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -43,27 +42,6 @@ func SecureBootFaults(chain, image string, s inventory.SignedBoot) (all []string
 	}
 	if s.NoHTTP && chain == inventory.ChainGRUB {
 		all = append(all, fmt.Sprintf("the signed GRUB of osimage '%s' has no HTTP module, so nodes load the kernel and the initrd by TFTP. TFTP is slow, and UEFI HTTP boot and the failover to another head do not work. Use a newer distribution, or secureboot=ipxe", image))
-	}
-	return all
-}
-
-// SecureBootAdvice returns what an administrator should know about the setting secureboot of a group.
-func SecureBootAdvice(inv *inventory.Inventory, g *inventory.Group) (all []string) {
-	image, ok := inv.OSImageByID(g.OSImage)
-	if !ok || g.Chain() == "" {
-		return nil
-	}
-	if v, err := inv.WantedVersion(g, nil); err == nil {
-		all = SecureBootFaults(g.Chain(), image.Name, v.SecureBoot)
-	}
-	if g.Chain() != inventory.ChainGRUB {
-		return all
-	}
-	if c, ok := inv.Cluster(); ok && c.FrontendHTTPS {
-		all = append(all, fmt.Sprintf("GRUB has no HTTPS, so the nodes of group '%s' load their boot scripts, kernels and initrds without encryption", g.Name))
-	}
-	if strings.ContainsAny(inv.KernelOptions(g, nil), `'\`) {
-		all = append(all, fmt.Sprintf(`GRUB puts a backslash before each ' and \ in the kernel options of group '%s': use double quotes around values with blanks`, g.Name))
 	}
 	return all
 }

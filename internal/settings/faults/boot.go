@@ -2,7 +2,6 @@ package faults
 
 import (
 	"fmt"
-	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,8 +14,8 @@ import (
 
 var versionID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
-// ofOSImage returns the faults of the withdrawn versions.
-func ofOSImage(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
+// ofWithdrawn returns the faults of the withdrawn versions.
+func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 	if o.Withdrawn == "" {
 		return nil
 	}
@@ -63,12 +62,10 @@ func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (al
 	return all
 }
 
-// ofNodeBoots returns the result of ofBoot for each node.
-func ofNodeBoots(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) (all []fault) {
-	for n := range nodes {
-		if n.Version == nil && n.KernOpts == "" {
-			continue
-		}
+// ofBoots returns the result of ofBoot for each group and each node.
+func ofBoots(inv *inventory.Inventory, s scope) []fault {
+	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return ofBoot(inv, g, nil) })
+	for _, n := range s.ownBoot() {
 		if g, ok := inv.GroupByID(n.Group); ok {
 			all = append(all, ofBoot(inv, g, n)...)
 		}
@@ -76,63 +73,28 @@ func ofNodeBoots(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) (all
 	return all
 }
 
-// isPacked reports whether the osimage of the group or the node with a pin had a version before a command. A document that
-// builds a cluster comes before the first pack.
-func (f fault) isPacked(before, after *inventory.Inventory) bool {
-	g, ok := after.Group(f.name)
-	if n, isNode := after.Node(f.name); isNode && f.object == "node" {
-		g, ok = after.GroupByID(n.Group)
-	}
-	return ok && len(before.SortedVersions(g.OSImage)) > 0
-}
-
-// inheritedOptions warns if kernopts-= names an option that a group or a node inherits. The option stays.
-func inheritedOptions(d inventory.Document, inv *inventory.Inventory) []string {
-	warning := func(object, name, inherited, left string) []string {
-		kept := strings.Fields(left)
-		for option := range strings.FieldsSeq(inherited) {
-			if !slices.Contains(kept, option) {
-				return []string{fmt.Sprintf("%[1]s '%[2]s' inherits the kernel option %[3]s, so the option stays: `luna %[1]s show %[2]s --origin` names its object", object, name, option)}
-			}
-		}
-		return nil
-	}
-	for name, p := range d.Groups {
-		if g, ok := inv.Group(name); ok && !p.Has("kernopts") && slices.Contains(p.Names(), "kernopts") {
-			inherited := inv.KernelOptions(&inventory.Group{OSImage: g.OSImage}, nil)
-			left := inventory.GroupSettings{KernOpts: inherited}
-			p.Into(&left)
-			if w := warning("group", name, inherited, left.KernOpts); w != nil {
-				return w
-			}
-		}
-	}
-	for name, p := range d.Nodes {
-		if n, ok := inv.Node(name); ok && !p.Has("kernopts") && slices.Contains(p.Names(), "kernopts") {
-			g, _ := inv.GroupByID(n.Group) // each node has a group
-			left := inventory.NodeSettings{KernOpts: inv.KernelOptions(g, nil)}
-			p.Into(&left)
-			if w := warning("node", name, inv.KernelOptions(g, nil), left.KernOpts); w != nil {
-				return w
-			}
-		}
+// ofFIPS returns an incomplete FIPS mode.
+func ofFIPS(_ *inventory.Inventory, o *inventory.OSImage) []fault {
+	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
+		return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), unsafe}}
 	}
 	return nil
 }
 
-// newPinsNotCompressed warns about the pins of nodes that have no compressed root after a command. Such nodes still boot, so the
-// status has advice, and no fault. s is the scope in after.
-func newPinsNotCompressed(before, after *inventory.Inventory, s scope) []string {
-	messages := func(inv *inventory.Inventory, s scope) []string {
-		if s.settings {
-			return bootpath.PinsNotCompressed(inv, inv.Nodes())
+// ofWithdrawnPins returns the groups and the nodes that still boot a withdrawn version.
+func ofWithdrawnPins(inv *inventory.Inventory, s scope) []fault {
+	of := func(g *inventory.Group, object, name string, pin *string) []fault {
+		image, ok := inv.OSImageByID(g.OSImage)
+		if pin == nil || !ok || !image.IsWithdrawn(*pin) {
+			return nil
 		}
-		return bootpath.PinsNotCompressed(inv, s.nodes)
+		text := fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s %s. To remove a pin, set version= without a value", *pin, object, names)
+		return []fault{{object, name, text, object + " " + name + " withdrawn " + *pin, advice}}
 	}
-	now := messages(after, s)
-	if now == nil {
-		return nil
+	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(g, "group", g.Name, g.Version) })
+	for _, n := range s.ownBoot() {
+		g, _ := inv.GroupByID(n.Group) // each node has a group
+		all = append(all, of(g, "node", n.Name, n.Version)...)
 	}
-	known := messages(before, scopeOf(before, before, after))
-	return slices.DeleteFunc(now, func(text string) bool { return slices.Contains(known, text) })
+	return all
 }

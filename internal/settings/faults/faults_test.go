@@ -39,7 +39,7 @@ func store(tb testing.TB, m *fsm.Machine, c inventory.Command) {
 func site(tb testing.TB) *fsm.Machine {
 	tb.Helper()
 	m := fsm.New()
-	store(tb, m, inventory.InitCluster{Cluster: inventory.Cluster{ClusterSettings: kit.Settings("10.0.255.253")}, Head: inventory.Head{Name: "h1", Address: netip.MustParseAddr("10.0.255.253")}})
+	store(tb, m, inventory.InitCluster{Cluster: inventory.Cluster{ClusterSettings: kit.Settings("10.0.255.253")}, Head: inventory.Head{Name: "h1", HTTPPort: 7050, Address: netip.MustParseAddr("10.0.255.253")}})
 	store(tb, m, document(tb, "", `"osimages":{"o":{"path":"/o"}},
 		"networks":{"cluster":{"network":"10.0.0.0/14","include":"gw CNAME n1\nfs.cluster. A 10.0.200.1"},"data":{"network":"10.31.0.0/16"},
 			"jumbo":{"network":"10.32.0.0/16","mtu":9000},"six":{"network":"fd00::/64"}},
@@ -63,6 +63,9 @@ func review(tb testing.TB, m *fsm.Machine, c inventory.Command) string {
 	}
 	return strings.Join(warnings, "\n")
 }
+
+// stored returns the messages about an inventory, without the next steps.
+func stored(inv *inventory.Inventory) []string { return listed(list(rules, inv, everything(inv))) }
 
 func TestReview(t *testing.T) {
 	const accepted, warned, refused = "accepted", "warned", "refused"
@@ -108,7 +111,7 @@ func TestReview(t *testing.T) {
 		}
 		// A stored fault is listed, and has no effect on other changes of the same objects.
 		store(t, m, c)
-		if listed := strings.Join(All(m.View()), "\n"); listed != strings.TrimPrefix(got, refused+": ") {
+		if listed := strings.Join(stored(m.View()), "\n"); listed != strings.TrimPrefix(got, refused+": ") {
 			t.Errorf("%s: the list has %q", test.change, listed)
 		}
 		other := `"groups":{"g":{"comment":"x"}},"networks":{"data":{"comment":"x"}},"nodes":{"n1":{"comment":"x"},"n2":{"comment":"x"},"n3":{"group":"g"}}`
@@ -188,6 +191,7 @@ func TestPinWithoutCompressedRoot(t *testing.T) {
 	compress := document(t, "", `"groups":{"g":{"root":"compressed"}}`)
 	for _, steps := range [][2]inventory.Apply{{pin, compress}, {compress, pin}} {
 		m := site(t)
+		store(t, m, inventory.PublishVersion{OSImage: "o", Head: "h1", Version: inventory.ImageVersion{ID: "1123456789abcdef", CompressedRoot: inventory.Artifact{SHA256: "ab"}}})
 		if got := review(t, m, steps[0]); got != "" {
 			t.Errorf("first step: got %q", got)
 		}

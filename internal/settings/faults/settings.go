@@ -19,6 +19,10 @@ const (
 	maxDatagram = 4092 // IP over InfiniBand in datagram mode: the largest packet of the fabric without the header
 )
 
+func ofNetworks(inv *inventory.Inventory, s scope) []fault {
+	return each(s.settings, inv.Networks(), ofNetwork)
+}
+
 func ofNetwork(n *inventory.Network) (all []fault) {
 	add := func(key, format string, args ...any) {
 		all = append(all, fault{"network", n.Name, "network '" + n.Name + "': " + fmt.Sprintf(format, args...), fmt.Sprint(n.ID, key), invalid})
@@ -125,7 +129,7 @@ func (g *group) mtu(l *link) (mtu int) {
 	return mtu
 }
 
-func ofGroup(inv *inventory.Inventory, of *inventory.Group) []fault {
+func ofInterfaces(inv *inventory.Inventory, of *inventory.Group) []fault {
 	g := newGroup(inv, of)
 	for _, l := range g.links {
 		if l.Name == inventory.BMC {
@@ -147,7 +151,7 @@ func ofGroup(inv *inventory.Inventory, of *inventory.Group) []fault {
 	if v, err := inv.WantedVersion(of, nil); err == nil {
 		g.checkParams(v.NetworkManagers)
 	}
-	return append(g.faults, ofBoot(inv, of, nil)...)
+	return g.faults
 }
 
 func (g *group) checkMTU(l *link) {
@@ -213,17 +217,4 @@ func (g *group) checkParams(managers []string) {
 			}
 		}
 	}
-}
-
-// OfParams returns the params in the groups of an osimage that a tree with the network managers cannot use.
-func OfParams(inv *inventory.Inventory, osimage inventory.ID, managers []string) []string {
-	var all []fault
-	for of := range inv.Groups() {
-		if of.OSImage == osimage {
-			g := newGroup(inv, of)
-			g.checkParams(managers)
-			all = append(all, g.faults...)
-		}
-	}
-	return texts(all, maxWarnings, "luna cluster status")
 }

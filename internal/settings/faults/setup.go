@@ -3,23 +3,23 @@ package faults
 import (
 	"crypto/sha256"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 
-// ofSetup returns the faults of files and accounts.
-func ofSetup(inv *inventory.Inventory, s scope) (all []fault) {
-	files, nodes := func(func(*inventory.File) bool) {}, s.nodes
+// ofTemplates returns the files that nodes would not get.
+func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
+	files := func(func(*inventory.File) bool) {}
 	if s.files {
-		files, nodes = inv.Files(), inv.Nodes()
+		files = inv.Files()
 	}
-	for _, f := range render.Check(inv, files, nodes) {
+	for _, f := range render.Check(inv, files, s.rendering(inv)) {
 		// The key has the content, so a second wrong template cannot replace the first.
 		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered}
 		if f.Malformed {
@@ -27,26 +27,26 @@ func ofSetup(inv *inventory.Inventory, s scope) (all []fault) {
 		}
 		all = append(all, one)
 	}
-	all = append(all, ofTags(inv, nodes)...)
-	if s.files || s.accounts {
-		images := usedVersions(inv)
-		for a := range inv.Accounts() {
-			all = append(all, ofAccount(inv, a, images)...)
-		}
-		for f := range inv.Files() {
-			all = append(all, ofOwner(inv, f, images)...)
-		}
-	}
 	return all
 }
 
+func ofAccounts(inv *inventory.Inventory, s scope) []fault {
+	images := sync.OnceValue(func() []imageIDs { return usedVersions(inv) })
+	return each(s.accounts, inv.Accounts(), func(a *inventory.Account) []fault { return ofAccount(inv, a, images()) })
+}
+
+func ofOwners(inv *inventory.Inventory, s scope) []fault {
+	images := sync.OnceValue(func() []imageIDs { return usedVersions(inv) })
+	return each(s.accounts, inv.Files(), func(f *inventory.File) []fault { return ofOwner(inv, f, images()) })
+}
+
 // ofTags returns the paths that a node gets from two tags.
-func ofTags(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) (all []fault) {
+func ofTags(inv *inventory.Inventory, s scope) (all []fault) {
 	if inv.Count("file") < 2 {
 		return nil
 	}
 	seen := map[string]bool{}
-	for n := range nodes {
+	for n := range s.rendering(inv) {
 		first := map[string]*inventory.File{}
 		for _, tag := range n.Tags {
 			for f := range inv.FilesIn("@" + tag) {

@@ -41,7 +41,7 @@ func TestFilesAndAccounts(t *testing.T) {
 		t.Errorf("the deletion of a primary group: %q", got)
 	}
 	store(t, m, document(t, "", `"accounts":{"ann":{"uid":101}},"nodes":{"n3":{"group":"h"}}`))
-	if all := strings.Join(All(m.View()), "\n"); !strings.Contains(all, "account 'ann' has the uid 101") || !strings.Contains(all, "node 'n3'") {
+	if all := strings.Join(stored(m.View()), "\n"); !strings.Contains(all, "account 'ann' has the uid 101") || !strings.Contains(all, "node 'n3'") {
 		t.Errorf("the status has these faults:\n%s", all)
 	}
 }

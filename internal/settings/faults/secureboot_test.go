@@ -1,4 +1,4 @@
-package bootpath
+package faults
 
 import (
 	"strings"
@@ -31,7 +31,8 @@ func TestSecureBootWarnings(t *testing.T) {
 		tx := inventory.Empty().Begin()
 		tx.Put(&inventory.OSImage{ID: 1, Name: "compute"})
 		tx.Put(&inventory.ImageVersion{ID: "0123456789abcdef", Image: 1, Ready: true, SecureBoot: test.files})
-		got := SecureBootAdvice(tx.Commit(1), g)
+		tx.Put(g)
+		_, got := new(Cache).Status(tx.Commit(1))
 		if len(got) != len(test.want) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 			continue

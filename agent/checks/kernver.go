@@ -1,0 +1,70 @@
+package checks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/inventory"
+)
+
+// treeTimeout limits the time for which the status waits for trees, which can be on a file server that does not answer.
+const treeTimeout = time.Second
+
+// Notices returns a warning for each new kernver that is missing in the local tree of its osimage.
+func (k *Checker) Notices(c inventory.Command) (all []string) {
+	a, _ := c.(inventory.Apply)
+	for _, name := range a.Document.OSImages.Names() {
+		var old inventory.OSImageSettings
+		if o, ok := k.machine.View().OSImage(name); ok {
+			old = o.OSImageSettings
+		}
+		given := a.Document.OSImages[name].Value
+		if given.KernVer != old.KernVer {
+			all = append(all, missingKernel(name, cmp.Or(given.Path, old.Path), given.KernVer)...)
+		}
+	}
+	return all
+}
+
+// MissingKernels returns the warnings of Notices for all stored osimages.
+func (k *Checker) MissingKernels(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(ctx, treeTimeout)
+	defer cancel()
+	select {
+	case k.reading <- struct{}{}:
+	case <-ctx.Done():
+		return nil
+	}
+	result := make(chan []string, 1)
+	go func() {
+		var all []string
+		for o := range k.machine.View().OSImages() {
+			all = append(all, missingKernel(o.Name, o.Path, o.KernVer)...)
+		}
+		<-k.reading
+		result <- all
+	}()
+	select {
+	case all := <-result:
+		return all
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+func missingKernel(osimage, tree, version string) []string {
+	if version == "" || version == anyKernel {
+		return nil
+	}
+	kernels, err := image.Kernels(tree)
+	have := versions(kernels)
+	if err != nil || slices.Contains(have, version) { // an error: the tree is on a remote head, or packing reports the error
+		return nil
+	}
+	return []string{fmt.Sprintf("osimage '%s' cannot be packed with kernver %s: %s has no such kernel, it has %s", osimage, version, tree, strings.Join(have, ", "))}
+}

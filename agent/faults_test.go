@@ -1,0 +1,161 @@
+package agent_test
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// faultExample has commands that break a rule of package faults.
+type faultExample struct {
+	rule     string
+	commands string // separated by "; ". The last command must warn
+	// exported has the type and the name of an object, and fields that only the export of a cluster can store.
+	exported [3]string
+	version  func(*inventory.ImageVersion)
+	problem  bool // the status lists a problem, and not advice
+	silent   bool // commands do not warn
+}
+
+var faultExamples = []faultExample{
+	{rule: "network", exported: [3]string{"network", "far", `{"network":"10.9.0.0/16","search":"a..b","ns_ip":"10.9.0.9"}`}, problem: true},
+	{rule: "interfaces", commands: "group set g ib0.routes=10.50.0.0/16=10.2.0.9; network set far network=10.3.0.0/16", problem: true},
+	{rule: "pins and kernel options", exported: [3]string{"group", "g", `{"version":"2222222222222222"}`}, problem: true},
+	{rule: "withdrawn versions", exported: [3]string{"osimage", "compute", `{"path":"/other","withdrawn":"x"}`}, problem: true},
+	{rule: "fips", exported: [3]string{"osimage", "compute", `{"path":"/other","kernopts":"fips=1"}`}, problem: true},
+	{rule: "mac addresses", exported: [3]string{"node", "n1", `{"mac":"02:00:00:00:00:09","bmc_mac":"02:00:00:00:00:09","interfaces":{}}`}, problem: true},
+	{rule: "templates", commands: "group set g vars.rack=1; file add /rack content={{.Vars.rack}} template=yes; group set g vars.rack=", problem: true},
+	{rule: "files of tags", commands: "file add @a:/f content=a; file add @b:/f content=b; node set n1 tags=a,b", problem: true},
+	{rule: "accounts", commands: "account add nosuch gid=5000; account set nosuch gid=", problem: true},
+	{rule: "owners of files", commands: "file add /f content=a owner=nosuch", problem: true},
+	{rule: "zones", commands: "network set far include=www~CNAME~web", problem: true},
+	{rule: "former zones", commands: "network set cluster include=www~CNAME~n1.far.; network rename far --newname away"},
+	{rule: "no root", commands: "group set g partscript=", problem: true},
+	{rule: "unused partscript", commands: "group set g root=tmpfs partscript=true"},
+	{rule: "unused disks", commands: "group set g root=script disks=-~raid:~1"},
+	{rule: "torrent_if", commands: "group set g torrent_if=ib0"},
+	{rule: "refused boot", commands: "group set g postscript=date", version: withoutDracut, problem: true},
+	{rule: "refused boot", commands: "node set n[1-2] service=yes", version: withoutDracut, problem: true},
+	{rule: "old installer", commands: "network set far mtu=2044", version: func(v *inventory.ImageVersion) { v.Features = []string{"base", "router"} }, problem: true},
+	{rule: "old installer", commands: "group set g root=disk; node set n1 version=" + firstVersion, problem: true},
+	{rule: "boot loaders for disks", commands: "group set g root=disk", version: withoutUEFI},
+	{rule: "compressed root", commands: "group set g root=compressed"},
+	{rule: "secure boot", commands: "group set g secureboot=ipxe"},
+	{rule: "grub", commands: "group set g secureboot=grub; cluster set frontend_https=yes"},
+	{rule: "withdrawn pin", commands: "node set n1 version=1111111111111111; osimage rollback compute"},
+	{rule: "frontend_port", commands: "cluster set frontend_port=8050"},
+	{rule: "switch login", commands: "switch add sw1 -N cluster -i 10.1.9.9"},
+	{rule: "not packed", exported: [3]string{"osimage", "compute", `{"path":"/other"}`}, problem: true, silent: true},
+	{rule: "unreachable", commands: "network set cluster gateway=", problem: true},
+	{rule: "unreachable", commands: "group add empty -o compute -N far"},
+	{rule: "no dhcp", commands: "node add n3 -g g", problem: true, silent: true},
+	{rule: "no forwarders", commands: "cluster set dns_forwarders=", silent: true},
+}
+
+func withoutDracut(v *inventory.ImageVersion) { v.NoShell = true }
+
+func withoutUEFI(v *inventory.ImageVersion) {
+	v.DiskTools = slices.DeleteFunc(slices.Sorted(maps.Keys(plan.DiskPackages)), func(tool string) bool { return tool == plan.ToolGRUBUEFI })
+}
+
+// TestWarningsAppearInStatus: for each rule about stored settings, luna cluster status repeats the warnings of the command.
+func TestWarningsAppearInStatus(t *testing.T) {
+	t.Parallel()
+	for rule := range faults.ByRule(inventory.Empty()) {
+		if !slices.ContainsFunc(faultExamples, func(e faultExample) bool { return e.rule == rule }) {
+			t.Errorf("the rule '%s' has no example", rule)
+		}
+	}
+	for _, e := range faultExamples {
+		t.Run(e.rule, e.check)
+	}
+	t.Run("kernver in the local tree", func(t *testing.T) {
+		a := newSmallSite(t, nil)
+		tree := t.TempDir()
+		noError(t, os.MkdirAll(filepath.Join(tree, "lib/modules/6.1"), 0o755))
+		noError(t, os.WriteFile(filepath.Join(tree, "lib/modules/6.1/vmlinuz"), []byte("kernel"), 0o644))
+		a.statusRepeats(a.luna("osimage set compute kernver=7.0 path="+tree, "has no such kernel"))
+	})
+}
+
+func (e faultExample) check(t *testing.T) {
+	a := newSmallSite(t, e.version)
+	a.luna("cluster status") // fills the cache
+	if e.commands == "" {
+		e.commands = "apply -f " + a.exportCopy(e.exported[0], e.exported[1], e.exported[2])
+	}
+	var printed string
+	for command := range strings.SplitSeq(e.commands, "; ") {
+		printed = a.luna(command)
+	}
+	a.statusRepeats(printed)
+
+	status, err := a.head.Client.Status(t.Context())
+	noError(t, err)
+	section := status.Advice
+	if e.problem {
+		section = status.Warnings
+	}
+	found := faults.ByRule(a.head.View())[e.rule]
+	if len(found) == 0 {
+		t.Errorf("the example does not break the rule:\n%s", printed)
+	}
+	for _, text := range found {
+		if strings.Contains(printed, text) == e.silent || !slices.Contains(section, text) {
+			t.Errorf("the rule finds %q, the status has %q, and the command prints:\n%s", text, section, printed)
+		}
+	}
+}
+
+// statusRepeats verifies that the status has all warnings and notices in the output of a command, except descriptions of the change.
+func (a administrator) statusRepeats(printed string) {
+	a.Helper()
+	aboutChange := regexp.MustCompile(`The tree does not change$|is withdrawn$|get another address`)
+	for _, m := range regexp.MustCompile(`(?m)^(?:WARNING|INFO):[^:]*:(.*)`).FindAllStringSubmatch(printed, -1) {
+		if !aboutChange.MatchString(m[1]) {
+			a.luna("cluster status", m[1])
+		}
+	}
+}
+
+// exportCopy writes the export of an object with a new name and changed fields, and returns the path.
+func (a administrator) exportCopy(object, name, fields string) string {
+	var sections map[string]any
+	noError(a.T, json.Unmarshal([]byte(a.luna("export -o json")), &sections))
+	copied := sections[object+"s"].(map[string]any)[name].(map[string]any)
+	noError(a.T, json.Unmarshal([]byte(fields), &copied))
+	text, err := json.Marshal(map[string]any{"luna": 1, object + "s": map[string]any{"copy": copied}})
+	noError(a.T, err)
+	path := filepath.Join(a.TempDir(), "export.json")
+	noError(a.T, os.WriteFile(path, text, 0o600))
+	return path
+}
+
+// newSmallSite returns one head with the nodes n1 and n2 in the group g. They boot the second version of the osimage compute.
+func newSmallSite(t *testing.T, change func(*inventory.ImageVersion)) administrator {
+	h := agenttest.Mesh(t, 1)[0]
+	v := publish(t, h).ImageVersion
+	v.ID = "1111111111111111"
+	v.Features = boot.InstallerFeatures([]byte(boot.InstallerMark))
+	v.UIDs = map[string]int{"root": 0}
+	if change != nil {
+		change(&v)
+	}
+	h.Do(t, inventory.PublishVersion{OSImage: "compute", Version: v, Head: h.Name}, inventory.Apply{Document: kit.Document(`{
+		"networks": {"cluster": {"network": "10.1.0.0/16", "gateway": "10.1.200.1"}, "far": {"network": "10.2.0.0/16"}},
+		"groups": {"g": {"osimage": "compute", "interfaces": {"BOOTIF": {"4": "cluster"}, "ib0": {"4": "far"}}}},
+		"nodes": {"n1": {"group": "g"}, "n2": {"group": "g"}}}`)})
+	return administrator{t, h}
+}

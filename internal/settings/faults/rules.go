@@ -1,0 +1,72 @@
+package faults
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// rule finds one kind of faults.
+type rule struct {
+	name string
+	find finder
+}
+
+type finder func(*inventory.Inventory, scope) []fault
+
+// rules apply to each command and to the status. A rule reads only the types of objects in sources. Each rule needs an example
+// in agent.TestWarningsAppearInStatus.
+var rules = []rule{
+	{"network", ofNetworks},
+	{"interfaces", eachGroup(ofInterfaces)},
+	{"pins and kernel options", ofBoots},
+	{"withdrawn versions", eachOSImage(ofWithdrawn)},
+	{"fips", eachOSImage(ofFIPS)},
+	{"mac addresses", ofMACs},
+	{"templates", ofTemplates},
+	{"files of tags", ofTags},
+	{"accounts", ofAccounts},
+	{"owners of files", ofOwners},
+	{"zones", ofZones},
+	{"former zones", ofFormerZones},
+	{"no root", eachGroup(ofNoRoot)},
+	{"unused partscript", eachGroup(ofUnusedPartScript)},
+	{"unused disks", eachGroup(ofUnusedDisks)},
+	{"torrent_if", eachGroup(ofTorrent)},
+	{"refused boot", eachTarget(ofRefusal)},
+	{"old installer", eachTarget(ofOldInstaller)},
+	{"boot loaders for disks", eachTarget(ofFirmware)},
+	{"compressed root", eachTarget(ofCompressed)},
+	{"secure boot", eachTarget(ofSecureBoot)},
+	{"grub", eachGroup(ofGRUB)},
+	{"withdrawn pin", ofWithdrawnPins},
+	{"frontend_port", ofPort},
+}
+
+// steps are the rules about the next steps of a setup. Each new cluster passes through these states, so Review leaves them out.
+// They are not cached: they may read the reports of nodes, but must not read all nodes.
+var steps = []rule{
+	{"not packed", eachOSImage(ofNotPacked)},
+	{"unreachable", eachGroup(ofUnreachable)},
+	{"no dhcp", eachGroup(ofNoDHCP)},
+	{"switch login", ofSwitches},
+	{"no forwarders", ofForwarders},
+}
+
+func list(rules []rule, inv *inventory.Inventory, s scope) (all []fault) {
+	s.ownBoot = sync.OnceValue(func() []*inventory.Node { return s.withOwnBoot(inv) })
+	for _, r := range rules {
+		all = append(all, r.find(inv, s)...)
+	}
+	return all
+}
+
+// ByRule returns the messages of each rule, also of the rules that find nothing.
+func ByRule(inv *inventory.Inventory) map[string][]string {
+	found := map[string][]string{}
+	for _, r := range slices.Concat(rules, steps) {
+		found[r.name] = listed(list([]rule{r}, inv, everything(inv)))
+	}
+	return found
+}

@@ -1,0 +1,62 @@
+package faults
+
+import (
+	"fmt"
+
+	"github.com/clustervision/luna/dns"
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file has the rules about the next steps of a setup.
+
+func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
+	if _, ok := inv.BootVersion(o.ID); ok {
+		return nil
+	}
+	return plain(warning, fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage pack %[1]s", o.Name))
+}
+
+// ofUnreachable returns a boot network without a way to the heads. Commands get the same text from inventory.Losses.
+func ofUnreachable(inv *inventory.Inventory, g *inventory.Group) []fault {
+	if awaitsFirstBoot(inv, g) {
+		return plain(warning, inventory.Unreachable(inv, g))
+	}
+	return plain(advice, inventory.Unreachable(inv, g))
+}
+
+// ofNoDHCP returns a boot network without a DHCP server. If a node has started the installer, the site has its own server.
+func ofNoDHCP(inv *inventory.Inventory, g *inventory.Group) []fault {
+	i, _ := g.Interface(inventory.BootIF)
+	n, ok := inv.NetworkByID(i.Network4)
+	if !ok || n.ServesDHCP() || !awaitsFirstBoot(inv, g) || inventory.Unreachable(inv, g) != "" {
+		return nil
+	}
+	return plain(warning, fmt.Sprintf("the nodes of group '%s' are to boot from network '%s', on which no head answers DHCP: luna cluster makedhcp -N %[2]s -s START -e END", g.Name, n.Name))
+}
+
+// awaitsFirstBoot reports whether a group has nodes, and none of them has started the installer.
+func awaitsFirstBoot(inv *inventory.Inventory, g *inventory.Group) bool {
+	for range inv.NodesWith(inventory.TraitInstalls, g.ID) {
+		return false
+	}
+	return inv.CountNodes(g.ID) > 0
+}
+
+func ofForwarders(inv *inventory.Inventory, _ scope) []fault {
+	c, ok := inv.Cluster()
+	if !ok || !c.DNS || len(dns.Forwarders(inv)) > 0 || inv.Count("network") == 0 {
+		return nil
+	}
+	return plain(advice, "the heads resolve only names of the cluster. For other names, set name servers: luna cluster change dns_forwarders=ADDRESS")
+}
+
+// ofSwitches returns the switches without an SNMP login. luna switch add prints the same text.
+func ofSwitches(inv *inventory.Inventory, s scope) []fault {
+	const text = "Luna cannot read the MAC addresses on the ports of " + names + " without an SNMP community: luna switch change " + names + " --read COMMUNITY"
+	return each(s.zones, inv.Switches(), func(w *inventory.Switch) []fault {
+		if w.HasLogin() {
+			return nil
+		}
+		return []fault{{"switch", w.Name, text, fmt.Sprint(w.ID, " login"), advice}}
+	})
+}
