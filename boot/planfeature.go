@@ -74,7 +74,7 @@ var planFeatures = []planFeature{
 		what: "set the time servers", used: func(p Plan) bool { return len(p.TimeServers) > 0 },
 	},
 	{
-		name: "torrent", fields: "torrent_if torrent_heads", optional: true,
+		name: plan.FeatureTorrent, fields: "torrent_if torrent_heads", optional: true,
 		what: "receive the image over the torrent_if", used: func(p Plan) bool { return p.TorrentIF != "" },
 	},
 	{

@@ -12,6 +12,9 @@ const TokenFile = "/luna.token"
 // program luna-install.
 const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type ntp torrent setup compressed-root keep-ipmi disks disk-orders disk-record\n"
 
+// FeatureTorrent is the feature of an installer that can use Plan.TorrentIF.
+const FeatureTorrent = "torrent"
+
 // FeatureCompressedRoot is the feature of an installer that can mount Plan.CompressedRoot.
 const FeatureCompressedRoot = "compressed-root"
 

@@ -64,6 +64,8 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 		return Path{Initrd: Complete, Reason: "the installer has not started since the last boot script"}
 	case shell != "":
 		return Path{Initrd: SmallComplete, Reason: shell}
+	case usesTorrentIF(inv, g, n, v) && !v.NoShell:
+		return Path{Initrd: SmallComplete, Reason: fmt.Sprintf("group '%s' needs the driver of its torrent_if %s", g.Name, *g.TorrentIF)}
 	case IsCompressed(g, v):
 		return Path{Initrd: Small, Reason: "the root is compressed, and no script runs"}
 	}
