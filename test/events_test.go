@@ -74,9 +74,6 @@ func TestEvents(t *testing.T) {
 	must(t, err)
 	booted, err := node.Boot(ctx)
 	must(t, err)
-	// The history rounds the times of reports to 0.1 s. A real kernel needs longer to start, but the simulated installation could
-	// end within this time, and then appear before the download of the initrd.
-	time.Sleep(100 * time.Millisecond)
 	installer, err := node.Install(booted, filepath.Join(s.Bin, "luna-install"), t.TempDir(), "--once")
 	must(t, err)
 	must(t, installer.Wait(ctx))

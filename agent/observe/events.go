@@ -50,8 +50,7 @@ func (o *Observer) events(ctx context.Context, q api.EventQuery, withChanges boo
 			list = append(list, changes(inv, q, nodes)...)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
-	return list
+	return inOrder(list)
 }
 
 // selectNodes returns the nodes of a query by ID. Nil means all nodes. ok is false for an invalid selection.
