@@ -13,17 +13,14 @@ func rollback(t *testing.T, p *player, tree string) {
 	task := func(option string, value any) map[string]any {
 		return map[string]any{"luna_osimage": map[string]any{"name": "rolled", "path": tree, "copy_boot": true, option: value}}
 	}
-	wait := func(register string) map[string]any { // for the copies on the other heads
-		w := task("state", "present")
-		w["register"], w["until"], w["retries"], w["delay"] = register, register+".object.versions[0].state == 'boots'", 60, 1
-		return w
-	}
+	first := task("pack", true)
+	first["register"] = "first"
 	dry := task("rollback_to", "previous")
 	dry["check_mode"] = true
 	r := p.playTasks([]map[string]any{
-		task("pack", true), wait("first"),
+		first,
 		{"copy": map[string]any{"dest": filepath.Join(tree, "broken"), "content": "yes"}},
-		task("pack", true), wait("second"),
+		task("pack", true),
 		dry, task("rollback_to", "previous"), task("rollback_to", "{{ first.object.torrent }}"), task("pack", true), task("rollback_to", "previous"),
 		task("state", "absent"),
 	})
@@ -31,14 +28,14 @@ func rollback(t *testing.T, p *player, tree string) {
 	for _, one := range r {
 		changes = append(changes, one.Changed)
 	}
-	if want := []bool{true, false, true, true, false, true, true, false, false, false, true}; !slices.Equal(changes, want) {
+	if want := []bool{true, true, true, true, true, false, false, false, true}; !slices.Equal(changes, want) {
 		t.Fatalf("changes %v, want %v", changes, want)
 	}
 	boots := func(task int) any { return r[task].Object["torrent"] }
-	if good := boots(1); boots(4) == good || boots(6) != good || boots(8) != good {
-		t.Errorf("nodes boot %v, %v after the second pack, %v after the rollback, and %v after the third pack", good, boots(4), boots(6), boots(8))
+	if good := boots(0); boots(2) == good || boots(4) != good || boots(6) != good {
+		t.Errorf("nodes boot %v, %v after the second pack, %v after the rollback, and %v after the third pack", good, boots(2), boots(4), boots(6))
 	}
-	if !strings.Contains(r[8].Msg, "the withdrawn version") || !r[9].Failed || !strings.Contains(r[9].Msg, "no earlier version") {
-		t.Errorf("the third pack says %q, and the second rollback says %q", r[8].Msg, r[9].Msg)
+	if !strings.Contains(r[6].Msg, "the withdrawn version") || !r[7].Failed || !strings.Contains(r[7].Msg, "no earlier version") {
+		t.Errorf("the third pack says %q, and the second rollback says %q", r[6].Msg, r[7].Msg)
 	}
 }

@@ -23,6 +23,7 @@ options:
   pack:
     description:
       - Pack the tree on the head that receives the request. The task reports a change if the result is a new version.
+      - The task waits until enough heads have a copy and nodes can boot the version. It fails after ten minutes of waiting.
       - Packing an unchanged tree takes the same time. The third example packs only after a change.
       - In check mode, the task reports a change only if the osimage was never packed.
     type: bool
@@ -162,9 +163,14 @@ users:
 """
 
 import os
+import time
 
 from ansible_collections.clustervision.luna.plugins.module_utils.head import Refused, url
 from ansible_collections.clustervision.luna.plugins.module_utils.task import Task
+
+# The limits of `luna osimage pack` for the copies on the other heads, in seconds.
+REPLICATE_DEADLINE = 600
+REPLICATE_POLL = 0.5
 
 
 def run_job(task, name, body):
@@ -175,6 +181,17 @@ def run_job(task, name, body):
             if event.get("phase") == "warning":
                 task.module.warn(event["message"])
     return event
+
+
+def wait_replicated(task, version):
+    """Return when enough heads hold the version, so that nodes can boot it."""
+    deadline = time.monotonic() + REPLICATE_DEADLINE
+    path = url("/v1/osimages/%s", task.name)
+    while any(v["id"] == version and v["state"] == "replicating" for v in task.client.get(path)["versions"]):
+        if time.monotonic() > deadline:
+            text = "version %s of '%s' is packed, but too few heads hold it: see `luna head list`" % (version, task.name)
+            raise Refused("unavailable", text, task.noun, task.name)
+        time.sleep(REPLICATE_POLL)
 
 
 def pack(task):
@@ -189,6 +206,7 @@ def pack(task):
     if made not in [v["id"] for v in before["versions"]]:
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
+    wait_replicated(task, made)
 
 
 def environment(task):
@@ -216,6 +234,8 @@ def import_tree(task, before, packs):
         username=p["registry_username"], password=p["registry_password"], if_changed=True, no_pack=not packs))
     if last.get("written") or last.get("version"):
         task.changed = True
+    if last.get("version"):
+        wait_replicated(task, last["version"])
     return bool(last.get("version"))
 
 
