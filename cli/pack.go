@@ -129,7 +129,10 @@ func osimageSync(a *app) *cobra.Command {
 		Short: "Wait until all live heads have the current version of an osimage",
 		Long: `Wait until all live heads have the current version of an osimage, and show the state
 of each head. The heads download missing versions automatically. The command only
-waits, for ten minutes or for the time in --timeout.`,
+waits, for ten minutes or for the time in --timeout.
+
+The current version is the newest version that is not withdrawn, also if nodes cannot
+boot it yet. A witness needs no copy.`,
 		Example: "  luna osimage sync compute",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			limit := replicateDeadline
@@ -171,14 +174,14 @@ func versionHolders(ctx context.Context, s *session) (heads []view.ImageSync, la
 	if len(o.Versions) == 0 {
 		return nil, nil, refusef("osimage", s.name, "osimage '%s' was never packed: there is nothing to hold", s.name)
 	}
-	v := o.Versions[0] // the newest version, if no version can be booted yet
-	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.State == api.VersionBoots }); at >= 0 {
+	v := o.Versions[0] // the newest version, if all are withdrawn
+	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.State != api.VersionWithdrawn }); at >= 0 {
 		v = o.Versions[at]
 	}
 	all, err := s.Heads(ctx)
 	for _, h := range all {
 		w := view.ImageSync{Name: h.Name, State: h.State, Version: v.ID, Held: slices.Contains(v.Heads, h.Name)}
-		if h.State == view.HeadAlive && !w.Held {
+		if h.State == view.HeadAlive && !h.Witness && !w.Held {
 			late = append(late, h.Name)
 		}
 		heads = append(heads, w)

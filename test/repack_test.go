@@ -2,7 +2,6 @@ package test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -79,7 +78,7 @@ func measurePack(ctx context.Context, b *testing.B, s *site.Site) (cost packCost
 	h := s.Heads[0]
 	before := []float64{receivedBytes(b, s.Heads[1]), receivedBytes(b, s.Heads[2])}
 	var start float64
-	version, err := agenttest.Client(h.Socket()).Pack(ctx, "compute", api.PackRequest{}, func(e api.JobEvent) {
+	_, err := agenttest.Client(h.Socket()).Pack(ctx, "compute", api.PackRequest{}, func(e api.JobEvent) {
 		switch {
 		case e.Phase == "tree" && start == 0:
 			start = cpuSeconds(b, h)
@@ -88,21 +87,8 @@ func measurePack(ctx context.Context, b *testing.B, s *site.Site) (cost packCost
 		}
 	})
 	imagetest.Must(b, err)
-	imagetest.Must(b, site.Until(ctx, 10*time.Minute, "all heads hold version "+version, func() error {
-		var o struct {
-			Versions []struct {
-				ID    string   `json:"id"`
-				Heads []string `json:"heads"`
-			} `json:"versions"`
-		}
-		err := h.JSON(ctx, &o, "osimage", "show", "compute", "--all")
-		for _, v := range o.Versions {
-			if v.ID == version && len(v.Heads) == len(s.Heads) {
-				return nil
-			}
-		}
-		return errors.Join(err, fmt.Errorf("the versions are %v", o.Versions))
-	}))
+	_, err = h.Luna(ctx, "osimage", "sync", "compute")
+	imagetest.Must(b, err)
 	for i, other := range s.Heads[1:] {
 		cost.bytes = max(cost.bytes, receivedBytes(b, other)-before[i])
 	}
