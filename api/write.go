@@ -21,6 +21,8 @@ type Written struct {
 	Summary  string   `json:"summary,omitempty" doc:"short description of the changes"`
 	Undoable bool     `json:"undoable,omitempty" doc:"an undo of the entry can revert the change"`
 	Warnings []string `json:"warnings,omitempty" doc:"side effects beyond the request, for example the loss of a node's MAC address"`
+	// Sync is no part of Notice, because Ansible turns notices into warnings.
+	Sync string `json:"sync,omitempty" doc:"selection with the running nodes whose files or accounts the change affects; missing after a dry run"`
 }
 
 // Describe sets Summary, Undoable and Warnings from the changes of a command. now is the state after the changes.
@@ -141,6 +143,9 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 		out.Changes = changesOf(ctx, now, then, changes, false)
 		out.Notice = strings.Join(append(lostKeys(changes, then), warnings...), "\n") // the command line prints no warnings of a dry run
 	}
+	if err == nil && !dry && len(changes) > 0 {
+		out.Sync = unsynced(now, then)
+	}
 	out.Warnings = append(out.Warnings, warnings...)
 	if _, isOrder := c.(inventory.ReinstallNodes); !isOrder { // an order describes itself
 		out.announce(erasure.Announce(now, then), dry)
@@ -159,6 +164,7 @@ func commit(ctx context.Context, b StateBackend, c inventory.Command) (inventory
 	r, err = b.Propose(ctx, caller(ctx).asker(), c)
 	out := writtenOf(b.View(), intent, r)
 	out.Warnings = append(out.Warnings, previewed.Warnings...)
+	out.Sync = previewed.Sync
 	return r, out, err
 }
 

@@ -3,7 +3,9 @@ package cli
 import (
 	"context"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
@@ -24,6 +26,7 @@ func (s *session) tellChanges() {
 			s.warn("%s", text)
 		}
 	}
+	s.tellSync()
 	if !terminal.Is(s.cmd.ErrOrStderr()) {
 		return
 	}
@@ -35,6 +38,24 @@ func (s *session) tellChanges() {
 			s.note("`luna undo %d` reverts this", w.Entry)
 		}
 	}
+}
+
+// tellSync prints one hint if the command has changed files or accounts of running nodes.
+func (s *session) tellSync() {
+	var selections []string
+	for _, w := range s.wrote {
+		if w.Sync != "" && !slices.Contains(selections, w.Sync) {
+			selections = append(selections, w.Sync)
+		}
+	}
+	if selections == nil {
+		return
+	}
+	selection := strings.Join(selections, ",")
+	if strings.ContainsAny(selection, "[*") {
+		selection = "'" + selection + "'"
+	}
+	notices(s, []string{"running nodes get this change with: luna node sync " + selection})
 }
 
 // newest is an alias for the ID of the newest change.

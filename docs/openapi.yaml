@@ -4582,6 +4582,9 @@ components:
         summary:
           description: short description of the changes
           type: string
+        sync:
+          description: selection with the running nodes whose files or accounts the change affects; missing after a dry run
+          type: string
         undoable:
           description: an undo of the entry can revert the change
           type: boolean

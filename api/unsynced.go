@@ -1,0 +1,41 @@
+package api
+
+import (
+	"strings"
+
+	"github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/inventory"
+)
+
+// maxSelection is the length of the longest selection in a hint.
+const maxSelection = 200
+
+// unsynced returns a selection with the running nodes whose files or accounts a change affects, or "". In place of a long hostlist,
+// the selection has whole groups or all nodes.
+func unsynced(before, after *inventory.Inventory) string {
+	var names []string
+	groups := map[inventory.ID]bool{}
+	for _, n := range render.Changed(before, after, func(n *inventory.Node) bool { return runs(before, n) }) {
+		names = append(names, n.Name)
+		groups[n.Group] = true
+	}
+	if list := inventory.CompressHostlist(names); len(list) <= maxSelection && len(names) <= inventory.MaxHostlist {
+		return list
+	}
+	var terms []string
+	for g := range after.Groups() {
+		if groups[g.ID] {
+			terms = append(terms, "%"+g.Name)
+		}
+	}
+	if list := strings.Join(terms, ","); len(list) <= maxSelection {
+		return list
+	}
+	return "*"
+}
+
+// runs reports whether a node has started its operating system, and has not stopped since. A firewall may block all pings.
+func runs(inv *inventory.Inventory, n *inventory.Node) bool {
+	s, ok := inv.Status(n.ID)
+	return ok && !s.Off && s.MayRun() && (s.Up || s.UpSince.IsZero() && s.Stage != "")
+}
