@@ -142,9 +142,13 @@ boot it yet. A witness needs no copy.`,
 			var heads []view.ImageSync
 			var late []string
 			done, err := await(ctx, limit, replicatePoll, func(ctx context.Context) (bool, error) {
-				var err error
-				heads, late, err = versionHolders(ctx, s)
-				return len(late) == 0, err
+				all, missing, err := versionHolders(ctx, s)
+				if err != nil {
+					return false, err // after the deadline, the previous answer is the result
+				}
+				heads = all
+				late = missing
+				return len(late) == 0, nil
 			})
 			if err != nil {
 				return err
