@@ -44,6 +44,8 @@ install-client:
 	install -D -t $(DESTDIR)$(PREFIX)/bin $(BIN)/luna
 	ln -sf luna $(DESTDIR)$(PREFIX)/bin/lpower
 	ln -sf luna $(DESTDIR)$(PREFIX)/bin/lchroot
+	install -D -t $(LIB)/luna packaging/slurm/slurm-reboot
+	install -D -m 644 -t $(LIB)/systemd/system packaging/slurm/luna-slurm-reboot.*
 	install -D -m 644 -t $(SHARE)/man/man1 docs/man/*.1
 	gzip -9nf $(SHARE)/man/man1/*.1
 	install -d $(SHARE)/bash-completion/completions $(SHARE)/zsh/site-functions $(SHARE)/fish/vendor_completions.d

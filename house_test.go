@@ -72,13 +72,14 @@ var mayImport = map[string][]string{
 	"cmd/luna-install": {"installer", "smallinitrd"},
 
 	"cli": {
-		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
+		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage",
 		"internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
 	"cli/internal/peer":     {"cli/internal/input", "internal/text/textfile", "inventory"},
+	"cli/internal/slurm":    {"cli/internal/rollout", "cli/internal/terminal"},
 	"cli/internal/spelling": {},
 	"cli/internal/syntax12": {},
 	"cli/internal/terminal": {},

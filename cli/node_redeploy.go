@@ -47,35 +47,19 @@ func nodeRedeploy(a *app) *cobra.Command {
   luna node redeploy %compute --kexec --batch 100 --max-failures 3
   luna node redeploy node[001-100] --check 'systemctl is-active slurmd' -o json`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			switch {
-			case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
-				return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
-			case o.Timeout < 0:
-				return usagef("argument --timeout: %v is no time to wait: give one such as 90s, or 0 to wait for ever", o.Timeout)
-			case o.port < 1 || o.port > 65535:
-				return usagef("argument --port: %d is no port: write a number from 1 to 65535", o.port)
-			case s.given("check") && strings.TrimSpace(o.Check) == "":
-				return usagef("argument --check: the command is empty")
-			}
-			if o.DryRun = s.DryRun; !s.given("timeout") && s.cmd.Root().PersistentFlags().Changed("timeout") {
-				o.Timeout = a.timeout // from luna --timeout TIME node redeploy
+			if err := o.complete(a, s); err != nil {
+				return err
 			}
 			return o.run(ctx, s)
 		}),
 	}
 	o.out.list(named(c))
+	o.declare(c)
 	f := c.Flags()
-	f.BoolVar(&o.Kexec, "kexec", false, "start the new kernel over SSH, without the firmware; needs the role admin")
-	f.IntVar(&o.Canaries, "canary", 1, "number of nodes that try each version first")
 	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
 	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
-	f.DurationVar(&o.Timeout, "timeout", rollout.DefaultTimeout, "timeout for each boot of a node; 0 means no timeout")
-	f.StringVar(&o.Check, "check", "", "shell command that must succeed on each new system, and on each current node")
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
 	f.BoolVar(&o.Overrule, "overrule", false, "forget the failures of the nodes and of their canaries first; needs the role admin")
-	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
-	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
-	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
 	return c
 }
 
@@ -94,6 +78,56 @@ const (
 	redeployDownload = 10 * time.Minute
 )
 
+// declare adds the options that luna node slurm-reboot has, too.
+func (o *redeploying) declare(c *cobra.Command) {
+	f := c.Flags()
+	f.BoolVar(&o.Kexec, "kexec", false, "start the new kernel over SSH, without the firmware; needs the role admin")
+	f.IntVar(&o.Canaries, "canary", 1, "number of nodes that try each version first")
+	f.DurationVar(&o.Timeout, "timeout", rollout.DefaultTimeout, "timeout for each boot of a node; 0 means no timeout")
+	f.StringVar(&o.Check, "check", "", "shell command that must succeed on each new system, and on each current node")
+	f.StringArrayVarP(&o.keys, "identity", "i", nil, "file with the private SSH key; can be repeated")
+	f.StringVar(&o.knownHosts, "known-hosts", "", "file with further host keys that are accepted for all nodes")
+	f.IntVar(&o.port, "port", nodesync.DefaultPort, "port of sshd on the nodes")
+}
+
+// complete checks the options, and adds the global options.
+func (o *redeploying) complete(a *app, s *session) error {
+	o.DryRun = a.dryRun
+	if !s.given("timeout") && s.cmd.Root().PersistentFlags().Changed("timeout") {
+		o.Timeout = a.timeout // from luna --timeout TIME node redeploy
+	}
+	switch {
+	case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
+		return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
+	case o.Timeout < 0:
+		return usagef("argument --timeout: %v is no time to wait: give one such as 90s, or 0 to wait for ever", o.Timeout)
+	case o.port < 1 || o.port > 65535:
+		return usagef("argument --port: %d is no port: write a number from 1 to 65535", o.port)
+	case s.given("check") && strings.TrimSpace(o.Check) == "":
+		return usagef("argument --check: the command is empty")
+	}
+	return nil
+}
+
+// remote returns the heads and the nodes. The caller must call logOut.
+func (o *redeploying) remote(ctx context.Context, s *session, say func(string)) (*rollout.Remote, error) {
+	login, noLogin := nodesync.NewLogin(ctx, o.keys, o.knownHosts)
+	if noLogin != nil && (o.Kexec || o.Check != "" || o.keys != nil || o.knownHosts != "") {
+		return nil, noLogin
+	}
+	return &rollout.Remote{
+		Head: s.within(redeployAnswer), Patient: s.within(redeployDownload), Port: o.port,
+		Login: func() (*nodesync.Login, error) { return login, noLogin },
+		Warn:  func(node string, err error) { say(node + ": the heads have not recorded the restart: " + err.Error()) },
+	}, nil
+}
+
+func logOut(cluster *rollout.Remote) {
+	if login, err := cluster.Login(); err == nil {
+		login.Close()
+	}
+}
+
 func (o *redeploying) run(ctx context.Context, s *session) error {
 	var printing sync.Mutex
 	say := func(line string) {
@@ -101,17 +135,11 @@ func (o *redeploying) run(ctx context.Context, s *session) error {
 		defer printing.Unlock()
 		s.note("%s %s", time.Now().Format(time.TimeOnly), line)
 	}
-	login, noLogin := nodesync.NewLogin(ctx, o.keys, o.knownHosts)
-	if noLogin == nil {
-		defer login.Close()
-	} else if o.Kexec || o.Check != "" || o.keys != nil || o.knownHosts != "" {
-		return noLogin
+	cluster, err := o.remote(ctx, s, say)
+	if err != nil {
+		return err
 	}
-	cluster := &rollout.Remote{
-		Head: s.within(redeployAnswer), Patient: s.within(redeployDownload), Port: o.port,
-		Login: func() (*nodesync.Login, error) { return login, noLogin },
-		Warn:  func(node string, err error) { say(node + ": the heads have not recorded the restart: " + err.Error()) },
-	}
+	defer logOut(cluster)
 	report, err := rollout.Run(ctx, cluster, s.name, o.Options, say)
 	if err == nil || len(report.Nodes) > 0 {
 		if err := o.out.text(s.stdout(), report, view.RedeployText(report)); err != nil {

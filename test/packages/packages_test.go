@@ -108,8 +108,8 @@ func install(t *testing.T, h head, debs []string) {
 func files(t *testing.T, h head) {
 	for path, want := range map[string]string{
 		"/usr/bin/luna": "755 root:root", "/usr/bin/lpower": "777 root:root", "/usr/lib/luna/luna-install": "755 root:root",
-		"/usr/lib/luna/luna-install-arm64": "755 root:root",
-		"/etc/luna":                        "755 root:root", "/etc/luna/agent.yaml": "644 root:root", "/var/lib/luna": "700 root:root",
+		"/usr/lib/luna/luna-install-arm64": "755 root:root", "/usr/lib/luna/slurm-reboot": "755 root:root",
+		"/etc/luna": "755 root:root", "/etc/luna/agent.yaml": "644 root:root", "/var/lib/luna": "700 root:root",
 		"/run/luna": "755 root:root", "/usr/lib/systemd/system/luna.service": "644 root:root",
 		"/usr/share/luna/prometheus/rules.yml": "644 root:root", "/usr/share/luna/prometheus/dashboard.json": "644 root:root",
 	} {
@@ -122,6 +122,8 @@ func files(t *testing.T, h head) {
 	}
 	h.run("luna", "agent", "--check")
 	h.run("getent", "passwd", "luna")
+	// Without the file of the administrator, nobody gets the pipe for reboots.
+	h.run("sh", "-euc", "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot")
 	if list := h.run("/usr/share/luna/inventory", "--list"); !strings.Contains(list, "_meta") {
 		t.Errorf("the inventory for Ansible is %s", list)
 	}

@@ -31,8 +31,7 @@ func (h *head) show(ctx context.Context, command string, into any) {
 // checkRedeploy changes the kernel of the running node through Slurm, and then tries a broken version.
 func checkRedeploy(ctx context.Context, h *head, node *lab.Machine, job func(string) string) {
 	t := h.t
-	blocks := labtest.CodeBlocks(t, page, "A new version without killing jobs", 2)
-	h.follow(ctx, blocks[0])
+	h.follow(ctx, labtest.CodeBlocks(t, rebootPage, "Set up", 2)...)
 	var image api.OSImage
 	h.show(ctx, "osimage show compute", &image)
 	tree := "tree=" + image.Path + "\n"
@@ -43,15 +42,15 @@ func checkRedeploy(ctx context.Context, h *head, node *lab.Machine, job func(str
 	// The job ends after Slurm has accepted the reboot.
 	h.run(ctx, `cd /home/alice; runuser -u alice -- sbatch --wrap 'touch began; until ls | grep -q ^go; do sleep 1; done; uname -r >ended'
 until test -e began; do sleep 1; done`)
-	h.follow(ctx, blocks[1])
-	h.run(ctx, "sinfo -hN -o %T | grep drain; test ! -e /var/log/luna-reboot.log; touch /home/alice/go")
+	h.follow(ctx, labtest.CodeBlocks(t, rebootPage, "Restart the nodes", 1)...)
+	h.run(ctx, "sinfo -hN -o %T | grep drain; test -z \"$("+journal+")\"; touch /home/alice/go")
 	begin := time.Now()
-	log := h.run(ctx, "until grep -qs '^node001: ' /var/log/luna-reboot.log; do sleep 2; done; cat /var/log/luna-reboot.log")
+	log := h.run(ctx, "until "+journal+" | grep -q .; do sleep 2; done; while "+isWorking+"; do sleep 2; done; "+journal)
 	took := time.Since(begin)
 	t.Logf("the reboot has taken %v:\n%s", took, log)
 	var good api.Node
 	h.show(ctx, "node show node001", &good)
-	if !strings.HasSuffix(log, "node001: redeployed to version "+good.WantedVersion+" by kexec") {
+	if !strings.Contains(log, "node001: redeployed to version "+good.WantedVersion+" by kexec") {
 		t.Fatal("the node has not returned by kexec")
 	}
 	if old := h.run(ctx, "cat /home/alice/ended"); old == kernel || old == "" {

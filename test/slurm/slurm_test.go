@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,7 +18,13 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-const page = "../../docs/slurm.md"
+const (
+	page       = "../../docs/slurm.md"
+	rebootPage = "../../docs/slurm-reboot.md"
+	// journal and isWorking are commands about the service behind the RebootProgram.
+	journal   = "journalctl -q -o cat -t luna-slurm-reboot"
+	isWorking = "systemctl -q is-active luna-slurm-reboot.service"
+)
 
 // tree returns a Debian 12 with systemd and the packages.
 func tree(t *testing.T, name string, packages []string) string {
@@ -101,17 +108,21 @@ EXPORT { Export_Id = 1; Path = /var/lib/luna/home; Pseudo = /home; Access_Type =
 			t.Fatal(err)
 		}
 	}
+	install := exec.CommandContext(ctx, "make", "-s", "-C", "../..", "install-client", "DESTDIR="+filepath.Join(l.Dir(), "client"))
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
 	host, err := l.Host(ctx, "h1", netip.MustParsePrefix("10.30.255.254/16"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := host.Boot(ctx, root, bin)
+	c, err := host.Boot(ctx, root, bin, l.Dir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := &head{Container: c, t: t}
-	h.run(ctx, "cp "+bin+"/luna "+bin+"/luna-install /usr/bin; mkdir -p /var/lib/luna/home /run/ganesha; mount --bind /var/lib/luna/home /home")
-	h.start(ctx, "ganesha", lab.Listens("tcp", 2049), "ganesha.nfsd", "-F", "-L", "STDERR")
+	h.run(ctx, "cp -r "+l.Dir()+"/client/usr /")
+	h.run(ctx, "cp "+bin+"/luna-install /usr/bin; mkdir -p /var/lib/luna/home /run/ganesha; mount --bind /var/lib/luna/home /home")
 	hasSocket := func(*lab.Process) error { return h.Command(ctx, "test", "-S", "/run/luna/luna.sock").Run() }
 	h.start(ctx, "agent", hasSocket, "luna", "agent", "--data-dir", "/var/lib/luna/data")
 	return h
@@ -128,6 +139,7 @@ func TestPage(t *testing.T) {
 	image := tree(t, "slurm-node", append(packagesIn(section("The image", 1)[0]), "linux-image-amd64", "linux-image-cloud-amd64", "udev", "libpam-systemd", "ifupdown", "openssh-server"))
 	l, ctx := labtest.New(t, "slurm"), labtest.Context(t, 90*time.Minute)
 	h := newHead(ctx, t, l, packagesIn(onHead[0]))
+	h.start(ctx, "ganesha", lab.Listens("tcp", 2049), "ganesha.nfsd", "-F", "-L", "STDERR")
 	registry, err := h.StartRegistry(ctx, "127.0.0.1:5000")
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,80 @@
+package slurm
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// node is a node as Slurm sees it.
+type node struct {
+	states []string // the base state and the flags
+	next   string   // nextstate of scontrol reboot
+	reason string
+}
+
+// author is the user and the time after a reason.
+var author = regexp.MustCompile(` \[[^\[]*@[^\[]*\]$`)
+
+// parseNodes reads the output of scontrol show node.
+func parseNodes(text string) map[string]node {
+	nodes := map[string]node{}
+	name := ""
+	for line := range strings.SplitSeq(text, "\n") {
+		key, value, _ := strings.Cut(line, "=")
+		word, _, _ := strings.Cut(value, " ")
+		if key == "NodeName" {
+			name = word
+		}
+		n := nodes[name]
+		switch key {
+		case "   State":
+			n.states = strings.Split(word, "+")
+		case "   NextState":
+			n.next = word
+		case "   Reason":
+			n.reason = author.ReplaceAllString(value, "")
+		}
+		nodes[name] = n
+	}
+	return nodes
+}
+
+// is reports whether the node has one of the states or flags.
+func (n node) is(states ...string) bool {
+	return slices.ContainsFunc(states, func(s string) bool { return slices.Contains(n.states, s) })
+}
+
+const (
+	// lunaPrefix begins the part of a reason that Luna has written. It is the last part.
+	lunaPrefix = "luna: "
+	// resumed replaces the reason at a RESUME. Without accounting, Slurm 24.11 keeps the reason until the next job.
+	resumed = "returned to service"
+	// issued is the text that slurmctld appends to the reason before it calls the RebootProgram.
+	issued = "reboot issued"
+)
+
+// reasons returns why the site and why Luna keep the node out of service. Only the reason shows a drain by the site, because
+// scontrol reboot ASAP drains each node.
+func (n node) reasons() (site, luna string) {
+	text, _, _ := strings.Cut(n.reason, " : "+issued)
+	text = strings.TrimSuffix(text, lunaPrefix+resumed)
+	site, luna, _ = strings.Cut(text, lunaPrefix)
+	site = strings.TrimSuffix(site, "; ")
+	bySlurm := []string{"reboot requested", "Not responding", "Node unexpectedly rebooted"}
+	if strings.HasPrefix(site, "Reboot ASAP") || slices.Contains(bySlurm, site) || site == issued && !n.is("DRAIN", "FAIL") {
+		return "", luna
+	}
+	return site, luna
+}
+
+// joinReasons is the reverse of reasons.
+func joinReasons(site, luna string) string {
+	switch {
+	case luna == "":
+		return site
+	case site == "":
+		return lunaPrefix + luna
+	}
+	return site + "; " + lunaPrefix + luna
+}

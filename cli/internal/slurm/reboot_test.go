@@ -1,0 +1,103 @@
+package slurm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/cli/internal/rollout"
+)
+
+// controller has the node n1, and records the updates.
+type controller struct {
+	state, next, reason string
+	updates             []string
+}
+
+func (c *controller) control(ctx context.Context, args ...string) (string, error) {
+	switch {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case args[0] != "update":
+		return fmt.Sprintf("NodeName=n1 Arch=x86_64\n   OS=Linux State=IDLE\n   State=%s Weight=1\n   NextState=%s\n   Reason=%s [slurm@2026-01-02T03:04:05]\n\n", c.state, c.next, c.reason), nil
+	case args[2] == "State=RESUME":
+		args = args[:3]
+	case args[2] == "State=FAIL":
+		c.state = "DOWN+FAIL+REBOOT_ISSUED"
+		c.reason = strings.Trim(strings.TrimPrefix(args[3], "Reason="), `"`)
+		args = args[:3]
+	}
+	c.updates = append(c.updates, regexp.MustCompile("^State=| Reason").ReplaceAllString(strings.Join(args[2:], " "), ""))
+	return "", nil
+}
+
+func TestReboot(t *testing.T) {
+	good := rollout.Result{State: rollout.Redeployed, Method: rollout.ByBMC}
+	bad := rollout.Result{State: rollout.Failed, Reason: "x"}
+	const registered = "IDLE+FAIL"
+	for name, test := range map[string]struct {
+		before, later      controller // later: during the rollout
+		result             rollout.Result
+		unknown, forbidden bool
+		headError          error
+		want               string
+	}{
+		"returned":           {result: good, want: "FAIL RESUME"},
+		"nextstate=DOWN":     {before: controller{next: "DOWN"}, later: controller{state: "DOWN+FAIL"}, result: good, want: `FAIL DRAIN="reboot complete"`},
+		"failed":             {result: bad, want: `FAIL RESUME DRAIN="luna: failed: x"`},
+		"failed with slurmd": {later: controller{state: registered}, result: bad, want: `FAIL DRAIN="luna: failed: x"`},
+		"text of a node":     {result: rollout.Result{State: rollout.Failed, Reason: "\"\nState=IDLE\x00"}, want: "FAIL RESUME DRAIN=\"luna: failed: \" State=IDLE\ufffd\""},
+		"interrupted":        {result: rollout.Result{State: rollout.Restarted}, want: `FAIL RESUME DRAIN="luna: restarted, but not verified"`},
+		"untouched":          {want: "FAIL RESUME"},
+		"without ASAP":       {before: controller{state: "DOWN+REBOOT_ISSUED", reason: "reboot requested"}, want: "FAIL RESUME"},
+		"unknown":            {unknown: true, result: bad, want: "FAIL RESUME"},
+		"no head":            {headError: errors.New("no head"), result: bad, want: "FAIL RESUME"},
+		"drained, untouched": {before: controller{reason: "DIMM [3]"}, want: `FAIL RESUME DRAIN="DIMM [3]"`},
+		"drained, returned":  {before: controller{reason: "DIMM; luna: failed: x"}, later: controller{state: registered}, result: good, want: `FAIL DRAIN="DIMM"`},
+		"drained, failed":    {before: controller{reason: "DIMM"}, result: bad, want: `FAIL RESUME DRAIN="DIMM; luna: failed: x"`},
+		"still broken":       {before: controller{reason: "luna: failed: x"}, want: `FAIL RESUME DRAIN="luna: failed: x"`},
+		"old reason":         {before: controller{reason: "luna: returned to service"}, want: "FAIL RESUME"},
+		"repaired":           {before: controller{reason: "luna: failed: x"}, result: good, want: "FAIL RESUME"},
+		"resumed meanwhile":  {later: controller{state: "IDLE"}, forbidden: true, want: "FAIL"},
+		"drained meanwhile":  {later: controller{state: "DOWN+DRAIN+REBOOT_ISSUED", reason: "fan"}, forbidden: true, want: `FAIL RESUME DRAIN="fan"`},
+		"has a job":          {later: controller{state: "MIXED+FAIL"}, forbidden: true, want: "FAIL RESUME"},
+		"later reboot":       {later: controller{reason: "luna: restart 000000 is in progress"}, forbidden: true, want: "FAIL"},
+		"no reboot":          {before: controller{state: "ALLOCATED"}, result: bad},
+		"for a job":          {before: controller{state: "ALLOCATED+POWERING_UP"}, result: good},
+		"job has begun":      {before: controller{state: "ALLOCATED+POWERING_UP"}, later: controller{state: "ALLOCATED"}, forbidden: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := test.before
+			c.state = cmp.Or(c.state, "DOWN+DRAIN+REBOOT_ISSUED")
+			c.reason = cmp.Or(c.reason, "Reboot ASAP") + " : reboot issued"
+			ctx, terminate := context.WithCancel(t.Context())
+			defer terminate()
+			r := Rebooter{Control: c.control, Log: func(line string) { t.Log(line) }}
+			r.Known = func(context.Context) (map[string]bool, error) {
+				if test.unknown {
+					return map[string]bool{"n2": true}, nil
+				}
+				return map[string]bool{"n1": true}, test.headError
+			}
+			r.Redeploy = func(ctx context.Context, _ []string, o rollout.Options) (rollout.Report, error) {
+				c.state = cmp.Or(test.later.state, c.state)
+				c.reason = cmp.Or(test.later.reason, c.reason)
+				if err := o.Guard(ctx, "n1"); (err != nil) != test.forbidden {
+					t.Errorf("the guard returns %v", err)
+				}
+				terminate()
+				test.result.Node = "n1"
+				o.Done(test.result)
+				return rollout.Report{Nodes: []rollout.Result{test.result}}, ctx.Err()
+			}
+			r.Reboot(ctx, []string{"n1", "*"})
+			if got := strings.Join(c.updates, " "); got != test.want {
+				t.Errorf("got %s, want %s", got, test.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,186 @@
+package slurm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/test/lab"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/lab/redfishsim"
+	"github.com/clustervision/luna/test/site"
+)
+
+// makeCluster creates the objects, with a small image in /var/lib/luna/tree. The programs of the nodes are not in the image.
+const makeCluster = `mkdir /var/lib/luna/tree; cd /var/lib/luna/tree
+mkdir -p boot etc/ssh usr/bin usr/lib/modules/6.1.0
+ln -s usr/lib lib
+echo kernel | tee boot/vmlinuz-6.1.0 >usr/lib/modules/6.1.0/modules.dep
+cp -a /etc/{passwd,group,shadow,gshadow} etc
+echo sshd:x:900:65534::/run/sshd:/usr/sbin/nologin >>etc/passwd
+ssh-keygen -q -N '' -t ed25519 -f etc/ssh/ssh_host_ed25519_key
+printf '#!/bin/sh\n[ "$1" = is-active ] && pidof "$2"\n' >usr/bin/systemctl; chmod +x usr/bin/systemctl
+luna network add cluster network=10.30.0.0/16 dhcp_range=10.30.128.1-10.30.140.255
+luna osimage add compute -p $PWD
+luna osimage pack compute
+luna bmcsetup add base -u admin -p sesame
+luna group add compute osimage=compute BOOTIF=cluster BMC=cluster bmcsetup=base vars.cpus=1
+`
+
+// runSystem starts the installed system $1 of the node $3, on top of the tree $2. A version with /etc/broken has no sshd.
+const runSystem = `mkdir "$1.work" "$1.run"
+mount -t overlay -o "lowerdir=$2,upperdir=$1,workdir=$1.work" node "$1.run"
+cd "$1.run"
+mount -t proc proc proc
+mount -t sysfs -o ro sysfs sys
+hostname "$3"
+exec chroot . sh -ec 'mkdir -p /run/sshd /run/munge
+echo CgroupPlugin=cgroup/v1 >/etc/slurm/cgroup.conf # starts without control groups
+munged --force
+[ -e /etc/broken ] || /usr/sbin/sshd
+slurmd -D -b & wait'`
+
+// fleet is three heads and simulated nodes. The first head is the Slurm controller.
+type fleet struct {
+	*head
+	site     *site.Site
+	programs string // the tree with the programs of the nodes
+	machines []*machine
+	slots    chan struct{} // limits the concurrent installations
+}
+
+// machine boots from the network at each reset by its BMC. It runs the installer, and then munged, sshd and slurmd. It has no kexec.
+type machine struct {
+	*lab.Node
+	resets chan struct{}
+	boots  atomic.Int64
+}
+
+func (f *fleet) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// newFleet returns a cluster with the configuration of docs/slurm.md, and idle nodes.
+func newFleet(ctx context.Context, t *testing.T, nodes int) *fleet {
+	t.Helper()
+	l := labtest.New(t, "fleet")
+	onHead := labtest.CodeBlocks(t, page, "The head", 4)
+	f := &fleet{
+		head:     newHead(ctx, t, l, packagesIn(onHead[0])),
+		programs: tree(t, "slurm-programs", []string{"slurmd", "munge", "openssh-server"}),
+		slots:    make(chan struct{}, 8),
+	}
+	bin, err := site.Bin()
+	f.must(err)
+	f.site = &site.Site{Lab: l, Bin: bin}
+	f.run(ctx, onHead[3]+"luna cluster init --frontend_address 10.30.255.254")
+	for i, name := range []string{"h2", "h3"} {
+		h, err := f.site.Add(ctx, name, netip.AddrFrom4([4]byte{10, 30, 255, byte(253 - i)}))
+		f.must(err)
+		f.must(h.Start(ctx))
+		_, err = h.Luna(ctx, "join", "10.30.255.254", "--token", f.run(ctx, "luna head invite"))
+		f.must(err)
+	}
+	f.run(ctx, makeCluster)
+	for i := range nodes {
+		f.addMachine(ctx, byte(i+1))
+	}
+	f.follow(ctx, labtest.CodeBlocks(t, page, "Users and the munge key", 1)...)
+	f.follow(ctx, labtest.CodeBlocks(t, page, "Configuration files", 2)...)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	for _, m := range f.machines {
+		running.Go(func() {
+			if err := f.operate(ctx, m); ctx.Err() == nil {
+				t.Errorf("%s: %v", m.Name(), err)
+			}
+		})
+	}
+	f.await(ctx, "sinfo -h -o '%D %T'", fmt.Sprint(nodes, " idle"))
+	return f
+}
+
+func (f *fleet) addMachine(ctx context.Context, number byte) {
+	name := fmt.Sprintf("node%03d", number)
+	mac := net.HardwareAddr{0x52, 0x54, 0, 0, 0, number}
+	address := netip.AddrFrom4([4]byte{10, 30, 9, number})
+	f.run(ctx, fmt.Sprintf("luna node add %s group=compute mac=%s BMC=%s setupbmc=false", name, mac, address))
+	node, err := f.site.Lab.Node(ctx, lab.NodeConfig{Name: name, MAC: mac})
+	f.must(err)
+	m := &machine{Node: node, resets: make(chan struct{}, 16)}
+	f.machines = append(f.machines, m)
+	host, err := f.site.Lab.Host(ctx, name+"bmc", netip.PrefixFrom(address, 16))
+	f.must(err)
+	listener, err := host.Listen(address.String() + ":443")
+	f.must(err)
+	bmc := redfishsim.Serve(f.t, listener, redfishsim.Config{User: "admin", Password: "sesame", Switch: func(on bool) {
+		if on {
+			m.resets <- struct{}{}
+		}
+	}})
+	bmc.Change(func(s *redfishsim.State) { s.On = true })
+}
+
+// operate runs a machine until the end of ctx.
+func (f *fleet) operate(ctx context.Context, m *machine) error {
+	for ctx.Err() == nil {
+		root := filepath.Join(f.site.Lab.Dir(), fmt.Sprint(m.Name(), "-root", m.boots.Add(1)))
+		if err := f.install(ctx, m, root); err != nil {
+			return err
+		}
+		system, err := m.Start("system", "unshare", "--mount", "--uts", "--pid", "--kill-child", "sh", "-ec", runSystem, "sh", root, f.programs, m.Name())
+		if err != nil {
+			return err
+		}
+		select {
+		case <-system.Done():
+			return errors.New("the system has ended")
+		case <-ctx.Done():
+		case <-m.resets:
+		}
+		system.Kill9()
+	}
+	return ctx.Err()
+}
+
+func (f *fleet) install(ctx context.Context, m *machine, root string) error {
+	f.slots <- struct{}{}
+	defer func() { <-f.slots }()
+	if err := os.Mkdir(root, 0o755); err != nil {
+		return err
+	}
+	booted, err := m.Boot(ctx)
+	if err != nil {
+		return err
+	}
+	installer, err := m.Install(booted, filepath.Join(f.site.Bin, "luna-install"), root, "--once")
+	if err != nil {
+		return err
+	}
+	return installer.Wait(ctx)
+}
+
+// await repeats a script on the controller until it prints the wanted text.
+func (f *fleet) await(ctx context.Context, script, want string) {
+	f.t.Helper()
+	for end := time.Now().Add(6 * time.Minute); ; time.Sleep(250 * time.Millisecond) { // poll interval
+		got, err := f.try(ctx, script)
+		if got == want {
+			return
+		}
+		if time.Now().After(end) || f.t.Failed() {
+			f.t.Fatalf("%s: %v\ngot:\n%s\nwant:\n%s\n%s", script, err, got, want, f.run(ctx, journal+" -n 60"))
+		}
+	}
+}

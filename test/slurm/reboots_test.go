@@ -1,0 +1,163 @@
+package slurm
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
+)
+
+var (
+	size = flag.Int("nodes", 100, "number of nodes that TestReboots restarts, from 5 to 250")
+	keep = flag.Bool("keep", false, "TestReboots only starts the cluster, and keeps it while the controller has the file /root/keep")
+)
+
+const (
+	// notIdle prints the nodes that take no jobs.
+	notIdle = `sinfo -hN -O 'NodeList:8,StateComplete: ,Reason:300' | sed 's/ *$//; s/ luna: returned to service$/ none/' | grep -v ' idle none$'`
+	// held prints the number of nodes that wait for Luna.
+	held    = "sinfo -hN -o %E | grep -c 'luna: restart .* is in progress'"
+	drained = "node002 idle+drain bad DIMM"
+)
+
+// TestReboots follows docs/slurm-reboot.md. The first node is the canary, the second is drained, and a further node runs a job.
+func TestReboots(t *testing.T) {
+	if os.Getenv("LUNA_SOAK") == "" {
+		t.Skip("100 nodes need minutes; run make soak")
+	}
+	ctx := labtest.Context(t, 2*time.Hour)
+	f := newFleet(ctx, t, *size+1)
+	f.run(ctx, "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot")
+	f.follow(ctx, labtest.CodeBlocks(t, rebootPage, "Set up", 2)...)
+	if *keep {
+		t.Log("a shell on the controller:", f.Command(ctx, "bash"))
+		f.run(ctx, "touch keep; while test -e keep; do sleep 1; done")
+		return
+	}
+	f.run(ctx, "! runuser -u alice -- /usr/lib/luna/slurm-reboot node001")
+	f.run(ctx, "sed -i s,/usr/lib/luna/slurm-reboot,/usr/local/sbin/luna-reboot, site/etc/slurm/slurm.conf.tmpl /etc/slurm/slurm.conf")
+	f.follow(ctx, labtest.CodeBlocks(t, rebootPage, "Replace the script luna-reboot", 1)...)
+	f.run(ctx, "scontrol update NodeName=node002 State=DRAIN Reason='bad DIMM'")
+	f.await(ctx, notIdle, drained)
+	for i, check := range []func(context.Context){f.checkNoHead, f.checkBroken, f.checkGood, f.checkJobReboot, f.checkStop, f.checkUnknown} {
+		begin := time.Now()
+		check(ctx)
+		t.Logf("check %d has taken %v", i+1, time.Since(begin))
+	}
+}
+
+// setOptions adds options to those of the page.
+func (f *fleet) setOptions(ctx context.Context, options string) {
+	f.run(ctx, `sed -i "s,slurmd'.*,slurmd' `+options+`\"," /etc/luna/slurm-reboot.conf`)
+}
+
+// pack changes the tree, and waits until the nodes want the new version.
+func (f *fleet) pack(ctx context.Context, change string) {
+	f.run(ctx, `wanted() { luna node show node001 -o json | grep wanted_version; }
+old=$(wanted); cd /var/lib/luna/tree; `+change+`; luna osimage pack compute
+while test "$(wanted)" = "$old"; do sleep 0.2; done`)
+}
+
+// rebootCanary asks for the reboot of the first node, and waits for its reset.
+func (f *fleet) rebootCanary(ctx context.Context) {
+	before := f.machines[0].boots.Load()
+	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node001")
+	f.must(site.Until(ctx, 2*time.Minute, "the canary restarts", func() error {
+		if f.machines[0].boots.Load() == before {
+			return errors.New(f.run(ctx, journal+" -n 20"))
+		}
+		return nil
+	}))
+}
+
+// rebootEach causes a separate call of the RebootProgram for each of the first nodes.
+func (f *fleet) rebootEach(ctx context.Context, nodes int) {
+	f.rebootCanary(ctx)
+	for _, m := range f.machines[1:nodes] {
+		f.run(ctx, "scontrol reboot ASAP nextstate=RESUME "+m.Name())
+		f.await(ctx, "scontrol show node "+m.Name()+" | grep -c REBOOT_REQUESTED", "0")
+	}
+}
+
+// expect waits for the end of the service. It checks the sum of all restarts, and the nodes that take no jobs.
+func (f *fleet) expect(ctx context.Context, restarts int, lines ...string) {
+	f.t.Helper()
+	f.await(ctx, isWorking+" && echo working; "+notIdle, strings.Join(lines, "\n"))
+	got := 0
+	for _, m := range f.machines {
+		got += int(m.boots.Load()) - 1
+	}
+	if got != restarts {
+		f.t.Fatalf("the nodes have restarted %d times, want %d\n%s", got, restarts, f.run(ctx, journal+" -n 60"))
+	}
+}
+
+// job runs a command on a number of nodes, or on named nodes.
+func (f *fleet) job(ctx context.Context, nodes, command string) {
+	f.t.Helper()
+	f.run(ctx, "timeout 120 srun "+nodes+" "+command)
+}
+
+func (f *fleet) checkNoHead(ctx context.Context) {
+	f.setOptions(ctx, "--server unix:///run/luna/absent.sock")
+	f.follow(ctx, labtest.CodeBlocks(f.t, rebootPage, "Restart the nodes", 1)...)
+	f.expect(ctx, 0, drained)
+}
+
+func (f *fleet) checkBroken(ctx context.Context) {
+	timeout := time.Duration(30+*size*3/2) * time.Second // Slurm makes one call in a second
+	f.setOptions(ctx, "--timeout "+timeout.String())
+	f.pack(ctx, "touch etc/broken")
+	f.rebootEach(ctx, *size)
+	f.await(ctx, held, fmt.Sprint(*size))
+	f.job(ctx, "-N1", "test ! -e /etc/broken")
+	f.run(ctx, "systemctl restart slurmctld")
+	f.await(ctx, "sinfo -h -n node001 -O StateComplete", "idle+fail") // its slurmd has registered
+	f.run(ctx, "! srun --immediate=2 -w node001 true")
+	f.await(ctx, held, fmt.Sprint(*size))
+	f.t.Log(f.run(ctx, "grep VmHWM /proc/$(systemctl show -P MainPID luna-slurm-reboot.service)/status"))
+	failed := fmt.Sprintf("node001 idle+drain luna: failed: not back within %v: installed, but the SSH server does not answer", timeout)
+	f.expect(ctx, 1, failed, drained)
+
+	f.run(ctx, "scontrol reboot ASAP nextstate=RESUME node[002-005]")
+	f.expect(ctx, 1, failed, drained)
+	f.job(ctx, fmt.Sprint("-N", *size-1), "test ! -e /etc/broken")
+}
+
+func (f *fleet) checkGood(ctx context.Context) {
+	f.setOptions(ctx, "")
+	f.pack(ctx, "mv etc/broken etc/good")
+	f.rebootEach(ctx, *size)
+	f.expect(ctx, *size+1, drained)
+	f.job(ctx, fmt.Sprintf("-w node[001,003-%03d]", *size), "test -e /etc/good")
+}
+
+func (f *fleet) checkJobReboot(ctx context.Context) {
+	f.run(ctx, "timeout 300 sbatch --wait --reboot -w node003 --wrap true")
+	f.expect(ctx, *size+2, drained)
+}
+
+// checkStop stops the service before the slurmd of the canary has registered.
+func (f *fleet) checkStop(ctx context.Context) {
+	f.pack(ctx, "touch etc/third")
+	f.must(f.machines[0].Cut(ctx))
+	f.rebootCanary(ctx)
+	f.run(ctx, "scontrol reboot nextstate=RESUME node[002-005]")
+	f.await(ctx, held, "5")
+	f.follow(ctx, labtest.CodeBlocks(f.t, rebootPage, "After a failure", 1)...)
+	f.must(f.machines[0].Heal(ctx))
+	f.expect(ctx, *size+3, "node001 idle+drain luna: restarted, but not verified", drained)
+}
+
+func (f *fleet) checkUnknown(ctx context.Context) {
+	f.run(ctx, "luna node delete node005; scontrol reboot ASAP node[001,005]")
+	f.expect(ctx, *size+4, drained)
+	f.run(ctx, journal+" | grep 'node005: warning: skipped, because Luna has no such node'")
+}
