@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/url"
 	"slices"
-	"strings"
 )
 
 // DiagnosisBackend explains the problems of nodes.
@@ -50,9 +49,6 @@ func (c *Client) Why(ctx context.Context, names string) ([]Finding, error) {
 // WhyWithNotes is like Why, and also returns the hints about the selected nodes that are no problems.
 func (c *Client) WhyWithNotes(ctx context.Context, names string) (problems, notes []Finding, _ error) {
 	all, err := fetch[[]Finding](ctx, c, "GET", "/v1/why?notes=true&names="+url.QueryEscape(names), nil)
-	if err != nil && strings.Contains(err.Error(), "unknown query parameter") { // an older head
-		all, err = c.Why(ctx, names)
-	}
 	for _, f := range all {
 		if f.Note {
 			notes = append(notes, f)

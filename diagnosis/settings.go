@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -100,7 +101,7 @@ func beforeInstaller(find func(*node) *match) func(*node) *match {
 }
 
 func inService(n *node) *match {
-	if n.state.State != api.NodeService && !(n.status.Stage == boot.StageBootRequest && n.status.Message == boot.MessageService) {
+	if n.state.State != api.NodeService && !nodestate.InService(&n.status) {
 		return nil
 	}
 	return because("the node received its boot script " + n.site.ago(n.status.Time))

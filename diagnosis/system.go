@@ -80,13 +80,12 @@ func saysNotBootable(n *node) *match {
 	return m
 }
 
-// returnsToNetwork needs more time between the requests than the network entries of a firmware take.
 func returnsToNetwork(n *node) *match {
 	if !n.isLocal || n.state.State != api.NodeStalled || len(n.boots) == 0 {
 		return nil
 	}
 	b := n.boots[len(n.boots)-1]
-	if boothistory.End(b).Sub(b.Start) <= nodestate.FirmwareTime {
+	if !nodestate.ReturnsToNetwork(b) {
 		return nil
 	}
 	m := because("the first request of this boot came " + n.site.ago(b.Start))

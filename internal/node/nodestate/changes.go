@@ -21,16 +21,14 @@ const (
 
 // Changes finds the logged changes that reach a node. A change reaches a node if the settings that the node gets differ before and
 // after the change. Changes reads the log at the first request, and is not safe for concurrent use.
-type Changes = changes
-
-type changes struct {
+type Changes struct {
 	inv   *inventory.Inventory
 	since time.Time
 	past  *past
 }
 
 // NewChanges returns the Changes of the whole log.
-func NewChanges(inv *inventory.Inventory) *Changes { return &changes{inv: inv} }
+func NewChanges(inv *inventory.Inventory) *Changes { return &Changes{inv: inv} }
 
 // Effect is the change of one setting of a node.
 type Effect struct {
@@ -47,7 +45,7 @@ type Effect struct {
 // IsNew reports whether the setting had no value before.
 func (e Effect) IsNew() bool { return e.was.value == nil }
 
-func (c *changes) log() *past {
+func (c *Changes) log() *past {
 	if c.past == nil {
 		c.past = readPast(c.inv, c.since)
 	}
@@ -55,7 +53,7 @@ func (c *changes) log() *past {
 }
 
 // between reports whether a node gets different settings or a new version at the end of a period.
-func (c *changes) between(n *inventory.Node, from, to time.Time) bool {
+func (c *Changes) between(n *inventory.Node, from, to time.Time) bool {
 	for range c.Differences(n, from, to) {
 		return true
 	}
@@ -63,7 +61,7 @@ func (c *changes) between(n *inventory.Node, from, to time.Time) bool {
 }
 
 // Differences returns the settings of a node that differ between two times, in no order.
-func (c *changes) Differences(n *inventory.Node, from, to time.Time) iter.Seq[Effect] {
+func (c *Changes) Differences(n *inventory.Node, from, to time.Time) iter.Seq[Effect] {
 	p := c.log()
 	first := p.momentAt(from)
 	last := p.momentAt(to)
@@ -92,7 +90,7 @@ func (p *past) likeness(n *inventory.Node, first, last int) (key string, ok bool
 
 // Reached returns the changes that have led from the settings of a good boot to the settings at a later time, the oldest first. The
 // time good is zero if no good boot is known. Changes that were reverted or hidden within the period are left out.
-func (c *changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
+func (c *Changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
 	p := c.log()
 	last := p.momentAt(to)
 	first := max(p.momentAt(good), last-maxEntries)
@@ -125,7 +123,7 @@ func (c *changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
 
 // extend adds an effect to the earlier effects on its setting. The return to an earlier value removes the effects since that value.
 // The return itself counts if the node has booted in between, unless the value is known to be good.
-func (c *changes) extend(chain []Effect, e Effect, n *inventory.Node, startsGood bool) []Effect {
+func (c *Changes) extend(chain []Effect, e Effect, n *inventory.Node, startsGood bool) []Effect {
 	i := slices.IndexFunc(chain, func(earlier Effect) bool { return earlier.was.value == e.is.value })
 	switch {
 	case i < 0:
@@ -136,7 +134,7 @@ func (c *changes) extend(chain []Effect, e Effect, n *inventory.Node, startsGood
 	return append(chain[:i], e)
 }
 
-func (c *changes) hasBooted(n *inventory.Node, from, to time.Time) bool {
+func (c *Changes) hasBooted(n *inventory.Node, from, to time.Time) bool {
 	s, ok := c.inv.Status(n.ID)
 	return ok && slices.ContainsFunc(boothistory.Boots(s), func(b inventory.Boot) bool {
 		return Configured(b).After(from) && Configured(b).Before(to)

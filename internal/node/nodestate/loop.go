@@ -21,12 +21,12 @@ const (
 // Loops finds the nodes that restart without an intention. A Loops is not safe for concurrent use.
 type Loops struct {
 	now     time.Time
-	changes changes
+	changes Changes
 }
 
 // NewLoops returns a Loops for a state of the inventory.
 func NewLoops(inv *inventory.Inventory, now time.Time) *Loops {
-	return &Loops{now: now, changes: changes{inv: inv, since: now.Add(-changesAge)}}
+	return &Loops{now: now, changes: Changes{inv: inv, since: now.Add(-changesAge)}}
 }
 
 // Of returns the boots of the present loop of a node, or nil. The count begins again with each intended boot: after lpower, with a

@@ -37,7 +37,7 @@ func stageTimeout(stage string) time.Duration {
 func (r *Review) stalledLocally(n *inventory.Node, s *inventory.Status) string {
 	silent := r.now.Sub(s.Time)
 	if boots := boothistory.Boots(s); len(boots) > 0 && silent < FirmwareTime {
-		if b := boots[len(boots)-1]; boothistory.End(b).Sub(b.Start) > FirmwareTime {
+		if b := boots[len(boots)-1]; ReturnsToNetwork(b) {
 			return "sent to its own disk, but the machine has returned to the network for " + inWords(r.now.Sub(b.Start))
 		}
 	}
@@ -46,6 +46,9 @@ func (r *Review) stalledLocally(n *inventory.Node, s *inventory.Status) string {
 	}
 	return ""
 }
+
+// ReturnsToNetwork reports whether the requests of a local boot have lasted longer than the network entries of a firmware take.
+func ReturnsToNetwork(b inventory.Boot) bool { return boothistory.End(b).Sub(b.Start) > FirmwareTime }
 
 // inWords returns a duration in minutes or hours.
 func inWords(d time.Duration) string {

@@ -52,7 +52,7 @@ type Review struct {
 	inv      *inventory.Inventory
 	now      time.Time
 	loops    *Loops
-	changes  changes
+	changes  *Changes
 	progress map[string]Progress // of running downloads
 	wanted   boothistory.Wanted
 	pings    map[inventory.ID]bool // results of answersPings
@@ -62,7 +62,7 @@ type Review struct {
 // NewReview returns a Review for a state of the inventory. The progress of downloads has the names of nodes as its keys.
 func NewReview(inv *inventory.Inventory, now time.Time, progress map[string]Progress) *Review {
 	return &Review{
-		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now), changes: changes{inv: inv},
+		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now), changes: NewChanges(inv),
 		wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{},
 	}
 }
@@ -125,7 +125,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		set(New, time.Time{}, "the node has no MAC address")
 	case s.Stage == "":
 		set(New, time.Time{}, "")
-	case s.Stage == inventory.StageRequest && s.Message == MessageService:
+	case InService(s):
 		set(Service, s.Time, s.Message)
 	case isLocal && stalled != "":
 		set(Stalled, cmp.Or(state.Boot, s.Time), stalled)
@@ -143,6 +143,11 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		}
 	}
 	return state
+}
+
+// InService reports whether the present boot of a node has started a shell instead of an installation.
+func InService(s *inventory.Status) bool {
+	return s.Stage == inventory.StageRequest && s.Message == MessageService
 }
 
 // maxReason is the longest reason, in characters.
