@@ -3,6 +3,7 @@ package api
 import (
 	"strings"
 
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
@@ -15,7 +16,7 @@ const maxSelection = 200
 func unsynced(before, after *inventory.Inventory) string {
 	var names []string
 	groups := map[inventory.ID]bool{}
-	for _, n := range render.Changed(before, after, func(n *inventory.Node) bool { return runs(before, n) }) {
+	for _, n := range render.Changed(before, after, func(n *inventory.Node) bool { return nodestate.Runs(nodestate.StatusOf(before, n)) }) {
 		names = append(names, n.Name)
 		groups[n.Group] = true
 	}
@@ -32,10 +33,4 @@ func unsynced(before, after *inventory.Inventory) string {
 		return list
 	}
 	return "*"
-}
-
-// runs reports whether a node has started its operating system, and has not stopped since. A firewall may block all pings.
-func runs(inv *inventory.Inventory, n *inventory.Node) bool {
-	s, ok := inv.Status(n.ID)
-	return ok && !s.Off && s.MayRun() && (s.Up || s.UpSince.IsZero() && s.Stage != "")
 }

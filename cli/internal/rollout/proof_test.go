@@ -176,6 +176,25 @@ var stories = map[string]func(w *world){
 		time.Sleep(time.Hour)
 		w.expect("n2", with(""), "", n1Stops)
 	},
+	"only one node of a failed batch tries again": func(w *world) {
+		w.pack("script")
+		w.expect("n[1-2]", with("no-canary"), "n1 reset, n2 reset", "failed .* failed .*")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+	},
+	"a restart without its record is no loop": func(w *world) {
+		h := w.hosts[0]
+		h.noBMC = true
+		for range 3 {
+			w.locked(func() { w.boot(h, "crash") })
+			time.Sleep(time.Minute)
+		}
+		o := with("force")
+		o.Guard = func(context.Context, string) error {
+			w.locked(func() { w.outage = time.Now().Add(time.Second) })
+			return nil
+		}
+		w.expect("n1", o, "n1 reboot", "redeployed")
+	},
 	"a guard forbids restarts": func(w *world) {
 		o := with("force kexec")
 		o.Guard = func(_ context.Context, node string) error { return map[string]error{"n1": errors.New("jobs")}[node] }

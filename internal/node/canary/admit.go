@@ -90,7 +90,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	isOwn := func(o TurnObstacle) bool { return o.Node == w.Node }
 	switch {
 	case slices.ContainsFunc(obstacles, func(o TurnObstacle) bool { return isOwn(o) && o.ByCheck }):
-	case slices.ContainsFunc(obstacles, isOwn):
+	case slices.ContainsFunc(obstacles, isOwn) && l.hasRoom(t, f.ID, r.Canaries):
 		d.class = canary
 		return d
 	case slices.ContainsFunc(obstacles, func(o TurnObstacle) bool { return o.Failure != "" }):
@@ -101,6 +101,21 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 		return d
 	}
 	return decision{class: blocked, obstacles: obstacles}
+}
+
+// hasRoom reports whether a node with a doubt can try again. A batch can leave more such nodes than a system has canaries.
+func (l *Ledger) hasRoom(t inventory.Trial, node inventory.ID, canaries int) bool {
+	others := 0
+	for _, c := range t.Canaries {
+		if c.Minor || l.isDead(c) {
+			continue
+		}
+		if c.Node == node {
+			return true
+		}
+		others++
+	}
+	return others < max(1, canaries)
 }
 
 // decideKexec decides about a proven system that no node has started by kexec yet.

@@ -57,11 +57,14 @@ func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 
 // unintended returns the last intended boot and the boots after it.
 func (l *Loops) unintended(n *inventory.Node, boots []inventory.Boot) []inventory.Boot {
+	turn := l.changes.inv.Attempt(n.ID)
 	for i := len(boots) - 1; i > 0; i-- {
 		b := boots[i]
 		before := boots[i-1]
 		isNewVersion := b.Version != "" && before.Version != "" && b.Version != before.Version
-		if b.Ordered || isNewVersion || l.changes.between(n, Configured(before), l.configured(boots, i)) {
+		// The record of a restart is lost if its head fails.
+		isRedeployed := turn.Restart && b.Start.After(turn.Reported) && !before.Start.After(turn.Reported)
+		if b.Ordered || isRedeployed || isNewVersion || l.changes.between(n, Configured(before), l.configured(boots, i)) {
 			return boots[i:]
 		}
 	}

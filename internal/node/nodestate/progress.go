@@ -21,6 +21,11 @@ func MayRun(s NodeState) bool {
 	return s.Up || s.State == Booted || s.State == Stalled && s.Stage == inventory.StageSuccess
 }
 
+// Runs is like MayRun, but needs no Review: the node has started its operating system, and has not stopped since.
+func Runs(s *inventory.Status) bool {
+	return !s.Off && s.MayRun() && (s.Up || s.UpSince.IsZero() && s.Stage != "")
+}
+
 // IsCurrent reports whether a node runs a version. A current node can still lack its [Health].
 func IsCurrent(s NodeState, version string, answersSSH bool) bool {
 	runs := s.State == Up || answersSSH && (s.State == Booted || s.State == Stalled)
