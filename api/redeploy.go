@@ -132,9 +132,11 @@ func redeployRoutes(s *server) {
 
 // withStates completes the field State, which has only the name of the node.
 func withStates(ctx context.Context, b Backend, all []Deployment) []Deployment {
-	names, at := make([]string, len(all)), map[string]int{}
+	names := make([]string, len(all))
+	at := map[string]int{}
 	for i, d := range all {
-		names[i], at[d.State.Name] = d.State.Name, i
+		names[i] = d.State.Name
+		at[d.State.Name] = i
 	}
 	for _, state := range b.States(ctx, names) {
 		all[at[state.Name]].State = state

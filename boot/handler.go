@@ -266,7 +266,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "%v", err)
 		return
 	}
-	addSetup(h, &plan, s.Inventory, n)
+	h.addSetup(&plan, s.Inventory, n)
 	body, err := json.Marshal(plan)
 	if err != nil {
 		h.Logger.Error("cannot encode the install plan", "node", n.Name, "err", err)

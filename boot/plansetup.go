@@ -24,7 +24,7 @@ func (in installation) setupMark() *plan.Setup {
 }
 
 // addSetup adds the files and the accounts to the plan of an installer that can write them.
-func addSetup(h *Handler, p *Plan, inv *inventory.Inventory, n *inventory.Node) {
+func (h *Handler) addSetup(p *Plan, inv *inventory.Inventory, n *inventory.Node) {
 	if v, ok := inv.Version(p.ImageVersion); !ok || p.Setup == nil || !slices.Contains(v.Features, installerSetup) {
 		p.Setup = nil
 		return

@@ -33,7 +33,8 @@ func New(m *mesh.Mesh, files func(sha256 string) (path string, ok bool)) *Steps 
 
 // Deployments describes the nodes. A state has only the name of its node.
 func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []api.Deployment {
-	site, all := boot.Site{Inventory: inv, Live: s.mesh.Serves}, make([]api.Deployment, len(nodes))
+	site := boot.Site{Inventory: inv, Live: s.mesh.Serves}
+	all := make([]api.Deployment, len(nodes))
 	for i, n := range nodes {
 		ssh := nodesync.Locate(inv, n)
 		_, noBMC := power.BMC(inv, n)
@@ -48,7 +49,8 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		}
 		if g, ok := inv.GroupByID(n.Group); ok {
 			if v, err := inv.WantedVersion(g, n); err == nil {
-				d.Wanted, d.Rollback = v.ID, rollback(inv, g, n, v)
+				d.Wanted = v.ID
+				d.Rollback = rollback(inv, g, n, v)
 			}
 		}
 		all[i] = d

@@ -17,7 +17,9 @@ const speedSample = 1000
 
 // States returns the present states of the nodes. Without names, States returns the states of all nodes.
 func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
-	inv, now, progress := r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)
+	inv := r.mesh.View()
+	now := r.mesh.Clocks.Now()
+	progress := r.Progress(ctx, nil)
 	if names == nil {
 		return reviewNodes(inv, now, progress).states
 	}

@@ -14,7 +14,8 @@ import (
 // RedeployText returns the result of a rollout. Nodes with the same result share an entry.
 func RedeployText(r rollout.Report) string {
 	var texts []string
-	nodes, results := map[string][]string{}, slices.Clone(r.Nodes)
+	nodes := map[string][]string{}
+	results := slices.Clone(r.Nodes)
 	if r.In(rollout.Planned) != nil {
 		slices.SortStableFunc(results, func(a, b rollout.Result) int { return cmp.Compare(a.Batch, b.Batch) })
 	}
@@ -46,7 +47,8 @@ func redeployResult(n rollout.Result) string {
 	method := map[string]string{rollout.ByKexec: " by kexec", rollout.ByBMC: " through the BMC", rollout.ByReboot: " by a reboot over SSH"}[n.Method]
 	switch n.State {
 	case rollout.Planned:
-		if text = fmt.Sprint("batch ", n.Batch); n.Canary {
+		text = fmt.Sprint("batch ", n.Batch)
+		if n.Canary {
 			text = "canary"
 		}
 		text += ", would get version " + n.To + method

@@ -59,7 +59,10 @@ func Make(h Header, snapshot io.WriterTo) ([]byte, error) {
 		return nil, err
 	}
 	sum := sha256.Sum256(content.Bytes())
-	h.Format, h.Version, h.SHA256, h.Size = format, version, hex.EncodeToString(sum[:]), int64(content.Len())
+	h.Format = format
+	h.Version = version
+	h.SHA256 = hex.EncodeToString(sum[:])
+	h.Size = int64(content.Len())
 	header, err := json.Marshal(h)
 	return append(append(header, '\n'), content.Bytes()...), err
 }

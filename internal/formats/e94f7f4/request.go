@@ -174,7 +174,8 @@ func changeNetwork(r *Request) {
 }
 
 func setRange(r *Request) {
-	r.Method, r.fields = http.MethodPatch, object{"dhcp_range": rangeText(r.fields)}
+	r.Method = http.MethodPatch
+	r.fields = object{"dhcp_range": rangeText(r.fields)}
 }
 
 func addOSImage(r *Request) {
@@ -217,7 +218,8 @@ func changeNodes(r *Request) {
 		Addr      netip.Addr
 		Increment bool
 	}](r, "addresses")
-	interfaces, increment := map[string]inventory.Addresses{}, true
+	interfaces := map[string]inventory.Addresses{}
+	increment := true
 	for _, a := range addresses {
 		both := interfaces[a.Interface]
 		family := &both.V4
@@ -228,7 +230,8 @@ func changeNodes(r *Request) {
 			r.refuse("interface '%s' needs an IP address, and can have one address of each family", a.Interface)
 		}
 		*family = a.Addr
-		interfaces[a.Interface], increment = both, increment && a.Increment
+		interfaces[a.Interface] = both
+		increment = increment && a.Increment
 	}
 	if len(addresses) == 0 {
 		return

@@ -46,7 +46,8 @@ func changeGroup(r *Request) {
 	stored := &Request{State: func() *inventory.Inventory { return inv }, fields: object{}}
 	stored.inherit("group", r.Name)
 	now := take[interfaces](stored, "interfaces")
-	if r.fail(stored.err); r.err != nil {
+	r.fail(stored.err)
+	if r.err != nil {
 		return
 	}
 	is6 := func(name string) (bool, error) {
@@ -56,15 +57,18 @@ func changeGroup(r *Request) {
 		}
 		return n.Prefix.Addr().Is6(), nil
 	}
-	result, firstName := interfaces{}, map[string]string{} // the result has the names before all renames
+	result := interfaces{}
+	firstName := map[string]string{} // the result has the names before all renames
 	for _, a := range actions {
 		patches, notices, err := inventory.ChangeInterfaces(r.Name, inventory.GroupSpec{Interfaces: now}, []inventory.InterfaceChange{a}, is6)
-		if r.fail(err); r.err != nil {
+		r.fail(err)
+		if r.err != nil {
 			return
 		}
 		r.Notices = append(r.Notices, notices...)
 		for name, p := range patches { // at most one
-			key, spec := cmp.Or(firstName[name], name), inventory.InterfaceSpec{}
+			key := cmp.Or(firstName[name], name)
+			spec := inventory.InterfaceSpec{}
 			if before := now[name]; before != nil {
 				spec = before.Value
 			} else if result[key] != nil {
@@ -72,11 +76,13 @@ func changeGroup(r *Request) {
 			}
 			delete(now, name)
 			delete(firstName, name)
-			if result[key] = nil; p != nil {
+			result[key] = nil
+			if p != nil {
 				p.Into(&spec)
 				name = cmp.Or(spec.Name, name)
 				result[key] = new(inventory.Given(spec, "4", "6", "params", "implicit"))
-				now[name], firstName[name] = result[key], key
+				now[name] = result[key]
+				firstName[name] = key
 			}
 		}
 	}

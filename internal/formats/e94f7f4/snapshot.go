@@ -52,7 +52,8 @@ type converter struct {
 }
 
 func (c converter) copy(w io.Writer, r io.Reader) error {
-	dec, enc := json.NewDecoder(r), json.NewEncoder(w)
+	dec := json.NewDecoder(r)
+	enc := json.NewEncoder(w)
 	dec.UseNumber()
 	var header struct {
 		Format  string `json:"format"`

@@ -19,7 +19,8 @@ const headerSize = 4096
 func Architecture(image Image) (string, error) {
 	c := checker{Image: image, tree: tree(image.Tree)}
 	path, _ := c.tree.find(c.initPath())
-	kernel, program := ArchitectureOf(c.Kernel), ArchitectureOf(path)
+	kernel := ArchitectureOf(c.Kernel)
+	program := ArchitectureOf(path)
 	if kernel != "" && program != "" && kernel != program {
 		return "", fmt.Errorf("the kernel %s in %s is for %s, but %s is for %s, so nodes cannot boot: install a kernel for %[5]s in the image",
 			c.KernelVersion, c.Tree, kernel, c.initPath(), program)

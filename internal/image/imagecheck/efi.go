@@ -87,7 +87,8 @@ func (p *efiProgram) grubModules() map[string]bool {
 	}
 	rest = rest[min(uint64(len(rest)), binary.LittleEndian.Uint64(rest[8:])):]
 	for len(rest) >= objectHeaderSize {
-		kind, size := binary.LittleEndian.Uint32(rest), int64(binary.LittleEndian.Uint32(rest[4:]))
+		kind := binary.LittleEndian.Uint32(rest)
+		size := int64(binary.LittleEndian.Uint32(rest[4:]))
 		if size < objectHeaderSize || size > int64(len(rest)) {
 			break
 		}

@@ -140,7 +140,8 @@ func (c checker) directories() string {
 	var closed, paths []string
 	for _, dir := range []string{"/", "/etc", "/usr"} {
 		if path, info := c.tree.find(dir); info != nil && info.Mode()&0o001 == 0 {
-			closed, paths = append(closed, dir), append(paths, path)
+			closed = append(closed, dir)
+			paths = append(paths, path)
 		}
 	}
 	if closed == nil {

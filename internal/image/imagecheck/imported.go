@@ -60,7 +60,8 @@ func (c checker) maskedUnits() string {
 func (c checker) excludes() string {
 	var patterns []string
 	for line := range strings.Lines(c.tree.read("/etc/warewulf/excludes")) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' && strings.Trim(line, "/*") != "boot" {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' && strings.Trim(line, "/*") != "boot" {
 			patterns = append(patterns, line)
 		}
 	}

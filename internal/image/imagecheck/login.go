@@ -32,7 +32,8 @@ func (c checker) login() string {
 		if len(fields) != 7 || slices.Contains([]string{"nologin", "false"}, path.Base(fields[6])) {
 			continue
 		}
-		password, home := fields[1], fields[5]
+		password := fields[1]
+		home := fields[5]
 		if shadow, found := passwords[fields[0]]; found && password == "x" {
 			password = shadow
 		}

@@ -27,11 +27,13 @@ func (p packages) firmware(driver string) string {
 func packagesOf(t tree) packages {
 	release := t.read("/etc/os-release", "/usr/lib/os-release")
 	p := packages{init: "systemd", kernel: "kernel", allFirmware: "linux-firmware", selinux: "selinux-policy-targeted policycoreutils", selinuxOptions: "security=selinux"}
-	p.shim, p.grub = "shim-{efi}", "grub2-efi-{efi}"
+	p.shim = "shim-{efi}"
+	p.grub = "grub2-efi-{efi}"
 	for _, id := range strings.Fields(setting(release, "ID") + " " + setting(release, "ID_LIKE")) {
 		switch id {
 		case "debian":
-			p.allFirmware, p.firmwareSource = "firmware-intel-misc", " (component non-free-firmware)"
+			p.allFirmware = "firmware-intel-misc"
+			p.firmwareSource = " (component non-free-firmware)"
 			if version := setting(release, "VERSION_ID"); version == "11" || version == "12" {
 				p.allFirmware = "firmware-misc-nonfree"
 			}
@@ -39,13 +41,18 @@ func packagesOf(t tree) packages {
 			fallthrough
 		case "ubuntu":
 			p.kernel = map[string]string{"debian": "linux-image-" + runtime.GOARCH, "ubuntu": "linux-image-generic"}[id]
-			p.init, p.selinux = "systemd-sysv", "selinux-policy-default policycoreutils"
-			p.shim, p.grub = "shim-signed", "grub-efi-{debian}-signed"
+			p.init = "systemd-sysv"
+			p.selinux = "selinux-policy-default policycoreutils"
+			p.shim = "shim-signed"
+			p.grub = "grub-efi-{debian}-signed"
 			return p
 		case "suse":
 			p.kernel = "kernel-default"
-			p.shim, p.grub = "shim", "grub2-{grub}-efi"
-			p.init, p.allFirmware, p.selinuxOptions = "systemd-sysvinit", "kernel-firmware-all", "security=selinux selinux=1"
+			p.shim = "shim"
+			p.grub = "grub2-{grub}-efi"
+			p.init = "systemd-sysvinit"
+			p.allFirmware = "kernel-firmware-all"
+			p.selinuxOptions = "security=selinux selinux=1"
 			return p
 		}
 	}

@@ -54,7 +54,9 @@ var (
 
 // FindSigned finds the shim and the signed GRUB of a tree. kernel is the path on this machine of the kernel as nodes load it.
 func FindSigned(dir, kernel string) Signed {
-	t, content, arch := tree(dir), readStart(kernel, maxProgram), efiX64
+	t := tree(dir)
+	content := readStart(kernel, maxProgram)
+	arch := efiX64
 	if ArchitectureOf(kernel) == efiAA64.debian {
 		arch = efiAA64
 	}
@@ -91,7 +93,9 @@ func FindSigned(dir, kernel string) Signed {
 	case !modules["tftp"]:
 		s.Problem = fmt.Sprintf("%s has no module tftp, so it cannot boot from the network: update %s in the image", grub.path, names.Replace(packages.grub))
 	default:
-		s.GRUB, s.NoHTTP, s.LinuxEFI = grubFile, !modules["http"], modules["linuxefi"]
+		s.GRUB = grubFile
+		s.NoHTTP = !modules["http"]
+		s.LinuxEFI = modules["linuxefi"]
 	}
 	return s
 }
@@ -99,7 +103,8 @@ func FindSigned(dir, kernel string) Signed {
 // glob returns the paths below dir for a pattern in which * stands for a whole name. The paths may not exist.
 func (t tree) glob(dir, pattern string) (names []string) {
 	before, after, ok := strings.Cut(pattern, "*/")
-	if dir = path.Join(dir, before); !ok {
+	dir = path.Join(dir, before)
+	if !ok {
 		return []string{dir}
 	}
 	file, _ := t.find(dir)

@@ -88,11 +88,13 @@ func (p parser) set(n *yaml.Node) (s plan.DiskSet, err error) {
 	if len(partitions) == 0 || len(partitions) > MaxPartitions {
 		return s, at(n, "a set needs 1 to %d partitions", MaxPartitions)
 	}
-	percent, hasRest := 0, false
+	percent := 0
+	hasRest := false
 	for _, node := range partitions {
 		v, err := p.volume(node, raid)
 		isRest := v.Size == 0 && v.Percent == 0
-		switch percent += v.Percent; {
+		percent += v.Percent
+		switch {
 		case err != nil:
 			return s, err
 		case isRest && hasRest:
@@ -102,10 +104,12 @@ func (p parser) set(n *yaml.Node) (s plan.DiskSet, err error) {
 		case percent > 100 || percent == 100 && len(partitions) > 1 && (hasRest || isRest):
 			return s, at(node, "the partitions need more than 100%% of the disk")
 		}
-		hasRest, s.Volumes = hasRest || isRest, append(s.Volumes, v)
+		hasRest = hasRest || isRest
+		s.Volumes = append(s.Volumes, v)
 	}
 	if s.Count < 0 {
-		if s.Count = 1; slices.ContainsFunc(s.Volumes, func(v plan.Volume) bool { return v.RAID != "" }) {
+		s.Count = 1
+		if slices.ContainsFunc(s.Volumes, func(v plan.Volume) bool { return v.RAID != "" }) {
 			s.Count = 2
 		}
 	}
@@ -253,7 +257,8 @@ func parsePattern(text string) (string, error) {
 var kernelName = regexp.MustCompile(`^(/|sd[a-z*?[]|vd[a-z*?[]|nvme[\d*?[])`)
 
 func parsePath(text string) (string, error) {
-	if text = strings.TrimPrefix(text, "/dev/disk/by-path/"); kernelName.MatchString(text) {
+	text = strings.TrimPrefix(text, "/dev/disk/by-path/")
+	if kernelName.MatchString(text) {
 		return "", errors.New("write a name from /dev/disk/by-path, because the names of the kernel change between boots")
 	}
 	return parsePattern(text)
@@ -261,7 +266,8 @@ func parsePath(text string) (string, error) {
 
 func oneOf(choices ...string) func(string) (string, error) {
 	return func(text string) (string, error) {
-		if text = strings.ToLower(text); !slices.Contains(choices, text) {
+		text = strings.ToLower(text)
+		if !slices.Contains(choices, text) {
 			return "", errors.New("write one of " + strings.Join(choices, ", "))
 		}
 		return text, nil

@@ -70,12 +70,16 @@ func isComment(line string) bool {
 // not know all names and values of the manager. The indentation of the first entry is removed from all lines.
 func ParseParams(manager, params string) (entries []Entry) {
 	s, known := syntaxes[manager]
-	number, indent, begun, open := 0, "", false, false
+	number := 0
+	indent := ""
+	begun := false
+	open := false
 	for line := range strings.Lines(params) {
 		number++
 		line = strings.TrimRight(line, "\r\n") + "\n"
 		if !begun && !isComment(line) {
-			indent, begun = line[:len(line)-len(strings.TrimLeft(line, " \t"))], true
+			indent = line[:len(line)-len(strings.TrimLeft(line, " \t"))]
+			begun = true
 		}
 		line = strings.TrimPrefix(line, indent)
 		if open && s.goesOn(entries[len(entries)-1], line) {
@@ -83,7 +87,8 @@ func ParseParams(manager, params string) (entries []Entry) {
 			continue
 		}
 		e := Entry{Line: number, Text: line}
-		if open = known && !isComment(line); open && !s.valid(strings.TrimSpace(line)) {
+		open = known && !isComment(line)
+		if open && !s.valid(strings.TrimSpace(line)) {
 			e.Fault = fmt.Sprintf("is not in the format of %s (example: %s)", manager, s.example)
 		}
 		entries = append(entries, e)

@@ -63,7 +63,8 @@ func (r *run) mergeAccounts() {
 
 // merge adds the accounts to the tables.
 func (r *run) merge() {
-	passwd, group := r.tables[tPasswd], r.tables[tGroup]
+	passwd := r.tables[tPasswd]
+	group := r.tables[tGroup]
 	refused := map[string]bool{}
 	each := func(do func(plan.Account) error) {
 		for _, a := range r.setup.Accounts {
@@ -76,7 +77,8 @@ func (r *run) merge() {
 			}
 		}
 	}
-	uids, gids := passwd.ids(), group.ids()
+	uids := passwd.ids()
+	gids := group.ids()
 	each(func(a plan.Account) error {
 		if err := cmp.Or(r.tables.check(a), conflict(passwd, uids, "uid", a.Name, a.UID), conflict(group, gids, "gid", a.Name, a.GID)); err != nil {
 			return err
@@ -111,7 +113,8 @@ func (r *run) merge() {
 
 // check returns an error if the tables cannot take an account, apart from its IDs.
 func (t tables) check(a plan.Account) error {
-	user, group := a.UID != nil || t[tPasswd].has(a.Name), a.GID != nil || t[tGroup].has(a.Name)
+	user := a.UID != nil || t[tPasswd].has(a.Name)
+	group := a.GID != nil || t[tGroup].has(a.Name)
 	fields := a.Name + a.FullName + a.Home + a.Shell + a.Password + strings.Join(a.Members, "")
 	switch {
 	case strings.ContainsAny(fields, ":\n") || strings.Contains(strings.Join(a.SSHKeys, ""), "\n"):
@@ -152,7 +155,8 @@ func (t tables) addGroup(name string, gid int) {
 }
 
 func (r *run) mergeUser(a plan.Account) error {
-	passwd, shadow := r.tables[tPasswd], r.tables[tShadow]
+	passwd := r.tables[tPasswd]
+	shadow := r.tables[tShadow]
 	isNew := !passwd.has(a.Name)
 	if isNew && a.UID == nil {
 		return nil // only a group
@@ -224,8 +228,10 @@ func (r *run) hasDirectory() bool {
 
 // describe reports the changes of a table and of its table with the passwords. fields names the fields whose values may be shown.
 func (r *run) describe(kind string, public, secret int, fields []string) {
-	now, hidden := r.tables[public], r.tables[secret]
-	was, wasHidden := parseTable("", now.text, nil, nil), parseTable("", hidden.text, nil, nil)
+	now := r.tables[public]
+	hidden := r.tables[secret]
+	was := parseTable("", now.text, nil, nil)
+	wasHidden := parseTable("", hidden.text, nil, nil)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(sortedKeys(was.byName), sortedKeys(now.byName)...)))) {
 		c := Change{Action: Update, Type: kind, Name: name}
 		var details []string

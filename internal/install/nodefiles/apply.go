@@ -91,7 +91,8 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 		return Result{}, r.lost
 	}
 	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, r.login.report, func() { checkShells(r) }, r.reload, r.finish} {
-		if step(); r.lost != nil {
+		step()
+		if r.lost != nil {
 			break
 		}
 	}
@@ -108,7 +109,8 @@ func (r *run) save() {
 // finish removes what Luna no longer needs, and writes the record.
 func (r *run) finish() {
 	r.prune(func(string) bool { return true })
-	if r.save(); r.record.stored == "" {
+	r.save()
+	if r.record.stored == "" {
 		_ = r.remove(r.record.dir) // may have files of others
 	}
 }

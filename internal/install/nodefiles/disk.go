@@ -62,7 +62,8 @@ func (d *disk) stat(p string) Info {
 }
 
 func (d *disk) target(link string) (target string, err error) {
-	if target = d.targets[link]; target == "" {
+	target = d.targets[link]
+	if target == "" {
 		target, err = d.sys.Readlink(link)
 		d.targets[link] = target
 	}
@@ -94,7 +95,8 @@ func (d *disk) prefetch(paths []string, last bool) {
 		var ask, open []string
 		for _, p := range paths {
 			if at, known, _ := d.walk(p, last); !known {
-				ask, open = append(ask, at), append(open, p)
+				ask = append(ask, at)
+				open = append(open, p)
 			}
 		}
 		d.look(ask...)
@@ -104,10 +106,14 @@ func (d *disk) prefetch(paths []string, last bool) {
 
 // walk resolves a path as far as its parts are known. Otherwise it returns the first unknown part.
 func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
-	at, rest := "/", strings.Split(p, "/")
-	link, links, given := "", 0, len(rest) // given counts the names in rest that are from p, and not from a link
+	at := "/"
+	rest := strings.Split(p, "/")
+	link := ""
+	links := 0
+	given := len(rest) // given counts the names in rest that are from p, and not from a link
 	for len(rest) > 0 {
-		next, fromLink := path.Join(at, rest[0]), len(rest) > given
+		next := path.Join(at, rest[0])
+		fromLink := len(rest) > given
 		rest = rest[1:]
 		given = min(given, len(rest))
 		if kind, ok := d.mounts[next]; ok && next != "/" && !slices.Contains(localTypes, kind) {
@@ -124,13 +130,17 @@ func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
 				return "", true, fmt.Errorf("%s is a symbolic link that a user can change, and Luna does not follow such links", next)
 			}
 			target, err := d.target(next)
-			if link, links = next, links+1; links > maxLinks {
+			link = next
+			links = links + 1
+			if links > maxLinks {
 				err = fmt.Errorf("%s is a loop of symbolic links", next)
 			}
 			if err != nil {
 				return "", true, err
 			}
-			if rest, next = append(strings.Split(target, "/"), rest...), at; path.IsAbs(target) {
+			rest = append(strings.Split(target, "/"), rest...)
+			next = at
+			if path.IsAbs(target) {
 				next = "/"
 			}
 		case len(rest) > 0 && info.Kind != Directory && info.Kind != Missing:
@@ -172,11 +182,13 @@ func (d *disk) put(p Put) error {
 	if err := d.check(d.sys.Put(p)); err != nil {
 		return err
 	}
-	if p.Size = int64(len(p.Content)); p.CopyOf != "" {
+	p.Size = int64(len(p.Content))
+	if p.CopyOf != "" {
 		p.Info = d.stat(p.CopyOf)
 	}
 	d.known[p.Path] = p.Info
-	if delete(d.targets, p.Path); p.Kind == Link {
+	delete(d.targets, p.Path)
+	if p.Kind == Link {
 		d.targets[p.Path] = cmp.Or(d.targets[p.CopyOf], string(p.Content))
 	}
 	return nil

@@ -53,7 +53,8 @@ func (r *run) writeFile(f plan.File, p string) error {
 	if err != nil {
 		return err
 	}
-	entry, change := r.record.Files[p], Change{Action: Update, Type: "file", Name: f.Path, Detail: strings.Join(details, ", ")}
+	entry := r.record.Files[p]
+	change := Change{Action: Update, Type: "file", Name: f.Path, Detail: strings.Join(details, ", ")}
 	ours := entry != nil && !entry.Gone
 	// A file of the image that only some users can read may have secrets.
 	if public := !f.Secret && (ours && !entry.Secret || !ours && (old.Kind == Missing || old.Mode&0o004 != 0)); content && public {
@@ -64,7 +65,9 @@ func (r *run) writeFile(f plan.File, p string) error {
 			return err
 		}
 	}
-	entry.Path, entry.Reload, entry.Secret = f.Path, f.Reload, entry.Secret || f.Secret
+	entry.Path = f.Path
+	entry.Reload = f.Reload
+	entry.Secret = entry.Secret || f.Secret
 	differs := old.Kind == Missing || len(details) > 0
 	entry.Pending = f.Reload != "" && r.Reload != nil && (entry.Pending || differs)
 	if differs {
@@ -86,7 +89,9 @@ func (r *run) writeFile(f plan.File, p string) error {
 func (r *run) wanted(f plan.File, p string) (Put, error) {
 	want := Put{Path: p, Info: Info{Kind: Regular, Mode: f.Mode}, Content: f.Content}
 	if f.Link != "" {
-		want.Kind, want.Mode, want.Content = Link, 0o777, []byte(f.Link)
+		want.Kind = Link
+		want.Mode = 0o777
+		want.Content = []byte(f.Link)
 	} else if i := slices.IndexFunc(r.users, func(u user) bool { return u.keyFile == p }); i >= 0 {
 		want.Content = []byte(withKeys(string(f.Content), r.users[i].keys))
 	}
@@ -118,7 +123,8 @@ func (d *disk) compare(old Info, want Put) (details []string, content bool, err 
 		if old.Size == int64(len(want.Content)) {
 			has, err = d.sys.Sum(want.Path)
 		}
-		if content = has != sum(want.Content); content {
+		content = has != sum(want.Content)
+		if content {
 			details = append(details, "content")
 		}
 		if old.Mode != want.Mode {
@@ -228,7 +234,8 @@ func (r *run) restore(p string, f *fileRecord) error {
 		r.Notes = append(r.Notes, fmt.Sprintf("file %s stays until the next boot, because the saved file of the image is missing", f.Path))
 		return nil
 	case f.Saved:
-		change.Action, err = Restore, r.put(Put{Path: p, CopyOf: r.record.savedPath(p)})
+		change.Action = Restore
+		err = r.put(Put{Path: p, CopyOf: r.record.savedPath(p)})
 	case r.stat(p).Kind == Missing:
 		return nil
 	default:

@@ -28,9 +28,11 @@ const (
 
 // leaveHomes removes the keys of Luna from the homes of former users. The files of the users stay.
 func (r *run) leaveHomes() {
-	homes, uids := map[string]string{}, map[string][]uint32{}
+	homes := map[string]string{}
+	uids := map[string][]uint32{}
 	for _, u := range r.users {
-		homes[u.name], uids[u.home] = u.home, append(uids[u.home], u.uid)
+		homes[u.name] = u.home
+		uids[u.home] = append(uids[u.home], u.uid)
 	}
 	for _, name := range sortedKeys(r.record.Homes) {
 		home := r.record.Homes[name]
@@ -56,7 +58,9 @@ func (r *run) leaveHomes() {
 
 // makeHomes creates the missing directories of the users.
 func (r *run) makeHomes() {
-	dirs, errs, count := make([][]Put, len(r.users)), make([]error, len(r.users)), 0
+	dirs := make([][]Put, len(r.users))
+	errs := make([]error, len(r.users))
+	count := 0
 	for i := range r.users {
 		dirs[i], errs[i] = r.users[i].locate(r.disk)
 		for _, dir := range dirs[i] {
@@ -146,7 +150,8 @@ func (r *run) mergeKeys() {
 		}
 		for _, other := range r.users { // users can share a home
 			if other.keyFile == u.keyFile && other.name != u.name {
-				u.keys, done = slices.Concat(u.keys, other.keys), append(done, u.keyFile)
+				u.keys = slices.Concat(u.keys, other.keys)
+				done = append(done, u.keyFile)
 			}
 		}
 		if err := r.writeKeys(u); err != nil {

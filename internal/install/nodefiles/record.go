@@ -44,7 +44,8 @@ func readRecord(d *disk) (*record, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", recordFile, err)
 	}
-	if r.dir = path.Dir(p); r.stored == "" {
+	r.dir = path.Dir(p)
+	if r.stored == "" {
 		return r, nil
 	}
 	if json.Unmarshal([]byte(r.stored), r) != nil || !r.valid() { // the error could contain a password hash

@@ -89,7 +89,8 @@ func parseTable(name, text string, recorded, changes lineRecords) *table {
 				fields[fMembers] = without(fields[fMembers], func(m string) bool { return slices.Contains(was.Members, m) })
 			}
 			if was.Added {
-				t.former[account], fields = fields, nil
+				t.former[account] = fields
+				fields = nil
 			} else {
 				t.byName[account] = fields
 			}
@@ -132,7 +133,8 @@ func (t *table) add(name, defaults string) {
 	if fields == nil {
 		fields = strings.Split(name+":"+defaults, ":")
 	}
-	t.byName[name], t.added = fields, append(t.added, fields)
+	t.byName[name] = fields
+	t.added = append(t.added, fields)
 	t.record(name, func(l *lineRecord) { l.Added = true })
 }
 
@@ -224,7 +226,8 @@ func (t tables) owner(user, group string) (uid, gid uint32, _ error) {
 		if !t[tPasswd].has(user) {
 			user = t[tPasswd].ids()[fmt.Sprint(uid)]
 		}
-		if group = t[tPasswd].get(user, fGID); group == "" {
+		group = t[tPasswd].get(user, fGID)
+		if group == "" {
 			return uid, 0, nil
 		}
 	}

@@ -100,7 +100,8 @@ func (t Tree) create(temp string, p Put) (err error) {
 	attributes := map[string][]byte{}
 	if p.CopyOf != "" {
 		found, _ := t.Stat([]string{p.CopyOf})
-		if p.Info = found[p.CopyOf]; p.Kind == Link {
+		p.Info = found[p.CopyOf]
+		if p.Kind == Link {
 			target, err := t.Readlink(p.CopyOf)
 			if err != nil {
 				return err
@@ -112,7 +113,8 @@ func (t Tree) create(temp string, p Put) (err error) {
 				return err
 			}
 			defer f.Close()
-			content, attributes = f, t.attributes(p.CopyOf)
+			content = f
+			attributes = t.attributes(p.CopyOf)
 		}
 	} else {
 		for _, from := range []string{path.Dir(p.Path), p.Path} {
@@ -126,7 +128,8 @@ func (t Tree) create(temp string, p Put) (err error) {
 	case Link:
 		return errors.Join(t.Root.Symlink(string(p.Content), "."+temp), t.Root.Lchown("."+temp, int(p.UID), int(p.GID)))
 	case Directory:
-		flags, err = os.O_RDONLY, t.Root.Mkdir("."+temp, 0o700)
+		flags = os.O_RDONLY
+		err = t.Root.Mkdir("."+temp, 0o700)
 	}
 	if err != nil {
 		return err

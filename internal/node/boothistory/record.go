@@ -23,15 +23,19 @@ func Record(n *inventory.Node, earlier, report inventory.Status) inventory.Statu
 			return earlier // the answer came from the firmware or from iPXE
 		}
 		if earlier.Stage == inventory.StageAddress { // the last network entry of the firmware has not loaded iPXE
-			earlier.Stage, earlier.Message, earlier.Boots = inventory.StageRequest, inventory.MessageLocalBoot, Boots(&earlier)
+			earlier.Boots = Boots(&earlier)
+			earlier.Stage = inventory.StageRequest
+			earlier.Message = inventory.MessageLocalBoot
 		}
 	}
-	earlier.Installed, earlier.Boots = Installed(&earlier), slices.Clone(earlier.Boots)
+	earlier.Installed = Installed(&earlier)
+	earlier.Boots = slices.Clone(earlier.Boots)
 	if last := len(earlier.Boots) - 1; last >= 0 {
 		earlier.Boots[last].Stages = shorten(earlier.Boots[last].Stages)
 	}
 	s := report.Replacing(earlier)
-	s.Boots, s.Installed = s.AddBoot(earlier), earlier.Installed
+	s.Boots = s.AddBoot(earlier)
+	s.Installed = earlier.Installed
 	if last := len(s.Boots) - 1; last >= 0 {
 		b := &s.Boots[last]
 		b.Ordered = b.Ordered || isOrdered(*b, earlier, report)
@@ -84,7 +88,8 @@ func isOrdered(b inventory.Boot, earlier, report inventory.Status) bool {
 // The two newest stages always stay.
 func shorten(stages []inventory.BootStage) []inventory.BootStage {
 	for len(stages) > keptStages {
-		old, seen := stages[:len(stages)-2], map[string]bool{}
+		old := stages[:len(stages)-2]
+		seen := map[string]bool{}
 		i := slices.IndexFunc(old, func(s inventory.BootStage) bool {
 			repeated := seen[s.Stage]
 			seen[s.Stage] = true

@@ -38,9 +38,11 @@ type machine struct {
 
 // Compare compares nodes with their whole groups. The result is sorted by group.
 func Compare(inv *inventory.Inventory, nodes []*inventory.Node) []GroupHardware {
-	selected, groups := map[string]bool{}, map[inventory.ID]bool{}
+	selected := map[string]bool{}
+	groups := map[inventory.ID]bool{}
 	for _, n := range nodes {
-		selected[n.Name], groups[n.Group] = true, true
+		selected[n.Name] = true
+		groups[n.Group] = true
 	}
 	all := []GroupHardware{}
 	for g := range inv.Groups() {
@@ -57,7 +59,8 @@ func Compare(inv *inventory.Inventory, nodes []*inventory.Node) []GroupHardware 
 			}
 		}
 		result := compare(machines, selected)
-		result.Group, result.Unreported = g.Name, inventory.CompressHostlist(unreported)
+		result.Group = g.Name
+		result.Unreported = inventory.CompressHostlist(unreported)
 		all = append(all, result)
 	}
 	slices.SortFunc(all, func(a, b GroupHardware) int { return strings.Compare(a.Group, b.Group) })
@@ -91,12 +94,14 @@ func compare(machines []machine, selected map[string]bool) GroupHardware {
 
 // mostFrequent returns the most frequent value of a fact, or zero if several values are equally frequent.
 func mostFrequent(machines []machine, fact int) (usual Fact) {
-	counts, most := map[string]int{}, 0
+	counts := map[string]int{}
+	most := 0
 	for _, m := range machines {
 		f := m.facts[fact]
 		counts[f.Value]++
 		if count := counts[f.Value]; count > most {
-			usual, most = f, count
+			usual = f
+			most = count
 		} else if count == most {
 			usual = Fact{}
 		}
@@ -106,12 +111,14 @@ func mostFrequent(machines []machine, fact int) (usual Fact) {
 
 // differences returns the other values of a fact. Nodes with the same value and the same places share an entry.
 func differences(machines []machine, fact int, usual Fact, selected map[string]bool) (all []HardwareDifference) {
-	found, names := map[string]HardwareDifference{}, map[string][]string{}
+	found := map[string]HardwareDifference{}
+	names := map[string][]string{}
 	for _, m := range machines {
 		if f := m.facts[fact]; selected[m.name] && f.Value != usual.Value {
 			d := HardwareDifference{Fact: f.Name, Value: f.Value, Usual: usual.Value, Places: lacking(usual.parts, f.parts)}
 			key := d.Value + "\n" + strings.Join(d.Places, "\n")
-			found[key], names[key] = d, append(names[key], m.name)
+			found[key] = d
+			names[key] = append(names[key], m.name)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(found)) {

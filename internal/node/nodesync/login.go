@@ -110,7 +110,8 @@ func readKey(file string, held []ssh.Signer) (ssh.Signer, error) {
 	}
 	key, err := ssh.ParsePrivateKey(text)
 	if locked, ok := errors.AsType[*ssh.PassphraseMissingError](err); ok {
-		if key = find(held, locked.PublicKey); key == nil {
+		key = find(held, locked.PublicKey)
+		if key == nil {
 			return nil, errors.New("the key has a passphrase: load it with ssh-add")
 		}
 	} else if err != nil {

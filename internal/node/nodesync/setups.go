@@ -49,23 +49,28 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 		secret                           bool
 	}
 	all := Setups{Nodes: make([]NodeSetup, 0, len(nodes)), Files: []SetupFile{}, Accounts: [][]SetupAccount{}}
-	renderer, indexes, size := render.New(inv), map[attributes]map[string]int{}, 0
+	renderer := render.New(inv)
+	indexes := map[attributes]map[string]int{}
+	size := 0
 	var accounts []plan.Account // the last list
 	for _, n := range nodes {
 		setup, problems := renderer.Setup(n)
 		node := Locate(inv, n)
-		node.Unrendered, node.Problems = setup.Unrendered, problems
+		node.Unrendered = setup.Unrendered
+		node.Problems = problems
 		for _, f := range setup.Files {
 			key := attributes{f.Path, f.Link, f.Owner, f.Group, f.Reload, f.Mode, f.Secret}
 			i, ok := indexes[key][string(f.Content)]
 			if !ok {
-				if size += len(f.Content); size > maxSetups {
+				size += len(f.Content)
+				if size > maxSetups {
 					return Setups{}, inventory.Errorf(inventory.KindInvalid, "node", "", "the nodes have more than %d MiB of different files: sync fewer nodes at a time", maxSetups>>20)
 				}
 				if indexes[key] == nil {
 					indexes[key] = map[string]int{}
 				}
-				i, all.Files = len(all.Files), append(all.Files, SetupFile(f))
+				i = len(all.Files)
+				all.Files = append(all.Files, SetupFile(f))
 				indexes[key][string(f.Content)] = i
 			}
 			node.Files = append(node.Files, i)
@@ -75,7 +80,8 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 			for i, a := range setup.Accounts {
 				list[i] = SetupAccount(a)
 			}
-			accounts, all.Accounts = setup.Accounts, append(all.Accounts, list)
+			accounts = setup.Accounts
+			all.Accounts = append(all.Accounts, list)
 		}
 		node.Accounts = len(all.Accounts) - 1
 		all.Nodes = append(all.Nodes, node)

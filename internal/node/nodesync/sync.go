@@ -81,7 +81,8 @@ func (r SyncRequest) Check() error {
 
 // Run syncs the nodes, and calls done for each node, one call at a time. If ctx ends, the remaining nodes are missed.
 func Run(ctx context.Context, setups Setups, login *Login, r SyncRequest, done func(SyncResult)) {
-	r.Port, r.Timeout = cmp.Or(r.Port, DefaultPort), cmp.Or(r.Timeout, DefaultTimeout)
+	r.Port = cmp.Or(r.Port, DefaultPort)
+	r.Timeout = cmp.Or(r.Timeout, DefaultTimeout)
 	var mu sync.Mutex
 	var all errgroup.Group
 	all.SetLimit(cmp.Or(r.Parallel, DefaultParallel))
@@ -130,7 +131,8 @@ func resultOf(n NodeSetup, applied nodefiles.Result, err error) SyncResult {
 	}
 	switch {
 	case err != nil:
-		r.State, r.Error = Missed, err.Error()
+		r.State = Missed
+		r.Error = err.Error()
 	case len(r.Problems) > 0:
 		r.State = Incomplete
 	case len(r.Changes) > 0:

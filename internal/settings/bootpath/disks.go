@@ -87,7 +87,8 @@ func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.Ima
 	}
 	need := plan.DiskPrograms(sets)
 	if isRoot && len(lacks(v, plan.ToolGRUBBIOS)) > 0 { // so only UEFI remains
-		if need = append(need, plan.ToolGRUBUEFI, plan.ToolFAT); len(lacks(v, plan.ToolGRUBUEFI)) > 0 && v.Arch != "arm64" {
+		need = append(need, plan.ToolGRUBUEFI, plan.ToolFAT)
+		if len(lacks(v, plan.ToolGRUBUEFI)) > 0 && v.Arch != "arm64" {
 			need = append(need, plan.ToolGRUBBIOS)
 		}
 	}

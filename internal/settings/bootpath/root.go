@@ -69,7 +69,9 @@ func SkipsPartScript(g inventory.GroupSettings) bool {
 // Work returns a plan that has only the root and the scripts for the nodes of a group.
 func Work(g *inventory.Group) (p plan.Plan) {
 	p.RootType = Root(g.GroupSettings)
-	p.PreScript, p.PartScript, p.PostScript = text(g.PreScript), text(g.PartScript), text(g.PostScript)
+	p.PreScript = text(g.PreScript)
+	p.PartScript = text(g.PartScript)
+	p.PostScript = text(g.PostScript)
 	if p.RootType != plan.RootScript {
 		if p.RootType == plan.RootCompressed {
 			p.RootType = plan.RootTmpfs // a compressed root has its changes in a tmpfs

@@ -35,9 +35,17 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 
 // ofBoot returns the faults in the own settings of a node. Without a node, ofBoot returns those of the group.
 func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (all []fault) {
-	object, name, id, version, options := "group", g.Name, g.ID, g.Version, g.KernOpts
+	object := "group"
+	name := g.Name
+	id := g.ID
+	version := g.Version
+	options := g.KernOpts
 	if n != nil {
-		object, name, id, version, options = "node", n.Name, n.ID, n.Version, n.KernOpts
+		object = "node"
+		name = n.Name
+		id = n.ID
+		version = n.Version
+		options = n.KernOpts
 	}
 	if version != nil {
 		pin, _ := inventory.PinOf(g, n)

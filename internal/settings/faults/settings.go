@@ -211,7 +211,8 @@ func (g *group) checkParams(managers []string) {
 					continue
 				}
 				// Params can contain secrets, so the message does not quote them.
-				if refusals[e.Line]++; refusals[e.Line] == len(managers) {
+				refusals[e.Line]++
+				if refusals[e.Line] == len(managers) {
 					g.add(l, paramsLine, e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or pack the osimage if its network manager has changed", e.Line, e.Fault)
 				}
 			}

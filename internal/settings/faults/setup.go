@@ -87,7 +87,8 @@ func usedVersions(inv *inventory.Inventory) (all []imageIDs) {
 	for g := range inv.Groups() {
 		o, _ := inv.OSImageByID(g.OSImage)
 		if v, ok := inv.BootVersion(g.OSImage); ok && !seen[v.ID] && len(v.UIDs) > 0 {
-			seen[v.ID], all = true, append(all, imageIDs{o.Name, v.UIDs, v.GIDs, byID(v.UIDs), byID(v.GIDs)})
+			seen[v.ID] = true
+			all = append(all, imageIDs{o.Name, v.UIDs, v.GIDs, byID(v.UIDs), byID(v.GIDs)})
 		}
 	}
 	return all
@@ -98,7 +99,8 @@ func (i imageIDs) has(inv *inventory.Inventory, field, name string) bool {
 	_, user := i.uids[name]
 	_, group := i.gids[name]
 	if a, ok := inv.Account(name); ok {
-		user, group = user || a.UID != nil, group || a.GID != nil
+		user = user || a.UID != nil
+		group = group || a.GID != nil
 	}
 	return field == "uid" && user || field == "gid" && group
 }

@@ -26,10 +26,12 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 	}
 	r := New(inv)
 	r.limit = maxCheckSeconds * time.Second
-	failed, sizes := map[*inventory.File]bool{}, map[*inventory.File]int{}
+	failed := map[*inventory.File]bool{}
+	sizes := map[*inventory.File]int{}
 	fail := func(f *inventory.File, err error, malformed bool) {
 		if err != nil {
-			failed[f], faults = true, append(faults, Fault{f, err, malformed})
+			failed[f] = true
+			faults = append(faults, Fault{f, err, malformed})
 		}
 	}
 	for f := range files {
@@ -37,7 +39,9 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 	}
 	end := time.Now().Add(r.limit)
 	for n := range nodes {
-		node, total, late := r.site.node(n), 0, time.Now().After(end)
+		node := r.site.node(n)
+		total := 0
+		late := time.Now().After(end)
 		paths := map[string]*inventory.File{}
 		for _, f := range FilesOf(inv, n) {
 			if above := fileAbove(paths, f); above != nil && !failed[f] {
@@ -47,10 +51,12 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 				continue
 			}
 			parts, err := r.parts(f, node)
-			if sizes[f] = sizeOf(parts); err == nil && total+sizes[f] > maxSetup {
+			sizes[f] = sizeOf(parts)
+			if err == nil && total+sizes[f] > maxSetup {
 				err = tooMuch(f, node)
 			}
-			if fail(f, err, false); err == nil {
+			fail(f, err, false)
+			if err == nil {
 				total += sizes[f]
 			}
 		}

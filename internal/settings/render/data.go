@@ -89,8 +89,12 @@ func newSite(inv *inventory.Inventory) *site {
 	for g := range inv.Groups() {
 		s.groupVars[g.ID] = merged(s.cluster.Vars, g.Vars)
 	}
-	s.nodes, s.byName, s.groups = sync.OnceValue(s.listNodes), sync.OnceValue(s.indexNodes), sync.OnceValue(s.listGroups)
-	s.heads, s.devices, s.networks = sync.OnceValue(s.listHeads), sync.OnceValue(s.listDevices), sync.OnceValue(s.listNetworks)
+	s.nodes = sync.OnceValue(s.listNodes)
+	s.byName = sync.OnceValue(s.indexNodes)
+	s.groups = sync.OnceValue(s.listGroups)
+	s.heads = sync.OnceValue(s.listHeads)
+	s.devices = sync.OnceValue(s.listDevices)
+	s.networks = sync.OnceValue(s.listNetworks)
 	return s
 }
 
@@ -129,7 +133,8 @@ func (s *site) node(n *inventory.Node) *Node {
 		out.varsOf = n.ID
 	}
 	if g, ok := s.inv.GroupByID(n.Group); ok {
-		out.Group, out.OSImage = g.Name, s.nameOf("osimage", g.OSImage)
+		out.Group = g.Name
+		out.OSImage = s.nameOf("osimage", g.OSImage)
 		for _, i := range g.Interfaces {
 			a := n.Interfaces[i.ID]
 			out.Interfaces[i.Name] = Interface{address(a.V4), address(a.V6), s.nameOf("network", i.Network4), s.nameOf("network", i.Network6)}

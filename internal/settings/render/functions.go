@@ -104,7 +104,8 @@ func arithmetic(operation func(a, b int) int) func(a, b any) (int, error) {
 // length returns the total length of the values as texts, or a number above maxOutput.
 func length(values []any) (total int) {
 	for _, v := range values {
-		if total += len(fmt.Sprint(v)); total > maxOutput {
+		total += len(fmt.Sprint(v))
+		if total > maxOutput {
 			break
 		}
 	}

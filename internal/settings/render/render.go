@@ -61,7 +61,8 @@ func (c *Cache) For(inv *inventory.Inventory) *Renderer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.renderer == nil || revisions != c.revisions {
-		c.revisions, c.renderer = revisions, New(inv)
+		c.revisions = revisions
+		c.renderer = New(inv)
 	}
 	return c.renderer
 }
@@ -70,7 +71,8 @@ func (c *Cache) For(inv *inventory.Inventory) *Renderer {
 // different nodes share equal contents, so the caller must not change the result. No problem contains a secret.
 func (r *Renderer) Setup(n *inventory.Node) (setup plan.Setup, problems []string) {
 	setup.Accounts = r.accounts()
-	node, size := r.site.node(n), 0
+	node := r.site.node(n)
+	size := 0
 	for _, f := range FilesOf(r.inv, n) {
 		_, path := inventory.SplitFileName(f.Name)
 		parts, err := r.parts(f, node)
@@ -78,7 +80,8 @@ func (r *Renderer) Setup(n *inventory.Node) (setup plan.Setup, problems []string
 			err = tooMuch(f, node)
 		}
 		if err != nil {
-			setup.Unrendered, problems = append(setup.Unrendered, path), append(problems, err.Error())
+			setup.Unrendered = append(setup.Unrendered, path)
+			problems = append(problems, err.Error())
 			continue
 		}
 		size += sizeOf(parts)

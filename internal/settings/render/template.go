@@ -49,11 +49,13 @@ const mainName = "file"
 // compile prepares a file. missingKey is the option of text/template with this name.
 func compile(f *inventory.File, site *site, missingKey string) *source {
 	s := &source{file: f, site: site}
-	if s.plain, s.err = f.Bytes(); s.err != nil || !f.Template {
+	s.plain, s.err = f.Bytes()
+	if s.err != nil || !f.Template {
 		return s
 	}
 	t, err := template.New(mainName).Option("missingkey=" + missingKey).Funcs(site.functions()).Parse(textfile.Plain(string(s.plain)))
-	if s.plain = nil; err != nil || t.Tree == nil {
+	s.plain = nil
+	if err != nil || t.Tree == nil {
 		s.err = s.explain(err, "")
 		return s
 	}
@@ -65,7 +67,8 @@ func compile(f *inventory.File, site *site, missingKey string) *source {
 		tree := *t.Tree
 		tree.Root = &parse.ListNode{NodeType: parse.NodeList, Nodes: nodes}
 		part, err := t.AddParseTree("\x00"+strconv.Itoa(i), &tree)
-		s.segments, s.err = append(s.segments, &segment{template: part, results: map[inventory.ID]result{}}), cmp.Or(s.err, err)
+		s.segments = append(s.segments, &segment{template: part, results: map[inventory.ID]result{}})
+		s.err = cmp.Or(s.err, err)
 	}
 	return s
 }
@@ -75,7 +78,8 @@ func walk(n parse.Node, visit func(parse.Node)) {
 	visit(n)
 	var below []parse.Node
 	branch := func(b parse.BranchNode) {
-		if below = append(below, b.Pipe, b.List); b.ElseList != nil {
+		below = append(below, b.Pipe, b.List)
+		if b.ElseList != nil {
 			below = append(below, b.ElseList)
 		}
 	}
@@ -129,7 +133,8 @@ func cut(root *parse.ListNode) (segments [][]parse.Node) {
 	var declarations, between []parse.Node
 	flush := func() {
 		if len(between) > 0 {
-			segments, between = append(segments, withDeclarations(between, declarations)), nil
+			segments = append(segments, withDeclarations(between, declarations))
+			between = nil
 		}
 	}
 	for _, n := range root.Nodes {
@@ -169,7 +174,8 @@ func examine(top parse.Node) (large, shares bool) {
 		case *parse.RangeNode:
 			large = true
 		case *parse.TemplateNode:
-			large, shares = true, shares || n.Pipe != nil && len(n.Pipe.Decl) > 0
+			large = true
+			shares = shares || n.Pipe != nil && len(n.Pipe.Decl) > 0
 		case *parse.IdentifierNode:
 			large = large || n.Ident == "hostlist" || n.Ident == "join"
 		case *parse.PipeNode:
@@ -215,10 +221,12 @@ func (s *source) render(n *Node, limit time.Duration) ([][]byte, error) {
 	if s.err != nil || s.segments == nil {
 		return [][]byte{s.plain}, s.err
 	}
-	parts, deadline := make([][]byte, len(s.segments)), time.Now().Add(limit)
+	parts := make([][]byte, len(s.segments))
+	deadline := time.Now().Add(limit)
 	for i, g := range s.segments {
 		r := g.render(&Data{site: s.site, node: n}, deadline)
-		if parts[i] = r.text; r.err == nil && sizeOf(parts) > maxOutput {
+		parts[i] = r.text
+		if r.err == nil && sizeOf(parts) > maxOutput {
 			r.err = errTooLarge
 		}
 		if errors.Is(r.err, errTooSlow) {
@@ -298,9 +306,11 @@ func (s *source) explain(err error, node string) error {
 	if err == nil {
 		return nil
 	}
-	place, reason := s.file.Name, err.Error()
+	place := s.file.Name
+	reason := err.Error()
 	if m := errorRE.FindStringSubmatch(reason); m != nil {
-		place, reason = place+":"+m[1], fmt.Sprintf("%.300s", reasons.Replace(m[3]))
+		place = place + ":" + m[1]
+		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3]))
 		if m[2] != "" {
 			reason = fmt.Sprintf("at <%.60s>: %s", m[2], reason)
 		}
