@@ -20,7 +20,7 @@ returned. A canary tries each new version or new setting first, then the other n
 in batches. The heads keep the result for all commands: a proven change needs no further
 canary, and a failed change reaches no further node without --overrule.
 Current nodes do not restart, so repeat the command after an interruption. They must be
-healthy, too. The command does not wait for jobs: with Slurm, make it the RebootProgram.
+healthy, too. The command does not wait for jobs: with Slurm, see luna node slurm-reboot.
 
 A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
 node gets its kernel over SSH, and skips its firmware. If this fails, or if the node

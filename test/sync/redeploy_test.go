@@ -116,16 +116,10 @@ func (c *cluster) startMachines() (all []*machine) {
 
 // pack adds a file to the tree, and returns the new version.
 func (c *cluster) pack(file string) string {
-	var before, n api.Node
-	c.must(c.head.JSON(c.Context(), &before, "node", "show", "node001"))
 	c.write("tree/"+file, "text")
 	c.luna("osimage", "pack", "compute")
-	c.must(site.Until(c.Context(), time.Minute, "the heads have the version", func() error {
-		if err := c.head.JSON(c.Context(), &n, "node", "show", "node001"); err != nil || n.WantedVersion != before.WantedVersion {
-			return err
-		}
-		return errors.New("not yet")
-	}))
+	var n api.Node
+	c.must(c.head.JSON(c.Context(), &n, "node", "show", "node001"))
 	return n.WantedVersion
 }
 

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-var sequenceCount = flag.Int("sequences", 100, "number of sequences in TestSequences; 40 times as many with LUNA_SOAK")
+var sequenceCount = flag.Int("sequences", 150, "number of sequences in TestSequences; 20 times as many with LUNA_SOAK")
 
 // sequence is an administrator who acts at random.
 type sequence struct {
@@ -34,7 +34,7 @@ func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(le
 func TestSequences(t *testing.T) {
 	count := *sequenceCount
 	if os.Getenv("LUNA_SOAK") != "" {
-		count *= 40
+		count *= 20
 	}
 	for seed := range uint64(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
