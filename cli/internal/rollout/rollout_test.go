@@ -256,6 +256,13 @@ var scenarios = []scenario{
 		o.Kexec = true
 		s.machines[0].noLogin = true
 	}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
+	{"no kexec after canaries of two old versions could not begin it", func(s *site, o *Options) {
+		o.Kexec = true
+		for i, m := range s.machines {
+			m.noLogin = true
+			m.State.Version = fmt.Sprint("old", i%2)
+		}
+	}, "0 n1 reset, 1 n2 reset, 2 n3 reset, 2 n4 reset", allDone},
 	{"force", func(s *site, o *Options) {
 		o.Force, o.Kexec, o.Canaries, o.Batch = true, true, 0, 0
 		s.machines[0].off, s.machines[1].LocalBoot, s.machines[2].Refusal, s.machines[3].State.Version = true, true, "no version", "new"

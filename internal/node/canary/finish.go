@@ -129,9 +129,10 @@ func (l *Ledger) fail(a inventory.Attempt, name string, isCanary bool) {
 // refuseKexec records the failed kexec of a canary.
 func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 	t := l.editTrial(a.System)
+	isOneVersion := t.NoKexec == "" || t.NoKexecFrom == a.From
 	t.NoKexec = nodestate.OneLine("it has failed on the canary " + result.Node + ": " + result.NoKexec)
 	t.NoKexecFrom = ""
-	if !result.Kexec { // the cause is in the old system
+	if !result.Kexec && isOneVersion { // the cause is probably in the old system
 		t.NoKexecFrom = a.From
 	}
 }
