@@ -102,7 +102,7 @@ var bootRules = []rule{
 			"lpower {nodes} reset", "try again"),
 	},
 	{
-		name: "booting", system: true, node: isBootingNormally,
+		name: ruleBooting, system: true, node: isBootingNormally,
 		cause:    "the node is booting, and no problem is known yet",
 		remedies: try("luna node show {node}", "show the progress"),
 	},
@@ -312,7 +312,8 @@ var furtherRules = []rule{
 		cause: "the node did not get a file or an account at its boot: {problem}",
 		remedies: try(
 			"luna node sync {nodes} --dry-run", "show what the node still lacks, with the reason",
-			"luna node sync {nodes}", "after the correction: give the node its files and accounts"),
+			"luna node sync {nodes}", "after the correction: give the node its files and accounts",
+			"luna node redeploy {nodes} --force", "when no job runs: only the next boot ends this finding"),
 	},
 	{
 		name: "failed-command", further: true, node: hasProblems,

@@ -56,7 +56,7 @@ func (n *node) isBeforeBoots(t time.Time) bool { return len(n.boots) > 0 && t.Be
 
 // suspects returns the beginning of the problem, and the changes of the fields in its period.
 func (n *node) suspects(fields, paths []string) (onset, []nodestate.Effect) {
-	if n.state.State != api.NodeUp {
+	if !n.hasStarted() {
 		o := n.onset(nodestate.Stable)
 		return o, n.reached(o, fields, paths)
 	}

@@ -72,7 +72,9 @@ func (s *site) explain(n *node) {
 			continue
 		}
 		if m := r.node(n); m != nil {
-			s.add(r, n, m)
+			if r.name != ruleBooting || !n.isRejected() {
+				s.add(r, n, m)
+			}
 			explained = explained || !r.further
 		}
 	}

@@ -75,7 +75,7 @@ func (n *node) firstBadBoot() int {
 	}
 	// An attempt to repair the problem is not the cause. So the problem begins with the first boot that has the same end.
 	// But a short boot that has started its system looks the same with and without the problem.
-	started := boothistory.Reached(example, inventory.StageUp) || boothistory.Reached(example, inventory.StageSuccess) && n.pingEvidence() == nil
+	started := n.hasStarted() || boothistory.Reached(example, inventory.StageUp) || boothistory.Reached(example, inventory.StageSuccess) && n.pingEvidence() == nil
 	for !started && first > 0 && endsLike(n.boots[first-1], example) && !n.wasGood(first-1, example, nodestate.Stable) {
 		first--
 	}
@@ -92,8 +92,11 @@ func endsLike(a, b inventory.Boot) bool {
 func (n *node) wasGood(i int, bad inventory.Boot, stable time.Duration) bool {
 	b := n.boots[i]
 	end := n.boots[i+1].Start
+	if n.wasAccepted(i) {
+		return true
+	}
 	if boothistory.Reached(b, inventory.StageUp) {
-		return !boothistory.Reached(bad, inventory.StageUp) || nodestate.UpTime(b, end) >= stable
+		return !boothistory.Reached(bad, inventory.StageUp) && !n.hasStarted() || nodestate.UpTime(b, end) >= stable
 	}
 	installed, ok := b.At(inventory.StageSuccess)
 	if !ok || !boothistory.Reached(bad, inventory.StageSuccess) {

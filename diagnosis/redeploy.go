@@ -1,10 +1,13 @@
 package diagnosis
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -12,21 +15,34 @@ import (
 
 func (n *node) lastFailure() inventory.Failure { return n.site.Inventory.Attempt(n.ID).Failure }
 
-// bootAt returns the index of the boot during which a failure was recorded, or -1.
-func (n *node) bootAt(f inventory.Failure) int {
+// bootAt returns the index of the boot during which a result was recorded, or -1.
+func (n *node) bootAt(at time.Time) int {
 	for i, b := range slices.Backward(n.boots) {
-		if !b.Start.After(f.At) {
+		if !b.Start.After(at) {
 			return i
 		}
 	}
 	return -1
 }
 
+// isRejected reports whether a redeployment has failed with the present boot.
+func (n *node) isRejected() bool { return nodestate.IsRejected(n.site.Inventory, n.Node) }
+
+// wasAccepted reports whether a redeployment has found a boot healthy, by the test that the node fails now.
+func (n *node) wasAccepted(boot int) bool {
+	return n.bootAt(n.site.Inventory.Attempt(n.ID).Healthy) == boot && n.hasProvenVersion(n.boots[boot])
+}
+
+// hasStarted reports whether the system of the node runs. A redeployment can end before the first ping.
+func (n *node) hasStarted() bool {
+	return n.state.State == api.NodeUp || n.state.State == api.NodeBooted && n.isRejected()
+}
+
 func failedRedeployment(n *node) *match {
-	f := n.lastFailure()
-	if f.Reason == "" || n.bootAt(f) != len(n.boots)-1 {
+	if !n.isRejected() {
 		return nil
 	}
+	f := n.lastFailure()
 	m := because("luna node redeploy recorded the failure "+n.site.ago(f.At)).with("reason", f.Reason)
 	if f.Check != "" { // the output of the command may contain passwords
 		m = m.with("reason", "the node has not passed the command of --check")
@@ -50,13 +66,15 @@ func (n *node) wasRejected(boot int) bool {
 			}
 		}
 	}
-	return slices.ContainsFunc(failures, func(f inventory.Failure) bool { return !f.NoBoot && n.bootAt(f) == boot })
+	return slices.ContainsFunc(failures, func(f inventory.Failure) bool {
+		return !f.NoBoot && n.bootAt(cmp.Or(f.Since, f.At)) <= boot && boot <= n.bootAt(f.At)
+	})
 }
 
-// hasProvenVersion reports whether a boot came up with a version that has passed the test that the node fails now.
+// hasProvenVersion reports whether a boot has installed a version that has passed the test that the node fails now.
 func (n *node) hasProvenVersion(b inventory.Boot) bool {
 	check := n.lastFailure().Check
-	return boothistory.Reached(b, inventory.StageUp) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
+	return boothistory.Reached(b, inventory.StageSuccess) && slices.ContainsFunc(n.site.Inventory.Proof(b.Version).Trials, func(t inventory.Trial) bool {
 		return t.Returned && (t.SSH || !n.site.RefusesSSH[n.Name]) && (check == "" || slices.Contains(t.Checks, check))
 	})
 }

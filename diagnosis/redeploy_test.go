@@ -1,9 +1,11 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -13,10 +15,13 @@ import (
 func (s *story) record(result string) {
 	n, _ := s.View().Node("node001")
 	attempt := s.View().Attempt(n.ID)
+	since := cmp.Or(attempt.Failure.Since, now.Add(-s.ago))
 	attempt.Failure = inventory.Failure{}
 	trial := inventory.Trial{Settings: fmt.Sprint(s.index), Returned: result == "healthy", SSH: result == "healthy"}
-	if !trial.Returned {
-		attempt.Failure = inventory.Failure{Reason: "reason of " + result, At: now.Add(-s.ago), NoBoot: result == "no-boot"}
+	if trial.Returned {
+		attempt.Healthy = now.Add(-s.ago)
+	} else {
+		attempt.Failure = inventory.Failure{Reason: "reason of " + result, At: now.Add(-s.ago), Since: since, NoBoot: result == "no-boot"}
 		if result == "failed-check" {
 			attempt.Failure.Check = "digest"
 		}
@@ -29,11 +34,12 @@ func (s *story) record(result string) {
 
 func TestFailedRedeployment(t *testing.T) {
 	for words, blamed := range map[string]string{
-		"pack mode 1m failed":                  "pack mode",
-		"pack 1m healthy mode 1m failed":       "mode",
-		"pack 1m healthy mode 1m failed-check": "pack mode", // the version has never passed the check
-		"mode 25h failed script 1m failed":     "mode script",
-		"mode 1m pack no-boot":                 "",
+		"pack mode 1m failed":                   "pack mode",
+		"pack 1m healthy mode 1m failed":        "mode",
+		"pack 1m healthy mode 1m failed-check":  "pack mode", // the version has never passed the check
+		"mode 25h failed script 1m failed":      "mode script",
+		"mode script 1m healthy pack 1m failed": "pack",
+		"mode 1m pack no-boot":                  "",
 	} {
 		s := newStory(t, "2h", strings.Fields(words)...)
 		f := s.finding("failed-redeployment", api.NodeUp)
@@ -53,5 +59,16 @@ func TestEndOfAFailedRedeployment(t *testing.T) {
 		if all := s.explain(api.NodeState{State: api.NodeUp}, "node001"); len(all) > 0 {
 			t.Errorf("after %s: %+v", end, all)
 		}
+	}
+}
+
+func TestRetriesBeforeTheFirstPing(t *testing.T) {
+	s := newStory(t, "2h", "script", "1m", "healthy", "mode", "1m", "failed", "1m", "failed")
+	s.report(t, s.ago-time.Second, inventory.Status{Stage: inventory.StageRequest})
+	s.report(t, s.ago-2*time.Second, inventory.Status{Stage: inventory.StageSuccess, Version: s.version})
+	s.ago -= time.Minute
+	s.record("failed")
+	if f := s.finding("failed-redeployment", api.NodeBooted); s.blamed(f) != "mode" {
+		t.Errorf("changes %q: %v", s.blamed(f), f.Remedies)
 	}
 }

@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	ruleBooting   = "booting"
 	ruleNoSSH     = "no-ssh"
 	lookAtConsole = "look at the console of the machine"
 )

@@ -4015,6 +4015,9 @@ components:
           type:
             - array
             - "null"
+        proven:
+          description: the wanted version is proven, perhaps with other settings
+          type: boolean
         resumable:
           description: the result of the open turn needs no further restart
           type: boolean
@@ -4365,6 +4368,9 @@ components:
           type:
             - array
             - "null"
+        patient:
+          description: the rollout has lacked a head, so other rollouts may be late, too
+          type: boolean
         plan:
           description: change nothing, and return all turns of a rollout without failures
           type: boolean

@@ -38,6 +38,7 @@ type state struct {
 	Redfish   []inventory.RedfishState
 	Proofs    []inventory.Proof
 	Attempts  []inventory.Attempt
+	Hardware  []inventory.HardwareRecord
 	Accounts  []inventory.Account
 	Files     []inventory.File
 }
@@ -113,6 +114,8 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return appendJSON(&s.Proofs, raw)
 	case "attempt":
 		return appendJSON(&s.Attempts, raw)
+	case "hardware":
+		return appendJSON(&s.Hardware, raw)
 	case "redfish":
 		return appendJSON(&s.Redfish, raw)
 	}
@@ -323,6 +326,9 @@ func (s *state) checkReferences() error {
 		refs = append(refs, ref("node", o.Node))
 	}
 	for _, o := range s.Attempts {
+		refs = append(refs, ref("node", o.Node))
+	}
+	for _, o := range s.Hardware {
 		refs = append(refs, ref("node", o.Node))
 	}
 	for _, o := range s.Redfish {

@@ -342,6 +342,14 @@ func completeSite(t *testing.T) *site {
 		inventory.ChangeHead{Name: "h2", Drained: ptr(true), Weight: ptr(3)},
 		inventory.Advance{Elapsed: 30 * time.Second, Applied: 3, Held: true},
 	)
+	canary, _ := s.View().Node("node001")
+	failure := inventory.Failure{System: inventory.System{Version: "0000000000000001", Settings: "s"}, Reason: "no SSH", At: epoch}
+	trial := inventory.Trial{Settings: "s", Canaries: []inventory.Canary{{Node: canary.ID, Name: canary.Name, Rollout: "r", Failure: failure}}}
+	s.must(t, inventory.RecordStatus{Hardware: []inventory.HardwareRecord{{Node: canary.ID, Since: epoch}}})
+	s.must(t, inventory.RecordRollout{
+		Proofs:   []inventory.Proof{{Version: failure.System.Version, Trials: []inventory.Trial{trial}}},
+		Attempts: []inventory.Attempt{{Node: canary.ID, System: failure.System, SSH: true, Failure: failure}},
+	})
 	r := s.doAs("request", kit.ChangeNodes{Names: []string{"node002"}, Comment: ptr("a mistake")})
 	s.must(t, inventory.UndoChange{Entry: r.Entry})
 	s.checkState(t)

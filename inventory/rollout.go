@@ -38,9 +38,10 @@ type Trial struct {
 
 // Canary is a node in a Trial.
 type Canary struct {
-	Node    ID     `json:"node"`
-	Name    string `json:"name"`    // for messages about a deleted node
-	Rollout string `json:"rollout"` // that has selected the node
+	Node    ID        `json:"node"`
+	Name    string    `json:"name"`           // for messages about a deleted node
+	Rollout string    `json:"rollout"`        // that has selected the node
+	Since   time.Time `json:"since,omitzero"` // last turn with the system
 	// Minor reports that the healthy return of another node counts more. The node only tries kexec, or was in a batch without a canary.
 	Minor   bool    `json:"minor,omitempty"`
 	Failure Failure `json:"failure,omitzero"`
@@ -52,6 +53,7 @@ type Failure struct {
 	Reason   string    `json:"reason"`
 	Check    string    `json:"check,omitempty"` // digest of the command that has failed
 	At       time.Time `json:"at"`
+	Since    time.Time `json:"since,omitzero"`    // first failure after the node was healthy
 	Reported time.Time `json:"reported,omitzero"` // Status.Time at the failure
 	NoBoot   bool      `json:"no_boot,omitempty"` // no head has seen a boot after the restart
 }
@@ -73,6 +75,8 @@ type Attempt struct {
 	// SSH and Problems describe the node before its first turn, or after its last good turn.
 	SSH      bool     `json:"ssh,omitempty"`
 	Problems []string `json:"problems,omitempty"`
+	// Healthy is the time of the last good result.
+	Healthy time.Time `json:"healthy,omitzero"`
 	// Failure stays until the node is healthy again.
 	Failure Failure `json:"failure,omitzero"`
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
@@ -149,6 +150,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		}
 	}
 	s.Warnings = append(s.Warnings, fullPools(inv)...)
+	s.Warnings = append(s.Warnings, failedRedeployments(inv)...)
 	problems, advice := r.faults.Status(inv)
 	s.Warnings = append(s.Warnings, problems...)
 	s.Warnings = append(s.Warnings, expiringCredentials(inv, now)...)
@@ -204,6 +206,20 @@ func fullPools(inv *inventory.Inventory) []string {
 		}
 	}
 	return full
+}
+
+// failedRedeployments names the nodes that have not returned healthy. Their state can be up.
+func failedRedeployments(inv *inventory.Inventory) []string {
+	var names []string
+	for n := range inv.Nodes() {
+		if nodestate.IsRejected(inv, n) && !nodestate.StatusOf(inv, n).Off {
+			names = append(names, n.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("the redeployment of %[1]s has failed: luna why %[1]s", inventory.CompressHostlist(names))}
 }
 
 // imagesOf lists the osimages with the version for nodes, and the holders of the version.

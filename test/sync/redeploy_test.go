@@ -217,6 +217,9 @@ node003: redeployed to version %[1]s through the BMC
 	c.luna("group", "set", "compute", "vars.cpus=")
 	c.contains(c.redeploy(1, "*", "--force", "--kexec"), "node001: failed: installed, but with a new problem: file /etc/slurm.conf")
 	c.contains(c.redeploy(1, "node001"), "stopped: the current node node001 has failed")
+	c.contains(c.luna("cluster", "status"), "the redeployment of node001 has failed")
+	out, _ = c.head.Luna(t.Context(), "why", "node001") // the exit status is 1
+	c.contains(out, "vars.cpus")
 	c.luna("group", "set", "compute", "vars.cpus=8")
 	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\nnode[002-003]: current")
 }

@@ -23,7 +23,10 @@ func (r *rollout) ask(ctx context.Context, request api.TurnRequest) (api.Turns, 
 	request.Batch = r.Batch
 	request.Kexec = r.Kexec
 	request.Check = r.checkDigest()
-	return patiently(ctx, r.progress, func() (api.Turns, error) { return r.cluster.Turns(ctx, request) })
+	return patiently(ctx, r.noHead, func() (api.Turns, error) {
+		request.Patient = r.isPatient
+		return r.cluster.Turns(ctx, request)
+	})
 }
 
 // checkDigest identifies the check. The heads do not get the text, which may contain a secret.
@@ -110,7 +113,7 @@ func (r *rollout) await(ctx context.Context, busy []string) error {
 		if nodes == "" {
 			return nil
 		}
-		still, err := patiently(ctx, r.progress, func() ([]string, error) { return r.cluster.Busy(ctx, nodes) })
+		still, err := patiently(ctx, r.noHead, func() ([]string, error) { return r.cluster.Busy(ctx, nodes) })
 		if errors.Is(err, inventory.ErrNotFound) {
 			return nil // the heads know the new name of the node
 		}

@@ -12,8 +12,7 @@ import (
 func (r *rollout) rollback() (commands []string) {
 	bad := map[string]bool{}
 	for _, n := range r.in(Failed) {
-		// The version of such a node was not to change. Without Force, other nodes with From == To have never ended their boot.
-		if n.isUntried || n.From == n.To && (r.Force || n.isTested) {
+		if !r.mayBlameVersion(n) {
 			continue
 		}
 		// One rollback serves a whole osimage, but each pin needs its own command.
@@ -36,11 +35,28 @@ func (r *rollout) rollback() (commands []string) {
 	return append(commands, again)
 }
 
+// mayBlameVersion reports whether the wanted version can be the cause of a failure.
+func (r *rollout) mayBlameVersion(n *node) bool {
+	s := n.api.Standing
+	runsElsewhere := slices.ContainsFunc(s.Peers, func(p canary.GroupPeer) bool { return p.Version == n.To })
+	switch {
+	case n.isUntried:
+		return false
+	case n.From != n.To && n.From != "":
+		return true
+	case s.Proven:
+		return false
+	case s.Failure != "" || s.Open: // an earlier command has brought the version
+		return !runsElsewhere
+	}
+	return !r.Force && !n.isTested // the node has never ended its boot
+}
+
 func isImageRollback(command string) bool { return strings.HasPrefix(command, "luna osimage ") }
 
 // explain returns why a canary stops the rollout, and the ways out.
 func explain(o canary.TurnObstacle) string {
-	text := fmt.Sprintf("the canary %s has failed with version %s (%s). ", o.Node, o.Version, o.Failure)
+	text := fmt.Sprintf("the canary %s has failed with version %s and its settings (%s). ", o.Node, o.Version, o.Failure)
 	if o.Failure == "" {
 		text = fmt.Sprintf("the canary %s has no result for version %s, because its command has ended. ", o.Node, o.Version)
 	}

@@ -125,7 +125,7 @@ func (b *batch) handle(e event) {
 // poll gives the turns the states of their nodes, and gives the heads the new results.
 func (b *batch) poll(ctx context.Context) error {
 	open := slices.Collect(maps.Keys(b.open))
-	states, err := patiently(ctx, b.progress, func() ([]api.NodeState, error) {
+	states, err := patiently(ctx, b.noHead, func() ([]api.NodeState, error) {
 		states, err := b.cluster.States(ctx, hostlist(open))
 		if err == nil {
 			b.clock += time.Since(b.polled)

@@ -195,6 +195,44 @@ var stories = map[string]func(w *world){
 		}
 		w.expect("n1", o, "n1 reboot", "redeployed")
 	},
+	"neither an unrelated change nor own settings pass a failed file": func(w *world) {
+		w.advice = "luna osimage rollback compute"
+		w.apply(`{"nodes": {"n2": {"kernopts": "a"}, "n3": {"kernopts": "b"}}}`)
+		w.expectCanaries("*", with("force"), "n1", "n2", "n3")
+		w.setFile("check")
+		w.expect("*", with("force check"), "n1 reset", n1Fails)
+		w.expect("n2", with("force"), "", n1Stops)
+		w.changeUnused()
+		w.expect("n2", with("force no-canary"), "", n1Stops)
+		w.expect("n1", with("force"), "", n1Stops)
+		w.expect("*", with("check"), "n1 reset", "failed .* current current; the canary n1 has failed")
+		w.setFile("good again")
+		w.expectCanaries("*", with("force check"), "n1", "n2", "n3")
+	},
+	"a repetition names the rollback again": func(w *world) {
+		w.advice = "luna osimage rollback compute"
+		w.pack("sshd")
+		for range 2 {
+			w.expect("*", with("force"), "n1 reset", n1Fails+"; "+w.advice+"; luna node redeploy n1")
+		}
+	},
+	"others wait less than a minute for a killed command, and avoid its kexec": func(w *world) {
+		w.pack("kexec")
+		ctx, cancel := context.WithCancel(w.t.Context())
+		p := w.newProcess()
+		time.AfterFunc(2500*time.Millisecond, func() {
+			p.isKilled.Store(true)
+			cancel()
+		})
+		p.redeploy(ctx, "*", with("kexec"))
+		begin := time.Now()
+		w.expect("n2", with(""), "", "pending; the canary n1 has no result .*")
+		if waited := time.Since(begin); waited > time.Minute {
+			w.t.Errorf("the wait took %v", waited)
+		}
+		time.Sleep(time.Hour)
+		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+	},
 	"a guard forbids restarts": func(w *world) {
 		o := with("force kexec")
 		o.Guard = func(_ context.Context, node string) error { return map[string]error{"n1": errors.New("jobs")}[node] }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
@@ -69,13 +70,13 @@ func (t *turn) follow(ctx context.Context) error {
 	switch {
 	case err == nil, ctx.Err() != nil, t.node.LocalBoot && !t.Force:
 		return err
+	case t.granted.Kexec:
+		t.record.Kexec = true
+		return t.afterKexec(ctx, err)
 	case t.isUntried && !t.granted.Resumed, !t.node.Standing.Exact: // the node has not tried the wanted system
 		t.mustRestart = true
 		t.note("restarting: %v", err)
 		return err
-	case t.granted.Kexec:
-		t.record.Kexec = true
-		return t.afterKexec(ctx, err)
 	}
 	return t.secondBoot(ctx, err)
 }
@@ -86,6 +87,14 @@ func (t *turn) afterKexec(ctx context.Context, failure error) error {
 		return failure
 	}
 	t.record.NoKexec = failure.Error()
+	if t.Canary { // the command may be killed during the second boot
+		result := t.record
+		result.Outcome = canary.Running
+		request := api.TurnRequest{Rollout: t.rollout, Results: []api.TurnResult{result}}
+		if _, err := patiently(ctx, func(string) {}, func() (api.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
+			return failure
+		}
+	}
 	return t.secondBoot(ctx, failure)
 }
 

@@ -62,14 +62,15 @@ type Cluster interface {
 // rollout is the state of Run.
 type rollout struct {
 	Options
-	id       string
-	cluster  Cluster
-	progress func(string)
-	nodes    []*node
-	byName   map[string]*node
-	batches  int
-	missed   []*node // canaries in a row that could not be restarted
-	waitsFor string  // nodes of other rollouts, as last announced
+	id        string
+	cluster   Cluster
+	progress  func(string)
+	nodes     []*node
+	byName    map[string]*node
+	batches   int
+	isPatient bool    // the rollout has waited for a head
+	missed    []*node // canaries in a row that could not be restarted
+	waitsFor  string  // nodes of other rollouts, as last announced
 }
 
 // node is a selected node.
@@ -161,11 +162,17 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 
 // read describes nodes, and waits for a head if necessary.
 func (r *rollout) read(ctx context.Context, nodes string) ([]api.Deployment, error) {
-	all, err := patiently(ctx, r.progress, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec) })
+	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec) })
 	if slices.ContainsFunc(all, func(d api.Deployment) bool { return d.Standing == nil }) {
 		return nil, errors.New("the heads no longer have the records of the rollout: repeat the command")
 	}
 	return all, err
+}
+
+// noHead announces the wait for a head.
+func (r *rollout) noHead(line string) {
+	r.isPatient = true
+	r.progress(line)
 }
 
 // in returns the nodes with a state.

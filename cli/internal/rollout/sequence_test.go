@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-var sequenceCount = flag.Int("sequences", 150, "number of sequences in TestSequences; 20 times as many with LUNA_SOAK")
+var sequenceCount = flag.Int("sequences", 100, "number of sequences in TestSequences; 30 times as many with LUNA_SOAK")
 
 // sequence is an administrator who acts at random.
 type sequence struct {
@@ -34,7 +34,7 @@ func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(le
 func TestSequences(t *testing.T) {
 	count := *sequenceCount
 	if os.Getenv("LUNA_SOAK") != "" {
-		count *= 20
+		count *= 30
 	}
 	for seed := range uint64(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -51,8 +51,11 @@ func playSequence(t *testing.T, seed uint64) {
 		s.isLossy = pick(s, false, true)
 		pick(s, s.hosts...).noPings = true
 	})
+	special := pick(s, s.hosts...)
+	special.own = "rack"
+	s.apply(fmt.Sprintf(`{"nodes": {%q: {"vars": {"rack": "1"}}}}`, special.name))
 	for range 14 {
-		pick(s, s.packVersion, s.packVersion, s.changeFile, s.takeBack, s.command, s.command, s.command, s.last, s.last, s.callForEachNode, s.loseHeads)()
+		pick(s, s.packVersion, s.packVersion, s.changeFile, s.changeFile, s.changeUnused, s.takeBack, s.command, s.command, s.command, s.last, s.last, s.callForEachNode, s.loseHeads)()
 		time.Sleep(time.Duration(pick(s, 0, 2, 10, 30, 100, 700))*time.Second + 517*time.Millisecond)
 	}
 	s.commands.Wait()

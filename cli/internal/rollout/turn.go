@@ -17,6 +17,7 @@ const notRestarted = "not restarted, because it has its wanted version: "
 type turn struct {
 	Options
 	Result
+	rollout string
 	cluster Cluster
 	node    api.Deployment // State is the last observation
 	granted canary.Turn
@@ -34,7 +35,7 @@ type turn struct {
 
 func (r *rollout) newTurn(n *node, seen <-chan observation, tell func(string)) *turn {
 	return &turn{
-		Options: r.Options, Result: n.Result, cluster: r.cluster, node: n.api, granted: n.turn, seen: seen, tell: tell,
+		Options: r.Options, Result: n.Result, rollout: r.id, cluster: r.cluster, node: n.api, granted: n.turn, seen: seen, tell: tell,
 		isTest: n.isTested, restarts: r.restarts(n), hadSSH: n.ssh.answers, record: api.TurnResult{Node: n.Node},
 	}
 }
@@ -151,6 +152,9 @@ func (t *turn) test(ctx context.Context) {
 	default:
 		t.State = Failed
 		t.Reason = notRestarted + reason
+		if t.isFinal && !standing.Exact {
+			t.Notes = append(t.Notes, "the settings have changed since this boot: --force restarts the node, and --overrule accepts it after a sync")
+		}
 	}
 }
 

@@ -39,8 +39,11 @@ type world struct {
 	hosts    []*host
 	faults   map[string]string // by version
 	versions []string
-	changes  int       // of versions and files
+	epoch    int // counts the changes of versions and files
+	unused   int // a variable without an effect
+	changes  int
 	outage   time.Time // end of the time without heads
+	advice   string    // command for a rollback
 	isLossy  bool      // answers get lost, and records of restarts are late
 	restarts []string  // "NODE METHOD"
 	// victims has the nodes that a rollout has sent into a fault, by the change with the fault.
@@ -50,10 +53,12 @@ type world struct {
 // host is a model machine.
 type host struct {
 	name, group            string
+	own                    string // name of a further variable
 	noPings, noBMC, isDead bool
 
 	boots   int
-	granted int // world.changes at the last turn
+	granted int      // world.changes at the last turn
+	raced   []string // versions that the host has loaded after a change during its turn
 	version string
 	file    string
 	faults  []string // of this boot
@@ -138,7 +143,14 @@ func (w *world) apply(document string) {
 // setFile changes a file of all nodes. The first word of the content is the fault that the file causes.
 func (w *world) setFile(content string) {
 	w.logf("file %q", content)
+	w.locked(func() { w.epoch++ })
 	w.apply(fmt.Sprintf(`{"files": {"/etc/site": {"content": %q}}}`, content))
+}
+
+func (w *world) changeUnused() {
+	w.logf("unrelated change")
+	w.locked(func() { w.unused++ })
+	w.apply(fmt.Sprintf(`{"cluster": {"vars": {"unused": "%d"}}}`, w.unused))
 }
 
 func (w *world) pack(fault string) {
@@ -157,6 +169,7 @@ func (w *world) pack(fault string) {
 // withdraw replaces the list of withdrawn versions.
 func (w *world) withdraw(version string) {
 	w.logf("withdraw %q", version)
+	w.locked(func() { w.epoch++ })
 	w.apply(fmt.Sprintf(`{"osimages": {"compute": {"withdrawn": %q}}}`, version))
 }
 
@@ -191,24 +204,31 @@ func (w *world) recordRestart(h *host, r nodestate.Restart) {
 }
 
 // load gives a host its wanted system. A change between the turn and this moment is beyond the control of a rollout.
+// If this change is broken, the host becomes a further canary of its version.
 func (w *world) load(h *host, method string) {
 	h.version, h.file = w.wanted(h)
-	system := fmt.Sprintf("version %s with file %q in group %s", h.version, h.file, h.group)
+	system := fmt.Sprintf("version %s with file %q and variable %d in group %s", h.version, h.file, w.unused, h.group)
 	causes := map[string]string{strings.Fields(h.file)[0]: system}
 	if fault := w.faults[h.version]; fault != "kexec" {
 		causes[fault] = "version " + h.version
 	} else if method == ByKexec {
-		causes["kernel"] = "kexec of " + system
+		causes["kernel"] = "kexec of " + system + h.own
 	}
 	delete(causes, "")
 	delete(causes, "good")
 	h.faults = slices.Collect(maps.Keys(causes))
+	if len(causes) > 0 && h.granted != w.changes {
+		h.raced = append(h.raced, h.version)
+	}
+	if !strings.HasPrefix(h.file, "good") {
+		causes["any variable"] = fmt.Sprintf("file %q with version %s in group %s, after change %d", h.file, h.version, h.group, w.epoch)
+	}
 	for _, cause := range causes {
 		if w.victims[cause] == nil {
 			w.victims[cause] = map[string]bool{}
 		}
 		if _, known := w.victims[cause][h.name]; !known {
-			w.victims[cause][h.name] = h.granted == w.changes
+			w.victims[cause][h.name] = !slices.Contains(h.raced, h.version)
 		}
 	}
 }
@@ -323,7 +343,7 @@ func (p *process) Deployments(ctx context.Context, nodes string, _ bool) (all []
 	for _, s := range states {
 		n, _ := inv.Node(s.Name)
 		standing := view.Standing(n)
-		all = append(all, api.Deployment{State: s, Wanted: standing.System.Version, BMC: !p.host(s.Name).noBMC, Standing: standing})
+		all = append(all, api.Deployment{State: s, Wanted: standing.System.Version, BMC: !p.host(s.Name).noBMC, Standing: standing, Rollback: p.advice})
 	}
 	return all, err
 }

@@ -78,7 +78,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	}
 	t := l.trial(f.Wanted)
 	d := decision{class: batch, noKexec: noKexec(t, f.State.Version)}
-	doubts := l.doubts(f.Wanted)
+	doubts := l.doubts(f)
 	isCovered := covers(t, healthBefore(a, w, f), r.Check)
 	if len(doubts) == 0 && isCovered {
 		if r.Kexec && r.Canaries > 0 && w.Restart && w.SSH && !t.Kexec && d.noKexec == "" {
@@ -86,7 +86,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 		}
 		return d
 	}
-	obstacles := l.obstacles(doubts, f.Wanted, r.Check)
+	obstacles := l.obstacles(doubts, r)
 	isOwn := func(o TurnObstacle) bool { return o.Node == w.Node }
 	switch {
 	case slices.ContainsFunc(obstacles, func(o TurnObstacle) bool { return isOwn(o) && o.ByCheck }):
@@ -145,58 +145,6 @@ func covers(t inventory.Trial, h nodestate.Health, check string) bool {
 	return t.Returned && isChecked && (t.SSH || !h.SSH) && h.NewProblem(t.Problems) == ""
 }
 
-// doubts returns the canaries that keep a system from other nodes. Until the version is proven, new settings get no further canary.
-func (l *Ledger) doubts(s inventory.System) (all []inventory.Canary) {
-	p := l.proof(s.Version)
-	isProven := IsProven(*p)
-	for _, t := range p.Trials {
-		if isProven && t.Settings != s.Settings {
-			continue
-		}
-		for _, c := range t.Canaries {
-			if !(c.Minor && t.Returned) && !l.isDead(c) {
-				all = append(all, c)
-			}
-		}
-	}
-	return all
-}
-
-// isDead reports whether a canary has not even begun a boot, long after its restart. Such a machine says nothing about a system.
-func (l *Ledger) isDead(c inventory.Canary) bool {
-	s, ok := l.inv.Status(c.Node)
-	if !ok || !c.Failure.NoBoot || l.attempt(c.Node).Open {
-		return false
-	}
-	return s.Time.Equal(c.Failure.Reported) && nodestate.HasMissedStart(s, l.Now)
-}
-
-func (l *Ledger) nameOf(c inventory.Canary) string {
-	if n, ok := l.inv.NodeByID(c.Node); ok {
-		return n.Name
-	}
-	return c.Name
-}
-
-// obstacles describes the doubts about a system, with one entry for each node.
-func (l *Ledger) obstacles(doubts []inventory.Canary, s inventory.System, check string) (all []TurnObstacle) {
-	position := map[inventory.ID]int{}
-	for _, c := range doubts {
-		if _, ok := position[c.Node]; !ok {
-			position[c.Node] = len(all)
-			all = append(all, TurnObstacle{Node: l.nameOf(c), Version: s.Version})
-		}
-		o := &all[position[c.Node]]
-		a := l.attempt(c.Node)
-		f, exists := l.facts(o.Node)
-		o.Wait = wasSeen(a, l.Now, patience) && a.System.Version == s.Version
-		o.Failure = cmp.Or(c.Failure.Reason, o.Failure)
-		o.ByCheck = o.ByCheck || c.Failure.Check != "" && c.Failure.Check != check
-		o.Retry = exists && f.ID == c.Node && !f.Local && f.Wanted.Version == s.Version && (f.Wanted == s || !IsProven(*l.proof(s.Version)))
-	}
-	return all
-}
-
 // isResumable reports whether a node has begun the boot of a turn without a result, and the system of the turn is still wanted.
 func isResumable(a inventory.Attempt, f Facts) bool {
 	hasBegun := !f.State.Reported.Equal(a.Reported) || f.State.State == nodestate.Booting
@@ -220,9 +168,13 @@ func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
 func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 	a := l.attempt(f.ID)
 	if d.class == canary || d.class == batch {
+		if a.Open && a.Kexec && a.SSH && !w.SSH && canaryIn(l.trial(a.System), f.ID) != nil {
+			l.refuseKexec(a, TurnResult{Node: w.Node, Kexec: true, NoKexec: "the node had not returned at its next turn"})
+		}
 		h := healthBefore(a, w, f)
 		a = inventory.Attempt{
-			Node: f.ID, Revision: a.Revision, Failure: a.Failure, Open: true, Reported: f.State.Reported, From: f.State.Version, Restart: w.Restart,
+			Node: f.ID, Revision: a.Revision, Healthy: a.Healthy, Failure: a.Failure,
+			Open: true, Reported: f.State.Reported, From: f.State.Version, Restart: w.Restart,
 			Kexec: r.Kexec && w.Restart && !f.Local && d.noKexec == "", SSH: h.SSH || d.class == canary && w.PeerSSH && a.Seen.IsZero(), Problems: h.Problems,
 		}
 		if !f.Local {
@@ -233,8 +185,9 @@ func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 		t := l.editTrial(a.System)
 		if c := canaryIn(*t, f.ID); c != nil {
 			c.Minor = d.minor
+			c.Since = l.Now
 		} else {
-			t.Canaries = append(t.Canaries, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Minor: d.minor})
+			t.Canaries = append(t.Canaries, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.minor})
 		}
 	}
 	a.Rollout = r.Rollout
@@ -271,6 +224,7 @@ func (l *Ledger) plan(r TurnRequest) (all Turns) {
 			isDone[turn.Node] = true
 			f, _ := l.facts(turn.Node)
 			l.prove(l.attempt(f.ID), r.Check, TurnResult{SSH: true, Kexec: turn.Kexec}, nil)
+			l.attempts[f.ID] = inventory.Attempt{Node: f.ID}
 		}
 		round++
 		r.Wishes = slices.DeleteFunc(r.Wishes, func(w TurnWish) bool { return isDone[w.Node] })

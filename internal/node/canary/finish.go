@@ -40,6 +40,7 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	case Untouched:
 		l.release(a)
 	case Healthy:
+		a.Healthy = l.Now
 		a.SSH = result.SSH
 		a.Problems = nodestate.SetupProblems(f.State)
 		a.Failure = inventory.Failure{}
@@ -51,7 +52,7 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	case Failed:
 		a.Failure = inventory.Failure{
 			System: blamed(a, f, isOwnBoot), Reason: cmp.Or(nodestate.OneLine(result.Reason), "no reason was given"),
-			At: l.Now, Reported: f.State.Reported, NoBoot: isOwnBoot && !hasBooted && !result.Kexec,
+			At: l.Now, Since: cmp.Or(a.Failure.Since, l.Now), Reported: f.State.Reported, NoBoot: isOwnBoot && !hasBooted && !result.Kexec,
 		}
 		if result.ByCheck {
 			a.Failure.Check = r.Check
@@ -65,9 +66,10 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 
 // blamed returns the system with which a node has failed, or the zero System if it is unknown.
 func blamed(a inventory.Attempt, f Facts, isOwnBoot bool) inventory.System {
+	hasLoaded := f.State.Version == f.Wanted.Version && !nodestate.IsInFirmware(f.State) && (!isOwnBoot || !f.State.Reported.Equal(a.Reported))
 	switch {
 	case a.System == inventory.System{}:
-	case f.Exact && f.State.Version == f.Wanted.Version && !nodestate.IsInFirmware(f.State) && (!isOwnBoot || !f.State.Reported.Equal(a.Reported)):
+	case hasLoaded && (f.Exact || f.Wanted.Version != a.System.Version):
 		return f.Wanted // the wanted system can change while a node is in its firmware
 	case isOwnBoot:
 		return a.System
@@ -122,7 +124,7 @@ func (l *Ledger) fail(a inventory.Attempt, name string, isCanary bool) {
 		failure.NoBoot = failure.NoBoot && (c.Rollout == a.Rollout || c.Failure.NoBoot) // the system may have killed the node earlier
 		c.Failure = failure
 	} else if !t.Returned && len(t.Canaries) < maxMinor {
-		t.Canaries = append(t.Canaries, inventory.Canary{Node: a.Node, Name: name, Rollout: a.Rollout, Minor: !isCanary, Failure: a.Failure})
+		t.Canaries = append(t.Canaries, inventory.Canary{Node: a.Node, Name: name, Rollout: a.Rollout, Since: l.Now, Minor: !isCanary, Failure: a.Failure})
 	}
 }
 
@@ -139,18 +141,17 @@ func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 
 // overrule forgets the failures of a node and of its wanted system. The turns of running rollouts stay.
 func (l *Ledger) overrule(f Facts) {
-	p := l.proof(f.Wanted.Version)
-	isProven := IsProven(*p)
-	for i := range p.Trials {
-		t := &p.Trials[i]
-		if isProven && t.Settings != f.Wanted.Settings {
+	isIdle := func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) }
+	for _, d := range append(l.doubts(f), doubt{system: f.Wanted}) {
+		if known := l.trial(d.system); len(known.Canaries) == 0 && known.NoKexec == "" {
 			continue
 		}
-		t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) })
+		t := l.editTrial(d.system)
+		t.Canaries = slices.DeleteFunc(t.Canaries, isIdle)
 		t.NoKexec = ""
 		t.NoKexecFrom = ""
 	}
 	if a := l.attempt(f.ID); !IsBusy(a, l.Now) {
-		l.attempts[f.ID] = inventory.Attempt{Node: f.ID, Revision: a.Revision, Seen: l.Now, Problems: nodestate.SetupProblems(f.State)}
+		l.attempts[f.ID] = inventory.Attempt{Node: f.ID, Revision: a.Revision, Seen: l.Now, Healthy: a.Healthy, Problems: nodestate.SetupProblems(f.State)}
 	}
 }

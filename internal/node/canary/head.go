@@ -98,7 +98,7 @@ func (v *View) facts(name string) (Facts, bool) {
 	if !ok {
 		return Facts{}, false
 	}
-	f := Facts{ID: n.ID, State: v.review.State(n), Local: v.inv.BootsLocally(n)}
+	f := Facts{ID: n.ID, Group: n.Group, State: v.review.State(n), Local: v.inv.BootsLocally(n)}
 	if g, ok := v.inv.GroupByID(n.Group); ok {
 		f.Wanted = inventory.System{Version: v.wanted.Of(n), Settings: v.digests.of(g, n)}
 	}
@@ -116,11 +116,11 @@ func (v *View) Standing(n *inventory.Node) *Standing {
 // Refusal returns why a client that asks for no turns must not restart a node, or "".
 func (v *View) Refusal(n *inventory.Node) string {
 	f, _ := v.facts(n.Name)
-	doubts := v.ledger.doubts(f.Wanted)
+	doubts := v.ledger.doubts(f)
 	if f.Local || len(doubts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the canary %s has not returned with version %s: repeat the command with the luna of a head", v.ledger.nameOf(doubts[0]), f.Wanted.Version)
+	return fmt.Sprintf("the canary %s has not returned with version %s: repeat the command with the luna of a head", v.ledger.nameOf(doubts[0].Canary), f.Wanted.Version)
 }
 
 func (v *View) sample(group inventory.ID) Sample {

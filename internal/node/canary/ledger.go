@@ -15,8 +15,10 @@ const (
 	RenewInterval = 5 * time.Second
 	// busyTime is the time after a request in which no other rollout takes the turn over.
 	busyTime = 30 * time.Second
-	// patience is the time after a request in which other rollouts wait for a canary. A rollout survives two minutes without a head.
-	patience = 3 * time.Minute
+	// Other rollouts wait for a canary for shortPatience after a request: a failed head can block the next request for 30 seconds.
+	// They wait for longPatience after a time without heads, which a rollout survives for two minutes.
+	shortPatience = 45 * time.Second
+	longPatience  = 3 * time.Minute
 	// maxTrials limits the trials of a version. A forgotten system needs a canary again.
 	maxTrials = 200
 )
@@ -24,6 +26,7 @@ const (
 // Facts describe a node.
 type Facts struct {
 	ID     inventory.ID
+	Group  inventory.ID
 	State  nodestate.NodeState
 	Wanted inventory.System
 	Local  bool // the next boot is from the disk, and installs nothing
@@ -145,10 +148,10 @@ func canaryIn(t inventory.Trial, node inventory.ID) *inventory.Canary {
 }
 
 // IsProven reports whether the canaries of a version have returned healthy, with any settings.
-func IsProven(p inventory.Proof) bool {
-	return slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool {
-		return t.Returned && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
-	})
+func IsProven(p inventory.Proof) bool { return slices.ContainsFunc(p.Trials, hasPassed) }
+
+func hasPassed(t inventory.Trial) bool {
+	return t.Returned && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
 }
 
 // IsSuspect reports whether a version is not proven, although nodes have tried it.

@@ -14,6 +14,7 @@ type TurnRequest struct {
 	Batch    int    `json:"batch,omitempty" minimum:"0" doc:"largest number of turns; 0 means no limit"`
 	Kexec    bool   `json:"kexec,omitempty" doc:"the rollout prefers kexec"`
 	Check    string `json:"check,omitempty" maxLength:"64" doc:"digest of the command that tests each node"`
+	Patient  bool   `json:"patient,omitempty" doc:"the rollout has lacked a head, so other rollouts may be late, too"`
 	Plan     bool   `json:"plan,omitempty" doc:"change nothing, and return all turns of a rollout without failures"`
 
 	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their wanted systems"`

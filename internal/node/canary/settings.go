@@ -54,7 +54,13 @@ func (d *digests) of(g *inventory.Group, n *inventory.Node) string {
 		name, _, _ := strings.Cut(option, "=")
 		own = append(own, name)
 	}
-	return d.sum(d.group(g), own, slices.Sorted(maps.Keys(n.Vars)))
+	return d.group(g) + "-" + d.sum(own, slices.Sorted(maps.Keys(n.Vars)))
+}
+
+// shared returns the part of a digest that all nodes of a group have.
+func shared(settings string) string {
+	part, _, _ := strings.Cut(settings, "-")
+	return part
 }
 
 // group returns the digest of all settings that reach a group or one of its nodes, without the files of tags.

@@ -12,6 +12,7 @@ import (
 type Standing struct {
 	System    inventory.System `json:"system,omitzero" doc:"wanted system"`
 	Exact     bool             `json:"exact,omitempty" doc:"the present boot has the wanted system, or will get it"`
+	Proven    bool             `json:"proven,omitempty" doc:"the wanted version is proven, perhaps with other settings"`
 	Busy      bool             `json:"busy,omitempty" doc:"a rollout works on the node"`
 	Open      bool             `json:"open,omitempty" doc:"the last turn has no result"`
 	Resumable bool             `json:"resumable,omitempty" doc:"the result of the open turn needs no further restart"`
@@ -61,6 +62,7 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 		Known: !a.Seen.IsZero(), Health: nodestate.Health{SSH: a.SSH, Problems: a.Problems},
 		Peers: slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
 	}
+	s.Proven = IsProven(*l.proof(f.Wanted.Version))
 	s.Curable = !f.Local && (a.Open || s.Failure != "" && (a.Failure.System != f.Wanted || a.Failure.NoBoot))
 	s.Damaged = s.Failure != "" && !a.Failure.NoBoot && canaryIn(l.trial(a.Failure.System), f.ID) != nil
 	if a.Failure.Reported.Equal(f.State.Reported) {

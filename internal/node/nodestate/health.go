@@ -4,6 +4,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/inventory"
 )
 
 // Health is what an installed node needs to count as returned. The last report of the installer proves nothing about the system:
@@ -56,4 +59,14 @@ func incomplete(problems []string) string {
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// IsRejected reports whether a redeployment has failed with the present boot of a node. The node may be up.
+func IsRejected(inv *inventory.Inventory, n *inventory.Node) bool {
+	failure := inv.Attempt(n.ID).Failure
+	if failure.Reason == "" {
+		return false
+	}
+	boots := boothistory.Boots(StatusOf(inv, n))
+	return len(boots) == 0 || !boots[len(boots)-1].Start.After(failure.At)
 }
