@@ -233,6 +233,13 @@ var stories = map[string]func(w *world){
 		time.Sleep(time.Hour)
 		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
+	"a canary that was already booting keeps its place": func(w *world) {
+		w.pack("sshd")
+		w.locked(func() { w.boot(w.hosts[0], "crash") })
+		time.Sleep(10 * time.Second)
+		w.setFile("good and unrelated")
+		w.expect("*", with(""), "n1 reset", n1Fails)
+	},
 	"a guard forbids restarts": func(w *world) {
 		o := with("force kexec")
 		o.Guard = func(_ context.Context, node string) error { return map[string]error{"n1": errors.New("jobs")}[node] }

@@ -73,6 +73,8 @@ func blamed(a inventory.Attempt, f Facts, isOwnBoot bool) inventory.System {
 		return f.Wanted // the wanted system can change while a node is in its firmware
 	case isOwnBoot:
 		return a.System
+	case hasLoaded, f.Exact && f.State.Stage == inventory.StageRequest: // the boot script records no version
+		return f.Wanted // the node keeps its place, and tries again
 	}
 	return inventory.System{}
 }
