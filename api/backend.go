@@ -263,7 +263,7 @@ type RestoreReply struct {
 }
 
 // Progress is the progress of a node's download.
-type Progress = nodestate.Progress
+type Progress nodestate.Progress
 
 // InitReply is the result of luna cluster init.
 type InitReply struct {

@@ -65,7 +65,7 @@ const (
 var NodeStates = []string{NodeFailed, NodeLooping, NodeStalled, NodeDown, NodeBooting, NodeService, NodeNew, NodeOff, NodeBooted, NodeUp}
 
 // NodeState is the present state of a node.
-type NodeState = nodestate.NodeState
+type NodeState nodestate.NodeState
 
 // Finding explains a problem of one or more nodes or machines.
 type Finding struct {

@@ -72,7 +72,11 @@ func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]ap
 // reviewSome reviews the nodes. The median speed of downloads comes from the compared nodes.
 func reviewSome(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress, nodes, compared iter.Seq[*inventory.Node]) *nodeReview {
 	r := &nodeReview{states: []api.NodeState{}, service: []string{}, problems: map[problemKey]*api.NodeProblem{}}
-	review := nodestate.NewReview(inv, now, progress)
+	downloads := make(map[string]nodestate.Progress, len(progress))
+	for node, p := range progress {
+		downloads[node] = nodestate.Progress(p)
+	}
+	review := nodestate.NewReview(inv, now, downloads)
 	review.CompareSpeeds(compared)
 	for n := range nodes {
 		r.review(n, nodestate.StatusOf(inv, n), review.State(n))

@@ -51,12 +51,35 @@ func testExportedNames(t *testing.T, r release.Release) {
 	const module = "github.com/clustervision/luna"
 	apidiff := release.Run(t, ".", "go", "tool", "-n", "apidiff")
 	was := filepath.Join(t.TempDir(), "was")
-	release.Run(t, release.Source(t, r.Commit), apidiff, "-m", "-w", was, module)
+	release.Run(t, withMovedPackages(t, r), apidiff, "-m", "-w", was, module)
 	for change := range strings.Lines(release.Run(t, release.Root(t), apidiff, "-m", "-incompatible", was, module)) {
 		if !growing.MatchString(change) {
 			t.Error(strings.TrimSpace(change))
 		}
 	}
+}
+
+// movedPackages has the present paths of internal packages whose types appear in exported names.
+var movedPackages = map[string]string{
+	"internal/plan":     "internal/install/plan",
+	"internal/hardware": "internal/node/hardware",
+	"internal/nodesync": "internal/node/nodesync",
+}
+
+// withMovedPackages returns a copy of the source of a release with the paths of movedPackages. No program outside the module can
+// import such a path, but apidiff compares the path as a part of each type.
+func withMovedPackages(t *testing.T, r release.Release) string {
+	source := t.TempDir()
+	release.Run(t, release.Source(t, r.Commit), "cp", "-a", ".", source)
+	for from, to := range movedPackages {
+		if _, err := os.Stat(filepath.Join(source, from)); os.IsNotExist(err) {
+			continue
+		}
+		release.Run(t, source, "mkdir", "-p", path.Dir(to))
+		release.Run(t, source, "mv", from, to)
+		release.Run(t, source, "find", "-name", "*.go", "-exec", "sed", "-i", fmt.Sprintf(`s|/luna/%s\b|/luna/%s|`, from, to), "{}", "+")
+	}
+	return source
 }
 
 // checkKept reports the names in was that are missing in is.

@@ -26,8 +26,8 @@ const (
 	Up      = "up"      // the operating system answers pings
 )
 
-// NodeState is the present state of a node.
-type NodeState struct {
+// NodeState is the present state of a node. The type is an alias, so the public type api.NodeState needs no conversion.
+type NodeState = struct {
 	Name     string    `json:"name"`
 	State    string    `json:"state" enum:"failed,looping,stalled,down,booting,service,new,off,booted,up"`
 	Since    time.Time `json:"since,omitzero" doc:"start of the state"`
