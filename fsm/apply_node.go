@@ -251,7 +251,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		if marked, isLate := boothistory.RecordLate(earlier, s); isLate && tx.Format() >= inventory.FormatLateRestarts {
 			status = marked
 		} else if tx.Format() >= inventory.FormatRestartsOverSSH {
-			status = boothistory.Record(n, boothistory.BeginUnannounced(n, earlier, status), status)
+			status = boothistory.RecordInAnyOrder(n, earlier, status)
 		} else if tx.Format() >= inventory.FormatLocalBoots {
 			status = boothistory.Record(n, earlier, status)
 		} else {

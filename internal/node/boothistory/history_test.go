@@ -23,3 +23,19 @@ func TestAnswerOfTheLoader(t *testing.T) {
 		}
 	}
 }
+
+// TestLatePing verifies that an answer of the old system does not cancel a restart. A head collects answers for a second.
+func TestLatePing(t *testing.T) {
+	at := func(s int64) time.Time { return time.Unix(s, 0) }
+	for answered, isOrdered := range map[int64]bool{9: true, 11: true, 60: false} {
+		var s inventory.Status
+		for _, report := range []inventory.Status{
+			{Stage: inventory.StageSuccess, Time: at(1)}, {SwitchedOn: at(10)}, {Up: true, UpSince: at(answered)}, {Stage: inventory.StageAddress, Time: at(90)},
+		} {
+			s = RecordInAnyOrder(&inventory.Node{}, s, report)
+		}
+		if len(s.Boots) != 2 || !Reached(s.Boots[0], inventory.StageUp) || s.Boots[1].Ordered != isOrdered {
+			t.Errorf("answer at %d: %+v", answered, s.Boots)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package boothistory
 
 import (
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
@@ -9,6 +10,9 @@ import (
 
 // keptStages is the number of stages of a boot before a report. A report adds up to two stages, and a boot has at most 20.
 const keptStages = 18
+
+// stopTime is shorter than the restart of any server.
+const stopTime = 10 * time.Second
 
 // milestones are the stages that show how far a boot has come.
 var milestones = []string{
@@ -65,9 +69,33 @@ func RecordLate(earlier inventory.Status, report inventory.NodeStatus) (s invent
 	return earlier, true
 }
 
-// BeginUnannounced returns the earlier status with a new boot, if the report is from a new installer on a node that was running.
+// RecordInAnyOrder is [Record] for reports that can pass the record of a restart in either direction.
+func RecordInAnyOrder(n *inventory.Node, earlier, report inventory.Status) inventory.Status {
+	earlier = beginUnannounced(n, earlier, report)
+	s := Record(n, earlier, report)
+	if isFromOldSystem(earlier, report) {
+		s.SwitchedOn = earlier.SwitchedOn
+	}
+	return s
+}
+
+// isFromOldSystem reports whether a report is an answer to a ping from the system before a restart. A head can also see the first
+// answer of a system while this system is stopping.
+func isFromOldSystem(earlier, report inventory.Status) bool {
+	isAnswer := report.Stage == "" && report.Up && report.SwitchedOn.IsZero()
+	if !isAnswer || len(earlier.Boots) == 0 {
+		return false
+	}
+	end := earlier.SwitchedOn
+	if !Reached(earlier.Boots[len(earlier.Boots)-1], inventory.StageUp) {
+		end = end.Add(stopTime)
+	}
+	return report.UpSince.Before(end)
+}
+
+// beginUnannounced returns the earlier status with a new boot, if the report is from a new installer on a node that was running.
 // The record of the kexec or of the boot script is then late or lost.
-func BeginUnannounced(n *inventory.Node, earlier, report inventory.Status) inventory.Status {
+func beginUnannounced(n *inventory.Node, earlier, report inventory.Status) inventory.Status {
 	wasRunning := earlier.MayRun() && earlier.Stage != "" && earlier.Stage != inventory.StageRequest
 	if !wasRunning || report.Stage != plan.StageRequest || report.Run == "" || report.Run == earlier.Run || !report.Time.After(earlier.Time) {
 		return earlier
