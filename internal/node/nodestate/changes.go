@@ -104,7 +104,7 @@ func (c *Changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
 		}
 		for e := range p.effects(moment, moment+1, differences(before.values, after.values), final) {
 			if e.Field != FieldPack || after.follows == final.follows {
-				chains[e.Setting] = c.extend(chains[e.Setting], p.attribute(e, moment, after), n, !good.IsZero())
+				chains[e.Setting] = c.extend(chains, p.attribute(e, moment, after), n, !good.IsZero())
 			}
 		}
 		before = after
@@ -122,16 +122,27 @@ func (c *Changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
 }
 
 // extend adds an effect to the earlier effects on its setting. The return to an earlier value removes the effects since that value.
-// The return itself counts if the node has booted in between, unless the value is known to be good.
-func (c *Changes) extend(chain []Effect, e Effect, n *inventory.Node, startsGood bool) []Effect {
+// The return itself counts if the node has booted in between, unless the value is known to be good. The return of a variable
+// also counts if a template was written for a value in between.
+func (c *Changes) extend(chains map[Setting][]Effect, e Effect, n *inventory.Node, startsGood bool) []Effect {
+	chain := chains[e.Setting]
 	i := slices.IndexFunc(chain, func(earlier Effect) bool { return earlier.was.value == e.is.value })
 	switch {
 	case i < 0:
 		return append(chain, e)
+	case hasChangedSince(chains, e.Templates, chain[i].Entry):
 	case i == 0 && startsGood, !c.hasBooted(n, chain[i].Entry.At, e.Entry.At):
 		return chain[:i]
 	}
 	return append(chain[:i], e)
+}
+
+// hasChangedSince reports whether one of the files has changed with an entry or later.
+func hasChangedSince(chains map[Setting][]Effect, paths []string, entry *inventory.Entry) bool {
+	return slices.ContainsFunc(paths, func(path string) bool {
+		chain := chains[Setting{Field: FieldFiles, Item: path}]
+		return len(chain) > 0 && chain[len(chain)-1].Entry.ID >= entry.ID
+	})
 }
 
 func (c *Changes) hasBooted(n *inventory.Node, from, to time.Time) bool {
