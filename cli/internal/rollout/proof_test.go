@@ -100,6 +100,17 @@ var stories = map[string]func(w *world){
 		w.expect("*", with("overrule"), "n2 reset", "current failed .* pending; the canary n2 has failed")
 		w.expect("n3", with("overrule no-canary"), "n3 reset", "failed .*")
 	},
+	"a command without canaries waits for a running canary": func(w *world) {
+		w.pack("sshd")
+		var first sync.WaitGroup
+		first.Go(func() { w.newProcess().redeploy(w.t.Context(), "n1", with("")) })
+		time.Sleep(10 * time.Second) // of the simulated clock
+		report, ok := w.newProcess().redeploy(w.t.Context(), "n2", with("no-canary"))
+		first.Wait()
+		if ok || !slices.Equal(w.restarts, []string{"n1 reset"}) {
+			w.t.Errorf("restarts %v: %s", w.restarts, summary(report))
+		}
+	},
 	"a failure survives a rollback and the deletion of the canary": func(w *world) {
 		w.pack("init")
 		w.expect("*", with(""), "n1 reset", n1Fails)

@@ -94,7 +94,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 		d.class = canary
 		return d
 	case slices.ContainsFunc(obstacles, func(o TurnObstacle) bool { return o.Failure != "" }):
-	case r.Canaries == 0:
+	case r.Canaries == 0 && len(obstacles) == 0:
 		return d
 	case len(obstacles) < r.Canaries && !isCovered:
 		d.class = canary
