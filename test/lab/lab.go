@@ -134,8 +134,10 @@ func (l *Lab) network(ctx context.Context, network string) (bridge string, err e
 	if l.networks[network] {
 		return bridge, nil
 	}
+	// Without its own address, a bridge takes the lowest address of its ports. A new port would then interrupt SNMP.
+	address := fmt.Sprintf("06:00:00:00:%02x:%02x", len(l.networks)/256, len(l.networks)%256)
 	// The default forward_delay blocks a new port for 15 s.
-	if err := ip(ctx, l.bridges(), "link add "+bridge+" type bridge forward_delay 0", "link set "+bridge+" up"); err != nil {
+	if err := ip(ctx, l.bridges(), "link add "+bridge+" address "+address+" type bridge forward_delay 0", "link set "+bridge+" up"); err != nil {
 		return "", fmt.Errorf("lab: make network %s: %w", network, err)
 	}
 	l.networks[network] = true

@@ -411,3 +411,21 @@ func crash(t *testing.T, dir string) {
 	syscall.Kill(os.Getpid(), syscall.SIGKILL)
 	select {}
 }
+
+// TestSwitchKeepsItsAddress verifies that a new machine does not make the ARP entries for the SNMP agent of its switch wrong.
+func TestSwitchKeepsItsAddress(t *testing.T) {
+	l := labtest.New(t, "switch")
+	prefix, _, _ := strings.Cut(host(t, l, "a", "10.99.0.1/24").Namespace(), ".")
+	onSwitch := func(script string) string {
+		out, err := exec.CommandContext(t.Context(), "ip", "netns", "exec", prefix+".switch", "sh", "-ec", script).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v: %s", script, err, out)
+		}
+		return string(out)
+	}
+	before := onSwitch("cat /sys/class/net/br-lan/address")
+	onSwitch("ip link add low address 02:00:00:00:00:01 master br-lan type veth")
+	if after := onSwitch("cat /sys/class/net/br-lan/address"); after != before {
+		t.Errorf("the address has changed from %q to %q", before, after)
+	}
+}

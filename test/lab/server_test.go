@@ -44,12 +44,13 @@ func TestServe(t *testing.T) {
 
 // withoutCondition lists the files that may call Host.Start or Host.StartCommand, with the reason.
 var withoutCondition = map[string]string{
-	"../lab/process.go":    "defines Start",
-	"../lab/server.go":     "defines Serve",
-	"../lab/lab_test.go":   "tests Start",
-	"../lab/container.go":  "waits until systemd has started all services",
-	"../site/site.go":      "Launch starts agents that must fail, or that are killed during their start",
-	"../swarmbench/run.go": "waits for all programs together",
+	"../lab/process.go":      "defines Start",
+	"../lab/server.go":       "defines Serve",
+	"../lab/lab_test.go":     "tests Start",
+	"../lab/container.go":    "waits until systemd has started all services",
+	"../site/site.go":        "Launch starts agents that must fail, or that are killed during their start",
+	"../slurm/fleet_test.go": "starts the system of a node, for which Luna and Slurm must wait. A broken version never gets ready",
+	"../swarmbench/run.go":   "waits for all programs together",
 }
 
 // TestServersHaveConditions finds the programs that a test starts on a host without a condition for readiness.
