@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
@@ -109,6 +110,17 @@ var stories = map[string]func(w *world){
 		first.Wait()
 		if ok || !slices.Equal(w.restarts, []string{"n1 reset"}) {
 			w.t.Errorf("restarts %v: %s", w.restarts, summary(report))
+		}
+	},
+	"a node whose SSH server starts late does not pass the canary of kexec": func(w *world) {
+		w.pack("kexec")
+		w.expect("n1", with(""), "n1 reset", "redeployed")
+		p := w.newProcess()
+		nodes, _ := p.Deployments(w.t.Context(), "n2", false)
+		wish := canary.TurnWish{Node: "n2", System: nodes[0].Standing.System, Reported: nodes[0].State.Reported, Restart: true}
+		answer, err := p.Turns(w.t.Context(), canary.TurnRequest{Rollout: "0123456789abcdef", Canaries: 1, Kexec: true, Wishes: []canary.TurnWish{wish}})
+		if err != nil || len(answer.Turns) != 1 || answer.Turns[0].Kexec {
+			w.t.Errorf("%+v, %v", answer, err)
 		}
 	},
 	"a failure survives a rollback and the deletion of the canary": func(w *world) {

@@ -205,7 +205,7 @@ func (w *world) recordRestart(h *host, r nodestate.Restart) {
 
 // load gives a host its wanted system. A change between the turn and this moment is beyond the control of a rollout.
 // If this change is broken, the host becomes a further canary of its version.
-func (w *world) load(h *host, method string) {
+func (w *world) load(h *host, method string, granted int) {
 	h.version, h.file = w.wanted(h)
 	system := fmt.Sprintf("version %s with file %q and variable %d in group %s", h.version, h.file, w.unused, h.group)
 	causes := map[string]string{strings.Fields(h.file)[0]: system}
@@ -217,7 +217,7 @@ func (w *world) load(h *host, method string) {
 	delete(causes, "")
 	delete(causes, "good")
 	h.faults = slices.Collect(maps.Keys(causes))
-	if len(causes) > 0 && h.granted != w.changes {
+	if len(causes) > 0 && granted != w.changes {
 		h.raced = append(h.raced, h.version)
 	}
 	if !strings.HasPrefix(h.file, "good") {
@@ -242,6 +242,7 @@ func (w *world) boot(h *host, method string) {
 	h.runs = false
 	h.boots++
 	boot := h.boots
+	granted := h.granted // a later turn only follows this boot
 	isStuck := h.isDead
 	at := func(seconds time.Duration, step func()) {
 		time.AfterFunc(seconds*time.Second+250*time.Millisecond, func() {
@@ -262,7 +263,7 @@ func (w *world) boot(h *host, method string) {
 		at(4, func() { record(nodestate.Address("h1", time.Now(), "")) })
 	}
 	at(5, func() {
-		w.load(h, method)
+		w.load(h, method, granted)
 		if method != ByKexec {
 			record(inventory.Status{Stage: inventory.StageRequest, Time: time.Now(), Head: "h1"})
 		}

@@ -81,8 +81,8 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	doubts := l.doubts(f)
 	isCovered := covers(t, healthBefore(a, w, f), r.Check)
 	if len(doubts) == 0 && isCovered {
-		if r.Kexec && r.Canaries > 0 && w.Restart && w.SSH && !t.Kexec && d.noKexec == "" {
-			return l.decideKexec(t)
+		if r.Kexec && r.Canaries > 0 && w.Restart && !t.Kexec && d.noKexec == "" {
+			return l.decideKexec(t, w)
 		}
 		return d
 	}
@@ -119,7 +119,10 @@ func (l *Ledger) hasRoom(t inventory.Trial, node inventory.ID, canaries int) boo
 }
 
 // decideKexec decides about a proven system that no node has started by kexec yet.
-func (l *Ledger) decideKexec(t inventory.Trial) decision {
+func (l *Ledger) decideKexec(t inventory.Trial, w TurnWish) decision {
+	if !w.SSH { // the server can start before the restart
+		return decision{class: batch, noKexec: "the SSH server has not answered"}
+	}
 	for _, c := range t.Canaries {
 		if IsBusy(l.attempt(c.Node), l.Now) {
 			return decision{class: blocked, obstacles: []TurnObstacle{{Node: l.nameOf(c), Wait: true}}}
