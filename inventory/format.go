@@ -39,7 +39,7 @@ const (
 	FormatSignedBoot       = 8 // an image version has its signed boot loaders
 	FormatFinalOrders      = 9 // an ended order for disks cannot return
 	FormatRepeatedProbes   = 9 // all heads repeat the DHCP request of luna doctor
-	FormatRestartsOverSSH  = 9 // the reports after a kexec or a reboot can arrive before the record of the restart
+	FormatRestartsOverSSH  = 9 // reports and answers to pings can arrive before or after the record of a restart
 	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
 )

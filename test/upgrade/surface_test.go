@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/test/internal/release"
 )
 
-// TestNothingDisappears verifies that this source has every name that programs for a release can use.
+// TestNothingDisappears looks for each public name of each release in the present source.
 func TestNothingDisappears(t *testing.T) {
 	for name, surface := range map[string]struct {
 		list    func(t *testing.T, source string) []string

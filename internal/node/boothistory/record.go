@@ -11,7 +11,7 @@ import (
 // keptStages is the number of stages of a boot before a report. A report adds up to two stages, and a boot has at most 20.
 const keptStages = 18
 
-// stopTime is shorter than the restart of any server.
+// stopTime is the time after the order for a restart in which only the old system can answer a ping.
 const stopTime = 10 * time.Second
 
 // milestones are the stages that show how far a boot has come.
@@ -69,7 +69,7 @@ func RecordLate(earlier inventory.Status, report inventory.NodeStatus) (s invent
 	return earlier, true
 }
 
-// RecordInAnyOrder is [Record] for reports that can pass the record of a restart in either direction.
+// RecordInAnyOrder is [Record] for reports that can arrive before or after the record of a restart.
 func RecordInAnyOrder(n *inventory.Node, earlier, report inventory.Status) inventory.Status {
 	earlier = beginUnannounced(n, earlier, report)
 	s := Record(n, earlier, report)

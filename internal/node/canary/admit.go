@@ -120,7 +120,7 @@ func (l *Ledger) hasRoom(t inventory.Trial, node inventory.ID, canaries int) boo
 
 // decideKexec decides about a proven system that no node has started by kexec yet.
 func (l *Ledger) decideKexec(t inventory.Trial, w TurnWish) decision {
-	if !w.SSH { // the server can start before the restart
+	if !w.SSH { // if the SSH server starts late, the node must not use kexec without a canary
 		return decision{class: batch, noKexec: "the SSH server has not answered"}
 	}
 	for _, c := range t.Canaries {

@@ -123,14 +123,14 @@ func (c *Changes) Reached(n *inventory.Node, good, to time.Time) []Effect {
 
 // extend adds an effect to the earlier effects on its setting. The return to an earlier value removes the effects since that value.
 // The return itself counts if the node has booted in between, unless the value is known to be good. The return of a variable
-// also counts if a template was written for a value in between.
+// also counts if a template that reads the variable has changed in between.
 func (c *Changes) extend(chains map[Setting][]Effect, e Effect, n *inventory.Node, startsGood bool) []Effect {
 	chain := chains[e.Setting]
 	i := slices.IndexFunc(chain, func(earlier Effect) bool { return earlier.was.value == e.is.value })
 	switch {
 	case i < 0:
 		return append(chain, e)
-	case hasChangedSince(chains, e.Templates, chain[i].Entry):
+	case hasChangedSince(chains, e.Templates, chain[i].Entry): // the return counts
 	case i == 0 && startsGood, !c.hasBooted(n, chain[i].Entry.At, e.Entry.At):
 		return chain[:i]
 	}
