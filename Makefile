@@ -119,25 +119,31 @@ lint: ## run golangci-lint (installs it), and flake8, mypy and shellcheck on new
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
 
 bench-limits: deps build ## check the limits of time and memory in the lab; needs an idle machine (root)
-	LUNA_LIMITS=1 $(TEST) -count 1 -p 1 -bench 'Idle$$|FirstPaint$$' -benchtime 1x ./test ./test/{ansible,bootkill,bootstorm,browser,failover}
+	LUNA_LIMITS=1 $(TEST) -count 1 -p 1 -bench 'Idle$$|FirstPaint$$' -benchtime 1x ./test ./test/{ansible,bootkill,bootstorm,browser,failover,swarmbench}
 
 bench: deps build ## run the benchmarks, with competitors in the same run
 	$(GO) test -run '^$$' -bench . -benchtime 3x ./...
 
 METHODS ?= http aria2 libtorrent relay luna
-FAULTS  ?= head-killed node-killed node-paused slow-node late-nodes
+FAULTS  ?= head-killed node-killed node-paused slow-node lossy-node late-nodes
 NODES   ?= 36
 HEADS   ?= 3
 RUNS    ?= 3
 RATE    ?= 10
 SIZE    ?= 20
 HEAD_RATE ?= 0
+RACKS   ?= 0
+UPLINK  ?= 0
+SPREAD  ?= 0
+LOCATE  ?= 1
+IMAGES  ?= 1
 
-bench-swarm: ## compare the delivery of images with other programs; METHODS="luna relay" FAULTS= NODES=12 HEADS=1 RUNS=1 RATE=1000 (Mbit/s) SIZE=1024 (MiB) select (root)
+bench-swarm: ## compare the delivery of images with other programs; METHODS="luna relay" FAULTS= NODES=12 HEADS=1 RUNS=1 RATE=1000 (Mbit/s) SIZE=1024 (MiB) RACKS=3 UPLINK=30 (Mbit/s) SPREAD=10 (s) LOCATE=0 IMAGES=2 select (root)
 	@test/lab/deps.sh --bench
 	$(GO) build -o bin/swarmbench ./test/swarmbench
 	@# The priority reduces the influence of other programs.
-	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS) -rate $(RATE) -size $(SIZE) -head-rate $(HEAD_RATE)
+	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS) -rate $(RATE) -size $(SIZE) -head-rate $(HEAD_RATE) \
+		-racks $(RACKS) -uplink $(UPLINK) -spread $(SPREAD) -locate=$(LOCATE) -images $(IMAGES)
 
 bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,000 nodes
 	$(GO) run ./test/internal/scalebench -luna bin/luna

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/topology"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -83,6 +84,7 @@ type Handler struct {
 	HandlerConfig
 	mux    *http.ServeMux
 	setups setupCache
+	racks  topology.Cache
 }
 
 // NewHandler returns a Handler.
@@ -258,6 +260,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		unauthorized(w, fmt.Errorf("node '%s': %w", n.Name, err))
 		return
 	}
+	s.topology = h.racks.Of(s.Inventory)
 	plan, err := s.askedBy(r).Plan(n, r.URL.Query().Get("version"))
 	if err != nil {
 		if errors.As(err, new(oldInstallerError)) { // the installer would report the failure only after ten minutes

@@ -3,6 +3,7 @@ package boot
 import (
 	"slices"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,6 +18,10 @@ func (in installation) torrent(g *inventory.Group) (name string, heads []string)
 	if i.Name == inventory.BootIF || slices.Contains(i.Members, inventory.BootIF) {
 		return "", nil
 	}
+	if !slices.Contains(in.features(), plan.FeatureDiskRecord) {
+		// An older installer repeats a failed installation if this order changes. So other nodes must not affect the order.
+		in.site.topology = nil
+	}
 	for _, id := range []inventory.ID{i.Network4, i.Network6} {
 		network, ok := s.Inventory.NetworkByID(id)
 		if !ok || len(heads) > 0 {
@@ -25,8 +30,7 @@ func (in installation) torrent(g *inventory.Group) (name string, heads []string)
 		if network.Prefix == booted {
 			return "", nil
 		}
-		ranked, _ := s.ranked(in.node.MAC, network.Prefix, in.version)
-		for _, h := range ranked {
+		for _, h := range in.imageHeads(g, network.Prefix) {
 			if a, near := h.AddressIn(network.Prefix); near && !h.Witness {
 				heads = append(heads, hostPort(a, h))
 			}

@@ -59,7 +59,6 @@ func (in installation) plan() Plan {
 	s, n, image, version := in.site, in.node, in.image, in.version
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because version returned no error
 	c, _ := s.Inventory.Cluster()          // exists, because the node does
-	_, heads := s.heads(n.MAC, s.networkOf(n), version)
 	plan := Plan{
 		Version:      PlanVersion,
 		Node:         n.Name,
@@ -74,7 +73,7 @@ func (in installation) plan() Plan {
 			UnpackedSize: version.UnpackedSize,
 			Descriptor:   version.Root.Descriptor,
 		},
-		Heads:      heads,
+		Heads:      in.planHeads(g),
 		HTTPS:      c.FrontendHTTPS,
 		Interfaces: s.planInterfaces(n, g),
 		BMC:        s.planBMC(n, g),

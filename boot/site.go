@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/clustervision/luna/internal/node/topology"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,6 +21,8 @@ type Site struct {
 
 	unprivileged bool   // an installer has sent the request from a port that every user can use
 	processor    string // the architecture of the machine, or "": see processors
+
+	topology *topology.Map // nil: the order of the heads in a plan ignores racks and images
 }
 
 // Scheme returns the scheme of all URLs that machines get: "http", or "https" if the cluster has

@@ -206,5 +206,7 @@ func (in *Installer) awaitChange(ctx context.Context) bool {
 // sameWork reports whether two plans result in the same installation.
 func sameWork(p, q plan.Plan) bool {
 	p.Heads, p.Disks, q.Disks = q.Heads, diskWork(p), diskWork(q)
+	p.TorrentHeads = slices.Sorted(slices.Values(p.TorrentHeads))
+	q.TorrentHeads = slices.Sorted(slices.Values(q.TorrentHeads))
 	return reflect.DeepEqual(p, q)
 }

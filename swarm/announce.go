@@ -36,12 +36,13 @@ type announceReply struct {
 	// Predecessors are the addresses for the relay, the best first. Only heads of Luna send this key, in the answer to
 	// a request with the parameter position.
 	Predecessors []string `bencode:"predecessors,omitempty"`
-	// Wait is 1 if the head has more urgent transfers at the moment. See [Tracker.SetBusy].
+	// Wait is 1 if the head has more urgent transfers at the moment (see [Tracker.SetBusy]), or if an earlier node of the chain
+	// is catching up.
 	Wait int `bencode:"wait,omitempty"`
 	// RelayInterval is the unit of the timeouts of the relay, and Pause is the time until the next report. Both are milliseconds.
 	RelayInterval int64 `bencode:"relay interval,omitempty"`
 	Pause         int64 `bencode:"pause,omitempty"`
-	// Leave is 1 if the node moves to the end of a chain. The node closes the connections of its successors.
+	// Leave is 1 if the node must close the connections of its successors. Only older heads send this key.
 	Leave int `bencode:"leave,omitempty"`
 }
 

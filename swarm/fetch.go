@@ -27,7 +27,7 @@ const (
 // Source lists the addresses from which an artifact can be fetched. Both fields may be empty.
 type Source struct {
 	// Trackers are announce URLs. All trackers are used at the same time. The first tracker that works assigns the
-	// predecessors for the relay, so different nodes should have a different order.
+	// predecessors for the relay, so the nodes of a rack should have the same order.
 	Trackers []string
 	// HTTP are URLs of the whole artifact in order of preference. The servers must support range requests.
 	HTTP []string

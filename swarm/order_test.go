@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -18,18 +19,17 @@ type orderTest struct {
 }
 
 type orderNode struct {
-	addr     netip.AddrPort
-	location string
-	rate     float64 // pieces per second
-	position float64
-	stopped  bool
-	list     []netip.AddrPort // the last answer
+	addr       netip.AddrPort
+	location   string
+	rate       float64 // pieces per second
+	position   float64
+	stopped    bool
+	isScripted bool             // the test sends the reports
+	list       []netip.AddrPort // the last answer
 }
 
 func newOrderTest() *orderTest {
-	o := &orderTest{order: &order{pieces: 320, members: map[netip.AddrPort]*member{}}, now: time.Unix(0, 0)}
-	o.usual.rate, o.usual.at = 19, o.now
-	return o
+	return &orderTest{order: newOrder(320, 64<<10, 10, nil), now: time.Unix(0, 0)}
 }
 
 func (o *orderTest) add(location string, rate float64) *orderNode {
@@ -91,7 +91,7 @@ func (o *orderTest) run(d time.Duration) {
 		}
 		if o.now.UnixMilli()%200 == 0 {
 			for _, n := range o.nodes {
-				if !n.stopped && n.position < 320 {
+				if !n.stopped && !n.isScripted && n.position < 320 {
 					o.report(n)
 				}
 			}
@@ -143,18 +143,18 @@ func TestOrder(t *testing.T) {
 			fill(o, 2)
 			o.run(3 * time.Second)
 		}},
-		{"the first node moves once to measure the usual rate", "1 2 0 ", func(o *orderTest) {
-			o.usual.at = time.Time{}
+		{"the first node reaches the speed of the cards, and stays", "0 1 2 ", func(o *orderTest) { fill(o, 3); o.run(15 * time.Second) }},
+		{"without the speed of a card, another first node is tried", "1 2 0 ", func(o *orderTest) {
+			o.link = 0
 			fill(o, 3)
-			o.run(3 * time.Second)
+			o.run(time.Second)
 		}},
 		{"the first node is slow", "1 2 0 ", func(o *orderTest) {
-			o.usual.at = time.Time{}
 			o.add("", usual/5)
 			fill(o, 2)
-			o.run(3 * time.Second)
+			o.run(5 * time.Second) // node 2 is tested as a sender, too
 		}},
-		{"slow nodes form the end of the chain", "0 2 1 3 ", func(o *orderTest) {
+		{"slow nodes form the end of the chain", "0 2 3 1 ", func(o *orderTest) {
 			fill(o, 1)
 			o.add("", usual/5)
 			fill(o, 1)
@@ -167,7 +167,7 @@ func TestOrder(t *testing.T) {
 			}
 			o.run(3 * time.Second)
 		}},
-		{"a late location", "a0 b1 a2 ", func(o *orderTest) {
+		{"a late node stays in its location", "a0 a2 b1 ", func(o *orderTest) {
 			o.add("a", usual)
 			o.add("b", usual)
 			o.run(3 * time.Second)
@@ -203,7 +203,7 @@ func TestOrderAfterNodeFailure(t *testing.T) {
 // when its predecessors have finished and left.
 func TestOrderWithLateNodes(t *testing.T) {
 	o := newOrderTest()
-	o.usual.at = time.Time{}
+	o.link = 0
 	var arrivals []time.Time
 	for left := 0; left < 12; {
 		if n := len(o.nodes); n < 12 && o.now.Sub(time.Unix(0, 0)) >= time.Duration(n)*1600*time.Millisecond {
@@ -243,7 +243,7 @@ func TestOrderAfterHeadFailure(t *testing.T) {
 	}
 }
 
-// TestOrderKeepsChains verifies that no node is inserted into the chain of a failed head.
+// TestOrderKeepsChains verifies that the chain of a failed head keeps its order, and that a new node joins its location.
 func TestOrderKeepsChains(t *testing.T) {
 	o := newOrderTest()
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
@@ -252,17 +252,21 @@ func TestOrderKeepsChains(t *testing.T) {
 	if got := o.update(o.now, report{addr: node(1), location: "a", position: 91}); got[0] != localHead {
 		t.Errorf("the first node of the chain receives from %v", got)
 	}
-	if got := o.update(o.now, report{addr: node(4), location: "a"}); got[0] != node(3) {
+	if got := o.update(o.now, report{addr: node(4), location: "a"}); got[0] != node(2) {
 		t.Errorf("a new node receives from %v", got)
 	}
 }
 
 // TestOrderWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
 func TestOrderWithFaults(t *testing.T) {
-	for seed := range uint64(100) {
+	seeds := uint64(600)
+	if os.Getenv("LUNA_SOAK") != "" {
+		seeds = 5000
+	}
+	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
 		o := newOrderTest()
-		o.usual.at = time.Time{}
+		o.link = 0
 		for range 40 {
 			rate := 19.0
 			if random.IntN(10) == 0 {
@@ -292,40 +296,44 @@ func TestOrderWithFaults(t *testing.T) {
 func TestWaitingNodeOfFailedHead(t *testing.T) {
 	o := newOrderTest()
 	o.add("", 19)
-	waiting := report{addr: netip.AddrPortFrom(ip(21), 1), from: netip.AddrPortFrom(ip(20), 1), position: 90, ahead: 90, canLeave: true}
+	waiting := report{addr: netip.AddrPortFrom(ip(21), 1), from: netip.AddrPortFrom(ip(20), 1), position: 90, ahead: 90, canPause: true}
 	for range 5 {
 		o.run(reportInterval)
-		if got := o.update(o.now, waiting); got[0] != waiting.from || o.members[waiting.addr].slow {
-			t.Fatalf("the node receives from %v; slow: %v", got, o.members[waiting.addr].slow)
+		if got := o.update(o.now, waiting); got[0] != waiting.from || o.members[waiting.addr].standing != healthy {
+			t.Fatalf("the node receives from %v, with standing %d", got, o.members[waiting.addr].standing)
 		}
 	}
 }
 
-// A node that shares its predecessor with a fast node is not slow, even if the fast node counts as slow.
-func TestWrongFindingDoesNotSpread(t *testing.T) {
+// A node with the rest of a shared link is not slow, also at the moment when the link becomes free.
+func TestSharedLink(t *testing.T) {
 	o := newOrderTest()
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
-	for step := range 5 {
+	for step := range 10 {
 		o.now = o.now.Add(reportInterval)
 		o.update(o.now, report{addr: node(1), from: localHead, position: 200 + 4*step})
-		o.update(o.now, report{addr: node(2), from: node(1), position: 100 + 3*step})
-		o.members[node(2)].slow, o.members[node(2)].slowSince = true, o.now
-		if o.update(o.now, report{addr: node(3), from: node(1), position: 100 + step}); o.members[node(3)].slow {
-			t.Fatal("the node with the rest of the link counts as slow")
+		o.update(o.now, report{addr: node(2), from: node(1), position: 150 + 3*step, oldest: 140})
+		if step == 9 {
+			o.remove(node(2))
+		}
+		got := o.update(o.now, report{addr: node(3), from: node(1), position: 100 + step})
+		if got[0] != node(1) || o.members[node(3)].standing != healthy {
+			t.Fatalf("step %d: the node receives from %v, with standing %d", step, got, o.members[node(3)].standing)
 		}
 	}
 }
 
-// The first node moves to the end of the chain to measure the usual rate again, although the other nodes have last reported at the start.
+// The first node moves to the end of the chain for a trial, although the other nodes have last reported at the start.
 func TestQuietChainEnd(t *testing.T) {
 	o := newOrderTest()
+	o.link = 0
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
 	var got []netip.AddrPort
 	for step := 0; len(got) == 0 || got[0] == localHead && step < 60; step++ {
 		o.late.delay, o.late.at = time.Second, o.now
-		got = o.update(o.now, report{addr: node(1), from: localHead, position: 4 * step, canLeave: true})
+		got = o.update(o.now, report{addr: node(1), from: localHead, position: 4 * step, canPause: true})
 		for n := 2; n < 5 && step == 0; n++ {
-			o.update(o.now, report{addr: node(n), from: node(n - 1), position: 1, ahead: 1, canLeave: true})
+			o.update(o.now, report{addr: node(n), from: node(n - 1), position: 1, ahead: 1, canPause: true})
 		}
 		o.now = o.now.Add(reportInterval)
 	}
@@ -334,19 +342,72 @@ func TestQuietChainEnd(t *testing.T) {
 	}
 }
 
-// The rate from a time with a shared link is no proof of a slow link.
-func TestSharedLinkBecomesFree(t *testing.T) {
+// A node that reaches no other node stays with the head, instead of trying new predecessors all the time.
+func TestIsolatedPort(t *testing.T) {
 	o := newOrderTest()
-	a, b := netip.AddrPortFrom(ip(1), 1), netip.AddrPortFrom(ip(2), 1)
-	o.update(o.now, report{addr: a, from: localHead, position: 100})
-	for step := range 4 {
-		if step == 2 {
-			o.assign(o.members[a], b)
-		}
-		o.update(o.now, report{addr: b, from: localHead, position: 100 + step})
-		o.now = o.now.Add(reportInterval)
+	for range 10 {
+		o.add("", 19)
 	}
-	if o.members[b].slow {
-		t.Error("the node counts as slow")
+	cutOff := o.add("", 19)
+	cutOff.isScripted = true
+	r := report{addr: cutOff.addr}
+	for range maxAvoided + 2 {
+		r.from, r.failed = localHead, o.update(o.now, r)[0]
+		o.run(2 * reportInterval)
+	}
+	if r.failed != localHead {
+		t.Errorf("the node must try %v", r.failed)
+	}
+}
+
+// Networks without a route between them get their own chains.
+func TestSeparateNetworks(t *testing.T) {
+	o := newOrderTest()
+	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
+	for _, step := range []struct {
+		report
+		want netip.AddrPort
+	}{
+		{report{addr: node(1), network: "a"}, localHead},
+		{report{addr: node(2), network: "b"}, node(1)},
+		{report{addr: node(2), network: "b", from: localHead, failed: node(1)}, localHead},
+		{report{addr: node(3), network: "a"}, node(1)},
+		{report{addr: node(4), network: "b"}, node(2)},
+		{report{addr: node(5), network: "c", ownNetwork: true}, localHead},
+	} {
+		if got := o.update(o.now, step.report); got[0] != step.want {
+			t.Errorf("%+v receives from %v, want %v", step.report, got, step.want)
+		}
+	}
+}
+
+// A node waits without BitTorrent while an earlier node catches up, but not behind a node that makes no progress.
+func TestMustWait(t *testing.T) {
+	o := newOrderTest()
+	o.add("a", 19)
+	o.add("b", 19)
+	last := o.members[o.add("b", 19).addr]
+	o.run(8 * time.Second)
+	late := o.add("a", 19)
+	if o.run(4 * time.Second); !o.mustWait(o.now, last) {
+		t.Error("the last node does not wait")
+	}
+	o.nodes[0].rate, late.rate = 0, 0
+	o.nodes[1].rate, o.nodes[2].rate = 0, 0
+	if o.run(4 * time.Second); o.mustWait(o.now, last) {
+		t.Error("the last node waits for a chain without progress")
+	}
+}
+
+// Late reports extend the interval, and so the timeouts of all nodes. The interval returns after the overload.
+func TestIntervalFollowsLoad(t *testing.T) {
+	o := newOrderTest()
+	n := o.add("", 19)
+	o.now = o.now.Add(reportInterval + 300*time.Millisecond)
+	if o.report(n); o.interval() != 900*time.Millisecond {
+		t.Errorf("the interval after a late report is %s", o.interval())
+	}
+	if o.run(memory + time.Second); o.interval() != reportInterval {
+		t.Errorf("the interval after punctual reports is %s", o.interval())
 	}
 }

@@ -27,6 +27,7 @@ type predecessor struct {
 	offset    int64     // of the next byte
 	unchecked arrival   // complete pieces that checkLoop does not know yet
 	lagged    time.Time // when the node has asked for a report, because the predecessor is far ahead
+	distance  int       // the smallest number of pieces that the predecessor was ahead since then
 	lowWater  int       // present value of SO_RCVLOWAT
 }
 
@@ -90,8 +91,10 @@ func (p *predecessor) streamHeader() (int64, error) {
 	}
 	p.relay.heartbeat(int(ahead))
 	// The head must know soon if the link of this node is slow.
-	if distance := int(ahead) - int(p.offset/p.desc.PieceLength); distance > minDistance(p.desc.count()) && time.Since(p.lagged) > slowWindow {
-		p.lagged = time.Now()
+	distance := max(int(ahead)-int(p.offset/p.desc.PieceLength), 0)
+	p.distance = min(p.distance, distance)
+	if distance > p.distance+minDistance(p.desc.count()) && time.Since(p.lagged) > heartbeatInterval {
+		p.lagged, p.distance = time.Now(), distance
 		signal(p.relay.news)
 	}
 	return size, nil
@@ -154,7 +157,7 @@ func (p *predecessor) store(ctx context.Context, end int64) error {
 		p.relay.progress(n)
 		if p.offset == pieceEnd {
 			p.unchecked.end = i + 1
-			if pieceEnd-p.desc.offset(p.unchecked.first) >= checkSize {
+			if pieceEnd-p.desc.offset(p.unchecked.first) >= checkSize || p.relay.needsPieces() {
 				p.handOver()
 			}
 		}

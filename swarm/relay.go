@@ -104,6 +104,13 @@ func (r *relay) forward() {
 	}
 }
 
+// needsPieces reports whether a successor waits for verified pieces.
+func (r *relay) needsPieces() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.successors, func(s *successor) bool { return !s.isStream })
+}
+
 // pauses reports whether a predecessor is not used at the moment, because of a failure. The caller holds mu.
 func (r *relay) pauses(p netip.AddrPort) bool { return !time.Now().After(r.retry[p]) }
 
@@ -157,7 +164,7 @@ func (r *relay) report() (from, failed netip.AddrPort, ahead int) {
 	return from, failed, r.ahead
 }
 
-// wait postpones the use of BitTorrent and HTTP, because a head has more urgent transfers.
+// wait postpones the use of BitTorrent and HTTP, because the head knows why no data arrives.
 func (r *relay) wait() { r.progress(0) }
 
 // progress records bytes from the predecessor, and resets the timeouts.

@@ -6,11 +6,15 @@ import (
 	"encoding/hex"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/anacrolix/torrent/bencode"
 )
 
 // TestNodeFailsMidway stops a node that sends pieces to further nodes. The further nodes must become complete from the
@@ -145,4 +149,25 @@ func TestWindow(t *testing.T) {
 			t.Errorf("the file had up to %d KiB", largest>>10)
 		}
 	}
+}
+
+// A node reports at once after a call, although the head has set a long pause.
+func TestCall(t *testing.T) {
+	d, path := artifactFile(t, randomBytes(1<<20, 23))
+	h := newMachine(t, 1)
+	mustSeed(t, h, d, path)
+	var reports atomic.Int64
+	tracker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("calls") {
+			reports.Add(1)
+		}
+		_, _ = w.Write(bencode.MustMarshal(announceReply{Interval: 30, Wait: 1, Pause: 15000}))
+	}))
+	t.Cleanup(tracker.Close)
+	node := newMachine(t, 2)
+	fetch(t, node, d, Source{Trackers: []string{tracker.URL + "/announce"}})
+	eventually(t, "the node has reported 20 times", func() bool {
+		h.call(node.port(), d.InfoHash)
+		return reports.Load() >= 20
+	})
 }

@@ -2,10 +2,13 @@ package swarm
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -62,7 +65,7 @@ func (d *Download) reportTo(tracker string) (time.Duration, error) {
 	from, failed, ahead := d.relay.report()
 	_, position := d.content.available()
 	r, err := d.announce(ctx, tracker, url.Values{
-		"numwant": {"0"}, "position": {strconv.Itoa(position)},
+		"numwant": {"0"}, "calls": {"1"}, "position": {strconv.Itoa(position)},
 		"oldest": {strconv.Itoa(d.content.oldest())}, "ahead": {strconv.Itoa(ahead)},
 		"from": {from.String()}, "failed": {failed.String()}, "link": {strconv.Itoa(d.swarm.linkTo(tracker))},
 	})
@@ -73,7 +76,9 @@ func (d *Download) reportTo(tracker string) (time.Duration, error) {
 	pause := min(max(time.Duration(r.Pause)*time.Millisecond, reportInterval), quietIntervals*maxReportInterval)
 	if r.Wait > 0 {
 		d.relay.wait()
-		return pause, nil
+		if len(r.Predecessors) == 0 {
+			return pause, nil
+		}
 	}
 	var predecessors []netip.AddrPort
 	for _, p := range r.Predecessors {
@@ -85,4 +90,24 @@ func (d *Download) reportTo(tracker string) (time.Duration, error) {
 		return 0, errNoPredecessor
 	}
 	return pause, nil
+}
+
+// call asks a node for a report, because the node has a new predecessor. call does not wait. After an error, the node learns of the
+// change with its next regular report.
+func (s *Swarm) call(node netip.AddrPort, infoHash string) {
+	hash, err := hex.DecodeString(infoHash)
+	d := s.find(infoHash)
+	if err != nil || d == nil || !d.begin() {
+		return
+	}
+	go func() {
+		defer d.wg.Done()
+		dialer := net.Dialer{Timeout: announceTimeout}
+		c, err := dialer.DialContext(d.ctx, "tcp", node.String())
+		if err != nil {
+			return
+		}
+		defer c.Close()
+		_, _ = c.Write(slices.Concat([]byte(callGreeting), hash, make([]byte, 4)))
+	}()
 }

@@ -20,9 +20,12 @@ import (
 //
 // In the piece protocol, the position is the index of a piece (4 bytes). A frame is the index (4 bytes) and the verified
 // piece. A heartbeat is only the index noPiece. Older releases know only this protocol.
+//
+// A call of a head has the form of a request of the piece protocol, and gets no answer. See [Swarm.call].
 const (
 	relayGreeting  = "luna relay 1" // of the piece protocol
 	streamGreeting = "luna relay 2"
+	callGreeting   = "luna call  1"
 	noPiece        = 1<<32 - 1
 
 	// heartbeatInterval is the interval of frames while the predecessor waits for data.
@@ -49,7 +52,7 @@ func (s *Swarm) serveRelay(c socket) {
 			return
 		}
 		position = position<<32 | uint64(binary.BigEndian.Uint32(rest[:]))
-	} else if greeting != relayGreeting {
+	} else if greeting != relayGreeting && greeting != callGreeting {
 		return
 	}
 	d := s.find(hex.EncodeToString(request[:hashLen]))
@@ -57,6 +60,10 @@ func (s *Swarm) serveRelay(c socket) {
 		return
 	}
 	defer d.wg.Done()
+	if greeting == callGreeting {
+		signal(d.relay.news)
+		return
+	}
 	if greeting == relayGreeting {
 		position *= uint64(d.desc.PieceLength)
 	}

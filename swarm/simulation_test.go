@@ -1,231 +1,310 @@
 package swarm
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"testing"
 	"time"
+
+	"github.com/clustervision/luna/internal/node/topology"
 )
 
-// Parameters of the simulation. docs/performance.md has the measurements.
+// Parameters of the simulation. docs/reference/delivery.md has the measurements.
 const (
 	simulatedSize  = 1e9                     // bytes
 	simulatedRate  = 0.956 * 1e9 / 8         // bytes per second on a link of 1 Gb/s, without headers
 	simulatedDelay = 1100 * time.Microsecond // of each node
 	simulatedJoin  = 200 * time.Microsecond  // time in which a head answers the first report of a node
 	simulatedStep  = 10 * time.Millisecond
+	never          = 24 * time.Hour
 )
 
-// scenario is a boot of many nodes at the same moment.
+// scenario is a boot of many nodes with 1 Gb/s. The nodes arrive in a random order.
 type scenario struct {
 	nodes, heads int
-	headMbit     int     // speed of the card of a head. Nodes have 1,000
-	uplinkMbit   float64 // a slower link behind the head, or 0
-	rack         int     // nodes of a head in a location, or 0
-	slow, failed int     // nodes of each head with a tenth of the rate, and nodes that lose power after 4 s
+	headMbit     int     // speed of the card of a head. Default: 1,000
+	behindMbit   float64 // a slower link behind each head, or 0
+	rack         int     // nodes in a rack, with consecutive addresses. 0: one switch
+	uplinkMbit   float64 // of each rack
+	hidesRacks   bool
+	hidesCards   bool
+	isOld        bool          // the installers take no calls
+	spread       time.Duration // from the first to the last arrival
+	stay         time.Duration // of a node with the complete image. 0: forever
+	headFails    time.Duration // when the head of the first node loses power, or 0
+
+	// Numbers of faulty nodes.
+	slow, poor, failed int // have a tenth of the rate; send with a third of the rate; lose power after 4 s
 }
 
-// simulatedNode follows the rules of a download: see reportLoop and receiver.next.
+// simulatedLink is one direction of a cable. The transfers share the rate equally.
+type simulatedLink struct {
+	rate, bytes float64
+	load        int
+}
+
+type simulatedRack struct{ in, out simulatedLink }
+
+// simulatedNode is a head, or follows the rules of a download: see reportLoop and receiver.next.
 type simulatedNode struct {
-	addr           netip.AddrPort
-	location       string
-	rate           float64 // bytes per second
-	bytes, before  float64 // now and one step earlier. The numbers continue to grow after the end
-	list           []*simulatedNode
-	from, failed   *simulatedNode
-	report, lagged time.Duration // of the next report, and of the last report because of a distance
-	dies           time.Duration
-	step, load     int // the last step of the node, and its successors that need data
+	addr          netip.AddrPort
+	location      string
+	rack          *simulatedRack
+	order         *order // of a head: the real code
+	rate          float64
+	out           simulatedLink
+	isFaulty      bool
+	bytes, before float64 // now and one step earlier. The numbers continue to grow after the end
+	heads, list   []*simulatedNode
+	from          *simulatedNode
+	path          []*simulatedLink
+	retry         map[*simulatedNode]time.Duration
+
+	arrival, done, dies, connected, report, lagged, interval time.Duration
+	step, distance                                           int
 }
 
-// simulation is a head with its nodes. The order is the real code.
 type simulation struct {
-	order  *order
-	head   *simulatedNode
-	nodes  []*simulatedNode
+	scenario
+	all    []*simulatedNode // without the heads, in the order of arrival
+	first  *simulatedNode   // the head of the first node
+	racks  []*simulatedRack // the first one has the heads, and no limit
 	index  map[netip.AddrPort]*simulatedNode
 	now    time.Duration
 	step   int
-	chains int // nodes that receive from the head after 6 s
+	chains int // nodes that receive from the first head after 6 s
 }
 
-func newSimulation(s scenario, seed uint64) *simulation {
-	length := pieceLength(simulatedSize)
-	sim := &simulation{
-		order: &order{pieces: int((simulatedSize + length - 1) / length), pieceLength: length, link: s.headMbit, members: map[netip.AddrPort]*member{}},
-		head:  &simulatedNode{addr: localHead, rate: simulatedRate * float64(s.headMbit) / 1000, bytes: math.Inf(1), dies: time.Hour},
+func newSimulation(c scenario, seed uint64) *simulation {
+	s := &simulation{scenario: c, index: map[netip.AddrPort]*simulatedNode{}}
+	s.addRack(math.Inf(1))
+	var heads []*simulatedNode
+	for i := range c.heads {
+		heads = append(heads, s.newHead(i))
 	}
-	if s.uplinkMbit > 0 {
-		sim.head.rate = simulatedRate * s.uplinkMbit / 1000
+	var known []topology.Node
+	for i := range c.nodes {
+		n := s.addNode(i)
+		known = append(known, topology.Node{Rack: n.location, Addr: n.addr.Addr()})
 	}
-	sim.index = map[netip.AddrPort]*simulatedNode{localHead: sim.head}
+	places := topology.New(known)
+	for i, n := range s.all {
+		n.heads = topology.Prefer(places, known[i], heads)
+	}
 	random := rand.New(rand.NewPCG(seed, 0))
-	for turn, i := range random.Perm((s.nodes + s.heads - 1) / s.heads) {
-		n := &simulatedNode{
-			addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1),
-			rate: simulatedRate, report: time.Duration(turn) * simulatedJoin, dies: time.Hour,
-		}
-		if s.rack > 0 {
-			n.location = fmt.Sprint("rack", i/s.rack)
-		}
-		if i < s.slow {
-			n.rate /= 10
-		} else if i < s.slow+s.failed {
+	for turn, i := range random.Perm(c.nodes)[:c.slow+c.poor+c.failed] {
+		n := s.all[i]
+		n.isFaulty = true
+		switch {
+		case turn < c.slow:
+			n.rate, n.out.rate = n.rate/10, n.rate/10
+		case turn < c.slow+c.poor:
+			n.out.rate /= 3
+		default:
 			n.dies = 4 * time.Second
 		}
-		sim.nodes, sim.index[n.addr] = append(sim.nodes, n), n
 	}
-	return sim
+	random.Shuffle(c.nodes, func(i, j int) { s.all[i], s.all[j] = s.all[j], s.all[i] })
+	for turn, n := range s.all {
+		n.arrival = c.spread * time.Duration(turn) / time.Duration(max(c.nodes-1, 1))
+		n.report = max(n.arrival, time.Duration(turn/c.heads)*simulatedJoin)
+	}
+	s.first = s.all[0].heads[0]
+	s.first.dies = cmp.Or(c.headFails, never)
+	return s
 }
 
-// run returns the time at which the last node without a fault has the image.
-func (s *simulation) run() time.Duration {
-	isIncomplete := func(n *simulatedNode) bool {
-		return n.bytes < simulatedSize && n.rate == simulatedRate && n.dies == time.Hour
+func (s *simulation) addRack(mbit float64) {
+	link := simulatedLink{rate: simulatedRate * mbit / 1000}
+	s.racks = append(s.racks, &simulatedRack{link, link})
+}
+
+// card returns the speed that a network card reports.
+func (s *simulation) card(mbit int) int {
+	if s.hidesCards {
+		return 0
 	}
-	for ; slices.ContainsFunc(s.nodes, isIncomplete) && s.now < 2*time.Minute; s.now += simulatedStep {
+	return mbit
+}
+
+func (s *simulation) newHead(i int) *simulatedNode {
+	mbit, length := cmp.Or(s.headMbit, 1000), pieceLength(simulatedSize)
+	h := &simulatedNode{addr: netip.AddrPortFrom(ip(1+i), 1), rack: s.racks[0], bytes: math.Inf(1), dies: never}
+	h.out.rate = simulatedRate * cmp.Or(s.behindMbit, float64(mbit)) / 1000
+	h.order = newOrder(int((simulatedSize+length-1)/length), length, s.card(mbit), func(addr netip.AddrPort) {
+		s.index[addr].report = s.now
+	})
+	s.index[h.addr] = h
+	return h
+}
+
+func (s *simulation) addNode(i int) *simulatedNode {
+	if s.rack > 0 && i%s.rack == 0 {
+		s.addRack(s.uplinkMbit)
+	}
+	n := &simulatedNode{
+		addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1), rack: s.racks[len(s.racks)-1],
+		rate: simulatedRate, out: simulatedLink{rate: simulatedRate}, dies: never, interval: reportInterval, retry: map[*simulatedNode]time.Duration{},
+	}
+	if s.rack > 0 && !s.hidesRacks {
+		n.location = fmt.Sprint("rack", i/s.rack)
+	}
+	s.all, s.index[n.addr] = append(s.all, n), n
+	return n
+}
+
+// run returns the time from the last arrival until all nodes without a fault have the image.
+func (s *simulation) run() time.Duration {
+	isIncomplete := func(n *simulatedNode) bool { return n.done == 0 && !n.isFaulty }
+	for ; slices.ContainsFunc(s.all, isIncomplete) && s.now < s.spread+2*time.Minute; s.now += simulatedStep {
 		s.step++
-		s.head.load = 0
-		for _, n := range s.nodes {
-			if n.load = 0; n.bytes < simulatedSize && s.now < n.dies {
+		for _, n := range s.all {
+			for _, link := range n.path {
+				link.load = 0
+			}
+			if n.done == 0 && s.now < n.dies {
 				s.control(n)
 			}
 		}
-		for _, n := range s.nodes {
-			if n.from != nil && n.bytes < min(n.from.bytes, simulatedSize) && s.now < n.dies && n.rate == simulatedRate {
-				n.from.load++
+		for _, n := range s.all {
+			// A slow node needs only a small part of a link.
+			if n.from != nil && n.done == 0 && n.bytes < n.from.bytes && s.now < min(n.dies, n.from.dies) && n.rate == simulatedRate {
+				for _, link := range n.path {
+					link.load++
+				}
 			}
 		}
-		for _, n := range s.nodes {
+		for _, n := range s.all {
 			s.transfer(n)
 		}
 		if s.now == 6*time.Second {
-			s.chains = s.head.load
+			s.chains = s.first.out.load
 		}
 	}
-	return s.now
+	return s.now - s.spread
+}
+
+// copies returns the copies of the image in the busiest direction of the busiest uplink.
+func (s *simulation) copies() (most float64) {
+	for _, r := range s.racks[1:] {
+		most = max(most, r.in.bytes/simulatedSize, r.out.bytes/simulatedSize)
+	}
+	return most
+}
+
+// longest returns the longest time from the arrival of a node to its image.
+func (s *simulation) longest() (longest time.Duration) {
+	for _, n := range s.all {
+		longest = max(longest, n.done-n.arrival)
+	}
+	return longest
 }
 
 func (s *simulation) position(n *simulatedNode) int {
-	if n == nil {
+	switch {
+	case n == nil:
 		return 0
+	case n.bytes >= simulatedSize:
+		return s.first.order.pieces
 	}
-	return int(min(n.bytes/float64(s.order.pieceLength), float64(s.order.pieces)))
+	return int(n.bytes / float64(s.first.order.pieceLength))
 }
 
-// control changes the predecessor of a node after a timeout, and sends its reports.
+// control changes the predecessor of a node after a failure, and sends its reports.
 func (s *simulation) control(n *simulatedNode) {
-	if n.from != nil && s.now > n.from.dies && s.now > n.from.dies+frameTimeout*s.order.interval() {
-		s.lose(n)
+	if from := n.from; from != nil && s.now >= from.dies {
+		hasClosed := from.done > 0
+		if hasClosed {
+			from.heads[0].order.remove(from.addr)
+		}
+		if hasClosed || s.now > max(from.dies, n.connected)+frameTimeout*n.interval {
+			n.retry[from], n.report = s.now+max(predecessorPause, 7*n.interval), min(n.report, s.now)
+			s.connect(n)
+		}
 	}
-	if s.position(n.from)-s.position(n) > minDistance(s.order.pieces) && s.now-n.lagged > slowWindow {
-		n.lagged, n.report = s.now, s.now
+	distance := max(s.position(n.from)-s.position(n), 0)
+	n.distance = min(n.distance, distance)
+	if distance > n.distance+minDistance(s.first.order.pieces) && s.now-n.lagged > heartbeatInterval {
+		n.lagged, n.distance, n.report = s.now, distance, min(n.report, s.now)
 	}
-	if s.now < n.report {
-		return
+	if s.now >= n.heads[0].dies && s.now >= n.report+reportTimeout*n.interval {
+		n.heads = n.heads[1:]
 	}
-	r := report{addr: n.addr, location: n.location, canLeave: true, link: int(1000 * n.rate / simulatedRate), position: s.position(n), ahead: s.position(n.from)}
+	if s.now >= n.report && s.now < n.heads[0].dies {
+		s.report(n, n.heads[0])
+	}
+}
+
+func (s *simulation) report(n, head *simulatedNode) {
+	address := func(p *simulatedNode) netip.AddrPort {
+		if p == head {
+			return localHead
+		}
+		return p.addr
+	}
+	r := report{addr: n.addr, location: n.location, canPause: true, takesCalls: !s.isOld, link: s.card(1000), position: s.position(n), ahead: s.position(n.from)}
 	if n.from != nil {
-		r.from = n.from.addr
+		r.from = address(n.from)
 	}
-	if n.failed != nil && n.failed == n.list[0] {
-		r.failed = n.failed.addr
+	if len(n.list) > 0 && n.retry[n.list[0]] > s.now {
+		r.failed = address(n.list[0])
 	}
 	start := time.Unix(0, 0)
 	n.list = n.list[:0]
-	for _, addr := range s.order.update(start.Add(s.now), r) {
-		n.list = append(n.list, s.index[addr])
+	for _, addr := range head.order.update(start.Add(s.now), r) {
+		n.list = append(n.list, cmp.Or(s.index[addr], head))
 	}
-	m := s.order.members[n.addr]
-	n.report = m.due.Sub(start)
-	s.connect(n)
-	if m.leaves {
-		for _, successor := range s.nodes {
-			if successor.from == n {
-				s.lose(successor)
-			}
-		}
-	}
-}
-
-// lose ends the connection of a node to its predecessor.
-func (s *simulation) lose(n *simulatedNode) {
-	n.failed, n.report = n.from, s.now
+	n.report, n.interval = head.order.members[n.addr].due.Sub(start), head.order.interval()
 	s.connect(n)
 }
 
+// connect selects the best predecessor that has not failed.
 func (s *simulation) connect(n *simulatedNode) {
-	n.from = n.list[slices.IndexFunc(n.list, func(p *simulatedNode) bool { return p != n.failed })]
+	best := slices.IndexFunc(n.list, func(p *simulatedNode) bool { return n.retry[p] <= s.now })
+	if best < 0 {
+		n.from, n.path = nil, nil
+		return
+	}
+	if n.from == n.list[best] {
+		return
+	}
+	n.from, n.connected, n.distance = n.list[best], s.now, 0
+	n.path = []*simulatedLink{&n.from.out}
+	if n.from.rack != n.rack {
+		n.path = append(n.path, &n.from.rack.out, &n.rack.in)
+	}
 }
 
 // transfer moves the data of one step to a node, after the data of its predecessors.
 func (s *simulation) transfer(n *simulatedNode) {
-	if n == s.head || n.step == s.step {
+	if n.order != nil || n.step == s.step {
 		return
 	}
 	n.step, n.before = s.step, n.bytes
 	from := n.from
-	if from == nil || s.now >= n.dies || s.now >= from.dies {
+	if n.done > 0 {
+		n.bytes += simulatedRate * simulatedStep.Seconds()
+	}
+	if n.done > 0 || from == nil || s.now >= n.dies || s.now >= from.dies {
 		return
 	}
 	s.transfer(from)
 	available := from.bytes
-	if from != s.head {
+	if from.order == nil {
 		available -= (from.bytes - from.before) * float64(simulatedDelay) / float64(simulatedStep)
 	}
-	if from.before > simulatedSize+simulatedRate {
-		available = math.Inf(1)
+	rate := n.rate
+	for _, link := range n.path {
+		rate = min(rate, link.rate/float64(max(link.load, 1)))
 	}
-	rate := min(n.rate, from.rate/float64(max(from.load, 1)))
 	n.bytes = max(n.bytes, min(n.bytes+rate*simulatedStep.Seconds(), available))
-}
-
-// TestSimulatedClusters delivers 1 GB to nodes with 1 Gb/s. A link needs 8.4 s. The heads do not coordinate their chains, so each
-// head has its own simulation.
-func TestSimulatedClusters(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		scenario
-		limit  time.Duration
-		chains int
-	}{
-		{"10,000 nodes", scenario{nodes: 10000, heads: 3, headMbit: 1000}, 13 * time.Second, 1},
-		{"racks", scenario{nodes: 3334, heads: 1, headMbit: 1000, rack: 13}, 13 * time.Second, 1},
-		{"a head with 25 Gb/s", scenario{nodes: 3334, heads: 1, headMbit: 25000}, 10 * time.Second, 12},
-		{"a failed node", scenario{nodes: 3334, heads: 1, headMbit: 1000, failed: 1}, 14500 * time.Millisecond, 1}, // with a timeout of 1.3 s
-		{"a slow node", scenario{nodes: 3334, heads: 1, headMbit: 1000, slow: 1}, 13 * time.Second, 1},
-		{"short chains", scenario{nodes: 150, heads: 3, headMbit: 25000}, 9 * time.Second, 1},
-		{"a slow link behind a fast card", scenario{nodes: 1000, heads: 1, headMbit: 25000, uplinkMbit: 1000}, 11 * time.Second, 1},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			var last time.Duration
-			for head := range c.heads {
-				s := newSimulation(c.scenario, uint64(head))
-				last = max(last, s.run())
-				if s.chains != c.chains {
-					t.Errorf("head %d feeds %d chains, want %d", head, s.chains, c.chains)
-				}
-			}
-			t.Logf("the last node has the image after %s", last)
-			if last > c.limit {
-				t.Errorf("the limit is %s", c.limit)
-			}
-		})
+	for _, link := range n.path {
+		link.bytes += n.bytes - n.before
 	}
-}
-
-// Late reports extend the interval, and so the timeouts of all nodes. The interval returns after the overload.
-func TestIntervalFollowsLoad(t *testing.T) {
-	o := newOrderTest()
-	n := o.add("", 19)
-	o.now = o.now.Add(reportInterval + 300*time.Millisecond)
-	if o.report(n); o.interval() != 900*time.Millisecond {
-		t.Errorf("the interval after a late report is %s", o.interval())
-	}
-	if o.run(compareInterval + time.Second); o.interval() != reportInterval {
-		t.Errorf("the interval after punctual reports is %s", o.interval())
+	if n.bytes >= simulatedSize {
+		n.done, n.dies = s.now, s.now+cmp.Or(s.stay, never)
 	}
 }

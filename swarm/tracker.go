@@ -172,7 +172,7 @@ func parseReport(q url.Values) (r *report, err error) {
 			return nil, fmt.Errorf("%s %q is not the index of a piece", name, q.Get(name))
 		}
 	}
-	r.canLeave = q.Has("ahead")
+	r.canPause, r.takesCalls = q.Has("ahead"), q.Has("calls")
 	for name, to := range map[string]*int{"ahead": &r.ahead, "link": &r.link} { // older installers send neither
 		n, _ := strconv.ParseUint(q.Get(name), 10, 24)
 		*to = int(n)
@@ -236,8 +236,8 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 		if len(list) > 0 {
 			m := s.relay.members[a.addr]
 			out["relay interval"], out["pause"] = s.relay.interval().Milliseconds(), m.due.Sub(a.seen).Milliseconds()
-			if m.leaves {
-				out["leave"] = 1
+			if s.relay.mustWait(now, m) {
+				out["wait"] = 1
 			}
 		}
 	}
@@ -271,10 +271,9 @@ func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers)
 	if s.relay != nil {
 		s.relay.expire(t.now())
 	}
-	if s.relay == nil || len(s.relay.list) == 0 {
-		s.relay = &order{
-			pieces: d.desc.count(), pieceLength: d.desc.PieceLength, link: t.cfg.Swarm.linkAt(own.Addr()), members: map[netip.AddrPort]*member{},
-		}
+	if s.relay == nil || len(s.relay.members) == 0 {
+		call := func(node netip.AddrPort) { t.cfg.Swarm.call(node, a.hash) }
+		s.relay = newOrder(d.desc.count(), d.desc.PieceLength, t.cfg.Swarm.linkAt(own.Addr()), call)
 	}
 	a.report.position, a.report.ahead = min(a.report.position, s.relay.pieces), min(a.report.ahead, s.relay.pieces)
 	a.report.addr, a.report.id, a.report.ownNetwork = a.addr, a.id, a.ownNetwork

@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/artifact"
+	"github.com/clustervision/luna/internal/node/topology"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 )
@@ -138,8 +138,7 @@ func (i *Images) isTracked(infoHash string) bool {
 	return ok
 }
 
-// location returns the network and the switch of the node with this address. For a node without a switch, the place is the
-// first tag that begins with "rack", or "".
+// location returns the network and the rack of the node with this address. Both can be "".
 func (i *Images) location(a netip.Addr) (network, place string) {
 	inv := i.mesh.View()
 	if n, ok := inv.NetworkOf(a); ok {
@@ -153,13 +152,7 @@ func (i *Images) location(a netip.Addr) (network, place string) {
 	if !ok {
 		return network, ""
 	}
-	if s, ok := inv.SwitchByID(node.Switch); ok {
-		return network, s.Name
-	}
-	if i := slices.IndexFunc(node.Tags, func(tag string) bool { return strings.HasPrefix(tag, "rack") }); i >= 0 {
-		place = node.Tags[i]
-	}
-	return network, place
+	return network, topology.Rack(inv, node)
 }
 
 // trackerSettings returns the settings of the tracker. The default interval of Luna 1.2 means the default of

@@ -107,3 +107,13 @@ func (k *link) queue(ctx context.Context, namespace, device string, open bool) e
 	}
 	return tc(ctx, namespace, lines...)
 }
+
+// SplitPackets makes the links of the host carry packets of their real size. By default, a virtual link carries many TCP segments
+// as one packet, so a filter drops all of them or none.
+func (h *Host) SplitPackets(ctx context.Context) (err error) {
+	for _, k := range h.links {
+		err = errors.Join(err, ip(ctx, k.lab.bridges(), "link set "+k.port+" gso_max_segs 1"))
+		err = errors.Join(err, ip(ctx, k.namespace, "link set "+k.card+" gso_max_segs 1"))
+	}
+	return err
+}

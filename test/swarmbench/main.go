@@ -1,7 +1,8 @@
 // Swarmbench compares package swarm with different programs that distribute an image: an HTTP server, aria2, libtorrent and
 // the prototype of the relay transfer. `make bench-swarm` builds and runs the benchmark.
 //
-// Heads and nodes are network namespaces on one bridge. The rate of each link is limited. By default, image and rate are
+// Heads and nodes are network namespaces on one bridge, or the nodes are in racks with their own bridges and uplinks.
+// The rate of each link is limited. By default, image and rate are
 // scaled by 1/100: 20 MiB at 10 Mbit/s take as long as 2 GiB at 1 Gbit/s. So timeouts have the correct proportion to the
 // transfer, and a measured second is a second of a real cluster, as long as the CPU is not the limit.
 //
@@ -18,6 +19,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -41,10 +43,11 @@ const (
 	nodeKilled = "node-killed" // a node loses power at half time
 	nodePaused = "node-paused" // the programs of a node stop at half time, and its connections stay open
 	slowNode   = "slow-node"   // a node has a fifth of the link rate
+	lossyNode  = "lossy-node"  // a node loses 2 % of its packets in each direction
 	lateNodes  = "late-nodes"  // nodes arrive over 20 s. A node that has the image leaves
 )
 
-var faults = []string{headKilled, nodeKilled, nodePaused, slowNode, lateNodes}
+var faults = []string{headKilled, nodeKilled, nodePaused, slowNode, lossyNode, lateNodes}
 
 func main() {
 	if len(os.Args) > 1 && programs[os.Args[1]] != nil {
@@ -60,7 +63,13 @@ func main() {
 	flag.IntVar(&b.headCount, "heads", 3, "number of heads")
 	flag.IntVar(&b.runs, "runs", 3, "valid runs of each measurement")
 	flag.StringVar(&b.dir, "dir", "", "directory for the logs of all programs (default: the logs are deleted)")
+	flag.IntVar(&b.rackCount, "racks", 0, "number of racks (default: one switch for heads and nodes)")
+	flag.IntVar(&b.uplink, "uplink", 0, "rate of the uplink of each rack in Mbit/s (default: unlimited)")
+	flag.Float64Var(&b.spread, "spread", 0, "seconds from the first to the last arrival")
+	locate := flag.Bool("locate", true, "the heads know the racks. Otherwise the addresses follow the racks")
+	images := flag.Int("images", 1, "number of images, mixed in each rack")
 	flag.Parse()
+	b.hidesRacks, b.extraImages = !*locate, *images-1
 	b.methods, b.faults, b.imageSize = strings.Fields(*methodNames), strings.Fields(*faultNames), min(*size, maxSize+1)<<20
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -84,6 +93,7 @@ type bench struct {
 	imageSize                  int // bytes
 	rate, headRate             int // of each link and direction, in Mbit/s. headRate is 0 for the rate of nodes
 	dir                        string
+	shape
 
 	results map[[2]string][]result // valid runs by method and fault
 }
@@ -118,6 +128,7 @@ func (b *bench) compare(ctx context.Context) error {
 	}
 	b.results = map[[2]string][]result{}
 	for range b.runs {
+		b.seed = rand.Uint64()
 		for _, m := range b.methods {
 			for _, fault := range b.cases(m) {
 				if err := b.measure(ctx, m, fault); err != nil {
@@ -146,7 +157,7 @@ func (b *bench) check() error {
 	if head := cmp.Or(b.headRate, b.rate); min(b.rate, head) < 5 || max(b.rate, head) > 400_000 || b.imageSize < 1 || b.imageSize > maxSize<<20 {
 		return fmt.Errorf("the rate must be 5 to 400000 Mbit/s, and the size 1 to %d MiB", maxSize)
 	}
-	return nil
+	return b.checkShape()
 }
 
 // checkSpace returns an error if the directory cannot hold the image and a copy for each node.
@@ -155,7 +166,7 @@ func (b *bench) checkSpace() error {
 	if err := syscall.Statfs(b.dir, &st); err != nil {
 		return fmt.Errorf("%s: %w", b.dir, err)
 	}
-	if need, free := int64(b.imageSize+9<<20)*int64(b.nodeCount+1), int64(st.Bavail)*st.Bsize; need > free {
+	if need, free := int64(b.imageSize+9<<20)*int64(b.nodeCount+1+b.extraImages), int64(st.Bavail)*st.Bsize; need > free {
 		return fmt.Errorf("the images of %d nodes need %d MiB, and %s has %d MiB: use fewer nodes or a smaller size", b.nodeCount, need>>20, b.dir, free>>20)
 	}
 	return nil
@@ -180,8 +191,8 @@ func (b *bench) measure(ctx context.Context, methodName, fault string) error {
 		if !r.valid() {
 			verdict = "  discarded: the machine is overloaded"
 		}
-		fmt.Printf("%-10s %-11s %6.2f s  first %6.2f s  copies %5.2f  CPU %5.1f s  steal %4.1f %%  stall %4.2f s%s%s\n", methodName, fault,
-			r.last.Seconds(), r.first.Seconds(), r.copies, r.cpu.Seconds(), 100*r.steal, r.stall.Seconds(), r.note, verdict)
+		fmt.Printf("%-10s %-11s %6.2f s  first %6.2f s  longest %6.2f s  copies %5.2f  uplink %5.2f  CPU %5.1f s  steal %4.1f %%  stall %4.2f s%s%s\n", methodName, fault,
+			r.last.Seconds(), r.first.Seconds(), r.longest.Seconds(), r.copies, r.uplink, r.cpu.Seconds(), 100*r.steal, r.stall.Seconds(), r.note, verdict)
 		if r.valid() {
 			key := [2]string{methodName, fault}
 			b.results[key] = append(b.results[key], r)
@@ -195,8 +206,9 @@ func (b *bench) measure(ctx context.Context, methodName, fault string) error {
 func (b *bench) print() error {
 	fmt.Printf("\n%d MiB, %d Mbit/s, %d nodes, %d heads, medians of %d valid runs, L = %.1f s\n",
 		b.imageSize>>20, b.rate, b.nodeCount, b.headCount, b.runs, b.limit().Seconds())
+	fmt.Printf("racks: %d, uplink: %d Mbit/s, known to the heads: %t, spread: %g s, images: %d\n", b.rackCount, b.uplink, !b.hidesRacks, b.spread, 1+b.extraImages)
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "method\ttime s\tL/time\tluna/method\tcopies\tms per node\tCPU s\tCPU luna/method\t%s\t\n", strings.Join(b.faults, "\t"))
+	fmt.Fprintf(w, "method\ttime s\tL/time\tluna/method\tcopies\tuplink copies\tms per node\tCPU s\tCPU luna/method\t%s\t\n", strings.Join(b.faults, "\t"))
 	missing := 0
 	for _, m := range b.methods {
 		row := func(fault string, value func(result) float64) float64 {
@@ -207,8 +219,9 @@ func (b *bench) print() error {
 		cells := []string{
 			m, cell("%.1f", seconds), cell("%.2f", b.limit().Seconds()/seconds), cell("%.2f", luna/seconds),
 			cell("%.1f", row("", func(r result) float64 { return r.copies })),
+			cell("%.2f", row("", func(r result) float64 { return r.uplink })),
 			cell("%.2f", row("", func(r result) float64 {
-				return 1e3 * (r.last - r.first).Seconds() / float64(max(b.nodeCount/b.headCount-1, 1))
+				return 1e3 * (r.longest - r.first).Seconds() / float64(max(r.chain-1, 1))
 			})),
 			cell("%.1f", row("", result.cpuSeconds)), cell("%.2f", median(b.results[[2]string{"luna", ""}], result.cpuSeconds)/row("", result.cpuSeconds)),
 		}
@@ -226,8 +239,9 @@ func (b *bench) print() error {
 		}
 	}
 	w.Flush()
-	fmt.Println("time: until the last node has the image. Faults: slowdown of the remaining nodes; late-nodes: time since the arrival of a node")
+	fmt.Println("time: from the last arrival until the last node has the image. Faults: slowdown of the remaining nodes; late-nodes: time since the arrival of a node")
 	fmt.Println("ms per node: time from the first to the last node, divided by the nodes of a head. copies: sent by the heads")
+	fmt.Println("uplink copies: in the busiest direction of the busiest uplink. Copies include 5 % of headers")
 	if missing > 0 {
 		return fmt.Errorf("%d valid runs are missing: repeat the benchmark on an idle machine", missing)
 	}

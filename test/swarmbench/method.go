@@ -23,10 +23,11 @@ import (
 //  2. downloads the image to the file "image",
 //  3. creates the file "done", and serves the image to other nodes until SIGTERM.
 type method struct {
-	port    int  // the program of a head opens this TCP port when the head can serve the image
-	unicast bool // each node downloads the image from a head
-	head    func(*peer) []string
-	node    func(*peer) []string
+	port      int  // the program of a head opens this TCP port when the head can serve the image
+	unicast   bool // each node downloads the image from a head
+	usesRacks bool // package topology selects the head of a node
+	head      func(*peer) []string
+	node      func(*peer) []string
 }
 
 var methods = map[string]method{
@@ -51,7 +52,7 @@ var methods = map[string]method{
 		node: func(p *peer) []string { return libtorrent(p, "node") },
 	},
 	"relay": {port: 7000, head: self("relay-head"), node: self("relay-node")},
-	"luna":  {port: 7050, head: self("luna-head"), node: self("luna-node")},
+	"luna":  {port: 7050, usesRacks: true, head: self("luna-head"), node: self("luna-node")},
 }
 
 func aria2(p *peer, flags ...string) []string {
@@ -73,7 +74,7 @@ func libtorrent(p *peer, role string) []string {
 func self(program string) func(*peer) []string {
 	return func(p *peer) []string {
 		executable, _ := os.Executable()
-		return []string{executable, program, p.shared("descriptor.json"), p.addr, strings.Join(p.heads, ",")}
+		return []string{executable, program, p.shared(p.image + ".json"), p.addr, strings.Join(p.heads, ",")}
 	}
 }
 
@@ -82,15 +83,12 @@ func (b *bench) prepare(ctx context.Context) error {
 	if err := setKernel(); err != nil {
 		return err
 	}
-	image := filepath.Join(b.dir, "image")
-	if err := writeRandom(image, b.imageSize); err != nil {
-		return err
+	for i := range b.extraImages {
+		if _, err := b.writeImage(ctx, imageName(i+1)); err != nil {
+			return err
+		}
 	}
-	desc, err := swarm.Describe(ctx, image, "image")
-	if err != nil {
-		return err
-	}
-	descriptor, err := json.Marshal(desc)
+	desc, err := b.writeImage(ctx, imageName(0))
 	if err != nil {
 		return err
 	}
@@ -101,9 +99,8 @@ func (b *bench) prepare(ctx context.Context) error {
 	// The flag "private" disables the exchange of peer addresses between nodes. aria2 needs half of the time without the flag.
 	torrent = bytes.Replace(torrent, []byte("7:privatei1e"), nil, 1)
 	for name, content := range map[string]string{
-		"descriptor.json": string(descriptor),
-		"image.torrent":   string(torrent),
-		"done.sh":         "#!/bin/sh\ntouch done\n",
+		"image.torrent": string(torrent),
+		"done.sh":       "#!/bin/sh\ntouch done\n",
 		"nginx.conf": `daemon off; user root; pid nginx.pid; events {}
 			http { access_log off; sendfile on; send_timeout 600; server { listen 80; root .; } }`,
 	} {
@@ -112,6 +109,22 @@ func (b *bench) prepare(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// writeImage creates an image, and the file NAME.json with its descriptor.
+func (b *bench) writeImage(ctx context.Context, name string) (desc swarm.Descriptor, err error) {
+	image := filepath.Join(b.dir, name)
+	if err := writeRandom(image, b.imageSize); err != nil {
+		return desc, err
+	}
+	if desc, err = swarm.Describe(ctx, image, name); err != nil {
+		return desc, err
+	}
+	text, err := json.Marshal(desc)
+	if err != nil {
+		return desc, err
+	}
+	return desc, os.WriteFile(image+".json", text, 0o644)
 }
 
 // setKernel changes two settings that apply to all network namespaces.

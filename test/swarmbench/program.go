@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -35,12 +36,8 @@ var programs = map[string]program{
 func runProgram(name string, args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	text, err := os.ReadFile(args[0])
-	if err != nil {
-		return err
-	}
 	var image swarm.Descriptor
-	if err := json.Unmarshal(text, &image); err != nil {
+	if err := readJSON(args[0], &image); err != nil {
 		return err
 	}
 	if strings.HasSuffix(name, "-node") {
@@ -54,6 +51,14 @@ func runProgram(name string, args []string) error {
 	return programs[name](ctx, image, args[1], strings.Split(args[2], ","), func() { _ = os.WriteFile("done", nil, 0o644) })
 }
 
+func readJSON(path string, to any) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, to)
+}
+
 // openSwarm starts a swarm. The function end stops the swarm and waits until all resources are released.
 func openSwarm(addr string, peers int) (s *swarm.Swarm, end func(), err error) {
 	listen, err := netip.ParseAddr(addr)
@@ -63,7 +68,7 @@ func openSwarm(addr string, peers int) (s *swarm.Swarm, end func(), err error) {
 	text, _ := os.ReadFile("link") // a virtual card does not know the rate of its link
 	link, _ := strconv.Atoi(string(text))
 	s, err = swarm.New(swarm.Config{
-		LinkMbit: link, Listen: listen, PortMin: 7052, PortMax: 7200, MaxPeers: peers, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		LinkMbit: link, Listen: listen, PortMin: 7052, PortMax: 7200, MaxPeers: peers, Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	})
 	if err != nil {
 		return nil, nil, err
@@ -87,13 +92,36 @@ func lunaHead(ctx context.Context, image swarm.Descriptor, addr string, _ []stri
 	if err := s.Seed(image, "image"); err != nil {
 		return err
 	}
+	if err := seedExtraImages(ctx, s); err != nil {
+		return err
+	}
+	var racks map[netip.Addr]string
+	if err := readJSON("racks", &racks); err != nil {
+		return err
+	}
+	locate := func(a netip.Addr) (network, location string) { return "", racks[a] }
 	mux := http.NewServeMux()
-	mux.Handle("/announce", swarm.NewTracker(swarm.TrackerConfig{Swarm: s}))
-	mux.HandleFunc("/image", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "image") })
+	mux.Handle("/announce", swarm.NewTracker(swarm.TrackerConfig{Swarm: s, Location: locate}))
+	mux.Handle("/", http.FileServer(http.Dir(".")))
 	srv := &http.Server{Addr: net.JoinHostPort(addr, "7050"), Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
 	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 		return err
+	}
+	return nil
+}
+
+// seedExtraImages serves the further images in the directory of a head.
+func seedExtraImages(ctx context.Context, s *swarm.Swarm) error {
+	names, _ := filepath.Glob("image-*") // the pattern is valid
+	for _, name := range names {
+		image, err := swarm.Describe(ctx, name, name)
+		if err != nil {
+			return err
+		}
+		if err := s.Seed(image, name); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -108,7 +136,7 @@ func lunaNode(ctx context.Context, image swarm.Descriptor, addr string, heads []
 	var src swarm.Source
 	for _, head := range heads {
 		src.Trackers = append(src.Trackers, "http://"+head+":7050/announce")
-		src.HTTP = append(src.HTTP, "http://"+head+":7050/image")
+		src.HTTP = append(src.HTTP, "http://"+head+":7050/"+image.Name)
 	}
 	began := time.Now()
 	d, err := s.Fetch(ctx, image, "image", src)

@@ -28,13 +28,16 @@ import (
 
 // result has the measurements of a run.
 type result struct {
-	last   time.Duration // the longest time between the arrival of a node and its complete image, without the faulty node
-	first  time.Duration // the shortest such time
-	copies float64       // copies of the image that the heads sent
-	cpu    time.Duration // of all heads and nodes
-	steal  float64       // share of the CPU time that the hypervisor withheld
-	stall  time.Duration // the longest time in which the benchmark did not run
-	note   string
+	last    time.Duration // from the last arrival to the last complete image, without the faulty node. Without a spread: like longest
+	longest time.Duration // the longest time between the arrival of a node and its complete image
+	first   time.Duration // the shortest such time
+	copies  float64       // copies of the image that the heads sent
+	uplink  float64       // copies on the busiest uplink
+	chain   int           // the largest number of nodes that prefer the same head
+	cpu     time.Duration // of all heads and nodes
+	steal   float64       // share of the CPU time that the hypervisor withheld
+	stall   time.Duration // the longest time in which the benchmark did not run
+	note    string
 }
 
 func (r result) valid() bool         { return r.steal <= maxSteal && r.stall <= maxStall }
@@ -47,6 +50,7 @@ type peer struct {
 	bench   *bench
 	addr    string
 	dir     string
+	image   string   // of a node: the name of the shared file
 	heads   []string // addresses in the order of preference, which differs per node
 	process *lab.Process
 	stdin   io.Writer     // of a node
@@ -93,6 +97,7 @@ type transfer struct {
 	fault        string
 	lab          *lab.Lab
 	heads, nodes []*peer
+	uplinks      []*lab.Uplink
 	victim       int      // index of the faulty node, or -1
 	group        *os.File // control group of all programs
 }
@@ -103,16 +108,20 @@ func (t *transfer) start(ctx context.Context) error {
 	for i := range t.headCount {
 		addrs = append(addrs, headAddr(i))
 	}
-	if t.fault == nodeKilled || t.fault == nodePaused || t.fault == slowNode {
+	if t.fault == nodeKilled || t.fault == nodePaused || t.fault == slowNode || t.fault == lossyNode {
 		t.victim = t.nodeCount / 8
 	}
+	if err := t.connectRacks(ctx); err != nil {
+		return err
+	}
+	seats := t.seats()
 	for i, addr := range addrs {
-		p, err := t.peer(ctx, "h"+strconv.Itoa(i+1), addr, cmp.Or(t.headRate, t.rate))
+		p, err := t.peer(ctx, "h"+strconv.Itoa(i+1), addr, "", cmp.Or(t.headRate, t.rate))
 		if err != nil {
 			return err
 		}
-		p.heads = addrs
-		if err := os.Link(p.shared("image"), filepath.Join(p.dir, "image")); err != nil {
+		p.heads, p.image = addrs, imageName(0)
+		if err := t.equip(p, seats); err != nil {
 			return err
 		}
 		if err := t.launch(ctx, p, t.method.head(p)); err != nil {
@@ -123,30 +132,33 @@ func (t *transfer) start(ctx context.Context) error {
 	if err := t.startTracker(addrs); err != nil {
 		return err
 	}
-	for i := range t.nodeCount {
+	for i, seat := range seats {
 		rate := t.rate
 		if t.fault == slowNode && i == t.victim {
 			rate /= 5
 		}
-		p, err := t.peer(ctx, "n"+strconv.Itoa(i+1), fmt.Sprintf("10.99.2.%d", i+1), rate)
+		p, err := t.peer(ctx, "n"+strconv.Itoa(i+1), seat.Addr.String(), seat.network, rate)
 		if err != nil {
 			return err
 		}
-		p.heads = append(slices.Clone(addrs[i%len(addrs):]), addrs[:i%len(addrs)]...)
-		if t.fault == lateNodes {
-			p.arrival = 20 * time.Second * time.Duration(i) / time.Duration(t.nodeCount)
-		}
+		p.heads = t.headsOf(i, seats, addrs)
+		p.image, p.arrival = seat.Image, seat.arrival
 		if err := t.launch(ctx, p, t.method.node(p)); err != nil {
 			return err
 		}
 		t.nodes = append(t.nodes, p)
 	}
+	if t.fault == lossyNode {
+		if err := t.losePackets(ctx, t.nodes[t.victim]); err != nil {
+			return err
+		}
+	}
 	return site.Until(ctx, time.Minute, "all programs are ready", t.ready)
 }
 
-func (t *transfer) peer(ctx context.Context, name, addr string, rate int) (*peer, error) {
+func (t *transfer) peer(ctx context.Context, name, addr, network string, rate int) (*peer, error) {
 	// The burst covers 4 ms of a fast link. With less, the timer of the queue would limit the rate.
-	card := lab.NIC{Addresses: []netip.Prefix{netip.PrefixFrom(netip.MustParseAddr(addr), 16)}, RateMbit: rate, BurstKB: max(20, rate/2)}
+	card := lab.NIC{Network: network, Addresses: []netip.Prefix{netip.PrefixFrom(netip.MustParseAddr(addr), 16)}, RateMbit: rate, BurstKB: max(20, rate/2)}
 	h, err := t.lab.HostWith(ctx, name, card)
 	if err != nil {
 		return nil, err
@@ -224,6 +236,11 @@ func (t *transfer) distribute(ctx context.Context) (r result, err error) {
 		timeout = t.limit() * time.Duration(2*t.nodeCount/t.headCount+2)
 	}
 	timeout += time.Duration(t.imageSize>>20*t.nodeCount) * 10 * time.Millisecond // the CPUs limit fast links
+	if t.uplink > 0 {                                                             // in the worst case, each node needs its own copy on the uplink
+		timeout += t.limit() * time.Duration(t.nodeCount*t.rate/t.rackCount/t.uplink)
+	}
+	lastNode := t.nodes[len(t.nodes)-1]
+	timeout += lastNode.arrival
 	cpu := t.cpuTime()
 	stolen, total := machineTime()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -237,8 +254,12 @@ func (t *transfer) distribute(ctx context.Context) (r result, err error) {
 				missing++
 			}
 			if i != t.victim {
-				r.last, r.first = max(r.last, n.took), cmp.Or(r.first, n.took)
+				r.longest, r.first = max(r.longest, n.took), cmp.Or(r.first, n.took)
+				r.last = max(r.last, n.arrival+n.took-lastNode.arrival)
 			}
+		}
+		if t.fault == lateNodes || t.spread == 0 {
+			r.last = r.longest
 		}
 		if missing == 0 {
 			break
@@ -262,8 +283,12 @@ func (t *transfer) distribute(ctx context.Context) (r result, err error) {
 		now = time.Now()
 	}
 	r.cpu = t.cpuTime() - cpu
+	r.chain = t.longestChain()
 	stolenNow, totalNow := machineTime()
 	r.steal = float64(stolenNow-stolen) / float64(max(1, totalNow-total))
+	if r.uplink, err = t.uplinkCopies(ctx); err != nil {
+		return r, err
+	}
 	r.copies, err = t.copies(ctx)
 	return r, err
 }
@@ -296,7 +321,8 @@ func (t *transfer) fail(ctx context.Context) error {
 	}
 	switch t.fault {
 	case headKilled:
-		return powerOff(t.heads[0])
+		used := slices.IndexFunc(t.heads, func(h *peer) bool { return h.addr == t.nodes[0].heads[0] })
+		return powerOff(t.heads[used])
 	case nodeKilled:
 		return powerOff(t.nodes[t.victim])
 	case nodePaused:
@@ -327,7 +353,7 @@ func (t *transfer) verify() error {
 		if n.took == 0 {
 			continue
 		}
-		if out, err := exec.Command("cmp", n.shared("image"), filepath.Join(n.dir, "image")).CombinedOutput(); err != nil {
+		if out, err := exec.Command("cmp", n.shared(n.image), filepath.Join(n.dir, "image")).CombinedOutput(); err != nil {
 			return fmt.Errorf("the image of node %s is damaged: %w: %s", n.Name(), err, out)
 		}
 	}

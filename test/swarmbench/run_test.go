@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
+	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
@@ -32,4 +36,54 @@ func TestHeadKilled(t *testing.T) {
 			t.Errorf("%s: %+v", m, r)
 		}
 	}
+}
+
+// TestRacks counts the real packets on the uplinks, while the nodes arrive in a random order. Each second node runs an earlier release.
+func TestRacks(t *testing.T) {
+	labtest.RequireRoot(t)
+	for _, commit := range []string{"", "033978d", "0b8a2b7"} {
+		t.Run(cmp.Or(commit, "this release"), func(t *testing.T) {
+			methods["mixed"] = mixedWith(t, commit)
+			defer delete(methods, "mixed")
+			b := bench{nodeCount: 18, headCount: 1, imageSize: 4 << 20, rate: 5, dir: t.TempDir()}
+			b.shape = shape{rackCount: 2, uplink: 40, spread: 3, seed: rand.Uint64()}
+			ctx := labtest.Context(t, 3*time.Minute)
+			if err := b.prepare(ctx); err != nil {
+				t.Fatal(err)
+			}
+			r, err := b.run(ctx, "mixed", "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Logf("seed %d: %+v", b.seed, r)
+			if r.note != "" || r.uplink < 1 {
+				t.Error("the image has not arrived")
+			}
+			// On a busy machine, nodes count as slow and leave their racks.
+			if os.Getenv("LUNA_LIMITS") != "" && r.uplink > 1.5 {
+				t.Error("the image has crossed an uplink several times")
+			}
+		})
+	}
+}
+
+// mixedWith returns the method luna, in which each second node runs the program of a release.
+func mixedWith(t *testing.T, commit string) method {
+	t.Helper()
+	m := methods["luna"]
+	if commit == "" {
+		return m
+	}
+	released := filepath.Join(t.TempDir(), "swarmbench")
+	release.Run(t, release.Source(t, commit), "go", "build", "-o", released, "./test/swarmbench")
+	nodes := 0
+	m.node = func(p *peer) []string {
+		argv := methods["luna"].node(p)
+		nodes++
+		if nodes%2 == 0 {
+			argv[0] = released
+		}
+		return argv
+	}
+	return m
 }

@@ -1,0 +1,42 @@
+package boot
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"github.com/clustervision/luna/internal/node/topology"
+	"github.com/clustervision/luna/inventory"
+)
+
+// imageHeads returns all heads in the order in which the node asks them for its image. Package topology orders the heads that serve
+// the node equally well.
+func (in installation) imageHeads(g *inventory.Group, at netip.Prefix) []*inventory.Head {
+	s := in.site
+	heads, up := s.ranked(in.node.MAC, at, in.version)
+	if s.topology == nil || up == 0 {
+		return heads
+	}
+	_, isFirstNear := heads[0].AddressIn(at)
+	best := heads[:up]
+	isWorse := func(h *inventory.Head) bool {
+		_, isNear := h.AddressIn(at)
+		return isNear != isFirstNear || !slices.Contains(in.version.Holders, h.ID)
+	}
+	if end := slices.IndexFunc(best, isWorse); end >= 0 {
+		best = best[:end]
+	}
+	slices.SortFunc(best, func(a, b *inventory.Head) int { return cmp.Compare(a.ID, b.ID) })
+	node := topology.NodeOf(s.Inventory, g, in.node)
+	copy(best, topology.Prefer(s.topology, node, best))
+	return heads
+}
+
+// planHeads returns the addresses of imageHeads in the boot network.
+func (in installation) planHeads(g *inventory.Group) (addrs []string) {
+	at := in.site.networkOf(in.node)
+	for _, h := range in.imageHeads(g, at) {
+		addrs = append(addrs, hostPort(addressOf(h, at), h))
+	}
+	return addrs
+}

@@ -1,0 +1,18 @@
+package installer
+
+import (
+	"testing"
+
+	"github.com/clustervision/luna/internal/install/plan"
+)
+
+// Other nodes and dead heads change the order of the heads. A failed installation must not start again for this reason.
+func TestOrderOfHeadsIsNoChange(t *testing.T) {
+	with := func(heads ...string) plan.Plan { return plan.Plan{Heads: heads, TorrentHeads: heads} }
+	if !sameWork(with("a", "b"), with("b", "a")) {
+		t.Error("another order counts as a change")
+	}
+	if sameWork(with(), with("a")) {
+		t.Error("a first head in the network of the torrent_if counts as no change")
+	}
+}

@@ -1,0 +1,63 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Rack returns the switch of a node, else its first tag that begins with "rack" in any case, else "".
+func Rack(inv *inventory.Inventory, n *inventory.Node) string {
+	if s, ok := inv.SwitchByID(n.Switch); ok {
+		return s.Name
+	}
+	for _, tag := range n.Tags {
+		if strings.HasPrefix(strings.ToLower(tag), "rack") {
+			return tag
+		}
+	}
+	return ""
+}
+
+// NodeOf returns a node of a group as a receiver.
+func NodeOf(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) Node {
+	isCompressed := bootpath.Root(g.GroupSettings) == plan.RootCompressed
+	image := fmt.Sprint(g.OSImage, isCompressed)
+	if g.Version != nil {
+		image += " " + *g.Version
+	}
+	boot, _ := g.Interface(inventory.BootIF)
+	addresses := n.Interfaces[boot.ID]
+	return Node{Image: image, Rack: Rack(inv, n), Addr: cmp.Or(addresses.V4, addresses.V6)}
+}
+
+// Cache keeps the map of an inventory until a node, a group or a switch changes. The zero value is empty.
+type Cache struct {
+	mu        sync.Mutex
+	revisions [3]inventory.Revision
+	last      *Map
+}
+
+// Of returns the map of an inventory.
+func (c *Cache) Of(inv *inventory.Inventory) *Map {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	revisions := [3]inventory.Revision{inv.Revision("node"), inv.Revision("group"), inv.Revision("switch")}
+	if c.last != nil && revisions == c.revisions {
+		return c.last
+	}
+	var nodes []Node
+	for g := range inv.Groups() {
+		for n := range inv.NodesOf(g.ID) {
+			nodes = append(nodes, NodeOf(inv, g, n))
+		}
+	}
+	c.revisions = revisions
+	c.last = New(nodes)
+	return c.last
+}

@@ -1,0 +1,206 @@
+package swarm
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+const (
+	// waveTime is the time after the arrival of a node in which later nodes may get a place before the node. The node waits until
+	// they have caught up.
+	waveTime = 30 * time.Second
+	// turnTime is the time in which nodes without a location count as simultaneous arrivals.
+	turnTime = time.Second
+	// maxAvoided is the number of live predecessors that a node must fail to reach until the node reads from the head.
+	maxAvoided = 3
+)
+
+// chains is the part of an order that sorts the nodes.
+type chains struct {
+	list   []*member            // sorted by [chains.compare]
+	groups map[[2]string]*group // by network and location
+	wave   int                  // of the last arrival
+	turns  int                  // see nextTurn
+	shared struct {             // the turn of recent arrivals without a location
+		turn  int
+		began time.Time
+	}
+	fastest   int  // speed of the fastest node in Mbit/s, or 0
+	count     int  // number of chains
+	areJoined bool // the head has turned out to be too slow for several chains
+	byAddress bool // a link was slow, so nodes without a location get turn 0
+}
+
+// group has the nodes of a rack. Without a location, a group is a block of 256 addresses.
+type group struct {
+	number    int // selects the chain
+	rack      int // the turn of the rack, or 0 for a block of addresses
+	rotations int // see [order.rotate]
+}
+
+// place decides the position of a node in the list.
+type place struct {
+	*group       // nil for a guest
+	wave     int // nodes never wait for a later wave
+	turn     int // within the rack
+	standing standing
+	slowTurn int // nodes that stay slow take turns at the front. So a node that only seemed slow can finish
+}
+
+func (p *place) isPlaced() bool { return p.group != nil }
+
+// chainOf returns the number of the chain of a node.
+func (c *chains) chainOf(m *member) int { return m.number % c.count }
+
+// compare defines the order of the nodes. The nodes of a rack follow each other, so the data of a wave enters and leaves each rack once.
+func (c *chains) compare(a, b *member) int {
+	return cmp.Or(
+		cmp.Compare(c.chainOf(a), c.chainOf(b)),
+		cmp.Compare(a.wave, b.wave),
+		cmp.Compare(a.standing, b.standing),
+		cmp.Compare(a.slowTurn, b.slowTurn),
+		cmp.Compare(a.network, b.network),
+		cmp.Compare(a.rack, b.rack),
+		cmp.Compare(a.turn, b.turn),
+		a.addr.Compare(b.addr))
+}
+
+// nextTurn returns a turn after all others.
+func (c *chains) nextTurn() int {
+	c.turns++
+	return c.turns
+}
+
+// turnOf returns the turn of a new node. Nodes with the same turn have the order of their addresses.
+func (c *chains) turnOf(now time.Time, m *member) int {
+	switch {
+	case m.location != "" || m.position > 0:
+		return c.nextTurn()
+	case c.byAddress:
+		return 0
+	case now.Sub(c.shared.began) > turnTime:
+		c.shared.turn = c.nextTurn()
+		c.shared.began = now
+	}
+	return c.shared.turn
+}
+
+// insert gives a place to a node, and to the guests that read from the node.
+func (o *order) insert(now time.Time, m *member) {
+	waveBegan := now.Add(-waveTime)
+	closesWave := func(s *member) bool { return s.wave == o.wave && (s.joined.Before(waveBegan) || s.oldest > m.position) }
+	if slices.ContainsFunc(o.list, closesWave) {
+		o.wave++
+	}
+	m.place = place{group: o.groupOf(m), wave: o.wave, turn: o.turnOf(now, m)}
+	if o.count == 0 || m.link > o.fastest {
+		o.fastest = max(o.fastest, m.link)
+		o.sort()
+	}
+	at, _ := slices.BinarySearchFunc(o.list, m, o.compare)
+	o.list = slices.Insert(o.list, at, m)
+	if len(o.list) == len(o.members) {
+		return
+	}
+	for _, guest := range o.members {
+		if !guest.isPlaced() && guest.from == m.addr {
+			o.insert(now, guest)
+			return
+		}
+	}
+}
+
+// groupOf returns the group of a node.
+func (c *chains) groupOf(m *member) *group {
+	block := netip.PrefixFrom(m.addr.Addr(), m.addr.Addr().BitLen()-8).Masked()
+	key := [2]string{m.network, cmp.Or(m.location, block.String())}
+	if c.groups[key] == nil {
+		g := &group{number: len(c.groups)}
+		if m.location != "" {
+			g.rack = c.nextTurn()
+		}
+		c.groups[key] = g
+	}
+	return c.groups[key]
+}
+
+// sort restores the order after a change of places. The chains use half of the link of the head. The other half is for kernels and
+// initrds.
+func (o *order) sort() {
+	o.count = 1
+	if o.fastest > 0 && !o.areJoined {
+		o.count = max(o.link/2/o.fastest, 1)
+	}
+	slices.SortFunc(o.list, o.compare)
+	o.connect()
+}
+
+// connect derives the predecessors from the list, and calls the nodes whose predecessor changes.
+func (o *order) connect() {
+	for i, m := range o.list {
+		m.up = o.before(i)
+		from := localHead
+		switch {
+		case m.up != nil:
+			from = m.up.addr
+		case o.readsFromComplete(m):
+			from = m.from
+		}
+		if from == m.assigned {
+			continue
+		}
+		if m.takesCalls && m.told.IsValid() && m.told == m.assigned {
+			o.call(m.addr)
+		}
+		m.assigned = from
+		m.isLimited, m.lost = false, 0
+	}
+}
+
+// before returns the nearest earlier node of the same chain that can serve the node with index i, or nil.
+func (o *order) before(i int) *member {
+	m := o.list[i]
+	if len(m.avoided) >= maxAvoided && o.isCutOff(m) {
+		return nil
+	}
+	for _, up := range slices.Backward(o.list[:i]) {
+		if up.group != m.group && o.chainOf(up) != o.chainOf(m) {
+			break
+		}
+		if up.canServe(m) {
+			return up
+		}
+	}
+	return nil
+}
+
+// canServe reports whether a node is a possible predecessor of another node.
+func (m *member) canServe(next *member) bool {
+	if m.oldest > next.position || m.standing > max(next.standing, suspect) || next.avoids(m.addr) {
+		return false
+	}
+	return m.network == next.network || !m.ownNetwork && !m.isIsolated && !next.ownNetwork && !next.isIsolated
+}
+
+func (m *member) avoids(addr netip.AddrPort) bool {
+	return len(m.avoided) > 0 && !m.avoided[addr].IsZero()
+}
+
+// isCutOff reports whether a node cannot reach other nodes, for example because its switch isolates the ports.
+func (o *order) isCutOff(m *member) bool {
+	alive := 0
+	for addr, failed := range m.avoided {
+		if up := o.members[addr]; up != nil && up.reported.After(failed) {
+			alive++
+		}
+	}
+	return alive >= maxAvoided
+}
+
+// readsFromComplete reports whether the assigned predecessor of a node has the whole artifact, and has ended its reports.
+// The node keeps this predecessor, so the data does not cross the uplink again.
+func (o *order) readsFromComplete(m *member) bool {
+	return m.from.IsValid() && m.from == m.assigned && m.ahead == o.pieces && o.members[m.from] == nil && !m.avoids(m.from)
+}
