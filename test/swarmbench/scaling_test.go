@@ -13,11 +13,18 @@ var update = flag.Bool("update", false, "write the tables of docs/reference/larg
 
 // Parameters of the model. docs/reference/large-clusters.md explains how they were measured.
 const (
-	payload   = 0.96   // share of the link rate that is left for data after the headers of TCP, IP and Ethernet
-	nodeDelay = 0.0011 // seconds by which each node delays its successors
-	baseTime  = 20.0   // seconds from the end of the self-test to the login, without kernel, initrd and image
-	nodeGbit  = 1.0    // link of a node
-	imageMB   = 1000.0
+	payload    = 0.96   // share of the link rate that is left for data after the headers of TCP, IP and Ethernet
+	nodeDelay  = 0.0011 // seconds by which each node delays its successors
+	baseTime   = 20.0   // seconds from the end of the self-test to the login, without kernel, initrd and image
+	nodeGbit   = 1.0    // link of a node
+	imageMB    = 1000.0
+	rackNodes  = 40.0
+	uplinkGbit = 10.0
+
+	// Kernel and initrd of the recipe for Debian 13.
+	completeMB = 72
+	smallMB    = 35 // with all microcode
+	knownMB    = 20 // with the microcode of one CPU
 )
 
 // cluster has the values that differ between the rows of a table.
@@ -27,15 +34,15 @@ type cluster struct {
 
 // firstStage returns the seconds until the last node has its kernel and initrd. All nodes start at the same time.
 func (c cluster) firstStage(megabytes, headGbit float64) float64 {
-	rate := min(nodeGbit, headGbit*float64(c.heads)/float64(c.nodes)) // of each node
+	rate := min(nodeGbit, uplinkGbit/rackNodes, headGbit*float64(c.heads)/float64(c.nodes)) // of each node
 	return megabytes * 8 / 1000 / rate / payload
 }
 
 // image returns the seconds until the last node of a chain has the image. A fast head feeds chains with half of its link.
 func (c cluster) image(headGbit float64) float64 {
 	chains := max(1, math.Floor(headGbit/2/nodeGbit))
-	perHead := float64(c.nodes) / float64(c.heads)
-	return imageMB*8/1000/nodeGbit/payload + nodeDelay*max(perHead/chains, min(perHead, 64))
+	racks := math.Ceil(float64(c.nodes) / rackNodes / float64(c.heads) / chains) // in the longest chain
+	return imageMB*8/1000/nodeGbit/payload + nodeDelay*racks*rackNodes
 }
 
 // TestScaling checks the tables of docs/reference/large-clusters.md.
@@ -69,12 +76,12 @@ var headRates = []float64{1, 10, 25} // Gbit/s
 
 func firstStageTable() string {
 	var b strings.Builder
-	b.WriteString("| nodes | heads | 56 MB; heads with 1 / 10 / 25 Gb/s | 16 MB; heads with 1 / 10 / 25 Gb/s |\n|---|---|---|---|\n")
+	fmt.Fprintf(&b, "| nodes | heads | %d MB; heads with 1 / 10 / 25 Gb/s | %d MB | %d MB |\n|---|---|---|---|---|\n", completeMB, smallMB, knownMB)
 	for _, c := range clusters() {
 		row := func(megabytes float64) string {
 			return perRate(func(rate float64) float64 { return c.firstStage(megabytes, rate) })
 		}
-		fmt.Fprintf(&b, "| %d | %d | %s | %s |\n", c.nodes, c.heads, row(56), row(16))
+		fmt.Fprintf(&b, "| %d | %d | %s | %s | %s |\n", c.nodes, c.heads, row(completeMB), row(smallMB), row(knownMB))
 	}
 	return b.String()
 }
@@ -84,7 +91,7 @@ func loginTable() string {
 	b.WriteString("| nodes | heads | image; heads with 1 / 10 / 25 Gb/s | from the end of the self-test to the login; heads with 1 / 10 / 25 Gb/s |\n|---|---|---|---|\n")
 	for _, c := range clusters() {
 		fmt.Fprintf(&b, "| %d | %d | %s | %s |\n", c.nodes, c.heads, perRate(c.image),
-			perRate(func(rate float64) float64 { return baseTime + c.firstStage(16, rate) + c.image(rate) }))
+			perRate(func(rate float64) float64 { return baseTime + c.firstStage(knownMB, rate) + c.image(rate) }))
 	}
 	return b.String()
 }
