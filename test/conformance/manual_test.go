@@ -27,6 +27,7 @@ var pages = []struct {
 	{"hardware.md", 2},
 	{"versions.md", 10},
 	{"switches.md", 4},
+	{"racks.md", 1},
 	{"inventory.md", 7},
 	{"import.md", 3},
 	{"networks.md", 13},
