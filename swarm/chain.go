@@ -155,7 +155,7 @@ func (o *order) connect() {
 			o.call(m.addr)
 		}
 		m.assigned = from
-		m.isLimited, m.lost = false, 0
+		m.isConnected, m.isLimited, m.lost = false, false, 0
 	}
 }
 
@@ -184,8 +184,9 @@ func (m *member) canServe(next *member) bool {
 	return m.network == next.network || !m.ownNetwork && !m.isIsolated && !next.ownNetwork && !next.isIsolated
 }
 
+// avoids reports whether the node still pauses a predecessor after a failure.
 func (m *member) avoids(addr netip.AddrPort) bool {
-	return len(m.avoided) > 0 && !m.avoided[addr].IsZero()
+	return len(m.avoided) > 0 && m.reported.Sub(m.avoided[addr]) < predecessorPause
 }
 
 // isCutOff reports whether a node cannot reach other nodes, for example because its switch isolates the ports.

@@ -56,7 +56,7 @@ func TestSimulatedShapes(t *testing.T) {
 		{"uplinks with half of this rate", func(s *scenario) { s.uplinkMbit = 500 }, 18, 0},
 		{"fast heads", func(s *scenario) { s.headMbit = 10000 }, 8.8, 1.1},
 		{"nodes leave", func(s *scenario) { s.stay = time.Second }, 9, 0},
-		{"unknown racks", func(s *scenario) { s.hidesRacks, s.heads = true, min(s.heads, max(s.nodes/s.rack, 2)) }, 11.5, 0},
+		{"unknown racks", func(s *scenario) { s.hidesRacks, s.heads = true, min(s.heads, max(s.nodes/s.rack, 2)) }, 13, 0}, // two heads and a moved node can share an uplink
 		{"unknown cards", func(s *scenario) { s.hidesCards = true }, 9, 1.9},
 		{"older installers", func(s *scenario) { s.isOld = true }, 9.5, 1.1},
 		{"a head fails", func(s *scenario) { s.heads, s.headFails = s.heads+1, 4*time.Second }, 10.5, 1.6},

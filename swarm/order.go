@@ -98,7 +98,8 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 	case m.id != r.id: // a different node behind the same router
 		return nil
 	}
-	if delay := now.Sub(m.due); delay > o.late.delay || now.Sub(o.late.at) > memory {
+	hasGoodLink := m.standing == healthy && m.lost < maxLost/2 // lost packets are no overload
+	if delay := now.Sub(m.due); hasGoodLink && delay > o.late.delay || now.Sub(o.late.at) > memory {
 		o.late.delay, o.late.at = delay, now
 	}
 	received, elapsed := r.position-m.position, now.Sub(m.reported)

@@ -10,8 +10,8 @@ import (
 
 const (
 	// tolerance is the share of the expected rate below which a node loses time.
-	tolerance = 0.9
-	// maxLost is the time that a node may lose until its link counts as slow.
+	tolerance = 0.97
+	// maxLost is the time that a node may lose until its link counts as slow. Long transfers allow more: see [order.patience].
 	maxLost = 250 * time.Millisecond
 	// payload is the share of a link that the headers of TCP, IP and Ethernet leave for data.
 	payload = 0.94
@@ -29,10 +29,11 @@ const (
 
 // pace is the measurement of the link from the predecessor to a node.
 type pace struct {
-	isLimited  bool           // at the last report, the predecessor was so far ahead that the link limited the rate
-	lost       time.Duration  // see tolerance
-	slowBehind netip.AddrPort // the last predecessor from which the node has received slowly
-	victims    int            // number of successors that were slow
+	isConnected bool           // at the last report, the node has read from its present predecessor
+	isLimited   bool           // at the last report, the predecessor was so far ahead that the link limited the rate
+	lost        time.Duration  // see tolerance
+	slowBehind  netip.AddrPort // the last predecessor from which the node has received slowly
+	victims     int            // number of successors that were slow
 }
 
 // supply is the part of an order that measures the first nodes of the chains. No other node needs a higher rate.
@@ -76,9 +77,11 @@ func (o *order) measure(now time.Time, m *member, received int, elapsed time.Dur
 	if m.up != nil {
 		available = max(m.up.position, m.ahead)
 	}
-	wasLimited := m.isLimited
-	m.isLimited = m.from == m.assigned && available-m.position >= minDistance(o.pieces)
-	if !wasLimited || !m.isLimited || o.sharesPredecessor(m) {
+	wasLimited, wasConnected := m.isLimited, m.isConnected
+	distance := available - m.position
+	m.isConnected = m.from == m.assigned
+	m.isLimited = m.isConnected && distance >= minDistance(o.pieces)
+	if !wasConnected || !m.isLimited || o.sharesPredecessor(m) {
 		m.lost = 0
 		return
 	}
@@ -94,7 +97,10 @@ func (o *order) measure(now time.Time, m *member, received int, elapsed time.Dur
 	pieceTime := time.Duration(float64(time.Second) / expected)
 	m.lost += time.Duration(tolerance*float64(elapsed)) - time.Duration(received)*pieceTime
 	m.lost = max(m.lost, 0)
-	if m.lost < pieceTime+o.patience(m, received) {
+	if !wasLimited { // the node may have waited for data. A single pause is no slow link either
+		m.lost = min(m.lost, time.Duration(distance)*pieceTime, maxLost)
+	}
+	if !wasLimited || m.lost <= pieceTime+o.patience(m, received, pieceTime) {
 		return
 	}
 	m.lost = 0
@@ -106,14 +112,17 @@ func (o *order) measure(now time.Time, m *member, received int, elapsed time.Dur
 }
 
 // patience returns the time that a node may lose before the node moves.
-func (o *order) patience(m *member, received int) time.Duration {
+func (o *order) patience(m *member, received int, pieceTime time.Duration) time.Duration {
+	patience := max(maxLost, o.late.delay, time.Duration(o.pieces/64)*pieceTime)
 	switch {
 	case m.standing == slow:
-		return 8 * maxLost
+		return 8 * patience
 	case received == 0: // the predecessor may be dead
-		return 2 * frameTimeout * o.interval()
+		return max(patience, 2*frameTimeout*o.interval())
+	case m.up != nil && (m.standing > healthy || m.up.victims > 0): // the second finding
+		return patience / 2
 	}
-	return maxLost + o.late.delay
+	return patience
 }
 
 // sharesPredecessor reports whether another node reads from the same node, or has not heard of its new predecessor yet.
@@ -164,8 +173,10 @@ func (o *order) moveBack(m *member) {
 	case m.standing == slow, m.standing > healthy && wasSlowElsewhere:
 		m.standing = slow
 		m.slowTurn = o.nextTurn()
-	case m.standing > healthy, m.isNeighbour(m.up):
-		m.standing = max(m.standing, suspect)
+	case m.standing == poorSender:
+		m.slowTurn = o.nextTurn()
+	case m.standing == suspect, m.isNeighbour(m.up):
+		m.standing = suspect
 		m.blamePredecessor()
 	default:
 		m.blamePredecessor()
