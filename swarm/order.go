@@ -66,7 +66,8 @@ type member struct {
 	joined, reported, due time.Time // of the first, the last and the next report
 	advanced              time.Time // of the last report with a new position
 	expires               time.Time
-	isIsolated            bool // the node cannot reach nodes in different networks
+	settled               time.Time // until then, unknown nodes of a failed head may read from the node
+	isIsolated            bool      // the node cannot reach nodes in different networks
 }
 
 // report is the state of a node.
@@ -95,6 +96,9 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 	case m == nil:
 		m = &member{report: r, assigned: r.from, joined: now, due: now, advanced: now}
 		o.members[r.addr] = m
+		if r.position > 0 {
+			m.settled = now.Add(guestTimeout * o.interval())
+		}
 	case m.id != r.id: // a different node behind the same router
 		return nil
 	}

@@ -127,7 +127,10 @@ func (o *order) patience(m *member, received int, pieceTime time.Duration) time.
 
 // sharesPredecessor reports whether another node reads from the same node, or has not heard of its new predecessor yet.
 func (o *order) sharesPredecessor(m *member) bool {
-	return m.up != nil && slices.ContainsFunc(o.list, func(s *member) bool { return s != m && (s.up == m.up || s.told == m.assigned) })
+	if m.up == nil {
+		return false
+	}
+	return m.reported.Before(m.up.settled) || slices.ContainsFunc(o.list, func(s *member) bool { return s != m && (s.up == m.up || s.told == m.assigned) })
 }
 
 // tryOtherFirst handles a first node that is slower than the network cards. The head may be the cause, so the trials get rarer.
