@@ -2951,6 +2951,9 @@ components:
           description: memory that the kernel can use
           format: int64
           type: integer
+        microcode:
+          description: "CPUs whose microcode the machine needs: amd, or intel-FAMILY-MODEL-STEPPING-PLATFORM, with commas"
+          type: string
         model:
           description: vendor and product
           type: string

@@ -10,6 +10,8 @@ import (
 type HardwareRecord struct {
 	Node  ID        `json:"node"`
 	Since time.Time `json:"since"` // time of the first report with this hardware
+	// MAC is the address that the node had at the report. With another address, the node may be another machine.
+	MAC MAC `json:"mac,omitempty" since:"9"`
 	plan.Hardware
 }
 

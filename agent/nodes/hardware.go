@@ -23,10 +23,21 @@ func newHardwareReports(m *mesh.Mesh) hardwareReports {
 }
 
 func (r hardwareReports) add(n *inventory.Node, reported plan.Hardware) {
-	reported = hardware.Limited(reported)
-	if known, ok := r.mesh.View().Hardware(n.ID); !ok || !hardware.Same(known.Hardware, reported) {
-		r.batch.Add(n.Name, inventory.HardwareRecord{Node: n.ID, Since: r.mesh.Clocks.Now().UTC(), Hardware: reported}, stageDelay)
+	if record, isNew := hardwareRecord(r.mesh.View(), n, reported); isNew {
+		record.Since = r.mesh.Clocks.Now().UTC()
+		r.batch.Add(n.Name, record, stageDelay)
 	}
+}
+
+// hardwareRecord returns what the heads can store of a report, and whether it differs from the stored record.
+func hardwareRecord(inv *inventory.Inventory, n *inventory.Node, reported plan.Hardware) (_ inventory.HardwareRecord, isNew bool) {
+	record := inventory.HardwareRecord{Node: n.ID, MAC: n.MAC, Hardware: hardware.Limited(reported)}
+	if inv.Format() < inventory.FormatMicrocode {
+		record.MAC = ""
+		record.Microcode = ""
+	}
+	known, ok := inv.Hardware(n.ID)
+	return record, !ok || known.MAC != record.MAC || !hardware.Same(known.Hardware, record.Hardware)
 }
 
 // run stores the reports until ctx ends.

@@ -31,6 +31,7 @@ func Read(root string) plan.Hardware {
 	cpus := m.raw("proc/cpuinfo")
 	arm := strings.TrimSpace(field(cpus, "CPU implementer") + " " + field(cpus, "CPU part"))
 	h.CPU = cmp.Or(field(cpus, "model name"), processorName(tables), arm)
+	h.Microcode = m.microcode(cpus)
 	h.Sockets, _ = m.distinct("physical_package_id")
 	h.Cores, h.Threads = m.distinct("thread_siblings_list")
 	kib, _ := strconv.ParseInt(strings.TrimSuffix(field(m.raw("proc/meminfo"), "MemTotal"), " kB"), 10, 64)

@@ -15,6 +15,8 @@ type Hardware struct {
 	Cards     []HardwarePart `json:"cards,omitempty" doc:"PCI functions for network, storage, graphics and computation"`
 	// DisksIncomplete is normal in the small initrd, which has few drivers.
 	DisksIncomplete bool `json:"disks_incomplete,omitempty" doc:"the initrd had no driver for a disk controller"`
+	// Microcode is a list of package microcode.
+	Microcode string `json:"microcode,omitempty" since:"9" doc:"CPUs whose microcode the machine needs: amd, or intel-FAMILY-MODEL-STEPPING-PLATFORM, with commas"`
 }
 
 // HardwarePart describes the equal parts of a machine.

@@ -19,7 +19,7 @@ const (
 
 // Limited returns the hardware within the limits, with printable texts.
 func Limited(h plan.Hardware) plan.Hardware {
-	for _, text := range []*string{&h.Arch, &h.Model, &h.BIOS, &h.CPU} {
+	for _, text := range []*string{&h.Arch, &h.Model, &h.BIOS, &h.CPU, &h.Microcode} {
 		*text = printable(*text)
 	}
 	for _, list := range []*[]plan.HardwarePart{&h.DIMMs, &h.Disks, &h.Cards} {

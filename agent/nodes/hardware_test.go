@@ -1,0 +1,34 @@
+package nodes
+
+import (
+	"testing"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
+)
+
+// A value that the format cannot store must not cause a command at each boot.
+func TestHardwareRecord(t *testing.T) {
+	const mac = "52:54:00:00:00:01"
+	for _, test := range []struct {
+		format int
+		mac    inventory.MAC
+		cpus   string
+		isNew  bool
+	}{
+		{8, "", "", false},
+		{9, "", "", true},
+		{9, mac, "amd", false},
+		{9, "52:54:00:00:00:02", "amd", true},
+		{9, mac, "intel-06-55-04-80", true},
+	} {
+		tx := inventory.Empty().Begin()
+		tx.Put(&inventory.Sequence{Format: test.format})
+		tx.Put(&inventory.HardwareRecord{Node: 1, MAC: test.mac, Hardware: plan.Hardware{Microcode: test.cpus}})
+		n := &inventory.Node{ID: 1}
+		n.MAC = mac
+		if _, isNew := hardwareRecord(tx.Commit(1), n, plan.Hardware{Microcode: "amd"}); isNew != test.isNew {
+			t.Errorf("%+v: got %t", test, isNew)
+		}
+	}
+}
