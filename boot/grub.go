@@ -69,10 +69,15 @@ func grubWords(args string) (words []string) {
 	return words
 }
 
+// grubLength returns the length of a kernel command line with the backslashes that GRUB adds.
+func grubLength(args string) int {
+	return len(args) + strings.Count(args, `'`) + strings.Count(args, `\`)
+}
+
 // grubKernel returns the data of the script that boots the node with GRUB. The error says why the node cannot boot.
 func grubKernel(s Site, n *inventory.Node, ticket string) (script, error) {
 	data, err := s.kernel(n, ticket)
-	if length := len(data.Args) + strings.Count(data.Args, `'`) + strings.Count(data.Args, `\`); err == nil && length > maxCmdline-grubCmdline {
+	if length := grubLength(data.Args); err == nil && length > maxCmdline-grubCmdline {
 		err = fmt.Errorf("the kernel command line of node '%s' would be %d bytes long and GRUB leaves %d: shorten the kernel options of the osimage, of the group or of the node",
 			n.Name, length, maxCmdline-grubCmdline)
 	}

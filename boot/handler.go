@@ -270,6 +270,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.addSetup(&plan, s.Inventory, n)
+	plan.Microcode = microcodeOf(s.Inventory, n, plan.ImageVersion)
 	body, err := json.Marshal(plan)
 	if err != nil {
 		h.Logger.Error("cannot encode the install plan", "node", n.Name, "err", err)

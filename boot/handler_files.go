@@ -46,7 +46,7 @@ func (h *Handler) version(w http.ResponseWriter, r *http.Request) (*inventory.Im
 // the machine's node. Ordinary users of the node cannot read the initrd, but they can read the kernel command line.
 //
 // With card=, the bus ID of a network card, the answer is the small initrd for this card. For an unknown card, the answer is
-// the complete initrd.
+// the complete initrd. With cpu=, the initrd has only the microcode for these CPUs.
 func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	mac, err := h.machine(r.PathValue("ticket"))
 	if err != nil {
@@ -63,7 +63,7 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	initrd, ok := openInitrd(h, w, v, r.URL.Query().Get("card"))
+	initrd, ok := openInitrd(h, w, v, r.URL.Query().Get("card"), r.URL.Query().Get("cpu"))
 	if !ok {
 		return
 	}
@@ -81,13 +81,13 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 
 // openInitrd opens the small initrd for a network card, or the complete initrd if the card is unknown. If the file is missing
 // on this head, openInitrd refuses the request.
-func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, card string) (*smallinitrd.Initrd, bool) {
+func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, card, cpus string) (*smallinitrd.Initrd, bool) {
 	if card != "" && v.SmallInitrd.SHA256 != "" {
 		f, ok := h.open(w, v.SmallInitrd)
 		if !ok {
 			return nil, false
 		}
-		initrd, err := smallinitrd.Open(f, card)
+		initrd, err := smallinitrd.OpenFor(f, card, cpus)
 		if err == nil {
 			return initrd, true
 		}
@@ -98,7 +98,7 @@ func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, ca
 	if !ok {
 		return nil, false
 	}
-	return &smallinitrd.Initrd{Reader: f, Closer: f, Size: v.Initrd.Size}, true
+	return completeInitrd(f, v.Initrd.Size, cpus), true
 }
 
 // bootFile serves loaders. It also serves kernels and initrds under their file names in Luna 1.2.

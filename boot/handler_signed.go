@@ -146,7 +146,7 @@ func (h signedFiles) artifact(a inventory.Artifact) (*os.File, error) {
 }
 
 // openKernel serves boot/VERSION/vmlinuz and boot/VERSION/initrd/TICKET by TFTP, for a GRUB without HTTP.
-func (h signedFiles) openKernel(name, card string) (io.ReadSeekCloser, error) {
+func (h signedFiles) openKernel(name, card, cpus string) (io.ReadSeekCloser, error) {
 	inv := h.View()
 	id, file, _ := strings.Cut(strings.TrimPrefix(name, "boot/"), "/")
 	v, ok := inv.Version(id)
@@ -161,7 +161,7 @@ func (h signedFiles) openKernel(name, card string) (io.ReadSeekCloser, error) {
 	}
 	token := tokenArchive(newToken(inv, n, NodeToken))
 	if f, err := h.artifact(v.SmallInitrd); err == nil {
-		if initrd, err := smallinitrd.Open(f, card); err == nil {
+		if initrd, err := smallinitrd.OpenFor(f, card, cpus); err == nil {
 			return newStream(token, initrd), nil
 		}
 		f.Close()
@@ -170,7 +170,7 @@ func (h signedFiles) openKernel(name, card string) (io.ReadSeekCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newStream(token, &smallinitrd.Initrd{Reader: f, Closer: f, Size: v.Initrd.Size}), nil
+	return newStream(token, completeInitrd(f, v.Initrd.Size, cpus)), nil
 }
 
 // stream is a file that can be read only in order. Seek serves to find the size before the first Read.
@@ -199,7 +199,7 @@ func (h signedFiles) openTFTP(name string, from netip.Addr) (io.ReadSeekCloser, 
 	r := &http.Request{Method: http.MethodGet, URL: new(url.URL), RemoteAddr: netip.AddrPortFrom(from, 0).String()}
 	r.URL.Path, r.URL.RawQuery, _ = strings.Cut(name, "?")
 	if !isSigned(name) {
-		return h.openKernel(r.URL.Path, r.URL.Query().Get("card"))
+		return h.openKernel(r.URL.Path, r.URL.Query().Get("card"), r.URL.Query().Get("cpu"))
 	}
 	return h.open(r)
 }

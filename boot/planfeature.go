@@ -110,6 +110,10 @@ var planFeatures = []planFeature{
 		what: "recognize a finished installation on the disks, and would erase it. Only luna node reinstall permits the erasure",
 		used: func(p Plan) bool { return p.Disks != nil && (p.Disks.Guarded || p.Disks.Doubtful) },
 	},
+	{
+		name: installerMicrocode, fields: "microcode", optional: true,
+		what: "notice a changed CPU", used: func(p Plan) bool { return p.Microcode != "" },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

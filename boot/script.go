@@ -65,6 +65,7 @@ type script struct {
 	Args           string // kernel command line
 	Reason         string // why the node cannot boot
 	SmallInitrd    bool   // the head may send the small initrd
+	Microcode      string // the CPUs whose microcode the initrd has; "": all
 	Shim           string // path of the shim with which iPXE verifies the kernel; "": none
 	Failed         bool   // the last boot of the node did not finish
 
@@ -180,6 +181,9 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 		data.Shim = "/boot/" + version.ID + "/shim.efi"
 	}
 	data.Args, err = s.kernelArgs(n, image, version, ticket)
+	if err == nil {
+		data.selectMicrocode(microcodeOf(s.Inventory, n, version.ID))
+	}
 	return data, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/microcode"
 	"github.com/clustervision/luna/internal/install/plan"
 )
 
@@ -40,6 +41,8 @@ type Boot struct {
 	Service bool
 	// Console is the terminal of the shell (luna.ctty). Default: /dev/console.
 	Console string
+	// Microcode has the CPUs whose microcode the initrd has (luna.microcode). "" means all CPUs.
+	Microcode string
 	// Options are the kernel options of the osimage: the command line without the parameters of Luna.
 	Options string
 }
@@ -68,6 +71,7 @@ func ParseCmdline(line string) (Boot, error) {
 		Console:  args["luna.ctty"],
 		Options:  options(line),
 	}
+	b.Microcode = args[microcode.Option]
 	if b.Node == "" {
 		return Boot{}, errors.New("kernel command line: luna.node is missing")
 	}

@@ -40,6 +40,7 @@ func New(cfg Config) (*Installer, error) {
 	}
 	in := &Installer{version: cfg.Boot.Version}
 	in.installation = installation{cfg: cfg, log: cfg.Logger, host: h, target: h.Target(), heads: newHeads(cfg.Boot)}
+	in.microcode = newMicrocodeCheck(cfg.Environment)
 	in.reporter = newReporter(in.heads.report, cfg.Logger)
 	return in, nil
 }
@@ -151,6 +152,10 @@ func (in *Installer) attempt(ctx context.Context) error {
 			return &stageError{stage: plan.StageRequest, err: err}
 		}
 		in.planned = true
+	}
+	in.checkMicrocode(ctx)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	if err := in.confirmInstallation(ctx); err != nil {
 		return &stageError{stage: plan.StageRequest, err: err}

@@ -208,5 +208,6 @@ func sameWork(p, q plan.Plan) bool {
 	p.Heads, p.Disks, q.Disks = q.Heads, diskWork(p), diskWork(q)
 	p.TorrentHeads = slices.Sorted(slices.Values(p.TorrentHeads))
 	q.TorrentHeads = slices.Sorted(slices.Values(q.TorrentHeads))
+	p.Microcode = q.Microcode // changes with the report of a failure
 	return reflect.DeepEqual(p, q)
 }

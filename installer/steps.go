@@ -34,6 +34,8 @@ type installation struct {
 	bmc      *plan.BMC     // the user and the password of the BMC are as in this setup; nil: not configured
 	layout   *disks.Layout // nil without declared disks
 	written  bool          // an attempt has written to the declared disks
+
+	microcode microcodeCheck
 }
 
 // step is a part of the installation. Each step can be repeated.
@@ -226,6 +228,9 @@ func (in *installation) stage(name string) {
 // report sends a report with the problems of all steps.
 func (in *installation) report(r plan.Report) {
 	r.Version = in.plan.ImageVersion
+	if in.microcode.missing {
+		r.Problems = append(r.Problems, problemNoMicrocode)
+	}
 	for _, b := range in.begun {
 		r.Problems = append(r.Problems, b.problems...)
 	}

@@ -11,7 +11,8 @@
 // kernel modules with their firmware. The entry "drivers" is a text file with a line for each
 // PCI ID: the names of the archives for this network card. [Open] returns "base" and the archives for a card. The kernel
 // unpacks several archives in their order. Only the entry "microcode" is not compressed. This entry is
-// the first archive, because the kernel searches microcode only before the first compressed archive.
+// the first archive, because the kernel searches microcode only before the first compressed archive. [OpenFor] leaves out the
+// microcode of other CPUs.
 //
 // [BuildPlain] writes one archive with the drivers of all network cards, for an image without dracut.
 //

@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/install/microcode"
 )
 
 // ErrUnknownCard is wrapped by the error of [Open] for a network card without a driver in the small initrd.
@@ -23,7 +25,10 @@ type Initrd struct {
 // Open returns the parts of a small initrd for a network card. file was written by [Build] and is closed by the result.
 // busID is the value of the iPXE setting busid: the type of the bus, the vendor and the device, in hex digits with colons.
 // busID can also be a list of such values with commas, if the card that boots is one of several.
-func Open(file *os.File, busID string) (*Initrd, error) {
+func Open(file *os.File, busID string) (*Initrd, error) { return OpenFor(file, busID, "") }
+
+// OpenFor is like [Open], but the initrd has only the microcode for the CPUs of a hardware report. "" means all CPUs.
+func OpenFor(file *os.File, busID, cpus string) (*Initrd, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err
@@ -61,15 +66,30 @@ func Open(file *os.File, busID string) (*Initrd, error) {
 		if part == nil {
 			return nil, fmt.Errorf("the small initrd has no archive '%s'", name)
 		}
-		r, err := part.OpenRaw()
+		r, size, err := openPart(file, part, cpus)
 		if err != nil {
 			return nil, err
 		}
-		all, initrd.Size = append(all, r), initrd.Size+int64(part.CompressedSize64)
+		all = append(all, r)
+		initrd.Size += size
 	}
 	// With the MultiReader alone, io.Copy would copy each archive separately.
 	initrd.Reader = io.LimitReader(io.MultiReader(all...), initrd.Size)
 	return initrd, nil
+}
+
+// openPart returns an archive of the file with its size.
+func openPart(file *os.File, part *zip.File, cpus string) (io.Reader, int64, error) {
+	start, err := part.DataOffset()
+	if err != nil {
+		return nil, 0, err
+	}
+	whole := io.NewSectionReader(file, start, int64(part.CompressedSize64))
+	if part.Name != microcodeEntry {
+		return whole, whole.Size(), nil
+	}
+	selected, size := microcode.Select(whole, whole.Size(), cpus)
+	return selected, size, nil
 }
 
 // entries returns the names of the archives for a card, or nil if the table of the cards has no line for the card. A driver for

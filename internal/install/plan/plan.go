@@ -53,6 +53,8 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	TorrentIF string `json:"torrent_if,omitempty"`
 	// TorrentHeads is like Heads, for the heads with an address in the network of TorrentIF.
 	TorrentHeads []string `json:"torrent_heads,omitempty"`
+	// Microcode has the CPUs for which the heads select the microcode of the next boot. "": all CPUs.
+	Microcode string `json:"microcode,omitempty"`
 	// SeedSeconds limits the uploads after the download. Only the installer of release e94f7f4 gets the field.
 	SeedSeconds int `json:"seed_seconds,omitempty"`
 }
