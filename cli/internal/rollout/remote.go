@@ -1,13 +1,17 @@
 package rollout
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/microcode"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
@@ -27,7 +31,7 @@ type Remote struct {
 	Warn func(node string, err error)
 
 	mu    sync.Mutex
-	files map[[3]string][]byte // by version, file and card
+	files map[[4]string][]byte // by version, file, card and CPUs
 	once  sync.Once
 	slots chan struct{}
 }
@@ -139,11 +143,11 @@ func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
 		if !k.SmallInitrd {
 			card = ""
 		}
-		kernel, err := r.file(ctx, k.Version, "kernel", "")
+		kernel, err := r.file(ctx, k.Version, "kernel", "", "")
 		if err != nil {
 			return err
 		}
-		initrd, err := r.file(ctx, k.Version, "initrd", card)
+		initrd, err := r.file(ctx, k.Version, "initrd", card, plan.KernelOption(k.Args, microcode.Option))
 		if err != nil {
 			return err
 		}
@@ -151,11 +155,11 @@ func (r *Remote) Kexec(ctx context.Context, d api.Deployment) error {
 	})
 }
 
-// file downloads a kernel or an initrd once for all nodes.
-func (r *Remote) file(ctx context.Context, version, name, card string) ([]byte, error) {
+// file downloads a kernel or an initrd once for all nodes with the same card and CPUs. The initrd keeps only the microcode for these CPUs.
+func (r *Remote) file(ctx context.Context, version, name, card, cpus string) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	key := [3]string{version, name, card}
+	key := [4]string{version, name, card, cpus}
 	if content, ok := r.files[key]; ok {
 		return content, nil
 	}
@@ -163,8 +167,12 @@ func (r *Remote) file(ctx context.Context, version, name, card string) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
+	selected, _ := microcode.Select(bytes.NewReader(content), int64(len(content)), cpus)
+	if content, err = io.ReadAll(selected); err != nil {
+		return nil, err
+	}
 	if r.files == nil {
-		r.files = map[[3]string][]byte{}
+		r.files = map[[4]string][]byte{}
 	}
 	r.files[key] = content
 	return content, nil
