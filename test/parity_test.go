@@ -101,6 +101,7 @@ func (d distribution) checkMicrocode(t *testing.T) {
 	if len(small) >= len(complete) {
 		t.Error("a node without scripts does not get the small initrd")
 	}
+	d.checkEachCPU(t, small)
 	want := earlyMicrocode(complete)
 	if want["GenuineIntel.bin"] == "" || want["AuthenticAMD.bin"] == "" {
 		t.Errorf("the complete initrd has the microcode %v, want files for Intel and AMD", want)

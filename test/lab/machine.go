@@ -72,6 +72,8 @@ type MachineConfig struct {
 	Devices []string
 	// Drives are the media of Devices, as values of the option -drive.
 	Drives []string
+	// CPU replaces the default CPU, as a value of the option -cpu.
+	CPU string
 	// MemoryMiB is the size of the memory. The default 1024 is enough for an image of about 300 MB in tmpfs.
 	MemoryMiB int
 	// DiskMiB is the size of the disk; 0 is no disk. The firmware boots from the disk only after the network. A new
@@ -175,6 +177,9 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	program, board, cpu := "qemu-system-x86_64", "q35,graphics=off", "qemu64"
 	if config.Firmware == ARM64 {
 		program, board, cpu = "qemu-system-aarch64", "virt", "cortex-a72"
+	}
+	if config.CPU != "" {
+		cpu = config.CPU
 	}
 	args := []string{
 		program, "-name", m.name, "-machine", board, "-cpu", cpu,
