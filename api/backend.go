@@ -212,7 +212,7 @@ type NodeCounts struct {
 	Up      int `json:"up" doc:"nodes whose operating system answers pings"`
 	Booted  int `json:"booted" doc:"nodes that were installed or sent to their own disk, and have not answered a ping yet: Luna does not know whether they run"`
 	Booting int `json:"booting" doc:"nodes booting at this moment"`
-	Queued  int `json:"queued" doc:"booting nodes in the queue for the kernel: a head sends the kernel and the initrd to a few nodes at a time"`
+	Queued  int `json:"queued" doc:"booting nodes in the queue for the kernel: a head sends the kernel and the initrd to 256 nodes at a time"`
 	Wait    int `json:"wait" doc:"longest time in the queue in seconds"`
 	Failed  int `json:"failed" doc:"nodes with a failed boot"`
 	Looping int `json:"looping" doc:"nodes that boot again and again"`

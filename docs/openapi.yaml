@@ -2840,7 +2840,7 @@ components:
           format: int64
           type: integer
         queued:
-          description: "booting nodes in the queue for the kernel: a head sends the kernel and the initrd to a few nodes at a time"
+          description: "booting nodes in the queue for the kernel: a head sends the kernel and the initrd to 256 nodes at a time"
           format: int64
           type: integer
         service:
@@ -3613,7 +3613,7 @@ components:
           format: double
           type: number
         queued:
-          description: "seconds in the queue for the kernel or the initrd: a head sends them to a few nodes at a time"
+          description: "seconds in the queue for the kernel or the initrd: a head sends them to 256 nodes at a time"
           format: double
           type: number
       required:

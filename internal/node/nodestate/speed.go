@@ -19,7 +19,7 @@ const (
 type Progress struct {
 	Percent float64 `json:"percent" doc:"downloaded part in percent, 0 to 100"`
 	Age     float64 `json:"age" doc:"seconds since the last report of the node"`
-	Queued  float64 `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd: a head sends them to a few nodes at a time"`
+	Queued  float64 `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd: a head sends them to 256 nodes at a time"`
 }
 
 // CompareSpeeds takes the median speed of downloads from the nodes. Without this call, no download counts as slow.
