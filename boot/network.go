@@ -53,7 +53,7 @@ func (s Site) nameServers(n *inventory.Network, mac inventory.MAC) (servers []ne
 		}
 		return servers
 	}
-	heads, _ := s.ranked(mac, n.Prefix, nil)
+	heads, _, _ := s.hashed(mac, n.Prefix, nil) // files of nodes contain this order, so it must be the same in all releases
 	for _, h := range heads {
 		if _, on := h.AddressIn(n.Prefix); !h.Witness && (on || n.Gateway != nil) {
 			servers = append(servers, addressOf(h, n.Prefix))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"math/bits"
 	"net/netip"
 	"slices"
 
@@ -54,6 +55,16 @@ func (s Site) heads(mac inventory.MAC, at netip.Prefix, version *inventory.Image
 
 // ranked returns the heads in the order of heads, and the number of live heads.
 func (s Site) ranked(mac inventory.MAC, at netip.Prefix, version *inventory.ImageVersion) (heads []*inventory.Head, up int) {
+	heads, best, up := s.hashed(mac, at, version)
+	if n, ok := s.Inventory.NodeByMAC(mac); ok && mac != "" && best > 1 {
+		balance(n.ID, heads[:best])
+	}
+	return heads, up
+}
+
+// hashed returns the heads by their rank, and heads of the same rank in the order of spread. best is the number of heads
+// with the first rank, and up is the number of live heads.
+func (s Site) hashed(mac inventory.MAC, at netip.Prefix, version *inventory.ImageVersion) (heads []*inventory.Head, best, up int) {
 	rank := map[inventory.ID]int{}
 	for h := range s.Inventory.Heads() {
 		alive := s.Live == nil || s.Live(h.Name)
@@ -75,7 +86,26 @@ func (s Site) ranked(mac inventory.MAC, at netip.Prefix, version *inventory.Imag
 	}
 	heads = spread(mac, heads)
 	slices.SortStableFunc(heads, func(a, b *inventory.Head) int { return cmp.Compare(rank[a.ID], rank[b.ID]) })
-	return heads, up
+	for best < len(heads) && rank[heads[best].ID] == rank[heads[0].ID] {
+		best++
+	}
+	return heads, best, up
+}
+
+// balance moves the head of a node to the front. The other heads keep their order.
+//
+// A hash can split 24 nodes 12/7/5, and the busiest head determines the duration of a boot. Nodes that were added together
+// have consecutive IDs, but ID modulo 3 would send every third node to the same head. The fractional parts of ID × √2 are
+// evenly distributed for consecutive IDs, and also for every second or third ID.
+func balance(node inventory.ID, heads []*inventory.Head) {
+	const sqrt2 = 0x6a09e667f3bcc908 // the fractional part, in units of 2⁻⁶⁴
+	fraction := uint64(node) * sqrt2
+	share, _ := bits.Mul64(fraction, uint64(len(heads)))
+	byID := slices.SortedFunc(slices.Values(heads), func(a, b *inventory.Head) int { return cmp.Compare(a.ID, b.ID) })
+	first := byID[share]
+	before := heads[:slices.Index(heads, first)]
+	copy(heads[1:], before)
+	heads[0] = first
 }
 
 // spread sorts the heads by a hash of the machine's MAC address and the head's ID (rendezvous hashing). The
