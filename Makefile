@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-redfish bench-boot bench-root bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -165,12 +165,20 @@ bench-root: deps build ## compare memory and boot time of root=compressed and ro
 
 RELEASE ?= 033978d
 
-bench-boot: deps build ## compare the stages of a boot, and the boot of 12 nodes over slow links, with the previous release (root)
+bench-boot: deps build ## compare the stages of the boot of one node with the previous release (root)
 	rm -rf .cache/release && mkdir -p .cache/release && git archive $(RELEASE) | tar -x -C .cache/release
 	$(MAKE) -s -C .cache/release build VERSION=$(RELEASE)
-	@for mode in -timeline -storm; do for bin in .cache/release/bin bin; do \
-		echo "== $$($$bin/luna --version), $$mode" && $(GO) run ./test/demo -bin "$(CURDIR)/$$bin" $$mode || exit 1; \
-	done; done
+	@for bin in .cache/release/bin bin; do \
+		echo "== $$($$bin/luna --version)" && $(GO) run ./test/demo -bin "$(CURDIR)/$$bin" -timeline || exit 1; \
+	done
+
+# $(call given,FLAG,VARIABLE) is the flag if the user has set the variable. The defaults in this file are for other benchmarks.
+given = $(if $(filter command environment,$(origin $(2))),-$(1)=$($(2)))
+
+bench-cluster: deps build-native ## compare the whole boot of nodes in racks with nginx; NODES=24 RACKS=3 HEADS=3 RATE=20 UPLINK=60 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 (root)
+	$(GO) build -o bin/bootbench ./test/internal/bootbench
+	nice -n -10 bin/bootbench -runs $(RUNS) $(call given,nodes,NODES) $(call given,racks,RACKS) $(call given,heads,HEADS) \
+		$(call given,rate,RATE) $(call given,uplink,UPLINK) $(call given,spread,SPREAD) $(call given,scale,SCALE) $(call given,nginx,NGINX)
 
 demo: ## boot a machine from three heads while one head fails (root)
 	@test/lab/deps.sh --demo

@@ -4,8 +4,7 @@
 // only if the five nodes have the image and the machine reaches the login prompt with the correct
 // name and address.
 //
-// With -timeline, the demo boots only the emulated machine, and prints the duration of each stage. With -storm, it boots 12
-// simulated nodes from one head, and prints the time until the last node has the kernel, and the image.
+// With -timeline, the demo boots only the emulated machine, and prints the duration of each stage.
 package main
 
 import (
@@ -37,12 +36,11 @@ const (
 
 func main() {
 	timeline := flag.Bool("timeline", false, "boot a single machine and print the duration of each stage")
-	storm := flag.Bool("storm", false, "boot 12 simulated nodes from a single head over slow links")
 	bin := flag.String("bin", "", "use the programs in `DIR`, such as those of an earlier release")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, *bin, *timeline, *storm); err != nil {
+	if err := run(ctx, *bin, *timeline); err != nil {
 		fmt.Fprintln(os.Stderr, "demo:", err)
 		os.Exit(1)
 	}
@@ -54,7 +52,6 @@ type demo struct {
 	start   time.Time
 	tree    string
 	machine *lab.Machine
-	nodes   int // number of nodes in the inventory
 }
 
 // head returns one of the heads, for any number of heads.
@@ -65,10 +62,10 @@ func (d *demo) say(format string, args ...any) {
 	fmt.Printf("%6.1f s  %s\n", time.Since(d.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-func run(ctx context.Context, bin string, timeline, storm bool) (err error) {
+func run(ctx context.Context, bin string, timeline bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
-	d := &demo{start: time.Now(), nodes: simulated + 1}
+	d := &demo{start: time.Now()}
 	if bin == "" {
 		if bin, err = site.Bin(); err != nil {
 			return err
@@ -100,14 +97,11 @@ func run(ctx context.Context, bin string, timeline, storm bool) (err error) {
 		}
 		os.RemoveAll(dir)
 	}()
-	heads, boot := 3, d.boot
-	switch {
-	case storm:
-		heads, boot, d.nodes = 1, d.storm, stormNodes
-	case timeline:
+	boot := d.boot
+	if timeline {
 		boot = d.timeline
 	}
-	if d.Site, err = site.New(ctx, l, bin, heads); err != nil {
+	if d.Site, err = site.New(ctx, l, bin, 3); err != nil {
 		return err
 	}
 	for _, step := range []func(context.Context) error{d.mesh, d.image, d.inventory, boot} {
@@ -181,10 +175,10 @@ func (d *demo) inventory(ctx context.Context) error {
 	if _, err := d.head(1).Luna(ctx, "group", "add", "-n", "compute", "-o", "compute", "-N", "cluster"); err != nil {
 		return err
 	}
-	if _, err := d.head(2).Luna(ctx, "node", "add", "-g", "compute", "-n", fmt.Sprintf("node[001-%03d]", d.nodes)); err != nil {
+	if _, err := d.head(2).Luna(ctx, "node", "add", "-g", "compute", "-n", fmt.Sprintf("node[001-%03d]", simulated+1)); err != nil {
 		return err
 	}
-	for i := range d.nodes {
+	for i := range simulated + 1 {
 		if _, err := d.head(i).Luna(ctx, "node", "change", nodeName(i), "--mac", nodeMAC(i).String()); err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ set -eu
 # squashfs-tools                reads the compressed roots that Luna writes
 # busybox                       a tree with a single file, to run commands in
 # curl, wget, bsdutils          programs in test/conformance; bsdutils has script(1)
-# sqlite3, jq                   programs that benchmarks compare with luna
+# sqlite3, jq, nginx-light      programs that benchmarks compare with luna
 # bash-completion, zsh, fish    shells for the tests of completion
 # systemd-container             systemd-nspawn, for containers
 # openssh-client                SSH connections to containers
@@ -59,7 +59,7 @@ rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils 
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
 ifupdown network-manager netplan.io
 systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium
-prometheus"
+prometheus nginx-light"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware

@@ -1,0 +1,79 @@
+// Command bootbench measures the boot of a cluster with racks, from the first DHCP request to the last unpacked image. It compares
+// luna and luna-install with dnsmasq, nginx, curl and tar. Heads and nodes are network namespaces, so the command needs root.
+// docs/performance.md describes the method.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+)
+
+// options describe the cluster and the measurement.
+type options struct {
+	nodes, racks, heads int
+	rate, uplink        int     // Mbit/s
+	spread              float64 // seconds
+	scale               float64
+	runs                int
+	nginx               bool
+	limit               float64
+	bin                 string
+	keep                bool
+}
+
+func main() {
+	var o options
+	flag.IntVar(&o.nodes, "nodes", 24, "number of nodes")
+	flag.IntVar(&o.racks, "racks", 3, "number of racks; 0: the nodes are at the switch of the heads")
+	flag.IntVar(&o.heads, "heads", 3, "number of heads")
+	flag.IntVar(&o.rate, "rate", 20, "link rate of heads and nodes in Mbit/s")
+	flag.IntVar(&o.uplink, "uplink", 60, "rate of the uplink of a rack in Mbit/s; 0: unlimited")
+	flag.Float64Var(&o.spread, "spread", 0, "seconds between the start of the first and the last node")
+	flag.Float64Var(&o.scale, "scale", 0.1, "factor for the sizes: kernel 12 MB, initrd 9 MB, image about 300 MB")
+	flag.IntVar(&o.runs, "runs", 3, "number of runs")
+	flag.BoolVar(&o.nginx, "nginx", true, "compare with nginx")
+	flag.Float64Var(&o.limit, "limit", 1.2, "fail if Luna needs more than this multiple of the ideal time")
+	flag.StringVar(&o.bin, "bin", "bin", "directory of luna and luna-install")
+	flag.BoolVar(&o.keep, "keep", false, "keep the logs")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx, o)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bootbench:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, o options) error {
+	if min(o.nodes, o.heads, o.rate, o.runs) < 1 || o.scale <= 0 {
+		return errors.New("nodes, heads, rate, runs and scale must be positive")
+	}
+	if o.racks < 0 || o.uplink < 0 || o.spread < 0 {
+		return errors.New("racks, uplink and spread must not be negative")
+	}
+	fmt.Printf("%d nodes, %d racks, %d heads; links %d Mbit/s, uplinks %d Mbit/s; starts within %g s\n", o.nodes, o.racks, o.heads, o.rate, o.uplink, o.spread)
+	var runs []comparison
+	for i := range o.runs {
+		c, err := compare(ctx, o, uint64(i))
+		if err != nil {
+			return err
+		}
+		if i == 0 {
+			printHeader(o, c.sizes)
+		}
+		c.print(o, fmt.Sprint("run ", i+1))
+		runs = append(runs, c)
+	}
+	middle := median(runs)
+	middle.print(o, "median")
+	if ratio := middle.luna.total / o.ideal(middle.sizes); ratio > o.limit {
+		return fmt.Errorf("the boot needs %.2f times the ideal time, want at most %g", ratio, o.limit)
+	}
+	return nil
+}
