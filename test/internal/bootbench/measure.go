@@ -58,6 +58,10 @@ func (c *cluster) measure(ctx context.Context, s sizes, install installer) (resu
 
 // bootAll starts each node at its time, and waits for all installers.
 func (c *cluster) bootAll(ctx context.Context, install installer, roots string) (result, error) {
+	cpuBefore, err := cpuTime()
+	if err != nil {
+		return result{}, err
+	}
 	kernels := make([]float64, len(c.machines))
 	all, ctx := errgroup.WithContext(ctx)
 	began := time.Now()
@@ -76,8 +80,12 @@ func (c *cluster) bootAll(ctx context.Context, install installer, roots string) 
 			return install.run(ctx, m, booted, filepath.Join(roots, m.Name()))
 		})
 	}
-	err := all.Wait()
-	return result{kernels: slices.Max(kernels), total: time.Since(began).Seconds()}, err
+	if err := all.Wait(); err != nil {
+		return result{}, err
+	}
+	total := time.Since(began).Seconds()
+	cpuAfter, err := cpuTime()
+	return result{kernels: slices.Max(kernels), total: total, cores: (cpuAfter - cpuBefore) / total}, err
 }
 
 // run runs the installer until it ends.

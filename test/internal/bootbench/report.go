@@ -13,6 +13,7 @@ type sizes struct{ kernel, initrd, image, unpacked int64 }
 type result struct {
 	kernels float64 // all nodes have kernel and initrd
 	total   float64 // all nodes have unpacked the image
+	cores   float64 // mean number of busy cores of the host
 	uplink  int64   // bytes in the busiest direction of the busiest uplink
 }
 
@@ -54,12 +55,12 @@ func megabytes(size int64) float64 { return float64(size) / 1e6 }
 func printHeader(o options, s sizes) {
 	fmt.Printf("kernel %.1f MB, initrd %.1f MB, image %.1f MB, unpacked %.0f MB\n", megabytes(s.kernel), megabytes(s.initrd), megabytes(s.image), megabytes(s.unpacked))
 	fmt.Printf("ideal: %.1f s = kernels and initrds %.1f s + L %.1f s\n\n", o.ideal(s), o.idealKernels(s), o.seconds(s.image))
-	fmt.Printf("%-13s %10s %12s %14s %16s\n", "", "kernels", "whole boot", "time / ideal", "busiest uplink")
+	fmt.Printf("%-13s %10s %12s %14s %16s %12s\n", "", "kernels", "whole boot", "time / ideal", "busiest uplink", "busy cores")
 }
 
 func (c comparison) print(o options, title string) {
 	row := func(method string, r result) {
-		fmt.Printf("%-7s %-5s %8.1f s %10.1f s %14.2f %13.0f MB\n", title, method, r.kernels, r.total, r.total/o.ideal(c.sizes), megabytes(r.uplink))
+		fmt.Printf("%-7s %-5s %8.1f s %10.1f s %14.2f %13.0f MB %12.1f\n", title, method, r.kernels, r.total, r.total/o.ideal(c.sizes), megabytes(r.uplink), r.cores)
 	}
 	row("luna", c.luna)
 	if o.nginx {
