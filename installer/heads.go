@@ -113,12 +113,21 @@ func (h *heads) prefer(addrs ...string) {
 	h.addrs = append(slices.Clone(addrs), rest...)
 }
 
+// postpone moves these heads to the end. The other heads keep the order of the plan, which gives each rack its head.
+func (h *heads) postpone(addrs []string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	rest := slices.DeleteFunc(slices.Clone(h.addrs), func(a string) bool { return slices.Contains(addrs, a) })
+	h.addrs = slices.Concat(rest, addrs)
+}
+
 // walk calls ask for each head until ask returns nil. It returns the errors of all heads in one line.
 func (h *heads) walk(ctx context.Context, ask func(head string) error) (err error) {
-	for _, head := range h.list() {
+	list := h.list()
+	for i, head := range list {
 		headErr := ask(head)
 		if headErr == nil {
-			h.prefer(head)
+			h.postpone(list[:i])
 			return nil
 		}
 		if ctx.Err() != nil {
