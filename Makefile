@@ -175,7 +175,7 @@ bench-boot: deps build ## compare the stages of the boot of one node with the pr
 # $(call given,FLAG,VARIABLE) is the flag if the user has set the variable. The defaults in this file are for other benchmarks.
 given = $(if $(filter command environment,$(origin $(2))),-$(1)=$($(2)))
 
-bench-cluster: deps build-native ## compare the whole boot of nodes in racks with nginx; NODES=24 RACKS=3 HEADS=3 RATE=20 UPLINK=60 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 (root)
+bench-cluster: deps build-native ## compare the whole boot of nodes in racks with nginx; NODES=24 RACKS=3 HEADS=3 RATE=10 UPLINK=30 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 (root)
 	$(GO) build -o bin/bootbench ./test/internal/bootbench
 	nice -n -10 bin/bootbench -runs $(RUNS) $(call given,nodes,NODES) $(call given,racks,RACKS) $(call given,heads,HEADS) \
 		$(call given,rate,RATE) $(call given,uplink,UPLINK) $(call given,spread,SPREAD) $(call given,scale,SCALE) $(call given,nginx,NGINX)
