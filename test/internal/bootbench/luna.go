@@ -71,6 +71,14 @@ func (c *cluster) addNodes(ctx context.Context) error {
 	return err
 }
 
-func (c *cluster) installWithLuna(m machine, booted lab.Booted, root string) (*lab.Process, error) {
-	return m.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once")
+func (c *cluster) installWithLuna(ctx context.Context, m machine, booted lab.Booted, root string) error {
+	p, err := m.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once")
+	if err != nil {
+		return err
+	}
+	if err := p.Wait(ctx); err != nil {
+		p.Kill9()
+		return fmt.Errorf("%s: %w", m.Name(), err)
+	}
+	return nil
 }

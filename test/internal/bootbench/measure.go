@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,8 +12,8 @@ import (
 	"github.com/clustervision/luna/test/lab"
 )
 
-// installer starts the program that downloads the image and unpacks it to root.
-type installer func(m machine, booted lab.Booted, root string) (*lab.Process, error)
+// installer downloads the image and unpacks it to root.
+type installer func(ctx context.Context, m machine, booted lab.Booted, root string) error
 
 // startOf returns the seconds after which the node with the turn starts.
 func (o options) startOf(turn int) float64 {
@@ -77,7 +76,11 @@ func (c *cluster) bootAll(ctx context.Context, install installer, roots string) 
 				return err
 			}
 			kernels[i] = time.Since(began).Seconds()
-			return install.run(ctx, m, booted, filepath.Join(roots, m.Name()))
+			root := filepath.Join(roots, m.Name())
+			if err := os.Mkdir(root, 0o755); err != nil {
+				return err
+			}
+			return install(ctx, m, booted, root)
 		})
 	}
 	if err := all.Wait(); err != nil {
@@ -86,22 +89,6 @@ func (c *cluster) bootAll(ctx context.Context, install installer, roots string) 
 	total := time.Since(began).Seconds()
 	cpuAfter, err := cpuTime()
 	return result{kernels: slices.Max(kernels), total: total, cores: (cpuAfter - cpuBefore) / total}, err
-}
-
-// run runs the installer until it ends.
-func (install installer) run(ctx context.Context, m machine, booted lab.Booted, root string) error {
-	if err := os.Mkdir(root, 0o755); err != nil {
-		return err
-	}
-	p, err := install(m, booted, root)
-	if err != nil {
-		return err
-	}
-	if err := p.Wait(ctx); err != nil {
-		p.Kill9()
-		return fmt.Errorf("%s: %w", m.Name(), err)
-	}
-	return nil
 }
 
 // uplinkBytes returns the counters of both directions of all uplinks.

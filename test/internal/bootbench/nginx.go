@@ -61,7 +61,11 @@ func (c *cluster) startNginx(ctx context.Context, h *site.Head, files tree) erro
 }
 
 // installWithCurl unpacks the image during the download.
-func installWithCurl(m machine, booted lab.Booted, root string) (*lab.Process, error) {
+func installWithCurl(ctx context.Context, m machine, booted lab.Booted, root string) error {
 	const script = `curl -sSf --noproxy '*' "$1" | zstd -dc | tar -x --numeric-owner -C "$2"`
-	return m.Start("curl", "bash", "-o", "pipefail", "-c", script, "bash", booted.CommandLine, root)
+	client := m.Command(ctx, "bash", "-o", "pipefail", "-c", script, "bash", booted.CommandLine, root)
+	if out, err := client.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", m.Name(), err, out)
+	}
+	return nil
 }
