@@ -29,6 +29,7 @@ type content struct {
 
 	mu       sync.Mutex
 	have     []bool        // verified pieces
+	written  []int64       // sum of the sizes of all unverified writes, by piece
 	checking map[int]int   // number of running checks, by piece
 	streamed int64         // the relay has written the bytes before this offset. They may be unverified
 	first    int           // the lowest missing piece, or the number of pieces
@@ -57,7 +58,8 @@ func openContent(d Descriptor, path string, complete bool) (*content, error) {
 		return nil, err
 	}
 	c := &content{desc: d, file: f, have: make([]bool, d.count()), checking: map[int]int{}, missing: d.Size, changed: make(chan struct{})}
-	c.pieces = &cache{desc: d, file: f, kept: map[int]*[]byte{}}
+	c.written = make([]int64, d.count())
+	c.pieces = &cache{desc: d, file: f, offered: map[int]*[]byte{}, kept: map[int]*[]byte{}}
 	if d.isStrong() {
 		c.hashed = d.count() // verify is not needed
 	}
@@ -78,13 +80,16 @@ func openContent(d Descriptor, path string, complete bool) (*content, error) {
 	return c, nil
 }
 
-// unverified calls write, which stores unverified data of piece i. If the piece is verified or being checked, unverified
+// unverified calls write, which stores size unverified bytes of piece i. If the piece is verified or being checked, unverified
 // returns false instead. An error of write is fatal.
-func (c *content) unverified(i int, write func() error) (written bool, err error) {
+func (c *content) unverified(i, size int, write func() error) (written bool, err error) {
 	c.writes.RLock()
 	defer c.writes.RUnlock()
 	c.mu.Lock()
 	isClosed := c.have[i] || c.checking[i] > 0
+	if !isClosed {
+		c.written[i] += int64(size)
+	}
 	c.mu.Unlock()
 	if isClosed {
 		return false, nil
@@ -97,7 +102,7 @@ func (c *content) unverified(i int, write func() error) (written bool, err error
 
 // writeChunk stores a part of a piece. If the piece is already verified, writeChunk drops the data.
 func (c *content) writeChunk(i int, data []byte, off int64) error {
-	_, err := c.unverified(i, func() error {
+	_, err := c.unverified(i, len(data), func() error {
 		_, err := c.file.WriteAt(data, c.desc.offset(i)+off)
 		return err
 	})
@@ -118,12 +123,15 @@ func (c *content) check(i int) error {
 	c.writes.Lock() // waits for the writes that have begun
 	isKnown := c.has(i)
 	c.writes.Unlock()
+	data := c.pieces.takeOffer(i)
 	if isKnown {
 		return nil
 	}
-	data, err := c.pieces.load(i)
-	if err != nil {
-		return c.fail(err)
+	if data == nil || !c.isWrittenOnce(i) {
+		var err error
+		if data, err = c.pieces.load(i); err != nil {
+			return c.fail(err)
+		}
 	}
 	if err := c.desc.verify(i, *data); err != nil {
 		return err
@@ -131,6 +139,13 @@ func (c *content) check(i int) error {
 	c.pieces.keep(i, data)
 	c.add(i)
 	return nil
+}
+
+// isWrittenOnce reports whether the writes to piece i add up to its size. Only then an offered buffer must equal the file.
+func (c *content) isWrittenOnce(i int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.written[i] == c.desc.pieceSize(i)
 }
 
 // put verifies and stores a whole piece.

@@ -1,7 +1,6 @@
 package swarm
 
 import (
-	"errors"
 	"io"
 	"net"
 	"os"
@@ -13,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pipeSize is the largest number of bytes that one system call moves from a socket to a file.
-const pipeSize = 1 << 20
+// receiveSize is the largest number of bytes that one system call receives. They fit into the cache of a core.
+const receiveSize = 256 << 10
 
 // socket is a TCP connection.
 type socket interface {
@@ -33,14 +32,14 @@ func copyBlocks(w io.Writer, r io.Reader) (int64, error) {
 	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, buf[:])
 }
 
-// mover moves data between a socket and a file inside the kernel. No method waits for the socket: the error is EAGAIN instead.
+// mover moves data between a socket and a file. No method waits for the socket: the error is EAGAIN instead.
 //
 // A system call that may block wakes a thread of the Go runtime. With small blocks, the thread needs a fifth of the CPU time of
 // a node. A file in memory never blocks, so its mover makes raw system calls.
 type mover struct {
 	file   *os.File
 	isRaw  bool
-	pipe   [2]int  // only of a receiver
+	data   []byte  // argument of system calls. The field keeps the bytes on the heap
 	offset int64   // argument of system calls
 	header [8]byte // argument of system calls
 }
@@ -94,49 +93,21 @@ func (m *mover) send(socket uintptr, offset, size int64) (int, error) {
 	return m.call(unix.SYS_SENDFILE, socket, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(size), 0, 0) //nolint:gosec // see newMover
 }
 
-// openPipe prepares the methods fill, store and discard. The caller must call closePipe.
-func (m *mover) openPipe() error {
-	if err := unix.Pipe2(m.pipe[:], unix.O_CLOEXEC); err != nil {
-		return os.NewSyscallError("pipe2", err)
-	}
-	_, _ = unix.FcntlInt(uintptr(m.pipe[1]), unix.F_SETPIPE_SZ, pipeSize) // a smaller pipe works too
-	return nil
+// receive receives into the start of data.
+func (m *mover) receive(socket uintptr, data []byte) (int, error) {
+	m.data = data[:min(len(data), receiveSize)]
+	return m.call(unix.SYS_READ, socket, uintptr(unsafe.Pointer(&m.data[0])), uintptr(len(m.data)), 0, 0, 0) //nolint:gosec // see mover.data
 }
 
-func (m *mover) closePipe() {
-	_ = unix.Close(m.pipe[0])
-	_ = unix.Close(m.pipe[1])
-}
-
-// fill moves up to limit bytes from a socket into the empty pipe.
-func (m *mover) fill(socket uintptr, limit int64) (int, error) {
-	return m.call(unix.SYS_SPLICE, socket, 0, uintptr(m.pipe[1]), 0, uintptr(min(limit, pipeSize)), unix.SPLICE_F_NONBLOCK)
-}
-
-// store moves size bytes from the pipe to an offset of the file.
-func (m *mover) store(offset int64, size int) error {
-	end := offset + int64(size)
-	for m.offset = offset; m.offset < end; {
-		_, err := m.call(unix.SYS_SPLICE, uintptr(m.pipe[0]), 0, m.file.Fd(), uintptr(unsafe.Pointer(&m.offset)), uintptr(end-m.offset), 0) //nolint:gosec // see newMover
-		if errors.Is(err, unix.EINVAL) {                                                                                                    // the file system does not support splice
-			_, err = copyBlocks(io.NewOffsetWriter(m.file, m.offset), io.LimitReader(m, end-m.offset))
-			return err
-		}
+// store writes data to an offset of the file.
+func (m *mover) store(data []byte, offset int64) error {
+	for m.data = data; len(m.data) > 0; {
+		n, err := m.call(unix.SYS_PWRITE64, m.file.Fd(), uintptr(unsafe.Pointer(&m.data[0])), uintptr(len(m.data)), uintptr(offset), 0, 0) //nolint:gosec // see mover.data
 		if err != nil {
 			return &os.PathError{Op: "write", Path: m.file.Name(), Err: err}
 		}
+		m.data = m.data[n:]
+		offset += int64(n)
 	}
 	return nil
-}
-
-// discard removes size bytes from the pipe.
-func (m *mover) discard(size int) error {
-	_, err := copyBlocks(io.Discard, io.LimitReader(m, int64(size)))
-	return err
-}
-
-// Read reads data that is in the pipe.
-func (m *mover) Read(b []byte) (int, error) {
-	n, err := unix.Read(m.pipe[0], b)
-	return max(n, 0), err
 }

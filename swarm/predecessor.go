@@ -24,6 +24,7 @@ type predecessor struct {
 	conn      socket
 	raw       syscall.RawConn
 	mover     *mover
+	piece     incoming
 	offset    int64     // of the next byte
 	unchecked arrival   // complete pieces that checkLoop does not know yet
 	lagged    time.Time // when the node has asked for a report, because the predecessor is far ahead
@@ -42,10 +43,6 @@ func (r *receiver) receive(ctx context.Context, from netip.AddrPort, isStream bo
 	if p.raw, err = p.conn.SyscallConn(); err != nil {
 		return err
 	}
-	if err := p.mover.openPipe(); err != nil {
-		return err
-	}
-	defer p.mover.closePipe()
 	hash, err := hex.DecodeString(r.desc.InfoHash)
 	if err != nil {
 		return err
@@ -140,15 +137,12 @@ func (p *predecessor) store(ctx context.Context, end int64) error {
 				return err
 			}
 		}
-		n, err := p.read(0, func(fd uintptr) (int, error) { return p.mover.fill(fd, min(end, pieceEnd)-p.offset) })
+		space := p.piece.space(c, p.offset, min(end, pieceEnd))
+		n, err := p.read(0, func(fd uintptr) (int, error) { return p.mover.receive(fd, space) })
 		if err != nil {
 			return err
 		}
-		written, err := c.unverified(i, func() error { return p.mover.store(p.offset, n) })
-		if err == nil && !written {
-			err = p.mover.discard(n)
-		}
-		if err != nil {
+		if err := p.piece.store(c, p.mover, p.offset, n); err != nil {
 			return err
 		}
 		p.offset += int64(n)

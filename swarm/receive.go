@@ -32,6 +32,45 @@ type arrival struct {
 	from       netip.AddrPort // the predecessor, if the predecessor claims to have verified the pieces
 }
 
+// incoming is the piece that a connection receives at present. Its check uses the same buffer, and need not read the file.
+type incoming struct {
+	data   *[]byte
+	stored int64 // bytes that were written from data to the file
+}
+
+// space returns the part of the buffer for a range of the artifact. The range is inside one piece.
+func (in *incoming) space(c *content, offset, end int64) []byte {
+	if in.data == nil {
+		in.data = c.pieces.buffer(int(offset / c.desc.PieceLength))
+	}
+	start := offset % c.desc.PieceLength
+	return (*in.data)[start : start+end-offset]
+}
+
+// store writes size bytes from the buffer to an offset of the file. At the end of the piece, the cache gets the buffer.
+func (in *incoming) store(c *content, m *mover, offset int64, size int) error {
+	i := int(offset / c.desc.PieceLength)
+	end := offset + int64(size)
+	data := in.space(c, offset, end)
+	written, err := c.unverified(i, size, func() error { return m.store(data, offset) })
+	if err != nil {
+		return err
+	}
+	if written {
+		in.stored += int64(size)
+	}
+	if end < c.desc.offset(i)+c.desc.pieceSize(i) {
+		return nil
+	}
+	if in.stored == c.desc.pieceSize(i) {
+		c.pieces.offer(i, in.data)
+	} else {
+		c.pieces.buffers.Put(in.data)
+	}
+	*in = incoming{}
+	return nil
+}
+
 // follow receives data from predecessors until the artifact is complete.
 func (d *Download) follow() {
 	r := &receiver{Download: d, arrived: make(chan arrival, d.desc.count())}

@@ -222,7 +222,7 @@ func TestFrameBeyondTheEnd(t *testing.T) {
 	mustArrive(t, fetch(t, newMachine(t, 2), d, behind(t, bad, good.port())), data, 20*time.Second)
 }
 
-// The mover writes files that do not support splice. Linux refuses splice for files in append mode with the same error.
+// The mover writes files that do not support splice. Linux refuses splice for files in append mode.
 func TestStoreWithoutSplice(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	f, err := os.Create(path)
@@ -234,14 +234,7 @@ func TestStoreWithoutSplice(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := newMover(f)
-	if err := m.openPipe(); err != nil {
-		t.Fatal(err)
-	}
-	defer m.closePipe()
-	if _, err := unix.Write(m.pipe[1], []byte("data")); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.store(0, 4); err != nil {
+	if err := m.store([]byte("data"), 0); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(path); string(got) != "data" {
