@@ -23,8 +23,8 @@ const (
 
 	// Kernel and initrd of the recipe for Debian 13.
 	completeMB = 72
-	smallMB    = 35 // with all microcode
-	knownMB    = 20 // with the microcode of one CPU
+	smallMB    = 36 // with all microcode
+	knownMB    = 21 // with the microcode of one CPU
 )
 
 // cluster has the values that differ between the rows of a table.
