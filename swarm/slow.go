@@ -71,7 +71,7 @@ func (o *order) cardRate() float64 {
 	return payload * 1e6 / 8 * float64(mbit) / float64(o.pieceLength)
 }
 
-// measure uses the pieces that a node has received since its last report, and moves a node that delays its chain.
+// measure updates the lost time of a node after a report. A node with too much lost time moves back.
 func (o *order) measure(now time.Time, m *member, received int, elapsed time.Duration) {
 	available := o.pieces
 	if m.up != nil {

@@ -72,8 +72,8 @@ func (t *Target) reserve(artifact, tree int64) (workDir string, err error) {
 }
 
 // ownMemory is the memory in bytes for unpacking and for the swarm. The measured maximum is 118 MiB, including
-// memory that is in use before the check.
-const ownMemory = 64 * mib
+// memory that is in use before the check. Pieces that wait for their verification add up to 16 MiB.
+const ownMemory = 80 * mib
 
 // enoughMemory returns an error if the kernel would run out of memory and kill processes.
 func (t *Target) enoughMemory(need int64) error {

@@ -71,7 +71,7 @@ func TestTargetTmpfs(t *testing.T) {
 	}
 
 	_, err = tg.reserve(100*mib, 960*mib)
-	if want := "the installation needs 1260 MiB of memory, but only 1000 of 4096 MiB are free"; err == nil || err.Error() != want {
+	if want := "the installation needs 1276 MiB of memory, but only 1000 of 4096 MiB are free"; err == nil || err.Error() != want {
 		t.Errorf("an image for which there is no memory: got %v, want %s", err, want)
 	}
 
