@@ -11,26 +11,25 @@ const (
 	// waveTime is the time after the arrival of a node in which later nodes may get a place before the node. The node waits until
 	// they have caught up.
 	waveTime = 30 * time.Second
-	// turnTime is the time in which nodes without a location count as simultaneous arrivals.
-	turnTime = time.Second
+	// If crowdSize nodes without a location arrive within crowdTime, they get the order of their addresses at once. Fewer nodes
+	// are often in one rack, where sorting only interrupts their transfers.
+	crowdSize = 16
+	crowdTime = time.Second
 	// maxAvoided is the number of live predecessors that a node must fail to reach until the node reads from the head.
 	maxAvoided = 3
 )
 
 // chains is the part of an order that sorts the nodes.
 type chains struct {
-	list   []*member            // sorted by [chains.compare]
-	groups map[[2]string]*group // by network and location
-	wave   int                  // of the last arrival
-	turns  int                  // see nextTurn
-	shared struct {             // the turn of recent arrivals without a location
-		turn  int
-		began time.Time
-	}
-	fastest   int  // speed of the fastest node in Mbit/s, or 0
-	count     int  // number of chains
-	areJoined bool // the head has turned out to be too slow for several chains
-	byAddress bool // a link was slow, so nodes without a location get turn 0
+	list      []*member            // sorted by [chains.compare]
+	groups    map[[2]string]*group // by network and location
+	wave      int                  // of the last arrival
+	turns     int                  // see nextTurn
+	crowd     []*member            // the nodes without a location that have arrived together
+	fastest   int                  // speed of the fastest node in Mbit/s, or 0
+	count     int                  // number of chains
+	areJoined bool                 // the head has turned out to be too slow for several chains
+	byAddress bool                 // a link was slow, so nodes without a location get turn 0
 }
 
 // group has the nodes of a rack. Without a location, a group is a block of 256 addresses.
@@ -74,17 +73,26 @@ func (c *chains) nextTurn() int {
 }
 
 // turnOf returns the turn of a new node. Nodes with the same turn have the order of their addresses.
-func (c *chains) turnOf(now time.Time, m *member) int {
+func (o *order) turnOf(now time.Time, m *member) int {
 	switch {
 	case m.location != "" || m.position > 0:
-		return c.nextTurn()
-	case c.byAddress:
+		return o.nextTurn()
+	case o.byAddress:
 		return 0
-	case now.Sub(c.shared.began) > turnTime:
-		c.shared.turn = c.nextTurn()
-		c.shared.began = now
+	case len(o.crowd) > 0 && now.Sub(o.crowd[0].joined) > crowdTime:
+		o.crowd = nil
 	}
-	return c.shared.turn
+	o.crowd = append(o.crowd, m)
+	if len(o.crowd) < crowdSize {
+		return o.nextTurn()
+	}
+	if len(o.crowd) == crowdSize {
+		for _, s := range o.crowd {
+			s.turn = o.crowd[0].turn
+		}
+		o.sort()
+	}
+	return o.crowd[0].turn
 }
 
 // insert gives a place to a node, and to the guests that read from the node.

@@ -18,6 +18,7 @@ func TestSimulatedClusters(t *testing.T) {
 		{"10,000 nodes", scenario{nodes: 10000, heads: 3, rack: 40, uplinkMbit: 10000}, 13 * time.Second, 1},
 		{"10,000 nodes within 30 s", scenario{nodes: 10000, heads: 3, rack: 40, uplinkMbit: 10000, spread: 30 * time.Second, stay: 2 * time.Second}, 14 * time.Second, 1},
 		{"unknown racks", scenario{nodes: 3334, heads: 1, rack: 40, uplinkMbit: 10000, hidesRacks: true, spread: 30 * time.Second, stay: 2 * time.Second}, 14 * time.Second, 1},
+		{"unknown racks, no spread", scenario{nodes: 3334, heads: 1, rack: 40, uplinkMbit: 10000, hidesRacks: true}, 14 * time.Second, 1},
 		{"a head with 25 Gb/s", scenario{nodes: 3334, heads: 1, headMbit: 25000, rack: 40, uplinkMbit: 10000}, 10 * time.Second, 12},
 		{"a head with 25 Gb/s and one switch", scenario{nodes: 3334, heads: 1, headMbit: 25000}, 10 * time.Second, 12},
 		{"a failed node", scenario{nodes: 3334, heads: 1, failed: 1}, 14500 * time.Millisecond, 1}, // with a timeout of 1.3 s
@@ -56,7 +57,7 @@ func TestSimulatedShapes(t *testing.T) {
 		{"uplinks with half of this rate", func(s *scenario) { s.uplinkMbit = 500 }, 18, 0},
 		{"fast heads", func(s *scenario) { s.headMbit = 10000 }, 8.8, 1.1},
 		{"nodes leave", func(s *scenario) { s.stay = time.Second }, 9, 0},
-		{"unknown racks", func(s *scenario) { s.hidesRacks, s.heads = true, min(s.heads, max(s.nodes/s.rack, 2)) }, 13, 0}, // two heads and a moved node can share an uplink
+		{"unknown racks", func(s *scenario) { s.hidesRacks, s.heads = true, min(s.heads, max(s.nodes/s.rack, 2)) }, 15, 0}, // two heads and their moved nodes can share an uplink
 		{"unknown cards", func(s *scenario) { s.hidesCards = true }, 9, 1.9},
 		{"older installers", func(s *scenario) { s.isOld = true }, 9.5, 1.1},
 		{"a head fails", func(s *scenario) { s.heads, s.headFails = s.heads+1, 4*time.Second }, 10.5, 1.6},
@@ -81,9 +82,9 @@ func TestSimulatedShapes(t *testing.T) {
 	}
 }
 
-// Endless arrivals delay a node by at most one wave. On a single switch, they cause almost no delay.
+// Endless arrivals delay a node by at most one wave. On a single switch, they cause no delay.
 func TestSimulatedWaiting(t *testing.T) {
-	for rack, limit := range map[int]time.Duration{20: waveTime + 9*time.Second, 0: turnTime + 9*time.Second} {
+	for rack, limit := range map[int]time.Duration{20: waveTime + 9*time.Second, 0: 9 * time.Second} {
 		s := newSimulation(scenario{nodes: 200, heads: 1, rack: rack, uplinkMbit: 2000, spread: 3 * time.Minute, stay: time.Second}, 0)
 		if last := s.run(); last > 9*time.Second || s.longest() > limit {
 			t.Errorf("racks of %d: the last node needs %s, and the slowest node %s", rack, last, s.longest())

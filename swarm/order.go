@@ -19,7 +19,7 @@ const (
 	// memory is the time after which the head forgets a late report or a failed connection.
 	memory = 10 * time.Second
 	// maxPredecessors limits the predecessors in an answer.
-	maxPredecessors = 6
+	maxPredecessors = 4
 )
 
 // localHead stands for the local head in an order. A head has a different address in each network.

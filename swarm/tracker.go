@@ -225,7 +225,10 @@ func (t *Tracker) announce(r *http.Request) (map[string]any, error) {
 		s.put(a.peer)
 		found = append(t.self(r, a), s.choose(a, t.network)...)
 	}
-	out := answer(a, interval, found)
+	out := map[string]any{} // the answers to reports share the link of the head with the image, and have only the necessary keys
+	if a.report == nil || a.want > 0 {
+		out = answer(a, interval, found)
+	}
 	switch {
 	case a.report == nil:
 	case t.postpones(a, s):
