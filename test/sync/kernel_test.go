@@ -26,7 +26,11 @@ case "$*" in
 '-c -u') rm -f loaded ;;
 *-p*) rm -f crash ;;
 esac`,
-	"systemctl": `[ "$1" != is-system-running ] || { [ -e stopping ] && echo stopping || echo running; exit; }
+	"systemctl": `if [ "$1" = is-system-running ]; then
+	[ ! -e second-signal ] || kill -TERM 0
+	[ -e stopping ] && echo stopping || echo running
+	exit
+fi
 hold start
 [ ! -e refuse ] || { echo 'Operation inhibited'; exit 1; }
 [ -e loaded ] && echo kexec >started || echo firmware >started`,
@@ -68,6 +72,7 @@ func TestNoLoadedKernelStays(t *testing.T) {
 			"a refused start":            {files: "refuse", fails: true},
 			"refused without a listener": {files: "refuse hold-start", close: true},
 			"the timeout ends systemctl": {files: "hold-start", signal: syscall.SIGTERM},
+			"a second signal":            {files: "hold-start second-signal", signal: syscall.SIGTERM},
 			"Ctrl-C during the start":    {files: "hold-start", cancel: true, loaded: true, started: "kexec"},
 			"closed during the start":    {files: "hold-start", close: true, loaded: true, started: "kexec"},
 			"the shutdown ends all":      {files: "hold-start stopping", signal: syscall.SIGTERM, loaded: true},

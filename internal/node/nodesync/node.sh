@@ -160,6 +160,7 @@ start_kernel() {
 	trap : HUP INT PIPE TERM
 	reason=$(systemctl kexec 2>&1 </dev/null)
 	status=$?
+	trap '' HUP INT PIPE TERM # timeout repeats a signal, and an interrupted query would look like a shutdown
 	if [ $status != 0 ]; then
 		case $(systemctl is-system-running 2>/dev/null </dev/null) in
 		stopping) ;;
