@@ -13,19 +13,11 @@ import (
 // the node equally well.
 func (in installation) imageHeads(g *inventory.Group, at netip.Prefix) []*inventory.Head {
 	s := in.site
-	heads, up := s.ranked(in.node.MAC, at, in.version)
+	heads, count, up := s.hashed(in.node.MAC, at, in.version)
 	if s.topology == nil || up == 0 {
 		return heads
 	}
-	_, isFirstNear := heads[0].AddressIn(at)
-	best := heads[:up]
-	isWorse := func(h *inventory.Head) bool {
-		_, isNear := h.AddressIn(at)
-		return isNear != isFirstNear || !slices.Contains(in.version.Holders, h.ID)
-	}
-	if end := slices.IndexFunc(best, isWorse); end >= 0 {
-		best = best[:end]
-	}
+	best := heads[:count]
 	slices.SortFunc(best, func(a, b *inventory.Head) int { return cmp.Compare(a.ID, b.ID) })
 	node := topology.NodeOf(s.Inventory, g, in.node)
 	copy(best, topology.Prefer(s.topology, node, best))
