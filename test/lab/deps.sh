@@ -71,7 +71,7 @@ case ${1:-} in
 --soak) packages="$packages $soak" ;;
 --build) packages=$build ;;
 --demo) packages=$demo ;;
---bench) packages="$packages nginx-light python3-libtorrent iptables" ;;
+--bench) packages="$packages python3-libtorrent iptables" ;;
 esac
 if [ "${1:-}" = --list ]; then
 	printf '%s\n' $packages

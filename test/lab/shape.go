@@ -11,7 +11,7 @@ import (
 // Shape is like [Host.Limit], for measurements. The cards get a small burst, and new connections use cubic, because the kernel of
 // this machine may have a different default than the kernels of a cluster.
 func (h *Host) Shape(ctx context.Context, rateMbit int) error {
-	if err := h.useCubic(); err != nil {
+	if err := h.UseCubic(); err != nil {
 		return fmt.Errorf("lab: select cubic on %s: %w", h.name, err)
 	}
 	return h.each(ctx, "shape", func(k *link, ctx context.Context) error {
@@ -25,8 +25,8 @@ func (h *Host) Shape(ctx context.Context, rateMbit int) error {
 	})
 }
 
-// useCubic selects the congestion control. A namespace can select only from the list of the machine.
-func (h *Host) useCubic() error {
+// UseCubic selects the congestion control. A namespace can select only from the list of the machine.
+func (h *Host) UseCubic() error {
 	const list = "/proc/sys/net/ipv4/tcp_allowed_congestion_control"
 	text, err := os.ReadFile(list)
 	if err != nil {

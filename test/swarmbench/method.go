@@ -127,19 +127,14 @@ func (b *bench) writeImage(ctx context.Context, name string) (desc swarm.Descrip
 	return desc, os.WriteFile(image+".json", text, 0o644)
 }
 
-// setKernel changes two settings that apply to all network namespaces.
+// setKernel enlarges the ARP cache, which all network namespaces share.
 func setKernel() error {
-	const ipv4 = "/proc/sys/net/ipv4/"
-	for _, limit := range []string{"gc_thresh2", "gc_thresh3"} { // of the ARP cache: 1,024 entries are too few for BitTorrent
-		if err := os.WriteFile(ipv4+"neigh/default/"+limit, []byte("65536"), 0); err != nil {
+	for _, limit := range []string{"gc_thresh2", "gc_thresh3"} { // 1,024 entries are too few for BitTorrent
+		if err := os.WriteFile("/proc/sys/net/ipv4/neigh/default/"+limit, []byte("65536"), 0); err != nil {
 			return err
 		}
 	}
-	allowed, err := os.ReadFile(ipv4 + "tcp_allowed_congestion_control")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(ipv4+"tcp_allowed_congestion_control", append(bytes.TrimSpace(allowed), " cubic"...), 0)
+	return nil
 }
 
 const trackerPort = ":6969"

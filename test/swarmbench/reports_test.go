@@ -115,6 +115,7 @@ func reportPositions(i int, image swarm.Descriptor, begin time.Time, isOld bool)
 		}
 		if !isOld {
 			q.Set("ahead", q.Get("position"))
+			q.Set("calls", "1")
 		}
 		sent := time.Now()
 		answer, err := askHead(&client, q)

@@ -164,9 +164,7 @@ func (t *transfer) peer(ctx context.Context, name, addr, network string, rate in
 		return nil, err
 	}
 	p := &peer{Host: h, bench: t.bench, addr: addr, dir: filepath.Join(t.lab.Dir(), name)}
-	// The kernel of this machine may have a different default than the kernels of a cluster.
-	cubic := func() error { return os.WriteFile("/proc/sys/net/ipv4/tcp_congestion_control", []byte("cubic"), 0) }
-	return p, errors.Join(h.Do(cubic), os.Mkdir(p.dir, 0o755), os.WriteFile(filepath.Join(p.dir, "link"), []byte(strconv.Itoa(rate)), 0o644))
+	return p, errors.Join(h.UseCubic(), os.Mkdir(p.dir, 0o755), os.WriteFile(filepath.Join(p.dir, "link"), []byte(strconv.Itoa(rate)), 0o644))
 }
 
 // launch starts the program of a head or node in the control group of the run.
