@@ -40,7 +40,7 @@ func TestEvenLoad(t *testing.T) {
 	}
 }
 
-// TestSecondHead verifies that the nodes of a head spread before the other heads know of its failure.
+// The nodes of a failed head spread over the remaining heads, even before the failure is detected.
 func TestSecondHead(t *testing.T) {
 	orders := map[string]int{}
 	for node := range 900 {

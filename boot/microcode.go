@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/smallinitrd"
 )
 
-// installerMicrocode is the feature of an installer that notices if its initrd has the microcode of other CPUs.
+// installerMicrocode is a feature: the installer notices an initrd with the wrong microcode.
 const installerMicrocode = "microcode"
 
 // microcodeOf returns the CPUs whose microcode a node loads with a version. "" means all CPUs.

@@ -113,7 +113,7 @@ func (h *heads) prefer(addrs ...string) {
 	h.addrs = append(slices.Clone(addrs), rest...)
 }
 
-// postpone moves these heads to the end. The other heads keep the order of the plan, which gives each rack its head.
+// postpone moves heads to the end of the list. The remaining heads keep the order of the plan, so a rack still uses a single head.
 func (h *heads) postpone(addrs []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -21,7 +21,7 @@ const (
 // microcodeCheck is the comparison of the CPUs with the microcode of the initrd.
 type microcodeCheck struct {
 	hardware func() plan.Hardware
-	// mark is a file that shows that an earlier installer of this boot has compared the CPUs; "": no file.
+	// mark is a file. The file exists if an installer has compared the CPUs since the start of the kernel; "": no file.
 	mark    string
 	done    bool
 	missing bool // the installation continues without the microcode

@@ -243,7 +243,7 @@ func TestOrderAfterHeadFailure(t *testing.T) {
 	}
 }
 
-// TestOrderKeepsChains verifies that the chain of a failed head keeps its order, and that a new node joins its location.
+// The order of a chain survives the failure of the head. A new node joins the nodes with the same location.
 func TestOrderKeepsChains(t *testing.T) {
 	o := newOrderTest()
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
@@ -342,7 +342,7 @@ func TestQuietChainEnd(t *testing.T) {
 	}
 }
 
-// A node that reaches no other node stays with the head, instead of trying new predecessors all the time.
+// An isolated node stays with the head, and stops trying new predecessors.
 func TestIsolatedPort(t *testing.T) {
 	o := newOrderTest()
 	for range 10 {

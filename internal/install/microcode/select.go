@@ -29,7 +29,7 @@ func Select(initrd io.ReaderAt, size int64, cpus string) (io.Reader, int64) {
 	return selected.reader(), selected.size()
 }
 
-// selectParts keeps all entries of the archive, so Intel's file keeps its alignment. The kernel ignores an empty file.
+// selectParts keeps all entries of the archive, so Intel's file stays aligned. The kernel ignores an empty file.
 func selectParts(initrd *io.SectionReader, names []string) (selected parts, _ error) {
 	for at := int64(0); ; {
 		e, err := readEntry(initrd, at)

@@ -55,7 +55,7 @@ func (c *cluster) measure(ctx context.Context, s sizes, install installer) (resu
 	return r, nil
 }
 
-// bootAll starts each node at its time, and waits for all installers.
+// bootAll starts the nodes at the times of startOf, and waits for all installers.
 func (c *cluster) bootAll(ctx context.Context, install installer, roots string) (result, error) {
 	cpuBefore, err := cpuTime()
 	if err != nil {
