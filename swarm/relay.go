@@ -82,6 +82,13 @@ func (r *relay) slowDown() {
 	r.backoff = min(2*max(r.backoff, reportInterval), maxReportInterval/2)
 }
 
+// isNew reports whether no head has assigned a predecessor yet.
+func (r *relay) isNew() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.predecessors) == 0
+}
+
 // addSuccessor records a successor, and returns a function that removes the successor.
 func (r *relay) addSuccessor(s *successor) (remove func()) {
 	r.mu.Lock()

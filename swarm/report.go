@@ -28,6 +28,13 @@ func (d *Download) reportLoop() {
 		if len(trackers) > 0 {
 			pause, err = d.reportTo(trackers[head%len(trackers)])
 		}
+		if errors.Is(err, context.DeadlineExceeded) && head == 0 && d.relay.isNew() {
+			// Kernels fill the link of the head, and one lost SYN takes the whole timeout. Another head would send a second
+			// copy into the rack.
+			d.relay.slowDown()
+			d.relay.wait()
+			pause, err = d.reportTo(trackers[0])
+		}
 		if err == nil {
 			failures = 0
 			d.waitForReport(pause)
