@@ -143,7 +143,7 @@ bench-swarm: ## compare the delivery of images with other programs; METHODS="lun
 	$(GO) build -o bin/swarmbench ./test/swarmbench
 	@# The priority reduces the influence of other programs.
 	nice -n -10 bin/swarmbench -methods '$(METHODS)' -faults '$(FAULTS)' -nodes $(NODES) -heads $(HEADS) -runs $(RUNS) -rate $(RATE) -size $(SIZE) -head-rate $(HEAD_RATE) \
-		-racks $(RACKS) -uplink $(UPLINK) -spread $(SPREAD) -locate=$(LOCATE) -images $(IMAGES)
+		-racks $(or $(RACKS),0) -uplink $(or $(UPLINK),0) -spread $(or $(SPREAD),0) -locate=$(LOCATE) -images $(IMAGES)
 
 bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,000 nodes
 	$(GO) run ./test/internal/scalebench -luna bin/luna

@@ -36,6 +36,9 @@ func TestIdeal(t *testing.T) {
 		{nodes: 24, heads: 3, rate: 80, spread: 10}: 16 + 30,
 		{nodes: 24, heads: 3, rate: 80, spread: 20}: 20 + 2 + 30,
 		{nodes: 1, heads: 3, rate: 80, spread: 20}:  2 + 30,
+
+		{nodes: 24, heads: 3, rate: 80, racks: 3, uplink: 240}: 16 + 30,
+		{nodes: 24, heads: 3, rate: 80, racks: 3, uplink: 40}:  32 + 60,
 	} {
 		if got := o.ideal(s); got != want {
 			t.Errorf("%+v: got %g s, want %g s", o, got, want)
@@ -51,6 +54,20 @@ func TestVerify(t *testing.T) {
 	for _, other := range []tree{{"a": {2}}, {"b": {1}}} {
 		if other.verify(root) == nil {
 			t.Errorf("%v is accepted", other)
+		}
+	}
+}
+
+func TestWrongOptions(t *testing.T) {
+	for want, change := range map[string]func(*options){
+		"SCALE is NaN: use 0.001 to 10": func(o *options) { o.scale = math.NaN() },
+		"SPREAD is -1: use 0 to 3600":   func(o *options) { o.spread = -1 },
+		"RACKS is 5: use 0 to 4":        func(o *options) { o.racks = 5 },
+	} {
+		o := options{nodes: 4, heads: 1, rate: 10, scale: 1, runs: 1}
+		change(&o)
+		if err := o.check(); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -5,9 +5,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
 	"syscall"
@@ -50,12 +50,31 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, o options) error {
-	if min(o.nodes, o.heads, o.rate, o.runs) < 1 || o.scale <= 0 {
-		return errors.New("nodes, heads, rate, runs and scale must be positive")
+// check returns an error for the first value outside its range.
+func (o options) check() error {
+	for _, v := range []struct {
+		name            string
+		value, min, max float64
+	}{
+		{"NODES", float64(o.nodes), 1, 250},
+		{"RACKS", float64(o.racks), 0, float64(o.nodes)},
+		{"HEADS", float64(o.heads), 1, 9},
+		{"RATE", float64(o.rate), 1, 400_000},
+		{"UPLINK", float64(o.uplink), 0, 400_000},
+		{"SPREAD", o.spread, 0, 3600},
+		{"SCALE", o.scale, 0.001, 10},
+		{"RUNS", float64(o.runs), 1, 1000},
+	} {
+		if math.IsNaN(v.value) || v.value < v.min || v.value > v.max {
+			return fmt.Errorf("%s is %g: use %g to %g", v.name, v.value, v.min, v.max)
+		}
 	}
-	if o.racks < 0 || o.uplink < 0 || o.spread < 0 {
-		return errors.New("racks, uplink and spread must not be negative")
+	return nil
+}
+
+func run(ctx context.Context, o options) error {
+	if err := o.check(); err != nil {
+		return err
 	}
 	fmt.Printf("%d nodes, %d racks, %d heads; links %d Mbit/s, uplinks %d Mbit/s; starts within %g s\n", o.nodes, o.racks, o.heads, o.rate, o.uplink, o.spread)
 	var runs []comparison

@@ -26,16 +26,30 @@ type comparison struct {
 // seconds returns the time of a number of bytes on a link, without headers.
 func (o options) seconds(size int64) float64 { return float64(size) * 8 / 1e6 / float64(o.rate) }
 
-// idealKernels returns the time of all kernels and initrds on the links of the heads. The last node needs at least the time of
+// uplinkSeconds is like seconds for an uplink.
+func (o options) uplinkSeconds(size int64) float64 {
+	if o.racks == 0 || o.uplink == 0 {
+		return 0
+	}
+	return float64(size) * 8 / 1e6 / float64(o.uplink)
+}
+
+// idealKernels returns the time of all kernels and initrds on the links of the heads, or on slower uplinks. The last node needs at least the time of
 // its own copy, after its start.
 func (o options) idealKernels(s sizes) float64 {
 	one := o.seconds(s.kernel + s.initrd)
 	all := one * float64(o.nodes) / float64(o.heads)
-	return max(all, o.startOf(o.nodes-1)+one)
+	rack := o.uplinkSeconds(s.kernel+s.initrd) * float64(o.nodes) / float64(max(o.racks, 1))
+	return max(all, rack, o.startOf(o.nodes-1)+one)
+}
+
+// idealImage returns the time of one copy of the image on the slowest link.
+func (o options) idealImage(s sizes) float64 {
+	return max(o.seconds(s.image), o.uplinkSeconds(s.image))
 }
 
 // ideal returns the time of all kernels and initrds, and of one copy of the image.
-func (o options) ideal(s sizes) float64 { return o.idealKernels(s) + o.seconds(s.image) }
+func (o options) ideal(s sizes) float64 { return o.idealKernels(s) + o.idealImage(s) }
 
 // median returns the boot with the median time for each method. Of two middle values, it takes the slower one.
 func median(runs []comparison) comparison {
@@ -54,7 +68,7 @@ func megabytes(size int64) float64 { return float64(size) / 1e6 }
 
 func printHeader(o options, s sizes) {
 	fmt.Printf("kernel %.1f MB, initrd %.1f MB, image %.1f MB, unpacked %.0f MB\n", megabytes(s.kernel), megabytes(s.initrd), megabytes(s.image), megabytes(s.unpacked))
-	fmt.Printf("ideal: %.1f s = kernels and initrds %.1f s + L %.1f s\n\n", o.ideal(s), o.idealKernels(s), o.seconds(s.image))
+	fmt.Printf("ideal: %.1f s = kernels and initrds %.1f s + L %.1f s\n\n", o.ideal(s), o.idealKernels(s), o.idealImage(s))
 	fmt.Printf("%-13s %10s %12s %14s %16s %12s\n", "", "kernels", "whole boot", "time / ideal", "busiest uplink", "busy cores")
 }
 
