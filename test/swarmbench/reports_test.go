@@ -48,6 +48,9 @@ func BenchmarkReports(b *testing.B) {
 	if err := os.WriteFile(filepath.Join(dir, "descriptor.json"), text, 0o644); err != nil {
 		b.Fatal(err)
 	}
+	if err := os.WriteFile(filepath.Join(dir, "racks"), []byte("{}"), 0o644); err != nil {
+		b.Fatal(err)
+	}
 	for _, installer := range []string{"present", "older"} {
 		b.Run(installer, func(b *testing.B) {
 			for b.Loop() {
