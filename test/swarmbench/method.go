@@ -80,7 +80,7 @@ func self(program string) func(*peer) []string {
 
 // prepare creates the image and the files that the programs share.
 func (b *bench) prepare(ctx context.Context) error {
-	if err := setKernel(); err != nil {
+	if err := enlargeARPCache(); err != nil {
 		return err
 	}
 	for i := range b.extraImages {
@@ -127,8 +127,8 @@ func (b *bench) writeImage(ctx context.Context, name string) (desc swarm.Descrip
 	return desc, os.WriteFile(image+".json", text, 0o644)
 }
 
-// setKernel enlarges the ARP cache, which all network namespaces share.
-func setKernel() error {
+// enlargeARPCache changes limits that apply to all network namespaces.
+func enlargeARPCache() error {
 	for _, limit := range []string{"gc_thresh2", "gc_thresh3"} { // 1,024 entries are too few for BitTorrent
 		if err := os.WriteFile("/proc/sys/net/ipv4/neigh/default/"+limit, []byte("65536"), 0); err != nil {
 			return err
