@@ -130,6 +130,9 @@ var mayImport = map[string][]string{
 	"installer/internal/bootloader": {"installer/internal/disks", "installer/internal/efi", "installer/internal/tree", "internal/install/plan"},
 }
 
+// forAll lists the packages that every package may import. They import no package of this module.
+var forAll = []string{"internal/text/kernopts"}
+
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{
 	"github.com/hashicorp/raft":        {"consensus", "fsm"},
@@ -198,12 +201,12 @@ func TestImports(t *testing.T) {
 	for _, s := range sources(t) {
 		inTest := s.pkg == "test" || strings.HasPrefix(s.pkg, "test/") || s.pkg == "agent/agenttest"
 		allowed, known := mayImport[s.pkg]
-		if !known && !inTest {
+		if !known && !inTest && !slices.Contains(forAll, s.pkg) {
 			t.Errorf("%s: package %s is missing in mayImport", s.path, s.pkg)
 		}
 		for _, i := range s.file.Imports {
 			p, _ := strconv.Unquote(i.Path.Value)
-			if to, ours := strings.CutPrefix(p, module); ours && !inTest && !slices.Contains(allowed, to) {
+			if to, ours := strings.CutPrefix(p, module); ours && !inTest && !slices.Contains(allowed, to) && !slices.Contains(forAll, to) {
 				t.Errorf("%s: %s may not import %s", s.path, s.pkg, to)
 			}
 			for library, users := range fences {

@@ -297,4 +297,19 @@ func TestKernelOptions(t *testing.T) {
 	s.refused("node set n3 group=long", "too long")
 	s.luna(`node set n2 kernopts=a="b~c"`)
 	s.refused(`node set n2 kernopts-=c"`, "quote is not closed")
+
+	s.luna("node set n1 kernopts=")
+	s.luna("group set compute kernopts=")
+	for _, object := range []string{"osimage set compute", "group set compute", "node set n1"} {
+		s.luna(object + ` kernopts=console=tty1~acpi_osi="Windows~2015"~hugepagesz=1G~hugepages=16~--~single`)
+		for range 2 {
+			s.luna(object + " kernopts+=hugepagesz=2M~hugepages=16")
+			s.luna(object + ` kernopts+=acpi_osi="Windows~2020"`)
+		}
+		s.luna(object + " kernopts-=console")
+		s.luna(object+" kernopts-=console", "has no kernel option console")
+	}
+	each := `acpi_osi="Windows 2015" hugepagesz=1G hugepages=16 hugepagesz=2M hugepages=16 acpi_osi="Windows 2020" `
+	ends("n1", strings.Repeat(each, 3)+"-- single single single")
+	s.luna(`node set n1 kernopts+=a="b~~c"`, "iPXE passes only one blank")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -57,11 +58,7 @@ func newGRUBScript(data script, dir string, loader *inventory.ImageVersion) grub
 // grubWords splits a kernel command line as the kernel does, and removes the double quotes. GRUB would put a backslash before a
 // quote, and GRUB itself puts quotes around a word with blanks. The name of the initrd is only for iPXE.
 func grubWords(args string) (words []string) {
-	quoted := false
-	for _, word := range strings.FieldsFunc(args, func(r rune) bool {
-		quoted = quoted != (r == '"')
-		return r == ' ' && !quoted
-	}) {
+	for _, word := range kernopts.Split(args) {
 		if word != "initrd=initrd.img" {
 			words = append(words, strings.ReplaceAll(word, `"`, ""))
 		}

@@ -10,6 +10,7 @@ import (
 	"text/template"
 	"time"
 
+	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -258,7 +259,7 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 	}
 	args = append(args, "luna.heads="+strings.Join(heads[:min(len(heads), maxListed)], ","))
 	g, _ := s.Inventory.GroupByID(n.Group) // exists, because the node has a version
-	line := strings.Join(append(args, strings.Fields(s.Inventory.KernelOptions(g, n))...), " ")
+	line := strings.Join(append(args, kernopts.Split(s.Inventory.KernelOptions(g, n))...), " ")
 	if len(line) > maxCmdline {
 		return "", inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
 			"the kernel command line of node '%s' would be %d bytes long and the kernel takes %d: shorten the kernel options of osimage '%s', of the group or of the node", n.Name, len(line), maxCmdline, image.Name)

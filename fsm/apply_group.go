@@ -31,7 +31,7 @@ func (d *document) setGroups() error {
 			old = &inventory.Group{ID: id, Name: name, Interfaces: []inventory.Interface{}, GroupSettings: defaultGroup()}
 		}
 		g := *old
-		p.Drop("osimage", "bmcsetup", "domain", "interfaces").Into(&g)
+		p.Drop("osimage", "bmcsetup", "domain", "interfaces").IntoFormat(&g, d.tx.Format())
 		if err := d.setReferences(&g, p); err != nil {
 			return err
 		}

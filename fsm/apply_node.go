@@ -46,7 +46,7 @@ func (d *document) nodes() error {
 				return err
 			}
 		}
-		p.Into(&n.NodeSettings)
+		p.IntoFormat(&n.NodeSettings, d.tx.Format())
 		d.putNode(n)
 	}
 	return nil

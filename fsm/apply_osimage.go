@@ -28,7 +28,7 @@ func (d *document) osimages() error {
 			}
 			o.ID = id
 		}
-		p.Into(&o.OSImageSettings)
+		p.IntoFormat(&o.OSImageSettings, d.tx.Format())
 		if slices.Contains(p.Names(), "kernopts") && !p.Has("kernopts") { // added options can make them too long
 			if err := checkChangedKernopts(name, o.KernOpts); err != nil {
 				return err

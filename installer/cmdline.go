@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/microcode"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 // Boot has the parameters that a head writes on the kernel command line. Most have the names of Luna 1.2.
@@ -54,8 +55,8 @@ const TokenFile = plan.TokenFile
 // the kernel.
 func ParseCmdline(line string) (Boot, error) {
 	args := map[string]string{}
-	for _, word := range strings.Fields(line) {
-		name, value, _ := strings.Cut(word, "=")
+	for _, word := range kernopts.Split(line) {
+		name, value, _ := kernopts.Parse(word)
 		args[name] = value
 	}
 	if args["root"] != "luna" {
@@ -110,7 +111,7 @@ func ParseCmdline(line string) (Boot, error) {
 // kernel before root=luna.
 func options(line string) string {
 	_, line, _ = strings.Cut(line, "root=luna")
-	return strings.Join(slices.DeleteFunc(strings.Fields(line), func(word string) bool {
+	return strings.Join(slices.DeleteFunc(kernopts.Split(line), func(word string) bool {
 		return strings.HasPrefix(word, "luna.") || strings.HasPrefix(word, "initrd=") || strings.HasPrefix(word, "BOOTIF=")
 	}), " ")
 }

@@ -43,6 +43,7 @@ const (
 	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
+	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

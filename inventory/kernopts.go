@@ -3,6 +3,8 @@ package inventory
 import (
 	"strings"
 	"unicode"
+
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 // maxKernopts is the largest size of the kernel options, in bytes. A kernel on x86 accepts 2047 bytes. The options
@@ -20,6 +22,20 @@ func checkKernopts(object, name, opts string) error {
 		return invalid(object, name, "bad kernel option: %s", faults[0])
 	}
 	return nil
+}
+
+// KernoptsChange returns the kernel options that the patch adds and removes.
+func (p Patch[T]) KernoptsChange() (added, removed string) {
+	for _, l := range p.lists {
+		switch {
+		case p.table().fields[l.field].Name != "kernopts":
+		case l.remove:
+			removed = kernopts.Join(removed, l.items.(string))
+		default:
+			added = kernopts.Join(added, l.items.(string))
+		}
+	}
+	return added, removed
 }
 
 // isControl reports whether a kernel command line cannot contain the character.
@@ -46,7 +62,8 @@ func SplitKernopts(opts string) (good string, faults []string) {
 	}
 	if len(good) > maxKernopts {
 		faults = append(faults, "the options are too long: at most 1700 bytes are possible, because Luna adds options, and the kernel cuts off a command line of more than 2047 bytes")
-		good = good[:max(0, strings.LastIndexAny(good[:maxKernopts+1], " \t"))]
+		fitting := kernopts.Split(good[:maxKernopts+1] + "x") // the last option is incomplete, or only the x
+		good = strings.Join(fitting[:len(fitting)-1], " ")
 	}
 	return good, faults
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 // Patch contains values for some fields of an object of type T. The remaining fields of the object keep their
@@ -107,7 +109,10 @@ func (p Patch[T]) Check(name string) error { return p.check(objectOf(reflect.Typ
 
 // Into copies the given fields to the fields with the same name in dst. dst points to a struct. Fields that are
 // missing in dst are ignored.
-func (p Patch[T]) Into(dst any) {
+func (p Patch[T]) Into(dst any) { p.IntoFormat(dst, FormatVersion) }
+
+// IntoFormat is Into with the rules of a format. The state machine needs it for objects with kernel options.
+func (p Patch[T]) IntoFormat(dst any, format int) {
 	from, to := reflect.ValueOf(&p.Value).Elem(), reflect.ValueOf(dst).Elem()
 	target := fieldsOf(to.Type())
 	for i, f := range p.table().fields {
@@ -118,6 +123,12 @@ func (p Patch[T]) Into(dst any) {
 		field := to.FieldByIndex(target.fields[at].index)
 		if p.given&(1<<i) != 0 {
 			field.Set(f.normal(from.FieldByIndex(f.index)))
+		}
+		if f.Name == "kernopts" && format >= FormatOrderedKernopts {
+			if added, removed := p.KernoptsChange(); added != "" || removed != "" {
+				field.SetString(kernopts.Change(field.String(), added, removed))
+			}
+			continue
 		}
 		for _, l := range p.lists {
 			if l.field == i {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 // minVersionPrefix is the number of digits that an abbreviated ID of a version needs.
@@ -137,5 +139,5 @@ func (inv *Inventory) KernelOptions(g *Group, n *Node) string {
 	if n != nil {
 		parts[2] = n.KernOpts
 	}
-	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
+	return kernopts.Join(parts...)
 }

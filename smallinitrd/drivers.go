@@ -7,13 +7,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/image/kmod"
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 const (
@@ -43,9 +43,6 @@ func newDrivers() (*drivers, error) {
 	return d, err
 }
 
-// cmdlineWord matches a parameter of the kernel. Spaces in double quotes do not end a parameter.
-var cmdlineWord = regexp.MustCompile(`(?:[^\s"]|"[^"]*")+`)
-
 // readDrivers reads the descriptions of the modules below root, and applies the command line of the kernel.
 func readDrivers(root, cmdline string, insert func(name, parameters string) error) (*drivers, error) {
 	d := &drivers{modules: map[string]*kmod.Module{}, insert: insert, loaded: map[string]bool{}, seen: map[string]bool{}}
@@ -64,7 +61,7 @@ func readDrivers(root, cmdline string, insert func(name, parameters string) erro
 		}
 		d.modules[m.Name] = m
 	}
-	for _, word := range cmdlineWord.FindAllString(cmdline, -1) {
+	for _, word := range kernopts.Split(cmdline) {
 		if word[0] == '"' { // "MODULE.NAME=VALUE" means MODULE.NAME="VALUE"
 			word = strings.Replace(word[1:], "=", `="`, 1)
 		}

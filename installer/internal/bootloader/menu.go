@@ -8,23 +8,22 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 // The installer writes the menu itself. grub-mkconfig would start the newest kernel instead of the kernel of the version, and would add
 // the systems on other disks. A later grub-mkconfig or kernel-install on the node finds the same options in the usual files.
 
-var (
-	optionRE = regexp.MustCompile(`(?:[^\s"]|"[^"]*"?)+`) // as in the kernel, double quotes protect blanks
-	plainRE  = regexp.MustCompile(`^[\w.,:=/@+-]+$`)
-)
+var plainRE = regexp.MustCompile(`^[\w.,:=/@+-]+$`)
 
 // options returns the kernel options without the root. The options for the root of a network boot are left out.
 func (s System) options() (words []string) {
 	for _, array := range s.Arrays {
 		words = append(words, "rd.md.uuid="+array)
 	}
-	for _, word := range optionRE.FindAllString(s.Options, -1) {
-		if name, _, _ := strings.Cut(word, "="); !slices.Contains([]string{"root", "rootflags", "rootfstype", "BOOT_IMAGE"}, name) {
+	for _, word := range kernopts.Split(s.Options) {
+		if name, _, _ := kernopts.Parse(word); !slices.Contains([]string{"root", "rootflags", "rootfstype", "BOOT_IMAGE"}, name) {
 			words = append(words, word)
 		}
 	}

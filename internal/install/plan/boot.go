@@ -1,8 +1,7 @@
 package plan
 
 import (
-	"slices"
-	"strings"
+	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
 // TokenFile is the path of the boot token in the initrd.
@@ -19,11 +18,4 @@ const FeatureTorrent = "torrent"
 const FeatureCompressedRoot = "compressed-root"
 
 // KernelOption returns the value of an option in a kernel command line, or "". The last value counts, as in the kernel.
-func KernelOption(line, name string) string {
-	for _, word := range slices.Backward(strings.Fields(line)) {
-		if value, ok := strings.CutPrefix(strings.ReplaceAll(word, `"`, ""), name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
+func KernelOption(line, name string) string { return kernopts.Value(line, name) }

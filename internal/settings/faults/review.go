@@ -1,9 +1,7 @@
 package faults
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -24,7 +22,7 @@ func Review(c inventory.Command, before, after *inventory.Inventory) (warnings [
 				return nil, f.refusal()
 			}
 		}
-		warnings = inheritedOptions(apply.Document, after)
+		warnings = optionWarnings(apply.Document, before, after)
 	}
 	return append(warnings, warningsOf(now)...), nil
 }
@@ -99,39 +97,4 @@ func (f fault) isPacked(before, after *inventory.Inventory) bool {
 		g, ok = after.GroupByID(n.Group)
 	}
 	return ok && len(before.SortedVersions(g.OSImage)) > 0
-}
-
-// inheritedOptions warns if kernopts-= names an option that a group or a node inherits. The option stays. The warning is about
-// the command, and nothing is wrong with the stored settings.
-func inheritedOptions(d inventory.Document, inv *inventory.Inventory) []string {
-	warning := func(object, name, inherited, left string) []string {
-		kept := strings.Fields(left)
-		for option := range strings.FieldsSeq(inherited) {
-			if !slices.Contains(kept, option) {
-				return []string{fmt.Sprintf("%[1]s '%[2]s' inherits the kernel option %[3]s, so the option stays: `luna %[1]s show %[2]s --origin` names its object", object, name, option)}
-			}
-		}
-		return nil
-	}
-	for name, p := range d.Groups {
-		if g, ok := inv.Group(name); ok && !p.Has("kernopts") && slices.Contains(p.Names(), "kernopts") {
-			inherited := inv.KernelOptions(&inventory.Group{OSImage: g.OSImage}, nil)
-			left := inventory.GroupSettings{KernOpts: inherited}
-			p.Into(&left)
-			if w := warning("group", name, inherited, left.KernOpts); w != nil {
-				return w
-			}
-		}
-	}
-	for name, p := range d.Nodes {
-		if n, ok := inv.Node(name); ok && !p.Has("kernopts") && slices.Contains(p.Names(), "kernopts") {
-			g, _ := inv.GroupByID(n.Group) // each node has a group
-			left := inventory.NodeSettings{KernOpts: inv.KernelOptions(g, nil)}
-			p.Into(&left)
-			if w := warning("node", name, inv.KernelOptions(g, nil), left.KernOpts); w != nil {
-				return w
-			}
-		}
-	}
-	return nil
 }
