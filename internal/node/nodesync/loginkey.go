@@ -1,7 +1,8 @@
 package nodesync
 
 import (
-	"io"
+	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,15 +15,15 @@ import (
 // authorized returns the key that authorized_keys must have for a login, as in [authkeys.Line]. For a certificate, this is the key
 // of the authority.
 func authorized(s ssh.Signer) string {
-	key, err := ssh.ParsePublicKey(s.PublicKey().Marshal()) // the certificates of ssh-agent have another type
-	if err != nil {
-		key = s.PublicKey()
-	}
-	if certificate, ok := key.(*ssh.Certificate); ok {
+	key := s.PublicKey()
+	if certificate := certificateOf(key); certificate != nil {
 		key = certificate.SignatureKey
 	}
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
+
+// authorityRE matches the options of an authority that do not restrict a session.
+var authorityRE = regexp.MustCompile(`(?i)^cert-authority(,principals="[^"]*")?$`)
 
 // preferring returns a Login that first tries the keys which root has in a setup, without options. So the owner of an old and a new
 // key removes the old key as soon as the node has the new one.
@@ -35,7 +36,8 @@ func (l *Login) preferring(setup plan.Setup) *Login {
 	var first, rest []ssh.Signer
 	for _, key := range l.keys {
 		lines := authkeys.Find(wanted, authorized(key))
-		if len(lines) > 0 && lines[0].Options == "" {
+		isCertificate := certificateOf(key.PublicKey()) != nil
+		if len(lines) > 0 && (!isCertificate && lines[0].Options == "" || isCertificate && authorityRE.MatchString(lines[0].Options)) {
 			first = append(first, key)
 		} else {
 			rest = append(rest, key)
@@ -46,24 +48,33 @@ func (l *Login) preferring(setup plan.Setup) *Login {
 	return &sorted
 }
 
-// watch returns keys that store in used which of them has signed last. The client signs only with a key that the server accepts.
-func watch(keys []ssh.Signer, used *string) []ssh.Signer {
-	watched := slices.Clone(keys)
-	for i, key := range keys {
-		if signer, ok := key.(ssh.AlgorithmSigner); ok { // all keys of files and of ssh-agent
-			watched[i] = watchedKey{signer, used}
+// certificateOf returns nil if a key is nil or no certificate.
+func certificateOf(key ssh.PublicKey) *ssh.Certificate {
+	if key == nil {
+		return nil
+	}
+	parsed, _ := ssh.ParsePublicKey(key.Marshal()) // the certificates of ssh-agent have another type
+	certificate, _ := parsed.(*ssh.Certificate)
+	return certificate
+}
+
+// plainKey returns a key without its certificate.
+func plainKey(key ssh.PublicKey) ssh.PublicKey {
+	if certificate := certificateOf(key); certificate != nil {
+		return certificate.Key
+	}
+	return key
+}
+
+func sameKey(a, b ssh.PublicKey) bool {
+	return a != nil && b != nil && bytes.Equal(a.Marshal(), b.Marshal())
+}
+
+func find(keys []ssh.Signer, public ssh.PublicKey) ssh.Signer {
+	for _, k := range keys {
+		if sameKey(k.PublicKey(), public) {
+			return k
 		}
 	}
-	return watched
-}
-
-type watchedKey struct {
-	ssh.AlgorithmSigner
-	used *string
-}
-
-// SignWithAlgorithm implements [ssh.AlgorithmSigner].
-func (k watchedKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
-	*k.used = authorized(k)
-	return k.AlgorithmSigner.SignWithAlgorithm(rand, data, algorithm)
+	return nil
 }
