@@ -202,18 +202,36 @@ func (i *Image) fromLayout(f files, wanted string, platform v1.Platform) error {
 		return err
 	}
 	all := index.Manifests
+	if wanted == "" {
+		all = onlyImage(f, all, platform)
+	}
 	if wanted != "" || slices.ContainsFunc(all, func(d v1.Descriptor) bool { return d.Platform == nil || namesOf(d)[0] != namesOf(all[0])[0] }) {
 		var err error
 		if all, err = chooseName(all, namesOf, wanted); err != nil {
 			return err
 		}
 	}
-	top, err := choosePlatform(all, platform)
+	top, err := choosePlatform(f, all, platform)
 	if err != nil {
 		return err
 	}
 	i.Digest = top.Digest.String()
 	return i.follow(f, document{Manifests: []v1.Descriptor{top}}, platform)
+}
+
+// onlyImage reduces entries with the same name to the image for a platform, if there is exactly one.
+func onlyImage(f files, all []v1.Descriptor, platform v1.Platform) []v1.Descriptor {
+	if len(all) < 2 || slices.ContainsFunc(all, func(d v1.Descriptor) bool { return namesOf(d)[0] != namesOf(all[0])[0] }) {
+		return all
+	}
+	in := inspector{store: f}
+	err := in.inspect(all, 0)
+	fit, _ := sortOut(in.images, platform)
+	fit = append(fit, in.universal...)
+	if err != nil || len(fit) != 1 {
+		return all
+	}
+	return fit
 }
 
 // namesOf returns the names of an entry in the index of a layout. They can be empty.

@@ -12,18 +12,13 @@ import (
 	"hash"
 	"io"
 	"runtime"
-	"slices"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-const (
-	// maxDocument is the maximum size of an index, a manifest or a configuration. Registries accept manifests of 4 MiB.
-	maxDocument = 16 << 20
-	// maxIndexes is the maximum depth of indexes in indexes.
-	maxIndexes = 4
-)
+// maxDocument is the maximum size of an index, a manifest or a configuration. Registries accept manifests of 4 MiB.
+const maxDocument = 16 << 20
 
 // Options are the options of [Open].
 type Options struct {
@@ -110,7 +105,7 @@ func (i *Image) follow(s store, d document, platform v1.Platform) error {
 		if depth == maxIndexes {
 			return fmt.Errorf("the image has more than %d levels of indexes", maxIndexes)
 		}
-		next, err := choosePlatform(d.Manifests, platform)
+		next, err := choosePlatform(s, d.Manifests, platform)
 		if err == nil {
 			d, err = readDocument[document](s.manifest, next.Digest)
 		}
@@ -143,28 +138,6 @@ func (c configuration) check(want v1.Platform) error {
 		return fmt.Errorf("the image is for %s, not for %s: use another image, or --platform", c.Platform, want)
 	}
 	return nil
-}
-
-// choosePlatform returns the entry of an index for a platform. Without a wanted variant, it is the oldest variant, because
-// all machines can run it.
-func choosePlatform(all []v1.Descriptor, want v1.Platform) (v1.Descriptor, error) {
-	var fit []v1.Descriptor
-	var others []string
-	for _, d := range all {
-		switch {
-		case d.Platform == nil && len(all) == 1:
-			return d, nil
-		case d.Platform == nil || d.Platform.OS == "unknown": // a signature or an attestation
-		case d.Platform.Satisfies(want):
-			fit = append(fit, d)
-		default:
-			others = append(others, d.Platform.String())
-		}
-	}
-	if fit == nil {
-		return v1.Descriptor{}, fmt.Errorf("the source has no image for %s: choose one of [%s] with --platform", want, strings.Join(others, ", "))
-	}
-	return slices.MinFunc(fit, func(a, b v1.Descriptor) int { return strings.Compare(a.Platform.Variant, b.Platform.Variant) }), nil
 }
 
 // readDocument reads and verifies a JSON document.

@@ -32,11 +32,28 @@ const (
 type registry struct {
 	ctx        context.Context
 	puller     *remote.Puller
+	client     *http.Client // for blobs, because the puller cannot request a range
 	repository name.Repository
 }
 
+// connect logs in to the registry of a repository.
+func connect(ctx context.Context, repository name.Repository, login authn.Authenticator, t http.RoundTripper) (registry, error) {
+	authorized, err := retry(ctx, isTemporary, func() (http.RoundTripper, error) {
+		return transport.NewWithContext(ctx, repository.Registry, login, transport.NewUserAgent(t, "luna"), []string{repository.Scope(transport.PullScope)})
+	})
+	if err != nil {
+		return registry{}, err
+	}
+	puller, err := remote.NewPuller(remote.WithTransport(authorized))
+	return registry{ctx, puller, &http.Client{Transport: authorized, CheckRedirect: checkRedirect}, repository}, err
+}
+
+func (r registry) get(ref name.Reference) (*remote.Descriptor, error) {
+	return retry(r.ctx, isTemporary, func() (*remote.Descriptor, error) { return r.puller.Get(r.ctx, ref) })
+}
+
 func (r registry) manifest(h v1.Hash) (io.ReadCloser, error) {
-	d, err := r.puller.Get(r.ctx, r.repository.Digest(h.String()))
+	d, err := r.get(r.repository.Digest(h.String()))
 	if err != nil {
 		return nil, err
 	}
@@ -44,11 +61,9 @@ func (r registry) manifest(h v1.Hash) (io.ReadCloser, error) {
 }
 
 func (r registry) blob(h v1.Hash) (io.ReadCloser, error) {
-	l, err := r.puller.Layer(r.ctx, r.repository.Digest(h.String()))
-	if err != nil {
-		return nil, err
-	}
-	return l.Compressed()
+	u := url.URL{Scheme: r.repository.Scheme(), Host: r.repository.RegistryStr(), Path: "/v2/" + r.repository.RepositoryStr() + "/blobs/" + h.String()}
+	ctx, cancel := context.WithCancel(r.ctx)
+	return &resumer{ctx: ctx, cancel: cancel, client: r.client, url: u.String()}, nil
 }
 
 // fromRegistry opens an image in a registry.
@@ -68,11 +83,11 @@ func (i *Image) fromRegistry(ctx context.Context, s Source, a Access, platform v
 	if a.Username != "" || a.Token != "" {
 		login = authn.FromConfig(authn.AuthConfig{Username: a.Username, Password: a.Password, IdentityToken: a.Token})
 	}
-	puller, err := remote.NewPuller(remote.WithTransport(t), remote.WithAuth(login), remote.WithUserAgent("luna"))
+	r, err := connect(ctx, ref.Context(), login, t)
 	if err != nil {
-		return err
+		return a.explain(host, err)
 	}
-	top, err := puller.Get(ctx, ref)
+	top, err := r.get(ref)
 	if err != nil {
 		return a.explain(host, err)
 	}
@@ -81,15 +96,12 @@ func (i *Image) fromRegistry(ctx context.Context, s Source, a Access, platform v
 		return fmt.Errorf("read the manifest: %w", err)
 	}
 	i.Digest = top.Digest.String()
-	return i.follow(registry{ctx, puller, ref.Context()}, d, platform)
+	return i.follow(r, d, platform)
 }
 
 // explain adds the remedy to the error of the first request.
 func (a Access) explain(host string, err error) error {
-	status := 0
-	if refusal, ok := errors.AsType[*transport.Error](err); ok {
-		status = refusal.StatusCode
-	}
+	status := statusOf(err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, unreachable := errors.AsType[*net.OpError](err)
 	switch denied := status == http.StatusUnauthorized || status == http.StatusForbidden; {
@@ -136,10 +148,14 @@ func (t *transports) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	answer, err := next.RoundTrip(r)
-	if err == nil && r.Method == http.MethodGet && answer.StatusCode == http.StatusOK && answer.Header.Get("Accept-Ranges") == "bytes" {
-		answer.Body = newResumer(next, r, answer.Body)
+	if err != nil {
+		return nil, err
 	}
-	return answer, err
+	if err := checkBusy(answer); err != nil {
+		answer.Body.Close()
+		return nil, err
+	}
+	return answer, nil
 }
 
 func (t *transports) of(host string) (*http.Transport, error) {

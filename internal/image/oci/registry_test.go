@@ -27,6 +27,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
@@ -107,6 +108,37 @@ func TestPlatforms(t *testing.T) {
 		}
 	}
 	refused(t, source, Options{Platform: "linux/s390x"}, "choose one of ["+own+"/v9, "+own+", linux/riscv64] with --platform")
+}
+
+func TestEntriesWithoutPlatform(t *testing.T) {
+	indexOf := func(entries ...mutate.Appendable) v1.ImageIndex {
+		index := v1.ImageIndex(empty.Index)
+		for _, e := range entries {
+			index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: e})
+		}
+		return index
+	}
+	own := imageOf(t, v1.Platform{OS: "linux", Architecture: runtime.GOARCH}, "file=right")
+	other := imageOf(t, v1.Platform{OS: "linux", Architecture: "riscv64"}, "file=wrong")
+	attestation := imageOf(t, v1.Platform{OS: "unknown", Architecture: "unknown"}, "file=wrong")
+	registry := registryHandler(t)
+	for name, index := range map[string]v1.ImageIndex{
+		"images":             indexOf(attestation, other, own),
+		"indexes":            indexOf(indexOf(other), indexOf(attestation, own)),
+		"no platform at all": indexOf(attestation, imageOf(t, v1.Platform{}, "file=right")),
+	} {
+		dir := t.TempDir()
+		_, err := layout.Write(dir+"/nested", indexOf(index))
+		must(t, err)
+		_, err = layout.Write(dir, index)
+		must(t, err)
+		for _, source := range []string{push(t, registry, index), "oci:" + dir, "oci:" + dir + "/nested"} {
+			if tree, _ := mustUnpack(t, source, Options{}); read(t, tree, "file") != "right" {
+				t.Errorf("%s: the wrong image of %s", name, source)
+			}
+		}
+	}
+	refused(t, push(t, registry, indexOf(attestation, indexOf(other))), Options{}, "choose one of [linux/riscv64]")
 }
 
 // selfSigned returns a certificate for a host name, also in PEM.

@@ -52,7 +52,9 @@ func (i *Image) Unpack(ctx context.Context, tree string, progress func(done, tot
 	}
 	for n, l := range i.layers {
 		err := u.layer(ctx, l)
-		if _, corrupt := errors.AsType[flate.CorruptInputError](err); corrupt || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, tar.ErrHeader) {
+		if stopped, ok := errors.AsType[*downloadError](err); ok {
+			err = stopped // the present file is not the cause
+		} else if _, corrupt := errors.AsType[flate.CorruptInputError](err); corrupt || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, tar.ErrHeader) {
 			err = fmt.Errorf("the data is damaged: %w", err)
 		} else if errors.Is(err, io.ErrUnexpectedEOF) {
 			err = fmt.Errorf("the data is incomplete: %w", err)
