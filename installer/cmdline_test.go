@@ -64,3 +64,11 @@ func TestParseCmdline(t *testing.T) {
 		})
 	}
 }
+
+func TestCmdlineWithQuotes(t *testing.T) {
+	const want = `a=1 b="c  BOOTIF=x luna.ctty=d" a=1`
+	b, err := ParseCmdline("vmlinuz root=luna luna.node=n luna.heads=h:1 " + want + "\n")
+	if err != nil || b.Options != want || b.Console != "/dev/console" {
+		t.Errorf("%+v, %v", b, err)
+	}
+}
