@@ -5,17 +5,24 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-// numericConstants returns the constants whose expressions contain only numbers, by "directory.name".
+// numericConstants returns the constants whose expressions contain only numbers, by "directory.name", and the tags
+// maxLength, by "directory.Field".
 func numericConstants(t *testing.T) map[string]int {
 	t.Helper()
 	all := map[string]int{}
 	for _, s := range sources(t) {
 		for node := range ast.Preorder(s.file) {
+			if field, ok := node.(*ast.Field); ok && field.Tag != nil {
+				if n, err := strconv.Atoi(reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("maxLength")); err == nil {
+					all[s.pkg+"."+field.Names[0].Name] = n
+				}
+			}
 			spec, ok := node.(*ast.ValueSpec)
 			if !ok {
 				continue
@@ -58,6 +65,47 @@ func TestLimits(t *testing.T) {
 	} {
 		if listed[capacity] == 0 || listed[capacity] >= listed[input] {
 			t.Errorf("the page must list %s, with a lower value than %s", capacity, input)
+		}
+	}
+}
+
+// mayCut lists the files that may use a reader which ends in silence at a limit, with the reason why no input is lost.
+var mayCut = map[string]string{
+	"internal/text/bounded/bounded.go":     "refuses longer input",
+	"cli/cluster_backup.go":                "refuses a longer passphrase, and age refuses an incomplete header",
+	"cli/internal/input/file.go":           "refuses longer input",
+	"cli/internal/local/file.go":           "refuses a longer file",
+	"cli/join.go":                          "refuses a longer line",
+	"consensus/recover.go":                 "refuses another size",
+	"internal/formats/backup/backup.go":    "Open refuses a longer backup",
+	"internal/image/initrd/kernel.go":      "refuses a longer kernel",
+	"internal/install/nodefiles/tree.go":   "the caller refuses a longer file",
+	"cli/apply.go":                         "reads only yes or no",
+	"agent/status/machines.go":             "scans the short lines of a large list of the IEEE",
+	"boot/queue.go":                        "sends a file in parts",
+	"internal/image/artifact/pack.go":      "the size is known",
+	"internal/image/artifact/walk.go":      "the size is known",
+	"internal/image/squashfs/convert.go":   "the size is known",
+	"internal/install/microcode/select.go": "the size is known",
+	"smallinitrd/select.go":                "the size is known",
+	"internal/image/imagecheck/tree.go":    "examines the start of a file for warnings",
+	"internal/image/source/origin.go":      "reads marks that Luna has written",
+}
+
+func TestNoInputIsCut(t *testing.T) {
+	for _, s := range sources(t) {
+		if strings.HasPrefix(s.path, "test/") || mayCut[s.path] != "" {
+			continue
+		}
+		for node := range ast.Preorder(s.file) {
+			selector, ok := node.(*ast.SelectorExpr)
+			if !ok {
+				continue
+			}
+			switch name := types.ExprString(selector); name {
+			case "io.LimitReader", "io.LimitedReader", "bufio.NewScanner":
+				t.Errorf("%s: %s can cut input in silence: use bounded.ReadAll, or add the file to mayCut", s.path, name)
+			}
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -137,7 +138,10 @@ func (c *Client) exchange(req *http.Request) (*http.Response, error) {
 
 // readError returns the error in an answer.
 func readError(resp *http.Response) error {
-	b, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	b, err := bounded.ReadAll(resp.Body, 1<<20)
+	if errors.Is(err, bounded.ErrTooLong) {
+		b = []byte(err.Error())
+	}
 	var e inventory.Error
 	if json.Unmarshal(b, &e) == nil && e.Kind != "" {
 		return &e

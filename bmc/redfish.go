@@ -25,6 +25,8 @@ import (
 	"unicode"
 
 	"github.com/stmcginnis/gofish/common"
+
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 // This file has the HTTP requests of Redfish (DMTF DSP0266).
@@ -233,11 +235,11 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 	}
 	defer resp.Body.Close()
 	w.answered.Store(true)
-	switch content, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1)); {
+	switch content, err = bounded.ReadAll(resp.Body, maxAnswer); {
+	case errors.Is(err, bounded.ErrTooLong):
+		return nil, fmt.Errorf("the answer of %s for %s has more than %d bytes", w.addr, printable(u.Path), maxAnswer)
 	case err != nil:
 		return nil, w.unreachable(ctx, err)
-	case len(content) > maxAnswer:
-		return nil, fmt.Errorf("the answer of %s for %s has more than %d bytes", w.addr, printable(u.Path), maxAnswer)
 	case resp.StatusCode/100 != 2:
 		return nil, w.failed(r.method, u, resp, content)
 	}

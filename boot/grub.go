@@ -37,6 +37,7 @@ type grubScript struct {
 	Retry   bool     // the failure of GRUB may be temporary
 	Words   []string // of the kernel command line
 	Names   []string // of the nodes in the menu
+	Omitted int      // nodes that do not fit into the menu
 }
 
 // newGRUBScript returns the common data of the scripts for the GRUB of a version.

@@ -25,6 +25,8 @@ func (h signedFiles) script(q signedRequest) (string, error) {
 		for n := range s.Inventory.Nodes() {
 			if n.MAC == "" && len(menu.Names) < maxMenu {
 				menu.Names = append(menu.Names, n.Name)
+			} else if n.MAC == "" {
+				menu.Omitted++
 			}
 		}
 		return render("grub-menu", menu), nil

@@ -2,8 +2,8 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/image/oci"
+	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/internal/text/textfile"
 )
 
@@ -110,10 +111,10 @@ func readRegistryPassword(s *session, user string) (string, error) {
 		text, err = term.ReadPassword(int(in.Fd()))
 		fmt.Fprintln(s.cmd.ErrOrStderr())
 	} else {
-		text, err = io.ReadAll(io.LimitReader(s.cmd.InOrStdin(), limit+1))
+		text, err = bounded.ReadAll(s.cmd.InOrStdin(), limit)
 	}
 	password := strings.TrimRight(string(textfile.Decode(text)), "\r\n")
-	if err == nil && (password == "" || len(text) > limit) {
+	if err == nil && password == "" || errors.Is(err, bounded.ErrTooLong) {
 		err = usagef("--username needs a password of at most 64 KiB on stdin")
 	}
 	return password, err

@@ -2,10 +2,11 @@ package cli
 
 import (
 	"encoding/json"
-	"io"
+	"fmt"
 	"net/http"
 
 	"github.com/clustervision/luna/internal/formats/e94f7f4"
+	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -27,9 +28,9 @@ func (t *transport) checkRelease(r *http.Request) error {
 		return err
 	}
 	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxHeadStatus))
+	b, err := bounded.ReadAll(resp.Body, maxHeadStatus)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the status of the head: %w", err)
 	}
 	var head struct {
 		Name   string

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -22,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 const (
@@ -223,7 +223,7 @@ func (h *heads) do(ctx context.Context, head string, r request) (body []byte, ta
 		return nil, "", err
 	}
 	defer resp.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(resp.Body, maxPlan+1))
+	data, err := bounded.ReadAll(resp.Body, maxPlan)
 	switch {
 	case resp.StatusCode == http.StatusNotModified:
 		return nil, r.tag, nil
@@ -234,10 +234,10 @@ func (h *heads) do(ctx context.Context, head string, r request) (body []byte, ta
 			err = fmt.Errorf("%w: %w", errRefused, err)
 		}
 		return nil, "", err
+	case errors.Is(err, bounded.ErrTooLong):
+		return nil, "", fmt.Errorf("%s %s: the answer is larger than %d bytes", r.method, r.path, maxPlan)
 	case err != nil:
 		return nil, "", fmt.Errorf("%s %s: the answer ended after %d bytes: %w", r.method, r.path, len(data), err)
-	case len(data) > maxPlan:
-		return nil, "", fmt.Errorf("%s %s: the answer is larger than %d bytes", r.method, r.path, maxPlan)
 	}
 	return data, resp.Header.Get("ETag"), nil
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -17,6 +16,8 @@ import (
 	"time"
 
 	"github.com/anacrolix/torrent/bencode"
+
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 const (
@@ -83,9 +84,9 @@ func (d *Download) announce(ctx context.Context, tracker string, parameters url.
 	if resp.StatusCode != http.StatusOK {
 		return r, fmt.Errorf("the tracker answers %s", resp.Status)
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
+	body, err := bounded.ReadAll(resp.Body, 64<<10)
 	if err != nil {
-		return r, err
+		return r, fmt.Errorf("read the answer of the tracker: %w", err)
 	}
 	if err := bencode.Unmarshal(body, &r); err != nil {
 		return r, fmt.Errorf("read the answer of the tracker: %w", err)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -21,6 +20,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/boot/tftp"
+	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -197,7 +197,7 @@ func readScript(ctx context.Context, r *result) error {
 	if err == nil {
 		defer answer.Body.Close()
 		var text []byte
-		if text, err = io.ReadAll(io.LimitReader(answer.Body, 1<<20)); err == nil && answer.StatusCode != http.StatusOK {
+		if text, err = bounded.ReadAll(answer.Body, 1<<20); err == nil && answer.StatusCode != http.StatusOK {
 			err = errors.New(strings.TrimSpace(string(text)))
 		}
 	}

@@ -1,8 +1,6 @@
 package nodes
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -180,8 +178,8 @@ func resolve(ctx context.Context, a netip.Addr) inventory.MAC {
 // macIn returns the MAC address of an IPv4 address in the format of arpTable, or "". The columns are the IP address, the
 // hardware type, flags, the MAC address, a mask and the device. Without an answer to ARP, the MAC address is 00:00:00:00:00:00.
 func macIn(table []byte, a netip.Addr) inventory.MAC {
-	for lines := bufio.NewScanner(bytes.NewReader(table)); lines.Scan(); {
-		columns := strings.Fields(lines.Text())
+	for line := range strings.Lines(string(table)) {
+		columns := strings.Fields(line)
 		if len(columns) < 4 || columns[0] != a.String() {
 			continue
 		}

@@ -3,10 +3,12 @@ package web
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 // TLS returns a configuration that sends the certificate of the site to browsers. Heads, `luna` and other clients continue to
@@ -66,8 +68,8 @@ func readPEM(file string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxPEM+1))
-	if len(b) > maxPEM {
+	b, err := bounded.ReadAll(f, maxPEM)
+	if errors.Is(err, bounded.ErrTooLong) {
 		return nil, fmt.Errorf("%s is longer than %d MB: name a file in PEM format", file, maxPEM>>20)
 	}
 	return b, err

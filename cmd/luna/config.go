@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/agent"
+	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/internal/text/textfile"
 )
 
@@ -172,8 +173,8 @@ func readLimited(file string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxConfig+1))
-	if len(b) > maxConfig {
+	b, err := bounded.ReadAll(f, maxConfig)
+	if errors.Is(err, bounded.ErrTooLong) {
 		return nil, fmt.Errorf("%s is longer than %d MB: name a file such as %s", file, maxConfig>>20, packagedFile)
 	}
 	return textfile.Decode(b), err

@@ -6,7 +6,6 @@ import (
 	"debug/elf"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 // Init is the program that both initrds start, unless the kernel option init names another program.
@@ -101,7 +101,7 @@ func checkLibraries(ctx context.Context, dir, program string, binary *elf.File) 
 		if segment.Type != elf.PT_INTERP {
 			continue
 		}
-		linker, err := io.ReadAll(io.LimitReader(segment.Open(), unix.PathMax))
+		linker, err := bounded.ReadAll(segment.Open(), unix.PathMax)
 		if err != nil {
 			return fmt.Errorf("%s is damaged: %w", program, err)
 		}

@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 // maxDocument is the maximum size of an index, a manifest or a configuration. Registries accept manifests of 4 MiB.
@@ -155,8 +157,8 @@ func readDocument[T any](open func(v1.Hash) (io.ReadCloser, error), digest v1.Ha
 
 // decode reads a JSON document into v, and returns its digest.
 func decode(r io.Reader, v any) (v1.Hash, error) {
-	text, err := io.ReadAll(io.LimitReader(r, maxDocument+1))
-	if len(text) > maxDocument {
+	text, err := bounded.ReadAll(r, maxDocument)
+	if errors.Is(err, bounded.ErrTooLong) {
 		err = fmt.Errorf("the document has more than %d MiB", maxDocument>>20)
 	}
 	if err == nil {
