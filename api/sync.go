@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"time"
 
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
@@ -35,6 +37,9 @@ func syncRoutes(s *server) {
 	) (*body[Setups], error) {
 		reveal(ctx, true)
 		setups, err := collect(in.Name)
+		if oldclient.Predates(ctx, inventory.FormatAccountDates) {
+			nodesync.WithoutDates(setups, time.Now())
+		}
 		return &body[Setups]{setups}, err
 	})
 	job(s, RoleAdmin, "/v1/nodes/{name}/sync", "Give running nodes their files and accounts, with the SSH keys of root on this head",

@@ -114,6 +114,12 @@ var planFeatures = []planFeature{
 		name: installerMicrocode, fields: "microcode", optional: true,
 		what: "notice a changed CPU", used: func(p Plan) bool { return p.Microcode != "" },
 	},
+	{
+		name: plan.FeatureDates, fields: "setup.accounts.dates", optional: true, what: "let accounts and passwords expire",
+		used: func(p Plan) bool {
+			return p.Setup != nil && slices.ContainsFunc(p.Setup.Accounts, plan.Account.HasDates)
+		},
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

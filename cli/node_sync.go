@@ -30,8 +30,8 @@ step. Then the reload commands of the changed files run.
 
 The command logs in as root with the keys of ssh-agent and ~/.ssh/id_*. It accepts only
 the host keys that Luna derives. For nodes with the host keys of their osimage, it reads
-~/.ssh/known_hosts and /etc/ssh/ssh_known_hosts. The timeout for each node is two
-minutes, or the time in --timeout.
+~/.ssh/known_hosts and /etc/ssh/ssh_known_hosts. A node is missed after two minutes
+without progress, or after the time in --timeout.
 
 The command leaves out a change of root's keys or account after which its own key could
 not log in, and reports a problem. A sync with another key removes the old key.

@@ -40,6 +40,7 @@ const (
 	FormatFinalOrders      = 9 // an ended order for disks cannot return
 	FormatRepeatedProbes   = 9 // all heads repeat the DHCP request of luna doctor
 	FormatRestartsOverSSH  = 9 // reports and answers to pings can arrive before or after the record of a restart
+	FormatAccountDates     = 9 // a sync writes the expiry of accounts
 	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage

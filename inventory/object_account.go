@@ -1,13 +1,17 @@
 package inventory
 
 import (
+	"cmp"
 	"iter"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/authkeys"
 )
 
@@ -31,6 +35,9 @@ type AccountSettings struct {
 	Password string   `json:"password" maxLength:"512" secret:"true" doc:"hash of the password, as in /etc/shadow; no login with a password by default"`
 	SSHKeys  *string  `json:"ssh_keys" text:"long" keysSince:"9" maxLength:"65536" doc:"public keys that may log in, as lines of authorized_keys"`
 	Comment  *string  `json:"comment" text:"long" doc:"comment"`
+
+	Expires *string `json:"expires" since:"9" doc:"first day without a login, such as 2030-01-31; never by default"`
+	Aging   *string `json:"aging" since:"9" doc:"aging of the password, as the fields LAST:MIN:MAX:WARN:INACTIVE of /etc/shadow; none by default"`
 }
 
 // maxAccounts limits the number of accounts, because the plan of each node contains all accounts.
@@ -41,6 +48,7 @@ const accountName = `[A-Za-z0-9_][A-Za-z0-9_.@-]{0,30}[A-Za-z0-9_.$-]?`
 
 var (
 	accountRE = regexp.MustCompile(`^` + accountName + `$`)
+	agingRE   = regexp.MustCompile(`^\d{0,7}(:\d{0,7}){4}$`)
 	// hashRE matches the hashes of crypt(5) with a prefix, and locked passwords. So a plain password is refused.
 	hashRE = regexp.MustCompile(`^[!*]*(\$[0-9a-z]+\$[!-9;-~]+)?$`)
 )
@@ -107,6 +115,9 @@ func (a AccountSettings) check(name string, p Patch[AccountSettings]) error {
 	if !hashRE.MatchString(a.Password) && !strings.HasPrefix(a.Password, Masked) {
 		return invalid(tAccount, name, "the password of account '%s' must be a hash as in /etc/shadow: `openssl passwd -6` makes one", name)
 	}
+	if err := a.checkDates(name); err != nil {
+		return err
+	}
 	edited := AccountSettings{SSHKeys: new(strings.Join(p.words("ssh_keys"), "\n"))}
 	for i, key := range slices.Concat(edited.Keys(), a.Keys()) {
 		if _, _, _, _, err := ssh.ParseAuthorizedKey([]byte(key)); err != nil || hasBreak(strings.ReplaceAll(key, "\t", " ")) {
@@ -114,4 +125,32 @@ func (a AccountSettings) check(name string, p Patch[AccountSettings]) error {
 		}
 	}
 	return checkCount(tAccount, name, "members", len(a.Members), maxAccounts)
+}
+
+func (a AccountSettings) checkDates(name string) error {
+	expires := *cmp.Or(a.Expires, new(""))
+	aging := *cmp.Or(a.Aging, new(""))
+	day, err := time.Parse(time.DateOnly, expires)
+	switch {
+	case expires+aging != "" && name == "root":
+		return invalid(tAccount, name, "account 'root' cannot expire, because a sync could then no longer log in: leave out expires and aging")
+	case expires != "" && (err != nil || day.Unix() < 0):
+		return invalid(tAccount, name, "account '%s' cannot expire on '%s': write a day from 1970 on, such as 2030-01-31", name, shorten(expires))
+	case aging != "" && !agingRE.MatchString(aging):
+		return invalid(tAccount, name, "'%s' cannot be the aging of account '%s': write LAST:MIN:MAX:WARN:INACTIVE in days as in /etc/shadow, such as 21000:0:90:7:30", shorten(aging), name)
+	}
+	return nil
+}
+
+// ShadowDates returns Aging and Expires as the fields 3 to 8 of /etc/shadow, or "" if nothing expires.
+func (a *Account) ShadowDates() string {
+	if a.Aging == nil && a.Expires == nil || a.Name == "root" { // a renamed account can have the fields
+		return ""
+	}
+	dates := *cmp.Or(a.Aging, new("::::")) + ":"
+	if a.Expires != nil {
+		day, _ := time.Parse(time.DateOnly, *a.Expires) // a stored day is valid
+		dates += strconv.Itoa(max(plan.Day(day), 1))    // some programs read 0 as never
+	}
+	return dates
 }

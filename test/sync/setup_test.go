@@ -23,7 +23,7 @@ import (
 // makeImage creates the tree $1, and the keys of root and of a user in $2. /usr/bin has only coreutils and two shells.
 const makeImage = `set -e
 mkdir -p "$1" "$2/.ssh" && cd "$1"
-mkdir -p boot dev etc/pam.d etc/ssh home host proc root/.ssh run tmp usr/bin usr/lib/modules/6.1.0 usr/lib64 usr/sbin usr/share var/lib
+mkdir -p boot dev etc/pam.d etc/ssh home host opt proc root/.ssh run tmp usr/bin usr/lib/modules/6.1.0 usr/lib64 usr/sbin usr/share var/lib
 chmod 1777 tmp
 for dir in bin sbin lib lib64; do ln -s usr/$dir $dir; done
 for p in $(dpkg -L coreutils | sed -n 's,^\(/usr\)\?/bin/,,p') bash dash; do ln -sf /host/$p usr/bin/$p; done

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,6 +36,8 @@ func TestSync(t *testing.T) {
 		{"UserFindsNoSecret", userFindsNoSecret},
 		{"LinksOfUsers", linksOfUsers},
 		{"FailedReload", failedReload},
+		{"Progress", progress},
+		{"Expiry", expiry},
 		{"AtOnce", atOnce},
 		{"BrokenConnection", brokenConnection},
 		{"FullDisk", fullDisk},
@@ -214,22 +215,9 @@ func brokenConnection(c *cluster) {
 	content := strings.Repeat("touch /tmp/ran\n", 60_000)
 	c.apply(map[string]fields{"/etc/issue": {"content": content}})
 	for _, n := range c.nodes[:2] {
-		relay, err := n.Listen(":2222")
-		c.must(err)
-		go func() {
-			defer relay.Close()
-			var client, server net.Conn
-			if client, err = relay.Accept(); err == nil {
-				defer client.Close()
-				server, err = n.Dial(c.Context(), "tcp", n.address+":22")
-			}
-			if err == nil {
-				defer server.Close()
-				go io.Copy(client, server)
-				_, _ = io.CopyN(server, client, int64(len(content)/2))
-			}
-		}()
+		wait := c.relay(n, func(server io.Writer, client io.Reader) { _, _ = io.CopyN(server, client, int64(len(content)/2)) })
 		c.contains(c.sync(1, n.Name(), "--port", "2222"), "missed: the connection is lost")
+		wait()
 		c.must(site.Until(c.Context(), 20*time.Second, "the temporary file is removed", func() error {
 			if left, _ := filepath.Glob(n.root + "/etc/.luna*"); left != nil {
 				return fmt.Errorf("%v is left", left)
@@ -322,6 +310,7 @@ func equalsBoot(c *cluster) {
 	const list = `cd "$1" && find etc home opt root var -printf '%p %y %m %U:%G %l\n' | sort &&
 		find etc home opt root var -type f ! -name record.json | sort | xargs sha256sum`
 	for _, n := range c.nodes[:2] {
+		c.must(os.RemoveAll(n.root + "-again"))
 		c.must(c.install(n, n.root+"-again"))
 		state := func(root string) string { return c.run(exec.CommandContext(c.Context(), "sh", "-c", list, "sh", root)) }
 		if diff := cmp.Diff(state(n.root+"-again"), state(n.root)); diff != "" {

@@ -48,6 +48,8 @@ func AccountTable(a api.Account) *Table {
 		fields[name] = AccountRow(a)[i+1]
 	}
 	fields["fullname"], fields["home"], fields["shell"] = orUnset(Deref(a.FullName)), orUnset(Deref(a.Home)), orUnset(Deref(a.Shell))
+	fields["expires"] = orUnset(Deref(a.Expires))
+	fields["aging"] = orUnset(Deref(a.Aging))
 	return showTable(a.Name, fields, a.Comment)
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/text/kernopts"
 )
 
@@ -55,22 +56,19 @@ func (s System) usesBLS() bool {
 	return s.has("/usr/lib/kernel/install.d/20-grub.install") && !strings.Contains(s.read("/etc/default/grub"), "GRUB_ENABLE_BLSCFG=false")
 }
 
-const defaultsMark = "# The kernel options of the node, written by luna-install.\n"
-
 // writeDefaults writes the settings for the tools of the distribution. Later lines replace earlier lines.
 func (s System) writeDefaults() error {
 	// The graphical menu hangs on a machine without a graphics card.
-	text := defaultsMark + "GRUB_CMDLINE_LINUX=" + quote(s.grubWords()) + "\nGRUB_CMDLINE_LINUX_DEFAULT=\nGRUB_TERMINAL=console\nGRUB_DISABLE_OS_PROBER=true\n"
+	text := "GRUB_CMDLINE_LINUX=" + quote(s.grubWords()) + "\nGRUB_CMDLINE_LINUX_DEFAULT=\nGRUB_TERMINAL=console\nGRUB_DISABLE_OS_PROBER=true\n"
 	if s.has("/etc/debian_version") {
-		return s.write("/etc/default/grub.d/zz-luna.cfg", text)
+		return s.write(bootfiles.GrubDropIn, bootfiles.WithGrub("", text))
 	}
 	var err error
 	if s.usesBLS() {
-		text += "GRUB_ENABLE_BLSCFG=true\n"
-		err = s.write("/etc/kernel/cmdline", s.rootOption()+strings.Join(s.options(), " ")+"\n")
+		text += bootfiles.GrubBLS
+		err = s.write(bootfiles.KernelCmdline, s.rootOption()+strings.Join(s.options(), " ")+"\n")
 	}
-	old, _, _ := strings.Cut(s.read("/etc/default/grub"), defaultsMark)
-	return errors.Join(err, s.write("/etc/default/grub", strings.TrimLeft(strings.TrimRight(old, "\n")+"\n", "\n")+text))
+	return errors.Join(err, s.write(bootfiles.GrubDefaults, bootfiles.WithGrub(s.read(bootfiles.GrubDefaults), text)))
 }
 
 // writeMenu writes grub.cfg for the files kernel and initrd in /boot.

@@ -15,6 +15,7 @@ import (
 	securejoin "github.com/cyphar/filepath-securejoin"
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/plan"
 )
 
@@ -160,12 +161,7 @@ func (l *Layout) Configure(ctx context.Context, root, efi string) error {
 		}
 		mounts = append(mounts, "UUID="+s.UUID+" /boot/efi vfat umask=0077,nofail 0 0") // the system starts without this disk
 	}
-	hasRoot := l.Boot().RootUUID != ""
-	err := replaceLines(root, "/etc/fstab", mounts, func(f []string) bool {
-		isDevice := strings.HasPrefix(f[0], "/dev/") || strings.Contains(f[0], "=")
-		return len(f) > 2 && (hasRoot && (slices.Contains([]string{"/boot", "/boot/efi"}, path.Clean(f[1])) || f[2] == plan.Swap && isDevice) ||
-			slices.ContainsFunc(l.volumes, func(v *volume) bool { return v.Mount == path.Clean(f[1]) }))
-	})
+	err := addLines(root, bootfiles.Fstab, mounts)
 	if err != nil || arrays == nil {
 		return err
 	}
@@ -173,7 +169,7 @@ func (l *Layout) Configure(ctx context.Context, root, efi string) error {
 	if _, err := os.Lstat(root + "/etc/mdadm"); err == nil { // Debian
 		conf = "/etc/mdadm/mdadm.conf"
 	}
-	return replaceLines(root, conf, arrays, func(f []string) bool { return f[0] == "ARRAY" })
+	return addLines(root, conf, arrays)
 }
 
 // fstab returns the lines of a volume. The loss of a disk must not stop the boot because of swap or of scratch on a RAID 0.
@@ -191,11 +187,8 @@ func (v *volume) fstab() (lines []string) {
 	return lines
 }
 
-const ownLines = "# The declared disks, written by luna-install."
-
-// replaceLines puts lines at the beginning of a file in the tree. isOld selects the lines that they replace, which describe the
-// machine on which the image was made.
-func replaceLines(root, name string, lines []string, isOld func(fields []string) bool) error {
+// addLines puts lines at the beginning of a file in the tree.
+func addLines(root, name string, lines []string) error {
 	file, err := securejoin.SecureJoin(root, name)
 	if err != nil {
 		return err
@@ -204,13 +197,5 @@ func replaceLines(root, name string, lines []string, isOld func(fields []string)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	lines = append([]string{ownLines}, lines...)
-	all := slices.Clone(lines)
-	for line := range strings.Lines(string(old)) {
-		line = strings.TrimRight(line, "\r\n")
-		if f := strings.Fields(line); !slices.Contains(lines, line) && (len(f) == 0 || f[0][0] == '#' || !isOld(f)) {
-			all = append(all, line)
-		}
-	}
-	return os.WriteFile(file, []byte(strings.Join(all, "\n")+"\n"), 0o644)
+	return os.WriteFile(file, []byte(bootfiles.WithDeclared(name, string(old), lines)), 0o644)
 }

@@ -11,15 +11,10 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/install/bootfiles"
 )
 
 const fstabPath = "etc/fstab"
-
-// luna-install writes the lines between these two comments.
-const (
-	fstabBegin = "# Written by luna-install from what the partscript mounted. An entry for / outside of these lines replaces them.\n"
-	fstabEnd   = "# End of the lines of luna-install.\n"
-)
 
 // fstabEntry is a line of /etc/fstab.
 type fstabEntry struct {
@@ -31,18 +26,13 @@ func (e fstabEntry) String() string {
 	return strings.Join([]string{escape(e.source), escape(e.point), e.fstype, e.options, "0", fmt.Sprint(e.pass)}, " ") + "\n"
 }
 
-// escape escapes a field of fstab. unescape is the inverse.
+// escape escapes a field of fstab. bootfiles.Unescape is the inverse.
 func escape(s string) string {
 	return strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`).Replace(s)
 }
 
-// unescape decodes the octal escapes of fstab, /proc/swaps and mount options.
-func unescape(s string) string {
-	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
-}
-
 // WriteFstab writes the file systems that are mounted on the target into the fstab of the tree. It writes
-// nothing if the root is in memory, or if an administrator's fstab has an entry for the root.
+// nothing if the root is in memory.
 //
 // WriteFstab runs before the postscript, because a boot loader reads the fstab, and again after the postscript,
 // because the script may mount file systems or write its own fstab. File systems that the partscript has
@@ -94,36 +84,13 @@ func (t *Target) persist(e fstabEntry) {
 	}
 }
 
-// mergeFstab replaces the lines of luna-install in text with the entries. Entries of an administrator have
-// priority: an entry for the root replaces all lines, and any other entry replaces the line for the same mount
-// point. Entries with a tmpfs on the root are removed, because scripts of Luna 1.2 add them on every node.
+// mergeFstab replaces the lines of luna-install in text with the entries.
 func mergeFstab(text string, entries []fstabEntry) string {
-	if before, rest, ok := strings.Cut(text, fstabBegin); ok {
-		_, after, _ := strings.Cut(rest, fstabEnd)
-		text = before + after
-	}
-	var kept strings.Builder
-	taken := map[string]bool{}
-	for line := range strings.Lines(text) {
-		f := strings.Fields(line)
-		if len(f) >= 3 && !strings.HasPrefix(f[0], "#") {
-			if f[1] == "/" && (f[2] == "tmpfs" || f[2] == "ramfs" || f[2] == "rootfs") {
-				continue
-			}
-			taken[path.Clean(unescape(f[1]))] = true
-		}
-		kept.WriteString(line)
-	}
-	if taken["/"] {
-		return text
-	}
-	var own strings.Builder
+	var lines []string
 	for _, e := range entries {
-		if e.fstype == "swap" || !taken[e.point] {
-			own.WriteString(e.String())
-		}
+		lines = append(lines, e.String())
 	}
-	return fstabBegin + own.String() + fstabEnd + kept.String()
+	return bootfiles.WithMounted(text, lines)
 }
 
 // onDevice reports whether a file system is on a disk of the machine.
@@ -187,7 +154,7 @@ func activeSwap() []swap {
 	var all []swap
 	for line := range strings.Lines(string(text)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0] != "Filename" {
-			all = append(all, swap{unescape(f[0]), f[1]})
+			all = append(all, swap{bootfiles.Unescape(f[0]), f[1]})
 		}
 	}
 	return all

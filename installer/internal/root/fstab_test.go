@@ -11,6 +11,11 @@ import (
 	"github.com/clustervision/luna/installer/internal/nodetest"
 )
 
+const (
+	fstabBegin = "# Written by luna-install from what the partscript mounted. An entry for / outside of these lines replaces them.\n"
+	fstabEnd   = "# End of the lines of luna-install.\n"
+)
+
 func TestMergeFstab(t *testing.T) {
 	t.Parallel()
 	entries := []fstabEntry{
@@ -20,13 +25,14 @@ func TestMergeFstab(t *testing.T) {
 	}
 	const all = "UUID=1 / ext4 defaults 0 1\nUUID=2 /boot ext2 defaults 0 2\nUUID=3 none swap sw 0 0\n"
 	const stale = fstabBegin + "UUID=9 / xfs defaults 0 0\n" + fstabEnd
+	none := fstabBegin + strings.ReplaceAll(all, "UUID", "# replaced: UUID") + fstabEnd
 	for _, c := range []struct{ name, text, want string }{
 		{"empty", "", fstabBegin + all + fstabEnd},
 		{"comments", "# / is a disk\n", fstabBegin + all + fstabEnd + "# / is a disk\n"},
 		{"again", stale + "head:/home /home nfs defaults 0 0\n", fstabBegin + all + fstabEnd + "head:/home /home nfs defaults 0 0\n"},
-		{"the administrator's", "LABEL=root / ext4 noatime 0 1\n", "LABEL=root / ext4 noatime 0 1\n"},
-		{"the postscript's", stale + "LABEL=root\t/\text4 noatime 0 1\n", "LABEL=root\t/\text4 noatime 0 1\n"},
-		{"own boot", "LABEL=b /boot/ ext2 ro 0 0\n", fstabBegin + strings.Replace(all, "UUID=2 /boot ext2 defaults 0 2\n", "", 1) + fstabEnd + "LABEL=b /boot/ ext2 ro 0 0\n"},
+		{"the administrator's", "LABEL=root / ext4 noatime 0 1\n", none + "LABEL=root / ext4 noatime 0 1\n"},
+		{"the postscript's", stale + "LABEL=root\t/\text4 noatime 0 1\n", none + "LABEL=root\t/\text4 noatime 0 1\n"},
+		{"own boot", "LABEL=b /boot/ ext2 ro 0 0\n", fstabBegin + strings.Replace(all, "UUID=2", "# replaced: UUID=2", 1) + fstabEnd + "LABEL=b /boot/ ext2 ro 0 0\n"},
 		{"that of a diskless node", "tmpfs   /       tmpfs    defaults        0 0\n", fstabBegin + all + fstabEnd},
 		{"no newline at the end", "# x", fstabBegin + all + fstabEnd + "# x"},
 	} {

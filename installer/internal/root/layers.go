@@ -3,13 +3,14 @@ package root
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/install/bootfiles"
 )
 
 // A compressed root is an overlay. One tmpfs has the artifact and the changes. The tmpfs is visible only during the installation,
@@ -51,28 +52,24 @@ func (t *Target) DetachLayers() {
 	}
 }
 
-// WriteMemoryFstab adapts the fstab of the tree to a root in memory. An overlay gets no entry for the root: the system would
-// apply the options of the entry, and an overlay refuses options of other file systems.
+// WriteMemoryFstab adapts the fstab of the tree to a root in memory.
 func (t *Target) WriteMemoryFstab() error {
-	if fstype, err := t.mounted(); err != nil {
+	fstype, err := t.mounted()
+	if err != nil {
 		return err
-	} else if fstype != "overlay" {
-		return t.writeTmpfsFstab()
 	}
 	tr, err := tree.Open(t.Path)
 	if err != nil {
 		return err
 	}
 	defer tr.Close()
-	old, _ := tr.Root.ReadFile(fstabPath) // the file can be missing, or a link out of the tree
-	var kept strings.Builder
-	for line := range strings.Lines(string(old)) {
-		if f := strings.Fields(line); len(f) < 2 || strings.HasPrefix(f[0], "#") || f[1] != "/" {
-			kept.WriteString(line)
-		}
+	old, err := tr.Root.ReadFile(fstabPath)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil // a link out of the tree; the system runs without the entry
 	}
-	if kept.Len() == len(old) {
+	text := bootfiles.WithMemoryRoot(string(old), fstype)
+	if text == string(old) {
 		return nil
 	}
-	return tr.Replace(fstabPath, kept.String())
+	return tr.Replace(fstabPath, text)
 }

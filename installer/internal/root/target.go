@@ -11,6 +11,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/install/bootfiles"
 )
 
 const mib = 1 << 20
@@ -69,7 +71,7 @@ func (t *Target) Mounts() ([]Mount, error) {
 	for _, m := range all {
 		found = append(found, Mount{
 			id: m.ID, dev: fmt.Sprint(m.Major, ":", m.Minor), point: m.Mountpoint, root: m.Root, fstype: m.FSType, source: m.Source,
-			options: strings.Split(m.Options, ","), super: strings.Split(unescape(m.VFSOptions), ","),
+			options: strings.Split(m.Options, ","), super: strings.Split(bootfiles.Unescape(m.VFSOptions), ","),
 		})
 	}
 	return found, nil

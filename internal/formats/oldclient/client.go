@@ -50,6 +50,12 @@ func WithConnection(ctx context.Context) context.Context {
 	return context.WithValue(ctx, connectionKey{}, new(connection))
 }
 
+// Predates reports whether the client of a request is a Go program from before a format.
+func Predates(ctx context.Context, format int) bool {
+	c, isOld := ctx.Value(clientKey{}).(client)
+	return isOld && c.strict && c.format < format
+}
+
 // identify returns the client of a request. Clients without Header differ in these points:
 //   - Only Go programs decode an export strictly.
 //   - The program luna turns compression off, unlike the default of Go.

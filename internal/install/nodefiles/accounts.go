@@ -15,9 +15,11 @@ import (
 // noPassword matches no password. Without PAM, sshd would refuse every login of a user whose field begins with "!".
 const noPassword = "*"
 
+// merger is the step of a run for the tables.
+type merger struct{ *run }
+
 // mergeAccounts reads the tables, merges the accounts, and writes the tables that differ.
-func (r *run) mergeAccounts() {
-	changes := lineRecords{}
+func (r merger) mergeAccounts() {
 	needed := len(r.setup.Accounts) > 0 || len(r.record.Lines) > 0
 	for i, name := range tablePaths {
 		p, err := r.resolve(name, true)
@@ -29,19 +31,15 @@ func (r *run) mergeAccounts() {
 			r.lost = fmt.Errorf("read %s: %w", name, err)
 			return
 		}
-		r.tables[i] = parseTable(name, text, r.record.Lines, changes)
+		r.tables[i] = parseTable(name, text, nil, nil)
 		r.tables[i].path = p
 	}
 	if !needed {
 		return
 	}
-	r.merge()
+	before := r.tables
+	changes := r.mergeAccepted(before)
 	r.login.keepUser()
-	var keyFiles []string
-	for _, u := range r.users {
-		keyFiles = append(keyFiles, u.home+keyFile)
-	}
-	r.prefetch(keyFiles, false)
 	differ := slices.DeleteFunc(slices.Clone(r.tables[:]), func(t *table) bool { return t.String() == t.text })
 	if len(differ) > 0 {
 		r.record.Lines = r.record.Lines.with(changes)
@@ -51,32 +49,60 @@ func (r *run) mergeAccounts() {
 		r.save()
 	}
 	for _, t := range differ {
-		if err := r.rewrite(t.path, t.text, t.String()); err != nil {
+		if err := r.put(r.rewriting(t.path, t.text, t.String())); err != nil {
 			r.lost = fmt.Errorf("write %s: %w", t.name, err) // the owners of files and homes would not exist
 			return
 		}
 	}
 	r.record.Lines = changes
-	r.describe("group", tGroup, tGshadow, []string{fID: "gid", fMembers: "members"})
-	r.describe("user", tPasswd, tShadow, []string{fID: "uid", fGID: "gid", fFullName: "fullname", fHome: "home", fShell: "shell"})
+	r.describe(before, "group", tGroup, tGshadow, []string{fID: "gid", fMembers: "members"})
+	r.describe(before, "user", tPasswd, tShadow, []string{fID: "uid", fGID: "gid", fFullName: "fullname", fHome: "home", fShell: "shell"})
 }
 
-// merge adds the accounts to the tables.
-func (r *run) merge() {
+// mergeAccepted merges the accounts that the node can take. A refused account keeps its present lines. Their IDs can conflict with
+// further accounts, so the merge starts again after each refusal.
+func (r merger) mergeAccepted(before tables) (changes lineRecords) {
+	for count := -1; count != len(r.refused); {
+		count = len(r.refused)
+		var undone lineRecords
+		undone, changes = r.record.Lines.split(func(name string) bool { return r.refused[name] != nil })
+		for i, t := range before {
+			r.tables[i] = parseTable(t.name, t.text, undone, changes)
+			r.tables[i].path = t.path
+		}
+		r.users = nil
+		r.merge(before[tPasswd])
+	}
+	for _, a := range r.setup.Accounts {
+		r.mergeMembers(a)
+	}
+	return changes
+}
+
+// refuse reports an account that the node cannot take.
+func (r merger) refuse(name string, err error) {
+	r.refused[name] = err
+	if name != rootUser && r.record.Homes[name] != "" {
+		err = fmt.Errorf("%w. Until then, the user keeps the earlier password, keys and expiry", err)
+	}
+	r.problem("account %s: %v", name, err)
+}
+
+// merge adds the accounts to the tables, without the members. present is /etc/passwd before the run.
+func (r merger) merge(present *table) {
 	passwd := r.tables[tPasswd]
 	group := r.tables[tGroup]
-	refused := map[string]bool{}
 	each := func(do func(plan.Account) error) {
 		for _, a := range r.setup.Accounts {
-			if refused[a.Name] {
+			if r.refused[a.Name] != nil {
 				continue
 			}
 			if err := do(a); err != nil {
-				refused[a.Name] = true
-				r.problem("account %s: %v", a.Name, err)
+				r.refuse(a.Name, err)
 			}
 		}
 	}
+	count := len(r.refused)
 	uids := passwd.ids()
 	gids := group.ids()
 	each(func(a plan.Account) error {
@@ -92,12 +118,15 @@ func (r *run) merge() {
 		}
 		return nil
 	})
-	each(r.mergeUser)
-	if refused[rootUser] { // another name can belong to another person on the node, but root is always the administrator
+	if len(r.refused) > count {
+		return // a refused group comes back first, because users need it
+	}
+	each(func(a plan.Account) error { return r.mergeUser(a, present) })
+	if r.refused[rootUser] != nil { // another name can belong to another person on the node, but root is always the administrator
 		i := slices.IndexFunc(r.setup.Accounts, func(a plan.Account) bool { return a.Name == rootUser })
 		onlyKeys := plan.Account{Name: rootUser, SSHKeys: r.setup.Accounts[i].SSHKeys}
 		if r.tables.check(onlyKeys) == nil {
-			_ = r.mergeUser(onlyKeys) // the account already has its problem
+			_ = r.mergeUser(onlyKeys, present) // the account already has its problem
 		}
 	}
 	for _, t := range []*table{group, r.tables[tGshadow]} { // as userdel does
@@ -105,10 +134,6 @@ func (r *run) merge() {
 			fields[fMembers] = without(fields[fMembers], func(m string) bool { return passwd.former[m] != nil && !passwd.has(m) })
 		}
 	}
-	each(func(a plan.Account) error {
-		r.mergeMembers(a, refused)
-		return nil
-	})
 }
 
 // check returns an error if the tables cannot take an account, apart from its IDs.
@@ -117,12 +142,12 @@ func (t tables) check(a plan.Account) error {
 	group := a.GID != nil || t[tGroup].has(a.Name)
 	fields := a.Name + a.FullName + a.Home + a.Shell + a.Password + strings.Join(a.Members, "")
 	switch {
-	case strings.ContainsAny(fields, ":\n") || strings.Contains(strings.Join(a.SSHKeys, ""), "\n"):
+	case strings.ContainsAny(fields, ":\n") || strings.Contains(a.Dates+strings.Join(a.SSHKeys, ""), "\n"):
 		return errors.New("a field has a colon or a line break")
 	case t[tPasswd].text == "" || t[tGroup].text == "":
 		return errors.New("the node has no /etc/passwd or no /etc/group")
-	case a.Password != "" && t[tShadow].text == "":
-		return errors.New("the node has no /etc/shadow for the password: run pwconv in the osimage")
+	case a.Password+a.Dates != "" && t[tShadow].text == "":
+		return errors.New("the node has no /etc/shadow for the password and the expiry: run pwconv in the osimage")
 	case !user && (a.Group+a.FullName+a.Home+a.Shell+a.Password != "" || len(a.SSHKeys) > 0 || !group):
 		return errors.New("the osimage has no such user: set the uid of the account")
 	case !group && len(a.Members) > 0:
@@ -154,7 +179,7 @@ func (t tables) addGroup(name string, gid int) {
 	}
 }
 
-func (r *run) mergeUser(a plan.Account) error {
+func (r merger) mergeUser(a plan.Account, present *table) error {
 	passwd := r.tables[tPasswd]
 	shadow := r.tables[tShadow]
 	isNew := !passwd.has(a.Name)
@@ -182,56 +207,68 @@ func (r *run) mergeUser(a plan.Account) error {
 	if strings.Trim(a.Password, "!*") == "" && (a.Password != "" || locked || isNew && shadow.has(a.Name)) {
 		a.Password = noPassword
 	}
-	if shadow.text != "" && (isNew || a.Password != "") {
+	if shadow.text != "" && (isNew || a.Password+a.Dates != "") {
 		shadow.add(a.Name, noPassword+":::::::") // without a date, the password does not expire
 		shadow.set(a.Name, fPassword, a.Password)
 		passwd.set(a.Name, fPassword, "x")
+		for i, value := range strings.Split(a.Dates, ":") {
+			shadow.set(a.Name, fDates+i, value)
+		}
 	}
-	u := user{name: a.Name, home: passwd.get(a.Name, fHome), shell: passwd.get(a.Name, fShell), keys: a.SSHKeys, isNew: isNew && passwd.former[a.Name] == nil}
-	var err error
-	if u.uid, u.gid, err = r.tables.owner(a.Name, ""); err == nil {
-		r.users = append(r.users, u)
-	}
-	return err
+	return r.addUser(a, present)
 }
 
-func (r *run) mergeMembers(a plan.Account, refused map[string]bool) {
+// addUser adds a merged user to the run. A user with keys does not move to a uid or a home with which the keys would not work.
+func (r merger) addUser(a plan.Account, present *table) (err error) {
+	passwd := r.tables[tPasswd]
+	differs := func(field int) bool { return present.get(a.Name, field) != passwd.get(a.Name, field) }
+	u := user{name: a.Name, home: passwd.get(a.Name, fHome), shell: passwd.get(a.Name, fShell), keys: a.SSHKeys}
+	u.isNew = !present.has(a.Name)
+	u.newShell = differs(fShell)
+	if u.uid, u.gid, err = r.tables.owner(a.Name, ""); err != nil {
+		return err
+	}
+	if !u.isNew && r.record.Homes[a.Name] != "" && (differs(fID) || differs(fHome)) {
+		moved := u
+		moved.err = homes(r).locate(&moved)
+		if moved.hasFailed() {
+			return moved.err
+		}
+	}
+	r.users = append(r.users, u)
+	return nil
+}
+
+// mergeMembers adds the members of a group. A refused user or group gets no new membership.
+func (r merger) mergeMembers(a plan.Account) {
+	var members []string
 	for _, m := range a.Members {
-		if refused[m] {
+		if cmp.Or(r.refused[a.Name], r.refused[m]) != nil && !slices.Contains(r.record.Lines[tablePaths[tGroup]+":"+a.Name].Members, m) {
 			continue
 		}
 		if !r.tables[tPasswd].has(m) && !r.hasDirectory() {
 			r.Notes = append(r.Notes, fmt.Sprintf("group %s: the node has no user '%s'", a.Name, m))
 			continue
 		}
-		r.tables[tGroup].join(a.Name, m)
-		r.tables[tGshadow].join(a.Name, m)
+		members = append(members, m)
 	}
+	r.tables[tGroup].join(a.Name, members)
+	r.tables[tGshadow].join(a.Name, members)
 }
 
 var directoryRE = regexp.MustCompile(`(?m)^\s*passwd:[^#\n]*\b(sss|ldap|nis|winbind)\b`)
 
 // hasDirectory reports whether the node also gets users from a directory service.
-func (r *run) hasDirectory() bool {
-	const nsswitch = "/etc/nsswitch.conf"
-	if r.nsswitch == nil {
-		text := ""
-		if i := slices.IndexFunc(r.setup.Files, func(f plan.File) bool { return f.Path == nsswitch && f.Link == "" }); i >= 0 {
-			text = string(r.setup.Files[i].Content)
-		} else if p, err := r.resolve(nsswitch, true); err == nil {
-			text, _ = r.read(p, maxDiff) // without the file, the node has only local users
-		}
-		r.nsswitch = &text
-	}
-	return directoryRE.MatchString(*r.nsswitch) || slices.ContainsFunc(r.tables[tPasswd].lines, isNIS)
+func hasDirectory(r *run) bool {
+	return directoryRE.MatchString(future{r}.text("/etc/nsswitch.conf")) || slices.ContainsFunc(r.tables[tPasswd].lines, isNIS)
 }
 
 // describe reports the changes of a table and of its table with the passwords. fields names the fields whose values may be shown.
-func (r *run) describe(kind string, public, secret int, fields []string) {
+func (r merger) describe(before tables, kind string, public, secret int, fields []string) {
 	now := r.tables[public]
 	hidden := r.tables[secret]
-	was := parseTable("", now.text, nil, nil)
-	wasHidden := parseTable("", hidden.text, nil, nil)
+	was := before[public]
+	wasHidden := before[secret]
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(sortedKeys(was.byName), sortedKeys(now.byName)...)))) {
 		c := Change{Action: Update, Type: kind, Name: name}
 		var details []string
@@ -242,6 +279,9 @@ func (r *run) describe(kind string, public, secret int, fields []string) {
 		}
 		if wasHidden.get(name, fPassword) != hidden.get(name, fPassword) {
 			details = append(details, "password")
+		}
+		if secret == tShadow && wasHidden.dates(name) != hidden.dates(name) {
+			details = append(details, "expiry")
 		}
 		switch {
 		case !was.has(name):

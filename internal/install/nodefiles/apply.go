@@ -3,7 +3,8 @@ package nodefiles
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"maps"
+	"sync"
 
 	"github.com/clustervision/luna/internal/install/plan"
 )
@@ -19,6 +20,10 @@ type Options struct {
 	// LoginKey, if not "", is the public key with which the caller has logged in as root: the type, a blank, and the key in base64.
 	// Apply leaves out the changes after which the key would not work, and reports them.
 	LoginKey string
+	// Installed means that the installer has finished. Apply keeps the lines that the installer has added to files.
+	Installed bool
+	// Held has the reload commands that must not run, each with the path of a failed file.
+	Held map[string]string
 }
 
 // Result is the result of [Apply]. It contains no secrets.
@@ -53,14 +58,19 @@ type run struct {
 	Options
 	Result
 	*disk
-	setup    plan.Setup
-	record   *record
-	login    login
-	tables   tables          // with the accounts of the setup
-	users    []user          // of the setup, without the refused ones
-	placed   map[string]bool // the resolved paths of the files of the setup
-	nsswitch *string         // see hasDirectory
-	failed   map[string]bool // the resolved paths of files that could not be written
+	setup   plan.Setup
+	record  *record
+	login   login
+	tables  tables              // with the accounts of the setup
+	users   []user              // of the setup, without the refused ones
+	placed  map[string]bool     // the resolved paths of the files of the setup
+	refused map[string]error    // accounts, by name
+	keys    map[string][]string // of the users, by resolved key file
+	held    map[string]string   // see Options.Held
+	queue   []queued
+
+	hasDirectory func() bool // the node also gets users from a directory service
+	mountPoints  func() mountPoints
 }
 
 // Apply gives a node the files and accounts of a setup, and takes back those of earlier setups. A fault of one file or account is
@@ -69,8 +79,11 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	if o.DryRun {
 		sys = dryRun{sys, map[string]Put{}}
 	}
-	r := &run{Options: o, setup: setup, placed: map[string]bool{}, failed: map[string]bool{}}
-	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}, guard: r.login.guard}
+	r := &run{Options: o, setup: setup, placed: map[string]bool{}, refused: map[string]error{}, keys: map[string][]string{}, held: map[string]string{}}
+	maps.Copy(r.held, o.Held)
+	r.hasDirectory = sync.OnceValue(func() bool { return hasDirectory(r) })
+	r.mountPoints = sync.OnceValue(func() mountPoints { return findMountPoints(future{r}) })
+	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}, made: map[string]bool{}, guard: r.login.guard}
 	var err error
 	if r.mounts, err = sys.Mounts(); err != nil {
 		return Result{}, fmt.Errorf("list the file systems: %w", err)
@@ -90,7 +103,13 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	if r.lost != nil {
 		return Result{}, r.lost
 	}
-	for _, step := range []func(){r.mergeAccounts, r.removeFiles, r.leaveHomes, r.makeHomes, r.writeFiles, r.mergeKeys, r.login.report, func() { checkShells(r) }, r.reload, r.finish} {
+	h := homes{r}
+	steps := []func(){
+		merger{r}.mergeAccounts, r.removeFiles, h.locateAll, h.leave, h.make, r.writeFiles, h.mergeKeys, r.flush, r.login.report, h.checkShells,
+		func() { r.prune(func(string) bool { return true }) }, // before a reload command can mount a file system
+		r.reload, r.finish,
+	}
+	for _, step := range steps {
 		step()
 		if r.lost != nil {
 			break
@@ -106,9 +125,8 @@ func (r *run) save() {
 	}
 }
 
-// finish removes what Luna no longer needs, and writes the record.
+// finish writes the record, or removes its directory.
 func (r *run) finish() {
-	r.prune(func(string) bool { return true })
 	r.save()
 	if r.record.stored == "" {
 		_ = r.remove(r.record.dir) // may have files of others
@@ -121,43 +139,5 @@ func (r *run) changed(c Change) { r.Changes = append(r.Changes, c) }
 func (r *run) problem(format string, args ...any) {
 	if r.lost == nil {
 		r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
-	}
-}
-
-// reload runs each due reload command once.
-func (r *run) reload() {
-	if r.Reload == nil {
-		return
-	}
-	due := map[string][]*fileRecord{}
-	var commands []string
-	for _, p := range sortedKeys(r.record.Files) {
-		if f := r.record.Files[p]; f.Pending && !r.failed[p] {
-			if due[f.Reload] == nil {
-				commands = append(commands, f.Reload)
-			}
-			due[f.Reload] = append(due[f.Reload], f)
-		}
-	}
-	for _, command := range commands {
-		var output string
-		var err error
-		if !r.DryRun {
-			output, err = r.Reload(command)
-		}
-		if r.check(err) != nil && r.lost != nil {
-			r.lost = fmt.Errorf("reload `%s`: %w", command, r.lost)
-			return
-		}
-		if err == nil {
-			r.changed(Change{Action: Run, Type: "reload", Name: command})
-		} else if output == "" || slices.ContainsFunc(due[command], func(f *fileRecord) bool { return f.Secret }) {
-			r.problem("reload `%s`: %v", command, err) // a program may print the line that it cannot read
-		} else {
-			r.problem("reload `%s`: %v: %s", command, err, output)
-		}
-		for _, f := range due[command] {
-			f.Pending = err != nil && !f.Gone // nobody could correct the command of a deleted file
-		}
 	}
 }

@@ -23,6 +23,7 @@ type disk struct {
 	known   map[string]Info
 	targets map[string]string // of links
 	mounts  map[string]string // see System.Mounts
+	made    map[string]bool   // directories of this run, which have no unknown files
 	lost    error             // the System has failed
 	// guard returns the write that takes the place of a wanted write, or refuses it. A removal is a Put of the kind Missing.
 	guard func(Put) (Put, error)
@@ -43,7 +44,7 @@ func (d *disk) look(paths ...string) {
 		if _, ok := d.known[p]; ok {
 			continue
 		}
-		if parent, ok := d.known[path.Dir(p)]; !ok || parent.Kind == Directory {
+		if parent, ok := d.known[path.Dir(p)]; !ok || parent.Kind == Directory && !d.made[path.Dir(p)] {
 			ask = append(ask, p)
 		}
 		d.known[p] = Info{}
@@ -84,9 +85,13 @@ var errNotLocal = errors.New("no local file system with write access")
 // resolve returns a path without symbolic links in its directory. With last, the file itself is followed, too. A link cannot lead
 // above "/", and only links of root in directories of root are followed.
 func (d *disk) resolve(p string, last bool) (string, error) {
-	d.prefetch([]string{p}, last)
-	p, _, err := d.walk(p, last)
-	return p, cmp.Or(d.lost, err)
+	for {
+		at, known, err := d.walk(p, last)
+		if known || d.lost != nil {
+			return at, cmp.Or(d.lost, err)
+		}
+		d.look(at)
+	}
 }
 
 // prefetch describes all parts of paths, with one request for each level.
@@ -156,6 +161,9 @@ func (d *disk) ofRoot(p string) bool {
 	return d.stat(p).UID == 0 || d.stat(p).UID == d.stat("/").UID
 }
 
+// parentInfo describes a directory that Luna creates for a file.
+var parentInfo = Info{Kind: Directory, Mode: 0o755}
+
 // missing returns the missing parents of a resolved path, from the top.
 func (d *disk) missing(p string) []string {
 	dir := path.Dir(p)
@@ -172,7 +180,7 @@ func (d *disk) put(p Put) error {
 		return err
 	}
 	for _, dir := range d.missing(p.Path) {
-		if err := d.put(Put{Path: dir, Info: Info{Kind: Directory, Mode: 0o755}}); err != nil {
+		if err := d.put(Put{Path: dir, Info: parentInfo}); err != nil {
 			return err
 		}
 	}
@@ -181,6 +189,35 @@ func (d *disk) put(p Put) error {
 	}
 	if err := d.check(d.sys.Put(p)); err != nil {
 		return err
+	}
+	d.remember(p)
+	return nil
+}
+
+// write is put, or remove for the kind Missing.
+func (d *disk) write(p Put) error {
+	if p.Kind == Missing && p.CopyOf == "" {
+		return d.remove(p.Path)
+	}
+	return d.put(p)
+}
+
+// own sets the owner and the mode of a resolved directory.
+func (d *disk) own(dir string, info Info) error {
+	if d.lost != nil {
+		return d.lost
+	}
+	err := d.check(d.sys.Own(dir, info))
+	if err == nil {
+		d.known[dir] = info
+	}
+	return err
+}
+
+// remember puts the result of a write into the cache.
+func (d *disk) remember(p Put) {
+	if p.Kind == Directory {
+		d.made[p.Path] = true
 	}
 	p.Size = int64(len(p.Content))
 	if p.CopyOf != "" {
@@ -191,7 +228,6 @@ func (d *disk) put(p Put) error {
 	if p.Kind == Link {
 		d.targets[p.Path] = cmp.Or(d.targets[p.CopyOf], string(p.Content))
 	}
-	return nil
 }
 
 // remove removes a resolved path if it exists.
@@ -223,14 +259,17 @@ func (d *disk) read(p string, limit int64) (string, error) {
 	case info.Size > limit:
 		return "", fmt.Errorf("%s is larger than %d MiB", p, limit>>20)
 	}
-	text, err := d.sys.Read(p, limit)
+	text, err := d.sys.Read(p, limit+1)
+	if int64(len(text)) > limit {
+		return "", fmt.Errorf("%s has grown beyond %d MiB", p, limit>>20)
+	}
 	return string(text), d.check(err)
 }
 
-// rewrite replaces the text of a file that others write, too. The file keeps its owner and mode.
-func (d *disk) rewrite(p, old, text string) error {
+// rewriting returns the write for a file that others write, too. The file keeps its owner and mode.
+func (d *disk) rewriting(p, old, text string) Put {
 	info := d.stat(p)
-	return d.put(Put{Path: p, Info: info, Content: []byte(text), Was: &Version{info.UID, info.Mode, sum([]byte(old))}})
+	return Put{Path: p, Info: info, Content: []byte(text), Was: &Version{info.UID, info.Mode, sum([]byte(old))}}
 }
 
 func sum(content []byte) string {

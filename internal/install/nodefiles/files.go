@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -22,18 +20,22 @@ func (r *run) writeFiles() {
 		p, err := r.resolve(f.Path, false)
 		if err == nil {
 			at[f.Path] = p
-			if err = r.writeFile(f, p); err != nil {
-				r.failed[p] = true
-			}
+			err = r.writeFile(f, p)
 		}
 		if err != nil {
-			r.problem("file %s: %v", f.Path, err)
+			r.fail(f, err)
 		}
 	}
 	r.takeBack(func(p string, f *fileRecord) bool { return at[f.Path] != "" && at[f.Path] != p }) // a link in the path has changed
 }
 
-// writeFile writes a file to its resolved path.
+// fail reports a file that the node does not get.
+func (r *run) fail(f plan.File, err error) {
+	r.held[f.Reload] = f.Path
+	r.problem("file %s: %v", f.Path, err)
+}
+
+// writeFile queues a file for its resolved path.
 func (r *run) writeFile(f plan.File, p string) error {
 	old := r.stat(p)
 	switch {
@@ -70,18 +72,21 @@ func (r *run) writeFile(f plan.File, p string) error {
 	entry.Secret = entry.Secret || f.Secret
 	differs := old.Kind == Missing || len(details) > 0
 	entry.Pending = f.Reload != "" && r.Reload != nil && (entry.Pending || differs)
-	if differs {
-		r.announce(want)
-		r.save()
-		if err := r.put(want); err != nil {
-			return err
-		}
-		if old.Kind == Missing {
-			change.Action = Add
-		}
-		r.changed(change)
+	if !differs {
+		entry.Secret = f.Secret
+		return nil
 	}
-	entry.Secret = f.Secret
+	if old.Kind == Missing {
+		change.Action = Add
+	}
+	r.later(want, func(err error) {
+		if err != nil {
+			r.fail(f, err)
+			return
+		}
+		entry.Secret = f.Secret
+		r.changed(change)
+	})
 	return nil
 }
 
@@ -92,8 +97,8 @@ func (r *run) wanted(f plan.File, p string) (Put, error) {
 		want.Kind = Link
 		want.Mode = 0o777
 		want.Content = []byte(f.Link)
-	} else if i := slices.IndexFunc(r.users, func(u user) bool { return u.keyFile == p }); i >= 0 {
-		want.Content = []byte(withKeys(string(f.Content), r.users[i].keys))
+	} else if keys, ok := r.keys[p]; ok {
+		want.Content = []byte(withKeys(string(f.Content), keys))
 	}
 	var err error
 	want.UID, want.GID, err = r.tables.owner(cmp.Or(f.Owner, "root"), f.Group)
@@ -104,7 +109,7 @@ func (r *run) wanted(f plan.File, p string) (Put, error) {
 	if p == r.login.file {
 		want.Content = []byte(r.login.content(p, string(want.Content)))
 	}
-	return want, nil
+	return withInstalled(r, want)
 }
 
 // compare names the attributes in which an existing file differs, and reports whether the content is new.
@@ -162,116 +167,4 @@ func (r *run) adopt(p string) (*fileRecord, error) {
 	}
 	r.record.Files[p] = entry
 	return entry, nil
-}
-
-// announce records the directories that a put will create.
-func (r *run) announce(p Put) {
-	for _, dir := range r.missing(p.Path) {
-		r.record.Dirs[dir] = true
-	}
-	if p.Kind == Directory {
-		r.record.Dirs[p.Path] = true
-	}
-}
-
-// removeFiles takes back the files that the setup no longer has.
-func (r *run) removeFiles() {
-	keep := map[string]bool{}
-	for _, f := range r.setup.Files {
-		keep[f.Path] = true
-	}
-	for _, p := range r.setup.Unrendered {
-		keep[p] = true
-	}
-	r.takeBack(func(_ string, f *fileRecord) bool { return !keep[f.Path] })
-	r.prune(func(dir string) bool { // a file takes the place of a directory
-		for dir != path.Dir(dir) && !keep[dir] {
-			dir = path.Dir(dir)
-		}
-		return keep[dir]
-	})
-}
-
-// takeBack removes the selected files of the record, and restores the files of the image.
-func (r *run) takeBack(selected func(string, *fileRecord) bool) {
-	files := maps.Clone(r.record.Files)
-	maps.DeleteFunc(files, func(p string, f *fileRecord) bool { return f.Gone || !selected(p, f) })
-	if len(files) == 0 {
-		return
-	}
-	for _, f := range files {
-		f.Pending = f.Reload != "" && r.Reload != nil
-	}
-	r.save()
-	paths := sortedKeys(files)
-	r.prefetch(paths, false)
-	for _, p := range slices.Backward(paths) {
-		if err := r.restore(p, files[p]); err != nil {
-			r.failed[p] = true
-			r.problem("remove file %s: %v", files[p].Path, err)
-		} else {
-			files[p].Gone = true
-		}
-	}
-	r.save() // before the saved files disappear
-	for _, p := range paths {
-		if files[p].Gone {
-			_ = r.remove(r.record.savedPath(p)) // a remaining copy does no harm
-		}
-	}
-}
-
-// restore gives a resolved path the state of the image.
-func (r *run) restore(p string, f *fileRecord) error {
-	now, err := r.resolve(p, false)
-	if _, away := errors.AsType[elsewhere](err); away || err == nil && (now != p || r.stat(p).Kind == Directory) {
-		return nil // the path no longer leads to the file of Luna
-	}
-	change := Change{Action: Remove, Type: "file", Name: f.Path}
-	switch {
-	case err != nil:
-	case f.Saved && r.stat(r.record.savedPath(p)).Kind == Missing:
-		r.Notes = append(r.Notes, fmt.Sprintf("file %s stays until the next boot, because the saved file of the image is missing", f.Path))
-		return nil
-	case f.Saved:
-		change.Action = Restore
-		err = r.put(Put{Path: p, CopyOf: r.record.savedPath(p)})
-	case r.stat(p).Kind == Missing:
-		return nil
-	default:
-		err = r.remove(p)
-	}
-	if err == nil {
-		r.changed(change)
-	}
-	return err
-}
-
-// prune removes the selected directories that Luna has created and no longer needs. A directory with files of others stays.
-func (r *run) prune(selected func(string) bool) {
-	unused := maps.Clone(r.record.Dirs)
-	maps.DeleteFunc(unused, func(dir string, _ bool) bool { return !selected(dir) })
-	need := func(p string) {
-		for ; p != "/" && p != "."; p = path.Dir(p) {
-			delete(unused, p)
-		}
-	}
-	for p, f := range r.record.Files {
-		if !f.Gone {
-			need(path.Dir(p))
-		}
-	}
-	for _, u := range r.users {
-		if len(u.keys) > 0 {
-			u.home += path.Dir(keyFile)
-		}
-		p, _ := r.resolve(u.home, true) // Luna has no directory at a path with an error
-		need(p)
-	}
-	for _, dir := range slices.Backward(sortedKeys(unused)) {
-		if now, err := r.resolve(dir, false); err == nil && now == dir && r.stat(dir).Kind == Directory {
-			_ = r.remove(dir)
-		}
-		delete(r.record.Dirs, dir)
-	}
 }

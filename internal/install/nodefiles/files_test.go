@@ -150,25 +150,38 @@ func (b *breaking) Remove(p string) error {
 	return b.node.Remove(p)
 }
 
+func (b *breaking) Own(p string, info Info) error {
+	if b.writes--; b.writes < 0 {
+		return ErrLost
+	}
+	return b.node.Own(p, info)
+}
+
 func anySetup(t *rapid.T) (s plan.Setup) {
 	some := func(all ...string) []string {
 		return slices.DeleteFunc(all, func(string) bool { return rapid.Bool().Draw(t, "left out") })
 	}
 	one := func(all ...string) string { return rapid.SampledFrom(all).Draw(t, "value") }
-	for _, p := range some("/etc/motd", "/etc/resolv.conf", one("/etc/x", "/etc/x/y/z"), one("/lib/x", "/usr/lib/x"), "/root"+keyFile) {
+	for _, p := range some("/etc/motd", "/etc/resolv.conf", one("/etc/x", "/etc/x/y/z"), one("/home/alice/.profile", "/home/alice/.ssh/config", "/home/alice"+keyFile), one("/lib/x", "/usr/lib/x"), "/root"+keyFile) {
 		f := plan.File{Path: p, Content: []byte(one("1\n", "of the image\n")), Owner: one("root", "munge"), Mode: 0o644, Reload: one("", "reload")}
 		if !strings.HasSuffix(p, keyFile) {
 			f.Link = one("", "", "/target")
 		}
 		s.Files = append(s.Files, f)
 	}
-	for i, name := range some("alice", "bob", "munge", "root", "wheel") {
+	for _, p := range some("/etc/fstab", "/etc/nsswitch.conf") {
+		s.Files = append(s.Files, file(p, one("", "passwd: files sss\n", nfsHome)))
+	}
+	for _, name := range some("alice", "bob", "munge", "root", "wheel") {
 		a := plan.Account{Name: name}
 		if name < "c" {
-			a = person(name, 1000+len(name)+100*i)
+			a = person(name, 1000+len(name)+100*rapid.IntRange(0, 1).Draw(t, "uid"))
+			a.Group = one("", "wheel")
+			a.Home = one("", "", "/srv/homes/"+name)
+			a.Dates = one("", ":::::30000", "20000:0:90:7:30:")
 		}
 		if name != "wheel" {
-			a.Password, a.Shell, a.SSHKeys = one("", "$6$1", "$6$2"), one("", "/bin/sh"), some(keyA, keyB)
+			a.Password, a.Shell, a.SSHKeys = one("", "$6$1", "$6$2"), one("", "/bin/sh", "/sbin/nologin"), some(keyA, keyB)
 		}
 		if name == "munge" {
 			a.Shell = ""

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 )
 
 // user is a user of the setup, with the values of the node.
@@ -13,179 +12,194 @@ type user struct {
 	name, home, shell string
 	uid, gid          uint32
 	keys              []string
-	isNew             bool   // the node gets the user in this run
-	keyFile           string // resolved; "": Luna cannot write keys for the user
-}
+	isNew             bool // the node gets the user in this run
+	newShell          bool // the user has had another shell, or none
 
-const (
-	keyFile    = "/.ssh/authorized_keys"
-	maxKeyFile = 1 << 20 // bytes
-
-	// The keys of Luna are between two comments, so the file itself shows which keys a later run must remove.
-	beginKeys = "# BEGIN keys from Luna: changes up to END are lost\n"
-	endKeys   = "# END keys from Luna\n"
-)
-
-// leaveHomes removes the keys of Luna from the homes of former users. The files of the users stay.
-func (r *run) leaveHomes() {
-	homes := map[string]string{}
-	uids := map[string][]uint32{}
-	for _, u := range r.users {
-		homes[u.name] = u.home
-		uids[u.home] = append(uids[u.home], u.uid)
-	}
-	for _, name := range sortedKeys(r.record.Homes) {
-		home := r.record.Homes[name]
-		p, err := r.resolve(home+keyFile, true) // Luna has written nothing to a path with an error
-		dir := path.Dir(path.Dir(p))
-		if err != nil || uids[home] != nil && (!r.record.Dirs[dir] || slices.Contains(uids[home], r.stat(dir).UID)) {
-			continue
-		}
-		if f := r.record.Files[p]; f != nil && !f.Gone {
-			homes[name] = home // the saved file may have keys of Luna
-		} else if err := r.writeKeys(user{name: name, keyFile: p}); err != nil {
-			r.problem("keys of %s: %v", name, err)
-			homes[name] = home
-		} else if uids[home] != nil && r.remove(path.Dir(p)) == nil { // the uid has changed: an empty home is created again
-			_ = r.remove(dir)
-		}
-	}
-	if r.login.kept { // a later run must remove the key
-		homes[rootUser] = r.login.home
-	}
-	r.record.Homes = homes
-}
-
-// makeHomes creates the missing directories of the users.
-func (r *run) makeHomes() {
-	dirs := make([][]Put, len(r.users))
-	errs := make([]error, len(r.users))
-	count := 0
-	for i := range r.users {
-		dirs[i], errs[i] = r.users[i].locate(r.disk)
-		for _, dir := range dirs[i] {
-			r.announce(dir)
-			count++
-		}
-	}
-	if count > 0 {
-		r.save()
-	}
-	for i, u := range r.users {
-		err := errs[i]
-		for _, dir := range dirs[i] {
-			if err != nil || r.stat(dir.Path).Kind != Missing { // users can share a home
-				continue
-			}
-			if err = r.put(dir); err == nil && dir.Path != path.Dir(u.keyFile) {
-				r.changed(Change{Action: Add, Type: "home", Name: u.home})
-			}
-		}
-		if _, away := errors.AsType[elsewhere](err); away {
-			if u.isNew && len(u.keys) > 0 {
-				r.Notes = append(r.Notes, fmt.Sprintf("user %s: the keys must be in the shared home, because %v", u.name, err))
-			}
-		} else if err != nil {
-			r.users[i].keyFile = ""
-			r.problem("home of %s: %v", u.name, err)
-		}
-	}
+	dirs    []string // resolved: the home and the directory for the keys, as far as the user needs them
+	keyFile string   // resolved; "": Luna cannot write keys for the user
+	err     error    // the reason for a missing home or missing keys
 }
 
 func (u *user) mayLogIn() bool {
 	return !slices.Contains([]string{"nologin", "false", "true"}, path.Base(u.shell))
 }
 
-// checkShells names the new users whose login shell is missing, because sshd refuses them.
-func checkShells(r *run) {
+// hasFailed reports whether the home is unusable. A shared home is no failure.
+func (u *user) hasFailed() bool {
+	_, away := errors.AsType[elsewhere](u.err)
+	return u.err != nil && !away
+}
+
+// homes are the steps of a run for the directories of users.
+type homes struct{ *run }
+
+// locateAll finds the directories and the key files of the users.
+func (r homes) locateAll() {
+	var paths []string
 	for _, u := range r.users {
-		if !u.isNew || !u.mayLogIn() || !path.IsAbs(u.shell) {
+		paths = append(paths, u.home+keyFile)
+	}
+	for _, home := range r.record.Homes {
+		paths = append(paths, home+keyFile)
+	}
+	r.prefetch(paths, false)
+	for i := range r.users {
+		u := &r.users[i]
+		u.err = r.locate(u)
+		if u.keyFile != "" {
+			r.keys[u.keyFile] = append(r.keys[u.keyFile], u.keys...) // users can share a home
+		}
+	}
+}
+
+// locate sets dirs and keyFile. Only a user who can log in gets a home from Luna.
+func (r homes) locate(u *user) error {
+	if !path.IsAbs(u.home) {
+		return nil
+	}
+	home, err := r.resolve(u.home, true)
+	if err == nil && u.name != rootUser { // root must be able to log in after a failed mount
+		err = r.mountPoints().check(home)
+	}
+	if err != nil {
+		return err
+	}
+	info := r.stat(home)
+	if !u.mayLogIn() && (info.Kind == Missing || r.record.Dirs[home]) {
+		return nil
+	}
+	u.dirs = []string{home}
+	p, err := r.resolve(home+keyFile, true)
+	if err == nil && info.UID != u.uid && !r.ofRoot(home) && !r.onlyOfLuna(home) {
+		err = fmt.Errorf("%s belongs to uid %d, not to %d: change the owner or remove the directory", u.home, info.UID, u.uid)
+	}
+	if err == nil {
+		u.keyFile = p
+	}
+	if len(u.keys) == 0 {
+		return nil
+	}
+	if err == nil && (path.Dir(path.Dir(p)) == home || r.stat(path.Dir(p)).Kind == Missing) { // not the directory of a linked file
+		u.dirs = append(u.dirs, path.Dir(p))
+	}
+	return err
+}
+
+// onlyOfLuna reports whether Luna has made everything at and below a resolved path. Only such a directory can get another owner.
+func (r homes) onlyOfLuna(p string) bool {
+	switch f := r.record.Files[p]; {
+	case r.stat(p).Kind == Missing || f != nil && !f.Gone:
+		return true
+	case path.Base(p) == path.Base(keyFile):
+		text, err := r.read(p, maxKeyFile)
+		return err == nil && withKeys(text, nil) == ""
+	case !r.record.Dirs[p] || r.stat(p).Kind != Directory:
+		return false
+	}
+	names, err := r.sys.List(p)
+	isForeign := func(name string) bool { return !r.onlyOfLuna(path.Join(p, name)) }
+	return r.check(err) == nil && !slices.ContainsFunc(names, isForeign)
+}
+
+// leave removes the keys of Luna from the homes that no user needs. The files of the users stay.
+func (r homes) leave() {
+	next := map[string]string{}
+	used := map[string]bool{}
+	for _, u := range r.users {
+		next[u.name] = u.home
+		for _, dir := range u.dirs {
+			used[dir] = true
+		}
+	}
+	parents := r.record.parents()
+	for _, name := range sortedKeys(r.record.Homes) {
+		home := r.record.Homes[name]
+		if r.refused[name] != nil && next[name] == "" {
+			next[name] = home
+			continue
+		}
+		p, err := r.resolve(home+keyFile, true)
+		if err != nil {
+			continue // Luna has written nothing to such a path
+		}
+		_, hasUser := r.keys[p]
+		if f := r.record.Files[p]; !hasUser && f != nil && !f.Gone {
+			next[name] = home // the saved file may have keys of Luna
+		} else if !hasUser {
+			err = r.dropKeys(name, p)
+		}
+		top, _ := r.resolve(home, true) // a part of p
+		for _, dir := range []string{top, top + path.Dir(keyFile)} {
+			if err == nil && !used[dir] && parents[dir] && r.stat(dir).Mode == 0o700 && r.onlyOfLuna(dir) {
+				err = r.own(dir, parentInfo)
+			}
+		}
+		if err != nil {
+			r.problem("keys of %s: %v", name, err)
+			next[name] = home
+		}
+	}
+	if r.login.kept { // a later run must remove the key
+		next[rootUser] = r.login.home
+	}
+	r.record.Homes = next
+}
+
+// make gives the users their directories.
+func (r homes) make() {
+	done := map[string]bool{} // users can share a home
+	for _, u := range r.users {
+		for _, dir := range u.dirs {
+			if !done[dir] {
+				r.makeDir(u, dir)
+			}
+			done[dir] = true
+		}
+		if u.hasFailed() {
+			r.problem("home of %s: %v", u.name, u.err)
+		} else if u.err != nil && u.isNew && len(u.keys) > 0 {
+			r.Notes = append(r.Notes, fmt.Sprintf("user %s: the keys must be in the shared home, because %v", u.name, u.err))
+		}
+	}
+}
+
+// makeDir creates a directory of a user. A directory that Luna has created follows the IDs of the user.
+func (r homes) makeDir(u user, dir string) {
+	want := Info{Kind: Directory, UID: u.uid, GID: u.gid, Mode: 0o700}
+	has := r.stat(dir)
+	has.Size = 0
+	change := Change{Action: Add, Type: "home", Name: u.home}
+	report := func(err error) {
+		if err != nil {
+			r.problem("home of %s: %v", u.name, err)
+		} else if dir == u.dirs[0] {
+			r.changed(change)
+		}
+	}
+	if has.Kind == Missing {
+		r.later(Put{Path: dir, Info: want}, report)
+		return
+	}
+	if has.Kind != Directory || !r.record.Dirs[dir] {
+		return
+	}
+	newGroup := has.UID == u.uid && has.GID != u.gid && has.Mode == want.Mode // the group has no access
+	newUser := has.UID != u.uid || has == parentInfo
+	if newGroup || newUser && r.onlyOfLuna(dir) {
+		change.Action = Update
+		change.Detail = fmt.Sprintf("owner %d:%d -> %d:%d", has.UID, has.GID, u.uid, u.gid)
+		report(r.own(dir, want))
+	}
+}
+
+// checkShells names the users whose new login shell is missing, because sshd refuses them.
+func (r homes) checkShells() {
+	for _, u := range r.users {
+		if !u.newShell || u.name == rootUser || !u.mayLogIn() || !path.IsAbs(u.shell) {
 			continue
 		}
 		if p, err := r.resolve(u.shell, true); err == nil && r.stat(p).Kind == Missing {
 			r.Notes = append(r.Notes, fmt.Sprintf("user %s cannot log in, because the node has no %s: install the shell in the osimage, or set the shell of the account", u.name, u.shell))
 		}
 	}
-}
-
-// locate sets keyFile, and returns the missing directories: the home of a user who can log in, and the directory for the keys.
-func (u *user) locate(d *disk) (dirs []Put, _ error) {
-	if !path.IsAbs(u.home) {
-		return nil, nil
-	}
-	home, err := d.resolve(u.home, true)
-	if err != nil {
-		return nil, err
-	}
-	directory := Info{Kind: Directory, UID: u.uid, GID: u.gid, Mode: 0o700}
-	if d.stat(home).Kind == Missing {
-		if !u.mayLogIn() {
-			return nil, nil
-		}
-		dirs = append(dirs, Put{Path: home, Info: directory})
-	}
-	p, err := d.resolve(home+keyFile, true)
-	if owner := d.stat(home).UID; err == nil && owner != u.uid && !d.ofRoot(home) {
-		err = fmt.Errorf("%s belongs to uid %d, not to %d: change the owner or remove the directory", u.home, owner, u.uid)
-	}
-	if err == nil {
-		u.keyFile = p
-	}
-	if len(u.keys) == 0 {
-		return dirs, nil
-	}
-	if err == nil && d.stat(path.Dir(p)).Kind == Missing {
-		dirs = append(dirs, Put{Path: path.Dir(p), Info: directory})
-	}
-	return dirs, err
-}
-
-// mergeKeys writes the keys of the users. A file of the setup at the place of the keys already has them.
-func (r *run) mergeKeys() {
-	r.save()
-	var done []string
-	for _, u := range r.users {
-		if u.keyFile == "" || r.placed[u.keyFile] || slices.Contains(done, u.keyFile) {
-			continue
-		}
-		for _, other := range r.users { // users can share a home
-			if other.keyFile == u.keyFile && other.name != u.name {
-				u.keys = slices.Concat(u.keys, other.keys)
-				done = append(done, u.keyFile)
-			}
-		}
-		if err := r.writeKeys(u); err != nil {
-			r.problem("keys of %s: %v", u.name, err)
-		}
-	}
-}
-
-func (r *run) writeKeys(u user) error {
-	info := r.stat(u.keyFile)
-	if len(u.keys) == 0 && (info.Kind != Regular || info.Size > maxKeyFile) {
-		return nil
-	}
-	old, err := r.read(u.keyFile, maxKeyFile)
-	text := r.login.content(u.keyFile, withKeys(old, u.keys))
-	if err != nil || text == old {
-		return err
-	}
-	change := Change{Action: Update, Type: "keys", Name: u.name, Detail: removedKeys(old, text)}
-	if len(u.keys) == 0 && !strings.Contains(text, beginKeys) {
-		change.Action = Remove
-	} else if !strings.Contains(old, beginKeys) {
-		change.Action = Add
-	}
-	switch {
-	case info.Kind == Missing:
-		err = r.put(Put{Path: u.keyFile, Info: Info{Kind: Regular, UID: u.uid, GID: u.gid, Mode: 0o600}, Content: []byte(text)})
-	case text == "":
-		err = r.remove(u.keyFile)
-	default:
-		err = r.rewrite(u.keyFile, old, text)
-	}
-	if err == nil {
-		r.changed(change)
-	}
-	return err
 }

@@ -45,11 +45,11 @@ func readRecord(d *disk) (*record, error) {
 		return nil, fmt.Errorf("read %s: %w", recordFile, err)
 	}
 	r.dir = path.Dir(p)
-	if r.stored == "" {
+	if d.stat(p).Kind == Missing {
 		return r, nil
 	}
 	if json.Unmarshal([]byte(r.stored), r) != nil || !r.valid() { // the error could contain a password hash
-		return nil, fmt.Errorf("%s is damaged: reboot the node, or remove the file", recordFile)
+		return nil, fmt.Errorf("%s is damaged: install the node again. Do not remove the file, because deleted users and keys would then stay", recordFile)
 	}
 	return r, nil
 }
@@ -87,6 +87,17 @@ func (r *record) makeDir(d *disk) error {
 		return fmt.Errorf("users can enter %s: set its mode to 0700", r.dir)
 	}
 	return nil
+}
+
+// parents returns the directories above the files of Luna.
+func (r *record) parents() map[string]bool {
+	dirs := map[string]bool{}
+	for p, f := range r.Files {
+		for dir := path.Dir(p); !f.Gone && !dirs[dir]; dir = path.Dir(dir) {
+			dirs[dir] = true
+		}
+	}
+	return dirs
 }
 
 // savedPath returns the place for the file that the image has at a resolved path.

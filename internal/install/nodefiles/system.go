@@ -27,6 +27,17 @@ type System interface {
 	Put(Put) error
 	// Remove removes a file, a link or an empty directory.
 	Remove(path string) error
+	// List returns the names in a directory.
+	List(path string) ([]string, error)
+	// Own sets the owner and the mode of a directory.
+	Own(path string, info Info) error
+}
+
+// Creator is a System that creates many paths faster than by a Put for each path.
+type Creator interface {
+	// Create creates missing paths, and returns the complete ones. The caller repeats the other paths with Put, which gives the reason
+	// of a failure. The only error is [ErrLost].
+	Create([]Put) (created map[string]bool, _ error)
 }
 
 // ReadOnly is the type of every read-only file system.
@@ -97,7 +108,8 @@ func (d dryRun) Put(p Put) error {
 	return nil
 }
 
-func (dryRun) Remove(string) error { return nil }
+func (dryRun) Remove(string) error    { return nil }
+func (dryRun) Own(string, Info) error { return nil }
 
 func (d dryRun) Read(path string, limit int64) ([]byte, error) {
 	p, ok := d.written[path]

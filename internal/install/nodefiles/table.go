@@ -22,6 +22,7 @@ var tablePaths = [...]string{"/etc/group", "/etc/gshadow", "/etc/shadow", "/etc/
 const (
 	fPassword = 1
 	fID       = 2 // of passwd and group
+	fDates    = 2 // of shadow: the first field of plan.Account.Dates
 	fMembers  = 3 // of group and gshadow
 	fGID      = 3
 	fFullName = 4
@@ -49,15 +50,38 @@ func (l lineRecords) with(other lineRecords) lineRecords {
 		fields := map[int]string{}
 		maps.Copy(fields, o.Fields)
 		maps.Copy(fields, b.Fields)
-		members := slices.Clone(b.Members)
-		for _, m := range o.Members {
-			if !slices.Contains(members, m) {
-				members = append(members, m)
-			}
-		}
+		members := slices.Concat(b.Members, further(b.Members, o.Members))
 		both[key] = lineRecord{b.Added || o.Added, fields, members}
 	}
 	return both
+}
+
+// split returns the changes that a merge takes back, and the changes of the kept accounts. Members are always taken back.
+func (l lineRecords) split(keeps func(account string) bool) (undone, kept lineRecords) {
+	undone = maps.Clone(l)
+	kept = lineRecords{}
+	for key, line := range l {
+		if _, account, _ := strings.Cut(key, ":"); keeps(account) {
+			undone[key] = lineRecord{Members: line.Members}
+			kept[key] = lineRecord{Added: line.Added, Fields: maps.Clone(line.Fields)}
+		}
+	}
+	return undone, kept
+}
+
+// further returns the names that are not among the known names, each once.
+func further(known, names []string) (rest []string) {
+	seen := map[string]bool{}
+	for _, name := range known {
+		seen[name] = true
+	}
+	for _, name := range names {
+		if !seen[name] {
+			rest = append(rest, name)
+		}
+		seen[name] = true
+	}
+	return rest
 }
 
 // table is a file with lines of fields, such as /etc/passwd. A new table has the lines without the changes of Luna.
@@ -86,7 +110,7 @@ func parseTable(name, text string, recorded, changes lineRecords) *table {
 				}
 			}
 			if len(was.Members) > 0 {
-				fields[fMembers] = without(fields[fMembers], func(m string) bool { return slices.Contains(was.Members, m) })
+				fields[fMembers] = strings.Join(further(was.Members, strings.Split(fields[fMembers], ",")), ",")
 			}
 			if was.Added {
 				t.former[account] = fields
@@ -155,12 +179,25 @@ func (t *table) set(name string, field int, value string) {
 	fields[field] = value
 }
 
-// join adds a member to a group.
-func (t *table) join(name, member string) {
-	if fields := t.byName[name]; fields != nil && !strings.Contains(","+fields[fMembers]+",", ","+member+",") {
-		fields[fMembers] = strings.TrimPrefix(fields[fMembers]+","+member, ",")
-		t.record(name, func(l *lineRecord) { l.Members = append(l.Members, member) })
+// join adds members to a group.
+func (t *table) join(name string, members []string) {
+	fields := t.byName[name]
+	if fields == nil || len(members) == 0 {
+		return
 	}
+	members = further(strings.Split(fields[fMembers], ","), members)
+	if len(members) > 0 {
+		fields[fMembers] = strings.TrimPrefix(fields[fMembers]+","+strings.Join(members, ","), ",")
+		t.record(name, func(l *lineRecord) { l.Members = members })
+	}
+}
+
+// dates returns the fields of shadow after the password.
+func (t *table) dates(name string) string {
+	if !t.has(name) {
+		return ""
+	}
+	return strings.TrimRight(strings.Join(t.byName[name][fDates:], ":"), ":")
 }
 
 // String returns the file. The added lines take the places of the former ones, so the order of the lines does not depend on the

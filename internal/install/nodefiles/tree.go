@@ -80,6 +80,24 @@ func (t Tree) Mounts() (map[string]string, error) {
 // Remove implements [System].
 func (t Tree) Remove(p string) error { return reason(t.Root.Remove("." + p)) }
 
+// List implements [System].
+func (t Tree) List(p string) ([]string, error) {
+	dir, err := t.Root.Open("." + p)
+	if err != nil {
+		return nil, reason(err)
+	}
+	defer dir.Close()
+	return dir.Readdirnames(0)
+}
+
+// Own implements [System].
+func (t Tree) Own(p string, info Info) error {
+	if err := t.Root.Chown("."+p, int(info.UID), int(info.GID)); err != nil {
+		return reason(err)
+	}
+	return reason(t.Root.Chmod("."+p, fs.FileMode(info.Mode)))
+}
+
 // Put implements [System]. The file gets the SELinux label of the old file or of the directory. These labels remain on a disk if
 // the installer does not label the system.
 func (t Tree) Put(p Put) error {

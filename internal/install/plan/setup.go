@@ -33,4 +33,6 @@ type Account struct {
 	Shell    string   `json:"shell,omitempty"`    // for a new user, /bin/bash by default
 	Password string   `json:"password,omitempty"` // a hash as in /etc/shadow; a new user has no password by default
 	SSHKeys  []string `json:"ssh_keys,omitempty"` // lines that are added to authorized_keys
+	// Dates has the fields 3 to 8 of /etc/shadow: LAST:MIN:MAX:WARN:INACTIVE:EXPIRE.
+	Dates string `json:"dates,omitempty"`
 }

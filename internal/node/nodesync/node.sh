@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC3067,SC2154
+# shellcheck shell=sh disable=SC3013,SC3067,SC2154
 # The operations of a sync, for the shell of a node. They need only coreutils. The sync sets "mark", a random text that no user of
 # the node knows, and "temp", the name of its temporary directories. Then it sends one call on each line.
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
@@ -6,9 +6,13 @@ export PATH LC_ALL=C
 umask 077
 exec 2>&1
 run=/run/luna-sync
+pulse=
 
 # reply WORD ends the output of a call.
-reply() { printf '\n%s %s\n' "$mark" "$1"; }
+reply() {
+	[ -z "$pulse" ] || echo 2>/dev/null >"$pulse"
+	printf '\n%s %s\n' "$mark" "$1"
+}
 
 fail() { echo "$1"; exit 1; }
 
@@ -37,6 +41,19 @@ lock() {
 	done
 }
 
+# watch SECONDS ends this shell and its commands after a time without a reply. So the lock also ends if the other machine disappears.
+# The parent is the program timeout, which passes the signal on. Each reply writes to the file of the lock.
+watch() {
+	started $$
+	pulse=$run/lock.$id
+	idle=0
+	while sleep 1 && started $$; do
+		[ ! -s "$pulse" ] || { idle=0 && : >"$pulse"; }
+		idle=$((idle + 1))
+		[ $idle -le "$1" ] || { kill $PPID; exit; }
+	done </dev/null >/dev/null 2>&1 &
+}
+
 # enter DIRECTORY makes a directory the current one, unless its path has a symbolic link. After that, a user who replaces a part of
 # the path has no effect on relative names. The built-in pwd of bash would not ask the kernel.
 enter() {
@@ -55,6 +72,16 @@ checksum() { enter "$1" && dd if="./$2" iflag=nofollow,nonblock bs=65536 status=
 
 remove() { enter "$1" && rm -df "./$2"; }
 
+list() {
+	enter "$1"
+	for name in .* *; do
+		if [ -L "./$name" ] || [ -e "./$name" ]; then printf '%s/' "$name"; fi
+	done
+}
+
+# own_directory DIRECTORY UID GID MODE
+own_directory() { enter "$1" && chmod "$4" . && chown "+$2:+$3" .; }
+
 # A new file is the file "new" in a directory beside its place. Only root can enter this directory.
 # The calls are: begin, then receive, directory, symlink or copy, then own and unchanged if necessary, then finish.
 
@@ -65,13 +92,14 @@ begin() {
 	trap 'exit 1' HUP PIPE TERM
 	enter "$directory/$temp"
 	[ -O . ] || fail "root cannot own files in $1"
-	trap 'rm -df new old "../$temp"' EXIT
+	exec 5<.
+	trap 'trap "" HUP PIPE TERM; wait; rm -rf /proc/self/fd/5/new /proc/self/fd/5/old /proc/self/fd/5/tree; rmdir "/proc/self/fd/4/$temp"' EXIT
 }
 
-# receive SIZE reads the content. It must read all bytes also after a failure, because the shell would run the rest.
+# receive SIZE [CONVERSION] reads the content. It must read all bytes also after a failure, because the shell would run the rest.
 receive() {
 	reply send
-	{ head -c "$1" || kill $$; } | { dd of=new bs=65536 conv=fsync status=none || ! cat >/dev/null; } || exit
+	{ head -c "$1" || kill $$; } | { dd of=new bs=65536 conv="${2:-fsync}" status=none || ! cat >/dev/null; } || exit
 	[ "$(stat -c %s new)" = "$1" ] || fail "the content is incomplete"
 }
 
@@ -93,16 +121,30 @@ unchanged() {
 }
 
 finish() {
-	selinux=
-	[ ! -e /sys/fs/selinux/enforce ] || selinux=yes
-	[ -z "$selinux" ] || chcon -h --reference="../$name" new 2>/dev/null
+	[ ! -e /sys/fs/selinux/enforce ] || chcon -h --reference="../$name" new 2>/dev/null
 	if [ -d new ] && [ ! -L new ]; then
 		mv -nT new "../$name" || [ -d "../$name" ] || exit
 	else
 		mv -fT new "../$name" || exit
 	fi
-	[ -z "$selinux" ] || restorecon -F "$directory/$name"
+	relabel "$directory/$name"
 }
+
+relabel() { [ ! -e /sys/fs/selinux/enforce ] || restorecon -F "$@"; }
+
+# create DIRECTORY SIZE receives a script that builds new trees and calls publish. The contents are arguments of printf, which
+# must not appear in the list of processes.
+create() {
+	[ "$(command -v printf)" = printf ] || fail "printf is not built into the shell"
+	# shellcheck source=/dev/null
+	begin "$1" '' && receive "$2" excl && mkdir tree && cd -P tree && [ . -ef /proc/self/fd/5/tree ] && . /proc/self/fd/5/new
+}
+
+# await PID... fails if one of the processes fails.
+await() { for job; do wait "$job" || return; done; }
+
+# publish NAME... replaces nothing, and fails if a name has appeared in the meantime.
+publish() { mv -nt /proc/self/fd/4/ "$@" && cd / && rmdir /proc/self/fd/5/tree; }
 
 # reload COMMAND writes to a file, because a daemon that the command starts would keep the output of the shell.
 reload() {

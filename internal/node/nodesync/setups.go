@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/render"
@@ -36,6 +37,8 @@ type NodeSetup struct {
 	Accounts   int        `json:"accounts" doc:"index in accounts"`
 	Unrendered []string   `json:"unrendered,omitempty" doc:"paths of the files whose templates have failed"`
 	Problems   []string   `json:"problems,omitempty" doc:"errors of these templates"`
+
+	Held map[string]string `json:"held,omitempty" doc:"reload commands of these templates, each with a path; the commands must not run"`
 }
 
 // maxSetups limits the different contents in one Setups, in bytes.
@@ -58,6 +61,7 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 		node := Locate(inv, n)
 		node.Unrendered = setup.Unrendered
 		node.Problems = problems
+		node.Held = heldReloads(inv, n, setup.Unrendered)
 		for _, f := range setup.Files {
 			key := attributes{f.Path, f.Link, f.Owner, f.Group, f.Reload, f.Mode, f.Secret}
 			i, ok := indexes[key][string(f.Content)]
@@ -87,6 +91,36 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 		all.Nodes = append(all.Nodes, node)
 	}
 	return all, nil
+}
+
+// WithoutDates adapts setups to a client that ignores the expiry of accounts.
+func WithoutDates(s Setups, now time.Time) {
+	hasDates := make([]bool, len(s.Accounts))
+	for i, list := range s.Accounts {
+		for j, a := range list {
+			hasDates[i] = hasDates[i] || a.Dates != ""
+			list[j] = SetupAccount(plan.LockEnded([]plan.Account{plan.Account(a)}, now)[0])
+		}
+	}
+	for i, n := range s.Nodes {
+		if hasDates[n.Accounts] {
+			s.Nodes[i].Problems = append(n.Problems, "accounts and passwords do not expire on the node, because this luna is too old: sync with --on-head, or upgrade luna")
+		}
+	}
+}
+
+// heldReloads returns NodeSetup.Held.
+func heldReloads(inv *inventory.Inventory, n *inventory.Node, unrendered []string) map[string]string {
+	if len(unrendered) == 0 {
+		return nil
+	}
+	held := map[string]string{}
+	for _, f := range render.FilesOf(inv, n) {
+		if _, path := inventory.SplitFileName(f.Name); f.Reload != nil && slices.Contains(unrendered, path) {
+			held[*f.Reload] = path
+		}
+	}
+	return held
 }
 
 // Locate returns the address and the host keys of a node.

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/nodefiles"
 )
 
@@ -34,6 +35,7 @@ type shell struct {
 	out  *bufio.Reader
 	mark string // begins the last line of each reply
 
+	progress func() // is called after each reply; may be nil
 	loginKey string // see nodefiles.Options
 }
 
@@ -57,6 +59,9 @@ func (s *shell) reply() (output []byte, word string, _ error) {
 			return output, "", nodefiles.ErrLost
 		}
 		if rest, ok := bytes.CutPrefix(output[line:], []byte(s.mark+" ")); ok {
+			if s.progress != nil {
+				s.progress()
+			}
 			return output[:max(line-1, 0)], strings.TrimSpace(string(rest)), nil
 		}
 		line = len(output)
@@ -126,6 +131,15 @@ func (s *shell) lock(ctx context.Context) error {
 	}
 }
 
+// watch makes the node end a locked shell that has been silent for some time.
+func (s *shell) watch(silence time.Duration) error {
+	if _, err := fmt.Fprintf(s.in, "{ watch %d; reply 0; }\n", silence/time.Second+2); err != nil {
+		return nodefiles.ErrLost
+	}
+	_, _, err := s.reply()
+	return err
+}
+
 func (s *shell) Stat(paths []string) (map[string]nodefiles.Info, error) {
 	found := map[string]nodefiles.Info{}
 	for part := range slices.Chunk(paths, pathsPerCall) {
@@ -169,14 +183,13 @@ func (s *shell) Sum(p string) (string, error) {
 
 func (s *shell) Mounts() (map[string]string, error) {
 	output, err := s.call("cat /proc/self/mounts")
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	types := map[string]string{}
 	for line := range strings.Lines(string(output)) {
 		if f := strings.Split(line, " "); len(f) > 3 {
 			if strings.HasPrefix(f[3], "ro") {
 				f[2] = nodefiles.ReadOnly
 			}
-			types[unescape.Replace(f[1])] = f[2]
+			types[bootfiles.Unescape(f[1])] = f[2]
 		}
 	}
 	return types, err
@@ -204,6 +217,17 @@ func (s *shell) Put(p nodefiles.Put) error {
 
 func (s *shell) Remove(p string) error {
 	_, err := s.call(at("remove", p))
+	return err
+}
+
+func (s *shell) List(p string) ([]string, error) {
+	output, err := s.call(command("list", p))
+	names := strings.Split(string(output), "/")
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" || name == "." || name == ".." }), err
+}
+
+func (s *shell) Own(p string, info nodefiles.Info) error {
+	_, err := s.call(command("own_directory", p, info.UID, info.GID, fmt.Sprintf("%05o", info.Mode)))
 	return err
 }
 

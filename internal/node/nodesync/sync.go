@@ -29,12 +29,15 @@ const (
 	MaxParallel     = 1024
 )
 
+// longestShell limits a sync of one node that makes progress.
+const longestShell = 24 * time.Hour
+
 // SyncRequest has the options of a sync.
 type SyncRequest struct {
 	DryRun   bool          `json:"dry_run,omitempty" doc:"change nothing, and report what differs"`
 	Port     int           `json:"port,omitempty" doc:"port of sshd on the nodes; 22 if 0"`
 	Parallel int           `json:"parallel,omitempty" doc:"maximum number of concurrent connections to nodes; 128 if 0"`
-	Timeout  time.Duration `json:"timeout,omitempty" doc:"timeout for each node in nanoseconds; two minutes if 0"`
+	Timeout  time.Duration `json:"timeout,omitempty" doc:"timeout for each step on a node, in nanoseconds; two minutes if 0"`
 
 	AllowLockout bool `json:"allow_lockout,omitempty" doc:"also make the changes after which the SSH key of this sync cannot log in"`
 }
@@ -103,25 +106,35 @@ func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r S
 	if err != nil {
 		return result, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, r.Timeout, fmt.Errorf("not done within %v", r.Timeout))
-	defer cancel() // closes the connection
-	sh, err := login.preferring(setup).open(ctx, n, r)
-	options := nodefiles.Options{DryRun: r.DryRun, Reload: sh.reload}
-	if err == nil && !r.AllowLockout {
-		options.LoginKey = sh.loginKey
-	}
-	if r.DryRun {
-		options.Diff = textDiff
-	} else if err == nil {
-		err = sh.lock(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil) // closes the connection
+	silence := time.AfterFunc(r.Timeout, func() { cancel(fmt.Errorf("not done within %v", r.Timeout)) })
+	defer silence.Stop()
+	sh, err := login.preferring(setup).open(ctx, n, SyncRequest{Port: r.Port, Timeout: max(r.Timeout, longestShell)})
+	if err == nil && !r.DryRun {
+		if err = sh.lock(ctx); err == nil {
+			err = sh.watch(r.Timeout)
+		}
 	}
 	if err == nil {
-		result, err = nodefiles.Apply(sh, setup, options)
+		sh.progress = func() { silence.Reset(r.Timeout) }
+		result, err = nodefiles.Apply(sh, setup, optionsOf(sh, n, r))
 	}
 	if errors.Is(err, nodefiles.ErrLost) && ctx.Err() != nil { // keeps the name of the step
 		err = errors.New(strings.Replace(err.Error(), nodefiles.ErrLost.Error(), context.Cause(ctx).Error(), 1))
 	}
 	return result, err
+}
+
+func optionsOf(sh *shell, n NodeSetup, r SyncRequest) nodefiles.Options {
+	options := nodefiles.Options{DryRun: r.DryRun, Reload: sh.reload, Installed: true, Held: n.Held}
+	if !r.AllowLockout {
+		options.LoginKey = sh.loginKey
+	}
+	if r.DryRun {
+		options.Diff = textDiff
+	}
+	return options
 }
 
 func resultOf(n NodeSetup, applied nodefiles.Result, err error) SyncResult {

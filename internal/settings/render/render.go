@@ -135,7 +135,7 @@ func accountsOf(inv *inventory.Inventory) (all []plan.Account) {
 	for a := range inv.Accounts() {
 		all = append(all, plan.Account{
 			Name: a.Name, UID: a.UID, GID: a.GID, Group: text(a.Group), Members: a.Members, FullName: text(a.FullName),
-			Home: text(a.Home), Shell: text(a.Shell), Password: a.Password, SSHKeys: a.Keys(),
+			Home: text(a.Home), Shell: text(a.Shell), Password: a.Password, SSHKeys: a.Keys(), Dates: a.ShadowDates(),
 		})
 	}
 	return all

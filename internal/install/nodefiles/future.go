@@ -1,0 +1,65 @@
+package nodefiles
+
+import (
+	"path"
+	"slices"
+
+	"github.com/clustervision/luna/internal/install/plan"
+)
+
+// future reads the configuration that a node has after the run. So a sync decides as a boot does.
+type future struct{ *run }
+
+// text returns the content of a file, or "" if the node cannot have the file.
+func (r future) text(name string) string {
+	for range maxLinks {
+		i := slices.IndexFunc(r.setup.Files, func(f plan.File) bool { return f.Path == name })
+		switch {
+		case i < 0:
+			return r.ofImage(name)
+		case r.setup.Files[i].Link == "":
+			return string(r.setup.Files[i].Content)
+		case path.IsAbs(r.setup.Files[i].Link):
+			name = r.setup.Files[i].Link
+		default:
+			name = path.Join(path.Dir(name), r.setup.Files[i].Link)
+		}
+	}
+	return ""
+}
+
+// ofImage returns the content of a file that the setup does not have.
+func (r future) ofImage(name string) string {
+	p, _ := r.resolve(name, false) // the next call has the same error
+	if f := r.record.Files[p]; f != nil && !f.Gone && !slices.Contains(r.setup.Unrendered, f.Path) {
+		if !f.Saved {
+			return ""
+		}
+		name = r.record.savedPath(p)
+	}
+	p, err := r.resolve(name, true)
+	if err != nil {
+		return ""
+	}
+	text, _ := r.read(p, maxRead) // a special file configures nothing
+	return text
+}
+
+// glob returns the paths that may exist for a pattern. Only the last name can have wildcards.
+func (r future) glob(pattern string) (paths []string) {
+	dir := path.Dir(pattern)
+	if p, err := r.resolve(dir, true); err == nil && r.stat(p).Kind == Directory {
+		names, err := r.sys.List(p)
+		_ = r.check(err) // an unreadable directory configures nothing
+		for _, name := range names {
+			paths = append(paths, path.Join(dir, name))
+		}
+	}
+	for _, f := range r.setup.Files {
+		paths = append(paths, f.Path)
+	}
+	return slices.DeleteFunc(paths, func(p string) bool {
+		matches, _ := path.Match(pattern, p)
+		return !matches
+	})
+}

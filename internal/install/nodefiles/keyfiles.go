@@ -1,0 +1,94 @@
+package nodefiles
+
+import (
+	"path"
+	"strings"
+)
+
+const (
+	keyFile    = "/.ssh/authorized_keys"
+	maxKeyFile = 1 << 20 // bytes
+
+	// The keys of Luna are between two comments, so the file itself shows which keys a later run must remove.
+	beginKeys = "# BEGIN keys from Luna: changes up to END are lost\n"
+	endKeys   = "# END keys from Luna\n"
+)
+
+// mergeKeys writes the keys of the users. A file of the setup at the place of the keys already has them.
+func (r homes) mergeKeys() {
+	done := map[string]bool{}
+	for _, u := range r.users {
+		if u.keyFile == "" || r.placed[u.keyFile] || done[u.keyFile] {
+			continue
+		}
+		done[u.keyFile] = true
+		u.keys = r.keys[u.keyFile]
+		p, change, err := r.wantedKeys(u)
+		report := func(err error) {
+			if err != nil {
+				r.problem("keys of %s: %v", u.name, err)
+			} else {
+				r.changed(change)
+			}
+		}
+		switch {
+		case err != nil:
+			report(err)
+		case p == nil:
+		case p.Kind == Missing:
+			report(r.remove(p.Path))
+		default:
+			r.later(*p, report)
+		}
+	}
+}
+
+// dropKeys removes the keys of Luna from the file of a former user.
+func (r homes) dropKeys(name, file string) error {
+	p, change, err := r.wantedKeys(user{name: name, keyFile: file})
+	if p == nil {
+		return err
+	}
+	if err = r.write(*p); err == nil {
+		r.changed(change)
+	}
+	return err
+}
+
+// wantedKeys returns the write for the key file of a user, or nil if the file is correct.
+func (r homes) wantedKeys(u user) (*Put, Change, error) {
+	info := r.stat(u.keyFile)
+	if len(u.keys) == 0 && (info.Kind != Regular || info.Size > maxKeyFile) {
+		return nil, Change{}, nil
+	}
+	old, err := r.read(u.keyFile, maxKeyFile)
+	if err != nil {
+		return nil, Change{}, err
+	}
+	text := r.login.content(u.keyFile, withKeys(old, u.keys))
+	p := r.rewriting(u.keyFile, old, text)
+	switch {
+	case info.Kind == Missing:
+		p.Info = Info{Kind: Regular, UID: u.uid, GID: u.gid, Mode: 0o600}
+		p.Was = nil
+	case len(u.keys) > 0 && info.Mode == 0o600 && r.record.Dirs[path.Dir(u.keyFile)] && withKeys(old, nil) == "":
+		p.UID = u.uid
+		p.GID = u.gid
+	}
+	if text == old && p.Info == info {
+		return nil, Change{}, nil
+	}
+	if text == "" {
+		p = Put{Path: u.keyFile}
+	}
+	change := Change{Action: Update, Type: "keys", Name: u.name}
+	if old != "" {
+		change.Detail = removedKeys(old, text)
+	}
+	if len(u.keys) == 0 && !strings.Contains(text, beginKeys) {
+		change.Action = Remove
+	} else if !strings.Contains(old, beginKeys) {
+		change.Action = Add
+	}
+	return &p, change, nil
+}

@@ -1,0 +1,76 @@
+package nodefiles
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/internal/install/bootfiles"
+	"github.com/clustervision/luna/internal/install/plan"
+)
+
+const nfsHome = "nas:/home /home nfs defaults 0 0\n"
+
+// TestNoHomeBelowMountPoint: the configuration can come from the image or from the setup.
+func TestNoHomeBelowMountPoint(t *testing.T) {
+	for _, config := range [][]string{
+		{"etc/fstab = " + nfsHome},
+		{"etc/fstab = gpfs /home/alice/ gpfs noauto\r\n"},
+		{"etc/systemd/system/home.mount = [Mount]\nWhere = /home\n"},
+		{"usr/lib/systemd/system/home.automount = [Automount]\nWhere=/home"},
+		{"etc/auto.master = /home\t/etc/auto.home\n"},
+		{"etc/auto.master.d/site.autofs = /- auto.direct\n", "etc/auto.direct = /home -rw nas:/home\n"},
+	} {
+		setup := accounts(person("alice", 1000, keyA))
+		n := newNode(t, append(config, "bin/bash")...)
+		if r := n.apply(setup); len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "is a mount point in") {
+			t.Errorf("%q: the notes are %q", config, r.Notes)
+		}
+		n.has(map[string]string{"/home/alice": ""})
+
+		n = newNode(t)
+		n.apply(setup)
+		for _, line := range config {
+			name, text, _ := strings.Cut(line, " = ")
+			setup.Files = append(setup.Files, file("/"+name, text))
+		}
+		n.apply(setup)
+		n.has(map[string]string{"/home/alice": ""})
+		n.apply(accounts(setup.Accounts...))
+		n.has(map[string]string{"/home/alice": "1000:1000 0700 "})
+	}
+}
+
+func TestHomeOnMountedDisk(t *testing.T) {
+	n := newNode(t, "etc/fstab = UUID=1 / xfs defaults\nUUID=2 /home xfs defaults\n#"+nfsHome+"nas:/root /root nfs ro\nnas:/a /home/al nfs ro\n")
+	n.mounts = map[string]string{"/home": "xfs"}
+	n.apply(accounts(person("alice", 1000), plan.Account{Name: "root", SSHKeys: []string{newKey}}))
+	n.has(map[string]string{"/home/alice": "1000:1000 0700 "})
+	if !n.accepts(newKey) {
+		t.Error("root has no key")
+	}
+}
+
+func TestSyncKeepsLinesOfInstaller(t *testing.T) {
+	installed := func(text string) string {
+		return bootfiles.WithDeclared(bootfiles.Fstab, text, []string{"UUID=2 /scratch xfs defaults 0 0"})
+	}
+	for _, image := range [][]string{nil, {"etc/fstab = "}} {
+		n := newNode(t, image...)
+		sync := func(setup plan.Setup, want string) Result {
+			r, err := Apply(n, setup, Options{Installed: true})
+			n.must(err)
+			n.has(map[string]string{"/etc/fstab": "0:0 0644 " + installed(want)})
+			return r
+		}
+		n.apply(files(file("/etc/fstab", nfsHome)))
+		n.plant("etc/fstab = " + installed(nfsHome))
+		if r := sync(files(file("/etc/fstab", nfsHome)), nfsHome); r.Changes != nil {
+			t.Errorf("the first sync changes %v", r.Changes)
+		}
+		if r := sync(files(plan.File{Path: "/etc/fstab", Link: "/etc/motd"}), nfsHome); len(r.Problems) != 1 {
+			t.Errorf("a link has the problems %q", r.Problems)
+		}
+		sync(files(file("/etc/fstab", "# other\n")), "# other\n")
+		sync(plan.Setup{}, "")
+	}
+}

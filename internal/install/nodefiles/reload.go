@@ -1,0 +1,54 @@
+package nodefiles
+
+import (
+	"fmt"
+	"slices"
+)
+
+// reload runs each due reload command once. A command waits until the node has all its files: a service must not load a new
+// certificate without its key.
+func (r *run) reload() {
+	if r.Reload == nil {
+		return
+	}
+	due := map[string][]*fileRecord{}
+	var commands []string
+	for _, p := range sortedKeys(r.record.Files) {
+		f := r.record.Files[p]
+		if slices.Contains(r.setup.Unrendered, f.Path) {
+			r.held[f.Reload] = f.Path
+		}
+		if !f.Pending {
+			continue
+		}
+		if due[f.Reload] == nil {
+			commands = append(commands, f.Reload)
+		}
+		due[f.Reload] = append(due[f.Reload], f)
+	}
+	for _, command := range commands {
+		if file := r.held[command]; file != "" {
+			r.problem("reload `%s` has not run, because file %s has failed: correct the file, and sync again", command, file)
+			continue
+		}
+		var output string
+		var err error
+		if !r.DryRun {
+			output, err = r.Reload(command)
+		}
+		if r.check(err) != nil && r.lost != nil {
+			r.lost = fmt.Errorf("reload `%s`: %w", command, r.lost)
+			return
+		}
+		if err == nil {
+			r.changed(Change{Action: Run, Type: "reload", Name: command})
+		} else if output == "" || slices.ContainsFunc(due[command], func(f *fileRecord) bool { return f.Secret }) {
+			r.problem("reload `%s`: %v", command, err) // a program may print the line that it cannot read
+		} else {
+			r.problem("reload `%s`: %v: %s", command, err, output)
+		}
+		for _, f := range due[command] {
+			f.Pending = err != nil && !f.Gone // nobody could correct the command of a deleted file
+		}
+	}
+}
