@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"maps"
 	"path"
 	"regexp"
 	"strings"
@@ -14,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/local"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
@@ -160,9 +157,10 @@ func fileAdd(a *app) *cobra.Command {
 luna node sync. PATH is the path on the nodes. SOURCE is a file or a directory on this
 machine, or - for stdin. Without SOURCE, the command reads PATH on this machine.
 
-The owner is root by default. The mode is that of the source. If the mode of the source
-does not let all users read, the file is secret. A source NAME.tmpl is a template, and in
-a directory it gives the file NAME. If one file is refused, nothing is changed.`,
+The owner and the mode are those of the source, but the files of a personal working copy
+belong to root. A file that not all users can reach and read stays closed, and is secret.
+A source NAME.tmpl is a template, and in a directory it gives the file NAME. If one file
+is refused, nothing is changed.`,
 		Example: `  luna file add /etc/motd ./motd
   luna file add /etc/munge/munge.key --owner munge --mode 0400 --secret
   luna file add /etc/hosts ./hosts.tmpl --template
@@ -257,62 +255,6 @@ func (w *fileChange) run(ctx context.Context, s *session) error {
 		mode = inventory.ModeAdd
 	}
 	return explainFile(ctx, s, applySection(ctx, s, "file", files, mode))
-}
-
-// read returns the fields of the files in the source, by name.
-func (w *fileChange) read(ctx context.Context, s *session, scope, target string) (map[string]map[string]any, inventory.Mode, error) {
-	sources, isDir, err := local.ReadFiles(w.source, target, s.cmd.InOrStdin())
-	if err != nil {
-		return nil, "", err
-	}
-	present, err := s.Files(ctx, "")
-	if err != nil {
-		return nil, "", err
-	}
-	known := map[string]api.File{}
-	for _, f := range present {
-		known[f.Name] = f
-	}
-	files := map[string]map[string]any{}
-	for _, f := range sources {
-		name := inventory.FileName(scope, f.Path)
-		old, exists := known[name]
-		files[name] = w.fieldsOf(s, f, old.Template && !isDir, exists)
-		if _, decided := w.ch.fields["secret"]; f.IsPrivate() && !decided && !old.Secret && files[name]["secret"] != true {
-			s.warn("not all users can read %s, but file '%s' is not secret: logs, exports and readers show its content. `luna file set` with --secret hides the content", f.Source, name)
-		}
-	}
-	if isDir {
-		return files, inventory.ModeApply, nil
-	}
-	return files, inventory.ModeChange, nil
-}
-
-// fieldsOf returns the fields for a source. The options of the command have priority.
-func (w *fileChange) fieldsOf(s *session, f local.File, wasTemplate, exists bool) map[string]any {
-	fields := map[string]any{"link": f.Link, "template": f.Template || wasTemplate}
-	if !exists && f.Mode != 0 && w.ch.fields["mode"] == nil {
-		if w.ch.fields["secret"] == true {
-			f.Mode &^= 0o077
-		}
-		fields["mode"] = fmt.Sprintf("%04o", f.Mode)
-	}
-	maps.Copy(fields, w.ch.fields)
-	if f.Link != "" {
-		fields["content"], fields["template"], fields["secret"] = "", false, false
-		return fields
-	}
-	if _, decided := fields["secret"]; !decided && !exists && f.IsPrivate() {
-		mode := inventory.FileSettings{Mode: new(fmt.Sprint(fields["mode"]))}
-		if fields["secret"] = mode.Permissions()&0o006 == 0; fields["secret"] == true {
-			notices(s, []string{fmt.Sprintf("%s is a secret file with mode %s, because not all users can read %s", f.Path, fields["mode"], f.Source)})
-		}
-	}
-	content, warning := f.Field(fields["template"] == true)
-	if fields["content"] = content; warning != "" {
-		s.warn("%s", warning)
-	}
-	return fields
 }
 
 // applySection applies a document with objects of one type.

@@ -4,19 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
-	"time"
-
-	"golang.org/x/crypto/ssh"
-
-	"github.com/clustervision/luna/internal/text/textfile"
 )
 
 // User is a user of this machine.
@@ -38,6 +29,7 @@ func getent(ctx context.Context, database string, fields int, keys []string) (en
 	if len(keys) == 0 {
 		return nil, nil
 	}
+	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	out, err := exec.CommandContext(ctx, "getent", append([]string{database, "--"}, keys...)...).Output()
 	const notFound = 2
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != notFound) {
@@ -65,77 +57,28 @@ func Users(ctx context.Context, names []string) (map[string]User, error) {
 	return users, err
 }
 
-// Groups returns the groups with the given names or numbers, by name and by number.
-func Groups(ctx context.Context, keys []string) (map[string]Group, error) {
+// Groups returns the groups with the given names, by name.
+func Groups(ctx context.Context, names []string) (map[string]Group, error) {
+	return groupsBy(ctx, names, func(g Group) string { return g.Name })
+}
+
+// PrimaryGroups returns the primary groups of users, by number. A directory service can repeat the name of a local group.
+func PrimaryGroups(ctx context.Context, users map[string]User) (map[int]Group, error) {
+	var gids []string
+	for _, u := range users {
+		gids = append(gids, strconv.Itoa(u.GID))
+	}
+	return groupsBy(ctx, gids, func(g Group) int { return g.GID })
+}
+
+func groupsBy[K comparable](ctx context.Context, keys []string, key func(Group) K) (map[K]Group, error) {
 	entries, err := getent(ctx, "group", 4, keys)
-	groups := map[string]Group{}
+	groups := map[K]Group{}
 	for _, e := range entries {
 		if gid, err := strconv.Atoi(e[2]); err == nil {
-			groups[e[0]] = Group{e[0], gid, strings.FieldsFunc(e[3], func(r rune) bool { return r == ',' })}
-			groups[e[2]] = groups[e[0]]
+			g := Group{e[0], gid, strings.FieldsFunc(e[3], func(r rune) bool { return r == ',' })}
+			groups[key(g)] = g
 		}
 	}
 	return groups, err
-}
-
-// Login is the entry of a user in the shadow database.
-type Login struct {
-	Hash    string // "": the password is locked or empty
-	Expired bool   // the user may not log in at all
-}
-
-// Logins returns the logins of users, by name. Only root gets a result.
-func Logins(ctx context.Context, names []string) (map[string]Login, error) {
-	const day = 24 * 60 * 60
-	entries, err := getent(ctx, "shadow", 8, names)
-	logins := map[string]Login{}
-	for _, e := range entries {
-		var l Login
-		if strings.HasPrefix(e[1], "$") {
-			l.Hash = e[1]
-		}
-		end, unset := strconv.ParseInt(e[7], 10, 64)
-		l.Expired = unset == nil && end >= 0 && end <= time.Now().Unix()/day
-		logins[e[0]] = l
-	}
-	return logins, err
-}
-
-// maxKeyFile is the number of bytes that are read from a file with keys.
-const maxKeyFile = 32 << 10
-
-// Keys returns the public keys that may log in as the user on this machine, and the user's own public keys.
-func (u User) Keys() (keys []string) {
-	dir := filepath.Join(u.Home, ".ssh")
-	names := []string{"authorized_keys"}
-	entries, _ := os.ReadDir(dir) // a user needs no keys
-	for _, e := range entries {
-		if own, _ := filepath.Match("id_*.pub", e.Name()); own && !strings.HasSuffix(e.Name(), "-cert.pub") {
-			names = append(names, e.Name())
-		}
-	}
-	var seen []string
-	for _, name := range names {
-		for line := range strings.Lines(readKeyFile(filepath.Join(dir, name))) {
-			// An own key does not repeat a line of authorized_keys, because the line can have restrictions.
-			if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line)); err == nil && !slices.Contains(seen, string(key.Marshal())) {
-				keys, seen = append(keys, strings.TrimSpace(line)), append(seen, string(key.Marshal()))
-			}
-		}
-	}
-	return keys
-}
-
-// readKeyFile returns the start of a regular file, or "". The user controls the file, which can be a pipe.
-func readKeyFile(name string) string {
-	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return ""
-	}
-	b, _ := io.ReadAll(io.LimitReader(f, maxKeyFile))
-	return strings.ToValidUTF8(textfile.Plain(string(b)), "?")
 }

@@ -34,19 +34,30 @@ type File struct {
 	Path     string // on the nodes
 	Content  []byte
 	Link     string
-	Mode     uint32 // as for chmod; 0 if the source is no regular file
 	Template bool
+
+	IsRegular bool   // otherwise the next fields have no value
+	Mode      uint32 // as for chmod
+	Owner     string // USER:GROUP; "": root. See SetAccess
+	Author    int    // if not 0, the uid of another person whose file becomes a file of root
 }
 
 // IsPrivate reports whether not all users can read the source.
-func (f File) IsPrivate() bool { return f.Mode != 0 && f.Mode&0o004 == 0 }
+func (f File) IsPrivate() bool { return f.IsRegular && f.Mode&0o004 == 0 }
+
+// Source is a file or a directory on this machine.
+type Source struct {
+	Files   []File
+	IsDir   bool
+	LeftOut []string // empty directories and the files of editors
+}
 
 // ReadFiles returns the file at source, or all files in the directory at source. target is the path on the nodes. The
 // source "-" is stdin.
-func ReadFiles(source, target string, stdin io.Reader) (files []File, isDir bool, err error) {
+func ReadFiles(source, target string, stdin io.Reader) (Source, error) {
 	if info, err := os.Stat(source); source != "-" && err == nil && info.IsDir() {
-		files, err := readDirectory(source, target)
-		return files, true, err
+		files, leftOut, err := readDirectory(source, target)
+		return Source{files, true, leftOut}, err
 	}
 	f, err := ReadFile(source, stdin)
 	name, isTemplate := strings.CutSuffix(filepath.Base(source), templateSuffix)
@@ -56,7 +67,7 @@ func ReadFiles(source, target string, stdin io.Reader) (files []File, isDir bool
 	} else if info, statErr := os.Stat(target); err == nil && statErr == nil && info.IsDir() {
 		err = input.BadFile("%s is a directory on this machine, and %s is a file: write the whole path of the file, or end the path with a slash", target, source)
 	}
-	return []File{f}, false, err
+	return Source{Files: []File{f}}, err
 }
 
 // ReadFile returns the unchanged bytes and the mode of a file. The source "-" is stdin.
@@ -69,6 +80,7 @@ func ReadFile(source string, stdin io.Reader) (File, error) {
 		}
 		defer file.Close()
 		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			f.IsRegular = true
 			f.Mode = uint32(info.Mode().Perm())
 		}
 		in = file
@@ -85,7 +97,7 @@ func ReadFile(source string, stdin io.Reader) (File, error) {
 	return f, nil
 }
 
-func readDirectory(source, target string) (files []File, err error) {
+func readDirectory(source, target string) (files []File, leftOut []string, err error) {
 	size, sources := 0, map[string]string{}
 	err = fs.WalkDir(os.DirFS(source), ".", func(name string, entry fs.DirEntry, err error) error {
 		local := filepath.Join(source, name)
@@ -95,7 +107,13 @@ func readDirectory(source, target string) (files []File, err error) {
 			return input.BadFile("%s: %v", source, err)
 		case entry.IsDir() && entry.Name() == ".git":
 			return fs.SkipDir
-		case entry.IsDir(), editorFileRE.MatchString(entry.Name()):
+		case entry.IsDir():
+			if inside, _ := os.ReadDir(local); len(inside) == 0 { // the walk reports an error
+				leftOut = append(leftOut, local+"/")
+			}
+			return nil
+		case editorFileRE.MatchString(entry.Name()):
+			leftOut = append(leftOut, local)
 			return nil
 		case entry.Type() == fs.ModeSymlink:
 			f.Link, err = os.Readlink(local)
@@ -118,7 +136,23 @@ func readDirectory(source, target string) (files []File, err error) {
 	if err == nil && len(files) == 0 {
 		err = input.BadFile("%s has no files", source)
 	}
-	return files, err
+	return files, leftOut, err
+}
+
+// CheckWarewulf returns an error if the source has templates of Warewulf. A single file passes as a template with a path of its
+// own, because the heads then check its text.
+func (s Source) CheckWarewulf(asTemplate bool) error {
+	var names []string
+	for _, f := range s.Files {
+		if strings.HasSuffix(f.Source, ".ww") && (!asTemplate || s.IsDir || strings.HasSuffix(f.Path, ".ww")) {
+			names = append(names, f.Source)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return input.BadFile("nothing was changed, because nodes would get these templates of Warewulf as plain text: %s. Translate each file as "+
+		"docs/from-warewulf-xcat.md describes, and rename NAME.ww to NAME.tmpl. Or move the file out of the source", strings.Join(names, ", "))
 }
 
 // Field returns the field content for a file. A template is text, and gets the encoding and the line ends of Linux. Each

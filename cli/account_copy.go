@@ -1,0 +1,212 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/local"
+	"github.com/clustervision/luna/internal/text/authkeys"
+	"github.com/clustervision/luna/inventory"
+)
+
+// copyAccounts adds or updates the accounts of the command from this machine. The given fields have priority.
+func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bool) error {
+	present, err := s.Accounts(ctx)
+	if err != nil {
+		return err
+	}
+	c := accountCopy{session: s, sshd: local.ReadSSHD("/etc/ssh"), avoided: map[string]bool{}, present: map[string]api.Account{}, fields: map[string]map[string]any{}}
+	for _, a := range present {
+		c.present[a.Name] = a
+	}
+	names := slices.Sorted(maps.Keys(c.present))
+	if s.name != "" {
+		if names, err = inventory.ExpandNames("account", s.name); err != nil {
+			return err
+		}
+	}
+	if err := c.read(ctx, names); err != nil {
+		return err
+	}
+	var unknown []string
+	for _, name := range names {
+		switch _, exists := c.present[name]; {
+		case exists && adds && name == "root":
+			return inventory.Errorf(inventory.KindExists, "account", name, "account 'root' exists: `luna account set root ssh_keys+=@/root/.ssh/id_ed25519.pub` adds a key of this machine")
+		case exists && adds:
+			return inventory.Errorf(inventory.KindExists, "account", name, "account '%s' exists: `luna account update %[1]s` copies it again", name)
+		case !exists && !adds:
+			return inventory.NotFound("account", name)
+		case c.copy(name):
+			maps.Copy(c.fields[name], given)
+		case s.name != "":
+			return inventory.Errorf(inventory.KindNotFound, "account", name, "this machine has no user and no group '%s': create it here, or give its uid= or gid=", name)
+		default:
+			unknown = append(unknown, name)
+		}
+	}
+	c.warnAboutMachine(unknown)
+	for _, key := range c.keepRootKeys(s.name != "") {
+		s.warn("account 'root' keeps the SSH key %s, which this machine does not have: `luna account set root ssh_keys-=@FILE` removes a key", key.Name())
+	}
+	_, hasGroup := given["group"]
+	if hasGroup {
+		c.withGroup = nil
+	}
+	return c.send(ctx)
+}
+
+// accountCopy converts users and groups of this machine to the fields of accounts.
+type accountCopy struct {
+	session *session
+	present map[string]api.Account
+	users   map[string]local.User
+	groups  map[string]local.Group
+	primary map[int]local.Group
+	logins  map[string]local.Login
+	sshd    local.SSHD
+
+	fields    map[string]map[string]any // the result, by name
+	withGroup []local.User              // need their primary groups
+	avoided   map[string]bool           // names that the heads have refused for a primary group
+	noShadow  []string                  // users
+}
+
+func (c *accountCopy) read(ctx context.Context, names []string) (err error) {
+	if c.users, err = local.Users(ctx, names); err != nil {
+		return err
+	}
+	if c.primary, err = local.PrimaryGroups(ctx, c.users); err != nil {
+		return err
+	}
+	groups := slices.AppendSeq(slices.Clone(names), maps.Keys(c.present))
+	for _, g := range c.primary {
+		groups = append(groups, g.Name)
+	}
+	if c.groups, err = local.Groups(ctx, groups); err != nil {
+		return err
+	}
+	c.logins, err = local.Logins(ctx, names)
+	return err
+}
+
+// warnAboutMachine names what this machine does not tell, or what no account can carry.
+func (c *accountCopy) warnAboutMachine(unknown []string) {
+	s := c.session
+	for _, name := range unknown {
+		a := c.present[name]
+		isPrimary := a.UID == nil && a.GID != nil && slices.ContainsFunc(c.withGroup, func(u local.User) bool { return u.GID == *a.GID })
+		if !isPrimary {
+			s.warn("account '%s' stays on the nodes unchanged: this machine has no such user or group. That is normal for an account that was added with uid= or gid=", name)
+		}
+	}
+	if c.noShadow != nil {
+		s.warn("the password, the lock and the expiry of %s are not copied, because `getent shadow` does not show them: run the command as root, "+
+			"or set expires= for users of a directory service", inventory.CompressHostlist(c.noShadow))
+	}
+	if c.sshd.Rules != nil && len(c.users) > 0 {
+		s.warn("sshd of this machine has %s, which accounts do not carry: give the nodes such rules with `luna file add`", strings.Join(c.sshd.Rules, ", "))
+	}
+}
+
+// of returns the fields of an account in the result.
+func (c *accountCopy) of(name string) map[string]any {
+	if c.fields[name] == nil {
+		c.fields[name] = map[string]any{}
+	}
+	return c.fields[name]
+}
+
+// copy copies the user and the group with a name, and reports whether one of them exists. An account that takes an ID
+// from the osimage keeps doing so.
+func (c *accountCopy) copy(name string) bool {
+	u, isUser := c.users[name]
+	g, isGroup := c.groups[name]
+	if !isUser && !isGroup {
+		return false
+	}
+	old, exists := c.present[name]
+	fields, withIDs := c.of(name), name != "root" && (!exists || old.UID != nil || old.GID != nil)
+	fields["gid"] = nil
+	if isGroup && withIDs {
+		fields["gid"] = g.GID
+	}
+	if !isUser {
+		return true
+	}
+	c.copyKeys(u)
+	if withIDs {
+		maps.Copy(fields, map[string]any{"uid": u.UID, "fullname": u.FullName, "home": u.Home, "shell": u.Shell, "group": nil})
+		c.withGroup = append(c.withGroup, u)
+	}
+	if name != "root" {
+		c.copyLogin(name, withIDs)
+	}
+	return true
+}
+
+// copyKeys copies all keys of a user, or none. The file of one user must not stop the copy of the others.
+func (c *accountCopy) copyKeys(u local.User) {
+	keys, err := u.Keys(c.sshd)
+	if err != nil {
+		c.session.warn("the SSH keys of '%s' are not copied, and the account keeps its present keys: %v. `luna account set %[1]s ssh_keys=@FILE` sets the keys", u.Name, err)
+		return
+	}
+	for _, part := range keys.LeftOut {
+		c.session.warn("account '%s' does not get %s", u.Name, part)
+	}
+	text := strings.Join(keys.Lines, "\n")
+	if keys.Own != nil && u.Name != "root" && text != strings.Join(c.present[u.Name].Keys(), "\n") && !c.logins[u.Name].Expired {
+		notices(c.session, []string{fmt.Sprintf("the nodes also admit the own keys of '%s', which this machine does not admit: %q", u.Name, keys.Own)})
+	}
+	c.of(u.Name)["ssh_keys"] = text
+}
+
+// copyLogin copies the expiry of a user. A user of the osimage keeps the password and the shell.
+func (c *accountCopy) copyLogin(name string, withPassword bool) {
+	login, readable := c.logins[name]
+	if !readable {
+		c.noShadow = append(c.noShadow, name)
+		return
+	}
+	fields := c.of(name)
+	// Heads of format 8 refuse these fields, also without a value.
+	if login.Expires != "" || c.present[name].Expires != nil {
+		fields["expires"] = login.Expires
+	}
+	if login.Aging != "" || c.present[name].Aging != nil {
+		fields["aging"] = login.Aging
+	}
+	if withPassword {
+		fields["password"] = login.Hash
+	}
+	switch {
+	case login.Expired: // sshd without PAM ignores the days of inactivity
+		c.session.warn("user '%s' cannot log in on the nodes, because the account or its password has expired on this machine", name)
+		fields["ssh_keys"] = nil
+		if withPassword {
+			maps.Copy(fields, map[string]any{"password": "", "shell": "/sbin/nologin"})
+		}
+	case login.Locked && fields["ssh_keys"] != "":
+		c.session.warn("user '%s' has a locked password, but can log in on the nodes with an SSH key: `usermod --expiredate 1 %[1]s` and another copy end all logins", name)
+	case login.Weak:
+		c.session.warn("the password of '%s' is not copied, because its hash has an obsolete format: set the password again", name)
+	}
+}
+
+// keepRootKeys adds the keys of other machines to the copy of root, and returns them. Only a command that names root replaces its
+// keys, and never with none.
+func (c *accountCopy) keepRootKeys(named bool) []authkeys.Line {
+	own, copied := c.fields["root"]["ssh_keys"].(string)
+	old := c.present["root"].SSHKeys
+	if !copied || old == nil || named && own != "" {
+		return nil
+	}
+	c.fields["root"]["ssh_keys"] = authkeys.With(*old, own)
+	kept, _ := authkeys.Compare(*old, own)
+	return kept
+}
