@@ -79,7 +79,6 @@ var mayCut = map[string]string{
 	"consensus/recover.go":                 "refuses another size",
 	"internal/formats/backup/backup.go":    "Open refuses a longer backup",
 	"internal/image/initrd/kernel.go":      "refuses a longer kernel",
-	"internal/install/nodefiles/tree.go":   "the caller refuses a longer file",
 	"cli/apply.go":                         "reads only yes or no",
 	"agent/status/machines.go":             "scans the short lines of a large list of the IEEE",
 	"boot/queue.go":                        "sends a file in parts",

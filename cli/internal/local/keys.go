@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/internal/text/textfile"
 )
 
@@ -134,9 +134,9 @@ func readKeyFile(name string) (string, error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
 		return "", err
 	}
-	b, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
-	if len(b) > maxKeyFile {
-		return "", fmt.Errorf("%s has more than %d MiB", name, maxKeyFile>>20)
+	b, err := bounded.ReadAll(f, maxKeyFile)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
 	}
-	return strings.ToValidUTF8(textfile.Plain(string(b)), "?"), err
+	return strings.ToValidUTF8(textfile.Plain(string(b)), "?"), nil
 }

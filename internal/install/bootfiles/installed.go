@@ -12,6 +12,14 @@ func HasLines(name string) bool {
 	return slices.Contains([]string{Fstab, "/etc/mdadm.conf", "/etc/mdadm/mdadm.conf", GrubDefaults, GrubDropIn, KernelCmdline}, name)
 }
 
+// Unmarked removes the comments of the installer from a text that is a copy from another node. Otherwise the lines of that node
+// would stay for ever. Lines that the installer would replace go with their comments.
+func Unmarked(text string) string {
+	text, _, _ = cutMounted(text)
+	text, _, _ = strings.Cut(text, GrubBegin)
+	return strings.NewReplacer(declaredBegin, "", declaredEnd, "").Replace(text)
+}
+
 // Installed is a file of a running node.
 type Installed struct {
 	Name     string // see HasLines

@@ -40,7 +40,7 @@ func TestSyncEqualsInstaller(t *testing.T) {
 			"# comment", "ARRAY /dev/md0 UUID=2\n", scratch(""), // the last one is a copy from another node
 		})
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
-			anyText := func() string { return strings.Join(rapid.SliceOfN(lines, 0, 4).Draw(t, "lines"), "\n") }
+			anyText := func() string { return Unmarked(strings.Join(rapid.SliceOfN(lines, 0, 4).Draw(t, "lines"), "\n")) }
 			file := c.file
 			file.Text = c.install(anyText())
 			for range 3 {

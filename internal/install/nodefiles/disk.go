@@ -259,10 +259,7 @@ func (d *disk) read(p string, limit int64) (string, error) {
 	case info.Size > limit:
 		return "", fmt.Errorf("%s is larger than %d MiB", p, limit>>20)
 	}
-	text, err := d.sys.Read(p, limit+1)
-	if int64(len(text)) > limit {
-		return "", fmt.Errorf("%s has grown beyond %d MiB", p, limit>>20)
-	}
+	text, err := d.sys.Read(p, limit)
 	return string(text), d.check(err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/plan"
 )
 
@@ -99,6 +100,8 @@ func (r *run) wanted(f plan.File, p string) (Put, error) {
 		want.Content = []byte(f.Link)
 	} else if keys, ok := r.keys[p]; ok {
 		want.Content = []byte(withKeys(string(f.Content), keys))
+	} else if bootfiles.HasLines(p) {
+		want.Content = []byte(bootfiles.Unmarked(string(f.Content)))
 	}
 	var err error
 	want.UID, want.GID, err = r.tables.owner(cmp.Or(f.Owner, "root"), f.Group)

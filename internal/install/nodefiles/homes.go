@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 )
 
 // user is a user of the setup, with the values of the node.
@@ -111,11 +112,18 @@ func (r homes) leave() {
 			used[dir] = true
 		}
 	}
-	parents := r.record.parents()
-	for _, name := range sortedKeys(r.record.Homes) {
-		home := r.record.Homes[name]
-		if r.refused[name] != nil && next[name] == "" {
-			next[name] = home
+	var files []string
+	for _, f := range r.setup.Files {
+		if p, err := r.resolve(f.Path, false); err == nil {
+			files = append(files, p)
+		}
+	}
+	parents := parentsOf(files)
+	for _, key := range sortedKeys(r.record.Homes) {
+		home := r.record.Homes[key]
+		name, _, _ := strings.Cut(key, ":")
+		if r.refused[name] != nil && name != rootUser {
+			next[key] = home
 			continue
 		}
 		p, err := r.resolve(home+keyFile, true)
@@ -124,7 +132,7 @@ func (r homes) leave() {
 		}
 		_, hasUser := r.keys[p]
 		if f := r.record.Files[p]; !hasUser && f != nil && !f.Gone {
-			next[name] = home // the saved file may have keys of Luna
+			next[name+":"+home] = home // the saved file may have keys of Luna
 		} else if !hasUser {
 			err = r.dropKeys(name, p)
 		}
@@ -136,7 +144,7 @@ func (r homes) leave() {
 		}
 		if err != nil {
 			r.problem("keys of %s: %v", name, err)
-			next[name] = home
+			next[name+":"+home] = home
 		}
 	}
 	if r.login.kept { // a later run must remove the key

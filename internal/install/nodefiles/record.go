@@ -18,7 +18,7 @@ const recordFile = RecordDir + "/record.json"
 type record struct {
 	Files map[string]*fileRecord `json:"files,omitempty"` // by resolved path
 	Lines lineRecords            `json:"lines,omitempty"`
-	Homes map[string]string      `json:"homes,omitempty"` // of the users of the setup, by name
+	Homes map[string]string      `json:"homes,omitempty"` // of the users of the setup, by name; NAME:HOME for a former home
 	Dirs  map[string]bool        `json:"dirs,omitempty"`  // resolved paths of the directories that Luna has created
 
 	dir    string // RecordDir, resolved
@@ -87,17 +87,6 @@ func (r *record) makeDir(d *disk) error {
 		return fmt.Errorf("users can enter %s: set its mode to 0700", r.dir)
 	}
 	return nil
-}
-
-// parents returns the directories above the files of Luna.
-func (r *record) parents() map[string]bool {
-	dirs := map[string]bool{}
-	for p, f := range r.Files {
-		for dir := path.Dir(p); !f.Gone && !dirs[dir]; dir = path.Dir(dir) {
-			dirs[dir] = true
-		}
-	}
-	return dirs
 }
 
 // savedPath returns the place for the file that the image has at a resolved path.

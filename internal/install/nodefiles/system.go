@@ -16,7 +16,7 @@ type System interface {
 	Stat(paths []string) (map[string]Info, error)
 	// Readlink returns the target of a symbolic link.
 	Readlink(path string) (string, error)
-	// Read returns the content of a regular file, at most limit bytes.
+	// Read returns the content of a regular file. More than limit bytes are an error.
 	Read(path string, limit int64) ([]byte, error)
 	// Sum returns the SHA-256 of a regular file in hex.
 	Sum(path string) (string, error)

@@ -86,7 +86,7 @@ func (r *run) restore(p string, f *fileRecord) error {
 
 // prune removes the selected directories that Luna has created and no longer needs. A directory with files of others stays.
 func (r *run) prune(selected func(string) bool) {
-	parents := r.record.parents()
+	parents := parentsOf(slices.DeleteFunc(sortedKeys(r.record.Files), func(p string) bool { return r.record.Files[p].Gone }))
 	unused := maps.Clone(r.record.Dirs)
 	maps.DeleteFunc(unused, func(dir string, _ bool) bool { return parents[dir] || !selected(dir) })
 	need := func(p string) {
@@ -119,4 +119,15 @@ func (r *run) prune(selected func(string) bool) {
 			delete(r.record.Dirs, dir)
 		}
 	}
+}
+
+// parentsOf returns all directories above some paths.
+func parentsOf(paths []string) map[string]bool {
+	dirs := map[string]bool{}
+	for _, p := range paths {
+		for dir := path.Dir(p); !dirs[dir]; dir = path.Dir(dir) {
+			dirs[dir] = true
+		}
+	}
+	return dirs
 }

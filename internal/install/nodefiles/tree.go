@@ -15,6 +15,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"github.com/pkg/xattr"
+
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 // Tree is the System of an unpacked image. No path leads out of the tree. No other program changes the tree at the same time.
@@ -45,7 +47,7 @@ func (t Tree) Read(p string, limit int64) ([]byte, error) {
 		return nil, reason(err)
 	}
 	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, limit))
+	return bounded.ReadAll(f, limit)
 }
 
 // Sum implements [System].

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/nodefiles"
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 //go:embed node.sh
@@ -172,7 +173,11 @@ func (s *shell) Readlink(p string) (string, error) {
 }
 
 func (s *shell) Read(p string, limit int64) ([]byte, error) {
-	return s.call(at("content", p, limit))
+	content, err := s.call(at("content", p, limit+1))
+	if int64(len(content)) > limit {
+		return nil, bounded.ErrTooLong
+	}
+	return content, err
 }
 
 func (s *shell) Sum(p string) (string, error) {
