@@ -59,6 +59,7 @@ func (c *converter) convert() {
 		c.err = inventory.NotFound("group", c.Group)
 		return
 	}
+	c.nameImagesAndTags()
 	c.findNetworks()
 	for _, d := range c.devices {
 		c.addDevice(d)
@@ -68,6 +69,9 @@ func (c *converter) convert() {
 		members[i] = c.member(n)
 	}
 	c.completeBootNetworks(members)
+	for _, m := range members {
+		c.keepHostname(m)
+	}
 	c.addBMCSetups(members)
 	for _, g := range groupsOf(members) {
 		c.addGroup(g)
@@ -85,13 +89,19 @@ type member struct {
 // needs are the settings that all nodes of a group have in common.
 type needs struct {
 	Family, OSImage, BMCSetup string
+	Domain                    string // a network or noDomain; "": the boot network
+	Storage                   storage
 	Interfaces                map[string]inventory.InterfaceSpec
 }
 
 // member places the addresses of a node, and drops the options and the variables that Luna would refuse.
 func (c *converter) member(n *node) *member {
-	m := &member{n, map[string]inventory.Addresses{}, needs{Family: n.family, OSImage: c.osimage(n), Interfaces: map[string]inventory.InterfaceSpec{}}}
+	m := &member{n, map[string]inventory.Addresses{}, needs{Family: n.family, Storage: n.storage, OSImage: c.osimage(n), Interfaces: map[string]inventory.InterfaceSpec{}}}
 	for _, l := range n.links {
+		if l.canHaveMembers() && len(l.settings.Members) == 0 {
+			reason := fmt.Sprintf("the file has no members for the %s, so it has no connection: set its members in the group", l.kind())
+			c.drop(n.name, value{key: "the members of " + l.name, line: cmp.Or(l.line, n.line)}, reason)
+		}
 		spec, has := inventory.InterfaceSpec{InterfaceSettings: l.settings}, inventory.Addresses{}
 		for _, a := range l.addresses {
 			switch net := c.place(n.name, a, l.name == inventory.BootIF && a.Is4()); {
@@ -116,7 +126,7 @@ func (c *converter) member(n *node) *member {
 		_, faults := inventory.SplitKernopts(strings.ReplaceAll(v.text, `"`, "")) // a quoted text can span several values
 		if faults != nil {
 			option, _, _ := strings.Cut(v.text, "=")
-			c.drop(n.name, value{key: v.key + " " + option, line: v.line}, strings.TrimPrefix(faults[0], "'"+strings.ReplaceAll(v.text, `"`, "")+"': "))
+			c.drop(n.name, v.named(v.key+" "+option), strings.TrimPrefix(faults[0], "'"+strings.ReplaceAll(v.text, `"`, "")+"': "))
 		}
 		return faults != nil
 	})
@@ -152,9 +162,10 @@ var secretName = regexp.MustCompile(`(?i)passw|passphrase|(^|[^a-z])pass$|pwd?$|
 
 // osimage returns the osimage of a node, and adds a missing osimage without a tree.
 func (c *converter) osimage(n *node) string {
-	name := nameFrom(n.image.text)
+	name := n.image.use()
 	if name == "" {
 		name = cmp.Or(c.Existing.Groups[c.Group].Value.OSImage, "default")
+		c.drop(n.name, value{key: "the image", line: n.line}, "the file has none, so the node boots the osimage "+name)
 	}
 	if c.lines["osimages/"+name] > 0 {
 		return name
@@ -210,7 +221,7 @@ func (c *converter) addBMCSetups(members []*member) {
 	}
 	tooMany := len(logins) > maxLogins
 	for _, m := range members {
-		login := inventory.BMCLogin{User: m.user.text, Password: m.password.text}
+		login := inventory.BMCLogin{User: m.user.use(), Password: m.password.use()}
 		reason := ""
 		switch {
 		case m.user.text == "" || m.password.text == "":
@@ -253,7 +264,7 @@ func (c *converter) addDevice(d *device) {
 	case n == nil:
 	case d.isSwitch:
 		c.lines["switches/"+d.name] = d.line
-		c.doc.Switches[d.name] = inventory.Given(inventory.SwitchSpec{Network: n.name, SwitchSettings: inventory.SwitchSettings{Addr: d.address.Addr, Read: d.community.text}})
+		c.doc.Switches[d.name] = inventory.Given(inventory.SwitchSpec{Network: n.name, SwitchSettings: inventory.SwitchSettings{Addr: d.address.Addr, Read: d.community.use()}})
 	default:
 		c.lines["otherdevs/"+d.name] = d.line
 		c.doc.OtherDevs[d.name] = inventory.Given(inventory.OtherDevSpec{Connected: map[string]netip.Addr{n.name: d.address.Addr}, MAC: unlessZero(d.mac)})
@@ -263,26 +274,32 @@ func (c *converter) addDevice(d *device) {
 // addNode adds a node with the options and the variables that its group lacks.
 func (c *converter) addNode(m *member, group string, options []value, vars inventory.Vars) {
 	spec := inventory.NodeSpec{Group: group, MAC: unlessZero(m.mac), NodeSettings: inventory.NodeSettings{
-		SetupBMC: m.setupBMC, BMCMAC: unlessZero(m.bmcMAC), Comment: unlessZero(m.comment.text), KernOpts: joined(options),
+		SetupBMC: m.setupBMC.isYes(false), BMCMAC: unlessZero(m.bmcMAC), Comment: unlessZero(m.comment.use()), KernOpts: joined(options),
 	}}
 	if len(m.addresses) > 0 {
 		spec.Interfaces = m.addresses
 	}
 	if _, exists := c.Existing.Switches[m.switchName.text]; exists || c.lines["switches/"+m.switchName.text] > 0 {
-		spec.Switch, spec.Port = &m.switchName.text, unlessZero(m.port.text)
+		spec.Switch = new(m.switchName.use())
+		spec.Port = unlessZero(m.port.use())
 	} else {
 		const reason = "the switch is unknown: add it with luna switch add, and import the file again"
 		c.drop(m.name, m.switchName, reason)
 		c.drop(m.name, m.port, reason)
 	}
 	given := []string{"kernopts"}
-	if _, exists := c.Existing.Nodes[m.name]; !exists {
+	if _, exists := c.Existing.Nodes[m.name]; !exists || m.setupBMC.text != "" {
 		given = append(given, "setupbmc")
 	}
 	p := inventory.Given(spec, given...)
 	// Tags and variables that the file does not have stay.
 	has := c.Existing.Nodes[m.name].Value
-	tags := slices.DeleteFunc(slices.Clone(m.tags), func(tag string) bool { return slices.Contains(has.Tags, tag) })
+	var tags []string
+	for _, v := range m.tags {
+		if tag := v.use(); !slices.Contains(has.Tags, tag) && !slices.Contains(tags, tag) {
+			tags = append(tags, tag)
+		}
+	}
 	moved := inventory.Vars{}
 	for name := range m.vars {
 		if vars[name] == "" && has.Vars[name] != "" { // the group has the variable now

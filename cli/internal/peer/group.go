@@ -34,20 +34,66 @@ func (c *converter) addGroup(members []*member) {
 	for name, i := range first.needs.Interfaces {
 		spec.Interfaces[name] = new(inventory.Given(i))
 	}
+	given := []string{"kernopts"}
+	if first.needs.Domain == noDomain {
+		given = append(given, "domain")
+	} else {
+		spec.Domain = unlessZero(first.needs.Domain)
+	}
 	name := freeName(cmp.Or(nameFrom(groupName(members)), first.needs.OSImage), func(name string) bool {
-		return c.lines["groups/"+name] == 0 && (!c.usedGroups[name] || covers(c.Existing.Groups[name].Value, spec, vars))
+		return c.lines["groups/"+name] == 0 && c.mayJoin(name, members) && (!c.usedGroups[name] || covers(c.Existing.Groups[name].Value, spec, vars))
 	})
-	p := inventory.Given(spec, "kernopts")
+	c.setStorage(name, &spec, first)
+	p := inventory.Given(spec, given...)
 	extend(c, &p, "vars+", vars, len(vars))
 	c.doc.Groups[name], c.lines["groups/"+name] = p, first.line
 	for _, m := range members {
 		own := inventory.Vars{}
 		for key, v := range m.vars {
-			if vars[key] == "" {
-				own[key] = v.text
+			if text := v.use(); vars[key] == "" {
+				own[key] = text
 			}
 		}
+		useAll(m.options...)
 		c.addNode(m, name, m.options[len(options):], own)
+	}
+}
+
+func storageOf(g inventory.GroupSpec) storage {
+	s := storage{rootOnDisk: g.Root != nil && *g.Root == "disk"}
+	if g.Disks != nil {
+		s.layout = *g.Disks
+	}
+	return s
+}
+
+// mayJoin reports whether nodes keep their host names and the use of their disks in a group. If a node is in the group already,
+// different disks are the choice of an administrator.
+func (c *converter) mayJoin(group string, members []*member) bool {
+	has, exists := c.Existing.Groups[group]
+	if !exists {
+		return true
+	}
+	wanted := members[0].needs
+	domain := *cmp.Or(has.Value.Domain, new(noDomain))
+	if c.usedGroups[group] && wanted.Domain != "" && wanted.Domain != domain {
+		return false
+	}
+	isInGroup := func(m *member) bool { return c.Existing.Nodes[m.name].Value.Group == group }
+	return storageOf(has.Value) == wanted.Storage || slices.ContainsFunc(members, isInGroup)
+}
+
+// setStorage sets root and disks of a new group. In an existing group, such a change could erase data.
+func (c *converter) setStorage(group string, spec *inventory.GroupSpec, first *member) {
+	has, exists := c.Existing.Groups[group]
+	switch {
+	case !exists:
+		spec.Disks = unlessZero(first.storage.layout)
+		if first.storage.rootOnDisk {
+			spec.Root = new("disk")
+		}
+	case storageOf(has.Value) != first.storage:
+		c.drop(group, value{key: "the use of disks", line: first.line}, "the existing group keeps its fields root and disks, which differ from the file: luna group show "+group)
 	}
 }
 
@@ -80,9 +126,10 @@ func groupName(members []*member) string {
 	if members[0].family != "" {
 		return members[0].family
 	}
-	for _, tag := range members[0].tags {
+	for _, v := range members[0].tags {
+		tag := v.text
 		// These groups of xCAT name a method for the BMC, and no kind of nodes.
-		if tag != "ipmi" && tag != "openbmc" && !slices.ContainsFunc(members, func(m *member) bool { return !slices.Contains(m.tags, tag) }) {
+		if tag != "ipmi" && tag != "openbmc" && !slices.ContainsFunc(members, func(m *member) bool { return !hasText(m.tags, tag) }) {
 			return tag
 		}
 	}
@@ -107,45 +154,3 @@ func covers(has, spec inventory.GroupSpec, vars inventory.Vars) bool {
 	}
 	return has.OSImage == spec.OSImage && has.KernOpts == spec.KernOpts && (spec.BMCSetup == nil || reflect.DeepEqual(has.BMCSetup, spec.BMCSetup))
 }
-
-// setBootLink gives the name BOOTIF to an interface. In Luna, BOOTIF has the addresses of its bond or bridge.
-func setBootLink(links []*link, boot *link) {
-	for lower, depth := boot.name, 0; depth < len(links); depth++ {
-		at := slices.IndexFunc(links, func(l *link) bool { return slices.Contains(l.settings.Members, lower) })
-		if at < 0 {
-			break
-		}
-		if upper := links[at]; len(boot.addresses) == 0 {
-			boot.addresses, upper.addresses = upper.addresses, nil
-		}
-		lower = links[at].name
-	}
-	for _, l := range links {
-		if at := slices.Index(l.settings.Members, boot.name); at >= 0 {
-			l.settings.Members[at] = inventory.BootIF
-		}
-		if resolved := l.settings.Resolve(l.name); resolved.Type == inventory.TypeVLAN && resolved.Parent == boot.name {
-			l.settings.Parent = inventory.BootIF
-		}
-	}
-	boot.name, boot.settings.Type = inventory.BootIF, ""
-}
-
-// setType sets the type of an interface, unless its name implies the type. The result is false for an unknown type.
-func (l *link) setType(text string) bool {
-	kind := strings.ToLower(text)
-	if kind == "omnipath" {
-		kind = inventory.TypeInfiniBand
-	}
-	if !slices.Contains([]string{"", inventory.TypeEthernet, inventory.TypeInfiniBand, inventory.TypeBond, inventory.TypeBridge, inventory.TypeVLAN}, kind) {
-		return false
-	}
-	// Both programs call a VLAN with a name such as eno1.100 ethernet.
-	if implied := l.settings.Resolve(l.name).Type; kind != implied && (kind != inventory.TypeEthernet || implied != inventory.TypeVLAN) {
-		l.settings.Type = kind
-	}
-	return true
-}
-
-// kind returns the type of an interface.
-func (l *link) kind() string { return l.settings.Resolve(l.name).Type }

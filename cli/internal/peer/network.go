@@ -23,8 +23,8 @@ type network struct {
 	exists bool // in the cluster. The import never changes such a network
 	inventory.NetworkSettings
 	// The following values of a declared network are not checked yet.
-	gateway, search, mtu, dhcpRange value
-	nameservers, timeServers        []value
+	gateway, search, domain, mtu, dhcpRange value
+	nameservers, timeServers                []value
 }
 
 // maskBits returns the length of a netmask such as 255.255.0.0, /64 or 16.
@@ -52,9 +52,11 @@ func (c *converter) findNetworks() {
 	for _, name := range c.Existing.Networks.Names() {
 		c.nets = append(c.nets, &network{name: name, exists: true, NetworkSettings: c.Existing.Networks[name].Value})
 	}
-	for _, n := range c.networks {
-		if known := c.addNetwork(n); known != nil {
-			c.setNetwork(n.name, known, n)
+	known := make([]*network, len(c.networks))
+	for i, n := range c.networks {
+		known[i] = c.addNetwork(n)
+		if known[i] != nil {
+			known[i].domain = cmp.Or(known[i].domain, n.search)
 		}
 	}
 	derived := map[netip.Prefix]*network{}
@@ -71,6 +73,12 @@ func (c *converter) findNetworks() {
 	for _, p := range slices.SortedFunc(maps.Keys(derived), func(a, b netip.Prefix) int { return cmp.Or(cmp.Compare(a.Bits(), b.Bits()), a.Compare(b)) }) {
 		if !slices.ContainsFunc(c.nets, func(n *network) bool { return n.Prefix.Overlaps(p) }) {
 			c.addNetwork(derived[p])
+		}
+	}
+	c.nameBootNetworks()
+	for i, n := range c.networks {
+		if known[i] != nil {
+			c.setNetwork(n.name, known[i], n)
 		}
 	}
 	// A second import must see the networks in the same order.
@@ -116,11 +124,13 @@ func (c *converter) setNetwork(object string, n, from *network) {
 	set := func(v value, field string, isSet, isSame bool, store func()) {
 		switch {
 		case v.line == 0 || isSame:
+			v.use()
 		case n.exists:
 			c.drop(object, v, fmt.Sprintf("network '%[1]s' exists with a different value: luna network set %[1]s %[2]s=VALUE", n.name, field))
 		case isSet:
 			c.drop(object, v, fmt.Sprintf("network '%s' has a different value from an earlier line", n.name))
 		default:
+			v.use()
 			store()
 		}
 	}
@@ -155,8 +165,9 @@ func (c *converter) setNetwork(object string, n, from *network) {
 func (c *converter) servers(object string, values ...value) (list []netip.Addr) {
 	for _, v := range values {
 		if a, err := netip.ParseAddr(v.text); err != nil {
-			c.drop(object, v, fmt.Sprintf("'%.60s' is no IP address", v.text))
+			c.drop(object, v, fmt.Sprintf("'%.60s' is no IP address, so the nodes do not get it: luna network set", v.text))
 		} else if !a.IsUnspecified() {
+			v.use() // the caller stores or drops the list as a whole
 			list = append(list, a)
 		}
 	}
@@ -170,6 +181,12 @@ func (s *site) parseNumber(v value) int {
 		s.fail(v.line, "%s: '%.60s' is no whole number", v.key, v.text)
 	}
 	return n
+}
+
+// useNumber is parseNumber for a number that goes into the result.
+func (s *site) useNumber(v value) int {
+	v.use()
+	return s.parseNumber(v)
 }
 
 // place returns the network of an address of an object, or nil. An address of a boot interface must have a network.
@@ -186,7 +203,7 @@ func (c *converter) place(object string, a address, boots bool) *network {
 		if boots {
 			c.fail(a.from.line, "no network has the address %s of %s: %s", a.Addr, object, remedy)
 		}
-		c.drop(object, a.from, "no network has the address: "+remedy)
+		c.drop(object, a.from, "no network has the address, so it is left out: "+remedy)
 		return nil
 	}
 	if a.bits > 0 && a.bits != n.Prefix.Bits() {
@@ -195,6 +212,7 @@ func (c *converter) place(object string, a address, boots bool) *network {
 	if other, taken := c.taken[a.Addr]; taken {
 		c.fail(a.from.line, "%s has the address %s, which %s has too, from line %d", object, a.Addr, other.text, other.line)
 	}
+	useAll(a.from, a.mask)
 	c.taken[a.Addr] = value{text: object, line: a.from.line}
 	c.setNetwork(object, n, &network{gateway: a.gateway, nameservers: a.nameservers, search: a.search})
 	return n

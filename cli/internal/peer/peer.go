@@ -1,18 +1,15 @@
 // Package peer converts the inventories of Warewulf 4 and xCAT to documents.
 //
 // A reader for each program fills a site with the resolved values of each node. The converter then derives the networks and the
-// groups. Each field of the file is either converted, or listed in Result.Dropped.
+// groups. Each field of the file is either converted, or listed in Result.Dropped: see ledger.go.
 package peer
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
 	"regexp"
-	"slices"
-	"strings"
 
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/internal/text/textfile"
@@ -86,7 +83,7 @@ func Read(file string, content []byte, o Options) (Result, error) {
 	if err := textfile.Check(file, text); err != nil {
 		return Result{}, input.BadFile("%v", err)
 	}
-	s := &site{file: file, program: Recognize(content), dropped: map[cause]*loss{}, trees: map[string]string{}}
+	s := &site{file: file, program: Recognize(content), ledger: newLedger(), trees: map[string]string{}}
 	if s.program == XCAT {
 		readXCAT(s, string(text))
 	} else {
@@ -104,34 +101,29 @@ func Read(file string, content []byte, o Options) (Result, error) {
 		return Result{}, s.err
 	}
 	b, err := json.Marshal(c.doc)
-	return Result{input.NewDocument(file, b, c.lines), len(s.nodes), s.losses(), c.images, c.withoutDHCP()}, err
+	return Result{input.NewDocument(file, b, c.lines), len(s.nodes), s.losses(file), c.images, c.withoutDHCP()}, err
 }
 
 // site is the content of a file.
 type site struct {
+	*ledger
 	file, program string
 	nodes         []*node
 	devices       []*device
 	networks      []*network        // only the declared networks
 	trees         map[string]string // by the name of the image in the file
-	dropped       map[cause]*loss
-	err           error // the first error
-}
-
-// value is a text from the file. The zero value is a missing field.
-type value struct {
-	text string
-	key  string // name of the field for messages
-	line int
+	domain        value             // of the nodes whose network has no domain
+	err           error             // the first error
 }
 
 // node has the values of a node, including the inherited values.
 type node struct {
 	name    string
 	line    int
-	family  string   // only nodes of the same family share a group. It is also the name of the group
-	tags    []string // without a family, a common tag is the name of the group
+	family  string  // only nodes of the same family share a group. It is also the name of the group
+	tags    []value // without a family, a common tag is the name of the group
 	image   value
+	storage storage
 	mac     inventory.MAC
 	bmcMAC  inventory.MAC
 	links   []*link
@@ -141,15 +133,22 @@ type node struct {
 	ownFrom, ownTo int
 
 	user, password value // of the BMC
-	setupBMC       bool
+	setupBMC       value
 	comment        value
 	switchName     value
 	port           value
 }
 
+// storage has the settings of a group that let the installer write to disks.
+type storage struct {
+	rootOnDisk bool
+	layout     string // the field disks
+}
+
 // link is an interface of a node.
 type link struct {
 	name      string
+	line      int
 	settings  inventory.InterfaceSettings
 	addresses []address // at most one of each family
 	network   string    // name for a new network
@@ -158,7 +157,7 @@ type link struct {
 // address is an address with the settings of its network, as far as the file has them.
 type address struct {
 	netip.Addr
-	from        value
+	from, mask  value
 	bits        int // 0: unknown
 	gateway     value
 	nameservers []value
@@ -207,76 +206,4 @@ func (s *site) parseMAC(v value) inventory.MAC {
 		s.fail(v.line, "%s: %v", v.key, err)
 	}
 	return mac
-}
-
-// cause is a field that is not converted, with the reason.
-type cause struct{ field, reason string }
-
-// loss has the objects with the same cause.
-type loss struct {
-	line    int // the first
-	objects []string
-}
-
-// noField is the reason for a field without a counterpart.
-const noField = "Luna has no such setting"
-
-// drop records that the value of an object is not converted. The reason must not contain a secret.
-func (s *site) drop(object string, v value, reason string) {
-	if v.line == 0 {
-		return
-	}
-	l := s.dropped[cause{v.key, reason}]
-	if l == nil {
-		l = &loss{line: v.line}
-		s.dropped[cause{v.key, reason}] = l
-	}
-	l.line, l.objects = min(l.line, v.line), append(l.objects, object)
-}
-
-// losses returns a text for each dropped field, in the order of the file.
-func (s *site) losses() (texts []string) {
-	type entry struct {
-		line int
-		text string
-	}
-	var all []entry
-	for key, l := range s.dropped {
-		slices.Sort(l.objects)
-		names := inventory.CompressHostlist(slices.Compact(l.objects))
-		if len(names) > 100 {
-			names = fmt.Sprintf("%.60s and more", names)
-		}
-		all = append(all, entry{l.line, fmt.Sprintf("%s:%d: %.100s (%s): %s", s.file, l.line, key.field, names, key.reason)})
-	}
-	slices.SortFunc(all, func(a, b entry) int { return cmp.Or(cmp.Compare(a.line, b.line), strings.Compare(a.text, b.text)) })
-	for _, e := range all {
-		texts = append(texts, e.text)
-	}
-	return texts
-}
-
-// words returns a value for each word.
-func (v value) words(separators string) (all []value) {
-	for word := range strings.FieldsFuncSeq(v.text, func(r rune) bool { return strings.ContainsRune(separators, r) }) {
-		all = append(all, value{word, v.key, v.line})
-	}
-	return all
-}
-
-var notInName = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
-
-// nameFrom returns a valid name with room for a suffix. The result is "" for a text without letters and digits.
-func nameFrom(text string) string {
-	name := strings.TrimLeft(notInName.ReplaceAllString(text, "-"), "._-")
-	return strings.TrimRight(name[:min(len(name), inventory.MaxName-7)], "._-")
-}
-
-// freeName returns the name, or the name with the lowest number for which isFree is true.
-func freeName(name string, isFree func(string) bool) string {
-	free := name
-	for i := 2; !isFree(free); i++ {
-		free = fmt.Sprintf("%s-%d", name, i)
-	}
-	return free
 }

@@ -19,7 +19,7 @@ import (
 
 var update = flag.Bool("update", false, "write testdata/*.golden anew")
 
-var samples = []string{"warewulf46.conf", "warewulf43.conf", "xcat.stanza"}
+var samples = []string{"warewulf46.conf", "warewulf43.conf", "xcat.stanza", "bond-4.5.conf", "primary-without-mac.conf", "diskful.stanza", "disks.conf"}
 
 func sample(t testing.TB, name string) []byte {
 	t.Helper()

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -117,8 +118,23 @@ func isMapping(path []string) bool {
 	return false
 }
 
-// flatten adds the entries of a mapping.
-func (r *yamlReader) flatten(f fields, n *yaml.Node, parent []string, what string) {
+// object returns the entries of a node or a profile.
+func (r *yamlReader) object(kind, name string, n *yaml.Node) fields {
+	f := fields{}
+	r.flatten(n, nil, "a "+kind, func(path string, e entry) {
+		f[path] = e
+		for _, v := range e.values {
+			r.declare(kind, name, v)
+		}
+	})
+	return f
+}
+
+// maxDepth ends the paths of an alias that contains itself. The longest path of Warewulf has five keys.
+const maxDepth = 8
+
+// flatten calls add for the entries of a mapping.
+func (r *yamlReader) flatten(n *yaml.Node, parent []string, what string, add func(path string, e entry)) {
 	r.pairs(n, what, func(key, v *yaml.Node) {
 		path := append(slices.Clone(parent), key.Value)
 		if field, ok := strings.CutPrefix(key.Value, "ipmi "); ok && parent == nil {
@@ -126,8 +142,8 @@ func (r *yamlReader) flatten(f fields, n *yaml.Node, parent []string, what strin
 		} else if now, ok := oldKeys[key.Value]; ok && parent == nil {
 			path = strings.Split(now, sep)
 		}
-		if isMapping(path) {
-			r.flatten(f, v, path, "'"+key.Value+"'")
+		if isMapping(path) || v.Kind == yaml.MappingNode && len(path) < maxDepth {
+			r.flatten(v, path, "'"+key.Value+"'", add)
 			return
 		}
 		label := strings.Join(append(slices.Clone(parent), key.Value), ".")
@@ -138,11 +154,11 @@ func (r *yamlReader) flatten(f fields, n *yaml.Node, parent []string, what strin
 		for _, item := range items {
 			// A value with further levels has no text, so it can only be dropped.
 			if item = resolved(item); r.spend(item) && item.Tag != "!!null" && item.Value+item.Tag != "!!str" && (item.Kind == yaml.ScalarNode || len(item.Content) > 0) {
-				e.values = append(e.values, value{item.Value, label, key.Line})
+				e.values = append(e.values, value{text: item.Value, key: label, line: key.Line})
 			}
 		}
 		if len(e.values) > 0 {
-			f[strings.Join(path, sep)] = e
+			add(strings.Join(path, sep), e)
 		}
 	})
 }
@@ -157,14 +173,31 @@ func (f fields) merge(other fields) {
 	}
 }
 
-// list removes an entry, and returns its values. A list loses the elements that '~' negates.
-func (f fields) list(path ...string) []value {
-	key := strings.Join(path, sep)
-	values := f[key].values
-	delete(f, key)
-	return withoutNegated(values)
+// nodeFields are the entries of a node that no reader has taken yet.
+type nodeFields struct {
+	fields
+	ledger *ledger
+	node   string
 }
 
+// list removes an entry, and returns its values.
+func (f nodeFields) list(path ...string) (values []value) {
+	key := strings.Join(path, sep)
+	for _, v := range f.fields[key].values {
+		if v.text == "" {
+			f.ledger.drop(f.node, v, "an element is no text, so it has no effect on the node")
+			continue
+		}
+		values = append(values, f.ledger.track(f.node, v))
+	}
+	delete(f.fields, key)
+	return values
+}
+
+// isUnset reports whether a value is one of the words that wwctl writes for a removed value.
+func isUnset(v value) bool { return v.text == "UNDEF" || v.text == "UNSET" }
+
+// withoutNegated returns a list without the elements that '~' negates. Their absence is their conversion.
 func withoutNegated(values []value) []value {
 	negated := map[string]bool{}
 	for _, v := range values {
@@ -172,21 +205,51 @@ func withoutNegated(values []value) []value {
 			negated[name], negated[v.text] = true, true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(values), func(v value) bool { return negated[v.text] })
+	return slices.DeleteFunc(slices.Clone(values), func(v value) bool {
+		isRemoved := negated[v.text] || isUnset(v)
+		if isRemoved {
+			v.use()
+		}
+		return isRemoved
+	})
 }
 
 // take removes a scalar and returns the value. Lists and mappings stay for the report of lost fields.
-func (f fields) take(path ...string) value {
+func (f nodeFields) take(path ...string) value {
 	key := strings.Join(path, sep)
-	e, ok := f[key]
+	e, ok := f.fields[key]
 	if !ok || e.isList || e.values[0].text == "" {
 		return value{}
 	}
-	delete(f, key)
-	if v := e.values[0]; v.text != "UNDEF" && v.text != "UNSET" { // wwctl writes these words for a removed value
-		return v
+	delete(f.fields, key)
+	if isUnset(e.values[0]) {
+		f.ledger.reach(e.values[0])
+		return value{}
 	}
-	return value{}
+	return f.ledger.track(f.node, e.values[0])
+}
+
+// below returns the entries below a path, which the result takes over. The keys of the result begin after the path.
+func (f nodeFields) below(path ...string) nodeFields {
+	prefix := strings.Join(path, sep) + sep
+	part := nodeFields{fields{}, f.ledger, f.node}
+	for key, e := range f.fields {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			part.fields[rest] = e
+			delete(f.fields, key)
+		}
+	}
+	return part
+}
+
+// dropRest drops all entries. reasons are by path with dots, or by the first key of the path.
+func (f nodeFields) dropRest(reasons map[string]string, fallback string) {
+	for key, e := range f.fields {
+		section, _, _ := strings.Cut(key, sep)
+		for _, v := range e.values {
+			f.ledger.drop(f.node, v, cmp.Or(reasons[strings.ReplaceAll(key, sep, ".")], reasons[section], fallback))
+		}
+	}
 }
 
 // keys returns the sorted keys below a path.

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"cmp"
-	"maps"
 	"net/netip"
 	"path"
 	"regexp"
@@ -16,14 +15,18 @@ import (
 // xcat reads the output of lsdef -z.
 type xcat struct {
 	*site
-	objects map[string]map[string]*stanza // by type and name
-	members map[string][]value            // the groups that list a node as a member, by node
-	options map[string]value              // addkcmdline, by osimage
-	bmcs    map[string]bool               // the node objects that are the BMC of a node
+	objects  map[string]map[string]*stanza // by type and name
+	members  map[string][]value            // the groups that list a node as a member, by node
+	images   map[string]xcatImage
+	prefixes map[string]netip.Prefix // by the name of the network
+	bmcs     map[string]bool         // the node objects that are the BMC of a node
 }
 
+// xcatImage has the attributes of an osimage that apply to each of its nodes.
+type xcatImage struct{ options, method value }
+
 func readXCAT(s *site, text string) {
-	x := &xcat{s, map[string]map[string]*stanza{}, map[string][]value{}, map[string]value{}, map[string]bool{}}
+	x := &xcat{s, map[string]map[string]*stanza{}, map[string][]value{}, map[string]xcatImage{}, map[string]netip.Prefix{}, map[string]bool{}}
 	all := readStanzas(s, text)
 	for _, o := range all {
 		if x.objects[o.kind] == nil {
@@ -40,8 +43,11 @@ func readXCAT(s *site, text string) {
 			x.network(o)
 		case "osimage":
 			x.osimage(o)
+		case "site":
+			s.domain = o.take("domain").ifUnused("no node gets this domain, because its name or its network has one")
+			o.dropRest()
 		default:
-			s.drop(o.name, value{key: "objtype=" + o.kind, line: o.line}, "Luna has no such objects")
+			o.dropAll("Luna has no such objects, so the object has no effect on nodes")
 		}
 	}
 	used := map[string]bool{}
@@ -60,12 +66,12 @@ func readXCAT(s *site, text string) {
 	}
 	for name, o := range x.objects["group"] {
 		if !used[name] {
-			s.drop(name, value{key: "group", line: o.line}, "no node of the file is in the group")
+			o.dropAll("no node of the file is in the group")
 		}
 	}
 	for name, o := range x.objects["osimage"] {
 		if !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.image.text == name }) {
-			s.drop(name, value{key: "osimage", line: o.line}, "no node of the file has the osimage")
+			o.dropAll("no node of the file has the osimage")
 		} else {
 			o.dropRest()
 		}
@@ -73,10 +79,12 @@ func readXCAT(s *site, text string) {
 }
 
 func (x *xcat) group(o *stanza) {
-	o.take("grouptype")
+	if kind := o.take("grouptype"); kind.text == "static" {
+		kind.use()
+	}
 	x.drop(o.name, o.take("wherevals"), "a tag has no condition. The present members get the tag")
 	for _, member := range o.take("members").words(", ") {
-		x.members[member.text] = append(x.members[member.text], value{o.name, "groups", member.line})
+		x.members[member.use()] = append(x.members[member.text], value{text: o.name, key: "groups", line: member.line})
 		if x.objects["node"][member.text] == nil {
 			x.drop(member.text, member, "the file has no object for the node: append the output of lsdef -z for it")
 		}
@@ -86,6 +94,7 @@ func (x *xcat) group(o *stanza) {
 // inherit gives a node the missing attributes from its groups. The first group has priority.
 func (x *xcat) inherit(o *stanza, used map[string]bool) {
 	own := o.attributes["groups"]
+	x.reach(own)
 	groups := append(own.words(", "), x.members[o.name]...)
 	for _, name := range groups {
 		if g := x.objects["group"][name.text]; g != nil {
@@ -96,7 +105,7 @@ func (x *xcat) inherit(o *stanza, used map[string]bool) {
 		}
 	}
 	if len(groups) > 0 {
-		o.attributes["groups"] = value{joined(groups), "groups", groups[0].line}
+		o.attributes["groups"] = groups[0].withText(joined(groups))
 	}
 }
 
@@ -106,7 +115,11 @@ var automaticName = regexp.MustCompile(`^[0-9_]+-[0-9_]+$|[:/]`)
 func (x *xcat) network(o *stanza) {
 	base, mask := o.take("net"), o.take("mask")
 	if text, bits, ok := strings.Cut(base.text, "/"); ok {
-		base.text, mask = text, value{bits, base.key, base.line}
+		if mask.text == "/"+bits {
+			mask.use()
+		}
+		base.text = text
+		mask = base.withText(bits)
 	}
 	n := &network{
 		name: o.name, from: value{key: "network", line: o.line}, gateway: o.take("gateway"), search: o.take("domain"), mtu: o.take("mtu"),
@@ -118,14 +131,19 @@ func (x *xcat) network(o *stanza) {
 	if automaticName.MatchString(o.name) { // the name is the domain of the nodes
 		n.name = "net-" + strings.Trim(strings.NewReplacer(".", "-", "::", "-", ":", "-").Replace(n.Prefix.Addr().String()), "-")
 	}
+	useAll(base, mask)
+	x.prefixes[o.name] = n.Prefix
 	x.networks = append(x.networks, n)
 	o.dropRest()
 }
 
 func (x *xcat) osimage(o *stanza) {
-	x.options[o.name] = o.take("addkcmdline")
+	image := xcatImage{o.take("addkcmdline"), o.take("provmethod")}
+	useAll(image.options, image.method) // each node tracks them again
+	x.images[o.name] = image
 	if directory := o.attributes["rootimgdir"].text; directory != "" {
 		x.trees[o.name] = path.Join(directory, "rootimg")
+		x.reach(o.attributes["rootimgdir"])
 		delete(o.attributes, "rootimgdir") // a path can look like an expression
 	}
 }
@@ -142,23 +160,27 @@ func (x *xcat) node(o *stanza) {
 	isComputer := o.attributes["provmethod"].text != "" || !slices.ContainsFunc(kinds, func(kind string) bool { return slices.Contains(notComputers, kind) })
 	switch {
 	case slices.ContainsFunc(groups, func(v value) bool { return v.text == "__mgmtnode" }):
-		x.drop(o.name, value{key: "node", line: o.line}, "this is the management node of xCAT")
-		clear(o.attributes)
+		useAll(groups...)
+		o.dropAll("this is the management node of xCAT")
 		return
 	case !isComputer:
-		if groups != nil {
-			x.drop(o.name, groups[0], "only nodes have tags")
+		for _, g := range groups {
+			x.drop(o.name, g, "only nodes have tags")
 		}
 		x.device(o, slices.Contains(kinds, "switch"))
 		return
 	}
-	n := &node{name: o.name, line: o.line, comment: o.take("usercomment"), switchName: o.take("switch"), port: o.take("switchport"), image: x.image(o)}
+	n := &node{name: o.name, line: o.line, comment: o.take("usercomment"), switchName: o.take("switch"), port: o.take("switchport")}
+	x.image(n, o)
 	for _, g := range groups {
-		if tag := nameFrom(g.text); tag != "" && tag != "all" && !slices.Contains(n.tags, tag) {
-			n.tags = append(n.tags, tag)
+		if g.text == "all" {
+			g.use()
+		} else {
+			n.tags = append(n.tags, g)
 		}
 	}
-	n.options = x.kernelOptions(o, n.image.text)
+	n.options = x.kernelOptions(n, o)
+	splitNICs(o)
 	x.bmc(n, o)
 	x.links(n, o)
 	x.nodes = append(x.nodes, n)
@@ -167,58 +189,85 @@ func (x *xcat) node(o *stanza) {
 func (x *xcat) device(o *stanza, isSwitch bool) {
 	ip := o.take("ip")
 	if ip.text == "" {
-		x.drop(o.name, value{key: "node", line: o.line}, "the device has no attribute ip: use luna switch add or luna otherdev add")
-		clear(o.attributes)
+		o.dropAll("the device has no attribute ip: use luna switch add or luna otherdev add")
 		return
 	}
 	d := &device{name: o.name, line: o.line, isSwitch: isSwitch, address: address{Addr: x.parseAddr(ip), from: ip}}
 	if !isSwitch {
-		d.mac = x.macOf(o, "")
+		d.mac = x.macOf(o, value{})
 	} else if !strings.Contains(o.attributes["snmpversion"].text, "3") { // before version 3, the password is the community
 		d.community = o.take("snmppassword")
 	}
 	x.devices = append(x.devices, d)
 }
 
-// image returns the osimage of a node. The old methods name an osimage by four attributes.
-func (x *xcat) image(o *stanza) value {
-	method := o.take("provmethod")
-	if !slices.Contains([]string{"install", "netboot", "statelite"}, method.text) {
-		return method
+// methodInName matches the method in the name of an osimage, such as rhels9-x86_64-install-compute.
+var methodInName = regexp.MustCompile(`(?:^|-)(install|netboot|statelite|sysclone)(?:-|$)`)
+
+// image reads the osimage of a node, and the place of its root. The old methods name an osimage by four attributes.
+func (x *xcat) image(n *node, o *stanza) {
+	n.image = o.take("provmethod")
+	method := n.image.withText("")
+	if m := methodInName.FindStringSubmatch(n.image.text); m != nil {
+		method.text = m[1]
 	}
-	parts := []string{o.take("os").text, o.take("arch").text, method.text, o.take("profile").text}
-	method.text = strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "-")
-	return method
+	if method.text != "" && method.text == n.image.text {
+		parts := []string{o.take("os").use(), o.take("arch").use(), method.text, o.take("profile").use()}
+		n.image.text = strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "-")
+	}
+	method = cmp.Or(x.track(n.name, x.images[n.image.text].method), method)
+	switch method.text {
+	case "netboot":
+		method.use()
+	case "install", "sysclone":
+		n.storage.rootOnDisk = true
+		x.drop(n.name, method, "a new group gets root=disk, but the installer stops at the system that xCAT has installed. "+
+			"luna node set localboot=yes boots this system. To replace it, select the disk in the field disks, and run luna node reinstall --wipe")
+	case "statelite":
+		x.drop(n.name, method, "the node becomes diskless without persistent files, and loses its changes at each boot")
+	default:
+		x.drop(n.name, method, "the file has no known provmethod for the osimage, so the node becomes diskless: append the output of lsdef -t osimage -z, or set root=disk in the group")
+	}
 }
 
 // kernelOptions returns the options for the serial console, of the osimage and of the node.
-func (x *xcat) kernelOptions(o *stanza, image string) (options []value) {
+func (x *xcat) kernelOptions(n *node, o *stanza) (options []value) {
 	if port := o.take("serialport"); port.text != "" {
 		console := "console=tty0 console=ttyS" + strconv.Itoa(x.parseNumber(port))
 		if speed := o.take("serialspeed"); speed.text != "" {
-			console += "," + strconv.Itoa(x.parseNumber(speed))
-			if flow := o.take("serialflow").text; strings.Contains(flow, "hard") || strings.Contains(flow, "cts") {
+			console += "," + strconv.Itoa(x.useNumber(speed))
+			if flow := o.take("serialflow"); strings.Contains(flow.text, "hard") || strings.Contains(flow.text, "cts") {
+				flow.use()
 				console += "n8r"
 			}
 		}
-		options = value{console, port.key, port.line}.words(" ")
+		options = port.withText(console).words(" ")
 	}
-	for _, v := range slices.Concat(x.options[image].words(" \t"), o.take("addkcmdline").words(" \t")) {
-		v.text = strings.TrimPrefix(v.text, "R::") // marks an option for the installed system
-		options = append(options, v)
+	for _, v := range slices.Concat(x.track(n.name, x.images[n.image.text].options).words(" \t"), o.take("addkcmdline").words(" \t")) {
+		text, isPersistent := strings.CutPrefix(v.text, "R::")
+		if n.storage.rootOnDisk && !isPersistent {
+			option, _, _ := strings.Cut(text, "=")
+			x.drop(n.name, v.named(v.key+" "+option), "without R::, the option is for the installer of the distribution, so the node does not get it")
+			continue
+		}
+		options = append(options, v.withText(text))
 	}
 	return options
 }
 
-// macOf returns the boot MAC address from a list such as MAC!node1|MAC!*NOIP*. preferred is a MAC address or "".
-func (x *xcat) macOf(o *stanza, preferred string) inventory.MAC {
+// macOf returns the boot MAC address from a list such as MAC!node1|MAC!*NOIP*. preferred can be one of the addresses.
+func (x *xcat) macOf(o *stanza, preferred value) inventory.MAC {
 	var boot value
 	entries, best := o.take("mac").words("|"), -1
 	for _, e := range entries {
-		text, host, _ := strings.Cut(e.text, "!")
+		text, host, _ := strings.Cut(e.use(), "!")
+		if host != "" && host != o.name && host != "*NOIP*" {
+			x.drop(o.name, e.named("host names in mac"), noAlias)
+		}
 		rank := 1
 		switch {
-		case strings.EqualFold(text, preferred):
+		case strings.EqualFold(text, preferred.text):
+			preferred.use()
 			rank = 3
 		case host == "" || host == o.name:
 			rank = 2
@@ -226,11 +275,11 @@ func (x *xcat) macOf(o *stanza, preferred string) inventory.MAC {
 			rank = 0
 		}
 		if rank > best {
-			boot, best = value{text, e.key, e.line}, rank
+			boot, best = e.withText(text), rank
 		}
 	}
 	if len(entries) > 1 {
-		x.drop(o.name, value{key: "further addresses in mac", line: boot.line}, "a node has one MAC address")
+		x.drop(o.name, value{key: "further addresses in mac", line: boot.line}, "a node has one MAC address, and does not boot from the other cards")
 	}
 	return x.parseMAC(boot)
 }
@@ -239,128 +288,32 @@ func (x *xcat) macOf(o *stanza, preferred string) inventory.MAC {
 func (x *xcat) bmc(n *node, o *stanza) {
 	n.user, n.password = o.take("bmcusername"), o.take("bmcpassword")
 	if mgt := o.attributes["mgt"].text; mgt == "ipmi" {
-		o.take("mgt")
+		o.take("mgt").use()
 	}
 	host := o.take("bmc")
 	candidates := []value{host, o.take("nicips.bmc")}
 	if object := x.objects["node"][host.text]; object != nil && object != o {
-		candidates, n.bmcMAC = append(candidates, object.take("ip")), x.macOf(object, "")
+		candidates, n.bmcMAC = append(candidates, object.take("ip")), x.macOf(object, value{})
 	}
-	if others := o.attributes["otherinterfaces"].words(","); host.text != "" {
-		for _, v := range others {
-			if name, ip, _ := strings.Cut(strings.Replace(v.text, "!", ":", 1), ":"); name == host.text || o.name+name == host.text {
-				if candidates = append(candidates, value{ip, v.key, v.line}); len(others) == 1 {
-					o.take(v.key)
-				}
-			}
+	for _, v := range o.take("otherinterfaces").ifUnused(xcatReasons["otherinterfaces"]).words(",") {
+		if name, ip, _ := strings.Cut(strings.Replace(v.text, "!", ":", 1), ":"); name == host.text || o.name+name == host.text {
+			candidates = append(candidates, v.withText(ip))
 		}
 	}
 	for _, v := range candidates {
-		if a, err := netip.ParseAddr(v.text); err == nil {
-			n.links = append(n.links, &link{name: inventory.BMC, addresses: []address{{Addr: a, from: v}}})
-			o.take("nictypes.bmc")
-			o.take("nicnetworks.bmc")
-			return
+		a, err := netip.ParseAddr(v.text)
+		if err != nil {
+			continue
 		}
-	}
-	x.drop(n.name, host, "the file has no address for this host name")
-}
-
-// links reads the boot interface and the attributes nic*.
-func (x *xcat) links(n *node, o *stanza) {
-	nic, ip := cmp.Or(o.take("installnic"), o.take("primarynic")), o.take("ip")
-	n.mac = x.macOf(o, nic.text)
-	var links []*link
-	for _, name := range nicNames(o) {
-		if l := x.nic(o, name); l != nil {
-			links = append(links, l)
+		l := &link{name: inventory.BMC, addresses: []address{{Addr: a, from: v}}}
+		n.links = append(n.links, l)
+		x.nicNetworks(o, "bmc", l)
+		if kind := o.take("nictypes.bmc"); strings.EqualFold(kind.text, "bmc") {
+			kind.use()
 		}
+		host.ifUnused("Luna reaches the BMC by its address, and not by this host name")
+		useAll(slices.DeleteFunc(candidates, func(other value) bool { return other.text != v.text })...)
+		return
 	}
-	for _, l := range links {
-		for _, name := range l.settings.Members {
-			if !slices.ContainsFunc(links, func(l *link) bool { return l.name == name }) {
-				links = append(links, &link{name: name})
-			}
-		}
-	}
-	bootIP := x.parseAddr(ip)
-	hasIP := func(l *link) bool {
-		return slices.ContainsFunc(l.addresses, func(a address) bool { return a.Addr == bootIP })
-	}
-	at := slices.IndexFunc(links, func(l *link) bool { return l.name == nic.text })
-	if at < 0 {
-		at = slices.IndexFunc(links, hasIP)
-	}
-	for depth := 0; at >= 0 && len(links[at].settings.Members) > 0 && depth < len(links); depth++ {
-		member := links[at].settings.Members[0]
-		at = slices.IndexFunc(links, func(l *link) bool { return l.name == member })
-	}
-	if at < 0 {
-		at, links = len(links), append(links, &link{name: cmp.Or(nic.text, inventory.BootIF)})
-	}
-	boot := links[at]
-	setBootLink(links, boot)
-	if bootIP.IsValid() && !slices.ContainsFunc(links, hasIP) {
-		boot.addresses = slices.DeleteFunc(boot.addresses, func(a address) bool {
-			if a.Is4() == bootIP.Is4() {
-				x.drop(n.name, a.from, "the boot interface has the address in ip")
-			}
-			return a.Is4() == bootIP.Is4()
-		})
-		boot.addresses = append(boot.addresses, address{Addr: bootIP, from: ip})
-	}
-	n.links = append(n.links, links...)
-}
-
-// nicNames returns the sorted names of the interfaces. It also splits the form of the tables, nicips=eth0!ADDRESS,ib0!ADDRESS.
-func nicNames(o *stanza) []string {
-	names := map[string]bool{}
-	for _, attribute := range []string{"nicips", "nictypes", "nicdevices", "nicnetworks"} {
-		for _, v := range o.take(attribute).words(",") {
-			name, text, _ := strings.Cut(v.text, "!")
-			o.attributes[attribute+"."+name] = value{text, attribute + "." + name, v.line}
-		}
-		for key := range o.attributes {
-			if name, ok := strings.CutPrefix(key, attribute+"."); ok && attribute != "nicnetworks" && name != "bmc" {
-				names[name] = true
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(names))
-}
-
-// nic reads an interface. The result is nil for a type that Luna does not have.
-func (x *xcat) nic(o *stanza, name string) *link {
-	l, kind := &link{name: name}, o.take("nictypes."+name)
-	if !l.setType(kind.text) {
-		x.drop(o.name, kind, "Luna has no such type of interfaces")
-		return nil
-	}
-	o.take("nicnetworks." + name) // the address determines the network
-	for _, v := range o.take("nicips." + name).words("|") {
-		a := address{Addr: x.parseAddr(v), from: v}
-		if slices.ContainsFunc(l.addresses, func(has address) bool { return has.Is4() == a.Is4() }) {
-			x.drop(o.name, value{key: "further addresses in " + v.key, line: v.line}, "an interface has one IPv4 and one IPv6 address")
-		} else {
-			l.addresses = append(l.addresses, a)
-		}
-	}
-	for _, lower := range o.take("nicdevices." + name).words("|") {
-		if kind := l.kind(); kind == inventory.TypeBond || kind == inventory.TypeBridge {
-			l.settings.Members = append(l.settings.Members, lower.text)
-		} else if l.settings.Resolve(name).Parent != lower.text {
-			l.settings.Parent = lower.text
-		}
-	}
-	if l.kind() == inventory.TypeVLAN && l.settings.Resolve(name).VLAN == 0 { // a name such as bond0vlan7
-		l.settings.VLAN, _ = strconv.Atoi(name[len(strings.TrimRight(name, "0123456789")):]) // the head refuses a VLAN without an ID
-	}
-	if l.kind() == inventory.TypeBond {
-		l.settings.Options = "mode=802.3ad miimon=100" // the default of xCAT
-	}
-	params := o.attributes["nicextraparams."+name]
-	if mtu, ok := strings.CutPrefix(params.text, "MTU="); ok && !strings.ContainsAny(mtu, " |") {
-		l.settings.MTU = x.parseNumber(value{mtu, params.key, o.take(params.key).line})
-	}
-	return l
+	x.drop(n.name, host, "the file has no address for this host name, so Luna cannot reach the BMC")
 }

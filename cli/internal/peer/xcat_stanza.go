@@ -12,6 +12,7 @@ type stanza struct {
 	name, kind string
 	line       int
 	attributes map[string]value
+	written    []value // also the values that later lines replace
 	site       *site
 }
 
@@ -40,7 +41,7 @@ func readStanzas(s *site, text string) (all []*stanza) {
 			if len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"' {
 				text = strings.TrimSpace(text[1 : len(text)-1])
 			}
-			current.set(value{text, key, number}, defaults)
+			current.set(value{text: text, key: key, line: number}, defaults)
 		case isHeader && !isAttribute:
 			current = &stanza{name: strings.TrimSpace(name), line: number, attributes: map[string]value{}, site: s}
 			if m := defaultStanza.FindStringSubmatch(current.name); m == nil {
@@ -64,6 +65,10 @@ func readStanzas(s *site, text string) (all []*stanza) {
 func (o *stanza) set(v value, defaults map[string]map[string]value) {
 	if v.key != "objtype" {
 		o.attributes[v.key] = v
+		o.written = append(o.written, v)
+		if strings.HasPrefix(o.name, "default-") {
+			o.site.declare("default", o.name, v)
+		}
 		return
 	}
 	o.kind = v.text
@@ -78,6 +83,9 @@ func merged(s *site, all []*stanza) (objects []*stanza) {
 	for _, o := range all {
 		if o.kind == "" {
 			s.fail(o.line, "'%.60s' has no objtype", o.name)
+		}
+		for _, v := range o.written {
+			s.declare(o.kind, o.name, v)
 		}
 		if first := known[[2]string{o.kind, o.name}]; first != nil {
 			maps.Copy(first.attributes, o.attributes)
@@ -98,7 +106,13 @@ func (o *stanza) take(key string) value {
 	if v.text == "" {
 		return value{}
 	}
-	return v
+	return o.site.track(o.name, v)
+}
+
+// dropAll drops the object with its attributes.
+func (o *stanza) dropAll(reason string) {
+	o.site.dropObject(o.kind, o.name, o.line, reason)
+	clear(o.attributes)
 }
 
 // dropRest drops the attributes that were not taken.
@@ -108,15 +122,4 @@ func (o *stanza) dropRest() {
 			o.site.drop(o.name, v, cmp.Or(xcatReasons[name], noField))
 		}
 	}
-}
-
-// xcatReasons name the counterparts of the attributes that the import cannot fill.
-var xcatReasons = map[string]string{
-	"postscripts": "use the postscript of the group, or luna file add", "postbootscripts": "use a service in the osimage, or luna file add",
-	"synclists": "use luna file add", "partitionfile": "write a partscript for the group",
-	"kcmdline":       "xCAT generates this line. addkcmdline and the serial console become kernel options",
-	"kernelver":      "the field kernver of the osimage selects the kernel",
-	"nicextraparams": "use the settings of the interface in the group",
-	"hostnames":      "add aliases to the field include of the network", "nicaliases": "add aliases to the field include of the network",
-	"otherinterfaces": "add the devices with luna otherdev add",
 }

@@ -1,0 +1,190 @@
+package peer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// ledger accounts for the values of a file. Reading a value does not count as its conversion: a value is in the list of losses,
+// unless the code that puts it into the result calls use. So a forgotten case gives a line in the list.
+type ledger struct {
+	declared map[string][]value // the values as the file has them, by object
+	reached  map[[2]string]bool // the keys and texts that an object has after inheritance
+	records  []*record
+	dropped  map[cause]*loss
+}
+
+func newLedger() *ledger {
+	return &ledger{declared: map[string][]value{}, reached: map[[2]string]bool{}, dropped: map[cause]*loss{}}
+}
+
+// value is a text from the file. The zero value is a missing field.
+type value struct {
+	text   string
+	key    string // name of the field for messages
+	line   int
+	record *record // nil until a reader takes the value for an object
+}
+
+// record is the state of a value for one object.
+type record struct {
+	cause  // applies if the value stays unused
+	ledger *ledger
+	object string
+	line   int
+	used   bool
+}
+
+// reach records that no other value has replaced v for at least one object.
+func (b *ledger) reach(v value) { b.reached[[2]string{v.key, v.text}] = true }
+
+// track returns the value with a new record for the object.
+func (b *ledger) track(object string, v value) value {
+	if v.line == 0 {
+		return v
+	}
+	b.reach(v)
+	const reason = "the value has no effect on nodes, because it does not fit the other values of the object"
+	v.record = &record{cause: cause{v.key, reason}, ledger: b, object: object, line: v.line}
+	b.records = append(b.records, v.record)
+	return v
+}
+
+// use records that the result has the meaning of the value, and returns its text.
+func (v value) use() string {
+	if v.record != nil {
+		v.record.used = true
+	}
+	return v.text
+}
+
+func useAll(values ...value) {
+	for _, v := range values {
+		v.use()
+	}
+}
+
+// ifUnused sets the reason that the list has for the value, unless the value is used.
+func (v value) ifUnused(reason string) value {
+	if v.record != nil {
+		v.record.reason = reason
+	}
+	return v
+}
+
+// withText returns the value with a different text and the same record.
+func (v value) withText(text string) value {
+	v.text = text
+	return v
+}
+
+// named returns the value with a different key for drop.
+func (v value) named(key string) value {
+	v.key = key
+	return v
+}
+
+// words replaces a value with its words. Each word has its own record.
+func (v value) words(separators string) (all []value) {
+	for text := range strings.FieldsFuncSeq(v.use(), func(r rune) bool { return strings.ContainsRune(separators, r) }) {
+		word := v.withText(text)
+		if r := v.record; r != nil {
+			word = r.ledger.track(r.object, word).ifUnused(r.reason)
+		}
+		all = append(all, word)
+	}
+	return all
+}
+
+// isYes uses a word for yes or no. All other texts give the fallback.
+func (v value) isYes(fallback bool) bool {
+	yes, err := inventory.ParseBool(v.text)
+	if err != nil || v.text == "" {
+		v.ifUnused("the value is neither true nor false, so the default applies")
+		return fallback
+	}
+	v.use()
+	return yes
+}
+
+// dropUnused drops all values that are not in the result.
+func (b *ledger) dropUnused() {
+	for object, values := range b.declared {
+		_, name, _ := strings.Cut(object, " ")
+		for _, v := range values {
+			if v.text != "" && !b.reached[[2]string{v.key, v.text}] {
+				b.drop(name, v.withText(""), "the value has no effect on nodes, because other values replace it")
+			}
+		}
+	}
+	for _, r := range b.records {
+		if !r.used {
+			b.drop(r.object, value{key: r.field, line: r.line}, r.reason)
+		}
+	}
+}
+
+// declare records a value of an object in the file.
+func (b *ledger) declare(kind, name string, v value) {
+	b.declared[kind+" "+name] = append(b.declared[kind+" "+name], v)
+}
+
+// dropObject lists an object in place of its values.
+func (b *ledger) dropObject(kind, name string, line int, reason string) {
+	delete(b.declared, kind+" "+name)
+	b.drop(name, value{key: kind, line: line}, reason)
+}
+
+// cause is a field that is not converted, with the reason.
+type cause struct{ field, reason string }
+
+// loss has the objects with the same cause.
+type loss struct {
+	line    int // the first
+	objects []string
+}
+
+// noField is the reason for a field without a counterpart.
+const noField = "Luna has no such setting, so the value has no effect on nodes"
+
+// drop records that the value of an object is not converted. The reason must not contain a secret.
+func (b *ledger) drop(object string, v value, reason string) {
+	if v.line == 0 {
+		return
+	}
+	v.use()
+	b.reach(v)
+	l := b.dropped[cause{v.key, reason}]
+	if l == nil {
+		l = &loss{line: v.line}
+		b.dropped[cause{v.key, reason}] = l
+	}
+	l.line, l.objects = min(l.line, v.line), append(l.objects, object)
+}
+
+// losses returns a text for each dropped field, in the order of the file.
+func (b *ledger) losses(file string) (texts []string) {
+	b.dropUnused()
+	type entry struct {
+		line int
+		text string
+	}
+	var all []entry
+	for key, l := range b.dropped {
+		slices.Sort(l.objects)
+		names := inventory.CompressHostlist(slices.Compact(l.objects))
+		if len(names) > 100 {
+			names = fmt.Sprintf("%.60s and more", names)
+		}
+		all = append(all, entry{l.line, fmt.Sprintf("%s:%d: %.100s (%s): %s", file, l.line, key.field, names, key.reason)})
+	}
+	slices.SortFunc(all, func(a, b entry) int { return cmp.Or(cmp.Compare(a.line, b.line), strings.Compare(a.text, b.text)) })
+	for _, e := range all {
+		texts = append(texts, e.text)
+	}
+	return texts
+}
