@@ -20,6 +20,9 @@ type fault struct {
 	severity
 }
 
+// alwaysNew is the key of a message about the check itself. Each command with such a check gets the message.
+const alwaysNew = "\x00new"
+
 // severity selects the commands that a head refuses for a new fault. The remaining commands get a warning.
 type severity int
 

@@ -10,9 +10,9 @@ import (
 func Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
 	now := list(rules, after, scopeOf(after, before, after))
 	known := map[string]bool{}
-	if len(now) > 0 {
+	if slices.ContainsFunc(now, func(f fault) bool { return f.key != alwaysNew }) {
 		for _, f := range list(rules, before, scopeOf(before, before, after)) {
-			known[f.key] = true
+			known[f.key] = f.key != alwaysNew
 		}
 	}
 	now = slices.DeleteFunc(now, func(f fault) bool { return known[f.key] })

@@ -19,7 +19,13 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	if s.files {
 		files = inv.Files()
 	}
-	for _, f := range render.Check(inv, files, s.rendering(inv)) {
+	found, left := render.Check(inv, files, s.rendering(inv))
+	if left.Nodes > 0 {
+		text := fmt.Sprintf("%d of the nodes were not checked, because the templates take too long (%.200s), so a template can still fail for them: `luna file show %s --node %s` checks one node",
+			left.Nodes, strings.Join(left.Files, ", "), left.Files[0], left.Example)
+		all = append(all, fault{text: text, key: alwaysNew, severity: advice})
+	}
+	for _, f := range found {
 		// The key has the content, so a second wrong template cannot replace the first.
 		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered}
 		if f.Malformed {

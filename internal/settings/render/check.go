@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -18,11 +19,22 @@ type Fault struct {
 	Malformed bool
 }
 
+// Unchecked is the part of a check for which the time was too short.
+type Unchecked struct {
+	Files   []string // names of the templates
+	Nodes   int
+	Example string // a node for which the first file was not rendered
+}
+
 // Check returns the first fault of each file. Check parses the given files, and renders the files of the given nodes. After
-// maxCheckSeconds, only files without a result are rendered.
-func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter.Seq[*inventory.Node]) (faults []Fault) {
+// maxCheckSeconds, a template is rendered only for its first node.
+func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter.Seq[*inventory.Node]) ([]Fault, Unchecked) {
+	return check(inv, files, nodes, maxCheckSeconds*time.Second)
+}
+
+func check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter.Seq[*inventory.Node], duration time.Duration) (faults []Fault, left Unchecked) {
 	if inv.Count("file") == 0 {
-		return nil
+		return nil, left
 	}
 	r := New(inv)
 	r.limit = maxCheckSeconds * time.Second
@@ -37,17 +49,27 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 	for f := range files {
 		fail(f, r.source(f).err, true)
 	}
-	end := time.Now().Add(r.limit)
+	skipped := map[*inventory.File]bool{}
+	end := time.Now().Add(duration)
 	for n := range nodes {
 		node := r.site.node(n)
 		total := 0
+		complete := true
 		late := time.Now().After(end)
 		paths := map[string]*inventory.File{}
 		for _, f := range FilesOf(inv, n) {
 			if above := fileAbove(paths, f); above != nil && !failed[f] {
 				fail(f, fmt.Errorf("%s: node '%s' cannot get the file, because %s is no directory: delete or rename one of the two", f.Name, n.Name, above.Name), false)
 			}
-			if _, known := sizes[f]; failed[f] || known && late {
+			if failed[f] {
+				continue
+			}
+			if _, known := sizes[f]; known && late && f.Template {
+				if !skipped[f] {
+					left.Files = append(left.Files, f.Name)
+				}
+				skipped[f] = true
+				complete = false
 				continue
 			}
 			parts, err := r.parts(f, node)
@@ -60,13 +82,17 @@ func Check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 				total += sizes[f]
 			}
 		}
+		if !complete {
+			left.Nodes++
+			left.Example = cmp.Or(left.Example, n.Name)
+		}
 	}
 	for f := range files {
 		if _, rendered := sizes[f]; !rendered && !failed[f] && f.Template {
 			fail(f, r.tryWithoutNode(f), false)
 		}
 	}
-	return faults
+	return faults, left
 }
 
 // fileAbove adds a file to the earlier files of a node, and returns the regular file that takes the place of its directory, or nil.

@@ -130,5 +130,14 @@ func printf(format string, values ...any) (string, error) {
 	if len(format)+size > maxOutput || strings.ContainsAny(format, "0123456789*") && len(wideVerb.FindAllStringIndex(format, -1))*(widest+size) > 8*maxOutput {
 		return "", errTooLarge
 	}
-	return fmt.Sprintf(format, values...), nil
+	text := fmt.Sprintf(format, values...)
+	if marks := formatError.FindAllString(text, -1); marks != nil && len(marks) > len(formatError.FindAllString(format+fmt.Sprint(values...), -1)) {
+		return "", fmt.Errorf("%w: variables are texts, and (add .Vars.NAME 0) gives a number", errFormat)
+	}
+	return text, nil
 }
+
+// formatError matches what package fmt writes for a wrong verb, or for a wrong number of values.
+var formatError = regexp.MustCompile(`(?s)%!.?\(`)
+
+var errFormat = errors.New("the format does not fit the types or the number of its values")

@@ -310,7 +310,7 @@ func (s *source) explain(err error, node string) error {
 	reason := err.Error()
 	if m := errorRE.FindStringSubmatch(reason); m != nil {
 		place = place + ":" + m[1]
-		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3]))
+		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3])) + counterpart(m[3])
 		if m[2] != "" {
 			reason = fmt.Sprintf("at <%.60s>: %s", m[2], reason)
 		}
