@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"net/netip"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -50,7 +52,7 @@ changes and the fields that it cannot carry over, and asks for confirmation on a
 			if peer.Recognize(content) != "" {
 				return importPeer(ctx, s, &applying{out: out, file: s.name, yes: yes}, name, content, options.Group)
 			}
-			if options.Interfaces, err = interfaceNames(ctx, s.Client, "", ""); err != nil {
+			if err := addInterfaces(ctx, s, &options); err != nil {
 				return err
 			}
 			d, notes, err := input.ReadTable(name, content, options)
@@ -82,4 +84,21 @@ changes and the fields that it cannot carry over, and asks for confirmation on a
 	c.Flags().StringVar(&options.Sheet, "sheet", "", "sheet of the workbook, if several sheets have nodes")
 	syntax12.Modern(c, "column", "sheet", "yes")
 	return c
+}
+
+// addInterfaces adds the interfaces of all groups and their networks to the options.
+func addInterfaces(ctx context.Context, s *session, o *input.TableOptions) error {
+	groups, err := s.Groups(ctx, false)
+	o.Networks = map[string][]netip.Prefix{}
+	for _, g := range groups {
+		for name, i := range g.Interfaces {
+			o.Interfaces = append(o.Interfaces, name)
+			for _, text := range []string{i.Prefix4, i.Prefix6} {
+				if p, err := netip.ParsePrefix(text); err == nil && !slices.Contains(o.Networks[name], p) {
+					o.Networks[name] = append(o.Networks[name], p)
+				}
+			}
+		}
+	}
+	return err
 }

@@ -173,12 +173,13 @@ func (o *TableOptions) columnsOf(s *sheet) ([]column, error) {
 			continue
 		}
 		i := 0
-		for i < count && columnLetters(i) != choice.title {
+		for i < maxColumns && columnLetters(i) != choice.title {
 			i++
 		}
-		if i == count {
+		if i == maxColumns || i >= len(s.header.cells) && (s.header.columns != nil || len(choice.title) > 1) {
 			return nil, s.header.errorAt(s.name, 0, "--column: no column has the title or the letter '%s'", choice.title)
 		}
+		columns = append(columns, make([]column, max(0, i+1-len(columns)))...) // the last columns can lack a title
 		columns[i].key, columns[i].rank = choice.key, chosen
 	}
 	return columns, chooseColumns(s, columns)

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/netip"
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
@@ -26,6 +26,8 @@ type TableOptions struct {
 	Interfaces []string // of all groups; each can be a column
 	Columns    []string // TITLE=KEY, or TITLE= to skip a column
 	Sheet      string   // of a workbook
+	// Networks have the networks of each interface in all groups.
+	Networks map[string][]netip.Prefix
 
 	fields  []string
 	choices []choice
@@ -50,6 +52,8 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 	}
 	s.joinHeader(&o)
 	t := tableReader{sheet: s, Document: newDocument(file), nodes: inventory.Objects[inventory.NodeSpec]{}, filled: map[int]bool{}}
+	t.networks = o.Networks
+	t.unread = map[int]*unreadColumn{}
 	if t.columns, err = o.columnsOf(s); err != nil {
 		return nil, nil, err
 	}
@@ -68,6 +72,9 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 	if len(t.nodes) == 0 {
 		return nil, nil, BadFile("%s has no node in it", file)
 	}
+	if err := t.checkUnread(); err != nil {
+		return nil, nil, err
+	}
 	t.JSON, err = json.Marshal(inventory.Document{Luna: inventory.DocumentVersion, Nodes: t.nodes})
 	return t.Document, append(o.describeColumns(t.columns, t.filled), t.notes()...), err
 }
@@ -75,10 +82,12 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 // tableReader collects the nodes of a sheet.
 type tableReader struct {
 	*Document
-	sheet   *sheet
-	columns []column
-	nodes   inventory.Objects[inventory.NodeSpec]
+	sheet    *sheet
+	columns  []column
+	nodes    inventory.Objects[inventory.NodeSpec]
+	networks map[string][]netip.Prefix
 
+	unread    map[int]*unreadColumn
 	filled    map[int]bool // the skipped columns with values
 	skipped   []string     // the numbers of the skipped lines with values
 	bare      []string     // the nodes whose rows have only a name
@@ -160,7 +169,7 @@ func (t *tableReader) add(r row, group string) error {
 		t.bare = append(t.bare, name)
 	}
 	if !node.Has("group") && group != "" {
-		if err := setField(&node, "group", group); err != nil {
+		if err := t.setField(&node, "group", group); err != nil {
 			return err
 		}
 	}
@@ -186,6 +195,7 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 		case i >= len(t.columns) || t.columns[i].key == "":
 			t.columns = append(t.columns, make([]column, max(0, i+1-len(t.columns)))...)
 			t.filled[i] = true
+			t.countUnread(i, v)
 			continue
 		}
 		c := t.columns[i]
@@ -197,7 +207,7 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 		case c.key == "name":
 			name, err = v, inventory.CheckName("node", v)
 		default:
-			err = setField(&n, c.key, v)
+			err = t.setField(&n, c.key, v)
 		}
 		if err != nil {
 			return "", n, r.errorAt(t.name, i, "column '%s': %v", c.label(), err)
@@ -232,6 +242,10 @@ func cellValue(key, cell string) (string, error) {
 	if formulaError.MatchString(cell) {
 		return "", fmt.Errorf("'%s' is an error of the spreadsheet: correct the cell", cell)
 	}
+	if at := strings.IndexFunc(cell, isControl); at >= 0 {
+		r, _ := utf8.DecodeRuneInString(cell[at:])
+		return "", fmt.Errorf("the cell has the control character %U: remove it", r)
+	}
 	if key == "comment" {
 		return norm.NFC.String(strings.ReplaceAll(cell, "\u00a0", " ")), nil
 	}
@@ -249,6 +263,8 @@ func cellValue(key, cell string) (string, error) {
 	}
 	return cell, nil
 }
+
+func isControl(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
 
 // isWestern reports whether a text is in UTF-8, or probably in Windows-1252, in which Excel saves CSV in America and Western Europe.
 // Such text has few accented letters in a row, unlike Cyrillic or Asian text.
@@ -278,7 +294,7 @@ func western(text string) string {
 }
 
 // setField sets the field or interface of a column.
-func setField(n *inventory.Patch[inventory.NodeSpec], key, text string) error {
+func (t *tableReader) setField(n *inventory.Patch[inventory.NodeSpec], key, text string) error {
 	for _, f := range inventory.FieldsOf("node") {
 		if f.Name != key {
 			continue
@@ -294,35 +310,5 @@ func setField(n *inventory.Patch[inventory.NodeSpec], key, text string) error {
 		err = n.Set(key, b)
 		return cmp.Or(errors.Unwrap(err), err) // the caller adds the name of the column
 	}
-	return setAddresses(n, key, text)
-}
-
-// setAddresses sets the addresses of an interface.
-func setAddresses(n *inventory.Patch[inventory.NodeSpec], iface, value string) error {
-	var of inventory.Addresses
-	for _, v := range strings.Fields(value) {
-		a, err := netip.ParseAddr(v)
-		if err != nil || a.Zone() != "" {
-			return fmt.Errorf("'%s' is no IP address", v)
-		}
-		a = a.Unmap()
-		to := &of.V4
-		if a.Is6() {
-			to = &of.V6
-		}
-		if to.IsValid() {
-			return fmt.Errorf("an interface has one address of each family, not %s and %s", to, a)
-		}
-		*to = a
-	}
-	interfaces := maps.Clone(n.Value.Interfaces)
-	if interfaces == nil {
-		interfaces = map[string]inventory.Addresses{}
-	}
-	interfaces[iface] = of
-	b, err := json.Marshal(interfaces)
-	if err != nil {
-		return err
-	}
-	return n.Set("interfaces", b)
+	return t.setAddresses(n, key, text)
 }
