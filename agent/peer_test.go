@@ -45,3 +45,29 @@ func TestImportFromPeers(t *testing.T) {
 	a.luna("import -g compute " + file)
 	a.luna("node get new1 osimage", "rhels9-x86_64-netboot-compute")
 }
+
+// TestImportKeepsNamesAndAddresses verifies the imported nodes on a head.
+func TestImportKeepsNamesAndAddresses(t *testing.T) {
+	t.Parallel()
+	a := administrator{t, agenttest.Mesh(t, 1)[0]}
+	a.luna("cluster set path=" + t.TempDir())
+	for _, sample := range [][3]string{
+		{"primary-without-mac.conf", "node get login1 mac", "02:00:00:40:00:22"},
+		{"bond-4.5.conf", "node get s1.hpc.example.org hostname -o json", `"hostname": "s1.hpc.example.org"`},
+		{"diskful.stanza", "node get store1 hostname", "store1.hpc.example.org"},
+		{"disks.conf", "group get scratch disks", "/scratch"},
+	} {
+		line := "import ../cli/internal/peer/testdata/" + sample[0]
+		a.luna(line)
+		a.luna(line, "no difference")
+		a.luna(sample[1], sample[2])
+	}
+	a.luna("group set store domain=")
+	a.luna("node get store1 hostname -o json", `"hostname": "store1"`)
+
+	a.luna("network add lan network=10.97.0.0/16")
+	a.luna("group add g osimage=el9 BOOTIF=lan")
+	a.refused("import -g g --column ADMIN_MAC=mac ../cli/internal/input/testdata/mapping.csv", "ADMIN_IP=ip")
+	a.luna("import -g g ../cli/internal/input/testdata/prefix.csv")
+	a.luna("node get m2 BOOTIF", "10.97.5.102")
+}

@@ -71,6 +71,7 @@ func (c *converter) convert() {
 	c.completeBootNetworks(members)
 	for _, m := range members {
 		c.keepHostname(m)
+		c.listNewGateways(m.node)
 	}
 	c.addBMCSetups(members)
 	for _, g := range groupsOf(members) {

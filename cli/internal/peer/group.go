@@ -68,7 +68,7 @@ func storageOf(g inventory.GroupSpec) storage {
 }
 
 // mayJoin reports whether nodes keep their host names and the use of their disks in a group. If a node is in the group already,
-// different disks are the choice of an administrator.
+// different disks are the choice of an administrator, unless the file gives them to other nodes.
 func (c *converter) mayJoin(group string, members []*member) bool {
 	has, exists := c.Existing.Groups[group]
 	if !exists {
@@ -79,8 +79,10 @@ func (c *converter) mayJoin(group string, members []*member) bool {
 	if c.usedGroups[group] && wanted.Domain != "" && wanted.Domain != domain {
 		return false
 	}
+	present := storageOf(has.Value)
 	isInGroup := func(m *member) bool { return c.Existing.Nodes[m.name].Value.Group == group }
-	return storageOf(has.Value) == wanted.Storage || slices.ContainsFunc(members, isInGroup)
+	isFromFile := func(n *node) bool { return n.storage == present && c.Existing.Nodes[n.name].Value.Group == group }
+	return present == wanted.Storage || slices.ContainsFunc(members, isInGroup) && !slices.ContainsFunc(c.nodes, isFromFile)
 }
 
 // setStorage sets root and disks of a new group. In an existing group, such a change could erase data.

@@ -144,7 +144,9 @@ func (c *converter) setNetwork(object string, n, from *network) {
 		c.drop(object, v, "nodes use only the first three name servers")
 	}
 	if list := c.servers(object, from.nameservers[:min(len(from.nameservers), maxResolvers)]...); list != nil {
-		set(from.nameservers[0], "nameservers", n.DNS != nil, slices.Equal(n.DNS, list), func() { n.DNS = list })
+		for _, v := range from.nameservers {
+			set(v, "nameservers", n.DNS != nil, slices.Equal(n.DNS, list), func() { n.DNS = list })
+		}
 	}
 	if list := c.servers(object, from.timeServers...); list != nil {
 		set(from.timeServers[0], "ntp_servers", n.NTP != nil, slices.Equal(n.NTP, list), func() { n.NTP = list })
@@ -207,7 +209,7 @@ func (c *converter) place(object string, a address, boots bool) *network {
 		return nil
 	}
 	if a.bits > 0 && a.bits != n.Prefix.Bits() {
-		c.drop(object, value{key: "netmask of " + a.from.key, line: a.from.line}, fmt.Sprintf("the address is in network '%s' (%s)", n.name, n.Prefix))
+		c.drop(object, cmp.Or(a.mask, a.from), fmt.Sprintf("the address gets the netmask of network '%s' (%s)", n.name, n.Prefix))
 	}
 	if other, taken := c.taken[a.Addr]; taken {
 		c.fail(a.from.line, "%s has the address %s, which %s has too, from line %d", object, a.Addr, other.text, other.line)
@@ -216,6 +218,18 @@ func (c *converter) place(object string, a address, boots bool) *network {
 	c.taken[a.Addr] = value{text: object, line: a.from.line}
 	c.setNetwork(object, n, &network{gateway: a.gateway, nameservers: a.nameservers, search: a.search})
 	return n
+}
+
+// listNewGateways lists the gateways that a node of Warewulf gets only because its network has one.
+func (c *converter) listNewGateways(n *node) {
+	for _, l := range n.links {
+		for _, a := range l.addresses {
+			if net := c.networkOf(a.Addr); c.program == Warewulf && a.gateway.text == "" && net != nil && net.Gateway != nil {
+				reason := fmt.Sprintf("the file has none, but network '%s' has %s, which can become the default route", net.name, net.Gateway)
+				c.drop(n.name, value{key: "the gateway of " + l.name, line: a.from.line}, reason)
+			}
+		}
+	}
 }
 
 // addNetworks adds the new networks to the document.

@@ -31,8 +31,9 @@ var firstDisks = map[string]string{"/dev/sda": "transport: [sata, sas, scsi]", "
 // disks converts the disks that Warewulf erases completely at each boot. Luna cannot adopt a file system, so a layout for a
 // different disk would work only after the loss of its data. The list has such a layout as a proposal.
 func (w *warewulf) disks(n *node, f nodeFields) {
+	devices := slices.Concat(f.keys("disks"), f.keys("filesystems"))
 	for _, device := range f.keys("disks") {
-		d := readDisk(f, device)
+		d := readDisk(f, device, matchOf(device, devices))
 		var texts []string
 		for _, p := range d.partitions {
 			texts = append(texts, p.text)
@@ -63,11 +64,21 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 	}
 }
 
-func readDisk(f nodeFields, device string) *disk {
-	d := &disk{device: device, match: firstDisks[device]}
+// matchOf returns the properties that tell a disk from the other devices of its node, or "".
+func matchOf(device string, devices []string) string {
 	if name, ok := strings.CutPrefix(device, "/dev/disk/by-path/"); ok {
-		d.match = "path: " + strconv.Quote(name)
+		return "path: " + strconv.Quote(name)
 	}
+	for _, other := range devices {
+		if !strings.HasPrefix(other, device) && firstDisks[other] == "" && !strings.HasPrefix(other, "/dev/disk/by-partlabel/") {
+			return ""
+		}
+	}
+	return firstDisks[device]
+}
+
+func readDisk(f nodeFields, device, match string) *disk {
+	d := &disk{device: device, match: match}
 	if d.match == "" {
 		d.match = "path: PATH"
 		d.obstacle = "Luna selects a disk by its properties, and not by this name"

@@ -109,9 +109,11 @@ func (x *xcat) nics(o *stanza) (links []*link) {
 	return links
 }
 
-// defaultOptions returns the options that the script confignetwork gives to a bond.
+// defaultOptions returns the options that the script confignetwork gives to a bond or a bridge.
 func defaultOptions(l *link, links []*link) string {
 	switch {
+	case l.kind() == inventory.TypeBridge:
+		return "stp=yes"
 	case l.kind() != inventory.TypeBond:
 		return ""
 	case slices.ContainsFunc(links, func(m *link) bool { return l.isAbove(m.name) && m.kind() == inventory.TypeInfiniBand }):
