@@ -200,6 +200,8 @@ func TestSyncEqualsBoot(t *testing.T) {
 		synced, booted := newNode(t), newNode(t)
 		for range rapid.IntRange(1, 3).Draw(rt, "setups") {
 			_, _ = Apply(&breaking{synced, rapid.IntRange(0, 60).Draw(rt, "writes")}, anySetup(rt), Options{})
+			record, _ := os.ReadFile(synced.dir + recordFile)
+			rt.Logf("record: %s\npaths: %v", record, sortedKeys(synced.state()))
 		}
 		setup, before := anySetup(rt), synced.state()
 		dry, err := Apply(synced, setup, Options{DryRun: true})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 )
 
 // user is a user of the setup, with the values of the node.
@@ -100,57 +99,6 @@ func (r homes) onlyOfLuna(p string) bool {
 	names, err := r.sys.List(p)
 	isForeign := func(name string) bool { return !r.onlyOfLuna(path.Join(p, name)) }
 	return r.check(err) == nil && !slices.ContainsFunc(names, isForeign)
-}
-
-// leave removes the keys of Luna from the homes that no user needs. The files of the users stay.
-func (r homes) leave() {
-	next := map[string]string{}
-	used := map[string]bool{}
-	for _, u := range r.users {
-		next[u.name] = u.home
-		for _, dir := range u.dirs {
-			used[dir] = true
-		}
-	}
-	var files []string
-	for _, f := range r.setup.Files {
-		if p, err := r.resolve(f.Path, false); err == nil {
-			files = append(files, p)
-		}
-	}
-	parents := parentsOf(files)
-	for _, key := range sortedKeys(r.record.Homes) {
-		home := r.record.Homes[key]
-		name, _, _ := strings.Cut(key, ":")
-		if r.refused[name] != nil && name != rootUser {
-			next[key] = home
-			continue
-		}
-		p, err := r.resolve(home+keyFile, true)
-		if err != nil {
-			continue // Luna has written nothing to such a path
-		}
-		_, hasUser := r.keys[p]
-		if f := r.record.Files[p]; !hasUser && f != nil && !f.Gone {
-			next[name+":"+home] = home // the saved file may have keys of Luna
-		} else if !hasUser {
-			err = r.dropKeys(name, p)
-		}
-		top, _ := r.resolve(home, true) // a part of p
-		for _, dir := range []string{top, top + path.Dir(keyFile)} {
-			if err == nil && !used[dir] && parents[dir] && r.stat(dir).Mode == 0o700 && r.onlyOfLuna(dir) {
-				err = r.own(dir, parentInfo)
-			}
-		}
-		if err != nil {
-			r.problem("keys of %s: %v", name, err)
-			next[name+":"+home] = home
-		}
-	}
-	if r.login.kept { // a later run must remove the key
-		next[rootUser] = r.login.home
-	}
-	r.record.Homes = next
 }
 
 // make gives the users their directories.

@@ -1,0 +1,73 @@
+package nodefiles
+
+import (
+	"path"
+	"strings"
+)
+
+// leave removes the keys of Luna from the homes that no user needs. The files of the users stay.
+func (r homes) leave() {
+	next := map[string]string{}
+	for _, u := range r.users {
+		next[u.name] = u.home
+	}
+	dirs := map[string]bool{}
+	for _, key := range sortedKeys(r.record.Homes) {
+		home := r.record.Homes[key]
+		name, _, _ := strings.Cut(key, ":")
+		if r.refused[name] != nil && name != rootUser {
+			next[key] = home
+			continue
+		}
+		p, err := r.resolve(home+keyFile, true)
+		if err != nil {
+			continue // Luna has written nothing to such a path
+		}
+		top, _ := r.resolve(home, true) // a part of p
+		dirs[top] = true
+		dirs[top+path.Dir(keyFile)] = true
+		if _, hasUser := r.keys[p]; hasUser {
+			continue
+		}
+		if f := r.record.Files[p]; f != nil && !f.Gone {
+			next[name+":"+home] = home // the saved file may have keys of Luna
+		} else if err := r.dropKeys(name, p); err != nil {
+			r.problem("keys of %s: %v", name, err)
+			next[name+":"+home] = home
+		}
+	}
+	r.release(dirs)
+	if r.login.kept { // a later run must remove the key
+		next[rootUser] = r.login.home
+	}
+	r.record.Homes = next
+	r.save() // before a directory gets a new owner
+}
+
+// release removes the directories of recorded homes that no user needs. A directory with files of the setup goes to root, as at a boot.
+func (r homes) release(dirs map[string]bool) {
+	for _, u := range r.users {
+		for _, dir := range u.dirs {
+			delete(dirs, dir)
+		}
+	}
+	var files []string
+	for _, f := range r.setup.Files {
+		if p, err := r.resolve(f.Path, false); err == nil {
+			files = append(files, p)
+		}
+	}
+	parents := parentsOf(files)
+	for _, dir := range sortedKeys(dirs) {
+		if !parents[dir] || r.stat(dir).Mode != 0o700 || !r.onlyOfLuna(dir) {
+			continue
+		}
+		if err := r.own(dir, parentInfo); err != nil {
+			r.problem("former home %s: %v", dir, err)
+		}
+	}
+	r.prune(func(dir string) bool {
+		_, hasUser := r.keys[path.Dir(dir)+keyFile] // a later step removes the keys
+		return dirs[dir] && !parents[dir] && !hasUser
+	})
+}
