@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -89,8 +90,16 @@ func (v value) named(key string) value {
 }
 
 // words replaces a value with its words. Each word has its own record.
-func (v value) words(separators string) (all []value) {
-	for text := range strings.FieldsFuncSeq(v.use(), func(r rune) bool { return strings.ContainsRune(separators, r) }) {
+func (v value) words(separators string) []value {
+	return v.parts(strings.FieldsFunc(v.text, func(r rune) bool { return strings.ContainsRune(separators, r) }))
+}
+
+// kernelOptions is words for a kernel command line. A quoted option is one word.
+func (v value) kernelOptions() []value { return v.parts(kernopts.Split(v.text)) }
+
+func (v value) parts(texts []string) (all []value) {
+	v.use()
+	for _, text := range texts {
 		word := v.withText(text)
 		if r := v.record; r != nil {
 			word = r.ledger.track(r.object, word).ifUnused(r.reason)

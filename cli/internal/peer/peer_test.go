@@ -143,3 +143,14 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestQuotedKernelOptionIsOneValue(t *testing.T) {
+	const conf = `nodeprofiles:
+  p: {kernel: {args: ['acpi_osi="Windows 2015"', 'acpi_osi="Windows 2020"']}}
+nodes:
+  n1: {profiles: [p], image name: el9, kernel: {args: ['~acpi_osi="Windows 2015"']}}
+`
+	if got := describe(t, "nodes.conf", []byte(conf), Options{}); !strings.Contains(got, `"kernopts":"acpi_osi=\"Windows 2020\""`) {
+		t.Error(got)
+	}
+}

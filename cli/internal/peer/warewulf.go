@@ -105,7 +105,7 @@ func (w *warewulf) node(n *node, own fields) {
 	}
 	var options []value
 	for _, v := range f.list("kernel", "args") {
-		options = append(options, v.words(" \t\n")...)
+		options = append(options, v.kernelOptions()...)
 	}
 	n.options = withoutNegated(options)
 	n.vars = map[string]value{}

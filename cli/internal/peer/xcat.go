@@ -243,7 +243,7 @@ func (x *xcat) kernelOptions(n *node, o *stanza) (options []value) {
 		}
 		options = port.withText(console).words(" ")
 	}
-	for _, v := range slices.Concat(x.track(n.name, x.images[n.image.text].options).words(" \t"), o.take("addkcmdline").words(" \t")) {
+	for _, v := range slices.Concat(x.track(n.name, x.images[n.image.text].options).kernelOptions(), o.take("addkcmdline").kernelOptions()) {
 		text, isPersistent := strings.CutPrefix(v.text, "R::")
 		if n.storage.rootOnDisk && !isPersistent {
 			option, _, _ := strings.Cut(text, "=")
