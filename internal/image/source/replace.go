@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/moby/sys/mountinfo"
+	"github.com/pkg/xattr"
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/image/artifact"
@@ -112,9 +113,8 @@ func fingerprint(ctx context.Context, tree string) (string, error) {
 		fmt.Fprintf(h, "%q %o %d %d\n", path[len(tree):], st.Mode, st.Uid, st.Gid)
 		if d.IsDir() {
 			for _, acl := range []string{"system.posix_acl_access", "system.posix_acl_default"} {
-				value := make([]byte, 1024)
-				n, _ := unix.Lgetxattr(path, acl, value) // most directories have none
-				fmt.Fprintf(h, "%x\n", value[:max(n, 0)])
+				value, _ := xattr.LGet(path, acl) // most directories have none
+				fmt.Fprintf(h, "%x\n", value)
 			}
 		} else {
 			fmt.Fprintln(h, st.Size, st.Mtim, st.Ctim)
