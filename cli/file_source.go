@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -55,6 +56,11 @@ func (w *fileChange) readSource(ctx context.Context, s *session, target string) 
 	warnings, err := local.SetAccess(ctx, source.Files, w.source, target)
 	for _, text := range warnings {
 		s.warn("%s", text)
+	}
+	for _, f := range source.Files {
+		if f.Path == "/etc/hosts" && f.Link == "" && !bytes.Contains(f.Content, []byte("localhost")) {
+			s.warn("nodes may not resolve localhost with this /etc/hosts: add the line `127.0.0.1 localhost` to %s", f.Source)
+		}
 	}
 	if source.LeftOut != nil {
 		s.warn("empty directories and the files of editors are left out: %s", strings.Join(source.LeftOut, ", "))

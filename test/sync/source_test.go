@@ -103,6 +103,7 @@ func copiedFiles(c *cluster) {
 	c.contains(c.atSource("luna file add /opt/copy copy"), "belongs to uid 2004", "mode 0755 instead of 4755")
 	c.contains(c.atSource("chmod 700 copy; luna file set /opt/copy copy"), "'/opt/copy/a' keeps the mode 0644")
 	c.contains(c.atSource("luna file add /opt/elsewhere overlay/etc/private/db.conf"), "does not protect the files")
+	c.contains(c.atSource("echo 10.30.0.1 node001 | luna file add /etc/hosts -"), "127.0.0.1 localhost")
 	c.atSource("luna file add /opt/private/db.conf overlay/etc/private/db.conf")
 	c.sync(0, "*")
 	for name, want := range map[string]string{
