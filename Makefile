@@ -154,7 +154,7 @@ bench-import: deps build ## compare the import of a container image of 5 GB with
 bench-repack: deps build ## compare a pack after one changed file with the first pack: CPU time, and bytes to other heads (root)
 	$(TEST) -run '^$$' -bench Repack -benchtime 3x -v ./test
 
-bench-sync: deps build ## compare luna node sync with the module copy of Ansible, on 50 sshd processes (root)
+bench-sync: deps build ## compare luna node sync with Ansible on 50 sshd processes, and a first sync with rsync (root)
 	$(TEST) -run '^$$' -bench Sync -benchtime 1x ./test/sync
 
 bench-redfish: deps build ## ask 1,000 simulated BMCs for the power state, and compare with sushy and redfishtool (root)
