@@ -120,7 +120,7 @@ var mayImport = map[string][]string{
 	"installer/internal/root":     {"internal/install/bootfiles", "installer/internal/tree"},
 	"installer/internal/script":   {"installer/internal/tree"},
 	"installer/internal/system":   {"installer/internal/network", "installer/internal/tree", "internal/install/netconf", "internal/install/nodefiles", "internal/install/plan"},
-	"installer/internal/tree":     {},
+	"installer/internal/tree":     {"internal/install/netconf"},
 	"installer/internal/wait":     {},
 	"installer/internal/nodetest": {},
 

@@ -39,7 +39,7 @@ func setTimeServers(t tree.Tree, p plan.Plan) (problems []string, err error) {
 		}
 		enabled = enabled || slices.ContainsFunc(c.units, t.Enabled)
 		for _, unit := range c.units {
-			if t.Has("usr/lib/systemd/system/"+unit, "lib/systemd/system/"+unit) {
+			if t.Has("usr/lib/systemd/system/"+unit, "lib/systemd/system/"+unit) && !t.Masked(unit) {
 				units = append(units, unit)
 			}
 		}
@@ -48,7 +48,7 @@ func setTimeServers(t tree.Tree, p plan.Plan) (problems []string, err error) {
 	case len(p.TimeServers) == 0 || enabled:
 		return nil, nil
 	case units == nil:
-		return []string{"the ntp_servers of the network have no effect: install chrony or systemd-timesyncd in osimage '" + p.OSImage + "'"}, nil
+		return []string{"the ntp_servers of the network have no effect: install chrony or systemd-timesyncd in osimage '" + p.OSImage + "', and do not mask its unit"}, nil
 	}
 	return nil, t.Enable(units[0])
 }

@@ -65,7 +65,7 @@ func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger
 	}
 	if disabled {
 		log.Info("enabling a network manager, because the image has enabled none", "manager", used[0].Name)
-		if err := t.Enable(used[0].Unit); err != nil {
+		if err := enableManager(t, used[0].Unit); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +78,24 @@ func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger
 		problems = append(problems, more...)
 		log.Info("network configured", "manager", u.Name)
 	}
-	return problems, nil
+	if fault := netconf.MaskFault(t.Root.FS()); fault != "" {
+		problems = append(problems, fault)
+	}
+	return problems, writeWaitUnit(t, p, booted)
+}
+
+// enableManager enables the unit of a network manager.
+func enableManager(t tree.Tree, unit string) error {
+	if unit != netconf.NetworkScripts {
+		return t.Enable(unit)
+	}
+	const settings = "etc/sysconfig/network" // the init script fails without this file
+	if !t.Has(settings) {
+		if err := t.Write(settings, "NETWORKING=yes\n", 0o644); err != nil {
+			return err
+		}
+	}
+	return t.Link("etc/rc.d/rc3.d/S10network", "../init.d/network")
 }
 
 // write writes the files of the manager and removes files of earlier installations.

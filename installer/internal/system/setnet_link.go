@@ -168,6 +168,11 @@ func (s *settings) Created() bool {
 	return s.Type == plan.TypeBond || s.Type == plan.TypeBridge || s.Type == plan.TypeVLAN || s.Lower != nil
 }
 
+// Optional reports whether the network is complete without the link of the interface. Params can add an address.
+func (s *settings) Optional() bool {
+	return s.Master != nil || !s.DHCP && len(s.Addresses) == 0 && s.Params == ""
+}
+
 // top returns the bond or bridge that sends and receives the packets of the interface, or the interface itself.
 func (s *settings) top() *settings {
 	for s.Master != nil {

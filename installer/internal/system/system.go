@@ -21,6 +21,9 @@ func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logg
 	if problems, err = setnet(t, p, booted, log); err != nil {
 		return nil, err
 	}
+	if err := addLocalhost(t); err != nil {
+		problems = append(problems, "the node may not resolve localhost: "+err.Error())
+	}
 	more, err := setTimeServers(t, p)
 	if err != nil {
 		return nil, err

@@ -37,31 +37,6 @@ func (t Tree) Has(paths ...string) bool {
 	})
 }
 
-// Enabled reports whether systemd starts the unit at boot.
-func (t Tree) Enabled(unit string) bool {
-	// The last wildcard is necessary, because the directories have absolute links. Glob lists them without
-	// following them.
-	links, err := fs.Glob(t.Root.FS(), "etc/systemd/system/*.wants/*")
-	return err == nil && slices.ContainsFunc(links, func(p string) bool { return path.Base(p) == unit })
-}
-
-// Enable enables a unit as `systemctl enable` does.
-func (t Tree) Enable(unit string) error {
-	const wants = "etc/systemd/system/multi-user.target.wants"
-	file := "/usr/lib/systemd/system/" + unit
-	if !t.Has(file[1:]) { // without merged /usr
-		file = "/lib/systemd/system/" + unit
-	}
-	err := t.Root.MkdirAll(wants, 0o755)
-	if err == nil {
-		err = t.Root.Symlink(file, wants+"/"+unit)
-	}
-	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("enable %s: %w", unit, err)
-	}
-	return nil
-}
-
 // Write creates or replaces a file. The new file has the SELinux label of the old file or, for a new file, of
 // the directory. These labels remain on a disk if the installer does not label the system.
 func (t Tree) Write(name, text string, mode fs.FileMode) error {

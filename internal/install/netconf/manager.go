@@ -4,7 +4,6 @@ package netconf
 
 import (
 	"io/fs"
-	"path"
 	"slices"
 )
 
@@ -18,6 +17,9 @@ const (
 	Networkd       = "systemd-networkd"
 )
 
+// NetworkScripts is the unit that systemd generates for the init script of the package network-scripts.
+const NetworkScripts = "network.service"
+
 // Manager is a program that configures the network of the installed system.
 type Manager struct {
 	Name string
@@ -25,7 +27,7 @@ type Manager struct {
 }
 
 // Managers returns the managers that the tree starts at boot. If the tree starts none, for example after debootstrap,
-// the result is the first installed manager, and disabled is true.
+// the result is the first installed manager, if possible one without a mask, and disabled is true.
 func Managers(root fs.FS) (used []Manager, disabled bool) {
 	t := tree{root}
 	networkd := t.has("usr/lib/systemd/systemd-networkd", "lib/systemd/systemd-networkd")
@@ -35,7 +37,7 @@ func Managers(root fs.FS) (used []Manager, disabled bool) {
 		Manager
 		installed bool
 	}{
-		{Manager{Ifcfg, ""}, t.readsIfcfg()},
+		{Manager{Ifcfg, t.ifcfgUnit()}, t.readsIfcfg()},
 		// Up to RHEL 8 NetworkManager also reads ifcfg files. Two profiles for an interface would conflict.
 		{Manager{NetworkManager, "NetworkManager.service"}, t.hasNetworkManager() && !t.readsIfcfg()},
 		{Manager{Ifupdown, "networking.service"}, t.has("usr/sbin/ifup", "sbin/ifup") && t.has("etc/network")}, // ifup alone is also on RHEL
@@ -47,12 +49,17 @@ func Managers(root fs.FS) (used []Manager, disabled bool) {
 			continue
 		}
 		installed = append(installed, m.Manager)
-		if m.Unit == "" || t.enabled(m.Unit) {
+		if m.Unit == "" || Enabled(root, m.Unit) {
 			used = append(used, m.Manager)
 		}
 	}
 	if len(used) > 0 || len(installed) == 0 {
 		return used, false
+	}
+	for _, m := range installed {
+		if !Masked(root, m.Unit) {
+			return []Manager{m}, true
+		}
 	}
 	return installed[:1], true
 }
@@ -76,10 +83,18 @@ func (t tree) has(paths ...string) bool {
 	})
 }
 
-// enabled reports whether systemd starts the unit at boot.
-func (t tree) enabled(unit string) bool {
-	links, _ := fs.Glob(t.FS, "etc/systemd/system/*.wants/*") // the last wildcard lists absolute links without following them
-	return slices.ContainsFunc(links, func(p string) bool { return path.Base(p) == unit })
+// ifcfgUnit returns the unit that reads the ifcfg files, or "" if the tree has no known unit.
+func (t tree) ifcfgUnit() string {
+	const networkManager = "NetworkManager.service"
+	switch {
+	case Enabled(t.FS, NetworkScripts):
+		return NetworkScripts
+	case t.hasNetworkManager() && !Masked(t.FS, networkManager):
+		return networkManager
+	case t.has("etc/rc.d/init.d/network"):
+		return NetworkScripts
+	}
+	return ""
 }
 
 func (t tree) hasNetworkManager() bool {

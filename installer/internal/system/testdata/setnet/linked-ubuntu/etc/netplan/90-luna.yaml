@@ -37,11 +37,14 @@ network:
     BOOTIF:
       match: {macaddress: "52:54:00:00:00:01"}
       mtu: 9000
+      optional: true
       dhcp4: false
     eth1:
       mtu: 9000
+      optional: true
       dhcp4: false
     eth2:
+      optional: true
       dhcp4: false
     ib0:
       dhcp4: false
@@ -60,4 +63,5 @@ network:
     eth2.7:
       id: 7
       link: eth2
+      optional: true
       dhcp4: false
