@@ -47,7 +47,7 @@ var mayImport = map[string][]string{
 	"agent/disk":                {"api"},
 	"agent/identity":            {"agent/disk", "consensus", "inventory", "pki"},
 	"agent/mesh":                {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
-	"agent/checks":              {"fsm", "image", "internal/settings/faults", "internal/text/textfile", "inventory"},
+	"agent/checks":              {"fsm", "image", "internal/image/imagecheck", "internal/settings/faults", "internal/text/textfile", "inventory"},
 	"agent/exports":             {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
 	"agent/images":              {"agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "internal/node/topology", "inventory", "smallinitrd", "swarm"},
 	"agent/power":               {"agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},

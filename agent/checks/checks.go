@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
@@ -151,6 +152,9 @@ func Kernel(osimage, tree, version string) (image.Kernel, error) {
 	}
 	kernels, err := image.Kernels(tree)
 	if errors.Is(err, image.ErrNoKernel) {
+		if nested := imagecheck.Nested(tree); nested != "" {
+			return refuse("No kernels installed in '%s': the system is below the directory '%s', so add this directory to the path", tree, nested)
+		}
 		return refuse("No kernels installed in '%s': install linux-image-amd64 (Debian) or kernel (RHEL family) there", tree)
 	}
 	if err != nil {

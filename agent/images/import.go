@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,7 +86,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 		HTTPSProxy: r.HTTPSProxy, HTTPProxy: r.HTTPProxy, NoProxy: r.NoProxy,
 	}})
 	if err != nil {
-		return last, err
+		return last, cmp.Or(imagecheck.OtherFormat(from.Path), err)
 	}
 	defer image.Close()
 	j.progress(api.JobEvent{Phase: "digest", Message: image.Digest})

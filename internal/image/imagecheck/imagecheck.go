@@ -34,7 +34,8 @@ func Check(image Image) (warnings []string, err error) {
 	if _, err := Architecture(image); err != nil {
 		return nil, err
 	}
-	for _, check := range []func() string{c.initProgram, c.networkDrivers, c.firmware, c.directories, c.container, c.login, c.selinuxFiles, c.selinuxKernel} {
+	checks := []func() string{c.initProgram, c.networkDrivers, c.firmware, c.maskedNetwork, c.container, c.login, c.selinuxFiles, c.selinuxKernel}
+	for _, check := range append(checks, c.permissionChecks()...) {
 		if warning := check(); warning != "" {
 			warnings = append(warnings, warning)
 		}
@@ -80,7 +81,7 @@ func (c checker) initProgram() string {
 		return ""
 	case c.option("init") != "":
 		return fmt.Sprintf("the tree has no program %s, so nodes cannot start the system: correct the kernel option init=", program)
-	case c.tree.hasProgram("/usr/lib/systemd/systemd", "/lib/systemd/systemd"):
+	case c.tree.hasSystemd():
 		return fmt.Sprintf("the tree has no program %s, so nodes start systemd directly, and may lack commands such as reboot: install %s in the image", program, c.packages.init)
 	default:
 		return fmt.Sprintf("the tree has no program %s, so nodes cannot start the system: install %s in the image", program, c.packages.init)
@@ -136,19 +137,13 @@ func (c checker) modulesFiles(name string) []string {
 	return []string{"/lib/modules/" + c.KernelVersion + "/" + name, "/usr/lib/modules/" + c.KernelVersion + "/" + name}
 }
 
-func (c checker) directories() string {
-	var closed, paths []string
-	for _, dir := range []string{"/", "/etc", "/usr"} {
-		if path, info := c.tree.find(dir); info != nil && info.Mode()&0o001 == 0 {
-			closed = append(closed, dir)
-			paths = append(paths, path)
-		}
+func (c checker) maskedNetwork() string {
+	root, err := os.OpenRoot(c.Tree)
+	if err != nil {
+		return "" // the pack reports the error
 	}
-	if closed == nil {
-		return ""
-	}
-	return fmt.Sprintf("users cannot enter %s of the tree, so only the logins and services of root will work: chmod 755 %s",
-		strings.Join(closed, " and "), strings.Join(paths, " "))
+	defer root.Close()
+	return netconf.MaskFault(root.FS())
 }
 
 // container finds the marker of Docker. The marker of Podman is in /run, which is a new file system on a node.

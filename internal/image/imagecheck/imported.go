@@ -1,6 +1,7 @@
 package imagecheck
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,19 +9,24 @@ import (
 )
 
 // Imported finds what a container image lacks as the system of a node. The error is a missing kernel. If no pack follows,
-// the warnings include the error and a missing init, which [Check] would report.
+// the warnings include the error, and the findings of [Check] about init, masks and permissions.
 func Imported(dir string, hasKernel, noPack bool) (warnings []string, err error) {
 	c := checker{Image: Image{Tree: dir}, tree: tree(dir)}
 	c.packages = packagesOf(c.tree)
 	if !hasKernel {
 		err = fmt.Errorf("the image has no kernel with modules, so nodes cannot boot it: install %s in the image, or use --no-pack and lchroot", c.packages.kernel)
-		if entries, _ := os.ReadDir(dir); len(entries) == 1 && entries[0].IsDir() && tree(filepath.Join(dir, entries[0].Name())).hasProgram("/bin/sh") {
-			return nil, fmt.Errorf("all files are below the directory '%s', so the tree has no kernel: create the tar file with tar -C TREE .", entries[0].Name()) //nolint:staticcheck // the dot is an argument
+		if nested := Nested(dir); nested != "" {
+			message := fmt.Sprintf("all files are below the directory '%[1]s', so the tree has no kernel: create the tar file with tar -C TREE ., where TREE is the path of %[1]s", nested)
+			if noPack {
+				warnings = []string{message}
+			}
+			return warnings, errors.New(message)
 		}
 	}
-	checks := []func() string{c.sshServer, c.maskedUnits, c.excludes}
+	checks := []func() string{c.sshServer, c.udev, c.networkManager, c.maskedUnits, c.excludes}
 	if noPack || err != nil {
-		checks = append(checks, c.initProgram)
+		checks = append(checks, c.initProgram, c.maskedNetwork)
+		checks = append(checks, c.permissionChecks()...)
 	}
 	if noPack && err != nil {
 		warnings = append(warnings, fmt.Sprintf("the image has no kernel with modules, so it cannot be packed: install %s in the image", c.packages.kernel))
@@ -40,11 +46,25 @@ func (c checker) sshServer() string {
 	return "the image has no SSH server, so users cannot log in over the network, and luna node sync cannot reach the nodes: install openssh-server in the image"
 }
 
+func (c checker) udev() string {
+	if !c.tree.hasSystemd() || c.tree.hasProgram("/usr/bin/udevadm", "/bin/udevadm") {
+		return ""
+	}
+	return "the image has no udev, so nodes load no drivers and may not configure their interfaces: install udev in the image (systemd-udev in the RHEL family)"
+}
+
+func (c checker) networkManager() string {
+	if !c.tree.hasSystemd() || NetworkManagers(c.Tree) != nil {
+		return ""
+	}
+	return "the image has no network manager, so nodes have no network after the installer: install NetworkManager or systemd-networkd in the image"
+}
+
 // maskedUnits finds units that the base images of distributions mask, because a container has no hardware and no console.
 func (c checker) maskedUnits() string {
 	dir, _ := c.tree.find("/etc/systemd/system")
 	var masked []string
-	for _, unit := range []string{"getty.target", "systemd-logind.service", "systemd-remount-fs.service", "systemd-udevd.service", "systemd-udev-trigger.service", "dev-hugepages.mount"} {
+	for _, unit := range []string{"getty.target", "systemd-logind.service", "systemd-remount-fs.service", "systemd-udevd.service", "systemd-udev-trigger.service", "systemd-user-sessions.service", "remote-fs.target", "dev-hugepages.mount"} {
 		if target, _ := os.Readlink(filepath.Join(dir, unit)); dir != "" && target == os.DevNull {
 			masked = append(masked, unit)
 		}
@@ -52,7 +72,7 @@ func (c checker) maskedUnits() string {
 	if masked == nil {
 		return ""
 	}
-	return "the image masks units that a machine normally runs, so nodes may lack login prompts, sessions or devices: run systemctl unmask " + strings.Join(masked, " ") + " in the image"
+	return "the image masks units that a machine normally runs, so nodes may lack login prompts, sessions, mounts or devices: run systemctl unmask " + strings.Join(masked, " ") + " in the image"
 }
 
 // excludes finds the list of files that Warewulf omits from the image for nodes. Luna packs the whole tree, because a

@@ -38,6 +38,10 @@ func (t tree) hasProgram(names ...string) bool {
 	})
 }
 
+func (t tree) hasSystemd() bool {
+	return t.hasProgram("/usr/lib/systemd/systemd", "/lib/systemd/systemd")
+}
+
 // hasCommand reports whether one of the commands is in a usual directory of programs.
 func (t tree) hasCommand(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {

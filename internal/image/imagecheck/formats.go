@@ -1,0 +1,93 @@
+package imagecheck
+
+import (
+	"bytes"
+	"compress/bzip2"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/ulikunitz/xz"
+)
+
+const (
+	cpioCommand  = "mkdir TREE && cpio -idm --no-absolute-filenames -D TREE <FILE"
+	guestCommand = "mkdir TREE && guestfish --ro -a FILE -i tar-out / - numericowner:true xattrs:true | tar -x --xattrs --xattrs-include='*' -C TREE"
+	mountCommand = "mount -o loop,ro FILE /mnt && cp -a /mnt TREE && umount /mnt"
+)
+
+// formats has the files that an import cannot read. The first match decides: an ISO image can also have a partition table.
+var formats = []struct {
+	offset               int
+	magic, name, command string
+}{
+	{0, "07070", "a cpio archive", cpioCommand},
+	{0, "\xc7\x71", "a cpio archive", cpioCommand},
+	{0, "hsqs", "a squashfs image", "unsquashfs -d TREE FILE"},
+	{32, "SIF_MAGIC", "a SIF image of Apptainer or Singularity", "apptainer build --sandbox TREE FILE"},
+	{0, "QFI\xfb", "a qcow2 disk image", guestCommand},
+	{0, "KDMV", "a VMDK disk image", guestCommand},
+	{0, "vhdxfile", "a VHDX disk image", guestCommand},
+	{0, "PK\x03\x04", "a zip archive", "unzip -K -X -d TREE FILE"},
+	{0, "\x04\x22\x4d\x18", "compressed with lz4", "mkdir TREE && lz4 -dc FILE | tar -x --numeric-owner -C TREE"},
+	{32769, "CD001", "an ISO image, which has a tree only if it is a live system", "mount -o loop,ro FILE /mnt && unsquashfs -d TREE /mnt/PATH_OF_THE_SQUASHFS"},
+	{0, "XFSB", "an XFS file system", mountCommand},
+	{1024, "\xe2\xe1\xf5\xe0", "an EROFS file system", mountCommand},
+	{510, "\x55\xaa", "a raw disk image", guestCommand},
+	{1080, "\x53\xef", "an ext2, ext3 or ext4 file system", mountCommand},
+}
+
+// OtherFormat returns an error with the format of a file that an import cannot read, and with the command that unpacks the file.
+// The result is nil for a tar file and for an unknown format.
+func OtherFormat(file string) error {
+	start, compressor := plainStart(file)
+	if hasMagic(start, 257, "ustar") {
+		return nil
+	}
+	quoted := "'" + strings.ReplaceAll(file, "'", `'\''`) + "'"
+	for _, f := range formats {
+		if !hasMagic(start, f.offset, f.magic) {
+			continue
+		}
+		name := f.name
+		command := strings.ReplaceAll(f.command, "FILE", quoted)
+		if compressor != "" {
+			name += ", compressed with " + compressor
+			command = compressor + " -dc <" + quoted + " >TREE.plain && " + strings.ReplaceAll(f.command, "FILE", "TREE.plain")
+		}
+		return fmt.Errorf("the file is %s, and not a tar file: as root, unpack it into a new directory TREE with `%s`, and run `luna osimage add NAME -p TREE`", name, command)
+	}
+	return nil
+}
+
+func hasMagic(data []byte, offset int, magic string) bool {
+	return len(data) > offset && bytes.HasPrefix(data[offset:], []byte(magic))
+}
+
+// plainStart returns the first bytes of a file after decompression, and the program for its compression.
+func plainStart(file string) (start []byte, compressor string) {
+	start = readStart(file, 2<<20) // bzip2 needs a complete block
+	var r io.Reader = bytes.NewReader(start)
+	var err error
+	switch {
+	case hasMagic(start, 0, "\x1f\x8b"):
+		compressor = "gzip"
+		r, err = gzip.NewReader(r)
+	case hasMagic(start, 0, "\xfd7zXZ\x00"):
+		compressor = "xz"
+		r, err = xz.NewReader(r)
+	case hasMagic(start, 0, "BZh"):
+		compressor = "bzip2"
+		r = bzip2.NewReader(r)
+	case hasMagic(start, 0, "\x28\xb5\x2f\xfd"):
+		compressor = "zstd"
+		r, err = zstd.NewReader(r, zstd.WithDecoderConcurrency(1)) // starts no goroutine, and so needs no Close
+	}
+	if err != nil {
+		return nil, compressor
+	}
+	start, _ = io.ReadAll(io.LimitReader(r, 64<<10)) // the input can end in the middle of the stream
+	return start, compressor
+}
