@@ -66,6 +66,8 @@ type MachineConfig struct {
 	SecureBoot bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
+	// Monitor allows [Machine.SetCarrier].
+	Monitor bool
 	// NVMe has the serial numbers of NVMe disks with 4 GiB. A new disk is empty, and keeps its content for a later machine with the same name.
 	NVMe []string
 	// Devices are more devices of QEMU, as values of the option -device.
@@ -196,6 +198,9 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 		port := m.name + ".1"
 		args = append(args, "-netdev", "tap,id=n1,script=no,downscript=no,ifname="+port,
 			"-device", "virtio-net-pci,netdev=n1,romfile=,addr=0x10,mac="+generateMAC(port).String())
+	}
+	if config.Monitor {
+		args = append(args, "-qmp", "unix:"+m.file("qmp")+",server=on,wait=off")
 	}
 	for _, drive := range config.Drives {
 		args = append(args, "-drive", drive)

@@ -29,9 +29,15 @@ const (
 // tree returns a Debian 12 with systemd and the packages.
 func tree(t *testing.T, name string, packages []string) string {
 	t.Helper()
+	return treeOf(t, "bookworm", name, packages)
+}
+
+// treeOf returns a release of Debian with systemd and the packages.
+func treeOf(t *testing.T, suite, name string, packages []string) string {
+	t.Helper()
 	root, err := lab.ScriptTree(t.Context(), name, `export INITRD=No LC_ALL=C
 mmdebstrap --variant=apt --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
-	--include=systemd-sysv,dbus,iproute2,`+strings.Join(packages, ",")+` bookworm "$1" ${LUNA_LAB_MIRROR:+"$LUNA_LAB_MIRROR"} >&2 &&
+	--include=systemd-sysv,dbus,iproute2,`+strings.Join(packages, ",")+` `+suite+` "$1" ${LUNA_LAB_MIRROR:+"$LUNA_LAB_MIRROR"} >&2 &&
 : >"$1"/etc/machine-id && rm -f "$1"/etc/hostname "$1"/etc/resolv.conf
 `, labtest.Log(t))
 	if err != nil {
