@@ -88,6 +88,7 @@ var mayCut = map[string]string{
 	"internal/install/microcode/select.go": "the size is known",
 	"smallinitrd/select.go":                "the size is known",
 	"internal/image/imagecheck/tree.go":    "examines the start of a file for warnings",
+	"internal/image/imagecheck/formats.go": "needs only the magic number",
 	"internal/image/source/origin.go":      "reads marks that Luna has written",
 }
 

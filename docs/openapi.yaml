@@ -13,8 +13,18 @@ components:
     Account:
       additionalProperties: false
       properties:
+        aging:
+          description: aging of the password, as the fields LAST:MIN:MAX:WARN:INACTIVE of /etc/shadow; none by default
+          type:
+            - string
+            - "null"
         comment:
           description: comment
+          type:
+            - string
+            - "null"
+        expires:
+          description: first day without a login, such as 2030-01-31; never by default
           type:
             - string
             - "null"
@@ -88,12 +98,24 @@ components:
         - password
         - ssh_keys
         - comment
+        - expires
+        - aging
       type: object
     AccountSettings:
       additionalProperties: false
       properties:
+        aging:
+          description: aging of the password, as the fields LAST:MIN:MAX:WARN:INACTIVE of /etc/shadow; none by default
+          type:
+            - string
+            - "null"
         comment:
           description: comment
+          type:
+            - string
+            - "null"
+        expires:
+          description: first day without a login, such as 2030-01-31; never by default
           type:
             - string
             - "null"
@@ -164,6 +186,8 @@ components:
         - password
         - ssh_keys
         - comment
+        - expires
+        - aging
       type: object
     Addresses:
       additionalProperties: false
@@ -3049,6 +3073,11 @@ components:
           type:
             - array
             - "null"
+        held:
+          additionalProperties:
+            type: string
+          description: reload commands of these templates, each with a path; the commands must not run
+          type: object
         host_keys:
           description: public SSH host keys that Luna derives for the node
           items:
@@ -3888,6 +3917,8 @@ components:
     SetupAccount:
       additionalProperties: false
       properties:
+        dates:
+          type: string
         fullname:
           type: string
         gid:
@@ -7772,7 +7803,7 @@ paths:
                   format: int64
                   type: integer
                 timeout:
-                  description: timeout for each node in nanoseconds; two minutes if 0
+                  description: timeout for each step on a node, in nanoseconds; two minutes if 0
                   format: int64
                   type: integer
               type: object

@@ -392,6 +392,12 @@ options:
   comment:
     description: "Comment. An empty text unsets it."
     type: str
+  expires:
+    description: "First day without a login, such as 2030-01-31; never by default. An empty text unsets it."
+    type: str
+  aging:
+    description: "Aging of the password, as the fields LAST:MIN:MAX:WARN:INACTIVE of /etc/shadow; none by default. An empty text unsets it."
+    type: str
 """
 
     FILE = r"""

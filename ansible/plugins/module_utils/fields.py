@@ -145,6 +145,8 @@ FIELDS = {
         "password": ("str", False, True),
         "ssh_keys": ("str", True, False),
         "comment": ("str", True, False),
+        "expires": ("str", True, False),
+        "aging": ("str", True, False),
     },
     "file": {
         "content": ("str", False, False),
