@@ -116,3 +116,16 @@ func TestPrune(t *testing.T) {
 		}
 	}
 }
+
+// TestExpiry: the sync of an old client ignores the dates of accounts.
+func TestExpiry(t *testing.T) {
+	h := newHead(t)
+	h.Do(t, inventory.Apply{Document: kit.Document(`{"accounts": {"ann": {"password": "$6$a", "aging": "10000:0:90:7:30"}}}`)})
+	for header, isOld := range map[string]bool{"": true, "Luna-Format: 9": false, "User-Agent: curl": false} {
+		setups, err := connect(t, h, header).Setups(t.Context(), "n1")
+		wantError(t, err, "")
+		if (setups.Accounts[0][0].Password == "*") != isOld || (setups.Nodes[0].Problems != nil) != isOld {
+			t.Errorf("%q: %+v", header, setups)
+		}
+	}
+}
