@@ -18,7 +18,7 @@ func diskTree(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script := "LUNA_LAB_PACKAGES=mdadm,dosfstools,xfsprogs,efibootmgr,grub2-common,grub-pc-bin,grub-efi-amd64-bin,grub-efi-amd64-signed,shim-signed\n" +
+	script := "LUNA_LAB_PACKAGES=openssh-server,mdadm,dosfstools,xfsprogs,efibootmgr,grub2-common,grub-pc-bin,grub-efi-amd64-bin,grub-efi-amd64-signed,shim-signed\n" +
 		strings.NewReplacer(
 			"linux-image-cloud-amd64", "linux-image-amd64",
 			"drivers/net/ethernet", "drivers/nvme drivers/md drivers/usb/core drivers/usb/common drivers/usb/host drivers/usb/storage",
