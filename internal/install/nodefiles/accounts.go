@@ -79,13 +79,21 @@ func (r merger) mergeAccepted(before tables) (changes lineRecords) {
 	return changes
 }
 
-// refuse reports an account that the node cannot take.
-func (r merger) refuse(name string, err error) {
-	r.refused[name] = err
-	if name != rootUser && r.record.Homes[name] != "" {
-		err = fmt.Errorf("%w. Until then, the user keeps the earlier password, keys and expiry", err)
+// refuse reports an account that the node cannot take. A user of Luna with the same uid stays, because the account may have been renamed.
+func (r merger) refuse(a plan.Account, present *table, err error) {
+	r.refused[a.Name] = err
+	kept := a.Name
+	if a.UID != nil && r.record.Homes[a.Name] == "" {
+		other := present.ids()[strconv.Itoa(*a.UID)]
+		if r.record.Lines[present.name+":"+other].Added && !slices.ContainsFunc(r.setup.Accounts, func(a plan.Account) bool { return a.Name == other }) {
+			kept = other
+			r.refused[other] = err
+		}
 	}
-	r.problem("account %s: %v", name, err)
+	if kept != rootUser && r.record.Homes[kept] != "" {
+		err = fmt.Errorf("%w. Until then, user %s keeps the earlier password, keys and expiry", err, kept)
+	}
+	r.problem("account %s: %v", a.Name, err)
 }
 
 // merge adds the accounts to the tables, without the members. present is /etc/passwd before the run.
@@ -98,7 +106,7 @@ func (r merger) merge(present *table) {
 				continue
 			}
 			if err := do(a); err != nil {
-				r.refuse(a.Name, err)
+				r.refuse(a, present, err)
 			}
 		}
 	}
@@ -261,38 +269,4 @@ var directoryRE = regexp.MustCompile(`(?m)^\s*passwd:[^#\n]*\b(sss|ldap|nis|winb
 // hasDirectory reports whether the node also gets users from a directory service.
 func hasDirectory(r *run) bool {
 	return directoryRE.MatchString(future{r}.text("/etc/nsswitch.conf")) || slices.ContainsFunc(r.tables[tPasswd].lines, isNIS)
-}
-
-// describe reports the changes of a table and of its table with the passwords. fields names the fields whose values may be shown.
-func (r merger) describe(before tables, kind string, public, secret int, fields []string) {
-	now := r.tables[public]
-	hidden := r.tables[secret]
-	was := before[public]
-	wasHidden := before[secret]
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(sortedKeys(was.byName), sortedKeys(now.byName)...)))) {
-		c := Change{Action: Update, Type: kind, Name: name}
-		var details []string
-		for i, field := range fields {
-			if old, value := was.get(name, i), now.get(name, i); field != "" && old != value {
-				details = append(details, fmt.Sprintf("%s %s -> %s", field, cmp.Or(old, `""`), cmp.Or(value, `""`)))
-			}
-		}
-		if wasHidden.get(name, fPassword) != hidden.get(name, fPassword) {
-			details = append(details, "password")
-		}
-		if secret == tShadow && wasHidden.dates(name) != hidden.dates(name) {
-			details = append(details, "expiry")
-		}
-		switch {
-		case !was.has(name):
-			c.Action = Add
-		case !now.has(name):
-			c.Action = Remove
-		case slices.Equal(was.byName[name], now.byName[name]) && slices.Equal(wasHidden.byName[name], hidden.byName[name]):
-			continue
-		default:
-			c.Detail = strings.Join(details, ", ")
-		}
-		r.changed(c)
-	}
 }

@@ -156,6 +156,14 @@ func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
 	return at, true, nil
 }
 
+// isReadOnly reports whether a resolved path is on a local file system without write access, for example after an error of the disk.
+func (d *disk) isReadOnly(p string) bool {
+	for d.mounts[p] == "" && p != path.Dir(p) {
+		p = path.Dir(p)
+	}
+	return d.mounts[p] == ReadOnly
+}
+
 // ofRoot reports whether a path belongs to root, or to the user who has built the image.
 func (d *disk) ofRoot(p string) bool {
 	return d.stat(p).UID == 0 || d.stat(p).UID == d.stat("/").UID

@@ -73,6 +73,7 @@ func TestReloadWaitsForAllFiles(t *testing.T) {
 		if err != nil || runs != 0 || !strings.Contains(strings.Join(r.Problems, "\n"), "reload `restart` has not run, because file /etc/key has failed") {
 			t.Errorf("%d runs with %q (%v)", runs, r.Problems, err)
 		}
+		n.has(map[string]string{"/etc/cert": "0:0 0000 1"})
 		if r, err = Apply(n, service("2", "root"), o); err != nil || runs != 1 || r.Problems != nil {
 			t.Errorf("%d runs after the correction, with %q (%v)", runs, r.Problems, err)
 		}
@@ -85,5 +86,55 @@ func TestDamagedRecordStopsRun(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "Do not remove the file") {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestRefusedRenameKeepsUser(t *testing.T) {
+	n := newNode(t)
+	n.apply(accounts(person("bob", 1000, keyB)))
+	before := n.state()
+	for range 2 {
+		n.apply(accounts(person("munge", 1000, keyB)), "user bob keeps")
+	}
+	if diff := cmp.Diff(before, n.state()); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// TestHomeHasOneUser: the keys of one user never admit the other user.
+func TestHomeHasOneUser(t *testing.T) {
+	both := accounts(person("alice", 1000, keyA), person("bob", 1001, keyB))
+	both.Accounts[0].Home = "/home/bob"
+	n := newNode(t)
+	n.apply(accounts(both.Accounts[1]))
+	n.apply(both, "/home/bob is the home of 'bob'")
+	n.has(map[string]string{"/home/bob" + keyFile: "1001:1001 0600 " + beginKeys + keyB + "\n" + endKeys})
+	n = newNode(t)
+	n.apply(both, "/home/bob is the home of 'alice'")
+	n.has(map[string]string{"/home/bob" + keyFile: "1000:1000 0600 " + beginKeys + keyA + "\n" + endKeys})
+}
+
+// TestRemainingKeyIsProblem: each sync reports a deleted key that it cannot remove.
+func TestRemainingKeyIsProblem(t *testing.T) {
+	for name, damage := range map[string]func(*node){
+		"sorted":    func(n *node) { n.plant("home/alice" + keyFile + " = " + beginKeys + endKeys + keyA) },
+		"no end":    func(n *node) { n.plant("home/alice" + keyFile + " = " + beginKeys + keyA) },
+		"read-only": func(n *node) { n.mounts = map[string]string{"/home": ReadOnly} },
+	} {
+		n := newNode(t)
+		n.apply(accounts(person("alice", 1000, keyA)))
+		damage(n)
+		for range 2 {
+			if r, err := Apply(n, accounts(person("alice", 1000)), Options{Installed: true}); err != nil || len(r.Problems) != 1 {
+				t.Errorf("%s: %q (%v)", name, r.Problems, err)
+			}
+		}
+	}
+}
+
+func TestImageHasKeyWithoutOptions(t *testing.T) {
+	r := newNode(t).apply(rootWith(`from="10.0.0.1" ssh-ed25519 AAAAimage`))
+	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "may have no effect") {
+		t.Errorf("the notes are %q", r.Notes)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,10 +15,27 @@ import (
 // maxDiff is the size of the largest file whose difference is shown, in bytes.
 const maxDiff = 4 << 20
 
-// writeFiles writes the files that differ.
-func (r *run) writeFiles() {
+// writeHomeLinks writes the links that lead to homes. Otherwise a boot would create the homes in the place of such a link.
+func (r *run) writeHomeLinks() {
+	var paths []string
+	for _, u := range r.users {
+		paths = append(paths, u.home+path.Dir(keyFile))
+	}
+	above := parentsOf(paths)
+	r.writeSelected(func(f plan.File) bool { return f.Link != "" && above[f.Path] })
+}
+
+// writeFiles writes the remaining files.
+func (r *run) writeFiles() { r.writeSelected(func(f plan.File) bool { return !r.tried[f.Path] }) }
+
+// writeSelected writes the selected files that differ.
+func (r *run) writeSelected(selected func(plan.File) bool) {
 	at := map[string]string{} // the resolved paths
 	for _, f := range r.setup.Files {
+		if !selected(f) {
+			continue
+		}
+		r.tried[f.Path] = true
 		p, err := r.resolve(f.Path, false)
 		if err == nil {
 			at[f.Path] = p
@@ -32,7 +50,7 @@ func (r *run) writeFiles() {
 
 // fail reports a file that the node does not get.
 func (r *run) fail(f plan.File, err error) {
-	r.held[f.Reload] = f.Path
+	r.held[f.Reload] = cmp.Or(r.held[f.Reload], f.Path)
 	r.problem("file %s: %v", f.Path, err)
 }
 
@@ -80,7 +98,7 @@ func (r *run) writeFile(f plan.File, p string) error {
 	if old.Kind == Missing {
 		change.Action = Add
 	}
-	r.later(want, func(err error) {
+	r.later(want, f.Reload, func(err error) {
 		if err != nil {
 			r.fail(f, err)
 			return

@@ -20,8 +20,14 @@ func (r homes) leave() {
 			continue
 		}
 		p, err := r.resolve(home+keyFile, true)
+		if err != nil && r.record.Dirs[path.Dir(home+keyFile)] && r.isReadOnly(home) {
+			r.problem("keys of %s: the earlier keys stay, because %v", name, err)
+			if next[name] != home {
+				next[name+":"+home] = home
+			}
+		}
 		if err != nil {
-			continue // Luna has written nothing to such a path
+			continue // Luna cannot write to such a path
 		}
 		top, _ := r.resolve(home, true) // a part of p
 		dirs[top] = true

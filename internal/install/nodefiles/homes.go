@@ -1,10 +1,13 @@
 package nodefiles
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
+
+	"github.com/clustervision/luna/internal/install/plan"
 )
 
 // user is a user of the setup, with the values of the node.
@@ -13,6 +16,7 @@ type user struct {
 	uid, gid          uint32
 	keys              []string
 	isNew             bool // the node gets the user in this run
+	hadHome           bool // Luna has created the home, which a mount will now hide
 	newShell          bool // the user has had another shell, or none
 
 	dirs    []string // resolved: the home and the directory for the keys, as far as the user needs them
@@ -43,9 +47,18 @@ func (r homes) locateAll() {
 		paths = append(paths, home+keyFile)
 	}
 	r.prefetch(paths, false)
+	first := map[string]*user{} // by home
 	for i := range r.users {
 		u := &r.users[i]
 		u.err = r.locate(u)
+		if u.dirs != nil && (r.stat(u.dirs[0]).Kind == Missing || r.record.Dirs[u.dirs[0]]) {
+			first[u.dirs[0]] = cmp.Or(first[u.dirs[0]], u)
+			if other := first[u.dirs[0]]; other.uid != u.uid {
+				u.dirs = nil
+				u.keyFile = ""
+				u.err = u.takenBy(other.name)
+			}
+		}
 		if u.keyFile != "" {
 			r.keys[u.keyFile] = append(r.keys[u.keyFile], u.keys...) // users can share a home
 		}
@@ -60,6 +73,7 @@ func (r homes) locate(u *user) error {
 	home, err := r.resolve(u.home, true)
 	if err == nil && u.name != rootUser { // root must be able to log in after a failed mount
 		err = r.mountPoints().check(home)
+		u.hadHome = r.record.Dirs[home+path.Dir(keyFile)]
 	}
 	if err != nil {
 		return err
@@ -67,6 +81,11 @@ func (r homes) locate(u *user) error {
 	info := r.stat(home)
 	if !u.mayLogIn() && (info.Kind == Missing || r.record.Dirs[home]) {
 		return nil
+	}
+	if r.record.Dirs[home] && info.UID != u.uid {
+		if i := slices.IndexFunc(r.setup.Accounts, func(a plan.Account) bool { return owns(a, u.home, info) }); i >= 0 {
+			return u.takenBy(r.setup.Accounts[i].Name)
+		}
 	}
 	u.dirs = []string{home}
 	p, err := r.resolve(home+keyFile, true)
@@ -83,6 +102,15 @@ func (r homes) locate(u *user) error {
 		u.dirs = append(u.dirs, path.Dir(p))
 	}
 	return err
+}
+
+// owns reports whether an existing directory is the home of an account.
+func owns(a plan.Account, home string, info Info) bool {
+	return info.Kind == Directory && a.UID != nil && *a.UID == int(info.UID) && path.Clean(cmp.Or(a.Home, "/home/"+a.Name)) == path.Clean(home)
+}
+
+func (u *user) takenBy(other string) error {
+	return fmt.Errorf("%s is the home of '%s': give each user an own home", u.home, other)
 }
 
 // onlyOfLuna reports whether Luna has made everything at and below a resolved path. Only such a directory can get another owner.
@@ -113,7 +141,7 @@ func (r homes) make() {
 		}
 		if u.hasFailed() {
 			r.problem("home of %s: %v", u.name, u.err)
-		} else if u.err != nil && u.isNew && len(u.keys) > 0 {
+		} else if u.err != nil && (u.isNew || u.hadHome) && len(u.keys) > 0 {
 			r.Notes = append(r.Notes, fmt.Sprintf("user %s: the keys must be in the shared home, because %v", u.name, u.err))
 		}
 	}
@@ -133,7 +161,7 @@ func (r homes) makeDir(u user, dir string) {
 		}
 	}
 	if has.Kind == Missing {
-		r.later(Put{Path: dir, Info: want}, report)
+		r.later(Put{Path: dir, Info: want}, "", report)
 		return
 	}
 	if has.Kind != Directory || !r.record.Dirs[dir] {

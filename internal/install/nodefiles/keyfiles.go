@@ -1,8 +1,12 @@
 package nodefiles
 
 import (
+	"fmt"
 	"path"
+	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/authkeys"
 )
 
 const (
@@ -38,7 +42,7 @@ func (r homes) mergeKeys() {
 		case p.Kind == Missing:
 			report(r.remove(p.Path))
 		default:
-			r.later(*p, report)
+			r.later(*p, "", report)
 		}
 	}
 }
@@ -64,6 +68,16 @@ func (r homes) wantedKeys(u user) (*Put, Change, error) {
 	old, err := r.read(u.keyFile, maxKeyFile)
 	if err != nil {
 		return nil, Change{}, err
+	}
+	before, block, after := splitKeys(old)
+	if r.Installed && block == "" && strings.Contains(old, " keys from Luna") {
+		return nil, Change{}, fmt.Errorf("the comments of Luna in %s enclose no keys, so deleted keys may still work: remove the comments and these keys", u.keyFile)
+	}
+	if before+after != "" {
+		_, shadowed := authkeys.Compare(strings.Join(u.keys, "\n"), before+after)
+		for _, key := range slices.DeleteFunc(shadowed, func(l authkeys.Line) bool { return l.Options == "" }) {
+			r.Notes = append(r.Notes, fmt.Sprintf("user %s: the options of the key %s may have no effect: remove its other line from %s, also in the osimage", u.name, key.Name(), u.keyFile))
+		}
 	}
 	text := r.login.content(u.keyFile, withKeys(old, u.keys))
 	p := r.rewriting(u.keyFile, old, text)

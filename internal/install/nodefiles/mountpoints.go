@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/bootfiles"
@@ -19,6 +18,7 @@ var (
 	// kernelUnitRE matches the units that every image has. They cannot hide a home.
 	kernelUnitRE = regexp.MustCompile(`^(dev|proc|run|sys)-|^tmp\.`)
 	whereRE      = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/.*?)\s*$`)
+	includeRE    = regexp.MustCompile(`(?m)^\+(?:file:|dir:)?(/\S+)`)
 	// mapLineRE matches the directory and the map in a line of autofs.
 	mapLineRE = regexp.MustCompile(`(?m)^[ \t]*(/\S*)[ \t]*(?:file(?:,sun)?:)?(\S*)`)
 )
@@ -45,8 +45,14 @@ func findMountPoints(f future) mountPoints {
 			}
 		}
 	}
-	for _, master := range slices.Concat([]string{"/etc/auto.master", "/etc/autofs/auto.master"}, f.glob("/etc/auto.master.d/*.autofs")) {
-		for _, line := range mapLineRE.FindAllStringSubmatch(f.text(master), -1) {
+	masters := append([]string{"/etc/auto.master", "/etc/autofs/auto.master"}, f.glob("/etc/auto.master.d/*.autofs")...)
+	for i := 0; i < len(masters); i++ {
+		master := masters[i]
+		text := f.text(master)
+		for _, include := range includeRE.FindAllStringSubmatch(text, -1) {
+			masters = append(masters, further(masters, append(f.glob(include[1]+"/*.autofs"), include[1]))...)
+		}
+		for _, line := range mapLineRE.FindAllStringSubmatch(text, -1) {
 			if line[1] != "/-" {
 				add(line[1], master)
 				continue

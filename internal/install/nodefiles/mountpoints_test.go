@@ -18,6 +18,7 @@ func TestNoHomeBelowMountPoint(t *testing.T) {
 		{"etc/systemd/system/home.mount = [Mount]\nWhere = /home\n"},
 		{"usr/lib/systemd/system/home.automount = [Automount]\nWhere=/home"},
 		{"etc/auto.master = /home\t/etc/auto.home\n"},
+		{"etc/auto.master = +/etc/site\n", "etc/site = +/etc/site\n/home auto.home\n"},
 		{"etc/auto.master.d/site.autofs = /- auto.direct\n", "etc/auto.direct = /home -rw nas:/home\n"},
 	} {
 		setup := accounts(person("alice", 1000, keyA))
@@ -73,4 +74,13 @@ func TestSyncKeepsLinesOfInstaller(t *testing.T) {
 		sync(files(file("/etc/fstab", "# other\n")), "# other\n")
 		sync(plan.Setup{}, "")
 	}
+}
+
+func TestLinkToSharedHomes(t *testing.T) {
+	n := newNode(t)
+	setup := accounts(person("alice", 1000, keyA))
+	setup.Accounts[0].Home = "/users/alice"
+	setup.Files = []plan.File{file("/etc/fstab", nfsHome), {Path: "/users", Link: "/home"}}
+	n.apply(setup)
+	n.has(map[string]string{"/users": "0:0 0777 /home", "/home/alice": ""})
 }

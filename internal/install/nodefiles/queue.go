@@ -3,29 +3,31 @@ package nodefiles
 import (
 	"cmp"
 	"path"
+	"slices"
 )
 
 // queued is a write that waits for run.flush. The disk already shows its result.
 type queued struct {
 	Put
-	old  Info
-	done func(error)
+	old    Info
+	reload string // the command of the file, or ""
+	done   func(error)
 }
 
 // later queues a write to a resolved path, after its missing parents. done gets the result.
-func (r *run) later(p Put, done func(error)) {
+func (r *run) later(p Put, reload string, done func(error)) {
 	p, err := r.guard(p)
 	if err != nil {
 		done(err)
 		return
 	}
 	for _, dir := range r.missing(p.Path) {
-		r.later(Put{Path: dir, Info: parentInfo}, func(error) {}) // the write of p gets the error
+		r.later(Put{Path: dir, Info: parentInfo}, "", func(error) {}) // the write of p gets the error
 	}
 	if p.Kind == Directory {
 		r.record.Dirs[p.Path] = true
 	}
-	r.queue = append(r.queue, queued{p, r.stat(p.Path), done})
+	r.queue = append(r.queue, queued{p, r.stat(p.Path), reload, done})
 	r.remember(p)
 }
 
@@ -34,14 +36,14 @@ func (r *run) flush() {
 	queue := r.queue
 	r.queue = nil
 	r.save()
-	created := createAll(r.disk, queue)
+	created := createAll(r.disk, slices.DeleteFunc(slices.Clone(queue), func(q queued) bool { return checkHeld(r, q.reload) != nil }))
 	failed := map[string]error{}
 	for _, q := range queue {
 		if created[q.Path] {
 			q.done(nil)
 			continue
 		}
-		err := cmp.Or(r.lost, failed[path.Dir(q.Path)])
+		err := cmp.Or(r.lost, checkHeld(r, q.reload), failed[path.Dir(q.Path)])
 		if err == nil {
 			err = r.check(r.sys.Put(q.Put))
 		}

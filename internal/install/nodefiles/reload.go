@@ -2,8 +2,30 @@ package nodefiles
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
+
+// heldAtStart returns the reload commands of the templates that have failed.
+func heldAtStart(r *run) map[string]string {
+	held := map[string]string{}
+	for _, p := range sortedKeys(r.record.Files) {
+		if f := r.record.Files[p]; slices.Contains(r.setup.Unrendered, f.Path) {
+			held[f.Reload] = f.Path
+		}
+	}
+	maps.Copy(held, r.Held)
+	return held
+}
+
+// checkHeld returns an error if the files of a reload command must stay as they are. A running service could not start again with
+// only a part of its new files.
+func checkHeld(r *run, command string) error {
+	if r.Reload == nil || command == "" || r.held[command] == "" {
+		return nil
+	}
+	return fmt.Errorf("the change waits for %s, which has the same reload command", r.held[command])
+}
 
 // reload runs each due reload command once. A command waits until the node has all its files: a service must not load a new
 // certificate without its key.
@@ -15,9 +37,6 @@ func (r *run) reload() {
 	var commands []string
 	for _, p := range sortedKeys(r.record.Files) {
 		f := r.record.Files[p]
-		if slices.Contains(r.setup.Unrendered, f.Path) {
-			r.held[f.Reload] = f.Path
-		}
 		if !f.Pending {
 			continue
 		}

@@ -5,6 +5,8 @@ package nodefiles
 import (
 	"cmp"
 	"errors"
+	"slices"
+	"strings"
 )
 
 // System is the file system of a node.
@@ -20,8 +22,7 @@ type System interface {
 	Read(path string, limit int64) ([]byte, error)
 	// Sum returns the SHA-256 of a regular file in hex.
 	Sum(path string) (string, error)
-	// Mounts returns the types of the mounted file systems by their mount points. The type of a read-only file system is
-	// [ReadOnly].
+	// Mounts returns the types of the mounted file systems by their mount points. See [MountType].
 	Mounts() (map[string]string, error)
 	// Put creates or replaces a file in one step. The directory of the file exists.
 	Put(Put) error
@@ -40,8 +41,16 @@ type Creator interface {
 	Create([]Put) (created map[string]bool, _ error)
 }
 
-// ReadOnly is the type of every read-only file system.
+// ReadOnly is the type of every local file system without write access.
 const ReadOnly = "read-only"
+
+// MountType returns the type for System.Mounts from the values of the kernel.
+func MountType(kind, options string) string {
+	if strings.HasPrefix(options, "ro") && slices.Contains(localTypes, kind) {
+		return ReadOnly
+	}
+	return kind
+}
 
 // Kind is the type of a file.
 type Kind int

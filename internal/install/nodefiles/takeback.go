@@ -58,7 +58,7 @@ func (r *run) takeBack(selected func(string, *fileRecord) bool) {
 // restore gives a resolved path the state of the image.
 func (r *run) restore(p string, f *fileRecord) error {
 	now, err := r.resolve(p, false)
-	if _, away := errors.AsType[elsewhere](err); away || err == nil && (now != p || r.stat(p).Kind == Directory) {
+	if _, away := errors.AsType[elsewhere](err); away && !r.isReadOnly(p) || err == nil && (now != p || r.stat(p).Kind == Directory) {
 		return nil // the path no longer leads to the file of Luna
 	}
 	change := Change{Action: Remove, Type: "file", Name: f.Path}
@@ -88,7 +88,7 @@ func (r *run) restore(p string, f *fileRecord) error {
 func (r *run) prune(selected func(string) bool) {
 	parents := parentsOf(slices.DeleteFunc(sortedKeys(r.record.Files), func(p string) bool { return r.record.Files[p].Gone }))
 	unused := maps.Clone(r.record.Dirs)
-	maps.DeleteFunc(unused, func(dir string, _ bool) bool { return parents[dir] || !selected(dir) })
+	maps.DeleteFunc(unused, func(dir string, _ bool) bool { return parents[dir] || !selected(dir) || r.isReadOnly(dir) })
 	need := func(p string) {
 		for ; p != "/" && p != "."; p = path.Dir(p) {
 			delete(unused, p)

@@ -71,10 +71,7 @@ func (t Tree) Mounts() (map[string]string, error) {
 	mounts, err := mountinfo.GetMounts(mountinfo.PrefixFilter(dir))
 	types := map[string]string{}
 	for _, m := range mounts {
-		if strings.HasPrefix(m.Options, "ro") {
-			m.FSType = ReadOnly
-		}
-		types[path.Join("/", strings.TrimPrefix(m.Mountpoint, dir))] = m.FSType
+		types[path.Join("/", strings.TrimPrefix(m.Mountpoint, dir))] = MountType(m.FSType, m.Options)
 	}
 	return types, err
 }

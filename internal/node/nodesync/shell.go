@@ -191,10 +191,7 @@ func (s *shell) Mounts() (map[string]string, error) {
 	types := map[string]string{}
 	for line := range strings.Lines(string(output)) {
 		if f := strings.Split(line, " "); len(f) > 3 {
-			if strings.HasPrefix(f[3], "ro") {
-				f[2] = nodefiles.ReadOnly
-			}
-			types[bootfiles.Unescape(f[1])] = f[2]
+			types[bootfiles.Unescape(f[1])] = nodefiles.MountType(f[2], f[3])
 		}
 	}
 	return types, err
