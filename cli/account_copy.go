@@ -170,7 +170,9 @@ func (c *accountCopy) copyKeys(u local.User) {
 func (c *accountCopy) copyLogin(name string, withPassword bool) {
 	login, readable := c.logins[name]
 	if !readable {
-		c.noShadow = append(c.noShadow, name)
+		if c.present[name].Expires == nil {
+			c.noShadow = append(c.noShadow, name)
+		}
 		return
 	}
 	fields := c.of(name)
@@ -185,7 +187,7 @@ func (c *accountCopy) copyLogin(name string, withPassword bool) {
 		fields["password"] = login.Hash
 	}
 	switch {
-	case login.Expired: // sshd without PAM ignores the days of inactivity
+	case login.Expired:
 		c.session.warn("user '%s' cannot log in on the nodes, because the account or its password has expired on this machine", name)
 		fields["ssh_keys"] = nil
 		if withPassword {

@@ -36,6 +36,7 @@ func (c *accountCopy) send(ctx context.Context) error {
 			return err
 		}
 		if c.avoided[refusal.Name] {
+			c.session.warn("group=NAME gives users another primary group")
 			return first
 		}
 		c.avoided[refusal.Name] = true

@@ -224,6 +224,9 @@ func renameCommand(a *app, object string) *cobra.Command {
 		Short:   "Rename the " + object + "; references stay valid",
 		Example: "  luna " + object + " rename old new\n  luna " + object + " rename old --newname new",
 	})
+	if object == "account" {
+		c.Short = "Rename the account; members, primary groups and owners keep the old name"
+	}
 	run := a.do(func(ctx context.Context, s *session) error {
 		if to == "" {
 			return usagef("the following arguments are required: --newname")

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -61,6 +62,12 @@ func (w *fileChange) readSource(ctx context.Context, s *session, target string) 
 		if f.Path == "/etc/hosts" && f.Link == "" && !bytes.Contains(f.Content, []byte("localhost")) {
 			s.warn("nodes may not resolve localhost with this /etc/hosts: add the line `127.0.0.1 localhost` to %s", f.Source)
 		}
+	}
+	if w.source == "-" && w.adds && w.ch.fields["secret"] == nil && local.IsPrivateFile(s.cmd.InOrStdin()) {
+		s.warn("not all users can read the file on stdin, but %s is not secret: `luna file set` with --secret closes the file", target)
+	}
+	if target == "/" && slices.ContainsFunc(source.Files, func(f local.File) bool { return strings.HasPrefix(f.Path, "/rootfs/") }) {
+		s.warn("nodes get a directory /rootfs: for an overlay of Warewulf, run `luna undo`, and add %s", filepath.Join(w.source, "rootfs"))
 	}
 	if source.LeftOut != nil {
 		s.warn("empty directories and the files of editors are left out: %s", strings.Join(source.LeftOut, ", "))

@@ -51,7 +51,7 @@ func copiedAccounts(c *cluster) {
 	c.atSource("luna account add d group=users")
 	c.sync(0, "*")
 	c.contains(read(n.root+"/etc/passwd"), "aduser:x:1553201121:1553200513:", "ldap1:x:2007:5000:", "ldap2:x:2008:5000:", ":3001:6001:", ":3002:6002:", ":3003:3003:", ":3004:300:")
-	c.contains(read(n.root+"/etc/shadow"), "guest:$6$example$notarealhash::::::30000:", "idle:*:19000:0:90:7:30::")
+	c.contains(read(n.root+"/etc/shadow"), "guest:$6$example$notarealhash::::::30000:", "idle:*:19000:0:90:7:30:19120:")
 	c.run(c.ssh("guest", n, "true"))
 	if c.ssh("idle", n, "true").Run() == nil {
 		c.Error("a user with a lapsed password logs in")
@@ -82,7 +82,7 @@ func copiedKeys(c *cluster) {
 		{"cp 60 $keys; echo damaged >>$keys", "the first is line 61", 62},
 		{"cp 100 $keys", "keeps its present keys: the 102 keys have", 62},
 		{"cp 60 $keys; chmod o+w $keys", "sshd does not trust", 2},
-		{"chmod o-w $keys; echo 'Include *.conf' >ssh/sshd_config; printf 'AuthorizedKeysFile %%h/.ssh/authorized_keys\nDenyUsers x' >ssh/a.conf", "has DenyUsers", 60},
+		{"chmod o-w $keys; echo 'Include *.conf' >ssh/sshd_config; printf 'AuthorizedKeysFile %%h/.ssh/authorized_keys\nDenyUsers x\nPubkeyAuthentication no' >ssh/a.conf", "has DenyUsers, PubkeyAuthentication", 60},
 	} {
 		c.contains(c.atSource("keys=home/guest/.ssh/authorized_keys; "+step.script+"; luna account update guest"), step.message)
 		c.sync(0, "*")
@@ -99,11 +99,13 @@ func copiedFiles(c *cluster) {
 	c.must(xattr.Set(c.path("source/overlay/opt/acl"), "system.posix_acl_access", []byte(userMayRead)))
 	c.contains(c.atSource("! luna file add / overlay"), "templates of Warewulf", "overlay/etc/issue.ww")
 	c.contains(c.atSource("! luna file add /etc/issue overlay/etc/issue.ww"), "templates of Warewulf")
-	c.contains(c.atSource("rm overlay/etc/issue.ww; luna file add / overlay"), "/etc/private/db.conf is a secret file", "var/lib/site has the owner 7:0", "ACL of overlay/opt/acl", "opt/empty/")
+	c.contains(c.atSource("rm overlay/etc/issue.ww; luna file add / overlay"), "/etc/private/db.conf is a secret file", "var/lib/site (7:0 0755)", "ACL of overlay/opt/acl", "opt/empty/")
 	c.contains(c.atSource("luna file add /opt/copy copy"), "belongs to uid 2004", "mode 0755 instead of 4755")
 	c.contains(c.atSource("chmod 700 copy; luna file set /opt/copy copy"), "'/opt/copy/a' keeps the mode 0644")
 	c.contains(c.atSource("luna file add /opt/elsewhere overlay/etc/private/db.conf"), "does not protect the files")
 	c.contains(c.atSource("echo 10.30.0.1 node001 | luna file add /etc/hosts -"), "127.0.0.1 localhost")
+	c.contains(c.atSource("luna file add /opt/stdin - <../user"), "not all users can read the file on stdin")
+	c.contains(c.atSource("install -D group top/rootfs/a; luna file add / top"), "top/rootfs")
 	c.atSource("luna file add /opt/private/db.conf overlay/etc/private/db.conf")
 	c.sync(0, "*")
 	for name, want := range map[string]string{

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/internal/text/textfile"
@@ -139,12 +140,19 @@ func readDirectory(source, target string) (files []File, leftOut []string, err e
 	return files, leftOut, err
 }
 
+// IsPrivateFile reports whether an input is a file that not all users can read. The file of a here-document has no name, and does not count.
+func IsPrivateFile(in io.Reader) bool {
+	var st syscall.Stat_t
+	file, ok := in.(*os.File)
+	return ok && syscall.Fstat(int(file.Fd()), &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG && st.Nlink > 0 && st.Mode&0o004 == 0
+}
+
 // CheckWarewulf returns an error if the source has templates of Warewulf. A single file passes as a template with a path of its
 // own, because the heads then check its text.
 func (s Source) CheckWarewulf(asTemplate bool) error {
 	var names []string
 	for _, f := range s.Files {
-		if strings.HasSuffix(f.Source, ".ww") && (!asTemplate || s.IsDir || strings.HasSuffix(f.Path, ".ww")) {
+		if strings.HasSuffix(f.Source, ".ww") && (!asTemplate || s.IsDir || strings.HasSuffix(f.Path, ".ww")) || f.Source == "-" && strings.HasSuffix(f.Path, ".ww") {
 			names = append(names, f.Source)
 		}
 	}

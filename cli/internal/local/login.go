@@ -53,9 +53,13 @@ func loginOf(password string, dates []string) (l Login) {
 	if dates[0] == "0" || dates[0] != "" && dates[2] != "" && days[2] < never {
 		l.Aging = strings.Join(dates[:5], ":")
 	}
-	if dates[5] != "" {
-		l.Expires = time.Unix(0, 0).UTC().AddDate(0, 0, days[5]).Format(time.DateOnly)
-	}
 	l.Expired = plan.Account{Dates: strings.Join(dates, ":")}.HasEnded(time.Now())
+	end := days[5]
+	if l.Expired && (dates[5] == "" || end > plan.Day(time.Now())) { // sshd without PAM knows only this field
+		end = days[0] + days[2] + days[4]
+	}
+	if l.Expired || dates[5] != "" {
+		l.Expires = time.Unix(0, 0).UTC().AddDate(0, 0, end).Format(time.DateOnly)
+	}
 	return l
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/pkg/xattr"
 
@@ -23,6 +24,7 @@ type ownership struct {
 	top      string // the source of the command, absolute
 	author   access // of top, if the source is the working copy of a person; otherwise root
 	warnings []string
+	unusual  []string // directories, with their attributes
 }
 
 // SetAccess sets Owner and Mode of the files of a source. No user gets more access than on this machine. The warnings name what the
@@ -49,6 +51,10 @@ func SetAccess(ctx context.Context, files []File, source, target string) (warnin
 		}
 		files[i].Mode = all[i].mode
 	}
+	if o.unusual != nil {
+		o.warn("nodes do not get the owners and modes of directories, so the files carry their protection: %s. If a service needs such a directory, "+
+			"create it in the osimage or with tmpfiles.d", strings.Join(o.unusual, ", "))
+	}
 	return o.warnings, setOwners(ctx, files, all)
 }
 
@@ -70,17 +76,17 @@ func (o *ownership) accessFor(f *File) (access, error) {
 	if _, err := xattr.Get(f.Source, "security.capability"); err == nil {
 		o.warn("nodes do not get the capabilities of %s: put the program into the osimage", f.Source)
 	}
+	own := a
 	for _, name := range counterparts(*f, o.top) {
 		dir, err := accessOf(name)
 		if err != nil {
 			return a, err
 		}
-		closed := a.behind(dir)
-		if closed.uid != a.uid || closed.gid != a.gid || (closed.mode^a.mode)&0o6000 != 0 {
-			o.warn("%s counts as a file of %d:%d with the mode %04o, because only these users can enter %s", f.Source, closed.uid, closed.gid, closed.mode, name)
-		}
-		a = closed
+		a = a.behind(dir)
 		o.checkDirectory(name, dir)
+	}
+	if a.uid != own.uid || a.gid != own.gid || (a.mode^own.mode)&0o6000 != 0 {
+		o.warn("%s counts as %d:%d %04o instead of %d:%d %04o, because not all users can enter its directories", f.Source, a.uid, a.gid, a.mode, own.uid, own.gid, own.mode)
 	}
 	if a.mode&0o004 != 0 {
 		o.checkPlace()
@@ -109,13 +115,16 @@ func (o *ownership) withoutAuthor(a access) access {
 	return a
 }
 
-// checkDirectory names a directory of the source that differs from a new directory on a node.
+// checkDirectory records a directory of the source that differs from a new directory on a node.
 func (o *ownership) checkDirectory(name string, dir access) {
 	onNode := o.withoutAuthor(dir)
 	isUsual := onNode.uid == 0 && onNode.mode&0o1057 == 0o055 && (onNode.gid == 0 || onNode.mode&0o2020 == 0)
-	if isWithin(name, o.top) && (!isUsual || dir.hasACL) {
-		o.warn("directory %s has the owner %d:%d and the mode %04o, but nodes create missing directories for root with 0755. Its files stay closed to "+
-			"the users who cannot reach them here. If a service needs the directory, create it in the osimage or with tmpfiles.d", name, dir.uid, dir.gid, dir.mode)
+	text := fmt.Sprintf("%s (%d:%d %04o)", name, dir.uid, dir.gid, dir.mode)
+	if dir.hasACL {
+		text = name + " (ACL)"
+	}
+	if isWithin(name, o.top) && (!isUsual || dir.hasACL) && !slices.Contains(o.unusual, text) {
+		o.unusual = append(o.unusual, text)
 	}
 }
 

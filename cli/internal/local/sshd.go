@@ -19,7 +19,8 @@ type SSHD struct {
 var (
 	settingRE = regexp.MustCompile(`^\s*(\w+)[\s=]+(.*)`)
 	valueRE   = regexp.MustCompile(`"[^"]*"|#.*|\S+`)
-	ruleRE    = regexp.MustCompile(`(?i)^((Allow|Deny)(Users|Groups)|RevokedKeys|AuthorizedKeys(File|Command)|ForceCommand|ChrootDirectory|AuthenticationMethods|TrustedUserCAKeys)$`)
+	ruleRE    = regexp.MustCompile(`(?i)^((Allow|Deny)(Users|Groups)|RevokedKeys|AuthorizedKeys(File|Command)|ForceCommand|ChrootDirectory|AuthenticationMethods|TrustedUserCAKeys) ` +
+		`|^PubkeyAuthentication no$|^PermitRootLogin (no|forced-commands-only)$`)
 )
 
 // ReadSSHD reads sshd_config in a directory. `sshd -T` would need the host keys and the directory of a running service.
@@ -59,7 +60,7 @@ func (s *SSHD) read(dir, file string, depth int, inMatch bool) {
 			if s.keyFiles == nil {
 				s.keyFiles = values
 			}
-		case ruleRE.MatchString(name) && values[0] != "none" && !slices.Contains(s.Rules, keyword):
+		case ruleRE.MatchString(name+" "+values[0]) && values[0] != "none" && !slices.Contains(s.Rules, keyword):
 			s.Rules = append(s.Rules, keyword)
 		}
 	}
