@@ -138,3 +138,16 @@ func TestImageHasKeyWithoutOptions(t *testing.T) {
 		t.Errorf("the notes are %q", r.Notes)
 	}
 }
+
+func TestRenamedFileDoesNotWait(t *testing.T) {
+	n := newNode(t)
+	setup := files(plan.File{Path: "/a", Content: []byte("1"), Reload: "restart"}, plan.File{Path: "/b", Owner: "unknown", Reload: "restart"})
+	n.apply(setup, "no user 'unknown'")
+	setup.Files[0].Path = "/a2"
+	_, err := Apply(n, setup, Options{Reload: func(string) (string, error) {
+		t.Error("the reload command has run")
+		return "", nil
+	}})
+	n.must(err)
+	n.has(map[string]string{"/a": "", "/a2": "0:0 0000 1"})
+}

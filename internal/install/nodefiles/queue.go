@@ -3,7 +3,6 @@ package nodefiles
 import (
 	"cmp"
 	"path"
-	"slices"
 )
 
 // queued is a write that waits for run.flush. The disk already shows its result.
@@ -36,14 +35,17 @@ func (r *run) flush() {
 	queue := r.queue
 	r.queue = nil
 	r.save()
-	created := createAll(r.disk, slices.DeleteFunc(slices.Clone(queue), func(q queued) bool { return checkHeld(r, q.reload) != nil }))
+	created := createAll(r.disk, queue)
 	failed := map[string]error{}
 	for _, q := range queue {
 		if created[q.Path] {
 			q.done(nil)
 			continue
 		}
-		err := cmp.Or(r.lost, checkHeld(r, q.reload), failed[path.Dir(q.Path)])
+		err := cmp.Or(r.lost, failed[path.Dir(q.Path)])
+		if err == nil && q.old.Kind != Missing { // a new file can be a renamed file, whose old path is already gone
+			err = checkHeld(r, q.reload)
+		}
 		if err == nil {
 			err = r.check(r.sys.Put(q.Put))
 		}
