@@ -67,7 +67,7 @@ func (w *fileChange) readSource(ctx context.Context, s *session, target string) 
 		s.warn("not all users can read the file on stdin, but %s is not secret: `luna file set` with --secret closes the file", target)
 	}
 	if target == "/" && slices.ContainsFunc(source.Files, func(f local.File) bool { return strings.HasPrefix(f.Path, "/rootfs/") }) {
-		s.warn("nodes get a directory /rootfs: for an overlay of Warewulf, run `luna undo`, and add %s", filepath.Join(w.source, "rootfs"))
+		s.warn("nodes get a directory /rootfs: for an overlay of Warewulf, delete the files below /rootfs/, and add %s", filepath.Join(w.source, "rootfs"))
 	}
 	if source.LeftOut != nil {
 		s.warn("empty directories and the files of editors are left out: %s", strings.Join(source.LeftOut, ", "))
