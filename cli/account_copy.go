@@ -94,7 +94,7 @@ func (c *accountCopy) read(ctx context.Context, names []string) (err error) {
 	return err
 }
 
-// warnAboutMachine names what this machine does not tell, or what no account can carry.
+// warnAboutMachine warns about unknown accounts, missing shadow entries and the access rules of sshd.
 func (c *accountCopy) warnAboutMachine(unknown []string) {
 	s := c.session
 	for _, name := range unknown {
@@ -149,7 +149,7 @@ func (c *accountCopy) copy(name string) bool {
 	return true
 }
 
-// copyKeys copies all keys of a user, or none. The file of one user must not stop the copy of the others.
+// copyKeys copies all keys of a user, or none. An unusable key file gives a warning, and the command continues.
 func (c *accountCopy) copyKeys(u local.User) {
 	keys, err := u.Keys(c.sshd)
 	if err != nil {

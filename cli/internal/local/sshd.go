@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// SSHD has the settings of this machine's sshd that decide which keys can log in.
+// SSHD has the settings of the local sshd for logins by key.
 type SSHD struct {
 	keyFiles    []string
 	strictModes string

@@ -40,7 +40,7 @@ type record struct {
 	used   bool
 }
 
-// reach records that no other value has replaced v for at least one object.
+// reach marks a value as effective: an object still has the value after inheritance.
 func (b *ledger) reach(v value) { b.reached[[2]string{v.key, v.text}] = true }
 
 // track returns the value with a new record for the object.

@@ -220,7 +220,7 @@ func (c *converter) place(object string, a address, boots bool) *network {
 	return n
 }
 
-// listNewGateways lists the gateways that a node of Warewulf gets only because its network has one.
+// listNewGateways lists the gateways that a Warewulf node lacks in the file, but inherits from a network.
 func (c *converter) listNewGateways(n *node) {
 	for _, l := range n.links {
 		for _, a := range l.addresses {

@@ -64,7 +64,7 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 	}
 }
 
-// matchOf returns the properties that tell a disk from the other devices of its node, or "".
+// matchOf returns a match for the disk, or "" if the match could select a second device.
 func matchOf(device string, devices []string) string {
 	if name, ok := strings.CutPrefix(device, "/dev/disk/by-path/"); ok {
 		return "path: " + strconv.Quote(name)

@@ -17,7 +17,7 @@ import (
 const (
 	// maxWaitMinutes limits the sum of the pauses for one request.
 	maxWaitMinutes = 10
-	// maxFailures limits the attempts of one request that fail for another reason than a rate limit.
+	// maxFailures limits the failed attempts of a request. Rate limits do not count.
 	maxFailures = 5
 )
 
