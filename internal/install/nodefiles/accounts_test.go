@@ -144,7 +144,7 @@ func TestLinksOfUsers(t *testing.T) {
 			name, _, _ := strings.Cut(link, " ")
 			n.must(os.Lchown(n.dir+"/"+name, owner, owner))
 			before := n.state()
-			n.apply(accounts(person("alice", 1000, keyB)), "home of alice: /"+name+" is a symbolic link that a user can change")
+			n.apply(accounts(person("alice", 1000, keyB)), "the earlier keys stay", "home of alice: /"+name+" is a symbolic link that a user can change")
 			if diff := cmp.Diff(before, n.state()); diff != "" {
 				t.Error(diff)
 			}

@@ -66,7 +66,7 @@ type run struct {
 	refused map[string]error    // accounts, by name
 	keys    map[string][]string // of the users, by resolved key file
 	held    map[string]string   // see Options.Held
-	tried   map[string]bool     // the paths of the setup that a step has handled
+	links   map[string]string   // see plannedLinks
 	queue   []queued
 
 	hasDirectory func() bool // the node also gets users from a directory service
@@ -80,7 +80,6 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 		sys = dryRun{sys, map[string]Put{}}
 	}
 	r := &run{Options: o, setup: setup, placed: map[string]bool{}, refused: map[string]error{}, keys: map[string][]string{}}
-	r.tried = map[string]bool{}
 	r.hasDirectory = sync.OnceValue(func() bool { return hasDirectory(r) })
 	r.mountPoints = sync.OnceValue(func() mountPoints { return findMountPoints(future{r}) })
 	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}, made: map[string]bool{}, guard: r.login.guard}
@@ -101,12 +100,13 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	}
 	r.held = heldAtStart(r)
 	r.login = findLogin(r)
+	r.links = plannedLinks(r)
 	if r.lost != nil {
 		return Result{}, r.lost
 	}
 	h := homes{r}
 	steps := []func(){
-		merger{r}.mergeAccounts, r.removeFiles, r.writeHomeLinks, h.locateAll, h.leave, h.make, r.writeFiles, h.mergeKeys, r.flush,
+		merger{r}.mergeAccounts, r.removeFiles, h.locateAll, h.leave, h.make, r.writeFiles, h.mergeKeys, r.flush,
 		r.login.report, h.checkShells,
 		func() { r.prune(func(string) bool { return true }) }, // before a reload command can mount a file system
 		r.reload, r.finish,

@@ -84,9 +84,12 @@ var errNotLocal = errors.New("no local file system with write access")
 
 // resolve returns a path without symbolic links in its directory. With last, the file itself is followed, too. A link cannot lead
 // above "/", and only links of root in directories of root are followed.
-func (d *disk) resolve(p string, last bool) (string, error) {
+func (d *disk) resolve(p string, last bool) (string, error) { return d.resolveWith(nil, p, last) }
+
+// resolveWith is resolve with further links of root, which replace everything but directories.
+func (d *disk) resolveWith(planned map[string]string, p string, last bool) (string, error) {
 	for {
-		at, known, err := d.walk(p, last)
+		at, known, err := d.walk(planned, p, last)
 		if known || d.lost != nil {
 			return at, cmp.Or(d.lost, err)
 		}
@@ -99,7 +102,7 @@ func (d *disk) prefetch(paths []string, last bool) {
 	for len(paths) > 0 && d.lost == nil {
 		var ask, open []string
 		for _, p := range paths {
-			if at, known, _ := d.walk(p, last); !known {
+			if at, known, _ := d.walk(nil, p, last); !known {
 				ask = append(ask, at)
 				open = append(open, p)
 			}
@@ -110,7 +113,7 @@ func (d *disk) prefetch(paths []string, last bool) {
 }
 
 // walk resolves a path as far as its parts are known. Otherwise it returns the first unknown part.
-func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
+func (d *disk) walk(planned map[string]string, p string, last bool) (_ string, known bool, _ error) {
 	at := "/"
 	rest := strings.Split(p, "/")
 	link := ""
@@ -124,7 +127,12 @@ func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
 		if kind, ok := d.mounts[next]; ok && next != "/" && !slices.Contains(localTypes, kind) {
 			return "", true, elsewhere{fmt.Errorf("%s is %w (%s)", next, errNotLocal, kind)}
 		}
-		switch info, ok := d.known[next]; {
+		info, ok := d.known[next]
+		target := planned[next]
+		if target != "" && info.Kind != Directory {
+			info.Kind = Link
+		}
+		switch {
 		case !ok:
 			return next, false, nil
 		case len(rest) == 0 && !last:
@@ -134,7 +142,10 @@ func (d *disk) walk(p string, last bool) (_ string, known bool, _ error) {
 			if !d.ofRoot(next) || !d.ofRoot(at) {
 				return "", true, fmt.Errorf("%s is a symbolic link that a user can change, and Luna does not follow such links", next)
 			}
-			target, err := d.target(next)
+			var err error
+			if target == "" {
+				target, err = d.target(next)
+			}
 			link = next
 			links = links + 1
 			if links > maxLinks {

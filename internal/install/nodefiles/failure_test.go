@@ -114,24 +114,6 @@ func TestHomeHasOneUser(t *testing.T) {
 	n.has(map[string]string{"/home/bob" + keyFile: "1000:1000 0600 " + beginKeys + keyA + "\n" + endKeys})
 }
 
-// TestRemainingKeyIsProblem: each sync reports a deleted key that it cannot remove.
-func TestRemainingKeyIsProblem(t *testing.T) {
-	for name, damage := range map[string]func(*node){
-		"sorted":    func(n *node) { n.plant("home/alice" + keyFile + " = " + beginKeys + endKeys + keyA) },
-		"no end":    func(n *node) { n.plant("home/alice" + keyFile + " = " + beginKeys + keyA) },
-		"read-only": func(n *node) { n.mounts = map[string]string{"/home": ReadOnly} },
-	} {
-		n := newNode(t)
-		n.apply(accounts(person("alice", 1000, keyA)))
-		damage(n)
-		for range 2 {
-			if r, err := Apply(n, accounts(person("alice", 1000)), Options{Installed: true}); err != nil || len(r.Problems) != 1 {
-				t.Errorf("%s: %q (%v)", name, r.Problems, err)
-			}
-		}
-	}
-}
-
 func TestImageHasKeyWithoutOptions(t *testing.T) {
 	r := newNode(t).apply(rootWith(`from="10.0.0.1" ssh-ed25519 AAAAimage`))
 	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "may have no effect") {

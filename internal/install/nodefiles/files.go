@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -15,27 +14,10 @@ import (
 // maxDiff is the size of the largest file whose difference is shown, in bytes.
 const maxDiff = 4 << 20
 
-// writeHomeLinks writes the links that lead to homes. Otherwise a boot would create the homes in the place of such a link.
-func (r *run) writeHomeLinks() {
-	var paths []string
-	for _, u := range r.users {
-		paths = append(paths, u.home+path.Dir(keyFile))
-	}
-	above := parentsOf(paths)
-	r.writeSelected(func(f plan.File) bool { return f.Link != "" && above[f.Path] })
-}
-
-// writeFiles writes the remaining files.
-func (r *run) writeFiles() { r.writeSelected(func(f plan.File) bool { return !r.tried[f.Path] }) }
-
-// writeSelected writes the selected files that differ.
-func (r *run) writeSelected(selected func(plan.File) bool) {
+// writeFiles writes the files that differ.
+func (r *run) writeFiles() {
 	at := map[string]string{} // the resolved paths
 	for _, f := range r.setup.Files {
-		if !selected(f) {
-			continue
-		}
-		r.tried[f.Path] = true
 		p, err := r.resolve(f.Path, false)
 		if err == nil {
 			at[f.Path] = p

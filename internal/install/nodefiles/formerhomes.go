@@ -1,6 +1,9 @@
 package nodefiles
 
 import (
+	"cmp"
+	"errors"
+	"maps"
 	"path"
 	"strings"
 )
@@ -8,20 +11,26 @@ import (
 // leave removes the keys of Luna from the homes that no user needs. The files of the users stay.
 func (r homes) leave() {
 	next := map[string]string{}
+	wanted := map[string][]string{} // the keys, by home
 	for _, u := range r.users {
 		next[u.name] = u.home
+		wanted[u.home] = append(wanted[u.home], u.keys...)
 	}
+	unreached := maps.Clone(r.record.Keys)
 	dirs := map[string]bool{}
 	for _, key := range sortedKeys(r.record.Homes) {
 		home := r.record.Homes[key]
 		name, _, _ := strings.Cut(key, ":")
+		p, err := r.resolve(home+keyFile, true)
+		file := cmp.Or(p, path.Clean(home+keyFile))
+		delete(unreached, file)
 		if r.refused[name] != nil && name != rootUser {
 			next[key] = home
 			continue
 		}
-		p, err := r.resolve(home+keyFile, true)
-		if err != nil && r.record.Dirs[path.Dir(home+keyFile)] && r.isReadOnly(home) {
-			r.problem("keys of %s: the earlier keys stay, because %v", name, err)
+		_, away := errors.AsType[elsewhere](err)
+		if err != nil && (!away || r.isReadOnly(home)) && !r.record.Keys[file].allIn(wanted[home]) {
+			r.problem("keys of %s: the earlier keys stay, because %v. Correct this, or install the node again", name, err)
 			if next[name] != home {
 				next[name+":"+home] = home
 			}
@@ -42,12 +51,29 @@ func (r homes) leave() {
 			next[name+":"+home] = home
 		}
 	}
+	for _, p := range sortedKeys(unreached) {
+		r.leaveFile(p)
+	}
 	r.release(dirs)
 	if r.login.kept { // a later run must remove the key
 		next[rootUser] = r.login.home
 	}
 	r.record.Homes = next
 	r.save() // before a directory gets a new owner
+}
+
+// leaveFile removes the keys from a recorded file to which no recorded home leads, for example after the deletion of a link.
+func (r homes) leaveFile(p string) {
+	_, hasUser := r.keys[p]
+	if f := r.record.Files[p]; hasUser || f != nil && !f.Gone {
+		return
+	}
+	if now, _ := r.resolve(p, true); now != p {
+		return // a mount hides the file
+	}
+	if err := r.dropKeys(p, p); err != nil {
+		r.problem("keys of %s: %v", p, err)
+	}
 }
 
 // release removes the directories of recorded homes that no user needs. A directory with files of the setup goes to root, as at a boot.

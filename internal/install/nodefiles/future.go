@@ -10,6 +10,23 @@ import (
 // future reads the configuration that a node has after the run. So a sync decides as a boot does.
 type future struct{ *run }
 
+// plannedLinks returns the targets of the links of root in the setup, by resolved path. A link of the login cannot change.
+func plannedLinks(r *run) map[string]string {
+	links := map[string]string{}
+	for _, f := range r.setup.Files {
+		if f.Link == "" || !slices.Contains([]string{"", "0", rootUser}, f.Owner) {
+			continue
+		}
+		if p, err := r.resolve(f.Path, false); err == nil && r.login.links[p] == "" {
+			links[p] = f.Link
+		}
+	}
+	return links
+}
+
+// locate resolves the path of a directory.
+func (r future) locate(dir string) (string, error) { return r.resolveWith(r.links, dir, true) }
+
 // text returns the content of a file, or "" if the node cannot have the file.
 func (r future) text(name string) string {
 	for range maxLinks {

@@ -70,7 +70,7 @@ func (r homes) locate(u *user) error {
 	if !path.IsAbs(u.home) {
 		return nil
 	}
-	home, err := r.resolve(u.home, true)
+	home, err := future(r).locate(u.home)
 	if err == nil && u.name != rootUser { // root must be able to log in after a failed mount
 		err = r.mountPoints().check(home)
 		u.hadHome = r.record.Dirs[home+path.Dir(keyFile)]
@@ -120,7 +120,7 @@ func (r homes) onlyOfLuna(p string) bool {
 		return true
 	case path.Base(p) == path.Base(keyFile):
 		text, err := r.read(p, maxKeyFile)
-		return err == nil && withKeys(text, nil) == ""
+		return err == nil && withKeys(r.record.Keys[p].withoutMoved(text), nil) == ""
 	case !r.record.Dirs[p] || r.stat(p).Kind != Directory:
 		return false
 	}

@@ -22,6 +22,9 @@ const (
 func (r homes) mergeKeys() {
 	done := map[string]bool{}
 	for _, u := range r.users {
+		if r.placed[u.keyFile] && !u.canUse(r.stat(u.keyFile)) {
+			r.Notes = append(r.Notes, fmt.Sprintf("user %s cannot log in by key, because sshd ignores %s: set owner=%[1]s and mode=0600 for this file", u.name, u.keyFile))
+		}
 		if u.keyFile == "" || r.placed[u.keyFile] || done[u.keyFile] {
 			continue
 		}
@@ -31,9 +34,10 @@ func (r homes) mergeKeys() {
 		report := func(err error) {
 			if err != nil {
 				r.problem("keys of %s: %v", u.name, err)
-			} else {
-				r.changed(change)
+				return
 			}
+			r.record.Keys[u.keyFile] = enclosedSums(string(p.Content))
+			r.changed(change)
 		}
 		switch {
 		case err != nil:
@@ -42,9 +46,16 @@ func (r homes) mergeKeys() {
 		case p.Kind == Missing:
 			report(r.remove(p.Path))
 		default:
+			r.record.Keys[u.keyFile] = r.record.Keys[u.keyFile].with(enclosedSums(string(p.Content)))
 			r.later(*p, "", report)
 		}
 	}
+}
+
+// canUse reports whether sshd accepts the owner and the mode of a key file. sshd reads the file with the rights of the user.
+func (u *user) canUse(info Info) bool {
+	readable := info.UID == u.uid || info.UID == 0 && (info.Mode&0o004 != 0 || info.Mode&0o040 != 0 && info.GID != 0)
+	return info.Kind != Regular || readable && info.Mode&0o002 == 0
 }
 
 // dropKeys removes the keys of Luna from the file of a former user.
@@ -54,23 +65,29 @@ func (r homes) dropKeys(name, file string) error {
 		return err
 	}
 	if err = r.write(*p); err == nil {
+		r.record.Keys[file] = enclosedSums(string(p.Content))
 		r.changed(change)
 	}
 	return err
 }
 
-// wantedKeys returns the write for the key file of a user, or nil if the file is correct.
+// wantedKeys returns the write for the key file of a user, or nil if the file is correct. It records the keys of a correct file.
 func (r homes) wantedKeys(u user) (*Put, Change, error) {
 	info := r.stat(u.keyFile)
 	if len(u.keys) == 0 && (info.Kind != Regular || info.Size > maxKeyFile) {
+		if info.Kind == Regular && len(r.record.Keys[u.keyFile]) > 0 {
+			return nil, Change{}, fmt.Errorf("the earlier keys stay, because %s is larger than %d MiB", u.keyFile, maxKeyFile>>20)
+		}
+		delete(r.record.Keys, u.keyFile)
 		return nil, Change{}, nil
 	}
 	old, err := r.read(u.keyFile, maxKeyFile)
 	if err != nil {
 		return nil, Change{}, err
 	}
-	before, block, after := splitKeys(old)
-	if r.Installed && block == "" && strings.Contains(old, " keys from Luna") {
+	tidy := r.record.Keys[u.keyFile].withoutMoved(old)
+	before, block, after := splitKeys(tidy)
+	if r.Installed && block == "" && strings.Contains(tidy, " keys from Luna") { // an older installer records no keys
 		return nil, Change{}, fmt.Errorf("the comments of Luna in %s enclose no keys, so deleted keys may still work: remove the comments and these keys", u.keyFile)
 	}
 	if before+after != "" {
@@ -79,17 +96,18 @@ func (r homes) wantedKeys(u user) (*Put, Change, error) {
 			r.Notes = append(r.Notes, fmt.Sprintf("user %s: the options of the key %s may have no effect: remove its other line from %s, also in the osimage", u.name, key.Name(), u.keyFile))
 		}
 	}
-	text := r.login.content(u.keyFile, withKeys(old, u.keys))
+	text := r.login.content(u.keyFile, withKeys(tidy, u.keys))
 	p := r.rewriting(u.keyFile, old, text)
 	switch {
 	case info.Kind == Missing:
 		p.Info = Info{Kind: Regular, UID: u.uid, GID: u.gid, Mode: 0o600}
 		p.Was = nil
-	case len(u.keys) > 0 && info.Mode == 0o600 && r.record.Dirs[path.Dir(u.keyFile)] && withKeys(old, nil) == "":
+	case len(u.keys) > 0 && info.Mode == 0o600 && r.record.Dirs[path.Dir(u.keyFile)] && withKeys(tidy, nil) == "":
 		p.UID = u.uid
 		p.GID = u.gid
 	}
 	if text == old && p.Info == info {
+		r.record.Keys[u.keyFile] = enclosedSums(text)
 		return nil, Change{}, nil
 	}
 	if text == "" {

@@ -27,7 +27,7 @@ var (
 func findMountPoints(f future) mountPoints {
 	points := mountPoints{}
 	add := func(point, source string) {
-		p, err := f.resolve(path.Clean(point), true)
+		p, err := f.locate(path.Clean(point))
 		if err == nil && p != "/" && f.mounts[p] == "" {
 			points[p] = source
 		}

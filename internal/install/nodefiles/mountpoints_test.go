@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/plan"
 )
@@ -83,4 +85,34 @@ func TestLinkToSharedHomes(t *testing.T) {
 	setup.Files = []plan.File{file("/etc/fstab", nfsHome), {Path: "/users", Link: "/home"}}
 	n.apply(setup)
 	n.has(map[string]string{"/users": "0:0 0777 /home", "/home/alice": ""})
+}
+
+// TestLinksToHomes: from each setup to each other setup, one sync gives the result of a boot.
+func TestLinksToHomes(t *testing.T) {
+	with := func(f ...plan.File) plan.Setup {
+		alice := person("alice", 1000, keyA)
+		alice.Home = "/users/alice"
+		return plan.Setup{Files: f, Accounts: []plan.Account{alice}}
+	}
+	toHome := plan.File{Path: "/users", Link: "/home"}
+	setups := []plan.Setup{
+		{},
+		with(toHome),
+		with(plan.File{Path: "/users", Link: "data"}),
+		with(plan.File{Path: "/users", Link: "/missing"}),
+		with(plan.File{Path: "/users", Link: "/via"}, plan.File{Path: "/via", Link: "/data"}),
+		with(toHome, plan.File{Path: "/nfs", Link: "/home"}, file("/etc/fstab", "nas:/home /nfs nfs defaults\n")),
+	}
+	for i, first := range setups {
+		for j, second := range setups {
+			synced := newNode(t, "data/")
+			synced.apply(first)
+			synced.apply(second)
+			booted := newNode(t, "data/")
+			booted.apply(second)
+			if diff := cmp.Diff(booted.state(), synced.state()); diff != "" {
+				t.Errorf("from %d to %d: %s", i, j, diff)
+			}
+		}
+	}
 }

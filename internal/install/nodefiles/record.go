@@ -20,6 +20,7 @@ type record struct {
 	Lines lineRecords            `json:"lines,omitempty"`
 	Homes map[string]string      `json:"homes,omitempty"` // of the users of the setup, by name; NAME:HOME for a former home
 	Dirs  map[string]bool        `json:"dirs,omitempty"`  // resolved paths of the directories that Luna has created
+	Keys  map[string]keySums     `json:"keys,omitempty"`  // by resolved key file
 
 	dir    string // RecordDir, resolved
 	stored string
@@ -36,7 +37,7 @@ type fileRecord struct {
 }
 
 func readRecord(d *disk) (*record, error) {
-	r := &record{Files: map[string]*fileRecord{}, Lines: lineRecords{}, Homes: map[string]string{}, Dirs: map[string]bool{}}
+	r := &record{Files: map[string]*fileRecord{}, Lines: lineRecords{}, Homes: map[string]string{}, Dirs: map[string]bool{}, Keys: map[string]keySums{}}
 	p, err := d.resolve(recordFile, false)
 	if err == nil {
 		r.stored, err = d.read(p, maxRead)
@@ -55,12 +56,13 @@ func readRecord(d *disk) (*record, error) {
 }
 
 func (r *record) valid() bool {
-	return r.Files != nil && r.Lines != nil && r.Homes != nil && r.Dirs != nil && !slices.Contains(slices.Collect(maps.Values(r.Files)), nil)
+	return r.Files != nil && r.Lines != nil && r.Homes != nil && r.Dirs != nil && r.Keys != nil && !slices.Contains(slices.Collect(maps.Values(r.Files)), nil)
 }
 
 // write stores the record if it has changed. A node without changes has no record.
 func (r *record) write(d *disk) error {
 	maps.DeleteFunc(r.Files, func(_ string, f *fileRecord) bool { return f.Gone && !f.Pending })
+	maps.DeleteFunc(r.Keys, func(_ string, s keySums) bool { return len(s) == 0 })
 	data, err := json.Marshal(r)
 	p := path.Join(r.dir, path.Base(recordFile))
 	switch {
