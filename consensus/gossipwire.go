@@ -79,11 +79,12 @@ func listenGossip(cfg *Config) (*gossipTransport, error) {
 }
 
 func listenBoth(bind netip.Addr, port int) (*netguard.Listener, *net.UDPConn, error) {
-	tcp, err := netguard.Listen(netip.AddrPortFrom(bind, uint16(port)).String(), maxUnauthenticated, nil)
+	tcp, err := listenTCP(netip.AddrPortFrom(bind, uint16(port)).String())
 	if err != nil {
 		return nil, nil, err
 	}
-	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(tcp.Addr().(*net.TCPAddr).AddrPort()))
+	addr := net.UDPAddrFromAddrPort(tcp.Addr().(*net.TCPAddr).AddrPort())
+	udp, err := netguard.WhenFree(func() (*net.UDPConn, error) { return net.ListenUDP("udp", addr) })
 	if err != nil {
 		return nil, nil, errors.Join(err, tcp.Close())
 	}

@@ -61,6 +61,10 @@ type proof struct {
 
 var _ raft.StreamLayer = (*stream)(nil)
 
+func listenTCP(addr string) (*netguard.Listener, error) {
+	return netguard.WhenFree(func() (*netguard.Listener, error) { return netguard.Listen(addr, maxUnauthenticated, nil) })
+}
+
 // listenStream opens the port and accepts connections.
 func listenStream(cfg *Config, limit *limiter) (*stream, error) {
 	host := ""
@@ -68,7 +72,7 @@ func listenStream(cfg *Config, limit *limiter) (*stream, error) {
 		host = cfg.Bind.String()
 	}
 	addr := net.JoinHostPort(host, fmt.Sprint(cfg.RaftPort))
-	listener, err := netguard.Listen(addr, maxUnauthenticated, nil)
+	listener, err := listenTCP(addr)
 	if err != nil {
 		return nil, fmt.Errorf("opening the raft port %s: %w", addr, err)
 	}

@@ -52,6 +52,10 @@ type listener struct {
 
 // listen opens the first free port of the range.
 func listen(cfg Config) (*listener, error) {
+	return netguard.WhenFree(func() (*listener, error) { return listenOnce(cfg) })
+}
+
+func listenOnce(cfg Config) (*listener, error) {
 	host := ""
 	if cfg.Listen.IsValid() {
 		host = cfg.Listen.String()

@@ -119,7 +119,9 @@ func Listen(addr netip.Addr, port int, key string, exempt func(netip.Addr) bool)
 	if addr.IsValid() && !addr.IsUnspecified() {
 		host = addr.String()
 	}
-	l, err := netguard.Listen(net.JoinHostPort(host, strconv.Itoa(port)), maxConnections, exempt)
+	l, err := netguard.WhenFree(func() (*netguard.Listener, error) {
+		return netguard.Listen(net.JoinHostPort(host, strconv.Itoa(port)), maxConnections, exempt)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
