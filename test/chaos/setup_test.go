@@ -2,9 +2,11 @@ package chaos
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -70,7 +72,22 @@ func newMesh(t *testing.T, name string) *site.Site {
 // settle waits until every head is healthy. The long timeout gives the heads time to catch up on a
 // busy machine.
 func settle(ctx context.Context, s *site.Site) error {
-	return site.Until(ctx, 2*time.Minute, "every head is healthy", func() error { return s.Settle(ctx) })
+	if err := site.Until(ctx, 2*time.Minute, "every head is healthy", func() error { return s.Settle(ctx) }); err != nil {
+		return err
+	}
+	// After the repair of a link, gossip can be faster than Raft. Meanwhile, the head is "alive, cut off".
+	return site.Until(ctx, 15*time.Second, "no head is cut off", func() error {
+		for _, h := range s.Heads {
+			var list []site.HeadStatus
+			if err := h.JSON(ctx, &list, "head", "list"); err != nil {
+				return err
+			}
+			if !slices.ContainsFunc(list, func(seen site.HeadStatus) bool { return seen.Leader }) {
+				return fmt.Errorf("%s knows no leader", h.Name)
+			}
+		}
+		return nil
+	})
 }
 
 // pause waits for d or until the context ends.
