@@ -190,8 +190,10 @@ func installOn(ctx context.Context, s *site.Site, n *lab.Node) (root string, err
 const listing = `
 export LC_ALL=C
 all() {
-	find . \( -path ./etc/hostname -o -path ./etc/machine-id -o -path ./etc/resolv.conf -o -path ./etc/systemd/network/10-luna-BOOTIF.network \) -prune \
-		-o -not -path . -not -path ./etc -not -path ./etc/systemd/network "$@" -print0 | sort -z
+	find . \( -path ./etc/hostname -o -path ./etc/machine-id -o -path ./etc/resolv.conf -o -path ./etc/systemd/network/10-luna-BOOTIF.network \
+		-o -path ./etc/hosts -o -path './etc/systemd/*luna-wait-online.*' \) -prune \
+		-o -not -path . -not -path ./etc -not -path ./etc/systemd -not -path ./etc/systemd/network -not -path ./etc/systemd/system \
+		-not -path ./etc/systemd/system/network-online.target.wants "$@" -print0 | sort -z
 }
 all | xargs -0 stat --printf '%N\t%F, mode %a, owner %u:%g, modified %.9Y, device %t:%T, %h links\n'
 all -not -type l | xargs -0 getfacl -n -p
