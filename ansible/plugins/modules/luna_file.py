@@ -20,7 +20,10 @@ options:
     type: str
     required: true
   src:
-    description: File with the content, on the machine that runs the module. Use this option for a template of Luna, because Ansible would render its braces.
+    description:
+      - File with the content, on the machine that runs the module. Use this option for a template of Luna, because Ansible would render its braces.
+      - If not all users can read the source, a file without a mode gets the mode and the owner of the source, and is secret.
+        O(mode), O(owner) and O(secret) have priority.
     type: path
   secret_content:
     description: Content of a secret file. Unlike O(content), the value stays out of the logs of Ansible.
@@ -65,8 +68,12 @@ kind:
 """
 
 import base64
+import os
 import re
+from pathlib import Path
+from typing import Any, Dict
 
+from ansible_collections.clustervision.luna.plugins.module_utils.access import access_on_nodes
 from ansible_collections.clustervision.luna.plugins.module_utils.task import Task
 
 MAX_SIZE = 1 << 20  # bytes, as on the heads
@@ -89,6 +96,37 @@ def content_of(task: Task, path: str) -> str:
     return "base64:" + base64.b64encode(data).decode() if NOT_PLAIN.search(text) else text
 
 
+def access_fields(task: Task, given: Dict[str, Any]) -> Dict[str, Any]:
+    """Return the defaults for the fields owner, mode and secret, so that nodes permit no more than src does."""
+    source = Path(os.path.abspath(task.params["src"]))
+    target = Path("/" + task.name.partition("/")[2])
+    access = access_on_nodes(source, target)
+    old = task.get() or {}
+    if "mode" in given:
+        is_closed = (given["mode"] or "").endswith(("0", "1"))
+        return {"secret": True} if not old and is_closed and not access.mode & 0o004 else {}
+    if old.get("mode"):
+        if int(old["mode"], 8) & ~access.mode & 0o066:
+            task.module.warn("file '%s' keeps the mode %s, which permits more than %s: set the option mode" % (task.name, old["mode"], source))
+        return {}
+
+    default = 0o600 if given.get("secret", old.get("secret")) else 0o644
+    is_too_open = default & ~access.mode & 0o044
+    if old and not is_too_open:
+        return {}
+    mode = access.mode & (default | (default & 0o444) >> 2)  # the default, and execution by its readers
+    fields: Dict[str, Any] = {}
+    if mode != default:
+        fields["mode"] = "%04o" % mode
+    if not mode & 0o004:
+        fields["secret"] = True
+    if (is_too_open or source == target) and (access.uid or access.gid) and not old.get("owner"):
+        fields["owner"] = access.owner()
+    if is_too_open:
+        task.module.warn("file '%s' gets the mode %04o, because not all users can read %s: the option mode sets another mode" % (task.name, mode, source))
+    return fields
+
+
 def main() -> None:
     """Run the module."""
     task = Task("file", dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False)),
@@ -98,6 +136,7 @@ def main() -> None:
         fields = task.fields()
         if task.params["src"]:
             fields["content"] = content_of(task, task.params["src"])
+            fields = {**access_fields(task, fields), **fields}
         if task.params["secret_content"] is not None:
             fields.update(content=task.params["secret_content"], secret=True)
         task.apply(fields)
