@@ -196,7 +196,11 @@ func readBackup(s *session, file, passphraseFile string) ([]byte, error) {
 	case secret == "":
 		return nil, refusef("cluster", "general", "the backup is encrypted: name the file of its passphrase with --passphrase-file")
 	}
-	identity, err := age.NewScryptIdentity(secret[:min(len(secret), maxPassphrase)]) // earlier releases ignored the rest
+	if len(secret) > maxPassphrase {
+		s.warn("only the first %d bytes of the passphrase count, because earlier releases have encrypted backups without the rest", maxPassphrase)
+		secret = strings.TrimRight(secret[:maxPassphrase], "\r")
+	}
+	identity, err := age.NewScryptIdentity(secret)
 	if err != nil {
 		return nil, err
 	}
