@@ -41,6 +41,7 @@ var faultExamples = []faultExample{
 	{rule: "accounts", commands: "account add nosuch gid=5000; account set nosuch gid=", problem: true},
 	{rule: "owners of files", commands: "file add /f content=a owner=nosuch", problem: true},
 	{rule: "zones", commands: "network set far include=www~CNAME~web", problem: true},
+	{rule: "name servers", commands: "network set cluster nameservers=10.1.9.1,10.1.9.2; network set far nameservers=10.2.9.1,10.2.9.2"},
 	{rule: "former zones", commands: "network set cluster include=www~CNAME~n1.far.; network rename far --newname away"},
 	{rule: "no root", commands: "group set g partscript=", problem: true},
 	{rule: "unused partscript", commands: "group set g root=tmpfs partscript=true"},

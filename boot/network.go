@@ -99,22 +99,44 @@ func (s Site) planInterfaces(n *inventory.Node, g *inventory.Group) []PlanInterf
 	return interfaces
 }
 
+// SurplusNameServers returns the name servers that the networks of a group set, and for which the resolver of a node has no place.
+func (s Site) SurplusNameServers(g *inventory.Group) []netip.Addr {
+	var used []netip.Addr
+	for _, p := range s.planInterfaces(&inventory.Node{}, g) {
+		used = appendNew(used, p.DNS)
+	}
+	used = used[:min(len(used), maxNameServers)]
+	wanted := s.servers(g, func(n *inventory.Network) []netip.Addr { return n.DNS })
+	return slices.DeleteFunc(wanted, func(a netip.Addr) bool { return slices.Contains(used, a) })
+}
+
 // timeServers returns the NTP servers of all networks of the installed system.
-func (s Site) timeServers(g *inventory.Group) (servers []netip.Addr) {
+func (s Site) timeServers(g *inventory.Group) []netip.Addr {
+	return s.servers(g, func(n *inventory.Network) []netip.Addr { return n.NTP })
+}
+
+// servers merges a field of all networks of the installed system.
+func (s Site) servers(g *inventory.Group, field func(*inventory.Network) []netip.Addr) (servers []netip.Addr) {
 	for _, i := range g.Interfaces {
 		for _, id := range []inventory.ID{i.Network4, i.Network6} {
 			network, ok := s.Inventory.NetworkByID(id)
 			if !ok || i.Name == inventory.BMC {
 				continue
 			}
-			for _, a := range network.NTP {
-				if !slices.Contains(servers, a) {
-					servers = append(servers, a)
-				}
-			}
+			servers = appendNew(servers, field(network))
 		}
 	}
 	return servers
+}
+
+// appendNew appends the elements that the list does not have yet.
+func appendNew[T comparable](list, more []T) []T {
+	for _, e := range more {
+		if !slices.Contains(list, e) {
+			list = append(list, e)
+		}
+	}
+	return list
 }
 
 // keepOneGateway keeps the gateway of the boot interface, or else the first gateway, and deletes the others. The function
@@ -147,11 +169,7 @@ func (p *PlanInterface) add(c NetworkConfig, withDNS bool) {
 	if p.MTU == 0 || c.MTU > 0 && c.MTU < p.MTU {
 		p.MTU = c.MTU
 	}
-	for _, domain := range c.Search {
-		if !slices.Contains(p.Search, domain) {
-			p.Search = append(p.Search, domain)
-		}
-	}
+	p.Search = appendNew(p.Search, c.Search)
 	for _, a := range c.DNS {
 		if withDNS && len(p.DNS) < maxNameServers && !slices.Contains(p.DNS, a) {
 			p.DNS = append(p.DNS, a)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
@@ -37,6 +38,15 @@ func ofTorrent(inv *inventory.Inventory, g *inventory.Group) []fault {
 		return nil
 	}
 	return plain(advice, fmt.Sprintf("the nodes of group %s receive the image over the boot interface, because the torrent_if %s %s", g.Name, *g.TorrentIF, problem))
+}
+
+func ofNameServers(inv *inventory.Inventory, g *inventory.Group) []fault {
+	surplus := boot.Site{Inventory: inv}.SurplusNameServers(g)
+	if len(surplus) == 0 {
+		return nil
+	}
+	return plain(advice, fmt.Sprintf("the nodes of group '%s' may not use the name servers %v, because a resolver takes only the first three of all networks, "+
+		"and the heads are the default: set fewer nameservers in the networks of the group", g.Name, surplus))
 }
 
 // ofGRUB returns the settings that work differently with secureboot=grub.

@@ -20,6 +20,7 @@ type finder func(*inventory.Inventory, scope) []fault
 var rules = []rule{
 	{"network", ofNetworks},
 	{"interfaces", eachGroup(ofInterfaces)},
+	{"name servers", eachGroup(ofNameServers)},
 	{"pins and kernel options", ofBoots},
 	{"withdrawn versions", eachOSImage(ofWithdrawn)},
 	{"fips", eachOSImage(ofFIPS)},
