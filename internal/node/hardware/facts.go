@@ -5,45 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"unicode"
 
 	"github.com/clustervision/luna/internal/install/plan"
 )
-
-// The limits of a report, because every head stores the hardware of all nodes.
-const (
-	MaxParts  = 64  // kinds of DIMMs, of disks and of cards
-	maxPlaces = 128 // of one kind
-	maxText   = 80  // bytes
-)
-
-// Limited returns the hardware within the limits, with printable texts.
-func Limited(h plan.Hardware) plan.Hardware {
-	for _, text := range []*string{&h.Arch, &h.Model, &h.BIOS, &h.CPU, &h.Microcode} {
-		*text = printable(*text)
-	}
-	for _, list := range []*[]plan.HardwarePart{&h.DIMMs, &h.Disks, &h.Cards} {
-		var parts []plan.HardwarePart
-		for _, p := range (*list)[:min(len(*list), MaxParts)] {
-			part := plan.HardwarePart{Count: p.Count, Name: printable(p.Name), Size: p.Size}
-			for _, place := range p.Places[:min(len(p.Places), maxPlaces)] {
-				part.Places = append(part.Places, printable(place))
-			}
-			parts = append(parts, part)
-		}
-		*list = parts
-	}
-	return h
-}
-
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) {
-			return -1
-		}
-		return r
-	}, strings.ToValidUTF8(text[:min(len(text), maxText)], ""))
-}
 
 // sameMemory reports whether two sizes differ by at most 1 %. The firmware and the kernel reserve different amounts at each boot.
 func sameMemory(a, b int64) bool { return max(a, b)-min(a, b) <= max(a, b)/100 }

@@ -60,7 +60,18 @@ func TestSame(t *testing.T) {
 func TestLimited(t *testing.T) {
 	card := plan.HardwarePart{Name: strings.Repeat("ä", 100), Places: slices.Repeat([]string{"a\n"}, 1000)}
 	h := Limited(plan.Hardware{BIOS: "1\x1b[2J\xff\r\n", Cards: slices.Repeat([]plan.HardwarePart{card}, 1000)})
-	if c := h.Cards[0]; h.BIOS != "1[2J" || len(h.Cards) != MaxParts || len(c.Name) != maxText || len(c.Places) != maxPlaces || c.Places[0] != "a" {
+	if c := h.Cards[0]; h.BIOS != "1[2J" || len(h.Cards) != MaxParts || len(c.Name) > maxText || len(c.Places) != maxPlaces || c.Places[0] != "a" {
 		t.Errorf("got the BIOS %q, %d cards, and the card %+v", h.BIOS, len(h.Cards), c)
+	}
+}
+
+func TestLimitedNamesTheRest(t *testing.T) {
+	card := plan.HardwarePart{Count: 2, Name: strings.Repeat("x", 81), Places: make([]string, 130)}
+	h := Limited(plan.Hardware{Microcode: strings.Repeat("amd,", 30), Cards: slices.Repeat([]plan.HardwarePart{card}, 70)})
+	if c := h.Cards[0]; !strings.HasSuffix(c.Name, "x...") || c.Places[maxPlaces-1] != "and 3 more" {
+		t.Errorf("the first card is %+v", c)
+	}
+	if got := partsText(h.Cards[MaxParts-1:], nil); got != "14 x parts of 7 further kinds" || !strings.HasSuffix(h.Microcode, "...") {
+		t.Errorf("got the last card %q and the microcode %q", got, h.Microcode)
 	}
 }
