@@ -288,3 +288,11 @@ func TestArchitecture(t *testing.T) {
 		t.Errorf("the architecture is %q (%v), want arm64", arch, err)
 	}
 }
+
+func TestManyIDs(t *testing.T) {
+	image := debian13.image(t)
+	shell(t, image.Tree, "seq -f 'g%g:x:7:' 2000 >etc/group")
+	expect(t, image, "")
+	shell(t, image.Tree, "echo late:x:8: >>etc/group")
+	expect(t, image, "only the first 2000 entries of /etc/group")
+}

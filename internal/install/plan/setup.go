@@ -36,3 +36,6 @@ type Account struct {
 	// Dates has the fields 3 to 8 of /etc/shadow: LAST:MIN:MAX:WARN:INACTIVE:EXPIRE.
 	Dates string `json:"dates,omitempty"`
 }
+
+// MaxImageIDs limits the users, and the groups, that the heads store for an image version. Only nodes compare accounts with the rest.
+const MaxImageIDs = 2000

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
@@ -100,10 +101,16 @@ func usedVersions(inv *inventory.Inventory) (all []imageIDs) {
 	return all
 }
 
+// mayHave reports whether a name is in the IDs of a version, or can be among the IDs that the version does not store.
+func mayHave(ids map[string]int, name string) bool {
+	_, ok := ids[name]
+	return ok || len(ids) >= plan.MaxImageIDs
+}
+
 // has reports whether the nodes of an image have a user or a group. field is "uid" or "gid".
 func (i imageIDs) has(inv *inventory.Inventory, field, name string) bool {
-	_, user := i.uids[name]
-	_, group := i.gids[name]
+	user := mayHave(i.uids, name)
+	group := mayHave(i.gids, name)
 	if a, ok := inv.Account(name); ok {
 		user = user || a.UID != nil
 		group = group || a.GID != nil
@@ -131,7 +138,7 @@ func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs
 		}
 		conflict("uid", a.UID, i.uids, i.users)
 		conflict("gid", a.GID, i.gids, i.groups)
-		_, inImage := i.uids[a.Name]
+		inImage := mayHave(i.uids, a.Name)
 		switch primary := primaryGroup(a); {
 		case !i.has(inv, "uid", a.Name) && !i.has(inv, "gid", a.Name):
 			add(warning, "has no effect in osimage '%s', which has no such user or group: set its uid or gid", i.name)
