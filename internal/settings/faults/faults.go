@@ -31,6 +31,7 @@ const (
 	warning                    // none
 	invalid                    // each change of fields
 	entered                    // each change of the object. A change of a different object may be the first of two steps
+	oversize                   // each addition or change of a file, because all files of a node count
 	zoneLine                   // each change of the include or rev_include
 	paramsLine                 // each change of the params. A change of the osimage may be the first of two steps
 	pinned                     // each change of fields, except a document that adds the object before the first pack of its osimage

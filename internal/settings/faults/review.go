@@ -71,6 +71,8 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 		return before.Named(f.object, f.name) != nil || a.Mode == inventory.ModeAdd || f.isPacked(before, after)
 	case entered:
 		return given != nil || f.object == "account" && before.Revision("account") != after.Revision("account") // the deletion of its group
+	case oversize:
+		return len(a.Document.Files) > 0 && a.Mode != inventory.ModeDelete
 	case zoneLine:
 		was, existed := before.Network(f.name)
 		is, _ := after.Network(f.name)

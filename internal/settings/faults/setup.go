@@ -2,6 +2,7 @@ package faults
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,9 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	for _, f := range found {
 		// The key has the content, so a second wrong template cannot replace the first.
 		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered}
+		if errors.Is(f.Err, render.ErrTooMuch) {
+			one.severity = oversize
+		}
 		if f.Malformed {
 			one.severity = malformed
 		}

@@ -93,8 +93,11 @@ func (r *Renderer) Setup(n *inventory.Node) (setup plan.Setup, problems []string
 	return setup, problems
 }
 
+// ErrTooMuch is the end of the error for files that are too large together.
+var ErrTooMuch = fmt.Errorf("more than %d MiB: put large files into the osimage", maxSetup>>20)
+
 func tooMuch(f *inventory.File, n *Node) error {
-	return fmt.Errorf("%s: with this file, the files of node '%s' have more than %d MiB: put large files into the osimage", f.Name, n.Name, maxSetup>>20)
+	return fmt.Errorf("%s: with this file, the files of node '%s' have %w", f.Name, n.Name, ErrTooMuch)
 }
 
 // Content returns the content of a file on a node. The caller must not change the result.
