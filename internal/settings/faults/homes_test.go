@@ -1,0 +1,23 @@
+package faults
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSharedHome(t *testing.T) {
+	m := site(t)
+	store(t, m, document(t, "", `"accounts":{"bob":{"uid":2000}}`))
+	for fields, warns := range map[string]bool{
+		`"uid":2001,"home":"/home/bob/"`:                        true,
+		`"home":"/home/bob"`:                                    true,
+		`"uid":2001,"home":"/root"`:                             true,
+		`"uid":2001,"home":"/home/bob","shell":"/sbin/nologin"`: false,
+		`"uid":2001`: false,
+	} {
+		got := review(t, m, document(t, "", `"accounts":{"ann":{`+fields+`}}`))
+		if strings.Contains(got, "the same home") != warns || strings.HasPrefix(got, "refused") {
+			t.Errorf("%s: got %q", fields, got)
+		}
+	}
+}
