@@ -14,13 +14,17 @@ func lostKeys(changes []inventory.Change, now *inventory.Inventory) (texts []str
 		if c.Object != "account" || c.Before == nil {
 			continue
 		}
-		before, _, _ := c.Objects()
+		before, after, _ := c.Objects()
 		old, ok := before.(*inventory.Account)
 		if !ok {
 			continue
 		}
+		name := old.Name
+		if renamed, ok := after.(*inventory.Account); ok && old.UID != nil { // a user of the osimage keeps the name, and loses the keys
+			name = renamed.Name
+		}
 		var remaining []string
-		if account, exists := now.Account(old.Name); exists { // nodes know accounts by name, so a new name loses the keys, too
+		if account, exists := now.Account(name); exists {
 			remaining = account.Keys()
 		}
 		removed, changed := authkeys.Compare(strings.Join(old.Keys(), "\n"), strings.Join(remaining, "\n"))

@@ -225,7 +225,7 @@ func renameCommand(a *app, object string) *cobra.Command {
 		Example: "  luna " + object + " rename old new\n  luna " + object + " rename old --newname new",
 	})
 	if object == "account" {
-		c.Short = "Rename the account; members, primary groups and owners keep the old name"
+		c.Short = "Rename the account; members, primary groups and owners follow its uid and gid"
 	}
 	run := a.do(func(ctx context.Context, s *session) error {
 		if to == "" {

@@ -131,6 +131,10 @@ func rename(tx *inventory.Tx, c inventory.Rename) error {
 	}
 	tx.Put(inventory.Renamed(o, c.NewName))
 	renameFiles(tx, o, c.NewName)
+	if a, ok := o.(*inventory.Account); ok && tx.Format() >= inventory.FormatAccountRenames {
+		renameInAccounts(tx, a, c.NewName)
+		renameInOwners(tx, a, c.NewName)
+	}
 	if c.Object == "file" || c.Object == "account" {
 		if err := cmp.Or(checkFiles(&tx.Inventory), checkAccounts(&tx.Inventory)); err != nil {
 			return inventory.Errorf(inventory.KindRefused, c.Object, c.Name, "%v", err)

@@ -45,6 +45,7 @@ const (
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
 	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options
+	FormatAccountRenames   = 9 // members, primary groups and the owners of files follow the rename of an account
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.
