@@ -140,13 +140,22 @@ func (c *accountCopy) copy(name string) bool {
 	}
 	c.copyKeys(u)
 	if withIDs {
-		maps.Copy(fields, map[string]any{"uid": u.UID, "fullname": u.FullName, "home": u.Home, "shell": u.Shell, "group": nil})
+		maps.Copy(fields, map[string]any{"uid": u.UID, "fullname": c.fullName(u), "home": u.Home, "shell": u.Shell, "group": nil})
 		c.withGroup = append(c.withGroup, u)
 	}
 	if name != "root" {
 		c.copyLogin(name, withIDs)
 	}
 	return true
+}
+
+// fullName returns the full name in UTF-8. Users can set their own names, so a refusal would let one user stop the update of all accounts.
+func (c *accountCopy) fullName(u local.User) string {
+	valid := strings.ToValidUTF8(u.FullName, "?")
+	if valid != u.FullName {
+		c.session.warn("the full name of '%s' is read as %q, because it is not UTF-8: `usermod --comment` corrects the name", u.Name, valid)
+	}
+	return valid
 }
 
 // copyKeys copies all keys of a user, or none. An unusable key file gives a warning, and the command continues.

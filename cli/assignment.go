@@ -23,6 +23,9 @@ import (
 // assign adds a KEY=VALUE to the changes.
 func (ch *fieldChanges) assign(text string) error {
 	key, value, _ := strings.Cut(text, "=")
+	if err := input.CheckUTF8(text, "the argument %q", key); err != nil {
+		return err
+	}
 	base := strings.TrimRight(key, "+-")
 	sign := key[len(base):]
 	field, ok := findField(ch.object, base)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
@@ -50,6 +51,9 @@ func (o fieldOption) Type() string {
 // Set stores the value. The head checks the value, but a malformed number or boolean is a usage
 // error.
 func (o fieldOption) Set(text string) error {
+	if err := input.CheckUTF8(text, "the value"); err != nil {
+		return err
+	}
 	if o.field.Type == reflect.TypeFor[netip.Addr]() {
 		text = o.changes.address(text)
 	}
@@ -230,6 +234,9 @@ func renameCommand(a *app, object string) *cobra.Command {
 	run := a.do(func(ctx context.Context, s *session) error {
 		if to == "" {
 			return usagef("the following arguments are required: --newname")
+		}
+		if err := input.CheckUTF8(to, "the name %q", to); err != nil {
+			return err
 		}
 		return s.done(s.Rename(ctx, inventory.Rename{Object: object, Name: s.name, NewName: to}))
 	})

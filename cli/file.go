@@ -5,13 +5,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
@@ -259,11 +262,26 @@ func (w *fileChange) run(ctx context.Context, s *session) error {
 
 // applySection applies a document with objects of one type.
 func applySection(ctx context.Context, s *session, object string, objects map[string]map[string]any, mode inventory.Mode) error {
+	if err := checkEncoding(object, objects); err != nil {
+		return err
+	}
 	document, err := json.Marshal(map[string]any{"luna": inventory.DocumentVersion, inventory.SectionOf(object): objects})
 	if err != nil {
 		return err
 	}
 	return s.done(s.Apply(ctx, document, mode))
+}
+
+// checkEncoding returns an error if a name or a field is not UTF-8. Names of files and accounts of this machine can have any bytes.
+func checkEncoding(object string, objects map[string]map[string]any) (err error) {
+	for _, name := range slices.Sorted(maps.Keys(objects)) {
+		err = cmp.Or(err, input.CheckUTF8(name, "the name %q", name))
+		for field, value := range objects[name] {
+			text, _ := value.(string)
+			err = cmp.Or(err, input.CheckUTF8(text, "the %s of %s %q", field, object, name))
+		}
+	}
+	return err
 }
 
 func fileDelete(a *app) *cobra.Command {

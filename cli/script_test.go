@@ -68,6 +68,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("LUNA_SERVER", "unix://"+h.serve(env.T().(testing.TB)))
 			env.Setenv("HOME", env.WorkDir+"/home")
 			env.Setenv("TZ", "UTC")
+			env.Setenv("LATIN1", "\xe9")
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

@@ -36,7 +36,7 @@ func getent(ctx context.Context, database string, fields int, keys []string) (en
 		return nil, fmt.Errorf("cannot read the accounts of this machine with `getent %s`: %w", database, err)
 	}
 	for line := range strings.Lines(string(out)) {
-		if entry := strings.Split(strings.ToValidUTF8(strings.TrimSuffix(line, "\n"), "?"), ":"); len(entry) >= fields {
+		if entry := strings.Split(strings.TrimSuffix(line, "\n"), ":"); len(entry) >= fields {
 			entries = append(entries, entry)
 		}
 	}
