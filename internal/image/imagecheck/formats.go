@@ -2,14 +2,11 @@ package imagecheck
 
 import (
 	"bytes"
-	"compress/bzip2"
-	"compress/gzip"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/klauspost/compress/zstd"
-	"github.com/ulikunitz/xz"
+	"github.com/clustervision/luna/internal/image/oci"
 )
 
 const (
@@ -69,25 +66,11 @@ func hasMagic(data []byte, offset int, magic string) bool {
 // plainStart returns the first bytes of a file after decompression, and the program for its compression.
 func plainStart(file string) (start []byte, compressor string) {
 	start = readStart(file, 2<<20) // bzip2 needs a complete block
-	var r io.Reader = bytes.NewReader(start)
-	var err error
-	switch {
-	case hasMagic(start, 0, "\x1f\x8b"):
-		compressor = "gzip"
-		r, err = gzip.NewReader(r)
-	case hasMagic(start, 0, "\xfd7zXZ\x00"):
-		compressor = "xz"
-		r, err = xz.NewReader(r)
-	case hasMagic(start, 0, "BZh"):
-		compressor = "bzip2"
-		r = bzip2.NewReader(r)
-	case hasMagic(start, 0, "\x28\xb5\x2f\xfd"):
-		compressor = "zstd"
-		r, err = zstd.NewReader(r, zstd.WithDecoderConcurrency(1)) // starts no goroutine, and so needs no Close
-	}
+	r, compressor, err := oci.Decompress(bytes.NewReader(start))
 	if err != nil {
 		return nil, compressor
 	}
+	defer r.Close()
 	start, _ = io.ReadAll(io.LimitReader(r, 64<<10)) // the input can end in the middle of the stream
 	return start, compressor
 }

@@ -102,7 +102,7 @@ var archiveMember = regexp.MustCompile(`^(blobs|oci-layout|index\.json|manifest\
 
 // holdsImages reports whether a tar is an archive of images, and not a tree. The first name decides.
 func holdsImages(r io.Reader) (bool, error) {
-	plain, _, err := decompress(r)
+	plain, _, err := Decompress(r)
 	if err != nil {
 		return false, err
 	}
@@ -123,12 +123,12 @@ func cleanName(name string) string { return path.Clean("/" + name)[1:] }
 
 // uncompressed returns the file, or a decompressed copy without a name. The parts of an archive can have any order.
 func uncompressed(ctx context.Context, file *os.File, scratch string) (*os.File, error) {
-	plain, compressed, err := decompress(reader{ctx, file})
+	plain, compressor, err := Decompress(reader{ctx, file})
 	if err != nil {
 		return nil, err
 	}
 	defer plain.Close()
-	if !compressed {
+	if compressor == "" {
 		return file, nil
 	}
 	copied, err := os.CreateTemp(scratch, "archive")

@@ -14,36 +14,40 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// decompress returns the content of data that may be compressed. The first bytes decide, because names and media types are
-// often wrong.
-func decompress(r io.Reader) (plain io.ReadCloser, compressed bool, err error) {
+// Decompress returns the content of data, and the program for its compression, or "". The first bytes decide, because names and
+// media types are often wrong.
+func Decompress(r io.Reader) (plain io.ReadCloser, compressor string, err error) {
 	in := bufio.NewReaderSize(r, 256<<10)
 	start, err := in.Peek(10)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, false, err
+		return nil, "", err
 	}
 	has := func(at int, magic string) bool { return len(start) > at && bytes.HasPrefix(start[at:], []byte(magic)) }
 	switch {
 	case has(0, "\x1f\x8b"):
+		compressor = "gzip"
 		plain, err = gzip.NewReader(in)
 	case has(0, "\x28\xb5\x2f\xfd"), has(1, "\x2a\x4d\x18"): // a frame, or a skippable frame
+		compressor = "zstd"
 		var d *zstd.Decoder
 		if d, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1)); err == nil {
 			plain = d.IOReadCloser()
 		}
 	case has(0, "\xfd7zXZ\x00"):
+		compressor = "xz"
 		var d *xz.Reader
 		d, err = xz.NewReader(in)
 		plain = io.NopCloser(d)
 	case has(0, "BZh") && has(4, "1AY&SY"):
+		compressor = "bzip2"
 		plain = io.NopCloser(bzip2.NewReader(in))
 	default:
-		return io.NopCloser(in), false, nil
+		return io.NopCloser(in), "", nil
 	}
 	if err != nil {
-		return nil, true, fmt.Errorf("decompress: %w", err)
+		return nil, compressor, fmt.Errorf("decompress: %w", err)
 	}
-	return plain, true, nil
+	return plain, compressor, nil
 }
 
 // reader is a reader that ends with its context.

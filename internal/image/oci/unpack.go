@@ -109,7 +109,7 @@ func (u *unpacker) layer(ctx context.Context, l layer) error {
 	end := sync.OnceValue(stored.Close)
 	defer end() //nolint:errcheck // only read
 	raw := verify(io.TeeReader(reader{ctx, stored}, &u.meter), l.digest)
-	plain, _, err := decompress(raw)
+	plain, _, err := Decompress(raw)
 	if err != nil {
 		return err
 	}
