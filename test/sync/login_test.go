@@ -128,3 +128,12 @@ func TestLoginKeepsAuthority(t *testing.T) {
 	c.contains(c.shell(c.head, 1, "k=b; "+newAuthority+sync), "root keeps the key "+old)
 	c.contains(c.shell(c.head, 0, sync), "without "+old)
 }
+
+func TestLoginWithRestrictedKey(t *testing.T) {
+	c := loginCluster(t)
+	const sync = "luna node sync node001"
+	c.shell(c.head, 0, loginPrelude+`key k; allow k.pub; echo "node001 $(cat k.pub)" >hosts; ssh-add -H hosts -h node001 k`)
+	c.contains(c.shell(c.head, 1, sync), "ssh-add -h", "without -h")
+	c.shell(c.head, 0, sync+" -i k")
+	c.shell(c.head, 0, "ssh-add k; "+sync)
+}

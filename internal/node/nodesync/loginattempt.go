@@ -105,7 +105,9 @@ func (k watchedKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm str
 		return nil, errSignature
 	case signature := <-signed:
 		if signature == nil {
-			k.attempt.unusable += fmt.Sprintf(". The node accepts the key %s, but ssh-agent does not sign with it", ssh.FingerprintSHA256(plainKey(k.PublicKey())))
+			// A key from ssh-add -h needs session-bind@openssh.com with the host's signature of the key exchange, which the library does not expose.
+			k.attempt.unusable += fmt.Sprintf(". The node accepts the key %s, but ssh-agent does not sign with it. "+
+				"Luna cannot use a key from `ssh-add -h`: load the key without -h. A key from `ssh-add -c` or on a token needs a confirmation", ssh.FingerprintSHA256(plainKey(k.PublicKey())))
 			return nil, errSignature
 		}
 		k.attempt.used = authorized(k)
