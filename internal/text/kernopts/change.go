@@ -7,7 +7,8 @@ import (
 
 // Change returns a line with the added options, and without the removed options. A repetition changes nothing.
 //
-// The added options stay together, and are never removed. A removed name without a value stands for all values.
+// The added options stay together, and are never removed. A removed name without a value stands for all values. A size of
+// huge pages is removed with its count.
 //
 // The state machine calls Change, so another result needs a new format.
 func Change(line, added, removed string) string {
@@ -18,6 +19,10 @@ func Change(line, added, removed string) string {
 
 func change(list, added []string, removed string) []string {
 	before, after := placeOf(added, list)
+	var pages pageFilter
+	before = pages.filter(before, removed)
+	pages.filter(added, "") // the later counts can belong to an added size
+	after = pages.filter(after, removed)
 	return slices.Concat(without(before, removed), added, without(after, removed))
 }
 
@@ -85,23 +90,6 @@ func units(line string) (all [][]string) {
 		previous = option
 	}
 	return all
-}
-
-// isPageCount reports whether an option is a number of huge pages. The number applies to the last size before it.
-func isPageCount(option string) bool { return nameOf(option) == "hugepages" }
-
-func isPageSize(option string) bool {
-	return strings.TrimPrefix(nameOf(option), "default_") == "hugepagesz"
-}
-
-// lacksPageCount reports whether a list has a size of huge pages that no count follows.
-func lacksPageCount(list []string) bool {
-	for _, option := range slices.Backward(list) {
-		if isPageCount(option) || isPageSize(option) {
-			return isPageSize(option)
-		}
-	}
-	return false
 }
 
 // lastIndex returns the last position of a sequence in a list, or -1.
