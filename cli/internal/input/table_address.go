@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -41,10 +42,21 @@ func (t *tableReader) setAddresses(n *inventory.Patch[inventory.NodeSpec], iface
 	return n.Set("interfaces", b)
 }
 
+var leadingZeros = regexp.MustCompile(`\b0+([0-9])`)
+
+// parsePadded parses an address that can have leading zeros, such as 010.030.000.001. Other texts give the zero address.
+func parsePadded(text string) netip.Addr {
+	a, _ := netip.ParseAddr(leadingZeros.ReplaceAllString(text, "$1"))
+	return a
+}
+
 // parseAddress parses an address of an interface. A prefix length must be that of the network with the address.
 func (t *tableReader) parseAddress(iface, text string) (netip.Addr, error) {
 	address, length, hasLength := strings.Cut(text, "/")
 	a, err := netip.ParseAddr(address)
+	if err != nil && parsePadded(address).IsValid() {
+		return a, fmt.Errorf("'%s' is no IP address, because leading zeros can mean octal numbers. If they are decimal, write %s", text, parsePadded(address))
+	}
 	if err != nil || a.Zone() != "" {
 		return a, fmt.Errorf("'%s' is no IP address", text)
 	}
@@ -79,7 +91,7 @@ type unreadColumn struct {
 // countUnread records a cell of a skipped column.
 func (t *tableReader) countUnread(column int, cell string) {
 	text, _ := cellValue(inventory.BootIF, cell) // a damaged cell has no value
-	if text == "" {
+	if !digits.MatchString(text) {               // a word such as tbd says nothing about the column
 		return
 	}
 	if t.unread[column] == nil {
@@ -88,7 +100,7 @@ func (t *tableReader) countUnread(column int, cell string) {
 	u := t.unread[column]
 	u.cells++
 	text, _, _ = strings.Cut(strings.ReplaceAll(text, " ", "/"), "/")
-	if a, err := netip.ParseAddr(text); err == nil && t.networkOf(inventory.BootIF, a).IsValid() {
+	if a := parsePadded(text); t.networkOf(inventory.BootIF, a).IsValid() {
 		u.boot[a] = true
 		u.is6 = a.Is6()
 	}
