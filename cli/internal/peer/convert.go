@@ -74,9 +74,11 @@ func (c *converter) convert() {
 		c.listNewGateways(m.node)
 	}
 	c.addBMCSetups(members)
-	for _, g := range groupsOf(members) {
-		c.addGroup(g)
+	c.chooseGroups(members)
+	for _, part := range split(members, byGroup) {
+		c.addGroup(part[0].group, part)
 	}
+	c.listLeftovers(members)
 	c.addNetworks()
 }
 
@@ -85,19 +87,22 @@ type member struct {
 	*node
 	addresses map[string]inventory.Addresses
 	needs     needs
+	oldGroup  string // "" for a new node
+	group     string
 }
 
 // needs are the settings that all nodes of a group have in common.
 type needs struct {
-	Family, OSImage, BMCSetup string
-	Domain                    string // a network or noDomain; "": the boot network
-	Storage                   storage
-	Interfaces                map[string]inventory.InterfaceSpec
+	OSImage, BMCSetup string
+	Domain            string // a network or noDomain; "": the boot network
+	Storage           storage
+	Interfaces        map[string]inventory.InterfaceSpec
 }
 
 // member places the addresses of a node, and drops the options and the variables that Luna would refuse.
 func (c *converter) member(n *node) *member {
-	m := &member{n, map[string]inventory.Addresses{}, needs{Family: n.family, Storage: n.storage, OSImage: c.osimage(n), Interfaces: map[string]inventory.InterfaceSpec{}}}
+	m := &member{node: n, addresses: map[string]inventory.Addresses{}, oldGroup: c.Existing.Nodes[n.name].Value.Group}
+	m.needs = needs{Storage: n.storage, OSImage: c.osimage(m), Interfaces: map[string]inventory.InterfaceSpec{}}
 	for _, l := range n.links {
 		if l.canHaveMembers() && len(l.settings.Members) == 0 {
 			reason := fmt.Sprintf("the file has no members for the %s, so it has no connection: set its members in the group", l.kind())
@@ -162,10 +167,10 @@ func (c *converter) variables(n *node) map[string]value {
 var secretName = regexp.MustCompile(`(?i)passw|passphrase|(^|[^a-z])pass$|pwd?$|secret|token|credential|(private|api|munge).?key`)
 
 // osimage returns the osimage of a node, and adds a missing osimage without a tree.
-func (c *converter) osimage(n *node) string {
+func (c *converter) osimage(n *member) string {
 	name := n.image.use()
 	if name == "" {
-		name = cmp.Or(c.Existing.Groups[c.Group].Value.OSImage, "default")
+		name = cmp.Or(c.Existing.Groups[c.Group].Value.OSImage, c.Existing.Groups[n.oldGroup].Value.OSImage, "default")
 		c.drop(n.name, value{key: "the image", line: n.line}, "the file has none, so the node boots the osimage "+name)
 	}
 	if c.lines["osimages/"+name] > 0 {
@@ -202,9 +207,13 @@ func (c *converter) completeBootNetworks(members []*member) {
 			continue
 		}
 		reason := "the file has none, and no boot network is known: luna group set GROUP BOOTIF=NETWORK"
-		if spec.Network4 = usual; usual != "" {
-			reason = fmt.Sprintf("the file has none, so a new node gets a free address in network '%s'", usual)
-			c.bootNetworks[usual]++
+		spec.Network4 = usual
+		if has := c.Existing.Groups[m.oldGroup].Value.Interfaces[inventory.BootIF]; has != nil {
+			spec.Network4 = cmp.Or(has.Value.Network4, usual)
+		}
+		if spec.Network4 != "" {
+			reason = fmt.Sprintf("the file has none, so a new node gets a free address in network '%s'", spec.Network4)
+			c.bootNetworks[spec.Network4]++
 		}
 		m.needs.Interfaces[inventory.BootIF] = spec
 		c.drop(m.name, value{key: "the boot address", line: m.line}, reason)
@@ -218,7 +227,9 @@ const maxLogins = 10
 func (c *converter) addBMCSetups(members []*member) {
 	logins := map[inventory.BMCLogin]string{}
 	for _, m := range members {
-		logins[inventory.BMCLogin{User: m.user.text, Password: m.password.text}] = ""
+		login := inventory.BMCLogin{User: m.user.text, Password: m.password.text}
+		c.keepBMCSetup(m)
+		logins[login] = cmp.Or(logins[login], m.needs.BMCSetup)
 	}
 	tooMany := len(logins) > maxLogins
 	for _, m := range members {
@@ -240,7 +251,19 @@ func (c *converter) addBMCSetups(members []*member) {
 		if logins[login] == "" {
 			logins[login] = c.addBMCSetup(login, m.password.line)
 		}
-		m.needs.BMCSetup = logins[login]
+		m.needs.BMCSetup = cmp.Or(m.needs.BMCSetup, logins[login])
+	}
+}
+
+// keepBMCSetup lets a node keep a bmcsetup that has its login.
+func (c *converter) keepBMCSetup(m *member) {
+	name := c.Existing.Groups[m.oldGroup].Value.BMCSetup
+	if name == nil {
+		return
+	}
+	if has := c.Existing.BMCSetups[*name].Value; has.User == m.user.text && has.Password == m.password.text {
+		m.needs.BMCSetup = *name
+		c.usedSetups[*name] = true
 	}
 }
 

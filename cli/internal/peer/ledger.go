@@ -186,7 +186,7 @@ func (b *ledger) losses(file string) (texts []string) {
 	for key, l := range b.dropped {
 		slices.Sort(l.objects)
 		names := inventory.CompressHostlist(slices.Compact(l.objects))
-		if len(names) > 100 {
+		if len(names) > 100 && key.field != moveKey {
 			names = fmt.Sprintf("%.60s and more", names)
 		}
 		all = append(all, entry{l.line, fmt.Sprintf("%s:%d: %.100s (%s): %s", file, l.line, key.field, names, key.reason)})

@@ -20,7 +20,8 @@ const maxNetworks = 1000
 type network struct {
 	name   string
 	from   value
-	exists bool // in the cluster. The import never changes such a network
+	exists bool              // in the cluster. The import never changes such a network
+	inFile map[string]string // the fields that the file has; nil if the file does not use the network
 	inventory.NetworkSettings
 	// The following values of a declared network are not checked yet.
 	gateway, search, domain, mtu, dhcpRange value
@@ -121,7 +122,11 @@ func (c *converter) addNetwork(n *network) *network {
 
 // setNetwork gives a network the values that an object of the file has for it. The first value of each field counts.
 func (c *converter) setNetwork(object string, n, from *network) {
+	if n.inFile == nil {
+		n.inFile = map[string]string{}
+	}
 	set := func(v value, field string, isSet, isSame bool, store func()) {
+		n.inFile[field] = cmp.Or(n.inFile[field], v.text)
 		switch {
 		case v.line == 0 || isSame:
 			v.use()

@@ -120,7 +120,7 @@ type site struct {
 type node struct {
 	name    string
 	line    int
-	family  string  // only nodes of the same family share a group. It is also the name of the group
+	family  string  // only nodes of the same family share a new group. It is also the name of the group
 	tags    []value // without a family, a common tag is the name of the group
 	image   value
 	storage storage
