@@ -78,3 +78,37 @@ func TestImportAgainMovesAnAddress(t *testing.T) {
 	a.imports(source + "device: bond0}\n   c: {device: e2, tags: {master: bond0}}")
 	a.luna("node get n1 bond0", "10.8.0.7")
 }
+
+func TestImportListsUnusableValues(t *testing.T) {
+	t.Parallel()
+	const (
+		warewulf = "nodes:\n n1:\n  network devices:\n   m: {device: e1, hwaddr: '02:00:00:00:00:01', ipaddr: 10.9.0.1/24, mtu: 1500}\n   a: "
+		xcat     = "a:\n objtype=network\n net=10.9.0.0/24\nn1:\n objtype=node\n ip=10.9.0.1\n "
+		fabric   = "nicips.ib0=10.8.0.1\nb:\n objtype=network\n net=10.8.0.0/24\n "
+	)
+	head := newImportSite(t).head
+	for _, tc := range [][3]string{
+		{warewulf, "{device: e2, mtu: 0}", "a.mtu (n1)"},
+		{warewulf, "{device: e2, mtu: jumbo}", "a.mtu (n1)"},
+		{warewulf, "{device: e2, mtu: 1000, ipaddr6: 'fd00::1'}", "from 1280 to 65535"},
+		{warewulf, "{device: ib0, mtu: 65520}", "from 68 to 4092"},
+		{warewulf, "{device: e1.7, mtu: 9000}", "from 68 to 1500"},
+		{warewulf, "{device: bond0, mtu: 9000}\n   b: {device: e2, mtu: 1500, tags: {master: bond0}}", "b.mtu (n1)"},
+		{warewulf, "{device: e1, ipaddr: 10.9.0.2/24}", "a.ipaddr (n1)"},
+		{warewulf, "{device: 'e1:0', ipaddr: 10.9.0.2/24}", "a.ipaddr (n1)"},
+		{warewulf, "{hwaddr: '02:00:00:00:00:01', ipaddr: 10.9.0.2/24}", "a.ipaddr (n1)"},
+		{warewulf, "{device: e1, ipaddr6: 'fd00::1'}", "fd00::/64"},
+		{xcat, "nicips.e1:1=10.9.0.2", "nicips.e1:1 (n1)"},
+		{xcat, "nicips.e1=10.9.0.1|tbd", "further addresses in nicips.e1 (n1)"},
+		{xcat, "nicips.e1=10.9.0.1\n nicextraparams.e1=MTU=", "nicextraparams.e1 (n1)"},
+		{xcat + fabric, "mtu=65520", "mtu (b)"},
+		{xcat + fabric, "mtu=0", "mtu (b)"},
+	} {
+		t.Run(tc[1], func(t *testing.T) {
+			a := administrator{t, head}
+			defer a.try("undo")
+			a.imports(tc[0]+tc[1], tc[2])
+			a.luna("node get n1 BOOTIF", "10.9.0.1")
+		})
+	}
+}

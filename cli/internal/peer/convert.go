@@ -108,6 +108,7 @@ func (c *converter) member(n *node) *member {
 			reason := fmt.Sprintf("the file has no members for the %s, so it has no connection: set its members in the group", l.kind())
 			c.drop(n.name, value{key: "the members of " + l.name, line: cmp.Or(l.line, n.line)}, reason)
 		}
+		c.setMTU(n, l)
 		spec, has := inventory.InterfaceSpec{InterfaceSettings: l.settings}, inventory.Addresses{}
 		for _, a := range l.addresses {
 			switch net := c.place(n.name, a, l.name == inventory.BootIF && a.Is4()); {

@@ -158,8 +158,9 @@ func (c *converter) setNetwork(object string, n, from *network) {
 	}
 	search := strings.Join(strings.FieldsFunc(from.search.text, func(r rune) bool { return strings.ContainsRune(" ,;", r) }), " ")
 	set(from.search, "search", n.Search != "", n.Search == search, func() { n.Search = search })
-	mtu := c.parseNumber(from.mtu)
-	set(from.mtu, "mtu", n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })
+	if mtu := c.networkMTU(object, n, from.mtu); mtu > 0 {
+		set(from.mtu, "mtu", n.MTU != nil, n.MTU != nil && *n.MTU == mtu, func() { n.MTU = &mtu })
+	}
 	var ranges inventory.AddrRanges
 	if err := ranges.UnmarshalText([]byte(strings.ReplaceAll(from.dhcpRange.text, ";", ","))); err != nil {
 		c.fail(from.dhcpRange.line, "%s: %v", from.dhcpRange.key, err)

@@ -150,6 +150,7 @@ type link struct {
 	name      string
 	line      int
 	settings  inventory.InterfaceSettings
+	mtu       value     // not checked yet
 	addresses []address // at most one of each family
 	network   string    // name for a new network
 }

@@ -2,15 +2,16 @@ package peer
 
 // Reasons that several keys share. A reason has the effect on the node, and the counterpart in Luna.
 const (
-	noAddress = "the value has no effect, because the interface gets no such address"
-	noOverlay = "overlays are not in this file, so the node lacks their files: luna file add"
-	noKernel  = "the node boots the kernel in the field kernver of the osimage"
-	noLayout  = "the field disks of the group does not get this value, so it has no effect on the disks"
-	noAlias   = "these host names do not resolve: add aliases to the field include of the network"
-	noBuild   = "Luna does not build images, so the node has only what the imported tree has"
-	noServer  = "the heads serve the node in place of this server"
-	noBMCVLAN = "Luna does not set the VLAN of the BMC: set it in the BMC"
-	noState   = "this is a state of xCAT, which has no effect on the node"
+	noAddress       = "the value has no effect, because the interface gets no such address"
+	noSecondAddress = "an interface has one IPv4 and one IPv6 address, so the node does not get this alias"
+	noOverlay       = "overlays are not in this file, so the node lacks their files: luna file add"
+	noKernel        = "the node boots the kernel in the field kernver of the osimage"
+	noLayout        = "the field disks of the group does not get this value, so it has no effect on the disks"
+	noAlias         = "these host names do not resolve: add aliases to the field include of the network"
+	noBuild         = "Luna does not build images, so the node has only what the imported tree has"
+	noServer        = "the heads serve the node in place of this server"
+	noBMCVLAN       = "Luna does not set the VLAN of the BMC: set it in the BMC"
+	noState         = "this is a state of xCAT, which has no effect on the node"
 )
 
 // warewulfReasons are for the fields that the import cannot fill.

@@ -32,13 +32,11 @@ func (w *warewulf) links(n *node, f nodeFields) {
 		} else if slices.Contains(names, primary.text) {
 			d.primary = value{}
 		}
-		if slices.ContainsFunc(n.links, func(l *link) bool { return l.name == d.name }) {
-			w.fail(cmp.Or(d.device.line, n.line), "%s has two network devices with the name %s", n.name, d.name)
-		}
 		devices = append(devices, d)
-		n.links = append(n.links, d.link)
 	}
+	devices = w.onePerCard(n, devices)
 	for _, d := range devices {
+		n.links = append(n.links, d.link)
 		d.joinMaster(devices)
 	}
 	boot := bootDevice(devices)
@@ -146,13 +144,18 @@ func (w *warewulf) bootFrom(n *node, boot *netdev, devices []*netdev) {
 	setBootLink(n.links, boot.link)
 }
 
-// netdev reads a network device. The result is nil for a device that the node does not start.
+// netdev reads a network device. The result is nil for an alias, and for a device that the node does not start.
 func (w *warewulf) netdev(f nodeFields, name string) *netdev {
 	if onboot := f.take("onboot"); !onboot.isYes(true) {
 		f.dropRest(nil, "the device has onboot: false, and Luna starts all interfaces, so the node does not get the interface")
 		return nil
 	}
 	d := &netdev{rest: f, device: f.take("device"), hwaddr: f.take("hwaddr"), master: f.take("tags", "master")}
+	if strings.Contains(d.device.text, ":") { // such as eth0:1
+		d.device.ifUnused(noSecondAddress)
+		f.dropRest(nil, noSecondAddress)
+		return nil
+	}
 	d.hwaddr.ifUnused("the node does not boot from this card. Luna finds the interface by its name, which must be the name that the kernel gives to the card")
 	d.link = &link{name: cmp.Or(d.device.text, name), network: name, line: cmp.Or(d.device.line, d.hwaddr.line)}
 	for _, key := range []string{"primary", "default"} {
@@ -161,7 +164,7 @@ func (w *warewulf) netdev(f nodeFields, name string) *netdev {
 		}
 	}
 	d.readType(cmp.Or(f.take("type"), f.take("tags", "type")))
-	d.settings.MTU = w.useNumber(f.take("mtu"))
+	d.mtu = f.take("mtu")
 	if a, ok := w.address(cmp.Or(f.take("ipaddr"), f.take("ipcidr")), cmp.Or(f.take("netmask"), f.take("prefix")), f.take("gateway")); ok {
 		if w.isOld && a.bits == 0 {
 			a.bits = 24

@@ -3,6 +3,7 @@ package peer
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,7 +65,7 @@ func (x *xcat) cardBelow(n *node, links []*link, l *link) *link {
 	}
 	if l.canHaveMembers() || l.kind() == inventory.TypeVLAN {
 		x.drop(n.name, card, "the "+l.kind()+" "+l.name+" has no members, so its address goes to the plain card with the MAC address")
-		l.settings = inventory.InterfaceSettings{MTU: l.settings.MTU}
+		l.settings = inventory.InterfaceSettings{}
 	}
 	return l
 }
@@ -122,12 +123,16 @@ func defaultOptions(l *link, links []*link) string {
 	return "mode=802.3ad miimon=100"
 }
 
-// nic reads an interface. The result is nil for a type that Luna does not have.
+// nic reads an interface. The result is nil for an alias such as eth0:1, and for a type that Luna does not have.
 func (x *xcat) nic(o *stanza, name string) *link {
 	kind := o.take("nictypes." + name)
 	ips := o.take("nicips." + name)
 	devices := o.take("nicdevices." + name)
 	l := &link{name: name, line: cmp.Or(kind.line, ips.line)}
+	if strings.Contains(name, ":") {
+		x.drop(o.name, ips, noSecondAddress)
+		return nil
+	}
 	if !l.setType(kind.text) {
 		for _, v := range []value{kind, ips, devices} {
 			x.drop(o.name, v, "Luna has no such type of interfaces, so the node does not get the interface")
@@ -136,6 +141,10 @@ func (x *xcat) nic(o *stanza, name string) *link {
 	}
 	kind.use()
 	for _, v := range ips.words("|") {
+		if _, err := netip.ParseAddr(v.text); err != nil && len(l.addresses) > 0 {
+			x.drop(o.name, v.named("further addresses in "+v.key), "the alias is no IP address, so the node does not get it")
+			continue
+		}
 		a := address{Addr: x.parseAddr(v), from: v}
 		if slices.ContainsFunc(l.addresses, func(has address) bool { return has.Is4() == a.Is4() }) {
 			x.drop(o.name, v.named("further addresses in "+v.key), "an interface has one IPv4 and one IPv6 address")
@@ -181,7 +190,7 @@ func (x *xcat) extraParams(o *stanza, l *link) {
 		param := strings.Trim(strings.TrimPrefix(v.text, "BONDING_OPTS="), `"'`)
 		switch key, text, _ := strings.Cut(param, "="); {
 		case strings.EqualFold(key, "MTU"):
-			l.settings.MTU = x.useNumber(v.withText(text))
+			l.mtu = v.withText(text)
 		case l.kind() == inventory.TypeBond && slices.Contains(inventory.LinkOptions[inventory.TypeBond], key):
 			v.use()
 			options = append(options, param)
