@@ -112,3 +112,18 @@ func TestImportListsUnusableValues(t *testing.T) {
 		})
 	}
 }
+
+func TestImportReservesAddresses(t *testing.T) {
+	t.Parallel()
+	const source = "a:\n objtype=network\n net=10.9.0.0/24\n gateway=10.9.0.1\n tftpserver=10.9.0.2\n nameservers=10.9.0.254,192.0.2.1\n" +
+		"s:\n objtype=site\n master=10.9.0.3\nmn:\n objtype=node\n groups=__mgmtnode\n ip=10.9.0.4\nn1:\n objtype=node\n"
+	for _, exists := range []bool{false, true} {
+		a := newImportSite(t)
+		if exists {
+			a.luna("network add a network=10.9.0.0/24")
+		}
+		a.imports(source)
+		a.luna("node get n1 BOOTIF", "10.9.0.5")
+		a.imports("n2:\n objtype=node\n ip=10.9.0.2\n", "the reservation (n2)")
+	}
+}

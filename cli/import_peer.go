@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 
 	"github.com/clustervision/luna/api"
@@ -20,7 +21,11 @@ func importPeer(ctx context.Context, s *session, p *applying, name string, conte
 	if err != nil {
 		return err
 	}
-	r, err := peer.Read(name, content, peer.Options{Existing: existing, Group: group})
+	heads, err := addressesOfHeads(ctx, s)
+	if err != nil {
+		return err
+	}
+	r, err := peer.Read(name, content, peer.Options{Existing: existing, Group: group, Heads: heads})
 	if err != nil {
 		return err
 	}
@@ -40,7 +45,22 @@ func importPeer(ctx context.Context, s *session, p *applying, name string, conte
 		}
 		s.note("\nimported %s", view.Counted(r.Nodes, "node", "nodes"))
 	}
+	if peer.Recognize(content) == peer.Warewulf && len(r.WithoutDHCP) > 0 {
+		s.note("\nThe address of the old server is ipaddr in warewulf.conf. Unless it is the gateway or reserved, a node can get it:")
+		s.note("  luna network set %s reservedips+=ADDRESS", r.WithoutDHCP[0])
+	}
 	return tellNextSteps(ctx, s, r)
+}
+
+func addressesOfHeads(ctx context.Context, s *session) (all []netip.Addr, _ error) {
+	heads, err := s.Heads(ctx)
+	for _, h := range heads {
+		all = append(all, h.Address)
+		for _, p := range h.Addresses {
+			all = append(all, p.Addr())
+		}
+	}
+	return all, err
 }
 
 // tellNextSteps prints the commands that the imported nodes need before their first boot.

@@ -3,6 +3,7 @@ package peer
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -13,14 +14,15 @@ import (
 // ledger accounts for the values of a file. Reading a value does not count as its conversion: a value is in the list of losses,
 // unless the code that puts it into the result calls use. So a forgotten case gives a line in the list.
 type ledger struct {
-	declared map[string][]value // the values as the file has them, by object
-	reached  map[[2]string]bool // the keys and texts that an object has after inheritance
-	records  []*record
-	dropped  map[cause]*loss
+	declared  map[string][]value // the values as the file has them, by object
+	reached   map[[2]string]bool // the keys and texts that an object has after inheritance
+	mentioned map[netip.Addr]int // the first line of each IP address
+	records   []*record
+	dropped   map[cause]*loss
 }
 
 func newLedger() *ledger {
-	return &ledger{declared: map[string][]value{}, reached: map[[2]string]bool{}, dropped: map[cause]*loss{}}
+	return &ledger{declared: map[string][]value{}, reached: map[[2]string]bool{}, mentioned: map[netip.Addr]int{}, dropped: map[cause]*loss{}}
 }
 
 // value is a text from the file. The zero value is a missing field.
@@ -139,6 +141,7 @@ func (b *ledger) dropUnused() {
 
 // declare records a value of an object in the file.
 func (b *ledger) declare(kind, name string, v value) {
+	b.mention(v)
 	b.declared[kind+" "+name] = append(b.declared[kind+" "+name], v)
 }
 

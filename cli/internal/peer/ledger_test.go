@@ -37,6 +37,9 @@ const (
 // placeholder marks the value that a test changes.
 const placeholder = "PLACEHOLDER"
 
+// reservations do not count as the conversion of an address.
+var reservations = regexp.MustCompile(`,"reservedips":\[.*?\]`)
+
 // checkKeys requires for each key that its two values give different results, or that the list has the key or its object.
 func checkKeys(t *testing.T, object, prefix, keys string, fileWith func(key string) string) {
 	t.Helper()
@@ -57,7 +60,7 @@ func checkKeys(t *testing.T, object, prefix, keys string, fileWith func(key stri
 				return listed.MatchString(line) && (isLogin || !strings.Contains(line, "the login"))
 			}
 			if !slices.ContainsFunc(r.Dropped, isAboutKey) {
-				results = append(results, fmt.Sprint(string(r.JSON), r.Images))
+				results = append(results, fmt.Sprint(reservations.ReplaceAllString(string(r.JSON), ""), r.Images))
 			}
 		}
 		if len(results) == 2 && results[0] == results[1] {

@@ -20,7 +20,7 @@ const maxNetworks = 1000
 type network struct {
 	name   string
 	from   value
-	exists bool              // in the cluster. The import never changes such a network
+	exists bool              // in the cluster. The import changes only its reservations
 	inFile map[string]string // the fields that the file has; nil if the file does not use the network
 	inventory.NetworkSettings
 	// The following values of a declared network are not checked yet.
@@ -238,10 +238,13 @@ func (c *converter) listNewGateways(n *node) {
 	}
 }
 
-// addNetworks adds the new networks to the document.
+// addNetworks adds the new networks and the reservations to the document.
 func (c *converter) addNetworks() {
+	unused := c.unusedAddresses()
+	owners := c.existingOwners()
 	for _, n := range c.nets {
 		if n.exists {
+			c.changeReservations(n, c.toReserve(n, unused, owners))
 			continue
 		}
 		for a := range c.taken {
@@ -253,9 +256,10 @@ func (c *converter) addNetworks() {
 				n.Range, n.DHCP = nil, nil
 			}
 		}
-		// The name server gets the last address by default, which a node of the file may have.
+		n.Reserved = c.toReserve(n, unused, owners)
+		// The name server gets the last address by default, which a machine of the file may have.
 		_, last := inventory.Hosts(n.Prefix)
-		for a := last; c.taken[a].line > 0 || n.Range.Contains(a) || n.Gateway != nil && a == *n.Gateway; n.NSIP = a {
+		for a := last; c.taken[a].line > 0 || slices.Contains(n.Reserved, a) || n.Range.Contains(a) || n.Gateway != nil && a == *n.Gateway; n.NSIP = a {
 			a = a.Prev()
 		}
 		c.doc.Networks[n.name] = inventory.Given(n.NetworkSettings)

@@ -54,6 +54,8 @@ type Options struct {
 	Existing inventory.Document
 	// Group is an existing group. Nodes without an image get its osimage.
 	Group string
+	// Heads are the addresses of the heads, which cannot be reserved.
+	Heads []netip.Addr
 }
 
 // Result is a converted file.
