@@ -130,6 +130,7 @@ func TestMeanings(t *testing.T) {
 	const (
 		xcat    = "a:\n objtype=network\n net=10.0.0.0/24\nn1:\n objtype=node\n ip=10.0.0.1\n"
 		site    = "s:\n objtype=site\n domain=x.org\n"
+		old     = "WW_INTERNAL: 43\n"
 		devices = "nodes:\n n1:\n  network devices:\n"
 	)
 	disks := string(sample(t, "disks.conf"))
@@ -139,6 +140,14 @@ func TestMeanings(t *testing.T) {
 		{xcat + " groups=a+b,a-b\n", "", `"tags+":["a-b-2","a-b"]`},
 		{devices + "   b: {device: bond0}\n", "", "the members of bond0 (n1)"},
 		{devices + "   b: {device: bond0, hwaddr: '02:00:00:00:00:01'}\n   c: {device: e1, tags: {master: bond0}}\n", "", `"mac":"02:00:00:00:00:01"`},
+		{old + devices + "   a: {ipaddr: 10.0.0.1, netmask: 0.0.0.0, hwaddr: nil, device: '--'}\n", "", "10.0.0.0/24"},
+		{old + devices + "   a: {ipaddr: 10.0.0.1, ipcidr: 10.0.0.1/16}\n", "", "10.0.0.0/16"},
+		{old + devices + "   a: {ipaddr: 10.0.0.1}\n   b: {device: eth0.7}\n", "", `"eth0.7":{"parent":"BOOTIF"}`},
+		{old + devices + "   a: {onboot: 'false'}\n", "", "Warewulf 4.4 ignores this value"},
+		{old + devices + "   b: {device: bond0, tags: {mode: active-backup}}\n", "", "mode=active-backup"},
+		{old + devices, "", "net.naming-scheme=v238"},
+		{old + "nodes:\n n1: {kernel args: a -- b, kernel: {args: c}}\n", "", `"kernopts":"a -- b"`},
+		{"nodeprofiles: {p: {profiles: [q]}, q: {container name: x}}\nnodes:\n n1: {profiles: [p]}\n" + old, "", `"osimage":"default"`},
 		{xcat + " nictypes.bond0=bond\n", "", "the members of bond0 (n1)"},
 		{xcat + " nicdevices.bond0=ib0|ib1\n", "", "mode=active-backup"},
 		{xcat + " installnic=e2\n nicdevices.bond0=e1|e2\n nicextraparams=bond0!BONDING_OPTS=mode=1;primary=e2 MTU=9000\n", "", `["e1","BOOTIF"],"options":"mode=1 primary=BOOTIF","mtu":9000`},

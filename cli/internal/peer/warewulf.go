@@ -13,25 +13,24 @@ import (
 // warewulf reads a nodes.conf.
 type warewulf struct {
 	yamlReader
-	// isOld marks a file of a release before 4.6. These releases give the profile default to a node without profiles, and have a
-	// default netmask.
-	isOld    bool
 	profiles map[string]fields
 	unused   map[string]int // the lines of the profiles that no node has
 }
 
 func readWarewulf(s *site, text []byte) {
-	w := &warewulf{yamlReader: yamlReader{s, maxValues}, profiles: map[string]fields{}, unused: map[string]int{}}
+	w := &warewulf{yamlReader: yamlReader{site: s, budget: maxValues}, profiles: map[string]fields{}, unused: map[string]int{}}
 	nodes := &yaml.Node{}
-	w.pairs(w.parse(text), "the file", func(key, v *yaml.Node) {
+	top := w.parse(text)
+	w.readRelease(top)
+	w.pairs(top, "the file", func(key, v *yaml.Node) {
 		switch key.Value {
 		case "WW_INTERNAL":
-			w.isOld = true
 		case "nodes":
 			nodes = v
 		case "nodeprofiles":
 			w.pairs(v, "'nodeprofiles'", func(name, profile *yaml.Node) {
 				w.profiles[name.Value] = w.object("profile", name.Value, profile)
+				w.dropNestedProfiles(name.Value)
 				w.unused[name.Value] = name.Line
 			})
 		default:
@@ -103,6 +102,7 @@ func (w *warewulf) node(n *node, own fields) {
 	if n.image.text != "" {
 		w.trees[n.image.text] = path.Join("/var/lib/warewulf/chroots", n.image.text, "rootfs")
 	}
+	w.listOldDefaults(n, f)
 	var options []value
 	for _, v := range f.list("kernel", "args") {
 		options = append(options, v.kernelOptions()...)
@@ -137,6 +137,10 @@ func (w *warewulf) bmc(n *node, f nodeFields) {
 
 // address parses an address, which may have a prefix length.
 func (w *warewulf) address(ip, mask, gateway value) (address, bool) {
+	if mask.text == "0.0.0.0" { // a removed value
+		mask.use()
+		mask = value{}
+	}
 	if text, bits, ok := strings.Cut(ip.text, "/"); ok {
 		mask.ifUnused("the node gets the prefix length of its address")
 		ip.text = text

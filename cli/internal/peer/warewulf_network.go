@@ -42,7 +42,7 @@ func (w *warewulf) links(n *node, f nodeFields) {
 	boot := bootDevice(devices)
 	for _, d := range devices {
 		if d.kind() == inventory.TypeBond {
-			d.setBondOptions(w.isOld || d.isOldStyle)
+			d.setBondOptions(w.isOld && !w.before45 || d.isOldStyle)
 		}
 		d.rest.dropRest(deviceReasons, noField)
 		if d == boot {
@@ -54,6 +54,7 @@ func (w *warewulf) links(n *node, f nodeFields) {
 		}
 	}
 	if boot != nil {
+		w.nameBootCard(n, boot)
 		w.bootFrom(n, boot, devices)
 	}
 }
@@ -146,7 +147,7 @@ func (w *warewulf) bootFrom(n *node, boot *netdev, devices []*netdev) {
 
 // netdev reads a network device. The result is nil for an alias, and for a device that the node does not start.
 func (w *warewulf) netdev(f nodeFields, name string) *netdev {
-	if onboot := f.take("onboot"); !onboot.isYes(true) {
+	if !w.starts(f) {
 		f.dropRest(nil, "the device has onboot: false, and Luna starts all interfaces, so the node does not get the interface")
 		return nil
 	}
@@ -165,7 +166,13 @@ func (w *warewulf) netdev(f nodeFields, name string) *netdev {
 	}
 	d.readType(cmp.Or(f.take("type"), f.take("tags", "type")))
 	d.mtu = f.take("mtu")
-	if a, ok := w.address(cmp.Or(f.take("ipaddr"), f.take("ipcidr")), cmp.Or(f.take("netmask"), f.take("prefix")), f.take("gateway")); ok {
+	cidr := f.take("ipcidr")
+	ip := cmp.Or(f.take("ipaddr"), cidr)
+	mask := cmp.Or(f.take("netmask"), f.take("prefix"))
+	if bits, ok := strings.CutPrefix(cidr.text, ip.text+"/"); ok {
+		mask = cmp.Or(mask, cidr.withText(bits))
+	}
+	if a, ok := w.address(ip, mask, f.take("gateway")); ok {
 		if w.isOld && a.bits == 0 {
 			a.bits = 24
 		}
@@ -225,7 +232,7 @@ func (w *warewulf) networkTag(d *netdev, tag string) {
 // hashingModes are the modes of a bond in which xmit_hash_policy has an effect.
 var hashingModes = []string{"balance-xor", "2", "802.3ad", "4", "balance-tlb", "5"}
 
-// setBondOptions sets the options that Warewulf writes for NetworkManager. Before 4.6, the options are fixed.
+// setBondOptions sets the options that Warewulf writes for NetworkManager. In 4.5, the options are fixed.
 func (d *netdev) setBondOptions(isFixed bool) {
 	texts := map[string]string{"mode": "balance-rr", "miimon": "100"}
 	if isFixed {

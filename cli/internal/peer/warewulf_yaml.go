@@ -32,6 +32,7 @@ var oldKeys = map[string]string{
 // yamlReader converts YAML to fields.
 type yamlReader struct {
 	*site
+	release
 	budget int // of values. Aliases can multiply the values of a small file
 }
 
@@ -122,7 +123,12 @@ func isMapping(path []string) bool {
 func (r *yamlReader) object(kind, name string, n *yaml.Node) fields {
 	f := fields{}
 	r.flatten(n, nil, "a "+kind, func(path string, e entry) {
-		f[path] = e
+		if r.isOld && !e.isList && slices.Contains(oldUnsetWords, e.values[0].text) {
+			e.values[0].text = "UNSET"
+		}
+		if !r.isOld || !hasOldKey(f[path]) {
+			f[path] = e
+		}
 		for _, v := range e.values {
 			r.declare(kind, name, v)
 		}
