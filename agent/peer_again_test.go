@@ -42,11 +42,15 @@ nodes:
 		{"other profile", "", "[p]|[p, q]", "p p p", ""},
 		{"other image", "", "el9|el10", "p p p", ""},
 		{"no image", "node add x group=p", "image name: el9,|", "p p p", "boots the osimage el9"},
-		{"other image of most nodes", "", "n1: {|n1: {image name: b, |n2: {|n2: {image name: b, ", "p-2 p-2 p",
-			"the group (n[1-2]): the node moves from group p to p-2;osimage changes from el9 to b;root changes from disk to the default;loses the files /etc/x"},
+		{
+			"other image of most nodes", "", "n1: {|n1: {image name: b, |n2: {|n2: {image name: b, ", "p-2 p-2 p",
+			"the group (n[1-2]): the node moves from group p to p-2;osimage changes from el9 to b;root changes from disk to the default;loses the files /etc/x",
+		},
 		{"other login of a node", "", "n1: {|n1: {ipmi: {password: Hunter2b}, ", "p-2 p p", "the group (n1)"},
-		{"removed values", "", "comment: c,||site: x||, mtu: 9000||, b: {device: ib0}||DNS1: 10.9.0.9||username: u,||  n3|#|[p]|[r]|  p:|  r:", "p p p",
-			"comment (n1);variable site (n[1-2]);BOOTIF.mtu of group p;interface ib0 of group p;nameservers (cluster);bmcsetup of group p;the node (n3);tag p (n[1-2])"},
+		{
+			"removed values", "", "comment: c,||site: x||, mtu: 9000||, b: {device: ib0}||DNS1: 10.9.0.9||username: u,||  n3|#|[p]|[r]|  p:|  r:", "p p p",
+			"comment (n1);variable site (n[1-2]);BOOTIF.mtu of group p;interface ib0 of group p;nameservers (cluster);bmcsetup of group p;the node (n3);tag p (n[1-2])",
+		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			a := newImportSite(t)
