@@ -151,7 +151,8 @@ func (t *tableReader) hasNoNode(r row) bool {
 
 // add adds the node in a row, if the row has one.
 func (t *tableReader) add(r row, group string) error {
-	if r.blank() || t.isComment(r) && !r.hasAddress() {
+	mayBeNode := r.hasAddress() || len(r.cells) == len(t.columns) && r.cell(1) != ""
+	if r.blank() || t.isComment(r) && !mayBeNode {
 		return nil
 	}
 	if t.isComment(r) || t.hasNoNode(r) {

@@ -223,3 +223,10 @@ func TestHeadingsAndFormulas(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestCompleteRowAsCommentIsNamed(t *testing.T) {
+	_, notes, err := readNodes(t, "comment,name\n#2 PSU bad,a\n# remark\nok,b\n", TableOptions{})
+	if err != nil || !strings.HasSuffix(notes, "skipped lines: 2") {
+		t.Errorf("the notes are %q (%v)", notes, err)
+	}
+}
