@@ -39,12 +39,13 @@ nodes:
 		{"renamed group", "group rename p mine", "", "mine mine mine", ""},
 		{"moved node", "group add mine osimage=el9 BOOTIF=cluster;node set n2 group=mine", "", "p mine p", ""},
 		{"added node", "node add x group=p;group set p kernopts+=nosmt", "site: x|site: y", "p p p", "kernopts nosmt of group p (n[1-3]);the node (x)"},
+		{"renamed osimage", "osimage rename el9 rocky", "", "p p p", "no difference"},
 		{"other profile", "", "[p]|[p, q]", "p p p", ""},
 		{"other image", "", "el9|el10", "p p p", ""},
 		{"no image", "node add x group=p", "image name: el9,|", "p p p", "boots the osimage el9"},
 		{
 			"other image of most nodes", "", "n1: {|n1: {image name: b, |n2: {|n2: {image name: b, ", "p-2 p-2 p",
-			"the group (n[1-2]): the node moves from group p to p-2;osimage changes from el9 to b;root changes from disk to the default;loses the files /etc/x",
+			"the group (n[1-2]): the node moves from group p to p-2;osimage changes from el9 to b;root changes from disk to the default;it becomes diskless;loses the files /etc/x",
 		},
 		{"other login of a node", "", "n1: {|n1: {ipmi: {password: Hunter2b}, ", "p-2 p p", "the group (n1)"},
 		{
@@ -130,4 +131,43 @@ func TestImportReservesAddresses(t *testing.T) {
 		a.luna("node get n1 BOOTIF", "10.9.0.5")
 		a.imports("n2:\n objtype=node\n ip=10.9.0.2\n", "the reservation (n2)")
 	}
+}
+
+func TestImportReservesFileServer(t *testing.T) {
+	t.Parallel()
+	a := newImportSite(t)
+	a.imports("nodes:\n n1: {network devices: {a: {ipaddr: 10.9.0.2/24}}, resources: {fstab: [{spec: '10.9.0.1:/home', file: /home}]}}")
+	a.luna("node add n2 group=default")
+	a.luna("node get n2 BOOTIF", "10.9.0.3")
+}
+
+func TestImportAgainWithDisks(t *testing.T) {
+	t.Parallel()
+	node := func(number, wipe string) string {
+		return strings.NewReplacer("N", number, "WIPE", wipe).Replace(`
+ nN:
+  network devices: {a: {ipaddr: 10.9.0.N/24}}
+  disks: {/dev/sda: {wipe_table: WIPE, partitions: {s: {number: '1', should_exist: true}}}}
+  filesystems: {/dev/disk/by-partlabel/s: {format: xfs, path: /s, wipe_filesystem: WIPE}}`)
+	}
+	a := newImportSite(t)
+	a.imports("nodes:" + node("1", "true"))
+	a.imports("nodes:" + node("2", "true"))
+	a.luna("node get n2 group -o json", `"default"`)
+	a.imports("nodes:"+node("1", "false")+node("2", "false"), "These fields decide which disks a boot erases")
+	out := a.imports("nodes:"+node("1", "false")+node("2", "true"), "the group (n1)", "the new group has no disks")
+	if strings.Contains(out, "differ from the file") || strings.Contains(out, "has no partscript") {
+		t.Errorf("the list has a difference that does not exist:\n%s", out)
+	}
+}
+
+func TestImportAgainKeepsPageCountWithSize(t *testing.T) {
+	t.Parallel()
+	const source = "nodeprofiles:\n p: {kernel: {args: [hugepagesz=1G, hugepages=16, hugepagesz=2M, hugepages=512]}}\n" +
+		"nodes:\n n1: {profiles: [p], network devices: {a: {ipaddr: 10.9.0.2/24}}}"
+	a := newImportSite(t)
+	a.imports(source)
+	a.luna("node add x group=p")
+	a.imports(strings.Replace(source, "=16", "=32", 1), "kernopts hugepages=16 of group p")
+	a.luna("node get n1 kernopts", "hugepagesz=1G hugepages=32")
 }

@@ -174,19 +174,39 @@ func (c *converter) osimage(n *member) string {
 		name = cmp.Or(c.Existing.Groups[c.Group].Value.OSImage, c.Existing.Groups[n.oldGroup].Value.OSImage, "default")
 		c.drop(n.name, value{key: "the image", line: n.line}, "the file has none, so the node boots the osimage "+name)
 	}
+	name = c.presentImage(name)
 	if c.lines["osimages/"+name] > 0 {
 		return name
 	}
 	c.lines["osimages/"+name] = cmp.Or(n.image.line, n.line)
 	c.images = append(c.images, Image{name, c.trees[n.image.text]})
 	if _, exists := c.Existing.OSImages[name]; !exists {
-		directory := inventory.DefaultClusterSettings().Path
-		if c.Existing.Cluster != nil {
-			directory = cmp.Or(c.Existing.Cluster.Value.Path, directory)
-		}
-		c.doc.OSImages[name] = inventory.Given(inventory.OSImageSettings{Path: path.Join(directory, "os", name)})
+		c.doc.OSImages[name] = inventory.Given(inventory.OSImageSettings{Path: c.treeOf(name)})
 	}
 	return name
+}
+
+// treeOf returns the path that an import gives to a new osimage.
+func (c *converter) treeOf(image string) string {
+	directory := inventory.DefaultClusterSettings().Path
+	if c.Existing.Cluster != nil {
+		directory = cmp.Or(c.Existing.Cluster.Value.Path, directory)
+	}
+	return path.Join(directory, "os", image)
+}
+
+// presentImage returns the name that an imported osimage has now. A renamed osimage keeps its path.
+func (c *converter) presentImage(image string) string {
+	if _, exists := c.Existing.OSImages[image]; exists {
+		return image
+	}
+	tree := c.treeOf(image)
+	for name, p := range c.Existing.OSImages {
+		if p.Value.Path == tree {
+			return name
+		}
+	}
+	return image
 }
 
 // completeBootNetworks selects a network for the nodes without a boot address: the network of most nodes.

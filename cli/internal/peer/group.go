@@ -29,10 +29,14 @@ func (c *converter) addGroup(name string, members []*member) {
 		for shared < min(len(options), len(m.options)) && m.options[shared].text == options[shared] {
 			shared++
 		}
+		if shared > 0 && shared < len(m.options) && strings.HasPrefix(m.options[shared].text, "hugepages=") && shared < len(options) {
+			shared-- // the count needs its size
+		}
 		useAll(m.options...)
 		c.addNode(m, name, m.options[shared:], own)
 		if storageOf(group) != m.storage {
-			c.drop(name, value{key: "the use of disks", line: m.line}, "the existing group keeps its fields root and disks, which differ from the file: luna group show "+name)
+			c.drop(name, value{key: "the use of disks", line: m.line}, "the existing group keeps its fields root and disks, which differ from the file. "+
+				"These fields decide which disks a boot erases: luna group show "+name)
 		}
 	}
 	c.listMoves(name, group, members)
@@ -89,7 +93,7 @@ func (c *converter) vacated(members []*member) map[string][]string {
 func storageOf(g inventory.GroupSpec) storage {
 	s := storage{rootOnDisk: g.Root != nil && *g.Root == "disk"}
 	if g.Disks != nil {
-		s.layout = *g.Disks
+		s.layout = strings.TrimSpace(*g.Disks)
 	}
 	return s
 }

@@ -45,6 +45,9 @@ func groupValues(g inventory.GroupSpec) map[string]string {
 	for _, key := range []string{"interfaces", "vars", "comment"} {
 		delete(values, key)
 	}
+	maps.DeleteFunc(values, func(_, text string) bool {
+		return text == inventory.DefaultPartScript || text == inventory.DefaultPostScript
+	})
 	for name, p := range g.Interfaces {
 		values["interface "+name] = fmt.Sprint(valuesOf(p.Value))
 	}

@@ -159,7 +159,7 @@ func TestMeanings(t *testing.T) {
 		{string(sample(t, "bond-4.5.conf")), `"networks":{"old":{"network":"10.40.0.0/24"}}`, `"domain":null`},
 		{disks, `"groups":{"scratch-2":{"root":"disk"}}`, `node kept {"group":"scratch-3"`},
 		{disks, `"groups":{"scratch":{}},"nodes":{"erased":{"group":"scratch"}}`, "the existing group keeps its fields"},
-		{strings.Replace(disks, "    disks:\n", "    disks:\n      /dev/nvme1n1: {wipe_table: false}\n", 1), "", "nvme0n1 (erased): Luna does not touch"},
+		{strings.Replace(disks, "    disks:\n", "    disks:\n      /dev/nvme1n1: {wipe_table: false}\n", 1), "", "nvme0n1 (erased): the import sets no layout"},
 	} {
 		var o Options
 		if err := json.Unmarshal([]byte("{"+strings.TrimSuffix(`"luna":1,`+tc.existing, ",")+"}"), &o.Existing); err != nil {

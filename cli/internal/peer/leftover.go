@@ -84,8 +84,10 @@ func (c *converter) leftInGroup(m *member) (keys []string) {
 	}
 	for _, option := range kernopts.Split(has.KernOpts) {
 		if c.usedGroups[m.group] && !hasText(m.options, option) {
-			name, _, _ := kernopts.Parse(option)
-			keys = append(keys, "kernopts "+name)
+			if name, _, _ := kernopts.Parse(option); secretName.MatchString(name) {
+				option = name
+			}
+			keys = append(keys, "kernopts "+option)
 		}
 	}
 	for name, p := range has.Interfaces {

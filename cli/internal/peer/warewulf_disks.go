@@ -39,13 +39,13 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 			texts = append(texts, p.text)
 		}
 		set := fmt.Sprintf("{match: {%s}, partitions: [%s]}", d.match, strings.Join(texts, ", "))
-		layout := n.storage.layout + "- " + set + "\n"
+		layout := strings.TrimSpace(n.storage.layout + "\n- " + set) // as the heads store it
 		at := slices.IndexFunc(d.values, func(v value) bool { return v.line > 0 })
 		if at < 0 {
 			continue
 		}
 		whole := value{key: "disks." + device, line: d.values[at].line}
-		const untouched = "Luna does not touch or mount the disk, so files below its mount points go into memory. "
+		const untouched = "the import sets no layout for the disk. Without a layout, Luna does not touch or mount the disk, so files below its mount points go into memory. "
 		switch _, err := disklayout.Parse(layout); {
 		case err != nil:
 			_, reason, _ := strings.Cut(err.Error(), ": ")

@@ -161,12 +161,27 @@ func (r *yamlReader) flatten(n *yaml.Node, parent []string, what string, add fun
 			// A value with further levels has no text, so it can only be dropped.
 			if item = resolved(item); r.spend(item) && item.Tag != "!!null" && item.Value+item.Tag != "!!str" && (item.Kind == yaml.ScalarNode || len(item.Content) > 0) {
 				e.values = append(e.values, value{text: item.Value, key: label, line: key.Line})
+				r.mentionInside(item, label)
 			}
 		}
 		if len(e.values) > 0 {
 			add(strings.Join(path, sep), e)
 		}
 	})
+}
+
+// mentionInside records the addresses in the further levels of a value, such as the servers in resources.fstab.
+func (r *yamlReader) mentionInside(n *yaml.Node, label string) {
+	for i, child := range n.Content {
+		key := label
+		if n.Kind == yaml.MappingNode && i%2 == 1 {
+			key += "." + n.Content[i-1].Value
+		}
+		if r.spend(child) {
+			r.mention(value{text: child.Value, key: key, line: child.Line})
+			r.mentionInside(child, key)
+		}
+	}
 }
 
 // merge adds the entries of a profile or a node. Lists are appended, and scalars are replaced.
