@@ -66,7 +66,7 @@ type run struct {
 	refused map[string]error    // accounts, by name
 	keys    map[string][]string // of the users, by resolved key file
 	held    map[string]string   // see Options.Held
-	links   map[string]string   // see plannedLinks
+	links   map[string]string   // see planLinks
 	queue   []queued
 
 	hasDirectory func() bool // the node also gets users from a directory service
@@ -81,7 +81,6 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	}
 	r := &run{Options: o, setup: setup, placed: map[string]bool{}, refused: map[string]error{}, keys: map[string][]string{}}
 	r.hasDirectory = sync.OnceValue(func() bool { return hasDirectory(r) })
-	r.mountPoints = sync.OnceValue(func() mountPoints { return findMountPoints(future{r}) })
 	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}, made: map[string]bool{}, guard: r.login.guard}
 	var err error
 	if r.mounts, err = sys.Mounts(); err != nil {
@@ -100,13 +99,14 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	}
 	r.held = heldAtStart(r)
 	r.login = findLogin(r)
-	r.links = plannedLinks(r)
 	if r.lost != nil {
 		return Result{}, r.lost
 	}
 	h := homes{r}
 	steps := []func(){
-		merger{r}.mergeAccounts, r.removeFiles, h.locateAll, h.leave, h.make, r.writeFiles, h.mergeKeys, r.flush,
+		r.planLinks, merger{r}.mergeAccounts, r.removeFiles,
+		r.planLinks, // a removed link may have been in the path of another link
+		h.locateAll, h.leave, r.clearPlaces, h.make, r.writeFiles, h.mergeKeys, r.flush,
 		r.login.report, h.checkShells,
 		func() { r.prune(func(string) bool { return true }) }, // before a reload command can mount a file system
 		r.reload, r.finish,

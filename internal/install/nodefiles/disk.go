@@ -86,7 +86,7 @@ var errNotLocal = errors.New("no local file system with write access")
 // above "/", and only links of root in directories of root are followed.
 func (d *disk) resolve(p string, last bool) (string, error) { return d.resolveWith(nil, p, last) }
 
-// resolveWith is resolve with further links of root, which replace everything but directories.
+// resolveWith is resolve with further links of root, which replace the present files.
 func (d *disk) resolveWith(planned map[string]string, p string, last bool) (string, error) {
 	for {
 		at, known, err := d.walk(planned, p, last)
@@ -129,7 +129,7 @@ func (d *disk) walk(planned map[string]string, p string, last bool) (_ string, k
 		}
 		info, ok := d.known[next]
 		target := planned[next]
-		if target != "" && info.Kind != Directory {
+		if target != "" {
 			info.Kind = Link
 		}
 		switch {
@@ -139,7 +139,7 @@ func (d *disk) walk(planned map[string]string, p string, last bool) (_ string, k
 		case info.Kind == Missing && fromLink:
 			return "", true, elsewhere{fmt.Errorf("the link %s leads to a missing directory", link)}
 		case info.Kind == Link:
-			if !d.ofRoot(next) || !d.ofRoot(at) {
+			if target == "" && !d.ofRoot(next) || !d.ofRoot(at) {
 				return "", true, fmt.Errorf("%s is a symbolic link that a user can change, and Luna does not follow such links", next)
 			}
 			var err error

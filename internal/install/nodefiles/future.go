@@ -3,6 +3,8 @@ package nodefiles
 import (
 	"path"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/internal/install/plan"
 )
@@ -10,18 +12,30 @@ import (
 // future reads the configuration that a node has after the run. So a sync decides as a boot does.
 type future struct{ *run }
 
-// plannedLinks returns the targets of the links of root in the setup, by resolved path. A link of the login cannot change.
-func plannedLinks(r *run) map[string]string {
-	links := map[string]string{}
+// planLinks collects the targets of the links of root in the setup, by resolved path. The mount points depend on these links.
+func (r *run) planLinks() {
+	r.links = map[string]string{}
 	for _, f := range r.setup.Files {
 		if f.Link == "" || !slices.Contains([]string{"", "0", rootUser}, f.Owner) {
 			continue
 		}
-		if p, err := r.resolve(f.Path, false); err == nil && r.login.links[p] == "" {
-			links[p] = f.Link
+		if p, err := r.resolve(f.Path, false); err == nil && r.canBecomeLink(p) {
+			r.links[p] = f.Link
 		}
 	}
-	return links
+	r.mountPoints = sync.OnceValue(func() mountPoints { return findMountPoints(future{r}) })
+}
+
+// canBecomeLink reports whether the run can clear a resolved path. The way to the key of the login cannot change.
+func (r *run) canBecomeLink(p string) bool {
+	isBelow := func(f plan.File) bool { return strings.HasPrefix(f.Path, p+"/") }
+	switch {
+	case r.login.links[p] != "" || strings.HasPrefix(r.login.file+"/", p+"/"):
+		return false
+	case r.stat(p).Kind == Directory:
+		return !slices.ContainsFunc(r.setup.Files, isBelow) && homes{r}.onlyOfLuna(p)
+	}
+	return true
 }
 
 // locate resolves the path of a directory.

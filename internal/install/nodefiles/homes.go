@@ -47,18 +47,11 @@ func (r homes) locateAll() {
 		paths = append(paths, home+keyFile)
 	}
 	r.prefetch(paths, false)
-	first := map[string]*user{} // by home
 	for i := range r.users {
-		u := &r.users[i]
-		u.err = r.locate(u)
-		if u.dirs != nil && (r.stat(u.dirs[0]).Kind == Missing || r.record.Dirs[u.dirs[0]]) {
-			first[u.dirs[0]] = cmp.Or(first[u.dirs[0]], u)
-			if other := first[u.dirs[0]]; other.uid != u.uid {
-				u.dirs = nil
-				u.keyFile = ""
-				u.err = u.takenBy(other.name)
-			}
-		}
+		r.users[i].err = r.locate(&r.users[i])
+	}
+	r.settleClaims()
+	for _, u := range r.users {
 		if u.keyFile != "" {
 			r.keys[u.keyFile] = append(r.keys[u.keyFile], u.keys...) // users can share a home
 		}
@@ -78,13 +71,19 @@ func (r homes) locate(u *user) error {
 	if err != nil {
 		return err
 	}
+	if u.uid != 0 && r.isOfRoot(home) {
+		if len(u.keys) == 0 { // such as the user operator of RHEL
+			return nil
+		}
+		return takenBy(rootUser, u.home)
+	}
 	info := r.stat(home)
 	if !u.mayLogIn() && (info.Kind == Missing || r.record.Dirs[home]) {
 		return nil
 	}
 	if r.record.Dirs[home] && info.UID != u.uid {
-		if i := slices.IndexFunc(r.setup.Accounts, func(a plan.Account) bool { return owns(a, u.home, info) }); i >= 0 {
-			return u.takenBy(r.setup.Accounts[i].Name)
+		if i := slices.IndexFunc(r.setup.Accounts, func(a plan.Account) bool { return r.owns(a, home) }); i >= 0 {
+			return takenBy(r.setup.Accounts[i].Name, u.home)
 		}
 	}
 	u.dirs = []string{home}
@@ -104,13 +103,13 @@ func (r homes) locate(u *user) error {
 	return err
 }
 
-// owns reports whether an existing directory is the home of an account.
-func owns(a plan.Account, home string, info Info) bool {
-	return info.Kind == Directory && a.UID != nil && *a.UID == int(info.UID) && path.Clean(cmp.Or(a.Home, "/home/"+a.Name)) == path.Clean(home)
-}
-
-func (u *user) takenBy(other string) error {
-	return fmt.Errorf("%s is the home of '%s': give each user an own home", u.home, other)
+// owns reports whether a resolved path is the existing home of an account.
+func (r homes) owns(a plan.Account, home string) bool {
+	if info := r.stat(home); info.Kind != Directory || a.UID == nil || *a.UID != int(info.UID) {
+		return false
+	}
+	own, _ := future(r).locate(cmp.Or(a.Home, "/home/"+a.Name))
+	return own == home
 }
 
 // onlyOfLuna reports whether Luna has made everything at and below a resolved path. Only such a directory can get another owner.

@@ -3,10 +3,12 @@ package nodefiles
 import (
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/authkeys"
 )
 
-// keySums has the short checksums of the lines that Luna has written to a key file, sorted. With them, a run finds the lines after a
-// sort or an editor has moved them away from their comments.
+// keySums has the short checksums of the lines that Luna has written to a key file, and of their bare keys, sorted. With them, a run
+// finds the lines after a sort or an editor has moved them away from their comments.
 type keySums []string
 
 func lineSum(line string) string { return sum([]byte(strings.TrimSpace(line)))[:16] }
@@ -14,6 +16,14 @@ func lineSum(line string) string { return sum([]byte(strings.TrimSpace(line)))[:
 func sumsOf(text string) (sums keySums) {
 	for line := range strings.Lines(text) {
 		sums = append(sums, lineSum(line))
+	}
+	return sums.with(bareSums(text))
+}
+
+// bareSums returns the sums of the keys in a text, without options and comments.
+func bareSums(text string) (sums keySums) {
+	for _, line := range authkeys.Parse(text) {
+		sums = append(sums, lineSum("key "+line.Key))
 	}
 	return sums.with(nil)
 }
@@ -46,12 +56,13 @@ func (s keySums) withoutMoved(text string) string {
 	if len(s) == 0 {
 		return text
 	}
+	before, block, after := splitKeys(text)
 	ours := s.with(sumsOf(beginKeys + endKeys))
+	ours = slices.DeleteFunc(ours, bareSums(block).has) // a different second line for a key is the user's own
 	others := func(part string) string {
 		lines := slices.Collect(strings.Lines(part))
-		lines = slices.DeleteFunc(lines, func(line string) bool { return ours.has(lineSum(line)) })
+		lines = slices.DeleteFunc(lines, func(line string) bool { return slices.ContainsFunc(sumsOf(line), ours.has) })
 		return strings.Join(lines, "")
 	}
-	before, block, after := splitKeys(text)
 	return joinKeys(others(before), block, others(after))
 }

@@ -18,6 +18,7 @@ func TestMovedKeyIsRemoved(t *testing.T) {
 		own + beginKeys + keyA,
 		keyA + "\n" + own,
 		own + block + block,
+		beginKeys + endKeys + own + "no-pty " + keyA + " edited\n",
 		own + strings.ReplaceAll(block, "\n", "\r\n"),
 		own + beginKeys + keyB + "\n" + endKeys + keyA + "\n",
 	} {

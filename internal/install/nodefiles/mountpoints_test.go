@@ -97,6 +97,8 @@ func TestLinksToHomes(t *testing.T) {
 	toHome := plan.File{Path: "/users", Link: "/home"}
 	setups := []plan.Setup{
 		{},
+		with(),
+		with(plan.File{Path: "/users/alice", Link: "/data"}),
 		with(toHome),
 		with(plan.File{Path: "/users", Link: "data"}),
 		with(plan.File{Path: "/users", Link: "/missing"}),

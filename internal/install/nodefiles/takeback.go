@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// removeFiles takes back the files that the setup no longer has.
-func (r *run) removeFiles() {
+// keptPaths returns the paths of the files that the node has after the run.
+func (r *run) keptPaths() map[string]bool {
 	keep := map[string]bool{}
 	for _, f := range r.setup.Files {
 		keep[f.Path] = true
@@ -17,8 +17,19 @@ func (r *run) removeFiles() {
 	for _, p := range r.setup.Unrendered {
 		keep[p] = true
 	}
+	return keep
+}
+
+// removeFiles takes back the files that the setup no longer has.
+func (r *run) removeFiles() {
+	keep := r.keptPaths()
 	r.takeBack(func(_ string, f *fileRecord) bool { return !keep[f.Path] })
-	r.prune(func(dir string) bool { // a file takes the place of a directory
+}
+
+// clearPlaces removes the unused directories of Luna whose place a file takes.
+func (r *run) clearPlaces() {
+	keep := r.keptPaths()
+	r.prune(func(dir string) bool {
 		for dir != path.Dir(dir) && !keep[dir] {
 			dir = path.Dir(dir)
 		}
