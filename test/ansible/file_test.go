@@ -35,7 +35,9 @@ func TestAccessOfSource(t *testing.T) {
 		{"/g", "program", "", "<nil> 0755 false", ""},
 		{"/h", "public", `"secret":true`, "<nil> <nil> true", ""},
 		{"/i", "acl", "", "<nil> 0600 true", ""},
-		{"/j", "closed/f", "", "<nil> <nil> false", ""},
+		{"/j", "closed/f", "", "<nil> <nil> false", "closed, but this directory does not protect"},
+		{"/k", "public", `"mode":644`, "<nil> 644 false", ""},
+		{"/l", "public", `"mode":440`, "<nil> 440 false", ""},
 		{"/etc/closed/f", "closed/f", "", "<nil> 0600 true", ""},
 		{"/etc/team/f", "team/f", "", "root:daemon 0640 true", ""},
 	}
@@ -55,6 +57,24 @@ func TestAccessOfSource(t *testing.T) {
 		}
 		if second := results[2*i+1]; second.Changed || second.Failed {
 			t.Errorf("%v: the second run: %s", c, second.words())
+		}
+	}
+}
+
+// TestModeWithoutQuotes: YAML gives a module the value of an octal number, and not its digits.
+func TestModeWithoutQuotes(t *testing.T) {
+	s, p := newSite(t, "ansq", 1)
+	tasks := []map[string]any{{"luna_cluster": map[string]any{"frontend_address": s.Heads[0].Addr.String()}}}
+	for _, mode := range []int{0o400, 0o640, 0o644, 0o770} {
+		file := map[string]any{"content": "a", "mode": mode}
+		tasks = append(tasks,
+			map[string]any{"luna_file": map[string]any{"name": "/a", "content": "a", "mode": mode}},
+			map[string]any{"luna_document": map[string]any{"document": map[string]any{"files": map[string]any{"/a": file}}}},
+		)
+	}
+	for i, r := range p.playTasks(tasks)[1:] {
+		if !r.Failed || !strings.Contains(r.words(), "quotes") {
+			t.Errorf("%v: %s", tasks[i+1], r.words())
 		}
 	}
 }

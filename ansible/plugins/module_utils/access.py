@@ -7,7 +7,9 @@ import pwd
 import re
 import struct
 from pathlib import Path
-from typing import Any, Callable, List
+from typing import Any, Callable, List, Optional
+
+from ansible_collections.clustervision.luna.plugins.module_utils.head import Refused
 
 ACCOUNT = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,30}[A-Za-z0-9_.$-]?")
 
@@ -73,6 +75,17 @@ def counterparts(source: Path, target: Path) -> List[Path]:
     return found
 
 
+def closed_parent(source: Path) -> Optional[Path]:
+    """Return a closed directory above a source, unless the administrator works in this directory."""
+    own = [Path.cwd(), *Path.cwd().parents, Path(os.environ.get("HOME", "/"))]
+    for directory in source.parents:
+        if directory in own:
+            break
+        if not Access(directory).mode & 0o001:
+            return directory
+    return None
+
+
 def access_on_nodes(source: Path, target: Path) -> Access:
     """Return the access for the copy of a source. Both paths are absolute. The working copy of a person belongs to root."""
     own = Access(source)
@@ -86,3 +99,12 @@ def access_on_nodes(source: Path, target: Path) -> Access:
             result.gid = 0
             result.mode &= 0o770 | result.mode >> 3  # the members of the former group are now other users
     return result
+
+
+def check_numeric_mode(name: str, mode: Any) -> None:
+    """Refuse a number whose digits are no usual mode. YAML converts 0640 to 416, which lets all users write."""
+    if not isinstance(mode, int) or mode <= 0 or 600 <= mode <= 777:
+        return
+    user, group, others = (int(digit) for digit in ("%03d" % mode)[-3:])
+    if not user & 4 or group & ~user or others & ~group:
+        raise Refused("invalid", "the mode of file '%s' is the number %d, which YAML also makes of 0%o: write the mode in quotes" % (name, mode, mode))

@@ -116,6 +116,7 @@ users:
 import ipaddress
 import re
 
+from ansible_collections.clustervision.luna.plugins.module_utils.access import check_numeric_mode
 from ansible_collections.clustervision.luna.plugins.module_utils.fields import FIELDS
 from ansible_collections.clustervision.luna.plugins.module_utils.head import Refused
 from ansible_collections.clustervision.luna.plugins.module_utils.node import INTERFACES, node_document
@@ -230,6 +231,10 @@ class Document(Task):
 
     def body(self):
         """Return the document for the head."""
+        files = (self.module.params["document"] or {}).get("files")
+        for name, fields in files.items() if isinstance(files, dict) else ():
+            if isinstance(fields, dict):
+                check_numeric_mode(name, fields.get("mode"))
         document = typed("", self.module.params["document"] or {})  # module.params, because an empty text has an effect in a document
         document.setdefault("luna", 1)
         entries = [(node["name"], node_document(self, node)) for node in self.params["nodes"] or []]

@@ -25,6 +25,8 @@ options:
       - If not all users can read the source, a file without a mode gets the mode and the owner of the source, and is secret.
         O(mode), O(owner) and O(secret) have priority.
     type: path
+  mode:
+    type: raw
   secret_content:
     description: Content of a secret file. Unlike O(content), the value stays out of the logs of Ansible.
     type: str
@@ -73,7 +75,7 @@ import re
 from pathlib import Path
 from typing import Any, Dict
 
-from ansible_collections.clustervision.luna.plugins.module_utils.access import access_on_nodes
+from ansible_collections.clustervision.luna.plugins.module_utils.access import access_on_nodes, check_numeric_mode, closed_parent
 from ansible_collections.clustervision.luna.plugins.module_utils.task import Task
 
 MAX_SIZE = 1 << 20  # bytes, as on the heads
@@ -114,6 +116,9 @@ def access_fields(task: Task, given: Dict[str, Any]) -> Dict[str, Any]:
     is_too_open = default & ~access.mode & 0o044
     if old and not is_too_open:
         return {}
+    closed = closed_parent(source)
+    if closed and default & access.mode & 0o004:
+        task.module.warn("not all users can enter %s, but this directory does not protect file '%s' on the nodes: set `secret: true`" % (closed, task.name))
     mode = access.mode & (default | (default & 0o444) >> 2)  # the default, and execution by its readers
     fields: Dict[str, Any] = {}
     if mode != default:
@@ -129,11 +134,14 @@ def access_fields(task: Task, given: Dict[str, Any]) -> Dict[str, Any]:
 
 def main() -> None:
     """Run the module."""
-    task = Task("file", dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False)),
+    task = Task("file", dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False), mode=dict(type="raw")),
                 mutually_exclusive=[("content", "src", "secret_content")])
 
     def present() -> None:
         fields = task.fields()
+        if fields.get("mode") is not None:
+            check_numeric_mode(task.name, fields["mode"])
+            fields["mode"] = str(fields["mode"])
         if task.params["src"]:
             fields["content"] = content_of(task, task.params["src"])
             fields = {**access_fields(task, fields), **fields}
