@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/crypto/ssh"
 
@@ -84,8 +85,9 @@ func (k *Keys) add(name, text, open, known string) (added bool) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
-		if err != nil || strings.ContainsFunc(line, breaksLine) {
+		key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
+		line = strings.ToValidUTF8(line, "?") // only a comment may change
+		if err != nil || !utf8.ValidString(strings.Join(options, ",")) || strings.ContainsFunc(line, breaksLine) {
 			invalid = append(invalid, i+1)
 		} else if !slices.Contains(k.Lines, line) && !strings.Contains(known, base64.StdEncoding.EncodeToString(key.Marshal())) {
 			k.Lines = append(k.Lines, line)
@@ -138,5 +140,5 @@ func readKeyFile(name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", name, err)
 	}
-	return strings.ToValidUTF8(textfile.Plain(string(b)), "?"), nil
+	return textfile.Plain(string(b)), nil
 }
