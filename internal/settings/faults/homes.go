@@ -20,14 +20,14 @@ func ofHomes(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		return plain(warning, fmt.Sprintf("users '%s' and '%s' have the same home %s, but a node gives a local home and its SSH keys to only one uid: "+
-			"set another home, or the shell /sbin/nologin", first[home], a.Name, home))
+			"set another home", first[home], a.Name, home))
 	})
 }
 
-// loginHome returns the home of a user. The result is "" if the user cannot log in, or if only the osimage knows the home.
+// loginHome returns the home of a user. The result is "" if the user has neither keys nor a login shell, or if only the osimage knows the home.
 func loginHome(a *inventory.Account) string {
 	switch {
-	case a.Shell != nil && slices.Contains([]string{"nologin", "false", "true"}, path.Base(*a.Shell)):
+	case len(a.Keys()) == 0 && a.Shell != nil && slices.Contains([]string{"nologin", "false", "true"}, path.Base(*a.Shell)):
 		return ""
 	case a.Home != nil:
 		return *a.Home

@@ -14,6 +14,7 @@ func TestSharedHome(t *testing.T) {
 		`"uid":2001,"home":"/root"`:                             true,
 		`"uid":2001,"home":"/home/bob","shell":"/sbin/nologin"`: false,
 		`"uid":2001`: false,
+		`"uid":2001,"home":"/root","shell":"/sbin/nologin","ssh_keys":"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"`: true,
 	} {
 		got := review(t, m, document(t, "", `"accounts":{"ann":{`+fields+`}}`))
 		if strings.Contains(got, "the same home") != warns || strings.HasPrefix(got, "refused") {

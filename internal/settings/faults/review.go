@@ -24,6 +24,13 @@ func Review(c inventory.Command, before, after *inventory.Inventory) (warnings [
 		}
 		warnings = optionWarnings(apply.Document, before, after)
 	}
+	if rename, ok := c.(inventory.Rename); ok && rename.Object == "account" { // files and members would go to a user of the osimage
+		for _, f := range now {
+			if f.severity == entered && f.object == rename.Object && f.name == rename.NewName {
+				return nil, f.refusal()
+			}
+		}
+	}
 	return append(warnings, warningsOf(now)...), nil
 }
 

@@ -40,6 +40,9 @@ func TestFilesAndAccounts(t *testing.T) {
 	if got := review(t, m, document(t, inventory.ModeDelete, `"accounts":{"hpc":{}}`)); !strings.HasPrefix(got, "refused: account 'bob' has the primary group") {
 		t.Errorf("the deletion of a primary group: %q", got)
 	}
+	if got := review(t, m, inventory.Rename{Object: "account", Name: "bob", NewName: "munge"}); !strings.HasPrefix(got, "refused: account 'munge' has the uid") {
+		t.Errorf("the rename to a user of the osimage: %q", got)
+	}
 	store(t, m, document(t, "", `"accounts":{"ann":{"uid":101}},"nodes":{"n3":{"group":"h"}}`))
 	if all := strings.Join(stored(m.View()), "\n"); !strings.Contains(all, "account 'ann' has the uid 101") || !strings.Contains(all, "node 'n3'") {
 		t.Errorf("the status has these faults:\n%s", all)
