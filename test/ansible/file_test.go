@@ -65,7 +65,7 @@ func TestAccessOfSource(t *testing.T) {
 func TestModeWithoutQuotes(t *testing.T) {
 	s, p := newSite(t, "ansq", 1)
 	tasks := []map[string]any{{"luna_cluster": map[string]any{"frontend_address": s.Heads[0].Addr.String()}}}
-	for _, mode := range []int{0o400, 0o640, 0o644, 0o770} {
+	for _, mode := range []any{0o400, 0o640, 0o644, 0o770, "416"} { // a loop converts a number to a text
 		file := map[string]any{"content": "a", "mode": mode}
 		tasks = append(tasks,
 			map[string]any{"luna_file": map[string]any{"name": "/a", "content": "a", "mode": mode}},

@@ -101,10 +101,14 @@ def access_on_nodes(source: Path, target: Path) -> Access:
     return result
 
 
+def is_usual(digits: str) -> bool:
+    """Return whether the owner can read with a mode, and each further class has no more rights than the class before."""
+    user, group, others = (int(digit) for digit in digits[-3:])
+    return bool(user & 4) and not group & ~user and not others & ~group
+
+
 def check_numeric_mode(name: str, mode: Any) -> None:
-    """Refuse a number whose digits are no usual mode. YAML converts 0640 to 416, which lets all users write."""
-    if not isinstance(mode, int) or mode <= 0 or 600 <= mode <= 777:
-        return
-    user, group, others = (int(digit) for digit in ("%03d" % mode)[-3:])
-    if not user & 4 or group & ~user or others & ~group:
-        raise Refused("invalid", "the mode of file '%s' is the number %d, which YAML also makes of 0%o: write the mode in quotes" % (name, mode, mode))
+    """Refuse a mode that makes sense only as a decimal value. YAML converts 0640 to 416, and the mode 416 lets all users write."""
+    text = str(mode)
+    if re.fullmatch(r"[1-5][0-9]{2,3}", text) and not is_usual(text) and is_usual("%o" % int(text)):
+        raise Refused("invalid", "file '%s' has the mode %s, which YAML makes of 0%o: write the mode in quotes, with a leading zero" % (name, text, int(text)))

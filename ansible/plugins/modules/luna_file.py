@@ -25,8 +25,6 @@ options:
       - If not all users can read the source, a file without a mode gets the mode and the owner of the source, and is secret.
         O(mode), O(owner) and O(secret) have priority.
     type: path
-  mode:
-    type: raw
   secret_content:
     description: Content of a secret file. Unlike O(content), the value stays out of the logs of Ansible.
     type: str
@@ -134,14 +132,12 @@ def access_fields(task: Task, given: Dict[str, Any]) -> Dict[str, Any]:
 
 def main() -> None:
     """Run the module."""
-    task = Task("file", dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False), mode=dict(type="raw")),
+    task = Task("file", dict(src=dict(type="path"), secret_content=dict(no_log=True), secret=dict(type="bool", no_log=False)),
                 mutually_exclusive=[("content", "src", "secret_content")])
 
     def present() -> None:
         fields = task.fields()
-        if fields.get("mode") is not None:
-            check_numeric_mode(task.name, fields["mode"])
-            fields["mode"] = str(fields["mode"])
+        check_numeric_mode(task.name, fields.get("mode"))
         if task.params["src"]:
             fields["content"] = content_of(task, task.params["src"])
             fields = {**access_fields(task, fields), **fields}
