@@ -16,7 +16,7 @@ type user struct {
 	uid, gid          uint32
 	keys              []string
 	isNew             bool // the node gets the user in this run
-	hadHome           bool // Luna has created the home, which a mount will now hide
+	hadHome           bool // Luna has created the home, which a mount or a link will now hide
 	newShell          bool // the user has had another shell, or none
 
 	dirs    []string // resolved: the home and the directory for the keys, as far as the user needs them
@@ -66,9 +66,10 @@ func (r homes) locate(u *user) error {
 	home, err := future(r).locate(u.home)
 	if err == nil && u.name != rootUser { // root must be able to log in after a failed mount
 		err = r.mountPoints().check(home)
-		u.hadHome = r.record.Dirs[home+path.Dir(keyFile)]
 	}
 	if err != nil {
+		present, _ := r.resolve(u.home, true) // without the planned links
+		u.hadHome = r.record.Dirs[present+path.Dir(keyFile)]
 		return err
 	}
 	if u.uid != 0 && r.isOfRoot(home) {

@@ -118,3 +118,13 @@ func TestLinksToHomes(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkToMissingHomeIsNamed(t *testing.T) {
+	n := newNode(t)
+	setup := accounts(person("alice", 1000, keyA))
+	n.apply(setup)
+	setup.Files = []plan.File{{Path: "/home/alice", Link: "/missing"}}
+	if r := n.apply(setup); len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "leads to a missing directory") {
+		t.Errorf("the notes are %q", r.Notes)
+	}
+}
