@@ -22,3 +22,11 @@ func TestSharedHome(t *testing.T) {
 		}
 	}
 }
+
+func TestHomeInsideHome(t *testing.T) {
+	m := site(t)
+	store(t, m, document(t, "", `"accounts":{"bob":{"uid":2002,"home":"/home/p/bob"}}`))
+	if got := review(t, m, document(t, "", `"accounts":{"p":{"uid":2001}}`)); !strings.HasPrefix(got, "the home of 'bob' is inside the home /home/p") {
+		t.Errorf("got %q", got)
+	}
+}
