@@ -87,9 +87,12 @@ func (k *Keys) add(name, text, open, known string) (added bool) {
 		}
 		key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
 		line = strings.ToValidUTF8(line, "?") // only a comment may change
-		if err != nil || !utf8.ValidString(strings.Join(options, ",")) || strings.ContainsFunc(line, breaksLine) {
+		switch {
+		case err != nil || strings.ContainsFunc(line, breaksLine):
 			invalid = append(invalid, i+1)
-		} else if !slices.Contains(k.Lines, line) && !strings.Contains(known, base64.StdEncoding.EncodeToString(key.Marshal())) {
+		case !utf8.ValidString(strings.Join(options, ",")):
+			k.LeftOut = append(k.LeftOut, fmt.Sprintf("line %d of %s, because its options are not UTF-8", i+1, name))
+		case !slices.Contains(k.Lines, line) && !strings.Contains(known, base64.StdEncoding.EncodeToString(key.Marshal())):
 			k.Lines = append(k.Lines, line)
 			added = true
 		}

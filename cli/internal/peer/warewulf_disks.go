@@ -59,7 +59,7 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 				"Check with luna why that only this disk matches, and then run luna node reinstall --wipe")
 		}
 		for _, v := range d.values {
-			v.ifUnused("the disk is not in the field disks of the group")
+			v.ifUnused("the import sets no layout for the disk")
 		}
 	}
 }
