@@ -93,7 +93,7 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	if o.LoginKey != "" {
 		paths = append(paths, "/root"+keyFile) // the usual place
 	}
-	r.prefetch(paths, false)
+	r.prefetch(nil, paths)
 	if r.record, err = readRecord(r.disk); err != nil {
 		return Result{}, err
 	}

@@ -98,11 +98,11 @@ func (d *disk) resolveWith(planned map[string]string, p string, last bool) (stri
 }
 
 // prefetch describes all parts of paths, with one request for each level.
-func (d *disk) prefetch(paths []string, last bool) {
+func (d *disk) prefetch(planned map[string]string, paths []string) {
 	for len(paths) > 0 && d.lost == nil {
 		var ask, open []string
 		for _, p := range paths {
-			if at, known, _ := d.walk(nil, p, last); !known {
+			if at, known, _ := d.walk(planned, p, false); !known {
 				ask = append(ask, at)
 				open = append(open, p)
 			}

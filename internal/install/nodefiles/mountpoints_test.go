@@ -1,6 +1,7 @@
 package nodefiles
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -126,5 +127,33 @@ func TestLinkToMissingHomeIsNamed(t *testing.T) {
 	setup.Files = []plan.File{{Path: "/home/alice", Link: "/missing"}}
 	if r := n.apply(setup); len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "leads to a missing directory") {
 		t.Errorf("the notes are %q", r.Notes)
+	}
+}
+
+type counting struct {
+	*node
+	stats int
+}
+
+func (c *counting) Stat(paths []string) (map[string]Info, error) {
+	c.stats++
+	return c.node.Stat(paths)
+}
+
+func TestNewLinkCostsNoRequestPerUser(t *testing.T) {
+	requests := func(users int) int {
+		setup := files(plan.File{Path: "/users", Link: "/home"})
+		for i := range users {
+			a := person(fmt.Sprint("u", i), 1000+i, keyA)
+			a.Home = "/users/" + a.Name
+			setup.Accounts = append(setup.Accounts, a)
+		}
+		c := &counting{node: newNode(t)}
+		_, err := Apply(c, setup, Options{})
+		c.must(err)
+		return c.stats
+	}
+	if one, many := requests(1), requests(20); one != many {
+		t.Errorf("%d requests for one user, %d for 20 users", one, many)
 	}
 }
