@@ -44,7 +44,7 @@ func (r homes) leave() {
 		if _, hasUser := r.keys[p]; hasUser {
 			continue
 		}
-		if f := r.record.Files[p]; f != nil && !f.Gone {
+		if r.record.hasFile(p) {
 			next[name+":"+home] = home // the saved file may have keys of Luna
 		} else if err := r.dropKeys(name, p); err != nil {
 			r.problem("keys of %s: %v", name, err)
@@ -65,7 +65,7 @@ func (r homes) leave() {
 // leaveFile removes the keys from a recorded file to which no recorded home leads, for example after the deletion of a link.
 func (r homes) leaveFile(p string) {
 	_, hasUser := r.keys[p]
-	if f := r.record.Files[p]; hasUser || f != nil && !f.Gone {
+	if hasUser || r.record.hasFile(p) {
 		return
 	}
 	if now, _ := r.resolve(p, true); now != p {

@@ -77,8 +77,8 @@ func (c claims) overlap(dir string) *user {
 	return other
 }
 
-// isOfRoot reports whether a home leads to the keys of root, also if root is no account of the setup.
-func (r homes) isOfRoot(home string) bool {
+// leadsToRootKeys reports whether a home leads to the keys of root, also if root is no account of the setup.
+func (r homes) leadsToRootKeys(home string) bool {
 	file, err := future(r).locate(home + keyFile)
 	ofRoot, _ := future(r).locate(r.tables[tPasswd].get(rootUser, fHome) + keyFile)
 	return err == nil && file == ofRoot

@@ -73,7 +73,7 @@ func (r homes) locate(u *user) error {
 		u.hadHome = r.record.Dirs[present+path.Dir(keyFile)]
 		return err
 	}
-	if u.uid != 0 && r.isOfRoot(home) {
+	if u.uid != 0 && r.leadsToRootKeys(home) {
 		if len(u.keys) == 0 { // such as the user operator of RHEL
 			return nil
 		}
@@ -116,8 +116,8 @@ func (r homes) owns(a plan.Account, home string) bool {
 
 // onlyOfLuna reports whether Luna has made everything at and below a resolved path. Only such a directory can get another owner.
 func (r homes) onlyOfLuna(p string) bool {
-	switch f := r.record.Files[p]; {
-	case r.stat(p).Kind == Missing || f != nil && !f.Gone:
+	switch {
+	case r.stat(p).Kind == Missing || r.record.hasFile(p):
 		return true
 	case path.Base(p) == path.Base(keyFile):
 		text, err := r.read(p, maxKeyFile)

@@ -91,6 +91,9 @@ func (r *record) makeDir(d *disk) error {
 	return nil
 }
 
+// hasFile reports whether a file of Luna is at a resolved path.
+func (r *record) hasFile(p string) bool { return r.Files[p] != nil && !r.Files[p].Gone }
+
 // savedPath returns the place for the file that the image has at a resolved path.
 func (r *record) savedPath(p string) string { return path.Join(r.dir, "saved-"+sum([]byte(p))[:32]) }
 
