@@ -42,8 +42,8 @@ func (c *converter) addGroup(name string, members []*member) {
 	c.listMoves(name, group, members)
 }
 
-// setGroup puts a group into the document, with the kernel options and the variables that all nodes have inherited. It returns
-// these variables.
+// setGroup puts a group into the document, with the common kernel options and variables of the nodes. setGroup returns
+// the common variables.
 func (c *converter) setGroup(name string, members []*member) inventory.Vars {
 	wanted := members[0].needs
 	options, vars := inherited(members)

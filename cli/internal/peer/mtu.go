@@ -31,7 +31,7 @@ func (c *converter) parseMTU(object string, v value, least, most int) int {
 	return 0
 }
 
-// setMTU sets the MTU of an interface, if the MTU fits its type, its addresses and the interfaces that it depends on.
+// setMTU sets the MTU of an interface. The type, the addresses, the parent and the bond limit the MTU.
 func (c *converter) setMTU(n *node, l *link) {
 	least, most := minMTU, maxMTU
 	if slices.ContainsFunc(l.addresses, address.Is6) {
