@@ -335,6 +335,8 @@ type PackRequest struct {
 	Boot     bool `json:"boot,omitempty" doc:"pack only the kernel and the initrd"`
 	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the osimage's tree instead of building an initrd"`
 	Force    bool `json:"force,omitempty" doc:"also pack a tree that lacks the changes of another head"`
+
+	Test *TestOptions `json:"test,omitempty" doc:"options for the route tested-pack"`
 }
 
 // CloneRequest is the name and the directory for the copy of an osimage.
@@ -365,6 +367,7 @@ type JobEvent struct {
 	Nodes   []string         `json:"nodes,omitempty" doc:"all nodes of a power command or a sync, in the first event"`
 	Power   *PowerResult     `json:"power,omitempty" doc:"result of one node"`
 	Sync    *SyncResult      `json:"sync,omitempty" doc:"result of one node in a sync"`
+	Test    *TestReport      `json:"test,omitempty" doc:"result of the test of a version"`
 }
 
 // Exported contains generated files for other servers, such as BIND.

@@ -391,7 +391,7 @@ func (c *Client) Kernels(ctx context.Context, image string) ([]string, error) {
 
 // Pack packs an osimage on the head behind the client, and returns the ID of the new version.
 func (c *Client) Pack(ctx context.Context, image string, r PackRequest, progress func(JobEvent)) (version string, err error) {
-	return c.job(ctx, p("/v1/osimages/%s/pack", image), r, progress)
+	return c.job(ctx, jobPath(image, "pack", r.Test), r, progress)
 }
 
 // Clone copies an osimage and its tree on the head behind the client.

@@ -64,6 +64,8 @@ type OSImage struct {
 	Tarball    *string   `json:"tarball" doc:"SHA-256 of the root file system for the next boot of nodes"`
 	Torrent    *string   `json:"torrent" doc:"ID of the version for the next boot of nodes"`
 	Versions   []Version `json:"versions"`
+
+	Tests []inventory.TestResult `json:"tests,omitempty" doc:"last results of luna osimage test, the newest first"`
 }
 
 // Version is a packed version of an osimage.
@@ -261,7 +263,7 @@ func networkOf(inv *inventory.Inventory, n *inventory.Network) Network {
 }
 
 func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
-	r := OSImage{Name: o.Name, OSImageSettings: o.OSImageSettings, Versions: []Version{}}
+	r := OSImage{Name: o.Name, OSImageSettings: o.OSImageSettings, Versions: []Version{}, Tests: inventory.TestResults(inv, o.ID)}
 	boots, _ := inv.BootVersion(o.ID)
 	uses := usesOf(inv, o.ID)
 	for _, v := range inv.SortedVersions(o.ID) {

@@ -45,6 +45,7 @@ func (s *server) jobs() {
 			return s.b.Grab(ctx, image, r, progress)
 		})
 	treeJobs(s)
+	testJobs(s)
 }
 
 // headJobs registers the long operations on heads.

@@ -23,6 +23,8 @@ type ImportImageRequest struct {
 	Force     bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
 	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the osimage has the digest of the source already, and has a version or needs none"`
 
+	Test *TestOptions `json:"test,omitempty" doc:"options for the route tested-import"`
+
 	Username   string `json:"username,omitempty" doc:"user of the registry"`
 	Password   string `json:"password,omitempty" doc:"password of the user"`
 	Token      string `json:"identity_token,omitempty" doc:"identity token, in place of the password"`
@@ -63,7 +65,7 @@ func treeJob[R any](b Backend, do func(TreeBackend, context.Context, inventory.A
 
 // ImportImage imports an osimage on the head behind the client. It returns the ID of the new version, or "" without a pack.
 func (c *Client) ImportImage(ctx context.Context, image string, r ImportImageRequest, progress func(JobEvent)) (version string, err error) {
-	return c.job(ctx, p("/v1/osimages/%s/import", image), r, progress)
+	return c.job(ctx, jobPath(image, "import", r.Test), r, progress)
 }
 
 // UnpackImage recreates the tree of an osimage on the head behind the client, and returns the ID of the unpacked version.

@@ -21,7 +21,7 @@ import (
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage pack compute",
 		osimageList(a), osimageShow(a), osimageAdd(a), osimageChange(a),
-		osimagePack(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
+		osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
 }
 
 func osimageList(a *app) *cobra.Command {

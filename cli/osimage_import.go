@@ -21,6 +21,7 @@ import (
 func osimageImport(a *app) *cobra.Command {
 	var r api.ImportImageRequest
 	var wait bool
+	var test imageTest
 	c := &cobra.Command{
 		Use:   "import NAME SOURCE",
 		Short: "Make a container image or a tar file the tree of an osimage, and pack it",
@@ -44,12 +45,16 @@ import changes nothing.`,
 			if r.Path, err = a.treePath(r.Path); err != nil {
 				return err
 			}
+			if r.Test, err = test.request(a, s); err != nil {
+				return err
+			}
 			if err := completeImport(s, &r, a.local()); err != nil {
 				return err
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "import "+s.name)
-			version, err := s.within(0).ImportImage(ctx, s.name, r, p.Show)
+			version, err := s.within(0).ImportImage(ctx, s.name, r, test.follow(p))
 			p.End()
+			test.note(s)
 			if err != nil || version == "" {
 				return err
 			}
@@ -68,6 +73,8 @@ import changes nothing.`,
 	f.BoolVar(&r.NoPack, "no-pack", false, "do not pack the tree")
 	f.BoolVar(&r.Force, "force", false, "also replace a directory with files that no version has")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
+	test.declareOptional(c)
+	c.MarkFlagsMutuallyExclusive("test", "no-pack")
 	return c
 }
 

@@ -24,6 +24,7 @@ const (
 func osimagePack(a *app) *cobra.Command {
 	var r api.PackRequest
 	var wait bool
+	var test imageTest
 	c := named(&cobra.Command{
 		Use:   "pack NAME",
 		Short: "Pack the tree of an osimage into a new version",
@@ -39,14 +40,19 @@ Ctrl-C only ends the wait.
 If the tree does not stem from the newest version, the command warns. If another head
 has packed that version, the command publishes nothing without --force.`,
 		Example: `  luna osimage pack compute
-  luna osimage pack compute --boot`,
-		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
+  luna osimage pack compute --boot
+  luna osimage pack compute --test`,
+		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
+			if r.Test, err = test.request(a, s); err != nil {
+				return err
+			}
 			if r.CopyBoot {
 				s.warn("the initrd is copied from the tree: nodes can install only if the initrd contains the installer of Luna")
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "pack "+s.name)
-			version, err := s.within(0).Pack(ctx, s.name, r, p.Show)
+			version, err := s.within(0).Pack(ctx, s.name, r, test.follow(p))
 			p.End()
+			test.note(s)
 			if err != nil {
 				return err
 			}
@@ -63,6 +69,7 @@ has packed that version, the command publishes nothing without --force.`,
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the tree instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
 	f.BoolVar(&r.Force, "force", false, "also pack a tree that lacks the changes of another head")
+	test.declareOptional(c)
 	syntax12.Modern(c, "wait", "force")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
 	return c

@@ -11,7 +11,7 @@ import (
 
 // rules has all rules. For each node, the first rule that applies has the cause. So a rule with strong evidence comes before a
 // rule with weak evidence.
-var rules = slices.Concat(settingRules, installerRules, secureBootRules, diskRules, messageRules, requestRules, systemRules, bootRules, furtherRules, machineRules, warningRules)
+var rules = slices.Concat(settingRules, installerRules, secureBootRules, diskRules, startRules, messageRules, requestRules, systemRules, bootRules, furtherRules, machineRules, warningRules)
 
 const setBootOrder = "check the boot order in the firmware settings"
 
@@ -128,7 +128,7 @@ var messageRules = []rule{
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
-		name: "emergency-mode", system: true, fields: softwareFields, node: says(`emergency mode|Give root password for maintenance|Control-D to continue`),
+		name: "emergency-mode", system: true, fields: softwareFields, node: saysEmergency,
 		cause: "the operating system has stopped in emergency mode: a file system in /etc/fstab is missing, or a service failed",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the postscript, which writes /etc/fstab",

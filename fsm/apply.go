@@ -41,6 +41,9 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 	case inventory.RecordRedfish:
 		recordRedfish(tx, c)
 		return nil, nil
+	case inventory.RecordTests:
+		recordTests(tx, c)
+		return nil, nil
 	case inventory.RecordRollout:
 		return nil, recordRollout(tx, c)
 	case inventory.AcceptCertificates:

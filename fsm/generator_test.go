@@ -372,7 +372,14 @@ func (generator) invite() inventory.Command {
 
 // head returns a random command of a head or about heads.
 func (g generator) head() inventory.Command {
-	switch g.between(0, 11) {
+	switch g.between(0, 12) {
+	case 12:
+		c := inventory.RecordTests{Results: []inventory.TestResult{{Version: "unpublished", Group: g.one("a", "b"), Time: epoch}}}
+		for v := range g.inv.Versions() {
+			c.Image = v.Image
+			c.Results[0].Version = g.one(v.ID, "unpublished")
+		}
+		return c
 	case 11:
 		trials := []inventory.Trial{{Settings: "s", Canaries: []inventory.Canary{{Node: 1, Failure: inventory.Failure{Reason: "r", At: epoch}}}}}
 		c := inventory.RecordRollout{Proofs: []inventory.Proof{{Version: g.one("a", "b"), Revision: uint64(g.between(0, 1)), Trials: trials[:g.between(0, 1)]}}}

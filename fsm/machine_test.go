@@ -346,6 +346,8 @@ func completeSite(t *testing.T) *site {
 	failure := inventory.Failure{System: inventory.System{Version: "0000000000000001", Settings: "s"}, Reason: "no SSH", At: epoch}
 	trial := inventory.Trial{Settings: "s", Canaries: []inventory.Canary{{Node: canary.ID, Name: canary.Name, Rollout: "r", Failure: failure}}}
 	s.must(t, inventory.RecordStatus{Hardware: []inventory.HardwareRecord{{Node: canary.ID, Since: epoch}}})
+	tested, _ := s.View().Version(failure.System.Version)
+	s.must(t, inventory.RecordTests{Image: tested.Image, Results: []inventory.TestResult{{Version: tested.ID, Group: "compute", Time: epoch, Failed: "login"}}})
 	s.must(t, inventory.RecordRollout{
 		Proofs:   []inventory.Proof{{Version: failure.System.Version, Trials: []inventory.Trial{trial}}},
 		Attempts: []inventory.Attempt{{Node: canary.ID, System: failure.System, SSH: true, Failure: failure}},

@@ -19,6 +19,7 @@ type Command interface {
 // listed.
 var since = map[string]int{
 	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
+	"record-tests": FormatImageTests,
 }
 
 // Since returns the first format version that supports the command and the values of its fields.
@@ -106,6 +107,7 @@ var verbs = map[string]reflect.Type{
 	"record-status":     reflect.TypeFor[RecordStatus](),
 	"record-bmcs":       reflect.TypeFor[RecordBMCs](),
 	"record-rollout":    reflect.TypeFor[RecordRollout](),
+	"record-tests":      reflect.TypeFor[RecordTests](),
 	"record-redfish":    reflect.TypeFor[RecordRedfish](),
 	"accept-bmc-certs":  reflect.TypeFor[AcceptCertificates](),
 	"create-invite":     reflect.TypeFor[CreateInvite](),

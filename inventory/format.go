@@ -24,7 +24,7 @@ import (
 //	6: files and accounts; the fields with the tag since:"6"
 //	7: root=compressed, ImageVersion.CompressedRoot
 //	8: the fields with the tag since:"8"; root=disk
-//	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts
+//	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
 const FormatVersion = 9
 
 // The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
@@ -42,6 +42,7 @@ const (
 	FormatRestartsOverSSH  = 9 // reports and answers to pings can arrive before or after the record of a restart
 	FormatAccountDates     = 9 // a sync writes the expiry of accounts
 	FormatRollouts         = 9 // the heads store the results of canaries
+	FormatImageTests       = 9 // the heads store the results of luna osimage test
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
 	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options

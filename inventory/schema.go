@@ -186,6 +186,7 @@ func schema() (byTable map[string][]*index, count int) {
 		table(tRedfish, map[string]indexer[RedfishState]{"id": {func(o *RedfishState) []byte { return idKey(o.Node) }}}),
 		table(tProof, map[string]indexer[Proof]{"id": {func(o *Proof) []byte { return nameKey(o.Version) }}}),
 		table(tAttempt, map[string]indexer[Attempt]{"id": {func(o *Attempt) []byte { return idKey(o.Node) }}}),
+		table(tTest, map[string]indexer[TestRecord]{"id": {func(o *TestRecord) []byte { return idKey(o.Image) }}}),
 		table(tRetired, map[string]indexer[Retired]{"id": {func(o *Retired) []byte { return retiredKey(o.Addr, o.MAC) }}}),
 		table(tOwner, map[string]indexer[Owner]{"id": {func(o *Owner) []byte { return addrKey(o.Addr) }}}),
 		table(tLog, map[string]indexer[Entry]{"id": {func(o *Entry) []byte { return idKey(ID(o.ID)) }}}),

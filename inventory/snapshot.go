@@ -27,7 +27,7 @@ const snapshotFormat = "luna-inventory"
 // tableOrder lists the tables in the order of a snapshot.
 var tableOrder = []string{
 	tSequence, tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tStatus, tHead, tCredential, tInvite,
-	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish, tProof, tAttempt,
+	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish, tProof, tAttempt, tTest,
 }
 
 // tables maps the names of the tables to the types of their objects.
@@ -39,7 +39,7 @@ var tables = map[string]reflect.Type{
 	tLease: reflect.TypeFor[Lease](), tRetired: reflect.TypeFor[Retired](), tDeleted: reflect.TypeFor[DeletedVersion](), tBMC: reflect.TypeFor[BMCRecord](),
 	tOwner: reflect.TypeFor[Owner](), tLog: reflect.TypeFor[Entry](), tReceipt: reflect.TypeFor[Receipt](),
 	tAccount: reflect.TypeFor[Account](), tFile: reflect.TypeFor[File](), tHardware: reflect.TypeFor[HardwareRecord](), tRedfish: reflect.TypeFor[RedfishState](),
-	tProof: reflect.TypeFor[Proof](), tAttempt: reflect.TypeFor[Attempt](),
+	tProof: reflect.TypeFor[Proof](), tAttempt: reflect.TypeFor[Attempt](), tTest: reflect.TypeFor[TestRecord](),
 }
 
 // tableNames maps the types of objects to the names of their tables.

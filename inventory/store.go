@@ -39,6 +39,7 @@ const (
 	tRedfish    = "redfish"
 	tProof      = "proof"
 	tAttempt    = "attempt"
+	tTest       = "image-test"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was

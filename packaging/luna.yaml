@@ -28,12 +28,12 @@ overrides:
   deb:
     depends: ["luna-client (= ${VERSION})", ipxe, rsync, openssh-client, xz-utils, lz4, init-system-helpers, systemd]
     recommends: [lzop]
-    suggests: [ansible-core, bind9, checkpolicy, semodule-utils]
+    suggests: [ansible-core, bind9, checkpolicy, semodule-utils, "qemu-system-x86 | qemu-system-arm", "ovmf | qemu-efi-aarch64"]
     scripts: {postinstall: packaging/deb/postinst, preremove: packaging/deb/prerm, postremove: packaging/deb/postrm}
   rpm:
     depends: [/bin/sh, "luna-client = ${VERSION}", "(ipxe-bootimgs or ipxe-bootimgs-x86)", rsync, openssh-clients, xz, lz4, systemd]
     recommends: [lzop, checkpolicy, policycoreutils]
-    suggests: [ansible-core, bind]
+    suggests: [ansible-core, bind, qemu-kvm-core, "(edk2-ovmf or edk2-aarch64)"]
     scripts: {postinstall: packaging/rpm/post, preremove: packaging/rpm/preun, postremove: packaging/rpm/postun}
 
 rpm:

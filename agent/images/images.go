@@ -32,6 +32,7 @@ type Images struct {
 	tracker *swarm.Tracker
 
 	packing sync.Mutex // held while artifacts are packed or removed
+	testing sync.Mutex // held by a job with a test
 	tracked sync.Map   // SHA-256 by info hash, of the artifacts that this head seeds or fetches
 }
 

@@ -35,11 +35,21 @@ func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string,
 	if err == nil && from.Path != "" && !filepath.IsAbs(from.Path) {
 		err = fmt.Errorf("'%s' is a relative path: name the absolute path on the head", from.Path)
 	}
+	if r.Test != nil && r.NoPack {
+		err = errors.New("a test needs a pack: leave out no_pack")
+	}
 	if err != nil {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "%v", err)
 	}
 	if err := awaitLeader(ctx, t.images.mesh); err != nil { // the refusal at the end would waste the download
 		return err
+	}
+	if r.Test != nil {
+		o, _ := t.images.mesh.View().OSImage(name)
+		if err := t.images.reserveTest(cmp.Or(o, &inventory.OSImage{Name: name}), *r.Test); err != nil {
+			return err
+		}
+		defer t.images.testing.Unlock()
 	}
 	j, err := startTreeJob(ctx, t.images, by, name, r.Path, progress)
 	if err != nil {
@@ -128,7 +138,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	if noKernel != nil {
 		return last, noKernel
 	}
-	return j.packAndCommit(ctx, inv, *o, origin, change)
+	return j.packAndCommit(ctx, inv, *o, origin, change, r.Test)
 }
 
 func (j *treeJob) hasKernel() bool {
@@ -137,7 +147,7 @@ func (j *treeJob) hasKernel() bool {
 }
 
 // packAndCommit packs the draft with the settings of o, and then commits it.
-func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, origin lineage.Origin, change inventory.Command) (last api.JobEvent, err error) {
+func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o inventory.OSImage, origin lineage.Origin, change inventory.Command, test *api.TestOptions) (last api.JobEvent, err error) {
 	o.Path = j.Draft
 	p, err := newPacker(j.Images, inv, &o, j.progress)
 	if err != nil {
@@ -150,8 +160,9 @@ func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o
 		}
 	}
 	defer j.packing.Unlock()
-	err = p.run(ctx, api.PackRequest{}, origin, func(d lineage.Decision) error {
+	err = p.run(ctx, api.PackRequest{Test: test}, origin, func(d lineage.Decision) error {
 		last, err = j.commit(ctx, d.Origin, change, d.Command)
+		p.recordTest(ctx)
 		last.Version = d.Command.Version.ID
 		return err
 	})

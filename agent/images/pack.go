@@ -53,6 +53,12 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	if err != nil {
 		return err
 	}
+	if r.Test != nil {
+		if err := i.reserveTest(o, *r.Test); err != nil {
+			return err
+		}
+		defer i.testing.Unlock()
+	}
 	if !i.packing.TryLock() {
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is packing an image already: wait until it is done", i.mesh.Name)
 	}
@@ -61,6 +67,7 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	defer file.Close()
 	origin := source.ReadOrigin(o.Path)
 	return p.run(ctx, r, origin, func(d lineage.Decision) error {
+		p.recordTest(ctx)
 		extendOrigin(file, origin, d.Origin, progress)
 		return i.finish(ctx, by, d.Command, progress, api.JobEvent{Version: d.Command.Version.ID})
 	})
@@ -118,6 +125,9 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 	}
 	d, err := lineage.Pack{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: origin, BootOnly: r.Boot, Force: r.Force}.Decide(v)
 	if err == nil {
+		err = p.test(ctx, v, r.Test)
+	}
+	if err == nil {
 		err = d.Command.CheckFollows(p.mesh.View()) // the state machine of an earlier format does not check
 	}
 	if err == nil {
@@ -173,6 +183,7 @@ type packer struct {
 	// kernel and the initrd. Nil means to pack them.
 	oldTree, oldBoot *inventory.ImageVersion
 	warnings         []string
+	report           *api.TestReport // nil without a test
 }
 
 func (p *packer) warn(message string) { p.warnings = append(p.warnings, message) }

@@ -19,7 +19,7 @@ import (
 // UnpackImage replaces the tree of an osimage with the files of a version. An artifact has everything of a tree except
 // sockets, so a pack of the new tree gives the same tar.
 func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string, r api.UnpackImageRequest, progress func(api.JobEvent)) error {
-	v, err := versionToUnpack(t.images, name, r.Version)
+	v, err := heldVersion(t.images, name, r.Version)
 	if err != nil {
 		return err
 	}
@@ -36,8 +36,8 @@ func (t Trees) UnpackImage(ctx context.Context, by inventory.Asker, name string,
 	return nil
 }
 
-// versionToUnpack returns a version whose tree the local head holds. id is "" for the newest version.
-func versionToUnpack(i *Images, name, id string) (*inventory.ImageVersion, error) {
+// heldVersion returns a version whose tree the local head holds. id is "" for the newest version.
+func heldVersion(i *Images, name, id string) (*inventory.ImageVersion, error) {
 	inv := i.mesh.View()
 	o, ok := inv.OSImage(name)
 	if !ok {

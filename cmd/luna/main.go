@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/agent"
 	"github.com/clustervision/luna/cli"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/image"
@@ -22,6 +23,7 @@ var version = "dev"
 func main() {
 	image.ChrootChild()    // for the child process of lchroot and of packing
 	consensus.CheckChild() // for the child process of the agent, which checks the Raft log
+	agent.ImageTestChild() // for the child process of luna osimage test
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
 	os.Exit(cli.Run(ctx, program(filepath.Base(os.Args[0])), os.Args[1:]))

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/image/qemu"
 )
 
 // Firmware is the firmware of a machine or of a simulated node.
@@ -43,18 +46,6 @@ func (f Firmware) String() string {
 	}
 	return "firmware " + strconv.Itoa(int(f))
 }
-
-const (
-	ovmfCode  = "/usr/share/OVMF/OVMF_CODE_4M.fd"
-	ovmfVars  = "/usr/share/OVMF/OVMF_VARS_4M.fd"
-	aavmfCode = "/usr/share/AAVMF/AAVMF_CODE.fd"
-	aavmfVars = "/usr/share/AAVMF/AAVMF_VARS.fd"
-	// The same firmware has Secure Boot with these variables.
-	aavmfSecureVars = "/usr/share/AAVMF/AAVMF_VARS.ms.fd"
-	// The firmware with Secure Boot protects its variables with the system management mode.
-	ovmfSecureCode = "/usr/share/OVMF/OVMF_CODE_4M.ms.fd"
-	ovmfSecureVars = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
-)
 
 // MachineConfig describes a machine. Only Name is required.
 type MachineConfig struct {
@@ -95,7 +86,7 @@ type Machine struct {
 	name    string
 	link    *link
 	process *Process
-	console *console
+	console *qemu.Console
 	stdin   io.WriteCloser
 }
 
@@ -171,29 +162,25 @@ func (l *Lab) tap(ctx context.Context, config MachineConfig) (*link, error) {
 
 // arguments returns the command line of QEMU.
 func (m *Machine) arguments(config MachineConfig) ([]string, error) {
-	memory := config.MemoryMiB
-	if memory == 0 {
-		memory = 1024
+	if config.Firmware < BIOS || config.Firmware > ARM64 {
+		return nil, fmt.Errorf("no such firmware: %s", config.Firmware)
 	}
-	// graphics=off sends the output of firmware and loader to the serial line.
-	program, board, cpu := "qemu-system-x86_64", "q35,graphics=off", "qemu64"
+	disks, err := m.disks(config)
+	if err != nil {
+		return nil, err
+	}
+	machine := qemu.Machine{
+		Name: m.name, Arch: qemu.AMD64, UEFI: config.Firmware != BIOS, SecureBoot: config.SecureBoot, Variables: m.file("vars"),
+		CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks,
+	}
 	if config.Firmware == ARM64 {
-		program, board, cpu = "qemu-system-aarch64", "virt", "cortex-a72"
+		machine.Arch = qemu.ARM64
 	}
-	if config.CPU != "" {
-		cpu = config.CPU
+	args, err := machine.Command()
+	if err != nil {
+		return nil, err
 	}
-	args := []string{
-		program, "-name", m.name, "-machine", board, "-cpu", cpu,
-		// tb-size limits the memory for translated code, because the default is larger than the memory of a guest.
-		"-accel", "tcg,thread=multi,tb-size=256", "-smp", "1", "-m", strconv.Itoa(memory),
-		"-display", "none", "-vga", "none", "-nodefaults", "-monitor", "none",
-		"-pidfile", m.file("pid"),
-		"-netdev", "tap,id=n0,script=no,downscript=no,ifname=" + m.link.port,
-		"-device", "virtio-net-pci,netdev=n0,bootindex=1,mac=" + m.link.mac.String(),
-		"-object", "rng-random,id=r0,filename=/dev/urandom", "-device", "virtio-rng-pci,rng=r0",
-		"-chardev", "stdio,id=s0,signal=off", "-serial", "chardev:s0",
-	}
+	args = append(args, "-pidfile", m.file("pid"))
 	if config.SecondCard {
 		port := m.name + ".1"
 		args = append(args, "-netdev", "tap,id=n1,script=no,downscript=no,ifname="+port,
@@ -214,61 +201,27 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 			args = append(args, "-initrd", config.Initrd)
 		}
 	}
-	for i, serial := range config.NVMe {
-		if err := m.disk(serial, 4<<30); err != nil {
-			return nil, err
-		}
-		args = append(args, "-device", fmt.Sprintf("nvme,drive=%[1]s,serial=%[1]s,addr=%#[2]x,bootindex=%[3]d", serial, 0x12+i, 3+i),
-			"-drive", fmt.Sprintf("if=none,id=%s,format=raw,cache=unsafe,file=%s", serial, m.file(serial)))
-	}
-	if config.DiskMiB > 0 {
-		if err := m.disk("disk", int64(config.DiskMiB)<<20); err != nil {
-			return nil, err
-		}
-		device := "virtio-blk-pci"
-		if config.SCSI { // the cloud kernel has no SATA driver
-			args = append(args, "-device", "virtio-scsi-pci,id=scsi0")
-			device = "scsi-hd,bus=scsi0.0"
-		}
-		args = append(args, "-device", device+",drive=d0,bootindex=2",
-			"-drive", "if=none,id=d0,format=raw,cache=unsafe,file="+m.file("disk"))
-	}
-	firmware, err := m.firmware(config)
-	return append(args, firmware...), err
-}
-
-// firmware returns the arguments of QEMU for the firmware.
-func (m *Machine) firmware(config MachineConfig) (args []string, err error) {
-	switch config.Firmware {
-	case BIOS:
-		// Restart 3 s after all boot devices have failed.
-		args = append(args, "-boot", "reboot-timeout=3000")
-	case UEFI, UEFIHTTP, ARM64:
-		code, vars := ovmfCode, ovmfVars
-		switch {
-		case config.Firmware == ARM64 && config.SecureBoot:
-			code, vars = aavmfCode, aavmfSecureVars
-		case config.Firmware == ARM64:
-			code, vars = aavmfCode, aavmfVars
-		case config.SecureBoot:
-			code, vars = ovmfSecureCode, ovmfSecureVars
-			args = append(args, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
-		}
-		if err := m.copyVariables(vars); err != nil {
-			return nil, err
-		}
-		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+code,
-			"-drive", "if=pflash,format=raw,file="+m.file("vars"),
-			"-global", "virtio-net-pci.romfile=", // otherwise iPXE replaces the PXE client of OVMF
-			// The lab has no boot server for IPv6, and OVMF would wait for minutes.
-			"-fw_cfg", "name=opt/org.tianocore/IPv6PXESupport,string=n")
-	default:
-		return nil, fmt.Errorf("no such firmware: %s", config.Firmware)
-	}
 	if config.Firmware == UEFIHTTP {
 		args = append(args, "-fw_cfg", "name=opt/org.tianocore/IPv4PXESupport,string=n")
 	}
 	return args, nil
+}
+
+// disks creates the missing disks, and returns all disks in the boot order.
+func (m *Machine) disks(config MachineConfig) (disks []qemu.Disk, err error) {
+	if config.DiskMiB > 0 {
+		bus := qemu.Virtio
+		if config.SCSI {
+			bus = qemu.SCSI
+		}
+		disks = append(disks, qemu.Disk{Bus: bus, File: m.file("disk")})
+		err = m.disk("disk", int64(config.DiskMiB)<<20)
+	}
+	for _, serial := range config.NVMe {
+		disks = append(disks, qemu.Disk{Bus: qemu.NVMe, Serial: serial, File: m.file(serial)})
+		err = errors.Join(err, m.disk(serial, 4<<30))
+	}
+	return disks, err
 }
 
 // switchOn starts QEMU.
@@ -293,7 +246,7 @@ func (m *Machine) switchOn(config MachineConfig) error {
 	// The machine runs longer than the call, so the context of the call is not used.
 	ctx, cancel := context.WithTimeout(context.Background(), life)
 	cmd := inNamespace(ctx, m.lab.bridges(), args)
-	m.console = newConsole(consoleLog)
+	m.console = qemu.NewConsole(consoleLog)
 	cmd.Stdout, cmd.Stderr = m.console, errorLog
 	if m.stdin, err = cmd.StdinPipe(); err == nil {
 		m.process, err = m.lab.start(m.name, m.lab.bridges(), m.file("log"), cmd)
@@ -308,7 +261,7 @@ func (m *Machine) switchOn(config MachineConfig) error {
 		}
 		<-m.process.Done()
 		cancel()
-		m.console.end()
+		m.console.End()
 		consoleLog.Close()
 	}()
 	return nil
@@ -341,18 +294,6 @@ func (m *Machine) disk(name string, size int64) error {
 	return errors.Join(f.Truncate(size), f.Close())
 }
 
-// copyVariables creates the file for the firmware variables if the file does not exist.
-func (m *Machine) copyVariables(from string) error {
-	if _, err := os.Stat(m.file("vars")); err == nil {
-		return nil
-	}
-	vars, err := os.ReadFile(from)
-	if err != nil {
-		return fmt.Errorf("UEFI firmware: %w (package ovmf, see make deps)", err)
-	}
-	return os.WriteFile(m.file("vars"), vars, 0o600)
-}
-
 // file returns the path of a file of the machine.
 func (m *Machine) file(kind string) string { return filepath.Join(m.lab.dir, m.name+"."+kind) }
 
@@ -368,7 +309,7 @@ func (m *Machine) Console() string { return m.console.String() }
 // WaitFor waits until the pattern matches the console output, and returns the line with the match. Each call starts
 // after the previous match. If the machine is switched off or the context ends, the error contains the last lines.
 func (m *Machine) WaitFor(ctx context.Context, pattern *regexp.Regexp) (line string, err error) {
-	if line, err = m.console.waitFor(ctx, pattern); err != nil {
+	if line, err = m.console.WaitFor(ctx, pattern); err != nil {
 		return "", fmt.Errorf("lab: machine %s: %w%s", m.name, err, m.qemuErrors())
 	}
 	return line, nil

@@ -19,6 +19,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4/nclient4"
 	"github.com/insomniacslk/dhcp/iana"
 	"github.com/pin/tftp/v3"
+
+	"github.com/clustervision/luna/internal/image/qemu"
 )
 
 // NodeConfig describes a simulated node. Only Name is required.
@@ -36,7 +38,7 @@ type NodeConfig struct {
 type Node struct {
 	*Host
 	config  NodeConfig
-	console *console
+	console *qemu.Console
 }
 
 // Booted is the state of a node when the kernel would start.
@@ -82,7 +84,7 @@ func (l *Lab) Node(ctx context.Context, config NodeConfig) (*Node, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.files = append(l.files, log)
-	n.console = newConsole(log)
+	n.console = qemu.NewConsole(log)
 	return n, nil
 }
 

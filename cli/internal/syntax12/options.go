@@ -29,4 +29,11 @@ func Modern(c *cobra.Command, options ...string) {
 	}
 }
 
-const annotationModern = "modern"
+// Exact marks modern options that cannot be shortened. So a shortened option of an earlier release keeps its meaning.
+func Exact(c *cobra.Command, options ...string) {
+	for _, o := range options {
+		c.Flags().Lookup(o).Annotations = map[string][]string{annotationModern: nil, annotationExact: nil}
+	}
+}
+
+const annotationModern, annotationExact = "modern", "exact"

@@ -131,7 +131,7 @@ func (t *translator) option(spelling string) (*pflag.Flag, error) {
 	}
 	var old, all []*pflag.Flag
 	local.VisitAll(func(f *pflag.Flag) {
-		if strings.HasPrefix(f.Name, name) {
+		if _, exact := f.Annotations[annotationExact]; !exact && strings.HasPrefix(f.Name, name) {
 			all = append(all, f)
 			if _, modern := f.Annotations[annotationModern]; !modern {
 				old = append(old, f)

@@ -23,7 +23,7 @@ func OSImageTable(o api.OSImage, all bool) *Table {
 		fields["versions"] = orNil(versionsCell(o.Versions))
 		fields["keep_identity"] = o.KeepIdentity
 	}
-	return showTable(o.Name, withModern("osimage", fields, o), o.Comment)
+	return showTable(o.Name, withModern("osimage", withTests(fields, o), o), o.Comment)
 }
 
 // OSImageSummary returns the table for a terminal, with the versions and without long lists.
@@ -35,10 +35,10 @@ func OSImageSummary(o api.OSImage) *Table {
 	case slices.ContainsFunc(o.Versions, func(v api.Version) bool { return v.OldInitrd && v.State == api.VersionBoots }):
 		versions += "\nnodes boot an initrd of an earlier release, or a copied one: luna osimage pack " + o.Name
 	}
-	t := showTable(o.Name, map[string]any{
+	t := showTable(o.Name, withTests(map[string]any{
 		"path": o.Path, "kernver": o.KernVer, "kernopts": o.KernOpts, "kernmodules": o.KernModules, "dracutmodules": o.DracutModules,
 		"grab_exclude_list": oneLine(&o.GrabExcludeList), "grab_filesystems": oneLine(&o.GrabFilesystems), "versions": versions,
-	}, o.Comment)
+	}, o), o.Comment)
 	t.Tight = true
 	return t
 }

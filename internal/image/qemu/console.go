@@ -1,4 +1,4 @@
-package lab
+package qemu
 
 import (
 	"bytes"
@@ -11,27 +11,28 @@ import (
 	"time"
 )
 
-// console stores the serial output of a machine as plain text, and writes a log with the seconds since power-on.
-type console struct {
+// Console stores the serial output of a machine as plain text, and writes a log with the seconds since power-on.
+type Console struct {
 	start time.Time
 	log   io.Writer
 
 	mu     sync.Mutex
 	text   bytes.Buffer // without escape sequences and carriage returns
-	next   int          // offset where the next waitFor starts
+	next   int          // offset where the next WaitFor starts
 	line   bytes.Buffer // not yet in the log
 	escape escape
 	ended  bool
 }
 
-// pollInterval is the interval in which waitFor searches the text. A search after every byte would take too much CPU
+// pollInterval is the interval in which WaitFor searches the text. A search after every byte would take too much CPU
 // time.
 const pollInterval = 100 * time.Millisecond
 
-func newConsole(log io.Writer) *console { return &console{start: time.Now(), log: log} }
+// NewConsole returns an empty console with its log.
+func NewConsole(log io.Writer) *Console { return &Console{start: time.Now(), log: log} }
 
 // Write adds output of the machine.
-func (c *console) Write(p []byte) (int, error) {
+func (c *Console) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, b := range p {
@@ -52,8 +53,8 @@ func (c *console) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// end marks the console as complete.
-func (c *console) end() {
+// End marks the console as complete.
+func (c *Console) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
@@ -61,14 +62,21 @@ func (c *console) end() {
 }
 
 // String returns the text.
-func (c *console) String() string {
+func (c *Console) String() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.text.String()
 }
 
-// waitFor waits until the pattern matches text after the previous match, and returns the lines with the match.
-func (c *console) waitFor(ctx context.Context, pattern *regexp.Regexp) (string, error) {
+// From returns the text after an offset.
+func (c *Console) From(offset int) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return string(c.text.Bytes()[offset:])
+}
+
+// WaitFor waits until the pattern matches text after the previous match, and returns the lines with the match.
+func (c *Console) WaitFor(ctx context.Context, pattern *regexp.Regexp) (string, error) {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
@@ -88,7 +96,7 @@ func (c *console) waitFor(ctx context.Context, pattern *regexp.Regexp) (string, 
 }
 
 // match searches the pattern once, and stores the end of the match.
-func (c *console) match(pattern *regexp.Regexp) (line string, found, ended bool) {
+func (c *Console) match(pattern *regexp.Regexp) (line string, found, ended bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	text := c.text.Bytes()

@@ -1,0 +1,215 @@
+package boottest
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/inventory"
+)
+
+func ok(name, detail string) api.TestCheck {
+	return api.TestCheck{Name: name, Result: api.TestOK, Detail: detail}
+}
+
+func warning(name, detail string) api.TestCheck {
+	return api.TestCheck{Name: name, Result: api.TestWarning, Detail: detail}
+}
+
+func failed(name, detail string) api.TestCheck {
+	return api.TestCheck{Name: name, Result: api.TestFailed, Detail: detail}
+}
+
+// expect compares a value with the right values.
+func expect(name, value string, right ...string) api.TestCheck {
+	if slices.Contains(right, value) {
+		return ok(name, value)
+	}
+	return failed(name, fmt.Sprintf("'%s' instead of '%s'", value, right[0]))
+}
+
+//go:embed facts.sh
+var factsScript string
+
+// facts has the lines of the sections that facts.sh prints.
+type facts map[string][]string
+
+func parseFacts(text string) facts {
+	f, section := facts{}, ""
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if name, begins := strings.CutPrefix(line, "@@ "); begins {
+			section = name
+		} else if line != "" {
+			f[section] = append(f[section], line)
+		}
+	}
+	return f
+}
+
+func (f facts) text(section string) string { return strings.Join(f[section], " ") }
+
+// checkSystem logs in and checks the running system. The result is nil without a login.
+func (r *run) checkSystem(ctx context.Context) *shell {
+	sh := r.logIn(ctx)
+	if sh == nil {
+		return nil
+	}
+	r.progress(api.JobEvent{Phase: "wait for the units"})
+	var text string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f\n%s", r.timeout().Seconds()/2, factsScript))
+		done <- err
+	}()
+	if !r.await(ctx, "start", r.timeout(), func() (string, bool) { return "", len(done) > 0 }) {
+		return nil
+	}
+	if err := <-done; err != nil {
+		r.add(r.explain(ctx, "login", err.Error()))
+		return nil
+	}
+	f := parseFacts(text)
+	r.checkIdentity(f, sh)
+	r.checkMounts(f)
+	r.checkKernel(f)
+	r.add(unitChecks(f, r.lines, r.AllowFailed)...)
+	r.progress(api.JobEvent{Phase: "sync"})
+	r.add(r.checkSync(ctx, sh))
+	for _, command := range r.Checks {
+		r.progress(api.JobEvent{Phase: "check"})
+		r.add(checkCommand(ctx, sh, command))
+	}
+	return sh
+}
+
+func (r *run) checkIdentity(f facts, sh *shell) {
+	want := nodesync.Locate(r.head.view(), r.node)
+	if want.ImageKeys || slices.ContainsFunc(want.HostKeys, func(key string) bool { return strings.HasPrefix(key, sh.hostKey) }) {
+		r.add(ok("login", "root, with SSH"))
+	} else {
+		r.add(warning("login", "sshd does not use the host keys of Luna, so luna node sync needs --known-hosts"))
+	}
+	address := fmt.Sprint(want.Address, "/", r.Address.Bits())
+	switch {
+	case f["addresses"] == nil: // the image has no ip, and the login has used the address
+		r.add(ok("address", want.Address.String()))
+	case slices.Contains(f["addresses"], address):
+		r.add(ok("address", address))
+	default:
+		r.add(expect("address", f.text("addresses"), address))
+	}
+	r.add(expect("host name", f.text("hostname"), want.Hostname, r.Node))
+}
+
+func (r *run) checkMounts(f facts) {
+	types := map[string]string{}
+	for _, line := range f["mounts"] {
+		mount, kind, _ := strings.Cut(line, " ")
+		types[mount] = kind
+	}
+	if kind, known := map[string]string{plan.RootTmpfs: "tmpfs", plan.RootCompressed: "overlay", plan.RootScript: types["/"]}[r.Root]; known {
+		r.add(expect("root", types["/"], kind))
+	}
+	g, _ := r.head.view().GroupByID(r.node.Group)
+	sets, _ := bootpath.DiskSets(g.GroupSettings)
+	for _, set := range sets {
+		for _, v := range set.Volumes {
+			if v.Mount == "/" {
+				r.add(expect("root", types["/"], v.FileSystem))
+			} else if v.Mount != "" {
+				r.add(expect("mount "+v.Mount, types[v.Mount], v.FileSystem))
+			}
+		}
+	}
+	for _, line := range f["fstab"] {
+		if strings.Contains(line, "parse error") {
+			r.add(failed("fstab", strings.TrimPrefix(line, "findmnt: ")))
+		}
+	}
+}
+
+func (r *run) checkKernel(f facts) {
+	inv := r.head.view()
+	g, _ := inv.GroupByID(r.node.Group)
+	if v, err := inv.WantedVersion(g, r.node); err == nil {
+		r.add(expect("kernel", f.text("kernel"), v.KernVer))
+	}
+	wanted := inv.KernelOptions(g, r.node)
+	if missing := missingOptions(wanted, f.text("options")); missing != "" {
+		r.add(failed("kernel options", "the kernel did not get "+missing))
+	} else if ofSite := missingOptions(wanted, ownOptions(r.Hardware)); ofSite != "" {
+		r.add(ok("kernel options", ofSite))
+	} else {
+		r.add(ok("kernel options", "only those of the test"))
+	}
+}
+
+// missingOptions returns the wanted options that a command line lacks. GRUB moves quotes, so quotes do not count.
+func missingOptions(wanted, line string) string {
+	unquoted := strings.NewReplacer(`"`, "", `\`, "").Replace
+	var present []string
+	for _, option := range kernopts.Split(line) {
+		present = append(present, unquoted(option))
+	}
+	isPresent := func(option string) bool { return slices.Contains(present, unquoted(option)) }
+	return strings.Join(slices.DeleteFunc(kernopts.Split(wanted), isPresent), " ")
+}
+
+// probeFile is the new file of the sync.
+const probeFile = "/etc/luna-test"
+
+// checkSync syncs the node with one more file. Each other change shows that the start has changed a file of the site.
+func (r *run) checkSync(ctx context.Context, sh *shell) api.TestCheck {
+	setups, err := nodesync.Collect(r.head.view(), []*inventory.Node{r.node})
+	if err != nil {
+		return failed("sync", err.Error())
+	}
+	n := &setups.Nodes[0]
+	n.HostKeys, n.ImageKeys = []string{sh.hostKey}, false
+	n.Files = append(n.Files, len(setups.Files))
+	setups.Files = append(setups.Files, nodesync.SetupFile{Path: probeFile, Content: []byte(r.prefix + "sync\n"), Owner: "root", Mode: 0o644})
+	slices.SortFunc(n.Files, func(a, b int) int { return strings.Compare(setups.Files[a].Path, setups.Files[b].Path) })
+	login, err := nodesync.NewLogin(ctx, []string{keyFile}, "")
+	if err != nil {
+		return failed("sync", err.Error())
+	}
+	defer login.Close()
+	var result nodesync.SyncResult
+	nodesync.Run(ctx, setups, login, nodesync.SyncRequest{Port: r.Port, Timeout: r.timeout()}, func(s nodesync.SyncResult) { result = s })
+	if result.State != nodesync.Changed {
+		return failed("sync", result.State+": "+result.Error+strings.Join(result.Problems, "; "))
+	}
+	var others []string
+	for _, c := range result.Changes {
+		if c.Name != probeFile {
+			others = append(others, c.Type+" "+c.Name)
+		}
+	}
+	if others != nil {
+		c := warning("sync", "the first sync after the boot makes changes")
+		c.Output = lastLines(others)
+		return c
+	}
+	return ok("sync", "a new file has arrived")
+}
+
+func checkCommand(ctx context.Context, sh *shell, command string) api.TestCheck {
+	text, err := sh.run(ctx, command)
+	c := ok("command", command)
+	if err != nil {
+		c = failed("command", command+": "+strings.Replace(err.Error(), "Process exited with", "exit", 1))
+	}
+	if text != "" {
+		c.Output = lastLines(strings.Split(text, "\n"))
+	}
+	return c
+}

@@ -1,0 +1,86 @@
+package boottest
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/diagnosis"
+)
+
+// shownLines limits the output of a check.
+const shownLines = 8
+
+// Patterns for the lines of the console.
+var (
+	// fatal ends a boot.
+	fatal = regexp.MustCompile(`Kernel panic - not syncing|(You are in|Entering) (emergency|rescue) mode|Started (emergency|rescue)\.service|Freezing execution|` +
+		`System halted|cannot boot yet|bad shim (lock )?signature|Verification failed: \(0x|No bootable (device|option)|UEFI Interactive Shell|Minimal BASH-like line editing`)
+	startEnded = regexp.MustCompile(`systemd\[1\]: Startup finished in`)
+	// decisive lines can explain a missing login. The rules for scripts would mistake other errors of services for the cause.
+	decisive = regexp.MustCompile(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)
+	// aboutLogin has the errors of the programs that a login needs.
+	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|ordering cycle`)
+	// timestamp begins the lines of the kernel and the journal.
+	timestamp = regexp.MustCompile(`^.*?\[ *\d+\.\d+\] `)
+)
+
+// matching returns the different lines that match, without their timestamps.
+func matching(lines []string, patterns ...*regexp.Regexp) (found []string) {
+	seen := map[string]bool{}
+	for _, line := range lines {
+		if !slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(line) }) {
+			continue
+		}
+		line = timestamp.ReplaceAllString(line, "")
+		if key := processID.ReplaceAllString(line, ""); !seen[key] {
+			seen[key] = true
+			found = append(found, line)
+		}
+	}
+	return found
+}
+
+var processID = regexp.MustCompile(`\[\d+\]| port \d+`)
+
+func lastLines(lines []string) []string { return lines[max(0, len(lines)-shownLines):] }
+
+// vagueRules guess from the silence of a node. The test has seen more.
+var vagueRules = []string{"booting", "unexplained", "never-up", "disk-silent", "no-connection", "installer-stopped", "stopped-answering", "failed-command", "failed-setup"}
+
+// explain returns a failed check with the cause by the rules of luna why, or else with the observed reason.
+func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
+	ctx = context.WithoutCancel(ctx)
+	r.readConsole()
+	c := failed(name, reason)
+	c.Output = lastLines(r.lines)
+	s := r.status()
+	facts := diagnosis.Facts{
+		Now: time.Now().Add(installTimeout), Inventory: r.head.view(), Selected: []string{r.Node}, // later, because the rules wait for slow nodes
+		States:  []api.NodeState{{Name: r.Node, State: api.NodeStalled, Stage: s.Stage}},
+		Console: map[string][]string{r.Node: matching(r.lines, decisive)},
+	}
+	facts.Events, _ = r.head.Events(ctx, api.EventQuery{}) // after an error, fewer rules apply
+	if lines := matching(r.lines, decisive, aboutLogin); s.FinishedBoots > 0 && lines != nil {
+		c.Output = lastLines(lines)
+	}
+	if s.Failed {
+		facts.States[0].State = api.NodeFailed
+		c.Output = lastLines(strings.Split(strings.TrimSpace(s.Message), "\n"))
+	}
+	for _, f := range diagnosis.Explain(facts) {
+		if len(f.Nodes) == 0 || slices.Contains(vagueRules, f.Rule) {
+			continue
+		}
+		c.Rule, c.Detail = f.Rule, f.Cause
+		c.Remedies = slices.DeleteFunc(f.Remedies, func(remedy api.Remedy) bool { return !harmless.MatchString(remedy.Command) })
+		break
+	}
+	return c
+}
+
+// harmless matches the remedies that suit a test. Other remedies would restart the real node, or publish an untested version.
+var harmless = regexp.MustCompile(`^(lchroot |luna (log|file list|(osimage|group|network) show) )`)

@@ -1,0 +1,40 @@
+package diagnosis
+
+// startRules recognize on the console why an installed system does not start. They come before the rules for the effects, such as a
+// kernel panic.
+var startRules = []rule{
+	{
+		name: "library-missing", system: true, fields: softwareFields,
+		node:     says(`(?P<program>\S*(init|systemd|sshd)[\w-]*): error while loading shared libraries: (?P<library>[^:]+)`),
+		cause:    "{program} of osimage {image} cannot load the library {library}",
+		remedies: try("lchroot {image}", "install the package with the library in the tree"),
+	},
+	{
+		name: "fstab", system: true, fields: softwareFields, node: stopsAtMount,
+		cause: "the operating system has stopped in emergency mode, because a line of /etc/fstab fails: {mount}",
+		remedies: try(
+			"lchroot {image}", "correct /etc/fstab, or add the option nofail",
+			"luna file list --node {node}", "check whether a file of the cluster replaces /etc/fstab",
+			showGroupLog, "show the changes of the postscript"),
+	},
+	{
+		name: "sshd-configuration", system: true, fields: softwareFields,
+		node:  says(`(?P<error>/\S*sshd_config\S* line \d+: (?i:bad|unsupported option "|missing|no argument|invalid|garbage|keyword|directive).*)`),
+		cause: "sshd refuses its configuration: {error}",
+		remedies: try(
+			"luna file list --node {node}", "check whether the file is a file of the cluster",
+			"lchroot {image}", "otherwise correct the file in the tree"),
+	},
+}
+
+var (
+	saysEmergency   = says(`emergency mode|Started emergency\.service|Give root password for maintenance|Control-D to continue`)
+	saysFailedMount = says(`(?P<mount>(Failed to mount|Timed out waiting for device) .*?)\.?$`)
+)
+
+func stopsAtMount(n *node) *match {
+	if saysEmergency(n) == nil {
+		return nil
+	}
+	return saysFailedMount(n)
+}
