@@ -21,6 +21,8 @@ fi
 # servers have: a name server, a firewall and tools for tests.
 packages=systemd,systemd-sysv,udev,dbus,openssh-server,python3,python3-apt,iproute2,iputils-ping,procps,sudo,usr-is-merged
 packages=$packages,ca-certificates,curl,ipxe,rsync,zstd,xz-utils,lz4,lzop,man-db,bash-completion,bind9,firewalld,rpm,attr
+# The suggested packages for luna osimage test.
+packages=$packages,qemu-system-x86,ovmf
 
 set --
 for path in /usr/share/doc /usr/share/man /usr/share/info /usr/share/locale /usr/share/lintian \

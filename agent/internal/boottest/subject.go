@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
@@ -52,7 +53,8 @@ func (t Test) subjects() (all []subject, _ error) {
 	case t.Group != "":
 		return nil, inventory.NotFound("group", t.Group)
 	}
-	return []subject{{group: inventory.Group{Name: ownName}, groups: []string{}}}, nil
+	diskless := inventory.Group{Name: ownName, GroupSettings: inventory.GroupSettings{Root: new(plan.RootTmpfs)}}
+	return []subject{{group: diskless, groups: []string{}}}, nil
 }
 
 // typicalNodes returns the node with the fewest own settings for each group. An own file could hide a fault in the file of the group.
