@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,8 +24,9 @@ const bootTimeout = 12 * time.Minute
 
 // bootMachines boots an emulated machine for each firmware type in parallel. Two machines boot to
 // the operating system. The machine with UEFI HTTP boot only runs until the boot script because the
-// remaining steps are identical.
-func bootMachines(t *testing.T, s *site.Site) {
+// remaining steps are identical. The UEFI machine has a tmpfs as its root. The BIOS machine has a
+// compressed root, and boots a second time by kexec, with the SSH key of addFileAndAccounts.
+func bootMachines(t *testing.T, s *site.Site, key string) {
 	for number, m := range map[int]struct {
 		firmware lab.Firmware
 		loads    string // console text after iPXE is loaded
@@ -37,6 +39,11 @@ func bootMachines(t *testing.T, s *site.Site) {
 		node := nodeName(number)
 		t.Run(m.firmware.String(), func(t *testing.T) {
 			t.Parallel()
+			image := "compute"
+			if m.firmware == lab.BIOS {
+				image = "compressed"
+				addCompressedImage(t, s.Heads[0], image)
+			}
 			ctx := labtest.Context(t, bootTimeout)
 			start := time.Now()
 			machine, err := s.Lab.Machine(ctx, lab.MachineConfig{Name: node, MAC: nodeMAC(number), Firmware: m.firmware, SecondCard: m.firmware == lab.BIOS})
@@ -50,7 +57,7 @@ func bootMachines(t *testing.T, s *site.Site) {
 				return line
 			}
 			wait(m.loads)
-			wait(`Luna: ` + node + ` boots compute`)
+			wait(`Luna: ` + node + ` boots ` + image)
 			if !m.toOS {
 				return
 			}
@@ -63,12 +70,79 @@ func bootMachines(t *testing.T, s *site.Site) {
 			must(t, machine.Send("\n")) // request a new prompt, the first prompt may already be gone
 			wait(node + ` login: `)
 			checkStages(t, stages())
+			checkNoSecrets(ctx, t, machine, s.Heads[0].Addr, node)
 			if m.firmware == lab.BIOS {
-				checkNoSecrets(ctx, t, machine, s.Heads[0].Addr, node)
 				checkBond(ctx, t, machine)
+				checkCompressedNode(ctx, t, machine, "first")
+				redeployByKexec(t, s.Heads[0], machine, key)
 			}
 		})
 	}
+}
+
+// addCompressedImage gives the group of addBondedGroup an osimage with sshd, kexec and a compressed root.
+func addCompressedImage(t *testing.T, h *site.Head, image string) {
+	t.Helper()
+	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
+	must(t, err)
+	luna(t, h, "osimage", "add", image, "-p", labtest.CopyTree(t, tree))
+	luna(t, h, "osimage", "set", image, "kernopts=console=ttyS0")
+	luna(t, h, "group", "set", "bonded", "osimage="+image, "root=compressed")
+	start := time.Now()
+	luna(t, h, "osimage", "pack", image)
+	t.Logf("packed in %.1f s", time.Since(start).Seconds())
+}
+
+// addFileAndAccounts adds a user, a file of the user, and an SSH key for root. It returns the path of the private key.
+func addFileAndAccounts(t *testing.T, h *site.Head) (key string) {
+	t.Helper()
+	dir := t.TempDir()
+	shell(t, dir, "ssh-keygen -q -t ed25519 -N '' -f key; echo boot=first >site.conf")
+	key = filepath.Join(dir, "key")
+	luna(t, h, "account", "add", "root", "uid=", "ssh_keys=@"+key+".pub")
+	luna(t, h, "account", "add", "carol", "uid=3001")
+	luna(t, h, "file", "add", "/etc/site.conf", filepath.Join(dir, "site.conf"), "--owner", "carol", "--mode", "0640")
+	return key
+}
+
+// removeFileAndAccounts reverts addFileAndAccounts, so that nodes get the unchanged tree again.
+func removeFileAndAccounts(t *testing.T, h *site.Head) {
+	t.Helper()
+	luna(t, h, "file", "delete", "/etc/site.conf")
+	luna(t, h, "account", "delete", "carol")
+	luna(t, h, "account", "delete", "root")
+}
+
+// checkCompressedNode verifies the root of addCompressedImage, and the user and the file of addFileAndAccounts.
+func checkCompressedNode(ctx context.Context, t *testing.T, m *lab.Machine, boot string) {
+	t.Helper()
+	out, err := m.Run(ctx, `findmnt -Po FSTYPE /; blkid -p /dev/loop0; stat -c %U:%a /etc/site.conf; runuser -u carol -- sh -c 'id; cat /etc/site.conf'`)
+	must(t, err)
+	checkMatches(t, out, `FSTYPE="overlay"`, `TYPE="squashfs"`, `carol:640`, `uid=3001\(carol\) gid=3001\(carol\)`, `boot=`+boot)
+}
+
+// redeployByKexec changes a file and a kernel option, and restarts the node without its firmware.
+func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key string) {
+	t.Helper()
+	ctx, node := labtest.Context(t, bootTimeout), m.Name()
+	_, err := h.LunaIn(ctx, "boot=second\n", "file", "set", "/etc/site.conf", "-")
+	must(t, err)
+	luna(t, h, "node", "set", node, "kernopts=site.boot=second")
+	_, err = m.Run(ctx, "systemctl start ssh") // the login prompt does not wait for sshd
+	must(t, err)
+	start, before := time.Now(), m.Console()
+	out, err := h.Luna(ctx, "node", "redeploy", node, "--force", "--kexec", "-i", key, "--check", "grep site.boot=second /proc/cmdline")
+	t.Logf("redeployed in %.1f s, after %.1f s of CPU in all: %s", time.Since(start).Seconds(), m.CPU().Seconds(), out)
+	must(t, err)
+	checkMatches(t, out, `^`+node+`: redeployed to version \w+ by kexec$`)
+	if after := m.Console()[len(before):]; !strings.Contains(before, "SeaBIOS") || strings.Contains(after, "SeaBIOS") || !strings.Contains(after, "Linux version") {
+		t.Errorf("want a new kernel without a start of the firmware, got:\n%s", after)
+	}
+	_, err = m.WaitFor(ctx, regexp.MustCompile(node+` login: `))
+	must(t, err)
+	checkNoSecrets(ctx, t, m, h.Addr, node)
+	checkBond(ctx, t, m)
+	checkCompressedNode(ctx, t, m, "second")
 }
 
 // addBondedGroup moves a node to a new group, whose nodes have a bond of both network cards and a VLAN on the bond. The
@@ -87,14 +161,10 @@ func checkBond(ctx context.Context, t *testing.T, m *lab.Machine) {
 	state, err := m.Run(ctx, `timeout 60 sh -c 'until ip address show dev bond0.100 | grep fd00:60::; do sleep 1; done'; `+
 		`ip -brief address; ip -brief link; cat /proc/net/bonding/bond0`)
 	must(t, err)
-	for _, want := range []string{
-		`fd00:60::1/64`, `bond0 +UP +10\.30\.0\.1/16`, `bond0 +UP +` + m.MAC().String(), `bond0.100@bond0 +UP`,
+	checkMatches(t, state,
+		`fd00:60::1/64`, `bond0 +UP +10\.30\.0\.1/16`, `bond0 +UP +`+m.MAC().String(), `bond0.100@bond0 +UP`,
 		`Mode: fault-tolerance \(active-backup\)`, `Primary Slave: enp0s1 `, `Polling Interval \(ms\): 50`, `Slave Interface: enp0s1\s`, `Slave Interface: enp0s16\s`,
-	} {
-		if !regexp.MustCompile(want).MatchString(state) {
-			t.Errorf("the bond does not match %s:\n%s", want, state)
-		}
-	}
+	)
 }
 
 // stageRecord is a stage reported by `luna node show`.

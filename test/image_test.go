@@ -24,7 +24,7 @@ import (
 // tests include a killed head and corrupt data on the disks.
 func TestImage(t *testing.T) {
 	s := newMesh(t, "image", 3)
-	ctx := labtest.Context(t, 20*time.Minute)
+	ctx := labtest.Context(t, 30*time.Minute)
 	_, err := s.ServeDHCP(ctx)
 	must(t, err)
 	tree := specialTree(t, s.Lab)
@@ -43,7 +43,9 @@ func TestImage(t *testing.T) {
 	t.Run("VersionReplicates", func(t *testing.T) { versionReplicates(t, s, version, start) })
 	t.Run("UnpackedTreeIsEqual", func(t *testing.T) { sameListing(t, tree, install(t, s, 3)) })
 	t.Run("CorruptPieces", func(t *testing.T) { corruptPieces(t, s, tree) })
-	t.Run("Boot", func(t *testing.T) { bootMachines(t, s) })
+	key := addFileAndAccounts(t, h1)
+	t.Run("Boot", func(t *testing.T) { bootMachines(t, s, key) })
+	removeFileAndAccounts(t, h1)
 	t.Run("BootableWithoutH1", func(t *testing.T) {
 		h1.Agent.Kill9()
 		must(t, site.SameTree(tree, install(t, s, 5), writtenByInstaller...))

@@ -52,6 +52,12 @@ func DiskTree(ctx context.Context, log *slog.Logger) (root string, err error) {
 	return cachedTree(ctx, "disk12", "LUNA_LAB_PACKAGES="+packages+"\n"+mkimage+mkdisk, log)
 }
 
+// KexecTree returns the root directory of the image of [DebianTree] with sshd and kexec, for luna node redeploy.
+func KexecTree(ctx context.Context, log *slog.Logger) (root string, err error) {
+	const setting = `echo LOAD_KEXEC=false >"$tree"/etc/default/kexec` // see docs/redeploy.md
+	return cachedTree(ctx, "kexec12", "LUNA_LAB_PACKAGES=openssh-server,kexec-tools\n"+mkimage+setting, log)
+}
+
 // HeadTree returns the root directory of a Debian 12 server for [Host.Boot], without Luna: systemd, dbus, sshd, python3
 // for Ansible, and the packages that the packages of Luna depend on, because a lab has no access to Debian mirrors. The
 // SSH key of root is [Container.SSHKey]. The script mkhead.sh builds the tree, with the same cache as [DebianTree].
