@@ -27,6 +27,7 @@ func TestPackages(t *testing.T) {
 	t.Run("RPMScriptlets", func(t *testing.T) { scriptlets(t, dist) })
 	t.Run("SELinux", selinux)
 	t.Run("Deb", func(t *testing.T) { debs(t, dist) })
+	t.Run("ImageTest", func(t *testing.T) { imageTest(t, dist) })
 }
 
 // debs runs the steps from installation to removal on one head. Each step depends on the previous steps.
