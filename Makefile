@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test soak clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -150,6 +150,9 @@ bench-scale: build ## compare CPU time and memory of heads with 10,000 and 100,0
 
 bench-import: deps build ## compare the import of a container image of 5 GB with skopeo and umoci; needs 15 GB of disk (root)
 	$(TEST) -run '^$$' -bench ImportImage -benchtime 1x -v ./test
+
+bench-imagetest: deps build ## compare luna osimage test with a boot of the same image in the lab (root)
+	$(TEST) -run '^$$' -bench ImageTest -benchtime 3x -v ./test
 
 bench-repack: deps build ## compare a pack after one changed file with the first pack: CPU time, and bytes to other heads (root)
 	$(TEST) -run '^$$' -bench Repack -benchtime 3x -v ./test

@@ -3322,6 +3322,13 @@ components:
           type:
             - string
             - "null"
+        tests:
+          description: last results of luna osimage test, the newest first
+          items:
+            $ref: "#/components/schemas/TestResult"
+          type:
+            - array
+            - "null"
         torrent:
           description: ID of the version for the next boot of nodes
           type:
@@ -4325,6 +4332,186 @@ components:
         version:
           description: image version
           type: string
+      type: object
+    TestCheck:
+      additionalProperties: false
+      properties:
+        detail:
+          description: the observed value, or the cause of a failure
+          type: string
+        name:
+          type: string
+        output:
+          description: lines of the console or of a command, which may contain secrets
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        remedies:
+          items:
+            $ref: "#/components/schemas/Remedy"
+          type:
+            - array
+            - "null"
+        result:
+          enum:
+            - ok
+            - warning
+            - failed
+          type: string
+        rule:
+          description: rule of luna why that has found the cause
+          type: string
+      required:
+        - name
+        - result
+        - detail
+      type: object
+    TestMachine:
+      additionalProperties: false
+      properties:
+        checks:
+          items:
+            $ref: "#/components/schemas/TestCheck"
+          type:
+            - array
+            - "null"
+        description:
+          description: root, firmware, memory, and KVM or emulation
+          type: string
+        groups:
+          description: groups with the tested settings; the machine is in the first one
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        log:
+          description: path of the console log on the head
+          type: string
+        node:
+          description: node that the machine imitates
+          type: string
+        seconds:
+          format: double
+          type: number
+        unproven:
+          description: what the virtual machine cannot prove
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - groups
+        - node
+        - description
+        - seconds
+        - checks
+        - unproven
+        - log
+      type: object
+    TestOptions:
+      additionalProperties: false
+      properties:
+        allow_failed:
+          description: patterns of units whose failure is only a warning
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        checks:
+          description: shell commands that must succeed on the machine
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        firmware:
+          description: uefi-insecure leaves Secure Boot off; by default what the group needs
+          enum:
+            - bios
+            - uefi
+            - uefi-insecure
+          type: string
+        group:
+          description: group whose settings the machine gets; by default each different group of the osimage
+          type: string
+        memory:
+          description: memory of the machine in MiB; by default what the version needs
+          format: int64
+          type: integer
+        node:
+          description: node whose settings the machine gets
+          type: string
+        port:
+          description: port of sshd; 22 if 0
+          format: int64
+          type: integer
+        timeout:
+          description: timeout for each step, in nanoseconds
+          format: int64
+          type: integer
+      type: object
+    TestReport:
+      additionalProperties: false
+      properties:
+        head:
+          type: string
+        machines:
+          description: the test ends after the first machine that fails
+          items:
+            $ref: "#/components/schemas/TestMachine"
+          type:
+            - array
+            - "null"
+        osimage:
+          type: string
+        passed:
+          type: boolean
+        version:
+          type: string
+      required:
+        - osimage
+        - version
+        - head
+        - passed
+        - machines
+      type: object
+    TestResult:
+      additionalProperties: false
+      properties:
+        failed:
+          description: name of the first check that has failed
+          type: string
+        group:
+          description: name of the group at the time of the test
+          type: string
+        head:
+          description: head that has run the test
+          type: string
+        log:
+          description: path of the console log on this head
+          type: string
+        passed:
+          type: boolean
+        time:
+          format: date-time
+          type: string
+        version:
+          description: ID of the version; a version that has failed during its pack is not among the versions
+          type: string
+        warnings:
+          format: int64
+          type: integer
+      required:
+        - version
+        - time
+        - passed
+        - head
+        - log
       type: object
     Turn:
       additionalProperties: false
@@ -5381,6 +5568,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -6432,6 +6622,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -6509,6 +6702,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -7628,6 +7824,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -7840,6 +8039,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -8129,6 +8331,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -8207,6 +8412,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -8279,6 +8487,9 @@ paths:
                 source:
                   description: docker://REGISTRY/IMAGE:TAG, or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the answering head
                   type: string
+                test:
+                  $ref: "#/components/schemas/TestOptions"
+                  description: options for the route tested-import
                 username:
                   description: user of the registry
                   type: string
@@ -8318,6 +8529,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -8390,6 +8604,9 @@ paths:
                 force:
                   description: also pack a tree that lacks the changes of another head
                   type: boolean
+                test:
+                  $ref: "#/components/schemas/TestOptions"
+                  description: options for the route tested-pack
                 tree:
                   description: pack only the root file system
                   type: boolean
@@ -8427,6 +8644,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64
@@ -8480,6 +8700,320 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Let the nodes of an osimage boot an earlier version
+      tags:
+        - osimages
+  /v1/osimages/{name}/test:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-test
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                allow_failed:
+                  description: patterns of units whose failure is only a warning
+                  items:
+                    type: string
+                  type:
+                    - array
+                    - "null"
+                checks:
+                  description: shell commands that must succeed on the machine
+                  items:
+                    type: string
+                  type:
+                    - array
+                    - "null"
+                firmware:
+                  description: uefi-insecure leaves Secure Boot off; by default what the group needs
+                  enum:
+                    - bios
+                    - uefi
+                    - uefi-insecure
+                  type: string
+                group:
+                  description: group whose settings the machine gets; by default each different group of the osimage
+                  type: string
+                memory:
+                  description: memory of the machine in MiB; by default what the version needs
+                  format: int64
+                  type: integer
+                node:
+                  description: node whose settings the machine gets
+                  type: string
+                port:
+                  description: port of sshd; 22 if 0
+                  format: int64
+                  type: integer
+                timeout:
+                  description: timeout for each step, in nanoseconds
+                  format: int64
+                  type: integer
+                version:
+                  description: ID of the version; by default the newest version that no rollback has withdrawn
+                  type: string
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command or a sync, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Boot a version of an osimage in a virtual machine on this head
+      tags:
+        - osimages
+  /v1/osimages/{name}/tested-import:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-tested-import
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                ca:
+                  description: further trusted certificates, in PEM
+                  type: string
+                force:
+                  description: also replace a directory with files that no version has
+                  type: boolean
+                http_proxy:
+                  description: proxy for plain HTTP
+                  type: string
+                https_proxy:
+                  description: proxy for HTTPS; without any of the three proxy fields, the environment of the agent applies
+                  type: string
+                identity_token:
+                  description: identity token, in place of the password
+                  type: string
+                if_changed:
+                  description: do nothing if the osimage has the digest of the source already, and has a version or needs none
+                  type: boolean
+                insecure:
+                  description: allow plain HTTP, and any certificate
+                  type: boolean
+                no_pack:
+                  description: do not pack the tree
+                  type: boolean
+                no_proxy:
+                  description: hosts that need no proxy, comma separated
+                  type: string
+                password:
+                  description: password of the user
+                  type: string
+                path:
+                  description: directory for the tree; by default the path of the osimage, or os/NAME in the directory of the cluster
+                  type: string
+                platform:
+                  description: platform of the image, such as linux/amd64/v2; by default the platform of the head
+                  type: string
+                source:
+                  description: docker://REGISTRY/IMAGE:TAG, or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the answering head
+                  type: string
+                test:
+                  $ref: "#/components/schemas/TestOptions"
+                  description: options for the route tested-import
+                username:
+                  description: user of the registry
+                  type: string
+              required:
+                - source
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command or a sync, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Import an osimage if it passes its test
+      tags:
+        - osimages
+  /v1/osimages/{name}/tested-pack:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-tested-pack
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                boot:
+                  description: pack only the kernel and the initrd
+                  type: boolean
+                copy_boot:
+                  description: copy the initrd from the osimage's tree instead of building an initrd
+                  type: boolean
+                force:
+                  description: also pack a tree that lacks the changes of another head
+                  type: boolean
+                test:
+                  $ref: "#/components/schemas/TestOptions"
+                  description: options for the route tested-pack
+                tree:
+                  description: pack only the root file system
+                  type: boolean
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command or a sync, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Pack an osimage, and publish the version if it passes its test
       tags:
         - osimages
   /v1/osimages/{name}/unpack:
@@ -8544,6 +9078,9 @@ paths:
                   sync:
                     $ref: "#/components/schemas/SyncResult"
                     description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
                   total:
                     description: total bytes; 0 if not known yet
                     format: int64

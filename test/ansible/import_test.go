@@ -37,6 +37,12 @@ func TestImportAndUnpack(t *testing.T) {
 		{osimage(false, object{"unpack": "newest"}), "has changes that no version"},
 		{osimage(false, object{"unpack": "newest", "force": true}), makes},
 		{osimage(false, object{"source": dir + "/nosuch.tar"}), "the head has no file"},
+		{object{"raw": "touch " + tree + "/untested"}, makes},
+		// The tree has no real kernel.
+		{osimage(false, object{"pack": true, "test": true, "test_options": object{"timeout": 5}}), "has failed the check 'installation'"},
+		{osimage(false, object{"source": dir + "/tree.tar", "pack": true, "test": true, "test_options": object{"group": "nosuch"}}), "nosuch"},
+		{osimage(false, object{"pack": true, "test_options": object{"port": 2}}), "need test: true"},
+		{osimage(false, object{"pack": true}), makes},
 	}
 	var tasks []object
 	for _, step := range steps {

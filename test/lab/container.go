@@ -23,6 +23,7 @@ import (
 //
 // The root directory is an overlay on a read-only tree, for example from [HeadTree]. Changes are kept after Stop, Kill9
 // and Start. The container has the capabilities that systemd-nspawn(1) gives: mounts, overlays, raw sockets, low ports.
+// It can also create network devices.
 //
 // The directory /var/lib/luna is a bind mount, because `luna osimage pack` mounts an overlay there and an overlay
 // cannot be the upper directory of an overlay. So the directory exists before packages are installed, and packages
@@ -103,7 +104,7 @@ func (c *Container) Start(ctx context.Context) error {
 		"--network-namespace-path=" + filepath.Join(namespaces, c.namespace),
 		"--register=no", "--keep-unit", "--settings=no", "--quiet", "--kill-signal=SIGRTMIN+3",
 		"--resolv-conf=off", "--timezone=off", "--link-journal=no", "--console=read-only",
-		"--bind=" + c.disk("own") + ":" + dataDir,
+		"--capability=CAP_NET_ADMIN", "--bind=" + c.disk("own") + ":" + dataDir,
 	}
 	for _, dir := range c.shares {
 		argv = append(argv, "--bind-ro="+dir)

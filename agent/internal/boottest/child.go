@@ -108,7 +108,7 @@ func child(start StartHead) error {
 		return fmt.Errorf("create the private directory: %w", err)
 	}
 	if err := j.connect(); err != nil {
-		return fmt.Errorf("create the private network with /dev/net/tun: %w", err)
+		return fmt.Errorf("create the private network, for which the agent needs CAP_NET_ADMIN and /dev/net/tun: %w", err)
 	}
 	out := json.NewEncoder(os.Stdout)
 	r := &run{job: &j, progress: func(e api.JobEvent) { _ = out.Encode(message{Event: e}) }} // fails if the agent is gone

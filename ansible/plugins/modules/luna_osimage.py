@@ -28,6 +28,43 @@ options:
       - In check mode, the task reports a change only if the osimage was never packed.
     type: bool
     default: false
+  test:
+    description:
+      - With O(pack), boot the new version in a virtual machine on the head, as C(luna osimage test) does.
+      - If the test fails, the task fails, and nodes keep the previous version. Changed settings, such as O(kernopts), stay.
+    type: bool
+    default: false
+  test_options:
+    description: Options of the test.
+    type: dict
+    suboptions:
+      group:
+        description: Test only the settings of this group.
+        type: str
+      node:
+        description: Test the settings of this node.
+        type: str
+      checks:
+        description: Shell commands that must succeed on the machine.
+        type: list
+        elements: str
+      allow_failed:
+        description: Patterns of units whose failure is only a warning.
+        type: list
+        elements: str
+      firmware:
+        description: Firmware of the machine. The default is what the group needs.
+        type: str
+        choices: [bios, uefi, uefi-insecure]
+      memory:
+        description: Memory of the machine in MiB.
+        type: int
+      port:
+        description: Port of sshd in the image.
+        type: int
+      timeout:
+        description: Timeout for each step, in seconds.
+        type: int
   copy_boot:
     description: Pack the initrd in the tree instead of building an initrd.
     type: bool
@@ -173,9 +210,25 @@ REPLICATE_DEADLINE = 600
 REPLICATE_POLL = 0.5
 
 
-def run_job(task, name, body):
+def note_test(task: Task, report: dict) -> None:
+    """Turn the problems of a test into warnings of the task."""
+    for machine in report["machines"]:
+        for check in machine["checks"]:
+            if check["result"] != "ok":
+                task.module.warn("test: %s: %s (console log: %s)" % (check["name"], check["detail"], machine["log"]))
+    if report["passed"]:
+        task.messages.append("version %s has passed its test" % report["version"])
+
+
+def run_job(task, name, body, packs=False):
     """Run a job of the osimage, and return its last event."""
+    if packs and task.params["test"]:
+        name = "tested-" + name  # an older head refuses this route, and publishes nothing
+        options = {k: v for k, v in (task.params["test_options"] or {}).items() if v}
+        body["test"] = dict(options, timeout=options.get("timeout", 0) * 10**9)
     for event in task.client.job(url("/v1/osimages/%s/" + name, task.name), {k: v for k, v in body.items() if v}):
+        if event.get("test"):
+            note_test(task, event["test"])
         if event.get("message"):
             task.messages.append(event["message"])
             if event.get("phase") == "warning":
@@ -202,7 +255,7 @@ def pack(task):
             task.changed = True
         task.messages.append("osimage %s would be packed" % task.name)
         return
-    made = run_job(task, "pack", dict(copy_boot=task.params["copy_boot"], force=task.params["force"])).get("version")
+    made = run_job(task, "pack", dict(copy_boot=task.params["copy_boot"], force=task.params["force"]), packs=True).get("version")
     if made not in [v["id"] for v in before["versions"]]:
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
@@ -231,7 +284,7 @@ def import_tree(task, before, packs):
         return False
     last = run_job(task, "import", dict(
         environment(task), source=p["source"], path=p["path"], platform=p["platform"], insecure=p["insecure"], force=p["force"],
-        username=p["registry_username"], password=p["registry_password"], if_changed=True, no_pack=not packs))
+        username=p["registry_username"], password=p["registry_password"], if_changed=True, no_pack=not packs), packs)
     if last.get("written") or last.get("version"):
         task.changed = True
     if last.get("version"):
@@ -260,6 +313,17 @@ def main():
     """Run the module."""
     task = Task("osimage", dict(
         pack=dict(type="bool", default=False),
+        test=dict(type="bool", default=False),
+        test_options=dict(type="dict", options=dict(
+            group=dict(type="str"),
+            node=dict(type="str"),
+            checks=dict(type="list", elements="str"),
+            allow_failed=dict(type="list", elements="str"),
+            firmware=dict(type="str", choices=["bios", "uefi", "uefi-insecure"]),
+            memory=dict(type="int"),
+            port=dict(type="int"),
+            timeout=dict(type="int"),
+        )),
         copy_boot=dict(type="bool", default=False),
         rollback_to=dict(type="str"),
         platform=dict(type="str"),
@@ -283,6 +347,8 @@ def main():
     def present():
         if task.params["rollback_to"] and task.params["pack"]:
             task.refuse("pack and rollback_to exclude each other")
+        if task.params["test_options"] and not task.params["test"]:
+            task.refuse("test_options need test: true")
         p, fields, packed = task.params, task.fields(), False
         imports = p["source"] and not p["digest"]
         if imports and p["unpack"]:

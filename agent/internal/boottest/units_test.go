@@ -1,0 +1,39 @@
+package boottest
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/clustervision/luna/api"
+)
+
+func TestUnits(t *testing.T) {
+	const online = "After=basic.target network-online.target"
+	for _, c := range []struct{ name, properties, journal, want string }{
+		{"own.service", "", "something is wrong", api.TestFailed},
+		{"own.service", "", "curl: (6) Could not resolve host: server", api.TestWarning},
+		{"own.service", "", "cat: /dev/nvidia0: No such file or directory", api.TestWarning},
+		{"own.service", "", "cat: /etc/own.conf: No such file or directory", api.TestFailed},
+		{"own.service", online, "own.service: Main process exited, code=exited, status=203/EXEC", api.TestFailed},
+		{"own.service", "ActiveState=activating\nSubState=auto-restart\nResult=exit-code", "", api.TestFailed},
+		{"timer.service", "ActiveState=activating\nSubState=start", "", api.TestOK},
+		{"gpu-check.service", "", "status=127/n/a", api.TestWarning},
+		{"slurmd.service", "", "fatal: Unable to determine this slurmd's NodeName", api.TestWarning},
+		{"slurmd.service", "", "error: Parse error in file /etc/slurm/slurm.conf line 3", api.TestFailed},
+		{"home.mount", online, "home.mount: Mounting timed out. Terminating.", api.TestWarning},
+		{"home.mount", online, "you might need a /sbin/mount.<type> helper program", api.TestFailed},
+		{"systemd-modules-load.service", "", "Failed to insert module 'nvidia': No such device", api.TestWarning},
+		{"nvidia-load.service", "", "could not insert 'nvidia': Key was rejected by service", api.TestFailed},
+	} {
+		f := parseFacts(fmt.Sprintf("@@ state\ndegraded\n@@ units\n%[1]s\n@@ unit %[1]s\nLoadState=loaded\nActiveState=failed\n%s\n@@ journal %[1]s\n%[3]s\n", c.name, c.properties, c.journal))
+		if got := unitChecks(f, nil, []string{"gpu-*"}); len(got) != 1 || got[0].Result != c.want {
+			t.Errorf("%+v gives %+v", c, got)
+		}
+	}
+}
+
+func TestMissingOptions(t *testing.T) {
+	if got := missingOptions(`a="b c" pci=A;B quiet`, `BOOT_IMAGE=/k "a=b c" pci=A quiet`); got != "pci=A;B" {
+		t.Errorf("the missing options are %q", got)
+	}
+}
