@@ -36,6 +36,9 @@ a warning.
 	}{
 		{"Settings that stop each boot", settingRules},
 		{"Images from an older release", installerRules},
+		{"Secure Boot", secureBootRules},
+		{"Declared disks", diskRules},
+		{"Messages of the operating system", startRules},
 		{"Messages of the node", messageRules},
 		{"Requests of the machine", requestRules},
 		{"The start of the operating system", systemRules},

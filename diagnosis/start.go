@@ -5,7 +5,7 @@ package diagnosis
 var startRules = []rule{
 	{
 		name: "library-missing", system: true, fields: softwareFields,
-		node:     says(`(?P<program>\S*(init|systemd|sshd)[\w-]*): error while loading shared libraries: (?P<library>[^:]+)`),
+		node:     systemSays(`(?P<program>\S*(init|systemd|sshd)[\w-]*): error while loading shared libraries: (?P<library>[^:]+)`),
 		cause:    "{program} of osimage {image} cannot load the library {library}",
 		remedies: try("lchroot {image}", "install the package with the library in the tree"),
 	},
@@ -14,15 +14,15 @@ var startRules = []rule{
 		cause: "the operating system has stopped in emergency mode, because a line of /etc/fstab fails: {mount}",
 		remedies: try(
 			"lchroot {image}", "correct /etc/fstab, or add the option nofail",
-			"luna file list --node {node}", "check whether a file of the cluster replaces /etc/fstab",
+			"luna file list", "check whether a file of the cluster replaces /etc/fstab",
 			showGroupLog, "show the changes of the postscript"),
 	},
 	{
 		name: "sshd-configuration", system: true, fields: softwareFields,
-		node:  says(`(?P<error>/\S*sshd_config\S* line \d+: (?i:bad|unsupported option "|missing|no argument|invalid|garbage|keyword|directive).*)`),
+		node:  systemSays(`(?P<error>/\S*sshd_config\S* line \d+: (?i:bad|unsupported option "|missing|no argument|invalid|garbage|keyword|directive).*)`),
 		cause: "sshd refuses its configuration: {error}",
 		remedies: try(
-			"luna file list --node {node}", "check whether the file is a file of the cluster",
+			"luna file list", "check whether the file is a file of the cluster",
 			"lchroot {image}", "otherwise correct the file in the tree"),
 	},
 }
@@ -37,4 +37,15 @@ func stopsAtMount(n *node) *match {
 		return nil
 	}
 	return saysFailedMount(n)
+}
+
+// systemSays is like says, but leaves a failed stage to the rules for the installer.
+func systemSays(pattern string) func(*node) *match {
+	find := says(pattern)
+	return func(n *node) *match {
+		if n.status.Failed {
+			return nil
+		}
+		return find(n)
+	}
 }

@@ -38,6 +38,7 @@ type state struct {
 	Redfish   []inventory.RedfishState
 	Proofs    []inventory.Proof
 	Attempts  []inventory.Attempt
+	Tests     []inventory.TestRecord
 	Hardware  []inventory.HardwareRecord
 	Accounts  []inventory.Account
 	Files     []inventory.File
@@ -112,6 +113,8 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return appendJSON(&s.Logins, raw)
 	case "proof":
 		return appendJSON(&s.Proofs, raw)
+	case "image-test":
+		return appendJSON(&s.Tests, raw)
 	case "attempt":
 		return appendJSON(&s.Attempts, raw)
 	case "hardware":
