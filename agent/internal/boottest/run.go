@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -173,21 +174,26 @@ func (r *run) install(ctx context.Context) bool {
 		return step, s.FinishedBoots > 0
 	})
 	if installed {
-		r.add(installationChecks(r.status().Problems)...)
+		r.add(installationChecks(r.status().Problems, r.lines)...)
 	}
 	return installed
 }
 
-var ofScript = regexp.MustCompile(`^\w+script: `)
+var ofScript = regexp.MustCompile(`^\w+script: (?:line \d+: )?([^:]*)`)
 
-// installationChecks judges the problems that did not stop the installer.
-func installationChecks(problems []string) (checks []api.TestCheck) {
+// installationChecks judges the problems that did not stop the installer. Only the console has the messages of a failed command.
+func installationChecks(problems, console []string) (checks []api.TestCheck) {
 	for _, p := range problems {
-		if nodestate.IsSetupProblem(p) || ofScript.MatchString(p) && !lacksSite.MatchString(p) {
-			checks = append(checks, failed("installation", p))
-		} else {
-			checks = append(checks, warning("installation", p))
+		c := warning("installation", p)
+		command := ofScript.FindStringSubmatch(p)
+		if command != nil {
+			messages := matching(console, regexp.MustCompile(`(^|[ /])`+regexp.QuoteMeta(command[1])+`: `))
+			c.Output = lastLines(slices.DeleteFunc(messages, func(line string) bool { return strings.Contains(line, p) }))
 		}
+		if nodestate.IsSetupProblem(p) || command != nil && matching(c.Output, lacksSite) == nil {
+			c.Result = api.TestFailed
+		}
+		checks = append(checks, c)
 	}
 	if checks == nil {
 		return []api.TestCheck{ok("installation", "DHCP, boot loader, image, scripts, files and accounts")}

@@ -12,7 +12,7 @@ import (
 
 var (
 	// isBroken matches the errors that a unit has on each machine.
-	isBroken = regexp.MustCompile(`(?i)status=(126|127|200|203|216|217)/|error while loading shared|syntax error|pars(e|ing) error|unrecognized key|bad configuration|` +
+	isBroken = regexp.MustCompile(`(?i)status=(126|127|200|203|216|217)/|Failed at step|error while loading shared|syntax error|pars(e|ing) error|unrecognized key|bad configuration|` +
 		`unknown (directive|filesystem type)|mount\.<type> helper|Key was rejected|Exec format error|Failed to find module|Module \S+ not found`)
 	// lacksSite matches the errors of a program that misses a server or a device.
 	lacksSite = regexp.MustCompile(`(?i)no route to host|(network|host) is unreachable|connection (refused|timed out)|name or service not known|failure in name resolution|` +

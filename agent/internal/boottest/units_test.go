@@ -37,3 +37,12 @@ func TestMissingOptions(t *testing.T) {
 		t.Errorf("the missing options are %q", got)
 	}
 }
+
+func TestFailedCommandsOfScripts(t *testing.T) {
+	got := installationChecks(
+		[]string{"postscript: line 1: cp: exit 1", "postscript: line 2: curl: exit 6"},
+		[]string{"cp: cannot stat '/missing'", "curl: (6) Could not resolve host: server"})
+	if got[0].Result != api.TestFailed || fmt.Sprint(got[0].Output) != "[cp: cannot stat '/missing']" || got[1].Result != api.TestWarning {
+		t.Errorf("the checks are %+v", got)
+	}
+}
