@@ -76,7 +76,7 @@ func Grab(ctx context.Context, spec GrabSpec) error {
 		return fmt.Errorf("grab host '%s': %w", spec.Host, err)
 	}
 	for _, fs := range spec.Filesystems {
-		if err := spec.grab(ctx, fs); err != nil {
+		if err := spec.rsync(ctx, fs, spec.arguments(fs)); err != nil {
 			return fmt.Errorf("grab %s of host '%s' into %s: %w", fs, spec.Host, spec.Tree, err)
 		}
 	}
@@ -124,15 +124,15 @@ func (spec *GrabSpec) check() error {
 	return nil
 }
 
-// grab runs rsync once.
-func (spec *GrabSpec) grab(ctx context.Context, fs string) error {
-	cmd := exec.CommandContext(ctx, "rsync", spec.arguments(fs)...)
+// rsync runs the program once. what names the files in the log.
+func (spec *GrabSpec) rsync(ctx context.Context, what string, args []string) error {
+	cmd := exec.CommandContext(ctx, "rsync", args...)
 	cmd.Stdin = strings.NewReader(textfile.Plain(spec.Exclude))
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	var output bytes.Buffer
 	cmd.Stdout = io.MultiWriter(&output, spec.Log)
 	cmd.Stderr = cmd.Stdout // with the same writer exec.Cmd uses only one goroutine
-	fmt.Fprintf(spec.Log, "%s from %s\n", fs, spec.Host)
+	fmt.Fprintf(spec.Log, "%s from %s\n", what, spec.Host)
 	// The kernel sends Pdeathsig when the thread ends that started the process.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -29,12 +29,14 @@ type Secrets struct {
 
 // GrabWithout is [Grab] without secret files. A file is secret if the heads or the record of the host say so, or if it has the content
 // of a secret file. So links, copies and moved files need no rules of their own. If the host cannot be examined, nothing is copied.
+//
+// GrabWithout also copies the boot loaders that rpm packages have in the EFI system partition.
 func GrabWithout(ctx context.Context, spec GrabSpec, secrets Secrets) error {
 	if err := spec.check(); err != nil {
 		return fmt.Errorf("grab host '%s': %w", spec.Host, err)
 	}
 	s := &secretSearch{spec: &spec, known: secrets, paths: map[string]bool{}, sizes: map[string]string{}}
-	for _, step := range []func(context.Context) error{s.readRecord, s.followPaths, s.findCopies} {
+	for _, step := range []func(context.Context) error{s.readRecord, s.followPaths, s.findLoaders, s.findCopies} {
 		if err := step(ctx); err != nil {
 			return fmt.Errorf("grab host '%s': nothing was copied, because the search for its secret files has failed: %w", spec.Host, err)
 		}
@@ -42,6 +44,9 @@ func GrabWithout(ctx context.Context, spec GrabSpec, secrets Secrets) error {
 	spec.Never = slices.Sorted(maps.Keys(s.paths))
 	spec.Exclude = temporaryFiles + textfile.Plain(spec.Exclude)
 	err := Grab(ctx, spec)
+	if err == nil {
+		err = grabLoaders(ctx, spec, s.loaders)
+	}
 	if spec.DryRun {
 		return err
 	}
@@ -55,6 +60,13 @@ type secretSearch struct {
 	placed []nodefiles.Placed
 	paths  map[string]bool   // to leave out
 	sizes  map[string]string // of the secret contents, by their hash
+
+	loaders []string // are copied in addition to the file systems
+}
+
+func (s *secretSearch) findLoaders(ctx context.Context) (err error) {
+	s.loaders, err = s.spec.packagedLoaders(ctx)
+	return err
 }
 
 func (s *secretSearch) readRecord(ctx context.Context) error {
@@ -134,6 +146,9 @@ func (s *secretSearch) findCopies(ctx context.Context) error {
 	var calls [][]string
 	for _, fs := range s.spec.Filesystems {
 		calls = append(calls, append([]string{"search", strings.TrimSuffix(fs, "/") + "/"}, condition[1:]...))
+	}
+	if len(s.loaders) > 0 {
+		calls = append(calls, append([]string{"search", espDir + "/"}, condition[1:]...))
 	}
 	rows, err := s.spec.ask(ctx, 2, calls...)
 	for _, row := range rows {

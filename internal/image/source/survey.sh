@@ -39,3 +39,12 @@ search() {
 	# Status 1 means a file that has vanished, or that rsync cannot read either.
 	find "$directory" -xdev -type f \( "$@" \) -exec sh -c 'for f; do sum=$(sha256sum <"$f"); printf "%s\0" "$f" "${sum%% *}"; done' sh {} + || [ $? = 1 ]
 }
+
+# loaders DIRECTORY prints the programs of an EFI system partition that belong to rpm packages.
+loaders() {
+	for file in "$1"/EFI/*/*.efi; do
+		if [ -f "$file" ] && rpm -qf "$file" >&2; then
+			printf '%s\0' "$file"
+		fi
+	done
+}
