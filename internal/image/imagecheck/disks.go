@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
 )
@@ -28,12 +29,27 @@ func DiskTools(dir string) (found []string) {
 	if hasModules("i386-pc") {
 		found = append(found, plan.ToolGRUBBIOS)
 	}
-	// The packages of the RHEL family have the finished programs in the EFI system partition.
-	if hasModules("*64-efi") || has("boot/efi/EFI/*/grub*64.efi") {
+	hasUEFI := hasModules("*64-efi")
+	if t.isRHEL() { // its grub2-install refuses UEFI
+		hasUEFI = t.hasPackagedGRUB()
+	}
+	if hasUEFI {
 		found = append(found, plan.ToolGRUBUEFI)
 	}
 	if has("usr/lib/shim/shim*64.efi.signed*") && has("usr/lib/grub/*-efi-signed/grub*64.efi.signed") || has("boot/efi/EFI/*/shim*64.efi") || t.hasCommand("shim-install") {
 		found = append(found, plan.ToolShim)
 	}
 	return found
+}
+
+// isRHEL reports whether the tree belongs to the RHEL family, by the same file as the installer.
+func (t tree) isRHEL() bool {
+	_, info := t.find("/etc/redhat-release")
+	return info != nil
+}
+
+// hasPackagedGRUB reports whether the directory of a distribution in the EFI system partition has a finished GRUB.
+func (t tree) hasPackagedGRUB() bool {
+	names, _ := fs.Glob(os.DirFS(string(t)), "boot/efi/EFI/*/grub*64.efi") // the pattern is valid
+	return slices.ContainsFunc(names, func(name string) bool { return !strings.Contains(strings.ToUpper(name), "/EFI/BOOT/") })
 }

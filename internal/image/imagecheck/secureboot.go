@@ -75,16 +75,20 @@ func FindSigned(dir, kernel string) Signed {
 		return nil, ""
 	}
 	packages := packagesOf(t)
+	where := " in the image"
+	if t.isRHEL() { // a copy of a system can lack the files in /boot/efi
+		where += " (with dnf reinstall if already installed)"
+	}
 	shim, shimFile := find(shimPaths)
 	if shim == nil {
-		s.Problem = names.Replace("the tree has no signed shim: install " + packages.shim + " and " + packages.grub + " in the image")
+		s.Problem = names.Replace("the tree has no signed shim: install " + packages.shim + " and " + packages.grub + where)
 		return s
 	}
 	s.Shim = shimFile
 	_, s.MokManager = find(mokManagerPaths)
 	grub, grubFile := find(grubPaths)
 	if grub == nil {
-		s.Problem = names.Replace("the tree has no signed GRUB: install " + packages.grub + " in the image")
+		s.Problem = names.Replace("the tree has no signed GRUB: install " + packages.grub + where)
 		return s
 	}
 	switch modules, why := grub.grubModules(), revoked(shim, grub); {

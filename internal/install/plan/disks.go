@@ -127,8 +127,8 @@ func DiskPrograms(sets []DiskSet) []string {
 var DiskPackages = map[string]string{
 	"blkid": "util-linux", "mkswap": "util-linux", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mdadm": "mdadm", ToolFAT: "dosfstools",
 	ToolGRUBBIOS: "grub2-common and grub-pc-bin on Debian, grub2-pc on RHEL, grub2-i386-pc on SUSE",
-	ToolGRUBUEFI: "grub2-common and grub-efi-ARCH-bin on Debian, grub2-efi-ARCH on RHEL, grub2-ARCH-efi on SUSE",
-	ToolShim:     "shim-signed and grub-efi-ARCH-signed on Debian, shim-ARCH on RHEL, shim on SUSE",
+	ToolGRUBUEFI: "grub2-common and grub-efi-ARCH-bin on Debian, grub2-efi-ARCH on RHEL with dnf install or dnf reinstall, grub2-ARCH-efi on SUSE",
+	ToolShim:     "shim-signed and grub-efi-ARCH-signed on Debian, shim-ARCH on RHEL with dnf install or dnf reinstall, shim on SUSE",
 }
 
 // DisksReport is a part of the report of a success with declared disks.
