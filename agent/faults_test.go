@@ -39,6 +39,7 @@ var faultExamples = []faultExample{
 	{rule: "templates", commands: "group set g vars.rack=1; file add /rack content={{.Vars.rack}} template=yes; group set g vars.rack=", problem: true},
 	{rule: "files of tags", commands: "file add @a:/f content=a; file add @b:/f content=b; node set n1 tags=a,b", problem: true},
 	{rule: "accounts", commands: "account add nosuch gid=5000; account set nosuch gid=", problem: true},
+	{rule: "password hashes", commands: "account add ann uid=2000 password=$y$j9T$salt$hash", version: func(v *inventory.ImageVersion) { v.MissingHashes = []string{"$y$"} }},
 	{rule: "homes", commands: "account add ann uid=2000; account add bob uid=2001 home=/home/ann", problem: true},
 	{rule: "owners of files", commands: "file add /f content=a owner=nosuch", problem: true},
 	{rule: "zones", commands: "network set far include=www~CNAME~web", problem: true},

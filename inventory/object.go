@@ -166,6 +166,8 @@ type ImageVersion struct {
 	// UIDs and GIDs have the IDs of the users and the groups in the tree, by name. Both are empty if they are unknown.
 	UIDs map[string]int `json:"uids,omitempty" since:"6"`
 	GIDs map[string]int `json:"gids,omitempty" since:"6"`
+	// MissingHashes has the prefixes of the password hashes that the tree cannot verify, such as $y$.
+	MissingHashes []string `json:"missing_hashes,omitempty" since:"9"`
 	// DiskTools lists what the tree has of the programs and boot loaders for declared disks. The list is empty if they are unknown.
 	DiskTools []string `json:"disk_tools,omitempty" since:"8"`
 	ImageLineage

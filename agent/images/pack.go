@@ -196,6 +196,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 		v.Root, v.UnpackedSize, v.NetworkManagers = old.Root, old.UnpackedSize, old.NetworkManagers
 		v.UIDs, v.GIDs, v.DiskTools = old.UIDs, old.GIDs, old.DiskTools
 		v.Modules = old.Modules
+		v.MissingHashes = old.MissingHashes
 	} else if err := p.packTree(ctx, &v); err != nil {
 		return v, err
 	}
@@ -300,6 +301,7 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	v.UnpackedSize, v.NetworkManagers = s.Unpacked, imagecheck.NetworkManagers(p.osimage.Path)
 	v.UIDs, v.GIDs = imagecheck.IDs(p.osimage.Path, "/etc/passwd"), imagecheck.IDs(p.osimage.Path, "/etc/group")
 	v.Modules = moduleFingerprints(p.osimage.Path)
+	v.MissingHashes = imagecheck.MissingHashes(p.osimage.Path)
 	v.DiskTools = imagecheck.DiskTools(p.osimage.Path)
 	p.progress(api.JobEvent{Phase: "describe", Message: fmt.Sprintf("describing %d MiB for the swarm", s.Packed>>20)})
 	v.Root, err = p.describe(ctx, s.SHA256, p.osimage.Name+".tar.zst")

@@ -28,6 +28,7 @@ var rules = []rule{
 	{"templates", ofTemplates},
 	{"files of tags", ofTags},
 	{"accounts", ofAccounts},
+	{"password hashes", ofHashes},
 	{"homes", ofHomes},
 	{"owners of files", ofOwners},
 	{"zones", ofZones},

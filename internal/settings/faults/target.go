@@ -140,5 +140,6 @@ func OfVersion(inv *inventory.Inventory, osimage inventory.ID, v inventory.Image
 		t := target{inv, of, nil, &v}
 		all = slices.Concat(all, g.faults, ofRefusal(t), ofOldInstaller(t), ofFirmware(t))
 	}
+	all = append(all, ofMissingHashes(inv, &v)...)
 	return warningsOf(all)
 }
