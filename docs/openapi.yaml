@@ -2981,6 +2981,9 @@ components:
         model:
           description: vendor and product
           type: string
+        secure_boot:
+          description: the firmware enforces Secure Boot
+          type: boolean
         since:
           description: time of the first report with this hardware
           format: date-time
@@ -2992,6 +2995,13 @@ components:
           description: of all sockets
           format: int64
           type: integer
+        uefi_cas:
+          description: names of the certificates that the firmware trusts, from the UEFI variable db
+          items:
+            type: string
+          type:
+            - array
+            - "null"
       required:
         - since
         - arch

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/clustervision/luna/installer/internal/hardware"
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/microcode"
@@ -28,7 +27,7 @@ type microcodeCheck struct {
 }
 
 func newMicrocodeCheck(e Environment) microcodeCheck {
-	c := microcodeCheck{hardware: func() plan.Hardware { return hardware.Read("/") }}
+	c := microcodeCheck{hardware: func() plan.Hardware { return readHardware(e) }}
 	if e != Simulation {
 		c.mark = filepath.Join(host.WorkDir, "microcode-missing")
 	}

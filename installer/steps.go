@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/disks"
-	"github.com/clustervision/luna/installer/internal/hardware"
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
@@ -246,7 +245,7 @@ func (in *installation) report(r plan.Report) {
 		r.BMC = &login
 	}
 	if r.Failed || hasResult { // the drivers have had time to find their disks
-		r.Hardware = new(hardware.Read("/"))
+		r.Hardware = new(readHardware(in.cfg.Environment))
 	}
 	in.reporter.add(r)
 }

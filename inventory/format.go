@@ -43,6 +43,7 @@ const (
 	FormatAccountDates     = 9 // a sync writes the expiry of accounts
 	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode
+	FormatUEFICAs          = 9 // the hardware of a node has the settings of Secure Boot
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
 	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options
 	FormatAccountRenames   = 9 // members, primary groups and the owners of files follow the rename of an account

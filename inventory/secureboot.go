@@ -22,6 +22,10 @@ type SignedBoot struct {
 	UnsignedKernel bool `json:"unsigned_kernel,omitempty"`
 	// UnsignedModules names the kernel modules without a signature, as a short text.
 	UnsignedModules string `json:"unsigned_modules,omitempty"`
+	// ShimIssuers names the CA of each signature of Shim. ShimChains also has the signers and the roots. The firmware must
+	// trust one of ShimChains. Both lists are empty if they are unknown.
+	ShimIssuers []string `json:"shim_issuers,omitempty" since:"9"`
+	ShimChains  []string `json:"shim_chains,omitempty" since:"9"`
 }
 
 // Chain returns the chain of signed boot loaders of the group, or "".

@@ -263,7 +263,8 @@ func (b *builder) base() (*archive, error) {
 		}
 	}
 	a.add(newRoot[1:], cpio.TypeDir|0o755, nil)
-	return a, b.addDrivers(a, slices.Concat([]string{"af_packet"}, squashfs.Modules, diskDrivers)) // af_packet is for DHCP
+	// af_packet is for DHCP, and efivarfs for the report about Secure Boot.
+	return a, b.addDrivers(a, slices.Concat([]string{"af_packet", "efivarfs"}, squashfs.Modules, diskDrivers))
 }
 
 // addDrivers adds modules with their dependencies to an archive. Modules that luna-install cannot load are left out.

@@ -41,6 +41,7 @@ func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err
 	if p.chain == "" && found.Shim == "" {
 		return nil
 	}
+	p.checkShim(s)
 	s.UnsignedModules, err = p.unsignedModules(ctx, p.chain != "")
 	// Without a setting, the warnings are those of the chain that needs only the shim.
 	p.warnings = append(p.warnings, bootpath.SecureBootFaults(cmp.Or(p.chain, inventory.ChainIPXE), p.osimage.Name, *s)...)

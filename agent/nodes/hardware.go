@@ -36,6 +36,10 @@ func hardwareRecord(inv *inventory.Inventory, n *inventory.Node, reported plan.H
 		record.MAC = ""
 		record.Microcode = ""
 	}
+	if inv.Format() < inventory.FormatUEFICAs {
+		record.SecureBoot = false
+		record.UEFICAs = nil
+	}
 	known, ok := inv.Hardware(n.ID)
 	return record, !ok || known.MAC != record.MAC || !hardware.Same(known.Hardware, record.Hardware)
 }

@@ -32,3 +32,15 @@ func TestHardwareRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestHardwareRecordWithCAs(t *testing.T) {
+	for format, want := range map[int]bool{8: false, 9: true} {
+		tx := inventory.Empty().Begin()
+		tx.Put(&inventory.Sequence{Format: format})
+		tx.Put(&inventory.HardwareRecord{Node: 1})
+		reported := plan.Hardware{SecureBoot: true, UEFICAs: []string{"CA"}}
+		if _, isNew := hardwareRecord(tx.Commit(1), &inventory.Node{ID: 1}, reported); isNew != want {
+			t.Errorf("format %d: got %t", format, isNew)
+		}
+	}
+}

@@ -50,6 +50,7 @@ set -eu
 # ansible-core                  runs the Ansible collection
 # chromium                      shows the web page (test/browser)
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
+# sbsigntool, openssl           sign UEFI programs with test keys
 build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
@@ -59,13 +60,12 @@ rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils 
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
 ifupdown network-manager netplan.io
 systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium
-prometheus nginx-light"
+prometheus nginx-light sbsigntool openssl"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware
 # qemu-user-static, arch-test   run the programs of arm64 trees; mmdebstrap needs arch-test
-# sbsigntool, openssl           sign iPXE with the test key of ovmf
-soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test sbsigntool openssl"
+soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test"
 
 case ${1:-} in
 --soak) packages="$packages $soak" ;;

@@ -1,4 +1,4 @@
-// Package efi keeps the network first in the boot order of UEFI.
+// Package efi keeps the network first in the boot order of UEFI, and reads the settings of Secure Boot.
 package efi
 
 import (
@@ -183,7 +183,7 @@ func (b *BootOrder) Remember() {
 	if b.before.known {
 		return
 	}
-	err := b.withVariables(func(v efiVariables) (err error) {
+	err := withVariables(b.WorkDir, func(v efiVariables) (err error) {
 		b.before, err = v.state()
 		return err
 	})
@@ -199,7 +199,7 @@ func (b *BootOrder) Restore() {
 	if !b.before.known {
 		return
 	}
-	err := b.withVariables(func(v efiVariables) error {
+	err := withVariables(b.WorkDir, func(v efiVariables) error {
 		now, err := v.state()
 		if err != nil {
 			return fmt.Errorf("read the boot order of the firmware: %w", err)
@@ -228,11 +228,11 @@ func (b *BootOrder) Restore() {
 }
 
 // withVariables mounts efivarfs and calls do. On a machine without UEFI it returns fs.ErrNotExist.
-func (b *BootOrder) withVariables(do func(efiVariables) error) error {
+func withVariables(workDir string, do func(efiVariables) error) error {
 	if _, err := os.Stat("/sys/firmware/efi"); err != nil {
 		return err
 	}
-	dir := filepath.Join(b.WorkDir, "efivars")
+	dir := filepath.Join(workDir, "efivars")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

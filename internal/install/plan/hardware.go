@@ -17,6 +17,9 @@ type Hardware struct {
 	DisksIncomplete bool `json:"disks_incomplete,omitempty" doc:"the initrd had no driver for a disk controller"`
 	// Microcode is a list of package microcode.
 	Microcode string `json:"microcode,omitempty" since:"9" doc:"CPUs whose microcode the machine needs: amd, or intel-FAMILY-MODEL-STEPPING-PLATFORM, with commas"`
+
+	SecureBoot bool     `json:"secure_boot,omitempty" since:"9" doc:"the firmware enforces Secure Boot"`
+	UEFICAs    []string `json:"uefi_cas,omitempty" since:"9" doc:"names of the certificates that the firmware trusts, from the UEFI variable db"`
 }
 
 // HardwarePart describes the equal parts of a machine.

@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/uefica"
 )
 
 // The limits of a report, because every head stores the hardware of all nodes.
@@ -23,6 +24,7 @@ func Limited(h plan.Hardware) plan.Hardware {
 	for _, list := range []*[]plan.HardwarePart{&h.DIMMs, &h.Disks, &h.Cards} {
 		*list = limitedParts(*list)
 	}
+	h.UEFICAs = uefica.Limited(h.UEFICAs)
 	return h
 }
 
