@@ -114,7 +114,8 @@ type scene struct {
 	events   []api.Event        // of node001, in the last minute, one per second
 	selected []string           // arguments of luna why
 	facts    func(*Facts)
-	version  *inventory.ImageVersion // replaces the version of the osimage
+	version  *inventory.ImageVersion   // replaces the version of the osimage
+	hardware *inventory.HardwareRecord // of node001
 }
 
 func failed(stage, message string) []inventory.Status {
@@ -284,6 +285,12 @@ func (c scene) findings(t *testing.T) []api.Finding {
 	s := newCluster(t)
 	if c.version != nil {
 		s.do(t, 45*time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: *c.version})
+	}
+	if c.hardware != nil {
+		n, _ := s.View().Node("node001")
+		record := *c.hardware
+		record.Node = n.ID
+		s.do(t, 44*time.Hour, inventory.RecordStatus{Hardware: []inventory.HardwareRecord{record}})
 	}
 	s.change(t, 40*time.Minute, c.document)
 	for i, r := range c.reports {

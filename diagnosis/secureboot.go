@@ -36,6 +36,14 @@ var secureBootRules = []rule{
 			"lpower {nodes} reset", "try again"),
 	},
 	{
+		name: "shim-ca-missing", fields: signedFields, node: beforeInstaller(lacksShimCA),
+		cause: "the firmware does not trust the shim of osimage {image}: the shim is signed only under {issuers}, and the db of the firmware has no such CA",
+		remedies: try(
+			"luna osimage rollback {image}", "return to the previous version, if the nodes have booted its shim",
+			"lchroot {image}", "or install a shim that the firmware trusts, and pack the osimage",
+			"lpower {nodes} reset", "try again. To keep the shim, first add its CA with an update or in the settings of the firmware"),
+	},
+	{
 		name: "kernel-signature", fields: signedFields, node: beforeInstaller(hasRefusedKernel),
 		cause: "Secure Boot refuses the kernel of osimage {image}: {reason}",
 		remedies: try(
@@ -57,11 +65,11 @@ var secureBootRules = []rule{
 			"luna group set {group} secureboot=ipxe", "or use a signed iPXE"),
 	},
 	{
-		name: "shim-not-started", fields: signedFields, node: stopsAt("/shim"),
-		cause: "the machine has read the shim, and the shim does not start: the firmware does not trust the signature of the shim. The UEFI CA of Microsoft for third parties is switched off, or the shim is revoked",
+		name: "shim-not-started", fields: signedFields, node: hasRefusedShim,
+		cause: "the machine has read the shim, and the shim does not start: the firmware does not trust the signature of the shim. The firmware lacks the UEFI CA of the shim (Microsoft has one of 2011 and one of 2023), the CA for third parties is switched off, or the shim is revoked",
 		remedies: try(
-			"lchroot {image}", "update the shim in the tree, and pack the osimage",
-			"lpower {nodes} reset", "restart the machine, and allow the UEFI CA of Microsoft in the firmware settings"),
+			"lchroot {image}", "install a current shim with a CA that the firmware has, and pack the osimage",
+			"lpower {nodes} reset", "restart the machine, and add or allow the UEFI CA of Microsoft in the firmware settings"),
 	},
 	{
 		name: "signed-loader-not-started", fields: signedFields, node: stopsAt(".efi"),
@@ -135,6 +143,17 @@ func hasRefusedKernel(n *node) *match {
 		return because(fmt.Sprintf("group %s has secureboot=%s", n.group.Name, chain)).with("reason", "the kernel has no signature")
 	}
 	const reason = "the shim does not trust the signature of the kernel"
+	if m := repeatsShim(n); m != nil {
+		return withIssuers(m, files).with("reason", reason+", or the firmware lacks the UEFI CA of the shim")
+	}
+	if m := shimRefuses(n); m != nil && !n.status.Failed && n.status.Stage == boot.StageBootRequest {
+		return m.with("reason", reason)
+	}
+	return nil
+}
+
+// repeatsShim finds an iPXE that cannot start the kernel with the shim of the osimage.
+func repeatsShim(n *node) *match {
 	reads := 0 // iPXE needs the shim only under Secure Boot, and loads all files again if the kernel does not start
 	for _, e := range slices.Backward(n.events) {
 		if e.Type != api.EventFile {
@@ -142,14 +161,51 @@ func hasRefusedKernel(n *node) *match {
 		}
 		if strings.HasSuffix(e.File, "/shim.efi") && !e.Failed {
 			if reads += max(1, e.Count); reads >= shimRounds {
-				return n.request(e).with("reason", reason)
+				return n.request(e)
 			}
 		}
 	}
-	if m := shimRefuses(n); m != nil && !n.status.Failed && n.status.Stage == boot.StageBootRequest {
-		return m.with("reason", reason)
-	}
 	return nil
+}
+
+// withIssuers adds the CAs of a shim to the evidence, if they are known.
+func withIssuers(m *match, files inventory.SignedBoot) *match {
+	if len(files.ShimIssuers) > 0 {
+		m.evidence = append(m.evidence, "the shim is signed under "+bootpath.CAList(files.ShimIssuers))
+	}
+	return m
+}
+
+var stopsAtShim = stopsAt("/shim")
+
+func hasRefusedShim(n *node) *match {
+	m := stopsAtShim(n)
+	if m == nil {
+		return nil
+	}
+	if chain, files := signedBoot(n); chain == inventory.ChainGRUB {
+		return withIssuers(m, files)
+	}
+	return m
+}
+
+// lacksShimCA needs a boot that stops at the shim of the osimage, because the firmware may have got the CA after its last report.
+func lacksShimCA(n *node) *match {
+	chain, files := signedBoot(n)
+	hardware := bootpath.DistrustsShim(n.site.Inventory, n.Node, files)
+	if chain == "" || hardware == nil {
+		return nil
+	}
+	stops := stopsAtShim
+	if chain == inventory.ChainIPXE { // the first shim belongs to iPXE
+		stops = repeatsShim
+	}
+	m := stops(n)
+	if m == nil {
+		return nil
+	}
+	m.evidence = append(m.evidence, "at the last installation, the firmware trusted "+bootpath.CAList(hardware.UEFICAs))
+	return m.with("issuers", bootpath.CAList(files.ShimIssuers))
 }
 
 func lacksHTTP(n *node) *match {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -40,7 +41,21 @@ func secureBootScenes() []scene {
 		return []inventory.Status{{Stage: boot.StageBootRequest, Failed: true, Message: message}}
 	}
 	started := stages(boot.StageBootRequest)
+	const ca2011, ca2023 = "Microsoft Corporation UEFI CA 2011", "Microsoft UEFI CA 2023"
+	newShim := signed(func(s *inventory.SignedBoot) {
+		s.ShimIssuers = []string{ca2023}
+		s.ShimChains = s.ShimIssuers
+	})
+	trusts := func(cas ...string) *inventory.HardwareRecord {
+		return &inventory.HardwareRecord{MAC: "52:54:00:00:00:01", Hardware: plan.Hardware{UEFICAs: cas}}
+	}
 	return []scene{
+		{rule: "shim-ca-missing", document: withGRUB, version: newShim, hardware: trusts(ca2011), reports: dhcpOnly, events: []api.Event{pxe, shim}},
+		{rule: "shim-ca-missing", document: withIPXE, version: newShim, hardware: trusts(ca2011), reports: started, events: []api.Event{pxe, imageShim, imageShim, imageShim}},
+		{rule: "shim-not-started", document: withIPXE, version: newShim, hardware: trusts(ca2011), reports: dhcpOnly, events: []api.Event{pxe, shim}},
+		{rule: "shim-not-started", document: withGRUB, version: newShim, hardware: trusts(ca2011, ca2023), reports: dhcpOnly, events: []api.Event{pxe, shim}},
+		{rule: "shim-not-started", document: withGRUB, version: newShim, hardware: trusts(), reports: dhcpOnly, events: []api.Event{pxe, shim}},
+		{rule: "signed-loader-not-started", document: withGRUB, version: newShim, hardware: trusts(ca2011), reports: dhcpOnly, events: []api.Event{pxe, shim, grub}},
 		{rule: "signed-loader-missing", document: withGRUB, reports: dhcpOnly, events: unsignedIPXE},
 		{rule: "signed-loader-missing", document: withGRUB, reports: dhcpOnly, events: unsignedIPXE, version: signed(func(s *inventory.SignedBoot) {
 			s.GRUB, s.Problem = inventory.Artifact{}, "the tree has no signed GRUB: install grub2-efi-x64 in the image"
