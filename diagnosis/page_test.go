@@ -36,6 +36,8 @@ a warning.
 	}{
 		{"Settings that stop each boot", settingRules},
 		{"Images from an older release", installerRules},
+		{"Secure Boot", secureBootRules},
+		{"Declared disks", diskRules},
 		{"Messages of the node", messageRules},
 		{"Requests of the machine", requestRules},
 		{"The start of the operating system", systemRules},
