@@ -121,7 +121,7 @@ unchanged() {
 }
 
 finish() {
-	[ ! -e /sys/fs/selinux/enforce ] || chcon -h --reference="../$name" new 2>/dev/null
+	! has_policy || chcon -h --reference="../$name" new 2>/dev/null
 	if [ -d new ] && [ ! -L new ]; then
 		mv -nT new "../$name" || [ -d "../$name" ] || exit
 	else
@@ -130,7 +130,12 @@ finish() {
 	relabel "$directory/$name"
 }
 
-relabel() { [ ! -e /sys/fs/selinux/enforce ] || restorecon -F "$@"; }
+# The kernels of the RHEL family start SELinux also in a system without a policy. Only a loaded policy defines classes.
+has_policy() { [ -d /sys/fs/selinux/class/file ]; }
+
+relabel() {
+	if has_policy && command -v restorecon >/dev/null; then restorecon -F "$@"; fi
+}
 
 # create DIRECTORY SIZE receives a script that builds new trees and calls publish. The contents are arguments of printf, which
 # must not appear in the list of processes.
