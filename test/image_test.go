@@ -191,7 +191,7 @@ const listing = `
 export LC_ALL=C
 all() {
 	find . \( -path ./etc/hostname -o -path ./etc/machine-id -o -path ./etc/resolv.conf -o -path ./etc/systemd/network/10-luna-BOOTIF.network \
-		-o -path ./etc/hosts -o -path './etc/systemd/*luna-wait-online.*' \) -prune \
+		-o -path ./usr/lib/NetworkManager/conf.d/00-luna.conf -o -path ./etc/hosts -o -path './etc/systemd/*luna-wait-online.*' \) -prune \
 		-o -not -path . -not -path ./etc -not -path ./etc/systemd -not -path ./etc/systemd/network -not -path ./etc/systemd/system \
 		-not -path ./etc/systemd/system/network-online.target.wants "$@" -print0 | sort -z
 }

@@ -78,6 +78,9 @@ func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger
 		problems = append(problems, more...)
 		log.Info("network configured", "manager", u.Name)
 	}
+	if err := writeNetworkManagerDefaults(t, p, booted); err != nil {
+		return nil, err
+	}
 	if fault := netconf.MaskFault(t.Root.FS()); fault != "" {
 		problems = append(problems, fault)
 	}
