@@ -44,7 +44,7 @@ func Mount(file, layers, target string) error {
 		return fmt.Errorf("set up a loop device: %w", err)
 	}
 	defer loop.Close()
-	if err := unix.Mount(loop.Name(), lower, "squashfs", unix.MS_RDONLY, ""); err != nil {
+	if err := mountParallel(unix.Mount, loop.Name(), lower); err != nil {
 		return fmt.Errorf("mount the squashfs: %w", err)
 	}
 	defer unix.Unmount(lower, unix.MNT_DETACH) //nolint:errcheck // the mount exists; the overlay has its own reference
@@ -61,6 +61,16 @@ func Mount(file, layers, target string) error {
 		}
 	}
 	return nil
+}
+
+// mountParallel mounts a squashfs with one decompressor for each CPU. The kernels of Ubuntu and SUSE default to a single one. A kernel
+// without this choice refuses the option.
+func mountParallel(mount func(device, target, fstype string, flags uintptr, options string) error, device, target string) error {
+	err := mount(device, target, "squashfs", unix.MS_RDONLY, "threads=percpu")
+	if errors.Is(err, unix.EINVAL) {
+		return mount(device, target, "squashfs", unix.MS_RDONLY, "")
+	}
+	return err
 }
 
 // attach returns a read-only loop device for a file. The device becomes free when it is closed and not mounted.
