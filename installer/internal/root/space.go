@@ -49,7 +49,8 @@ func (t *Target) reserve(artifact, tree int64) (workDir string, err error) {
 			return "", err
 		}
 		// The size is only a limit, so a larger size takes no memory.
-		if limit := artifact + tree + tree/4; fstype == "tmpfs" && free < limit {
+		limit := max(artifact+tree+tree/4, t.limitForLargePages(artifact, tree))
+		if fstype == "tmpfs" && free < limit {
 			if err := t.grow(limit - free); err != nil {
 				return "", err
 			}
@@ -69,6 +70,25 @@ func (t *Target) reserve(artifact, tree int64) (workDir string, err error) {
 		return "", fmt.Errorf("prepare %s: %w", work, err)
 	}
 	return work, nil
+}
+
+// limitForLargePages returns the size of a tmpfs for pages of more than 4 KiB, or 0. Each file takes whole pages: with 64 KiB, Debian
+// trees need 2.0 to 2.7 times their size. A tree of large files needs much less, and the plan does not have the number of files. So
+// the estimate refuses no installation. The size ends at the free memory, where a write fails before the kernel kills the installer.
+func (t *Target) limitForLargePages(artifact, tree int64) int64 {
+	const smallPage = 4096
+	_, available, err := t.memory()
+	if t.pageSize <= smallPage || err != nil {
+		return 0
+	}
+	padding := tree / 8 * (t.pageSize / smallPage)
+	estimate := artifact + tree + padding
+	usable := available - ownMemory
+	if estimate > usable {
+		t.log.Warn("the tree may not fit, because the kernel has large pages: root=compressed needs less memory",
+			"page_kib", t.pageSize>>10, "estimate_mib", estimate/mib, "free_mib", usable/mib)
+	}
+	return min(estimate, usable)
 }
 
 // ownMemory is the memory in bytes for unpacking and for the swarm. The measured maximum is 118 MiB, including

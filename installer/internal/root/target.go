@@ -28,6 +28,7 @@ type Target struct {
 	spare     string // directory for the artifact if the target has too little space
 	log       *slog.Logger
 	memory    func() (total, available int64, _ error) // bytes
+	pageSize  int64                                    // bytes
 
 	// persistent are the fstab entries of this attempt.
 	persistent []fstabEntry
@@ -58,7 +59,7 @@ func New(path, spare string, log *slog.Logger) (*Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Target{Path: path, spare: spare, log: log, memory: memory, swapBefore: activeSwap()}, nil
+	return &Target{Path: path, spare: spare, log: log, memory: memory, pageSize: int64(unix.Getpagesize()), swapBefore: activeSwap()}, nil
 }
 
 // Mounts returns the file systems mounted in the target, in the order of mounting.

@@ -24,6 +24,7 @@ func testTarget(t *testing.T, path string, mibFree int64) *Target {
 		t.Fatal(err)
 	}
 	tg.memory = func() (int64, int64, error) { return 4096 * mib, mibFree * mib, nil }
+	tg.pageSize = 4096
 	return tg
 }
 
@@ -235,5 +236,23 @@ func TestSettleReportsLostData(t *testing.T) {
 	}
 	if err := tg.Settle(); err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "the disk has lost data") {
 		t.Errorf("the disk is smaller than it says, and settle gives %v", err)
+	}
+}
+
+// TestLargePages has the tree of the lab, whose 129 MiB take 299 MiB in pages of 64 KiB.
+func TestLargePages(t *testing.T) {
+	if !nodetest.InNamespaces(t) {
+		return
+	}
+	for _, tt := range []struct{ memory, least, most int64 }{{1000, 40 + 299, 600}, {380, 300, 300}} {
+		tg := testTarget(t, "/mnt/root", tt.memory)
+		tg.pageSize = 64 << 10
+		if err := unix.Mount("tmpfs", tg.Path, "tmpfs", 0, "size=64m"); err != nil {
+			t.Fatal(err)
+		}
+		_, err := tg.reserve(40*mib, 129*mib)
+		if free, _ := room(tg.Path); err != nil || free/mib < tt.least || free/mib > tt.most {
+			t.Errorf("%+v: the tmpfs has %d MiB, error %v", tt, free/mib, err)
+		}
 	}
 }
