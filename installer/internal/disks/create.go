@@ -33,6 +33,7 @@ func (m Machine) Create(ctx context.Context, l *Layout) error {
 	}
 	for _, t := range l.disks {
 		m.Log.Info("partitioning a disk", "disk", t.Disk.String())
+		t.active = t.boots && !m.UEFI
 		if err := t.partition(files[t]); err != nil {
 			return fmt.Errorf("partition %s: %w", t.device(), err)
 		}

@@ -32,6 +32,9 @@ type Disk struct {
 	record     record
 	present    table     // with all partitions
 	whole      Signature // of the whole disk
+
+	// A new table marks the protective MBR as active. Some BIOSes skip a disk without the flag, and some UEFIs a disk with it.
+	active bool
 }
 
 func (d Disk) device() string { return "/dev/" + d.Name }

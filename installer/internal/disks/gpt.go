@@ -145,6 +145,9 @@ func encodeTable(d Disk, t table) (first, last []byte) {
 	}
 	first, last = make([]byte, mib), make([]byte, mib)
 	copy(first[446:], []byte{0, 0, 2, 0, 0xee, 0xff, 0xff, 0xff, 1, 0, 0, 0}) // the protective MBR
+	if d.active {
+		first[446] = 0x80
+	}
 	binary.LittleEndian.PutUint32(first[458:], uint32(min(end, 1<<32-1)))
 	copy(first[510:], []byte{0x55, 0xaa})
 	h.CRC = h.checksum()

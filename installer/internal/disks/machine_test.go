@@ -117,3 +117,32 @@ func TestMissingTools(t *testing.T) {
 		}
 	}
 }
+
+// TestActiveMBR installs one disk in several ways. Only a disk from which a BIOS boots has the flag.
+func TestActiveMBR(t *testing.T) {
+	if !nodetest.InNamespaces(t) {
+		return
+	}
+	dir := t.TempDir()
+	device := shell(t, "truncate -s 400M $1/disk; losetup --find --show --partscan $1/disk", dir)
+	t.Cleanup(func() { shell(t, "losetup -d $1", device) })
+	must(t, os.Symlink("/bin/true", filepath.Join(dir, plan.ToolFAT)))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	disk := Disk{Name: filepath.Base(device), Size: 400 * mib, Sector: 512, Transport: "sata"}
+	for _, c := range []struct {
+		mount      string
+		uefi, want bool
+	}{{"/", false, true}, {"/", true, false}, {"/scratch", false, false}} {
+		l, err := Plan(declared(t, "partitions: [{mount: "+c.mount+"}]"), []Disk{disk}, 0)
+		must(t, err)
+		must(t, Machine{UEFI: c.uefi, Log: nodetest.Quiet()}.Create(t.Context(), l))
+		must(t, l.Commit())
+		must(t, l.Finish(t.Context()))
+		if mbr := shell(t, "sfdisk --label-nested dos --dump $1", device); strings.Contains(mbr, "type=ee, bootable") != c.want {
+			t.Errorf("%+v: the MBR is\n%s", c, mbr)
+		}
+		if found := inspectDevice(t.Context(), disk, owner); found.Foreign != "" || found.Partitions == nil {
+			t.Errorf("%+v: the next installation does not recognize the disk: %s", c, found.Foreign)
+		}
+	}
+}
