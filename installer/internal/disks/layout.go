@@ -86,6 +86,7 @@ func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
 	chosen := selectDisks(p, disks, r)
 	for s, set := range p.Sets {
 		if chosen[s] != nil {
+			l.checkMirror(set, chosen[s], r)
 			l.addSet(p, s, set, chosen[s], r)
 		}
 	}

@@ -96,6 +96,9 @@ func selectDisks(p plan.Disks, disks []Disk, r *Refusal) [][]Disk {
 		}
 		slices.SortFunc(own, preferred)
 		slices.SortFunc(others, preferred)
+		if hasMirror(set) {
+			others = newDrivesFirst(own, others)
+		}
 		all, count := slices.Concat(own, others), set.Count
 		if count == 0 {
 			count = max(1, len(all))
