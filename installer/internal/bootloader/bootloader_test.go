@@ -53,12 +53,13 @@ func TestRHEL(t *testing.T) {
 		"/etc/default/grub": "GRUB_TIMEOUT=5", "/boot/loader/entries/old-5.14.conf": "options root=/dev/builder", "/lib/modules/5.14/vmlinuz": "kernel",
 		"/boot/efi/EFI/rocky/shim" + arch + ".efi": "shim", "/boot/efi/EFI/rocky/grub" + arch + ".efi": "signed", "/boot/efi/EFI/BOOT/fb" + arch + ".efi": "fallback",
 	})
+	s.Options = strings.ReplaceAll(s.Options, "$", "") // see TestKernelopts
 	kernel, err := s.kernelFile()
 	expect(t, s, err, map[string]string{"/boot/vmlinuz-5.14": "kernel"})
 	expect(t, s, s.writeDefaults(), map[string]string{"/etc/default/grub": "GRUB_TIMEOUT=5\n#", "/etc/kernel/cmdline": "root=UUID=R ro rd.md"})
 	expect(t, s, s.writeMenu(kernel, "initramfs"), map[string]string{
-		"/boot/loader/entries/m-5.14.conf":   "linux /vmlinuz-5.14\ninitrd /initramfs\noptions root=UUID=R ro rd.md.uuid=1:2 console=ttyS0 dyndbg=\"file a +p\"",
-		"/boot/loader/entries/old-5.14.conf": "", "/boot/grub2/grub.cfg": "\nblscfg\n",
+		"/boot/loader/entries/m-5.14.conf":   "linux /vmlinuz-5.14\ninitrd /initramfs\noptions root=UUID=R ro rd.md.uuid=1:2 console=ttyS0 'dyndbg=file a +p' 'x=y;z'\n",
+		"/boot/loader/entries/old-5.14.conf": "", "/boot/grub2/grub.cfg": "\nfunction load_video {\n\tinsmod all_video\n}\ninsmod blscfg\nblscfg\n",
 	})
 	expect(t, s, s.fillESP(t.Context()), map[string]string{"/boot/efi/EFI/rocky/grub.cfg": "--set=dev B\nset prefix=($dev)/grub2\n"})
 	loader, err := s.writeFallback()
@@ -67,6 +68,34 @@ func TestRHEL(t *testing.T) {
 	})
 	if _, err := os.Stat(s.file(espDir + loader)); err != nil || !strings.Contains(loader, "rocky/shim") {
 		t.Errorf("the first program is %s: %v", loader, err)
+	}
+}
+
+// TestKernelopts has the link of RHEL 8, the variables of another machine, and an option with $.
+func TestKernelopts(t *testing.T) {
+	const header, target = "# GRUB Environment Block\n", "/boot/efi/EFI/rocky/grubenv"
+	s := system(t, map[string]string{
+		"/etc/machine-id": "m\n", "/usr/bin/grub2-editenv": "", "/usr/lib/kernel/install.d/20-grub.install": "", "/boot/grub2/grub.cfg": "",
+		target: header + "saved_entry=old\nkernelopts=root=/dev/builder\nsite=a\\\nb\nblsdir=/other\n####",
+	})
+	s.Arrays = nil
+	s.Options = `memmap=4G$0x10 a=b\c`
+	expect(t, s, os.Symlink("../efi/EFI/rocky/grubenv", s.file("/boot/grub2/grubenv")), nil)
+	for range 2 { // the installer can repeat the step
+		expect(t, s, s.writeDefaults(), map[string]string{"/etc/kernel/cmdline": "$kernelopts\n"})
+		expect(t, s, s.writeMenu("vmlinuz", "initramfs"), map[string]string{
+			"/boot/loader/entries/m-5.14.conf": "\noptions $kernelopts\n",
+			"/boot/grub2/grub.cfg":             `set kernelopts='root=UUID=R ro '\''memmap=4G$0x10'\'' '\''a=b\c'\'''` + "\nif [ -f $prefix/grubenv ]",
+			"/boot/grub2/grubenv":              header + "site=a\\\nb\n" + `kernelopts=root=UUID=R ro 'memmap=4G$0x10' 'a=b\\c'` + "\n#",
+			target:                             "",
+		})
+	}
+	for length, want := range map[int]int{10: 1024, 950: 2048} {
+		s.Options = strings.Repeat("x", length)
+		err := s.writeEnvironment()
+		if got := len(s.read("/boot/grub2/grubenv")); err != nil || got != want {
+			t.Errorf("options of %d bytes: grubenv has %d bytes, want %d: %v", length, got, want, err)
+		}
 	}
 }
 

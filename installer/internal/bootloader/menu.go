@@ -1,10 +1,7 @@
 package bootloader
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -48,7 +45,8 @@ func (s System) grubWords() string {
 	return strings.Join(words, " ")
 }
 
-func (s System) rootOption() string { return "root=UUID=" + s.RootUUID + " ro " }
+// commandLine returns all kernel options for a script of GRUB.
+func (s System) commandLine() string { return "root=UUID=" + s.RootUUID + " ro " + s.grubWords() }
 
 // usesBLS reports whether the packages of kernels write entries of the Boot Loader Specification, and leave grub.cfg alone. This is
 // true for the RHEL family from version 8 on.
@@ -63,12 +61,15 @@ func (s System) writeDefaults() error {
 	if s.has("/etc/debian_version") {
 		return s.write(bootfiles.GrubDropIn, bootfiles.WithGrub("", text))
 	}
-	var err error
 	if s.usesBLS() {
 		text += bootfiles.GrubBLS
-		err = s.write(bootfiles.KernelCmdline, s.rootOption()+strings.Join(s.options(), " ")+"\n")
 	}
-	return errors.Join(err, s.write(bootfiles.GrubDefaults, bootfiles.WithGrub(s.read(bootfiles.GrubDefaults), text)))
+	err := s.write(bootfiles.GrubDefaults, bootfiles.WithGrub(s.read(bootfiles.GrubDefaults), text))
+	if err != nil || !s.usesBLS() {
+		return err
+	}
+	// RHEL 9 copies this file into new entries. grub2-mkconfig replaces the file if it is older than the defaults.
+	return s.write(bootfiles.KernelCmdline, s.entryOptions()+"\n")
 }
 
 // writeMenu writes grub.cfg for the files kernel and initrd in /boot.
@@ -77,18 +78,13 @@ func (s System) writeMenu(kernel, initrd string) error {
 	menu := "# Written by luna-install.\nset timeout=1\nsearch --no-floppy --fs-uuid --set=root " + s.BootUUID + "\n"
 	config := "/boot/" + s.grub() + "/grub.cfg"
 	if !s.usesBLS() {
-		return s.write(config, menu+fmt.Sprintf("menuentry %s {\n\tlinux %s %s\n\tinitrd %s\n}\n", quote("Linux "+s.Kernel), quote(kernel), s.rootOption()+s.grubWords(), quote(initrd)))
+		return s.write(config, menu+fmt.Sprintf("menuentry %s {\n\tlinux %s %s\n\tinitrd %s\n}\n", quote("Linux "+s.Kernel), quote(kernel), s.commandLine(), quote(initrd)))
 	}
-	// The entries of the image have the root and the machine-id of the machine on which the tree was made.
-	old, _ := filepath.Glob(s.file("/boot/loader/entries") + "/*.conf") // the pattern is valid
-	for _, file := range old {
-		if err := os.Remove(file); err != nil {
-			return err
-		}
+	if err := s.writeEntry(kernel, initrd); err != nil {
+		return err
 	}
-	id := strings.TrimSpace(s.read("/etc/machine-id")) + "-" + s.Kernel
-	entry := fmt.Sprintf("title Linux %[1]s\nversion %[1]s\nlinux %[2]s\ninitrd %[3]s\noptions %[4]s\n", s.Kernel, kernel, initrd, s.rootOption()+strings.Join(s.options(), " "))
-	return errors.Join(
-		s.write("/boot/loader/entries/"+id+".conf", entry),
-		s.write(config, menu+"set boot=$root\nif [ -f $prefix/grubenv ]; then load_env; fi\nset default=\"$saved_entry\"\ninsmod blscfg\nblscfg\n"))
+	if err := s.writeEnvironment(); err != nil {
+		return err
+	}
+	return s.write(config, menu+fmt.Sprintf(blsMenu, quote(s.commandLine())))
 }
