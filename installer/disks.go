@@ -179,8 +179,8 @@ func (in diskSteps) installBootLoader(ctx context.Context) error {
 	problems, err := in.system().Install(ctx)
 	for _, p := range problems {
 		in.log.Warn("the boot loader has a problem", "problem", p)
+		in.begun.problem(script.Shorten(p, 2*script.MaxProblem))
 	}
-	in.begun.problem(problems...)
 	return err
 }
 

@@ -183,6 +183,7 @@ func TestSecureBootFromDisk(t *testing.T) {
 	c := newCluster(t, armTree(t, options))
 	c.hardware = lab.MachineConfig{SecureBoot: true, NVMe: []string{"only"}}
 	c.luna("group", "set", "arm", "secureboot=grub", "root=disk", "kernopts=systemd.default_device_timeout_sec=1800")
+	c.luna("group", "set", "arm", "postscript=: >$SYSROOT/boot/luna-keep-initrd")
 	c.luna("osimage", "pack", "arm", "--boot")
 	const state = "mokutil --sb-state; findmnt -rno SOURCE,FSTYPE /; cat /proc/cmdline; sync"
 	c.contains(c.boot(state), "SecureBoot enabled", "/dev/nvme0n1p3 ext4")

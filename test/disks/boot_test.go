@@ -102,11 +102,14 @@ func TestScratch(t *testing.T) {
 // TestNewInitrd installs an image without an initrd in /boot, and boots the disk with the initrd that the node has built.
 func TestNewInitrd(t *testing.T) {
 	c := newCluster(t, "root=disk", "postscript=rm $SYSROOT/boot/initrd.img-*; "+longTimeout)
+	c.luna("file", "add", "/etc/modprobe.d/site.conf", "content=blacklist nouveau\n")
 	c.disk("only", 2048, "")
 	m := c.switchOn(lab.UEFI, "only")
 	m.wait(`building the initrd of the disk`)
 	m.wait(`stage=install\.success`)
 	c.await("node show "+node, `installed: the node boots`)
 	m.Kill()
-	c.switchOn(lab.UEFI, "only").bootedLocally()
+	m = c.switchOn(lab.UEFI, "only")
+	m.bootedLocally()
+	m.expect("lsinitrd /boot/initrd.img-* | grep site.conf", `etc/modprobe\.d/site\.conf`)
 }

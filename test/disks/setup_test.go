@@ -25,6 +25,8 @@ const (
 	life = time.Hour // of a machine, on a busy host
 	// On a busy host, systemd would give up the serial port and the disks after 90 seconds.
 	longTimeout = "echo DefaultDeviceTimeoutSec=1800 >>$SYSROOT/etc/systemd/system.conf"
+	// An emulated machine needs minutes to build an initrd. TestNewInitrd covers the build.
+	keepInitrd = ": >$SYSROOT/boot/luna-keep-initrd"
 )
 
 var (
@@ -66,7 +68,7 @@ func newClusterOf(t *testing.T, commit string, settings ...string) cluster {
 	c.luna("osimage", "add", "compute", "-p", tree)
 	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet rd.retry=60") // shortens the wait for a missing disk
 	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
-	c.luna("group", "set", "compute", "postscript="+longTimeout)
+	c.luna("group", "set", "compute", "postscript="+keepInitrd+"; "+longTimeout)
 	c.luna(append([]string{"group", "set", "compute"}, settings...)...)
 	c.luna("node", "add", node, "-g", "compute")
 	c.luna("node", "set", node, "mac="+mac.String(), "kernopts=lab.word=a;b")

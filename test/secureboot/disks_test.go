@@ -15,6 +15,7 @@ func TestDisks(t *testing.T) {
 	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}
 	c := newClusterOf(t, "sbdisk", 1, recipe.Tree(t, "../../docs/first-image.md"))
 	c.luna("group", "set", "compute", "root=disk", "disks=[{count: 2, raid: 1, partitions: [{mount: /, size: 3G}, {mount: /data, keep: true}]}]")
+	c.luna("group", "set", "compute", "postscript=: >$SYSROOT/boot/luna-keep-initrd") // an emulated machine needs minutes for a build
 	c.luna("node", "set", node, "mac="+mac.String())
 	t.Log(c.luna("osimage", "pack", "compute"))
 	finishBoot := func(m machine, command string) string {

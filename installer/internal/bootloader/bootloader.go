@@ -37,7 +37,7 @@ func (s System) Install(ctx context.Context) (problems []string, err error) {
 		if err != nil {
 			return err
 		}
-		initrd, err := s.initrd(ctx)
+		initrd, initrdProblems, err := s.initrd(ctx)
 		if err != nil {
 			return err
 		}
@@ -52,6 +52,7 @@ func (s System) Install(ctx context.Context) (problems []string, err error) {
 		if err != nil {
 			return err
 		}
+		problems = append(problems, initrdProblems...)
 		return s.writeMenu(kernel, initrd)
 	})
 	if err != nil {

@@ -46,39 +46,89 @@ func copyFile(from, to string) error {
 	return out.Close()
 }
 
-// initrd returns the name of an initrd in /boot that can mount the root. The initrd of an image is often missing, or has only the
-// drivers of the machine on which the tree was made. Then dracut builds a new one. Each image with declared disks has dracut.
-func (s System) initrd(ctx context.Context) (string, error) {
-	name := "initramfs-" + s.Kernel + ".img"
+// keepInitrd is the file with which a site asks for the initrd of its image.
+const keepInitrd = "/boot/luna-keep-initrd"
+
+// initrd builds an initrd in /boot, and returns its name. The initrd of the image can wait for the devices of the machine on which the
+// tree was made, and lacks the settings from files and from the postscript. It stays only on request, or if the build fails.
+func (s System) initrd(ctx context.Context) (name string, problems []string, _ error) {
+	name = s.initrdName()
+	file := "/boot/" + name
+	isUsable := s.has(file) && s.missingIn(ctx, file) == nil
+	if isUsable && s.has(keepInitrd) {
+		return name, nil, nil
+	}
+	if !isUsable {
+		_ = os.Remove(s.file(file)) // /boot may have space for only one initrd
+	}
+	s.Log.Info("building the initrd of the disk", "file", name)
+	const temp = "/boot/.luna-install.initrd"
+	err := s.buildInitrd(ctx, temp)
+	if err == nil {
+		return name, nil, os.Rename(s.file(temp), s.file(file))
+	}
+	_ = os.Remove(s.file(temp)) // the build may have written nothing
+	if !isUsable || ctx.Err() != nil {
+		return "", nil, err
+	}
+	problem := "the disk has the initrd of the image, which may not fit this machine, because the build of a new one failed: " + err.Error()
+	return name, []string{problem}, nil
+}
+
+func (s System) initrdName() string {
 	switch {
 	case s.has("/etc/debian_version"):
-		name = "initrd.img-" + s.Kernel
+		return "initrd.img-" + s.Kernel
 	case strings.Contains(s.read("/etc/os-release"), "suse"):
-		name = "initrd-" + s.Kernel
+		return "initrd-" + s.Kernel
 	}
-	lister := "lsinitrd"
-	if s.hasCommand("lsinitramfs") {
-		lister = "lsinitramfs"
+	return "initramfs-" + s.Kernel + ".img"
+}
+
+// buildInitrd prefers initramfs-tools. A tree with both generators has its settings there, and has dracut only for the network boot.
+func (s System) buildInitrd(ctx context.Context, file string) error {
+	if s.hasCommand("mkinitramfs") && s.hasCommand("update-initramfs") {
+		err := s.runInitramfsTools(ctx, file)
+		if err == nil || !s.hasCommand("dracut") {
+			return err
+		}
+		s.Log.Warn("using dracut, because initramfs-tools has failed", "err", err)
 	}
-	builtin := s.read("/lib/modules/" + s.Kernel + "/modules.builtin")
-	missing := []string{"the whole file"}
-	if s.has("/boot/" + name) {
-		list, _ := s.run(ctx, lister, "/boot/"+name) // an unreadable initrd lacks everything
-		missing = lacks(list, builtin, s.Modules, s.Arrays != nil)
-	}
-	if missing == nil {
-		return name, nil
-	}
-	s.Log.Info("building the initrd of the disk", "file", name, "missing", strings.Join(missing, " "))
-	args := []string{"--force", "--no-hostonly", "--kver", s.Kernel}
-	if drivers := lacks("", builtin, s.Modules, false); drivers != nil {
+	args := []string{"--force", "--no-hostonly", "--no-hostonly-cmdline", "--kver", s.Kernel}
+	args = append(args, "--install-optional", "/etc/modprobe.d/*.conf") // dracut takes these files only with --hostonly
+	if drivers := lacks("", s.builtinModules(), s.Modules, false); drivers != nil {
 		args = append(args, "--add-drivers", strings.Join(drivers, " "))
 	}
 	if s.Arrays != nil {
 		args = append(args, "--add", "mdraid")
 	}
-	_, err := s.run(ctx, "dracut", append(args, "/boot/"+name)...)
-	return name, err
+	_, err := s.run(ctx, "dracut", append(args, file)...)
+	return err
+}
+
+// runInitramfsTools checks the result, because mkinitramfs has no option that adds drivers.
+func (s System) runInitramfsTools(ctx context.Context, file string) error {
+	if _, err := s.run(ctx, "mkinitramfs", "-o", file, s.Kernel); err != nil {
+		return err
+	}
+	if missing := s.missingIn(ctx, file); missing != nil {
+		return fmt.Errorf("the initrd from mkinitramfs lacks %s", strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+// missingIn returns what an initrd lacks to mount the root.
+func (s System) missingIn(ctx context.Context, file string) []string {
+	lister := "lsinitrd"
+	if s.hasCommand("lsinitramfs") {
+		lister = "lsinitramfs"
+	}
+	list, _ := s.run(ctx, lister, file) // an unreadable initrd lacks everything
+	return lacks(list, s.builtinModules(), s.Modules, s.Arrays != nil)
+}
+
+func (s System) builtinModules() string {
+	return s.read("/lib/modules/" + s.Kernel + "/modules.builtin")
 }
 
 var moduleFile = regexp.MustCompile(`(?m)/([\w-]+)\.ko(\.\w+)?$`)
