@@ -204,9 +204,10 @@ func TestBrokenImages(t *testing.T) {
 		{"fstab-syntax", "echo nonsense >>$TREE/etc/fstab", "/etc/fstab: parse error at line"},
 		{"unit", unitIn("health", "ExecStart=/usr/bin/helth"), "health.service.*helth"},
 		{"hang", unitIn("wait", `Type=oneshot\nExecStart=/bin/sleep infinity`) + "parts='--image --timeout 2m'", "wait.service.*does not finish"},
+		{"early-hang", unitIn("early", `Type=oneshot\nExecStart=/bin/sleep infinity\n[Unit]\nBefore=ssh.service`) + "parts='--image --timeout 2m'", "no end of .*early.service"},
 		{"no-sshd", "rm $TREE/usr/sbin/sshd", "no SSH server answers"},
 		{"no-root", "echo PermitRootLogin no >$TREE/etc/ssh/sshd_config.d/site.conf", "root cannot log in"},
-		{"restart", unitIn("restart", "ExecStart=/sbin/reboot -f"), "restart"},
+		{"restart", unitIn("restart", "ExecStart=/sbin/reboot -f"), "restarted by itself"},
 		{"check", "parts='--image --check nvidia-smi'", "nvidia-smi: exit status 127"},
 	} {
 		t.Run(c[0], func(t *testing.T) {

@@ -23,7 +23,7 @@ var (
 	// decisive lines can explain a missing login. The rules for scripts would mistake other errors of services for the cause.
 	decisive = regexp.MustCompile(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)
 	// aboutLogin has the errors of the programs that a login needs.
-	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|ordering cycle`)
+	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|ordering cycle`)
 	// timestamp begins the lines of the kernel and the journal.
 	timestamp = regexp.MustCompile(`^.*?\[ *\d+\.\d+\] `)
 )
@@ -48,6 +48,32 @@ var processID = regexp.MustCompile(`\[\d+\]| port \d+`)
 
 func lastLines(lines []string) []string { return lines[max(0, len(lines)-shownLines):] }
 
+// jobLine matches the start and the end of a job. Before version 252, systemd prints only the description of the unit.
+var jobLine = regexp.MustCompile(`systemd\[1\]: (Starting|Mounting|Started|Finished|Mounted|Stopped|Listening on|Failed to start|Failed to mount) (.*?)\.*$`)
+
+// unfinished returns a clause with the units that have not finished their start, or "".
+func unfinished(lines []string) string {
+	var units []string
+	for _, line := range lines {
+		if strings.Contains(line, "Switching root") {
+			units = nil
+		}
+		if m := jobLine.FindStringSubmatch(line); m != nil {
+			unit, _, _ := strings.Cut(m[2], " - ")
+			units = slices.DeleteFunc(units, func(u string) bool { return u == unit })
+			if m[1] == "Starting" || m[1] == "Mounting" {
+				units = append(units, unit)
+			}
+		}
+	}
+	if len(units) == 0 {
+		return ""
+	}
+	return "; the console shows no end of " + strings.Join(lastLines(units), ", ")
+}
+
+const restarted = "the machine has restarted by itself"
+
 // vagueRules guess from the silence of a node. The test has seen more.
 var vagueRules = []string{"booting", "unexplained", "never-up", "disk-silent", "no-connection", "installer-stopped", "stopped-answering", "failed-command", "failed-setup"}
 
@@ -57,6 +83,10 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 	r.readConsole()
 	c := failed(name, reason)
 	c.Output = lastLines(r.lines)
+	if reason == restarted { // the rules would explain the new boot, which has just begun
+		c.Output = lastLines(matching(r.lines, timestamp))
+		return c
+	}
 	s := r.status()
 	facts := diagnosis.Facts{
 		Now: time.Now().Add(installTimeout), Inventory: r.head.view(), Selected: []string{r.Node}, // later, because the rules wait for slow nodes

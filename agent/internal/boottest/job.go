@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"encoding/pem"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -107,6 +109,13 @@ func unproven(c *cluster, h hardware) []string {
 	}
 	if others != nil {
 		list = append(list, "the interfaces "+strings.Join(others, ", "))
+	}
+	own := render.FilesOf(&c.real.Inventory, &c.node)
+	for f := range c.real.Files() {
+		if scope, _ := inventory.SplitFileName(f.Name); scope != "" && scope[0] != '%' && !slices.Contains(own, f) {
+			list = append(list, "the files of other nodes and tags, such as "+f.Name+": use --node")
+			break
+		}
 	}
 	if h.layout != "" {
 		list = append(list, "the selection and the sizes of the declared disks")

@@ -40,6 +40,8 @@ type run struct {
 	offset int      // of the first console line that is not read yet
 	lines  []string // of the present boot
 	prefix string   // of the names of checks
+
+	attempts int // boots until the end of the installation
 }
 
 // all runs the checks. An error means that the test has no result.
@@ -122,7 +124,7 @@ func (r *run) await(ctx context.Context, name string, timeout time.Duration, pol
 		}
 		reason := r.stopped(ctx)
 		if reason == "" && time.Since(since) > timeout {
-			reason = fmt.Sprint("no progress within ", timeout)
+			reason = fmt.Sprint("no progress within ", timeout, unfinished(r.lines))
 		}
 		if reason != "" {
 			r.add(r.explain(ctx, name, reason))
@@ -139,17 +141,17 @@ func (r *run) stopped(ctx context.Context) string {
 		return lines[0]
 	}
 	s := r.status()
-	allowed := 1
+	allowed := max(1, r.attempts)
 	if r.Root == plan.RootDisk {
-		allowed = 4 // SELinux and the shim can restart the machine
+		allowed += 3 // SELinux and the shim can restart the machine
 	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx).Error()
 	case s.Failed:
 		return cmp.Or(inventory.LastLine(s.Message), s.Stage+" has failed")
-	case len(s.Boots) > allowed && s.FinishedBoots > 0, len(s.Boots) > allowed+2: // the heads try both initrds
-		return "the machine has restarted by itself"
+	case len(s.Boots) > allowed && r.attempts > 0, len(s.Boots) > allowed+2: // the heads try both initrds
+		return restarted
 	}
 	return ""
 }
@@ -174,6 +176,7 @@ func (r *run) install(ctx context.Context) bool {
 		return step, s.FinishedBoots > 0
 	})
 	if installed {
+		r.attempts = len(r.status().Boots)
 		r.add(installationChecks(r.status().Problems, r.lines)...)
 	}
 	return installed
