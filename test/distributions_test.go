@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,14 +23,10 @@ const (
 	cellTimeout    = 30 * time.Minute
 )
 
-// withoutSoak lists the parts of TestDistributions that run without LUNA_SOAK.
-var withoutSoak = []string{"Debian13/microcode", "Debian13/UEFI-disk"}
-
-// selectCell skips a subtest of TestDistributions that runs only in make soak.
-func selectCell(t *testing.T) {
+// onlyInSoak skips a subtest of TestDistributions that runs only in make soak.
+func onlyInSoak(t *testing.T) {
 	t.Helper()
-	_, name, _ := strings.Cut(t.Name(), "/")
-	if os.Getenv("LUNA_SOAK") == "" && !slices.ContainsFunc(withoutSoak, func(cell string) bool { return strings.HasPrefix(cell+"/", name+"/") }) {
+	if os.Getenv("LUNA_SOAK") == "" {
 		t.Skip("an emulated machine needs minutes for a complete distribution; run make soak")
 	}
 }
@@ -39,16 +34,28 @@ func selectCell(t *testing.T) {
 // TestDistributions builds trees with the recipes of the manual, and boots each tree in every way: with BIOS and UEFI;
 // diskless, diskless with a postscript, and from a disk with the scripts of the manual. Root must be able to log in. A
 // diskless node must be the same with each initrd, see checkParity.
+//
+// make test runs only Debian13-signed, which combines Secure Boot and declared disks in one machine. This subtest needs its own
+// tree, because the other trees get an unsigned network driver.
 func TestDistributions(t *testing.T) {
-	debian13 := labtest.Recipe{Suite: "trixie", Disk: true}.Start(t, recipesPage)
+	signed := labtest.Recipe{Suite: "trixie", Disk: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}.Start(t, recipesPage)
 	t.Parallel() // the tree is built during the other tests of the package
-	t.Run("Debian13", func(t *testing.T) { bootInEveryWay(t, debian13()) })
+	t.Run("Debian13-signed", func(t *testing.T) {
+		d := newUnchangedDistribution(t, signed())
+		d.packWithoutWarning(t)
+		t.Run("microcode", d.checkMicrocode)
+		t.Run("UEFI-disk", func(t *testing.T) { d.onRAIDWithSecureBoot(t, 1) })
+	})
+	t.Run("Debian13", func(t *testing.T) {
+		onlyInSoak(t)
+		bootInEveryWay(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
+	})
 	t.Run("Debian12", func(t *testing.T) {
-		selectCell(t)
+		onlyInSoak(t)
 		bootInEveryWay(t, labtest.Recipe{Suite: "bookworm", Disk: true}.Tree(t, recipesPage))
 	})
 	t.Run("without-dracut", func(t *testing.T) {
-		selectCell(t)
+		onlyInSoak(t)
 		tree := labtest.Recipe{Suite: "trixie", Without: "dracut"}.Tree(t, recipesPage)
 		if _, err := os.Stat(filepath.Join(tree, "usr/bin/dracut")); err == nil {
 			t.Fatal("the tree has dracut")
@@ -59,17 +66,23 @@ func TestDistributions(t *testing.T) {
 	})
 }
 
-func bootInEveryWay(t *testing.T, tree string) {
-	d := newDistribution(t, tree)
+// packWithoutWarning packs the osimage with the drivers of common servers.
+func (d distribution) packWithoutWarning(t *testing.T) {
+	t.Helper()
 	luna(t, d.head, "osimage", "change", "compute", "--kernmodules", "ipmi_devintf,ipmi_si,ipmi_msghandler,igb,mlx5_core,ixgbe,virtio_net")
 	if out := d.pack(t); strings.Contains(out, "warning") {
 		t.Errorf("the tree of the recipe causes a warning:\n%s", out)
 	}
+}
+
+func bootInEveryWay(t *testing.T, tree string) {
+	d := newDistribution(t, tree)
+	d.packWithoutWarning(t)
 	number := 0
 	cell := func(name string, run func(t *testing.T, number int)) {
 		number++
 		n := number
-		t.Run(name, func(t *testing.T) { selectCell(t); run(t, n) })
+		t.Run(name, func(t *testing.T) { run(t, n) })
 	}
 	// The first two subtests change the kernel options of the osimage, so these subtests are not parallel.
 	cell("microcode", func(t *testing.T, _ int) { d.checkMicrocode(t) })
@@ -92,11 +105,18 @@ type distribution struct {
 	tree string
 }
 
+// newDistribution returns a cluster with a copy of the tree that has the driver settings for checkParity.
 func newDistribution(t *testing.T, tree string) distribution {
+	t.Helper()
+	d := newUnchangedDistribution(t, tree)
+	addDriverSettings(t, d.tree)
+	return d
+}
+
+func newUnchangedDistribution(t *testing.T, tree string) distribution {
 	t.Helper()
 	s := newMesh(t, "distro", 1)
 	d := distribution{s, s.Heads[0], labtest.CopyTree(t, tree)}
-	addDriverSettings(t, d.tree)
 	_, err := s.ServeDHCP(t.Context())
 	must(t, err)
 	luna(t, d.head, "osimage", "add", "compute", "-p", d.tree)
@@ -193,10 +213,35 @@ func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) (r
 	installToDisk(ctx, t, d.head, machine, nil)
 	var mounted []string
 	if firmware == lab.UEFI {
-		checkBootOrder(t, filepath.Join(d.site.Lab.Dir(), config.Name+".vars"))
+		checkBootOrder(t, filepath.Join(d.site.Lab.Dir(), config.Name+".vars"), "grub")
 		mounted = []string{"/boot/efi vfat rw"}
 	}
 	luna(t, d.head, "node", "change", config.Name, "--localboot", "y")
+	return d.bootFromDisk(ctx, t, number, config, mounted)
+}
+
+// onRAIDWithSecureBoot installs a node on two declared disks, cuts the power, and boots the node from its disks. The firmware has
+// only the keys of Microsoft.
+func (d distribution) onRAIDWithSecureBoot(t *testing.T, number int) {
+	ctx := labtest.Context(t, cellTimeout)
+	config := d.addNode(t, number, lab.UEFI, "", "")
+	luna(t, d.head, "group", "set", groupName(number), "secureboot=grub", "root=disk", "disks=[{count: 2, raid: 1, partitions: [{mount: /, size: 2G}]}]")
+	config.SecureBoot, config.NVMe = true, []string{"left", "right"}
+	machine, err := d.site.Lab.Machine(ctx, config)
+	must(t, err)
+	installToDisk(ctx, t, d.head, machine, nil)
+	if !strings.Contains(machine.Console(), "Kernel is locked down from EFI Secure Boot") {
+		t.Error("the kernel of the installer does not enforce Secure Boot")
+	}
+	checkBootOrder(t, filepath.Join(d.site.Lab.Dir(), config.Name+".vars"), "Luna disk 1", "Luna disk 2")
+	run := d.bootFromDisk(ctx, t, number, config, []string{"/boot/efi vfat rw"})
+	checkMatches(t, run(`mokutil --sb-state; cat /sys/kernel/security/lockdown; mdadm --detail "$(findmnt -no SOURCE /)"`),
+		`SecureBoot enabled`, `\[integrity\]`, `Raid Level : raid1\s`, `active sync +/dev/nvme0n1p`, `active sync +/dev/nvme1n1p`)
+}
+
+// bootFromDisk is like boot, for an installed node. mounted has the file systems besides the root.
+func (d distribution) bootFromDisk(ctx context.Context, t *testing.T, number int, config lab.MachineConfig, mounted []string) (run func(command string) string) {
+	t.Helper()
 	run = d.boot(ctx, t, number, config)
 	checkDiskBoot(t, d.head, config.Name, run, mounted)
 	if line := run("cat /proc/cmdline"); !strings.Contains(line, "BOOT_IMAGE=") || !strings.Contains(line, recipeKernOpts) || strings.Contains(line, "luna.") {

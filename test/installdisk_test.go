@@ -193,9 +193,9 @@ func checkLocalBootState(t *testing.T, h *site.Head, node string) {
 	}
 }
 
-// checkBootOrder reads the UEFI variables from the flash memory of OVMF, and verifies that GRUB
-// follows the network in the boot order.
-func checkBootOrder(t *testing.T, file string) {
+// checkBootOrder reads the UEFI variables from the flash memory of OVMF, and verifies that the entries
+// of the disks follow the network in the boot order.
+func checkBootOrder(t *testing.T, file string, entries ...string) {
 	t.Helper()
 	flash, err := os.ReadFile(file)
 	must(t, err)
@@ -229,8 +229,10 @@ func checkBootOrder(t *testing.T, file string) {
 		all = append(all, names[n])
 	}
 	t.Logf("boot order: %q", all)
-	if len(all) == 0 || !strings.Contains(all[0], "PXE") || !slices.Contains(all, "grub") {
-		t.Errorf("the boot order is %q, want the network before GRUB", all)
+	for _, entry := range entries {
+		if !slices.Contains(all, entry) || !strings.Contains(all[0], "PXE") {
+			t.Errorf("the boot order is %q, want the network before %q", all, entry)
+		}
 	}
 }
 
