@@ -36,7 +36,7 @@ var pages = []struct {
 	{"reference/api.md", 2},
 	{"web.md", 1},
 	{"troubleshooting.md", 2},
-	{"compressed-root.md", 2},
+	{"compressed-root.md", 4},
 	{"heads.md", 7},
 	{"recovery.md", 7},
 }

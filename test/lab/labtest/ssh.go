@@ -17,10 +17,16 @@ import (
 // the context ends. The command must succeed.
 func SSH(ctx context.Context, tb testing.TB, from *lab.Host, tree, address, command string) string {
 	tb.Helper()
+	return SSHAs(ctx, tb, from, tree, "root", address, command)
+}
+
+// SSHAs is like [SSH], for a user who accepts the key of root.
+func SSHAs(ctx context.Context, tb testing.TB, from *lab.Host, tree, user, address, command string) string {
+	tb.Helper()
 	const noConnection = 255 // exit code of ssh
 	for {
 		cmd := from.Command(ctx, "ssh", "-i", filepath.Join(tree, keyFile), "-F", "none", "-o", "BatchMode=yes", "-o", "ConnectTimeout=60",
-			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", "root@"+address, "--", command)
+			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", user+"@"+address, "--", command)
 		var stderr strings.Builder
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
