@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // kernelFile returns the name of the kernel in /boot. The kernel package of a tree that was made without a boot loader may have left
@@ -54,21 +55,22 @@ const keepInitrd = "/boot/luna-keep-initrd"
 func (s System) initrd(ctx context.Context) (name string, problems []string, _ error) {
 	name = s.initrdName()
 	file := "/boot/" + name
-	isUsable := s.has(file) && s.missingIn(ctx, file) == nil
-	if isUsable && s.has(keepInitrd) {
+	isUsable := sync.OnceValue(func() bool { return s.has(file) && s.missingIn(ctx, file) == nil }) // unpacks the initrd
+	if s.has(keepInitrd) && isUsable() {
 		return name, nil, nil
-	}
-	if !isUsable {
-		_ = os.Remove(s.file(file)) // /boot may have space for only one initrd
 	}
 	s.Log.Info("building the initrd of the disk", "file", name)
 	const temp = "/boot/.luna-install.initrd"
 	err := s.buildInitrd(ctx, temp)
+	if err != nil && s.has(file) && !isUsable() { // /boot may have space for only one initrd
+		_ = os.Remove(s.file(file))
+		err = s.buildInitrd(ctx, temp)
+	}
 	if err == nil {
 		return name, nil, os.Rename(s.file(temp), s.file(file))
 	}
 	_ = os.Remove(s.file(temp)) // the build may have written nothing
-	if !isUsable || ctx.Err() != nil {
+	if !isUsable() || ctx.Err() != nil {
 		return "", nil, err
 	}
 	problem := "the disk has the initrd of the image, which may not fit this machine, because the build of a new one failed: " + err.Error()
