@@ -27,6 +27,10 @@ const bootTimeout = 12 * time.Minute
 // remaining steps are identical. The UEFI machine has a tmpfs as its root. The BIOS machine has a
 // compressed root, and boots a second time by kexec, with the SSH key of addFileAndAccounts.
 func bootMachines(t *testing.T, s *site.Site, key string) {
+	for _, h := range s.Heads { // checkStages needs a download that is longer than the 2 s between two reports
+		must(t, h.Limit(t.Context(), 60))
+		t.Cleanup(func() { must(t, h.Limit(context.WithoutCancel(t.Context()), 0)) })
+	}
 	for number, m := range map[int]struct {
 		firmware lab.Firmware
 		loads    string // console text after iPXE is loaded
