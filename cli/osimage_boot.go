@@ -29,8 +29,7 @@ The command logs in as root, and checks address, host name, root, kernel options
 units and a sync. With root=disk, the machine also boots from its disk. Units that need
 the servers or the hardware of the site are warnings. --timeout limits each step.
 
-Exit status: 0 passed, 1 failed, 2 the test could not run, 255 an object does not exist
-or a value is wrong.`,
+Exit status: 0 passed, 1 failed, 2 or 255 the test has no result.`,
 		Example: `  luna osimage test compute
   luna osimage test compute --group gpu --check 'modinfo nvidia' -o json`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {

@@ -203,6 +203,8 @@ func TestBrokenImages(t *testing.T) {
 		{"fstab-device", "echo LABEL=none /data ext4 defaults 0 2 >>$TREE/etc/fstab", "/etc/fstab.*none"},
 		{"fstab-syntax", "echo nonsense >>$TREE/etc/fstab", "/etc/fstab: parse error at line"},
 		{"unit", unitIn("health", "ExecStart=/usr/bin/helth"), "health.service.*helth"},
+		{"unit-file", unitIn("typo", "ExecStrat=/bin/true"), "typo.service.*ExecStrat"},
+		{"blocked", unitIn("sssd", `Type=oneshot\nExecStart=/bin/false`) + unitIn("slurmd", `ExecStart=/usr/sbin/slurmd\n[Unit]\nRequires=sssd.service\nAfter=sssd.service`), "/usr/sbin/slurmd is missing"},
 		{"hang", unitIn("wait", `Type=oneshot\nExecStart=/bin/sleep infinity`) + "parts='--image --timeout 2m'", "wait.service.*does not finish"},
 		{"early-hang", unitIn("early", `Type=oneshot\nExecStart=/bin/sleep infinity\n[Unit]\nBefore=ssh.service`) + "parts='--image --timeout 2m'", "no end of .*early.service"},
 		{"no-sshd", "rm $TREE/usr/sbin/sshd", "no SSH server answers"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/install/plan"
@@ -63,11 +64,38 @@ func (r *run) checkSystem(ctx context.Context) *shell {
 		return nil
 	}
 	r.progress(api.JobEvent{Phase: "wait for the units"})
+	f := r.readFacts(ctx, sh, r.timeout()/2)
+	if f == nil {
+		return nil
+	}
+	seen := len(r.lines)
+	r.checkIdentity(f, sh)
+	r.checkMounts(f)
+	r.checkKernel(f)
+	r.checkShells(f)
+	r.progress(api.JobEvent{Phase: "sync"})
+	r.add(r.checkSync(ctx, sh))
+	for _, command := range r.Checks {
+		r.progress(api.JobEvent{Phase: "check"})
+		r.add(checkCommand(ctx, sh, command))
+	}
+	r.readConsole()
+	if matching(r.lines[seen:], unitFailure) != nil { // a service can fail soon after its start
+		f = r.readFacts(ctx, sh, 0)
+	}
+	if f != nil {
+		r.add(unitChecks(f, r.lines, r.AllowFailed)...)
+	}
+	return sh
+}
+
+// readFacts waits for the end of the start, at most for the given time. The result is nil after a failed check.
+func (r *run) readFacts(ctx context.Context, sh *shell, patience time.Duration) facts {
 	var text string
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f\n%s", r.timeout().Seconds()/2, factsScript))
+		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f\n%s", patience.Seconds(), factsScript))
 		done <- err
 	}()
 	if !r.await(ctx, "start", r.timeout(), func() (string, bool) { return "", len(done) > 0 }) {
@@ -77,18 +105,19 @@ func (r *run) checkSystem(ctx context.Context) *shell {
 		r.add(r.explain(ctx, "login", err.Error()))
 		return nil
 	}
-	f := parseFacts(text)
-	r.checkIdentity(f, sh)
-	r.checkMounts(f)
-	r.checkKernel(f)
-	r.add(unitChecks(f, r.lines, r.AllowFailed)...)
-	r.progress(api.JobEvent{Phase: "sync"})
-	r.add(r.checkSync(ctx, sh))
-	for _, command := range r.Checks {
-		r.progress(api.JobEvent{Phase: "check"})
-		r.add(checkCommand(ctx, sh, command))
+	return parseFacts(text)
+}
+
+// checkShells warns once of each missing shell of the accounts.
+func (r *run) checkShells(f facts) {
+	for shell := range strings.FieldsSeq(f.text("shells")) {
+		for a := range r.head.view().Accounts() {
+			if a.Shell != nil && *a.Shell == shell {
+				r.add(warning("accounts", fmt.Sprintf("the shell %s is missing, so %s cannot log in", shell, a.Name)))
+				break
+			}
+		}
 	}
-	return sh
 }
 
 func (r *run) checkIdentity(f facts, sh *shell) {

@@ -23,7 +23,7 @@ var (
 	// decisive lines can explain a missing login. The rules for scripts would mistake other errors of services for the cause.
 	decisive = regexp.MustCompile(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)
 	// aboutLogin has the errors of the programs that a login needs.
-	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|ordering cycle`)
+	aboutLogin = regexp.MustCompile(`\b(sshd[\w-]*|mount|ifup)\[\d+\]: |Failed to start|Failed at step|Configuring with /|ordering cycle`)
 	// timestamp begins the lines of the kernel and the journal.
 	timestamp = regexp.MustCompile(`^.*?\[ *\d+\.\d+\] `)
 )
@@ -107,6 +107,9 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 		}
 		c.Rule, c.Detail = f.Rule, f.Cause
 		c.Remedies = slices.DeleteFunc(f.Remedies, func(remedy api.Remedy) bool { return !harmless.MatchString(remedy.Command) })
+		if f.Rule == "memory" || f.Rule == "killed" {
+			c.Remedies = []api.Remedy{{Command: "--memory MIB", Effect: "give the machine more memory"}}
+		}
 		break
 	}
 	return c

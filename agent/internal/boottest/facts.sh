@@ -9,6 +9,19 @@ show() {
 	printf '%s\n' "$line"
 }
 
+# blocked_services prints the services that wait for another unit, or whose dependency has failed. A missing program follows the
+# name, unless the program may be on a shared file system.
+blocked_services() {
+	{
+		systemctl list-jobs --no-legend --full | sed -n 's/^ *[0-9]* \([^ ]*\.service\) *start *waiting *$/\1/p'
+		journalctl --quiet --boot --output=export JOB_RESULT=dependency | sed -n 's/^UNIT=\(.*\.service\)$/\1/p'
+	} | sort -u | while read -r unit; do
+		program=$(systemctl show -p ExecStart -- "$unit" | sed -En '1s,^ExecStart=\{ path=((/usr)?/s?bin/[^ ]*) .*ignore_errors=no.*,\1,p')
+		[ ! -x "$program" ] || program=
+		printf '%s %s\n' "$unit" "$program"
+	done
+}
+
 if [ -d /run/systemd/system ]; then
 	# systemd before version 240 has no option --wait.
 	IFS=. read -r start _ </proc/uptime
@@ -24,6 +37,12 @@ if [ -d /run/systemd/system ]; then
 		printf '@@ journal %s\n' "$unit"
 		journalctl --quiet --boot --output=cat --lines=30 --unit="$unit"
 	done
+	echo "@@ blocked"
+	[ "$state" = running ] || blocked_services
+	echo "@@ dangling"
+	for link in /etc/systemd/system/multi-user.target.wants/*; do
+		[ ! -L "$link" ] || [ -e "$link" ] || systemctl cat -- "${link##*/}" >/dev/null 2>&1 || printf '%s\n' "${link##*/}"
+	done
 fi
 
 show hostname /proc/sys/kernel/hostname
@@ -33,6 +52,13 @@ echo "@@ mounts"
 while read -r _ mount type _; do
 	printf '%s %s\n' "$mount" "$type"
 done </proc/mounts
+echo "@@ shells"
+missing=' '
+while IFS=: read -r _ _ _ _ _ _ shell; do
+	case $missing in *" $shell "*) continue ;; esac
+	[ -x "${shell:-/bin/sh}" ] || missing="$missing$shell "
+done </etc/passwd
+printf '%s\n' "$missing"
 echo "@@ fstab"
 findmnt --fstab >/dev/null
 echo "@@ addresses"

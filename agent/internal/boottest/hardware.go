@@ -48,13 +48,17 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 
 	tree := v.UnpackedSize + v.UnpackedSize/4
 	h.addScriptDisks(scripts)
+	scriptWritesRoot := root == plan.RootScript && !strings.Contains(work.Part, "tmpfs")
+	if scriptWritesRoot && h.Disks == nil { // the script searches its disk
+		h.addScriptDisks("/dev/sda")
+	}
 	sets, _ := bootpath.DiskSets(g.GroupSettings)
 	h.addDeclaredDisks(sets, tree+v.Root.Size)
 	memory := gib + 4*v.Initrd.Size
 	switch {
 	case bootpath.IsCompressed(&g, &v):
 		memory += v.CompressedRoot.Size
-	case root == plan.RootScript && len(h.Disks) > 0 && !strings.Contains(work.Part, "tmpfs"):
+	case scriptWritesRoot:
 		h.written = int64(len(h.Disks)) * (tree + v.Root.Size)
 	case root != plan.RootDisk:
 		memory += tree + v.Root.Size

@@ -2,10 +2,12 @@ package boottest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -32,8 +34,11 @@ func (r *run) dial(ctx context.Context) (*shell, error) {
 	}
 	to := netip.AddrPortFrom(nodesync.Locate(r.head.view(), r.node).Address, uint16(r.Port)).String()
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", to)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return nil, fmt.Errorf("no SSH server answers at %s", to)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("no SSH server answers (%w)", err)
+		return nil, fmt.Errorf("the machine does not answer at %s: check the network settings and the firewall of the image", to)
 	}
 	defer time.AfterFunc(time.Minute, func() { conn.Close() }).Stop()
 	sh := &shell{timeout: r.timeout()}
