@@ -205,6 +205,7 @@ func TestBrokenImages(t *testing.T) {
 		{"unit", unitIn("health", "ExecStart=/usr/bin/helth"), "health.service.*helth"},
 		{"unit-file", unitIn("typo", "ExecStrat=/bin/true"), "typo.service.*ExecStrat"},
 		{"blocked", unitIn("sssd", `Type=oneshot\nExecStart=/bin/false`) + unitIn("slurmd", `ExecStart=/usr/sbin/slurmd\n[Unit]\nRequires=sssd.service\nAfter=sssd.service`), "/usr/sbin/slurmd is missing"},
+		{"crash-loop", unitIn("loop", `Restart=always\nExecStart=/bin/sh -c "sleep 4; exit 1"`) + `set -- --check 'until [ $(systemctl show -P NRestarts loop) -gt 1 ]; do sleep 1; done'`, "loop.service.*fails and restarts"},
 		{"hang", unitIn("wait", `Type=oneshot\nExecStart=/bin/sleep infinity`) + "parts='--image --timeout 2m'", "wait.service.*does not finish"},
 		{"early-hang", unitIn("early", `Type=oneshot\nExecStart=/bin/sleep infinity\n[Unit]\nBefore=ssh.service`) + "parts='--image --timeout 2m'", "no end of .*early.service"},
 		{"no-sshd", "rm $TREE/usr/sbin/sshd", "no SSH server answers"},
@@ -214,7 +215,7 @@ func TestBrokenImages(t *testing.T) {
 	} {
 		t.Run(c[0], func(t *testing.T) {
 			h.in(t).expect(1, "G="+c[0]+" parts=--image; rsync -aH --delete "+image+"/ $TREE/; luna group add $G -o compute -N cluster\n"+
-				c[1]+"\nluna osimage pack compute $parts --test --group $G", "has failed the check .*"+c[2])
+				c[1]+"\nluna osimage pack compute $parts --test --group $G \"$@\"", "has failed the check .*"+c[2])
 		})
 	}
 }

@@ -68,7 +68,6 @@ func (r *run) checkSystem(ctx context.Context) *shell {
 	if f == nil {
 		return nil
 	}
-	seen := len(r.lines)
 	r.checkIdentity(f, sh)
 	r.checkMounts(f)
 	r.checkKernel(f)
@@ -80,7 +79,7 @@ func (r *run) checkSystem(ctx context.Context) *shell {
 		r.add(checkCommand(ctx, sh, command))
 	}
 	r.readConsole()
-	if matching(r.lines[seen:], unitFailure) != nil { // a service can fail soon after its start
+	if failedUnits(r.lines) != nil { // a service can fail soon after its start, and can be running again
 		f = r.readFacts(ctx, sh, 0)
 	}
 	if f != nil {
@@ -91,11 +90,15 @@ func (r *run) checkSystem(ctx context.Context) *shell {
 
 // readFacts waits for the end of the start, at most for the given time. The result is nil after a failed check.
 func (r *run) readFacts(ctx context.Context, sh *shell, patience time.Duration) facts {
+	suspects := ""
+	for _, name := range failedUnits(r.lines) {
+		suspects += name + "\n"
+	}
 	var text string
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f\n%s", patience.Seconds(), factsScript))
+		text, err = sh.run(ctx, fmt.Sprintf("patience=%.0f suspects=%s\n%s", patience.Seconds(), quote(suspects), factsScript))
 		done <- err
 	}()
 	if !r.await(ctx, "start", r.timeout(), func() (string, bool) { return "", len(done) > 0 }) {

@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Waits for the end of the start, and prints the facts about a node. Each section begins with a line "@@ NAME".
-# $patience limits the wait, in seconds. The script starts few programs, because an emulated machine is slow.
+# $patience limits the wait, in seconds. $suspects has a line for each further unit to describe.
+# The script starts few programs, because an emulated machine is slow.
 export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 
 show() {
@@ -10,14 +11,14 @@ show() {
 }
 
 # blocked_services prints the services that wait for another unit, or whose dependency has failed. A missing program follows the
-# name, unless the program may be on a shared file system.
+# name, unless the program may be on a shared file system, or a condition may test its path.
 blocked_services() {
 	{
 		systemctl list-jobs --no-legend --full | sed -n 's/^ *[0-9]* \([^ ]*\.service\) *start *waiting *$/\1/p'
 		journalctl --quiet --boot --output=export JOB_RESULT=dependency | sed -n 's/^UNIT=\(.*\.service\)$/\1/p'
 	} | sort -u | while read -r unit; do
 		program=$(systemctl show -p ExecStart -- "$unit" | sed -En '1s,^ExecStart=\{ path=((/usr)?/s?bin/[^ ]*) .*ignore_errors=no.*,\1,p')
-		[ ! -x "$program" ] || program=
+		if [ -x "$program" ] || systemctl cat -- "$unit" | grep -q '^Condition.*=[|/]*/'; then program=; fi
 		printf '%s %s\n' "$unit" "$program"
 	done
 }
@@ -31,9 +32,12 @@ if [ -d /run/systemd/system ]; then
 		IFS=. read -r now _ </proc/uptime
 	done
 	printf '@@ state\n%s\n' "$state"
-	systemctl list-units --all --plain --no-legend --full --state=failed,activating,bad-setting,error | while read -r unit _; do
+	{
+		systemctl list-units --all --plain --no-legend --full --state=failed,activating,bad-setting,error
+		printf %s "${suspects:-}"
+	} | while read -r unit _; do
 		printf '@@ units\n%s\n@@ unit %s\n' "$unit" "$unit"
-		systemctl show -p LoadState,ActiveState,SubState,Result,After -- "$unit"
+		systemctl show -p LoadState,ActiveState,SubState,Result,NRestarts,After -- "$unit"
 		printf '@@ journal %s\n' "$unit"
 		journalctl --quiet --boot --output=cat --lines=30 --unit="$unit"
 	done

@@ -49,7 +49,7 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 	tree := v.UnpackedSize + v.UnpackedSize/4
 	h.addScriptDisks(scripts)
 	scriptWritesRoot := root == plan.RootScript && !strings.Contains(work.Part, "tmpfs")
-	if scriptWritesRoot && h.Disks == nil { // the script searches its disk
+	if root == plan.RootScript && h.Disks == nil { // the script may search its disk
 		h.addScriptDisks("/dev/sda")
 	}
 	sets, _ := bootpath.DiskSets(g.GroupSettings)

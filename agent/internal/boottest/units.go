@@ -5,6 +5,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/api"
@@ -27,7 +28,7 @@ var (
 
 	brokenCycle = regexp.MustCompile(`deleted to break ordering cycle`)
 	// ignored matches the faults after which systemd continues without a failed unit.
-	ignored     = regexp.MustCompile(`Timed out waiting for device|Failed to find module|/etc/systemd/\S+ Unknown (key|lvalue)`)
+	ignored     = regexp.MustCompile(`Timed out waiting for device|modules-load\S* Failed to find module|/etc/systemd/\S+ Unknown (key|lvalue)`)
 	unitFailure = regexp.MustCompile(`systemd\[1\]: (\S+): Failed with result`)
 )
 
@@ -38,7 +39,7 @@ func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 		return []api.TestCheck{warning("units", "not checked, because systemd does not answer")}
 	}
 	started := state == "running" || state == "degraded"
-	for _, name := range f["units"] {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(f["units"]))) {
 		u := unit{name, map[string]string{}, append(aboutUnit(console, name), f["journal "+name]...)}
 		for _, line := range f["unit "+name] {
 			key, value, _ := strings.Cut(line, "=")
@@ -52,8 +53,8 @@ func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 		checks = append(checks, failed("units", "the start has not ended: the state of systemd is "+state))
 	}
 	checks = append(checks, absentUnits(f, allowed)...)
-	for _, line := range matching(console, unitFailure) {
-		name := "unit " + unitFailure.FindStringSubmatch(line)[1]
+	for _, name := range failedUnits(console) {
+		name = "unit " + name
 		if !slices.ContainsFunc(checks, func(c api.TestCheck) bool { return c.Name == name }) {
 			checks = append(checks, warning(name, "has failed for a time: see the console log"))
 		}
@@ -68,6 +69,16 @@ func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 		return []api.TestCheck{ok("units", "no unit has failed")}
 	}
 	return checks
+}
+
+// failedUnits returns the units that have failed at any time.
+func failedUnits(console []string) (names []string) {
+	for _, line := range console {
+		if m := unitFailure.FindStringSubmatch(line); m != nil && !slices.Contains(names, m[1]) {
+			names = append(names, m[1])
+		}
+	}
+	return names
 }
 
 // aboutUnit returns the errors in the file of a unit, and before the start of its program. The journal of the unit can lack both.
@@ -115,12 +126,15 @@ type unit struct {
 
 // problem returns "" for a unit that a timer or a login has just started.
 func (u unit) problem(started bool) string {
+	restarts, _ := strconv.Atoi(u.properties["NRestarts"]) // only services have the property
 	switch p := u.properties; {
 	case p["LoadState"] == "bad-setting" || p["LoadState"] == "error":
 		return "has a wrong unit file"
 	case p["ActiveState"] == "failed":
 		return "has failed"
 	case strings.HasPrefix(p["SubState"], "auto-restart") && p["Result"] != "success":
+		return "fails and restarts"
+	case restarts > 1, restarts == 1 && matching(u.journal, isBroken) != nil:
 		return "fails and restarts"
 	case !started && p["ActiveState"] == "activating":
 		return "does not finish its start"

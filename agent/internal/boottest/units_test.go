@@ -24,6 +24,7 @@ func TestUnits(t *testing.T) {
 		{"own.service", "", "own.service: Failed at step CPUAFFINITY spawning /bin/true\nstatus=215/CPUAFFINITY", api.TestWarning},
 		{"munge.service", online, "munged: Error: Keyfile is insecure", api.TestFailed},
 		{"home.mount", online, "mount.nfs: an incorrect mount option was specified", api.TestFailed},
+		{"own.service", "ActiveState=active\nNRestarts=3", "", api.TestFailed},
 		{"timer.service", "ActiveState=activating\nSubState=start", "", api.TestOK},
 		{"gpu-check.service", "", "status=127/n/a", api.TestWarning},
 		{"slurmd.service", "", "fatal: Unable to determine this slurmd's NodeName", api.TestWarning},
