@@ -134,7 +134,7 @@ func (u unit) problem(started bool) string {
 		return "has failed"
 	case strings.HasPrefix(p["SubState"], "auto-restart") && p["Result"] != "success":
 		return "fails and restarts"
-	case restarts > 1, restarts == 1 && matching(u.journal, isBroken) != nil:
+	case restarts > 1 && strings.Contains(strings.Join(u.journal, "\n"), "Failed with result"), restarts == 1 && matching(u.journal, isBroken) != nil:
 		return "fails and restarts"
 	case !started && p["ActiveState"] == "activating":
 		return "does not finish its start"
