@@ -269,17 +269,17 @@ func (a *Agent) current() *member {
 	return a.member
 }
 
-// waitMember waits until the local head is a member. At the end of ctx, waitMember returns nil.
+// waitMember waits until the local head is a member. At the end of ctx, the result is nil only for an unjoined head,
+// because a member must run to close its ports.
 func (a *Agent) waitMember(ctx context.Context) *member {
 	a.mu.Lock()
 	joined := a.joined
 	a.mu.Unlock()
 	select {
 	case <-joined:
-		return a.current()
 	case <-ctx.Done():
-		return nil
 	}
+	return a.current()
 }
 
 // Mesh returns the local head as a member, or nil for an unjoined head.
