@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 )
 
-// TestStopDuringStart verifies that an agent releases its ports if it is stopped before it runs.
+// TestStopDuringStart verifies that Run releases the ports, also with a cancelled context.
 func TestStopDuringStart(t *testing.T) {
 	t.Parallel()
 	h := agenttest.Mesh(t, 1)[0]

@@ -47,7 +47,7 @@ func newTester(t *testing.T, dist, image string) tester {
 
 func (h tester) in(t *testing.T) tester { return tester{head{h.Container, t}, h.lab} }
 
-// expect runs a script, and compares its exit status and its output.
+// expect runs a script, and checks the exit status and the output.
 func (h tester) expect(status int, script string, patterns ...string) string {
 	h.t.Helper()
 	cmd := h.Command(labtest.Context(h.t, 40*time.Minute), "env", "TREE=/srv/compute", "bash", "-euc", script)
