@@ -50,6 +50,8 @@ type RedfishService struct {
 	Last Protocol
 	// Silence ends an operation if the BMC has answered neither protocol within the time. 0: only the context ends the wait.
 	Silence time.Duration
+	// System is the ID of the computer system of the machine. "": the only system that can boot.
+	System string
 	// Guard must be set.
 	Guard Guard
 }
