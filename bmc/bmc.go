@@ -51,7 +51,8 @@ type Target struct {
 	// Boot is the argument of [NextBoot].
 	Boot Boot
 
-	heard *atomic.Bool // if not nil, set by a packet of IPMI
+	further *[]Login     // after Initial; a pointer keeps Target comparable
+	heard   *atomic.Bool // if not nil, set by a packet of IPMI
 }
 
 // logins returns the logins in the order of the attempts.
@@ -62,7 +63,18 @@ func (t Target) logins() []Login {
 			all = append(all, *l)
 		}
 	}
+	if t.further != nil {
+		all = append(all, *t.further...)
+	}
 	return all
+}
+
+// With returns the target with other logins, in the order of the attempts. At least one login is necessary.
+func (t Target) With(logins ...Login) Target {
+	t.User, t.Password = logins[0].User, logins[0].Password
+	t.Other, t.Initial = nil, nil
+	t.further = new(logins[1:])
+	return t
 }
 
 // Login is a user of a BMC with its password.
@@ -134,6 +146,8 @@ type Result struct {
 	Other bool
 	// Initial reports that the BMC accepted only the initial login of the [Target].
 	Initial bool
+	// Further is the index of the accepted login in the arguments of [Target.With].
+	Further int
 	// Redfish reports that the BMC did not work with IPMI, but accepted a login over Redfish.
 	Redfish bool
 	// Facts is the result of [Inspect] and [ListPorts].
@@ -192,7 +206,10 @@ func Do(ctx context.Context, t Target, op Op) (Result, error) {
 	defer c.close()
 	result, err := execute(ctx, t, op, c)
 	result.Other = c.login == 1 && t.Other != nil
-	result.Initial = c.login > 0 && !result.Other
+	result.Initial = c.login > 0 && !result.Other && t.Initial != nil
+	if t.further != nil {
+		result.Further = c.login
+	}
 	result.Redfish = c.protocol == Redfish
 	return result, err
 }

@@ -101,10 +101,15 @@ func (s *session) bootFlags(ctx context.Context) (flags, selector byte, _ error)
 	return data[2], data[3] & selectorMask, nil
 }
 
-// chassis sends a command of the group Chassis, and returns the answer after the completion code.
-func (s *session) chassis(ctx context.Context, command byte, data ...byte) (answer []byte, _ error) {
+// chassis sends a command of the group Chassis.
+func (s *session) chassis(ctx context.Context, command byte, data ...byte) ([]byte, error) {
+	return s.raw(ctx, types.NetFnChassisRequest, command, data)
+}
+
+// raw sends a command, and returns the answer after the completion code.
+func (s *session) raw(ctx context.Context, group types.NetFn, command byte, data []byte) (answer []byte, _ error) {
 	err := s.try(ctx, func() error {
-		r, err := s.client.RawCommand(ctx, types.NetFnChassisRequest, command, data, "boot options")
+		r, err := s.client.RawCommand(ctx, group, command, data, string(s.op))
 		if err == nil {
 			answer = r.Response
 		}

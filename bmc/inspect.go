@@ -31,9 +31,7 @@ func inspect(ctx context.Context, t Target, op Op, c connection) (Result, error)
 		if c.close(); err != nil || t.Redfish == nil {
 			return Result{Power: power}, cmp.Or(err, ErrNoRedfish)
 		}
-		accepted := t.logins()[c.login]
-		t.User, t.Password, t.Other, t.Initial = accepted.User, accepted.Password, nil, nil
-		r = newRedfish(t, op)
+		r = newRedfish(t.With(t.logins()[c.login]), op)
 		defer r.close()
 		if err = r.find(ctx); errors.Is(err, ErrNoAnswer) {
 			return Result{Power: power}, fmt.Errorf("%w: %s answers only IPMI", ErrNoRedfish, t.Addr.Addr())

@@ -84,10 +84,11 @@ type wire struct {
 	mu          sync.Mutex
 	fingerprint string // of the first connection; further connections must have the same certificate
 
-	sessions, systems string // links of the service root
-	accepted          int    // index in Target.logins
-	token, session    string // with session authentication
-	basic             *Login // with basic authentication
+	sessions, systems string  // links of the service root
+	accepted          int     // index in Target.logins
+	token, session    string  // with session authentication
+	basic             *Login  // with basic authentication
+	demand            *demand // of the BMC for a new password
 }
 
 // cipherSuites are the secure suites of Go, and the suites with an RSA key exchange, because older BMCs have no others.
@@ -163,6 +164,7 @@ type failure struct {
 	details *common.Error
 	later   time.Duration // of the header Retry-After
 	text    string
+	demand  *demand
 }
 
 func (f *failure) Error() string { return f.text }
@@ -251,7 +253,7 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 
 // failed returns the error for an answer with an error status. The text has no password, also if the BMC repeats one.
 func (w *wire) failed(method string, u *url.URL, resp *http.Response, content []byte) *failure {
-	f := &failure{status: resp.StatusCode}
+	f := &failure{status: resp.StatusCode, demand: demandIn(content)}
 	f.details, _ = errors.AsType[*common.Error](common.ConstructError(resp.StatusCode, content))
 	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
 		f.later = time.Duration(max(1, min(seconds, int(maxBusyPause/time.Second)))) * time.Second
@@ -335,8 +337,9 @@ func (w *wire) do(ctx context.Context, r request) (*http.Response, error) {
 			resp, err = w.persist(ctx, r)
 		}
 	}
-	if f, ok := errors.AsType[*failure](err); ok && f.says("PasswordChangeRequired") {
-		return nil, fmt.Errorf("%w: %s demands a new password for user %q: change the password in the web page of the BMC", ErrPrivilege, w.addr, w.target.logins()[w.accepted].User)
+	if f, ok := errors.AsType[*failure](err); ok && f.demand != nil {
+		w.demand = cmp.Or(w.demand, f.demand)
+		return nil, fmt.Errorf("%w: %s demands a new password for user %q: run `luna node bmc %s --setup`", ErrPrivilege, w.addr, w.target.logins()[w.accepted].User, w.target.Name)
 	} else if ok && f.status == http.StatusForbidden {
 		return nil, fmt.Errorf("%w: %w", ErrPrivilege, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -83,6 +84,10 @@ func (w *wire) authenticate(ctx context.Context, l Login) (err error) {
 			w.basic = nil
 		}
 	}
+	if f, ok := errors.AsType[*failure](err); ok && f.demand != nil { // the password is right, but opens no session
+		w.basic, w.demand = &l, f.demand
+		return nil
+	}
 	// Some BMCs answer a wrong password with the status 400.
 	if f, ok := errors.AsType[*failure](err); ok && !f.busy() && f.status/100 == 4 {
 		return fmt.Errorf("%w: %s refuses user %q over Redfish (HTTP status %d)", ErrLogin, w.addr, l.User, f.status)
@@ -106,7 +111,9 @@ func (w *wire) openSession(ctx context.Context, l Login) error {
 	}
 	defer resp.Body.Close()
 	var session common.Entity
-	_ = json.NewDecoder(resp.Body).Decode(&session) // the body is only a substitute for the header
+	content, _ := io.ReadAll(resp.Body) // from memory
+	w.demand = demandIn(content)
+	_ = json.Unmarshal(content, &session) // the body is only a substitute for the header
 	// The header can have the host name of the BMC, so only the path counts. Some BMCs send a relative path with a wrong base.
 	for _, link := range []string{session.ODataID, resp.Header.Get("Location")} {
 		if at, err := url.Parse(link); err == nil && (w.session == "" || strings.HasPrefix(at.Path, "/")) {

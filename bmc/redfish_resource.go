@@ -55,6 +55,8 @@ type resource struct {
 
 	Ports, NetworkPorts, NetworkDeviceFunctions common.Link // of a network card
 
+	accountProperties
+
 	Parameters []struct { // of the description of an action
 		Name            string
 		AllowableValues []string

@@ -104,6 +104,8 @@ func (s *session) level() types.PrivilegeLevel {
 		if s.target.Boot.Persistent { // table 28-14
 			return types.PrivilegeLevelAdministrator
 		}
+	case manageAccounts:
+		return types.PrivilegeLevelAdministrator
 	case openConsole: // the default of most BMCs; only an administrator can end the session of another client
 		return types.PrivilegeLevelAdministrator
 	}

@@ -1,0 +1,131 @@
+package bmc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// manageAccounts is the operation of an [Accounts].
+const manageAccounts Op = "setup"
+
+// secondProtocolWait is the time in which a BMC that answers IPMI must also answer Redfish.
+const secondProtocolWait = 10 * time.Second
+
+// ErrDeclined is a change of an account that the BMC has refused, for example because of its rules for passwords.
+var ErrDeclined = errors.New("the BMC declines the new login")
+
+// Account is an administrator of a BMC.
+type Account struct {
+	Login
+	// ID is the number for a new user. If another user has the number, the new user gets a free number.
+	ID int
+}
+
+// Accounts is a session that changes the accounts of a BMC. The session uses both protocols if possible, because some
+// BMCs keep separate privileges for each protocol.
+type Accounts struct {
+	// Login is the login that the BMC has accepted.
+	Login Login
+
+	ipmi    *session
+	redfish *redfishAccounts
+}
+
+// OpenAccounts logs in as an administrator. The caller must close the session.
+func OpenAccounts(ctx context.Context, t Target) (*Accounts, error) {
+	c, err := open(ctx, t, manageAccounts)
+	if err != nil {
+		return nil, err
+	}
+	a := &Accounts{Login: t.logins()[c.login]}
+	switch first := c.controller.(type) {
+	case *redfish:
+		a.redfish = &redfishAccounts{redfish: first, user: a.Login.User}
+		err = a.redfish.read(ctx)
+	case *session:
+		a.ipmi = first
+		err = a.addRedfish(ctx, t.With(a.Login))
+	}
+	if err != nil {
+		a.Close()
+		return nil, err
+	}
+	return a, nil
+}
+
+// addRedfish adds a second session, unless the BMC lacks Redfish, or refuses Redfish to the user.
+func (a *Accounts) addRedfish(ctx context.Context, t Target) error {
+	if t.Redfish == nil {
+		return nil
+	}
+	r := &redfishAccounts{redfish: newRedfish(t, manageAccounts), user: t.User}
+	search, cancel := context.WithTimeout(ctx, secondProtocolWait)
+	defer cancel()
+	if r.find(search) != nil {
+		r.close()
+		return nil
+	}
+	err := r.login(ctx)
+	if err == nil {
+		err = r.read(ctx)
+	}
+	if errors.Is(err, ErrLogin) || errors.Is(err, ErrPrivilege) || errors.Is(err, errNoAccounts) {
+		r.close()
+		return nil
+	}
+	a.redfish = r
+	return err
+}
+
+// Uses reports whether the login works with a protocol.
+func (a *Accounts) Uses(p Protocol) bool {
+	return p == IPMI && a.ipmi != nil || p == Redfish && a.redfish != nil
+}
+
+// MustChange reports whether the BMC demands a new password for the user of the session before any other work.
+func (a *Accounts) MustChange() bool { return a.redfish != nil && a.redfish.demand != nil }
+
+// Set creates or changes the account with the name, and makes the account an administrator. Only a new login proves the
+// change. After any error, the BMC can have the old or the new password: a BMC can decline the repetition of a request
+// whose answer was lost.
+func (a *Accounts) Set(ctx context.Context, want Account) error {
+	if a.redfish == nil {
+		return a.ipmi.setAccount(ctx, want)
+	}
+	err := a.redfish.set(ctx, want)
+	if a.ipmi == nil || err != nil {
+		return err
+	}
+	if failed := a.ipmi.setAccount(ctx, want); failed != nil {
+		return fmt.Errorf("set the user for IPMI: %v", failed) //nolint:errorlint // no ErrDeclined: Redfish has the login
+	}
+	return nil
+}
+
+// Disable disables the account of another user, and reads the account back. A missing user is no error.
+func (a *Accounts) Disable(ctx context.Context, user string) error {
+	if user == a.Login.User || user == "" {
+		return fmt.Errorf("the session of user %q does not disable user %q", a.Login.User, user)
+	}
+	if a.redfish != nil {
+		if err := a.redfish.disable(ctx, user); err != nil {
+			return err
+		}
+	}
+	if a.ipmi != nil {
+		return a.ipmi.disableUser(ctx, user)
+	}
+	return nil
+}
+
+// Close ends the session. Further calls do nothing.
+func (a *Accounts) Close() {
+	if a.ipmi != nil {
+		a.ipmi.close()
+	}
+	if a.redfish != nil {
+		a.redfish.close()
+	}
+}
