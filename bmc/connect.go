@@ -94,6 +94,9 @@ func (a *ipmiAttempt) abandon() {
 }
 
 func openIPMI(ctx context.Context, t Target, op Op) (connection, error) {
+	if t.Redfish != nil && t.Redfish.System != "" {
+		return connection{}, fmt.Errorf("IPMI cannot address the computer system %q", t.Redfish.System)
+	}
 	s, login, err := connect(ctx, t, op)
 	if err != nil {
 		return connection{}, err
@@ -111,6 +114,9 @@ func open(ctx context.Context, t Target, op Op) (connection, error) {
 		return connection{}, t.validate()
 	}
 	start, last := time.Now(), t.Redfish.Last
+	if t.Redfish.System != "" {
+		last = Redfish
+	}
 	search, stop := context.WithCancel(ctx) // ends if the BMC is silent
 	defer stop()
 	ipmi := startIPMI(search, t, op)

@@ -50,7 +50,8 @@ type RedfishService struct {
 	Last Protocol
 	// Silence ends an operation if the BMC has answered neither protocol within the time. 0: only the context ends the wait.
 	Silence time.Duration
-	// System is the ID of the computer system of the machine. "": the only system that can boot.
+	// System is the ID of the computer system of the machine. "": the only system that can boot. IPMI cannot
+	// address a system, so a machine with an ID uses only Redfish.
 	System string
 	// Guard must be set.
 	Guard Guard
@@ -71,6 +72,8 @@ type redfish struct {
 	op   Op
 	root resource
 	path string // of the computer system; "" before the search
+
+	siblings []string // links of the other computer systems
 }
 
 // wire has the connection to a Redfish service, and the authentication.
@@ -156,6 +159,7 @@ type request struct {
 	method, link string
 	body         any
 	header       map[string]string
+	once         bool // no repetition after a temporary error
 }
 
 // failure is an answer with an error status.
@@ -191,6 +195,14 @@ func (f *failure) message() string {
 func (f *failure) busy() bool {
 	return f.status == http.StatusTooManyRequests || f.status == http.StatusServiceUnavailable && f.later > 0 ||
 		f.says("SYS518", "ServiceTemporarilyUnavailable", "SessionLimitExceeded", "CreateLimitReachedForResource")
+}
+
+// temporary reports whether a repetition of the request can have another result.
+func temporary(err error) bool {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.busy() || f.status >= http.StatusInternalServerError && f.status != http.StatusNotImplemented
+	}
+	return errors.Is(err, errLost)
 }
 
 // statusOf returns the HTTP status of an error, or 0 for an error without an answer.
@@ -309,14 +321,13 @@ func (w *wire) persist(ctx context.Context, r request) (*http.Response, error) {
 		switch {
 		case err == nil:
 			return resp, nil
+		case r.once:
+			return nil, err
 		case errors.Is(ctx.Err(), context.DeadlineExceeded) && r.method != http.MethodPost:
 			return nil, cmp.Or(previous, err)
 		case answered && f.busy():
 			pause = max(pause, f.later)
-		case r.method == http.MethodPost:
-			return nil, err
-		case errors.Is(err, errLost), answered && f.status >= http.StatusInternalServerError && f.status != http.StatusNotImplemented:
-		default:
+		case r.method == http.MethodPost, !temporary(err):
 			return nil, err
 		}
 		if previous = err; sleep(ctx, pause) != nil {

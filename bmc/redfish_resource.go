@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 
@@ -30,6 +31,9 @@ type resource struct {
 	Links      struct {
 		Sessions           common.Link
 		Chassis, ManagedBy common.Links
+
+		ManagerProvidingService, ManagerInChassis common.Link
+		ManagerForServers, ComputerSystems        common.Links
 	}
 
 	Systems, Managers common.Link // of the service root
@@ -44,6 +48,10 @@ type resource struct {
 	Actions                                                              struct {
 		Reset resetAction `json:"#ComputerSystem.Reset"`
 	}
+
+	// For the selection of the computer system.
+	UUID, ServiceEntryPointUUID, ManagerType, ChassisType string
+	Bios                                                  common.Link
 
 	// Of a network port.
 	Description, MACAddress, PermanentMACAddress, LinkStatus, EthernetInterfaceType string
@@ -61,6 +69,11 @@ type resource struct {
 		Name            string
 		AllowableValues []string
 	}
+}
+
+// isAt reports whether a link leads to the resource.
+func (r *resource) isAt(link common.Link) bool {
+	return path.Clean(link.String()) == path.Clean(r.link)
 }
 
 // SetETag receives the header from the library.
@@ -99,11 +112,11 @@ func (c libraryClient) Get(link string) (*http.Response, error) {
 }
 
 func (c libraryClient) PatchWithHeaders(link string, body any, header map[string]string) (*http.Response, error) {
-	return c.send(request{http.MethodPatch, link, body, header})
+	return c.send(request{method: http.MethodPatch, link: link, body: body, header: header})
 }
 
 func (c libraryClient) PostWithHeaders(link string, body any, header map[string]string) (*http.Response, error) {
-	return c.send(request{http.MethodPost, link, body, header})
+	return c.send(request{method: http.MethodPost, link: link, body: body, header: header})
 }
 
 func (w *wire) library(ctx context.Context) common.Client {
@@ -143,24 +156,50 @@ func (w *wire) get(ctx context.Context, link string) (*resource, error) {
 	return r, err
 }
 
-// members reads the resources of a collection.
-func (w *wire) members(ctx context.Context, link string) (all []*resource, _ error) {
+// decode reads a JSON object into value, and returns the header of the answer. Properties with a wrong type are left out.
+func (w *wire) decode(ctx context.Context, r request, value any) (http.Header, error) {
+	resp, err := w.do(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	decoder := json.NewDecoder(resp.Body)
+	decoder.UseNumber()
+	err = decoder.Decode(value)
+	if err != nil && !errors.As(err, new(*json.UnmarshalTypeError)) {
+		return nil, fmt.Errorf("the answer of %s for %s %w", w.addr, printable(r.link), errNoJSON)
+	}
+	return resp.Header, nil
+}
+
+// memberLinks reads the links of a collection.
+func (w *wire) memberLinks(ctx context.Context, link string) (all []string, _ error) {
 	for pages := 0; link != ""; pages++ {
 		page, err := common.GetCollection(w.library(ctx), link)
 		if err != nil {
 			return nil, err
 		}
-		if pages == maxMembers || len(all)+len(page.ItemLinks) > maxMembers {
+		all = append(all, page.ItemLinks...)
+		if pages == maxMembers || len(all) > maxMembers {
 			return nil, fmt.Errorf("the collection %s of %s has more than %d members or pages", printable(link), w.addr, maxMembers)
 		}
-		for _, member := range page.ItemLinks {
-			r, err := w.get(ctx, member)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, r)
-		}
 		link = page.MembersNextLink
+	}
+	return all, nil
+}
+
+// members reads the resources of a collection.
+func (w *wire) members(ctx context.Context, link string) (all []*resource, _ error) {
+	links, err := w.memberLinks(ctx, link)
+	if err != nil {
+		return nil, err
+	}
+	for _, member := range links {
+		r, err := w.get(ctx, member)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, r)
 	}
 	return all, nil
 }
@@ -182,31 +221,4 @@ func (r *resource) withETags(tags []string, send func() error) (err error) {
 		}
 	}
 	return err
-}
-
-// system reads the computer system of the BMC. A BMC can list further systems that do not boot, such as a board with GPUs.
-func (r *redfish) system(ctx context.Context) (*resource, error) {
-	if r.path != "" {
-		return r.get(ctx, r.path)
-	}
-	if r.root.Systems == "" { // the service root has needed the login
-		if err := r.readRoot(ctx); err != nil {
-			return nil, err
-		}
-	}
-	all, err := r.members(ctx, r.systems)
-	if err != nil {
-		return nil, err
-	}
-	systems := slices.Clone(all)
-	if len(all) > 1 {
-		systems = slices.DeleteFunc(systems, func(s *resource) bool {
-			return s.Actions.Reset.Target == "" || s.Boot.Enabled == "" || s.SystemType != "" && s.SystemType != "Physical"
-		})
-	}
-	if len(systems) != 1 {
-		return nil, fmt.Errorf("%s manages %d computer systems, and Luna needs exactly one: give the node the address of its own BMC", r.addr, len(all))
-	}
-	r.path = systems[0].link
-	return systems[0], nil
 }
