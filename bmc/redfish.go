@@ -267,20 +267,21 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 func (w *wire) failed(method string, u *url.URL, resp *http.Response, content []byte) *failure {
 	f := &failure{status: resp.StatusCode, demand: demandIn(content)}
 	f.details, _ = errors.AsType[*common.Error](common.ConstructError(resp.StatusCode, content))
-	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
-		f.later = time.Duration(max(1, min(seconds, int(maxBusyPause/time.Second)))) * time.Second
-	}
 	reason := f.message()
 	if to := resp.Header.Get("Location"); resp.StatusCode/100 == 3 {
 		reason = "Luna does not follow the redirect to " + to
 	}
-	for _, l := range w.target.logins() {
-		if l.Password != "" {
-			reason = strings.ReplaceAll(reason, l.Password, "********")
-		}
-	}
-	f.text = strings.TrimSuffix(fmt.Sprintf("%s refuses %s %s with HTTP status %d: %s", w.addr, method, printable(u.Path), f.status, printable(reason)), ": ")
+	f.text = strings.TrimSuffix(fmt.Sprintf("%s refuses %s %s with HTTP status %d: %s", w.addr, method, printable(u.Path), f.status, w.target.quote(reason)), ": ")
 	return f
+}
+
+// retryAfter returns the pause that the BMC asks for, or 0.
+func retryAfter(resp *http.Response) time.Duration {
+	seconds, err := strconv.Atoi(resp.Header.Get("Retry-After"))
+	if err != nil {
+		return 0
+	}
+	return time.Duration(max(1, min(seconds, int(maxBusyPause/time.Second)))) * time.Second
 }
 
 // errLost is a request without an answer. A new attempt can work.
@@ -339,7 +340,7 @@ func (w *wire) persist(ctx context.Context, r request) (*http.Response, error) {
 	}
 }
 
-// do sends a request within the session. If the session has expired, do logs in again.
+// do sends a request within the session. If the session has expired, do logs in again. do waits for the task of a change.
 func (w *wire) do(ctx context.Context, r request) (*http.Response, error) {
 	resp, err := w.persist(ctx, r)
 	if statusOf(err) == http.StatusUnauthorized && w.token != "" {
@@ -354,7 +355,20 @@ func (w *wire) do(ctx context.Context, r request) (*http.Response, error) {
 	} else if ok && f.status == http.StatusForbidden {
 		return nil, fmt.Errorf("%w: %w", ErrPrivilege, err)
 	}
+	if err == nil && resp.StatusCode == http.StatusAccepted && r.method != http.MethodGet {
+		return w.await(ctx, r, resp)
+	}
 	return resp, err
+}
+
+// quote is like printable, and masks the passwords of the target.
+func (t Target) quote(text string) string {
+	for _, l := range t.logins() {
+		if l.Password != "" {
+			text = strings.ReplaceAll(text, l.Password, "********")
+		}
+	}
+	return printable(text)
 }
 
 // printable returns a text of a BMC in one line of limited length.

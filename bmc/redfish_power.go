@@ -130,10 +130,7 @@ func (r *redfish) switchOffAndOn(ctx context.Context, system *resource) error {
 		system, err = r.system(ctx)
 	}
 	if err == nil {
-		_, err = r.command(ctx, system, On)
-	}
-	if err == nil {
-		_, err = r.until(ctx, On)
+		_, err = r.switchTo(ctx, system, On)
 	}
 	if err != nil { // without %w: a refusal of On must not lead to a further reset type
 		return fmt.Errorf("%s; the machine can be off now", err.Error())

@@ -24,20 +24,21 @@ var errDiscarded = errors.New("has accepted the change, but has not stored it")
 
 // change changes a resource, and reads the resource until shows returns true. The result is the last state of the resource.
 func (w *wire) change(ctx context.Context, r *resource, properties any, shows func(*resource) bool) (*resource, error) {
-	if err := w.patch(ctx, r, properties); err != nil {
-		return r, err
+	failed := w.patch(ctx, r, properties)
+	if failed != nil && !errors.Is(failed, errUnknown) {
+		return r, failed
 	}
 	for _, pause := range readBackPauses {
 		_ = sleep(ctx, pause) // after the end of ctx, get fails
 		now, err := w.get(ctx, r.link)
 		if err != nil {
-			return r, err
+			return r, cmp.Or(failed, err)
 		}
 		if r = now; shows(r) {
 			return r, nil
 		}
 	}
-	return r, fmt.Errorf("%s %w", w.addr, errDiscarded)
+	return r, cmp.Or(failed, fmt.Errorf("%s %w", w.addr, errDiscarded))
 }
 
 // declined reports whether a change had no effect, and can work in another form or at another resource.
