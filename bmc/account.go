@@ -87,6 +87,11 @@ func (a *Accounts) Uses(p Protocol) bool {
 // MustChange reports whether the BMC demands a new password for the user of the session before any other work.
 func (a *Accounts) MustChange() bool { return a.redfish != nil && a.redfish.demand != nil }
 
+// Had reports whether Redfish has listed the user, and the user is not that of the session.
+func (a *Accounts) Had(user string) bool {
+	return a.redfish != nil && user != a.Login.User && a.redfish.named(user) != nil
+}
+
 // Set creates or changes the account with the name, and makes the account an administrator. Only a new login proves the
 // change. After any error, the BMC can have the old or the new password: a BMC can decline the repetition of a request
 // whose answer was lost.

@@ -48,6 +48,7 @@ type Config struct {
 	// TLS changes the configuration of the server.
 	TLS func(*tls.Config)
 	Quirks
+	AccountQuirks
 }
 
 // Quirks are the differences between the BMCs of vendors.
@@ -116,12 +117,14 @@ type Sim struct {
 	cert     *tls.Certificate
 	sessions map[string]*session // by token
 	lastID   int
+	accounts []*account
 	offUntil time.Time // end of the pause of a power cycle
 }
 
 type session struct {
 	path     string
 	requests int
+	account  *account
 }
 
 // key is the same for all BMCs, because a thousand keys would take minutes. Most real BMCs have RSA keys.
@@ -148,6 +151,7 @@ func Serve(tb testing.TB, l net.Listener, c Config) *Sim {
 		state: State{Health: "OK", Boot: Boot{"None", "Disabled", "UEFI"}},
 	}
 	s.NewCertificate()
+	s.FactoryReset()
 	config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -215,6 +219,7 @@ func (s *Sim) Change(change func(*State)) {
 // SetLogin replaces the user of the BMC.
 func (s *Sim) SetLogin(user, password string) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.config.User, s.config.Password = user, password
+	s.mu.Unlock()
+	s.FactoryReset()
 }

@@ -44,13 +44,23 @@ func (s *Sim) serve(w http.ResponseWriter, r *http.Request) {
 	s.state.Requests++
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	found := s.resource(path)
-	switch public := r.Method == http.MethodGet && (path == Root || path == "/redfish") && !s.config.RootNeedsLogin; {
-	case r.Method == http.MethodPost && path == Sessions && !s.config.NoSessions:
+	if r.Method == http.MethodPost && path == Sessions && !s.config.NoSessions {
 		s.login(w, body)
-	case !public && !s.authorized(r):
+		return
+	}
+	by := &account{}
+	if public := r.Method == http.MethodGet && (path == Root || path == "/redfish") && !s.config.RootNeedsLogin; !public {
+		by = s.authorized(r)
+	}
+	switch {
+	case by == nil:
 		Fail(w, http.StatusUnauthorized, "Base.1.12.NoValidSession", "There is no valid session.")
 	case r.Method == http.MethodDelete && s.logout(path):
 		w.WriteHeader(http.StatusNoContent)
+	case by.mustChange && path != by.path:
+		s.demand(w, by)
+	case strings.HasPrefix(path, Root+"/AccountService"):
+		s.serveAccounts(w, r.Method, path, by, body)
 	case r.Method == http.MethodPost && path == Reset:
 		s.reset(w, fmt.Sprint(body["ResetType"]))
 	case found == nil:
@@ -68,32 +78,27 @@ func (s *Sim) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// accepts checks a password. A locked account stays locked.
-func (s *Sim) accepts(user, password any) bool {
-	s.state.Passwords++
-	if user != s.config.User || password != s.config.Password || s.state.Failures >= LockAfter {
-		s.state.Failures++
-		return false
-	}
-	s.state.Failures = 0
-	return true
-}
-
 func (s *Sim) login(w http.ResponseWriter, body object) {
-	switch {
-	case !s.accepts(body["UserName"], body["Password"]):
+	switch a := s.accepts(body["UserName"], body["Password"]); {
+	case a == nil:
 		Fail(w, http.StatusUnauthorized, "Base.1.12.ResourceAtUriUnauthorized", "Invalid user name or password.")
+	case a.mustChange && s.config.Demand == NoSession:
+		s.demand(w, a)
 	case len(s.sessions) == maxSessions:
 		Fail(w, http.StatusServiceUnavailable, "Base.1.12.SessionLimitExceeded", "The number of sessions exceeds the limit.")
 	default:
 		s.lastID++
 		token, path := rand.Text(), fmt.Sprintf("%s/%d", Sessions, s.lastID)
-		s.sessions[token] = &session{path: path}
+		s.sessions[token] = &session{path: path, account: a}
 		w.Header().Set("X-Auth-Token", token)
 		if w.Header().Set("Location", path); s.config.RelativeLocation {
 			w.Header().Set("Location", strings.TrimPrefix(path, Root+"/"))
 		}
-		reply(w, http.StatusCreated, resource(path, "Session.v1_3_0", object{"UserName": s.config.User}))
+		created := resource(path, "Session.v1_3_0", object{"UserName": a.user})
+		if a.mustChange && s.config.Demand == InSession {
+			created["@Message.ExtendedInfo"] = demandFor(a)
+		}
+		reply(w, http.StatusCreated, created)
 	}
 }
 
@@ -107,17 +112,20 @@ func (s *Sim) logout(path string) bool {
 	return false
 }
 
-func (s *Sim) authorized(r *http.Request) bool {
+// authorized returns the account of a request, or nil.
+func (s *Sim) authorized(r *http.Request) *account {
 	if user, password, ok := r.BasicAuth(); ok {
 		return s.accepts(user, password)
 	}
 	session, ok := s.sessions[r.Header.Get("X-Auth-Token")]
-	if ok {
-		if session.requests++; s.config.SessionRequests > 0 && session.requests > s.config.SessionRequests {
-			return !s.logout(session.path)
-		}
+	if !ok {
+		return nil
 	}
-	return ok
+	if session.requests++; s.config.SessionRequests > 0 && session.requests > s.config.SessionRequests {
+		s.logout(session.path)
+		return nil
+	}
+	return session.account
 }
 
 // reset refuses a change to the present state, like an iDRAC.

@@ -33,6 +33,7 @@ func (s *Sim) resource(path string) object {
 		return object{"v1": Root + "/"}
 	case Root:
 		root := object{"RedfishVersion": "1.15.0", "Systems": link(Root + "/Systems"), "Chassis": link(Root + "/Chassis"), "Managers": link(Root + "/Managers")}
+		root["AccountService"] = link(Root + "/AccountService")
 		if !c.NoSessions {
 			root["SessionService"], root["Links"] = link(Root+"/SessionService"), object{"Sessions": link(Sessions)}
 		}
