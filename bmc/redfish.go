@@ -191,10 +191,10 @@ func (f *failure) message() string {
 	return strings.Join(texts, " ")
 }
 
-// busy reports that the BMC has not executed the request, and wants the request again later. SYS518 is the message of an iDRAC.
+// busy reports that the BMC has not executed the request, and wants the request again later. An iDRAC sends SYS518 or RAC0218.
 func (f *failure) busy() bool {
 	return f.status == http.StatusTooManyRequests || f.status == http.StatusServiceUnavailable && f.later > 0 ||
-		f.says("SYS518", "ServiceTemporarilyUnavailable", "SessionLimitExceeded", "CreateLimitReachedForResource")
+		f.says("SYS518", "RAC0218", "ServiceTemporarilyUnavailable", "SessionLimitExceeded", "CreateLimitReachedForResource")
 }
 
 // temporary reports whether a repetition of the request can have another result.
@@ -265,7 +265,7 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 
 // failed returns the error for an answer with an error status. The text has no password, also if the BMC repeats one.
 func (w *wire) failed(method string, u *url.URL, resp *http.Response, content []byte) *failure {
-	f := &failure{status: resp.StatusCode, demand: demandIn(content)}
+	f := &failure{status: resp.StatusCode, later: retryAfter(resp), demand: demandIn(content)}
 	f.details, _ = errors.AsType[*common.Error](common.ConstructError(resp.StatusCode, content))
 	reason := f.message()
 	if to := resp.Header.Get("Location"); resp.StatusCode/100 == 3 {

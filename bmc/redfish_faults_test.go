@@ -203,3 +203,17 @@ func TestOldTLS(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestNoFreeSession: the login is repeated after a known message, and after the header Retry-After.
+func TestNoFreeSession(t *testing.T) {
+	t.Parallel()
+	for id, later := range map[string]string{"IDRAC.2.4.RAC0218": "", "Base.1.12.GeneralError": "1"} {
+		_, to := redfishBMC(t, at(redfishsim.Sessions, 1, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			w.Header().Set("Retry-After", later)
+			redfishsim.Fail(w, http.StatusServiceUnavailable, id, "No session is free.")
+		}))
+		if _, err := bmc.Do(t.Context(), to, bmc.Status); err != nil {
+			t.Errorf("%s: %v", id, err)
+		}
+	}
+}
