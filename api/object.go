@@ -157,6 +157,7 @@ type Node struct {
 	Interfaces map[string]inventory.Addresses `json:"interfaces"`
 	Hostname   string                         `json:"hostname"`
 	Switch     string                         `json:"switch"`
+	BMCOf      string                         `json:"bmc_of" doc:"node whose BMC also controls this node; the interface BMC has the address of that BMC"`
 	inventory.NodeSettings
 	OSImage        string     `json:"osimage"`
 	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown"`
@@ -394,6 +395,10 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	}
 	for _, i := range g.interfaces {
 		out.Interfaces[i.Name] = n.Interfaces[i.ID]
+	}
+	if n.BMCOf != 0 {
+		out.BMCOf = r.inv.BMCOwner(n).Name
+		out.Interfaces[inventory.BMC] = r.inv.BMCAddresses(n)
 	}
 	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}

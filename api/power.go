@@ -83,6 +83,7 @@ func (s *server) power() {
 
 func bmcOf(inv *inventory.Inventory, n *inventory.Node, secrets bool) BMC {
 	b := BMC{Name: n.Name}
+	n = inv.BMCOwner(n)
 	if g, ok := inv.GroupByID(n.Group); ok {
 		i, _ := g.Interface(inventory.BMC)
 		if a := cmp.Or(n.Interfaces[i.ID].V4, n.Interfaces[i.ID].V6); a.IsValid() {

@@ -98,9 +98,10 @@ func (in installation) plan() Plan {
 }
 
 // planBMC returns the configuration of the node's BMC, or nil if the group or the node does not want one.
+// No node configures a shared BMC, because the other nodes depend on the address and the login.
 func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *PlanBMC {
 	b, ok := s.Inventory.BMCSetupByID(g.BMCSetup)
-	if !ok || !n.SetupBMC {
+	if !ok || !n.SetupBMC || s.Inventory.SharesBMC(n) {
 		return nil
 	}
 	login, _ := s.Inventory.SetupLogin(n) // exists, because the group has a bmcsetup

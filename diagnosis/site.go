@@ -183,11 +183,9 @@ func (n *node) isSeen() bool {
 
 // hasBMC reports whether Luna can switch the machine on and off.
 func (n *node) hasBMC() bool {
-	if n.group == nil || n.group.BMCSetup == 0 {
-		return false
-	}
-	i, ok := n.group.Interface(inventory.BMC)
-	return ok && n.Interfaces[i.ID] != (inventory.Addresses{})
+	inv := n.site.Inventory
+	g, ok := inv.GroupByID(inv.BMCOwner(n.Node).Group)
+	return ok && g.BMCSetup != 0 && inv.BMCAddresses(n.Node) != (inventory.Addresses{})
 }
 
 // power returns "on" or "off", or "" if the BMC has not answered.

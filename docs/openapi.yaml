@@ -2733,6 +2733,13 @@ components:
           type:
             - string
             - "null"
+        bmc_of:
+          description: node whose BMC also controls this node; the interface BMC has the address of that BMC
+          type: string
+        bmc_system:
+          description: ID of the Redfish system of the node, if the BMC has several systems
+          maxLength: 128
+          type: string
         boots:
           description: last ten boots, the newest last; only in the answer for a single node
           items:
@@ -2821,6 +2828,7 @@ components:
         - interfaces
         - hostname
         - switch
+        - bmc_of
         - osimage
         - osimage_version
         - wanted_version
@@ -2835,6 +2843,7 @@ components:
         - version
         - kernopts
         - vars
+        - bmc_system
       type: object
     NodeCounts:
       additionalProperties: false
@@ -3129,6 +3138,15 @@ components:
           type:
             - string
             - "null"
+        bmc_of:
+          description: node whose BMC also controls this node; both nodes need a bmc_system
+          type:
+            - string
+            - "null"
+        bmc_system:
+          description: ID of the Redfish system of the node, if the BMC has several systems
+          maxLength: 128
+          type: string
         comment:
           description: comment
           type:
@@ -3193,6 +3211,7 @@ components:
         - mac
         - interfaces
         - switch
+        - bmc_of
         - port
         - localboot
         - setupbmc
@@ -3203,6 +3222,7 @@ components:
         - version
         - kernopts
         - vars
+        - bmc_system
       type: object
     NodeState:
       additionalProperties: false

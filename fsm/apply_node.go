@@ -60,7 +60,7 @@ func (d *document) checkNewNodes() error {
 	}
 	needs := demand{}
 	for _, p := range d.doc.Nodes { // in any order: the numbers are added up
-		if g, ok := d.tx.Group(p.Value.Group); ok && len(p.Value.Interfaces) == 0 {
+		if g, ok := d.tx.Group(p.Value.Group); ok && len(p.Value.Interfaces) == 0 && p.Value.BMCSystem == "" {
 			needs.add(&inventory.Node{}, g)
 		}
 	}
@@ -118,7 +118,7 @@ func claimNode(tx *inventory.Tx, c inventory.ClaimNode) error {
 
 // assignAll assigns an address for each interface and family without an address.
 func (a *allocator) assignAll(node *inventory.Node, g *inventory.Group) error {
-	for _, i := range g.Interfaces {
+	for _, i := range addressed(node, g) {
 		has := node.Interfaces[i.ID]
 		if n, ok := a.tx.NetworkByID(i.Network4); ok && !has.V4.IsValid() {
 			if err := a.assign(node, i, n); err != nil {
@@ -154,6 +154,7 @@ func assignMissing(tx *inventory.Tx, names []string) error {
 	needs := demand{}
 	for _, name := range names {
 		n, _ := tx.Node(name)
+		setBMCOwner(tx, n, n.BMCOf) // an interface with an address can have become the interface BMC of a guest
 		g, _ := tx.GroupByID(n.Group)
 		needs.add(n, g)
 	}
@@ -178,7 +179,7 @@ func assignMissing(tx *inventory.Tx, names []string) error {
 
 // complete reports whether the node has every address that the group requires.
 func complete(n *inventory.Node, g *inventory.Group) bool {
-	for _, i := range g.Interfaces {
+	for _, i := range addressed(n, g) {
 		a := n.Interfaces[i.ID]
 		if (i.Network4 != 0) != a.V4.IsValid() || (i.Network6 != 0) != a.V6.IsValid() {
 			return false
@@ -275,7 +276,7 @@ func recordBMCs(tx *inventory.Tx, c inventory.RecordBMCs) error {
 	for _, name := range slices.Sorted(maps.Keys(c.Logins)) {
 		if n, ok := tx.Node(name); ok {
 			tx.RecordLogin(n, c.Logins[name])
-			forgetRefusals(tx, n)
+			forgetRefusals(tx, tx.BMCOwner(n))
 		}
 	}
 	return nil

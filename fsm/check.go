@@ -196,7 +196,7 @@ func checkNodes(inv *inventory.Inventory) error {
 func checkNode(inv *inventory.Inventory, n *inventory.Node) error {
 	g, _ := inv.GroupByID(n.Group)
 	known := 0
-	for _, i := range g.Interfaces {
+	for _, i := range addressed(n, g) {
 		a, ok := n.Interfaces[i.ID]
 		if ok {
 			known++
@@ -214,7 +214,7 @@ func checkNode(inv *inventory.Inventory, n *inventory.Node) error {
 	if known != len(n.Interfaces) {
 		return fmt.Errorf("node '%s' would have an address on an interface that its group has not", n.Name)
 	}
-	return nil
+	return checkSharedBMC(inv, n)
 }
 
 func checkOwners(inv *inventory.Inventory) error {

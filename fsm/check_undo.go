@@ -30,6 +30,7 @@ func validAfterUndo(inv *inventory.Inventory, restored, removed []any) bool {
 	for _, o := range removed {
 		switch o := o.(type) {
 		case *inventory.Node:
+			nodes = slices.AppendSeq(nodes, inv.BMCGuests(o.ID))
 			continue
 		case *inventory.Group:
 			if now, ok := inv.GroupByID(o.ID); !ok || !sameNetworks(o.Interfaces, now.Interfaces) {
@@ -57,7 +58,7 @@ func validAfterUndo(inv *inventory.Inventory, restored, removed []any) bool {
 // sameNetworks reports whether the nodes of a group need the same addresses with both lists of interfaces.
 func sameNetworks(a, b []inventory.Interface) bool {
 	return slices.EqualFunc(a, b, func(a, b inventory.Interface) bool {
-		return a.ID == b.ID && a.Network4 == b.Network4 && a.Network6 == b.Network6
+		return a.ID == b.ID && a.Network4 == b.Network4 && a.Network6 == b.Network6 && (a.Name == inventory.BMC) == (b.Name == inventory.BMC)
 	})
 }
 

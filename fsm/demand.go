@@ -30,7 +30,7 @@ func (d demand) add(n *inventory.Node, g *inventory.Group) {
 		}
 		d[network] = of
 	}
-	for _, i := range g.Interfaces {
+	for _, i := range addressed(n, g) {
 		a := n.Interfaces[i.ID]
 		count(i.Network4, i.Name, a.V4)
 		count(i.Network6, i.Name, a.V6)

@@ -76,7 +76,8 @@ func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
 	a, setup := &documentAddresses{document: d, moved: map[string]hostPart{}}, documentSetup{d}
 	for _, step := range []func() error{
 		d.cluster, d.prune, a.free, d.networks, d.osimages, d.bmcsetups, d.setGroups, d.switches, d.otherdevs, d.nodes,
-		a.freeMoved, a.claimAll, a.setRanges, a.assign, d.pruneGroups, setup.accounts, setup.files, d.checkFrontend, d.checkDevices, d.checkFamilies,
+		a.freeMoved, d.shareBMCs, a.claimAll, a.setRanges, a.assign, d.pruneGroups, setup.accounts, setup.files,
+		d.checkFrontend, d.checkSharedBMCs, d.checkDevices, d.checkFamilies,
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -130,6 +131,11 @@ func (d *document) delete() error {
 			o := d.tx.Named(s.Object, name)
 			if o == nil {
 				continue
+			}
+			if n, ok := o.(*inventory.Node); ok {
+				if err := d.checkGuestsDeleted(n); err != nil {
+					return err
+				}
 			}
 			users := usersOf(&d.tx.Inventory, o)
 			if n, ok := o.(*inventory.Network); ok && !n.Range.IsZero() && d.mode == inventory.ModeDelete {

@@ -264,6 +264,9 @@ func (d *documentAddresses) claimNode(name string, addresses map[string]inventor
 	n := *old
 	g, _ := d.tx.GroupByID(n.Group)
 	for _, iface := range slices.Sorted(maps.Keys(addresses)) {
+		if iface == inventory.BMC && n.BMCOf != 0 {
+			continue // checkGuest compares the address
+		}
 		i, ok := g.Interface(iface)
 		if !ok {
 			return inventory.Errorf(inventory.KindRefused, "node", name, "No such interface '%s'", iface)
@@ -281,7 +284,7 @@ func (d *documentAddresses) claimNode(name string, addresses map[string]inventor
 				return inventory.Errorf(inventory.KindRefused, "node", name, "interface '%s' of group '%s' has no network for %s", iface, g.Name, f.want)
 			}
 			if err := claim(d.tx, network, inventory.Owner{Addr: f.want, Type: inventory.OwnerNode, ID: n.ID, Iface: i.ID}); err != nil {
-				return err
+				return d.adviseSharing(err, iface, f.want)
 			}
 			if maps.Equal(n.Interfaces, old.Interfaces) { // the first change
 				n.Interfaces = cloneMap(old.Interfaces)

@@ -40,7 +40,7 @@ func recordKeys(n *Node) []string {
 
 // RecordedLogin returns the recorded login of the BMC of a node. The result is false without a record.
 func (inv *Inventory) RecordedLogin(n *Node) (BMCLogin, bool) {
-	for _, key := range recordKeys(n) {
+	for _, key := range recordKeys(inv.BMCOwner(n)) {
 		if r, ok := get[BMCRecord](inv, tBMC, "id", nameKey(key)); ok {
 			return r.BMCLogin, true
 		}
@@ -50,7 +50,7 @@ func (inv *Inventory) RecordedLogin(n *Node) (BMCLogin, bool) {
 
 // RecordLogin stores the login of the BMC of a node.
 func (tx *Tx) RecordLogin(n *Node, login BMCLogin) {
-	for _, key := range recordKeys(n) {
+	for _, key := range recordKeys(tx.BMCOwner(n)) {
 		tx.put(tBMC, &BMCRecord{Of: key, BMCLogin: login})
 	}
 }
@@ -65,6 +65,7 @@ func (tx *Tx) ForgetLogin(n *Node) {
 // SetupLogin returns the login that the bmcsetup of the group configures in the BMC of the node. The result is
 // false if the group has no bmcsetup.
 func (inv *Inventory) SetupLogin(n *Node) (BMCLogin, bool) {
+	n = inv.BMCOwner(n)
 	g, ok := inv.GroupByID(n.Group)
 	if !ok {
 		return BMCLogin{}, false

@@ -79,6 +79,7 @@ type NodeSpec struct {
 	// An interface without an address in the document keeps the address, or gets the lowest free address.
 	Interfaces map[string]Addresses `json:"interfaces" doc:"addresses, by interface and family"`
 	Switch     *string              `json:"switch" ref:"switch" doc:"switch that the node is connected to"`
+	BMCOf      *string              `json:"bmc_of" ref:"node" since:"9" doc:"node whose BMC also controls this node; both nodes need a bmc_system"`
 	NodeSettings
 }
 
@@ -91,7 +92,7 @@ type section interface {
 }
 
 // Sections lists the types of objects and the names of their sections in a document. References lead to earlier
-// sections only.
+// sections only, except for the bmc_of of a node.
 var Sections = []struct{ Object, Section string }{
 	{tNetwork, "networks"},
 	{tOSImage, "osimages"},
@@ -333,7 +334,7 @@ func (o *OtherDev) spec(inv *Inventory) OtherDevSpec {
 func (n *Node) spec(inv *Inventory) NodeSpec {
 	s := NodeSpec{
 		Group: nameOf(inv, tGroup, n.Group), Interfaces: make(map[string]Addresses, len(n.Interfaces)),
-		Switch: ref(inv, tSwitch, n.Switch), NodeSettings: n.NodeSettings,
+		Switch: ref(inv, tSwitch, n.Switch), BMCOf: ref(inv, tNode, n.BMCOf), NodeSettings: n.NodeSettings,
 	}
 	if n.MAC != "" {
 		s.MAC = new(n.MAC)

@@ -154,7 +154,7 @@ func (inv *Inventory) NodeByMAC(mac MAC) (*Node, bool) {
 // network. The zero address means that the device has none in the network.
 func (inv *Inventory) DevicesByMAC(mac MAC, network ID) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
-		for n := range each[Node](inv, tNode, "device", nameKey(string(mac))...) {
+		for n := range inv.NodesByBMCMAC(mac) {
 			var a netip.Addr
 			if g, ok := inv.GroupByID(n.Group); ok {
 				if i, ok := g.Interface(BMC); ok && i.Network4 == network {

@@ -269,6 +269,7 @@ type Node struct {
 	MAC        MAC              `json:"mac,omitempty"`
 	Interfaces map[ID]Addresses `json:"interfaces"` // by the ID of the group's interface
 	Switch     ID               `json:"switch,omitempty"`
+	BMCOf      ID               `json:"bmc_of,omitempty" since:"9"` // see [Inventory.BMCOwner]
 	Reinstall  Reinstallation   `json:"reinstall,omitzero" since:"8"`
 	NodeSettings
 }
@@ -285,6 +286,7 @@ type NodeSettings struct {
 	Version   *string  `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the node boots; the version of the group by default"`
 	KernOpts  string   `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage and the group"`
 	Vars      Vars     `json:"vars" since:"6" doc:"variables for the templates of files, with priority over those of the group"`
+	BMCSystem string   `json:"bmc_system" maxLength:"128" since:"9" doc:"ID of the Redfish system of the node, if the BMC has several systems"`
 }
 
 // DefaultNodeSettings are the settings of a new node.

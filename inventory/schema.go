@@ -90,7 +90,7 @@ func leaseKey(network ID, mac MAC) []byte { return append(idKey(network), mac...
 
 func table[T any](name string, indexers map[string]indexer[T]) (all []*index) {
 	for _, n := range slices.Sorted(maps.Keys(indexers)) {
-		unique, key := !slices.Contains([]string{"group", "image", "port", "switch", "folded", "device"}, n), indexers[n].key
+		unique, key := !slices.Contains([]string{"group", "image", "port", "switch", "folded", "device", "bmc"}, n), indexers[n].key
 		all = append(all, &index{table: name, name: n, unique: unique, key: func(o any) []byte { return key(o.(*T)) }})
 	}
 	return all
@@ -107,6 +107,7 @@ func nodeIndexes() []*index {
 		"number": {func(o *Node) []byte { return numberKey(o.Name) }},
 		"port":   {portKey},
 		"switch": {switchKey},
+		"bmc":    {guestKey},
 	})
 }
 

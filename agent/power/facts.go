@@ -81,7 +81,7 @@ func (p *Controller) inquire(ctx context.Context, q *inquiry) {
 
 // exists reports whether the BMC is known to exist, or is in a network of a head. Other addresses get no packets without a command.
 func (p *Controller) exists(inv *inventory.Inventory, t target) bool {
-	if _, known := inv.RecordedLogin(t.node); known || p.services.state(t.node.ID).Certificate != "" {
+	if _, known := inv.RecordedLogin(t.node); known || p.services.state(inv.BMCOwner(t.node).ID).Certificate != "" {
 		return true
 	}
 	network, ok := inv.NetworkByID(t.network)
@@ -191,6 +191,8 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 		if o.Err == nil && o.Redfish { // the next operation starts with the accepted login
 			s.Refused = nil
 		}
+	})
+	p.services.update(g.machine.ID, func(s *inventory.RedfishState) {
 		if report.Facts != nil && isNews(s.Facts, *report.Facts) {
 			s.Facts = report.Facts
 		}
@@ -199,7 +201,7 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 		return nil
 	}
 	if o.Err == nil && !g.background {
-		p.inquiries.forget(g.node.ID)
+		p.inquiries.forget(g.machine.ID)
 	}
 	report.Pinned, report.IPMI = state.Certificate, o.Err == nil && !o.Redfish
 	return report

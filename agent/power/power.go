@@ -118,6 +118,7 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 		t.refusal = fmt.Errorf(format, args...)
 		return t
 	}
+	n = inv.BMCOwner(n)
 	g, _ := inv.GroupByID(n.Group)
 	i, ok := g.Interface(nic)
 	if !ok {
@@ -154,7 +155,7 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 
 // redfish returns the settings for Redfish of an operation.
 func (p *Controller) redfish(g *guard, op bmc.Op, r api.PowerRequest) *bmc.RedfishService {
-	s := &bmc.RedfishService{Guard: g}
+	s := &bmc.RedfishService{Guard: g, System: g.machine.BMCSystem}
 	if _, known := p.mesh.View().RecordedLogin(g.node); p.services.state(g.node.ID).Only {
 		s.Last = bmc.Redfish
 	} else if known {
@@ -214,7 +215,7 @@ func (p *Controller) forward(ctx context.Context, inv *inventory.Inventory, id i
 func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r api.PowerRequest, progress func(api.JobEvent)) {
 	list, guards := make([]bmc.Target, len(targets)), make([]*guard, len(targets))
 	for i, t := range targets {
-		guards[i] = &guard{services: p.services, node: t.node, retry: r.Retry, background: r.Background}
+		guards[i] = &guard{services: p.services, node: p.mesh.View().BMCOwner(t.node), machine: t.node, retry: r.Retry, background: r.Background}
 		t.Redfish, t.Boot = p.redfish(guards[i], op, r), bootOf(r)
 		list[i] = t.Target
 	}

@@ -111,10 +111,11 @@ func (s *services) lock(ctx context.Context, node inventory.ID) (unlock func(), 
 // guard implements [bmc.Guard] for one operation on the BMC of a node.
 type guard struct {
 	*services
-	node       *inventory.Node
-	retry      bool   // send a refused login again at once
-	background bool   // never send a refused login again
-	presented  string // fingerprint of the certificate of the BMC
+	node       *inventory.Node // the owner of the BMC
+	machine    *inventory.Node // the node of the operation
+	retry      bool            // send a refused login again at once
+	background bool            // never send a refused login again
+	presented  string          // fingerprint of the certificate of the BMC
 }
 
 // Trust pins the first certificate of a BMC.

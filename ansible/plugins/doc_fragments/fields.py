@@ -326,6 +326,9 @@ options:
   switch:
     description: "Switch that the node is connected to. An empty text unsets it."
     type: str
+  bmc_of:
+    description: "Node whose BMC also controls this node; both nodes need a bmc_system. An empty text unsets it."
+    type: str
   port:
     description: "Name or number of the switch port. An empty text unsets it."
     type: str
@@ -357,6 +360,9 @@ options:
   vars:
     description: "Variables for the templates of files, with priority over those of the group."
     type: dict
+  bmc_system:
+    description: "ID of the Redfish system of the node, if the BMC has several systems."
+    type: str
 """
 
     ACCOUNT = r"""

@@ -123,6 +123,7 @@ FIELDS = {
         "group": ("str", False, False),
         "mac": ("str", True, False),
         "switch": ("str", True, False),
+        "bmc_of": ("str", True, False),
         "port": ("str", True, False),
         "localboot": ("bool", False, False),
         "setupbmc": ("bool", False, False),
@@ -133,6 +134,7 @@ FIELDS = {
         "version": ("str", True, False),
         "kernopts": ("str", False, False),
         "vars": ("dict", False, False),
+        "bmc_system": ("str", False, False),
     },
     "account": {
         "uid": ("int", True, False),

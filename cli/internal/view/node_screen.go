@@ -123,6 +123,8 @@ func settingsText(n api.Node) string {
 	add("tags", strings.Join(n.Tags, ","))
 	add("MAC", string(n.MAC))
 	add("switch", strings.TrimSpace(n.Switch+" "+Deref(n.Port)))
+	add("bmc_of", n.BMCOf)
+	add("bmc_system", n.BMCSystem)
 	add("version", Deref(n.Version))
 	add("kernopts", n.KernOpts)
 	if n.LocalBoot {
