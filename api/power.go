@@ -40,6 +40,7 @@ type PowerResult struct {
 	Verified bool       `json:"verified,omitempty" doc:"the power state shows the effect of the operation; false if the BMC has only accepted the operation"`
 	Error    string     `json:"error,omitempty" doc:"reason of the failure"`
 	Silent   bool       `json:"silent,omitempty" doc:"the operation failed because the BMC did not answer"`
+	Slow     bool       `json:"slow,omitempty" doc:"with silent: the BMC has answered at first, and the time has run out"`
 	BMC      *BMCReport `json:"bmc,omitempty" doc:"only after a contact with a Redfish service"`
 }
 

@@ -158,6 +158,8 @@ type Result struct {
 var (
 	// ErrNoAnswer: nothing answers at the address.
 	ErrNoAnswer = errors.New("the BMC does not answer")
+	// ErrSlow is an [ErrNoAnswer] of a BMC that has answered, but needs more time.
+	ErrSlow = fmt.Errorf("%w", ErrNoAnswer)
 	// ErrLogin: the user or the password is wrong.
 	ErrLogin = errors.New("the BMC refuses user and password")
 	// ErrPrivilege: the user has not enough privileges for the operation.

@@ -155,7 +155,7 @@ func open(ctx context.Context, t Target, op Op) (connection, error) {
 		return ipmi.connection, nil
 	case ipmi.heard.Load() && (last != Redfish || !found):
 		return connection{}, ipmi.err
-	case found:
+	case found, errors.Is(err, ErrSlow), errors.Is(err, errTLS) && last != IPMI:
 		return connection{}, err
 	case ctx.Err() == nil && search.Err() != nil:
 		return connection{}, fmt.Errorf("%w: no answer from %s within %s: check the cable and the address", ErrNoAnswer, t.Addr.Addr(), t.Redfish.Silence)

@@ -33,7 +33,7 @@ func inspect(ctx context.Context, t Target, op Op, c connection) (Result, error)
 		}
 		r = newRedfish(t.With(t.logins()[c.login]), op)
 		defer r.close()
-		if err = r.find(ctx); errors.Is(err, ErrNoAnswer) {
+		if err = r.find(ctx); errors.Is(err, ErrNoAnswer) && !errors.Is(err, errTLS) {
 			return Result{Power: power}, fmt.Errorf("%w: %s answers only IPMI", ErrNoRedfish, t.Addr.Addr())
 		} else if err == nil {
 			err = r.login(ctx)

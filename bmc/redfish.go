@@ -100,7 +100,7 @@ var cipherSuites = sync.OnceValue(func() []uint16 {
 	for _, s := range tls.CipherSuites() {
 		ids = append(ids, s.ID)
 	}
-	return append(ids, tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_RSA_WITH_AES_256_CBC_SHA)
+	return append(ids, tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_RSA_WITH_AES_256_CBC_SHA, tls.TLS_RSA_WITH_AES_128_CBC_SHA)
 })
 
 func newRedfish(t Target, op Op) *redfish {
@@ -287,6 +287,8 @@ func retryAfter(resp *http.Response) time.Duration {
 // errLost is a request without an answer. A new attempt can work.
 var errLost = errors.New("no answer")
 
+var errTLS = errors.New("no connection with TLS 1.2 or later")
+
 // unreachable returns the error for a request without an answer.
 func (w *wire) unreachable(ctx context.Context, err error) error {
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
@@ -299,9 +301,10 @@ func (w *wire) unreachable(ctx context.Context, err error) error {
 	case errors.Is(err, errCertificate):
 		return fmt.Errorf("%s: %w", w.addr, err)
 	case ctx.Err() != nil && w.answered.Load():
-		return fmt.Errorf("%w: %w from %s in time, after earlier answers: use a longer --timeout", ErrNoAnswer, errLost, w.addr)
+		return fmt.Errorf("%w: %w from %s in time, after earlier answers: use a longer --timeout", ErrSlow, errLost, w.addr)
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %w from %s: check the cable and the address", ErrNoAnswer, errLost, w.addr)
+	case network != nil && network.Op == "remote error" && !w.answered.Load(): // an alert of TLS
 	case w.certificate() != "": // the BMC has answered before
 		return fmt.Errorf("%w: %w from %s: %s", ErrNoAnswer, errLost, w.addr, printable(err.Error()))
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -309,7 +312,7 @@ func (w *wire) unreachable(ctx context.Context, err error) error {
 	case network != nil && network.Op == "dial":
 		return fmt.Errorf("%w: %w: check the cable and the address", ErrNoAnswer, err)
 	}
-	return fmt.Errorf("%w: no connection with TLS 1.2 or later to %s: %s", ErrNoAnswer, w.addr, printable(err.Error()))
+	return fmt.Errorf("%w: %w to %s: %s: check the TLS settings of the BMC, or update its firmware", ErrNoAnswer, errTLS, w.addr, printable(err.Error()))
 }
 
 // persist sends a request, and repeats the request while the BMC is busy. A POST can restart a machine or count as a failed

@@ -217,3 +217,37 @@ func TestNoFreeSession(t *testing.T) {
 		}
 	}
 }
+
+// TestTLSAtFirstContact: the mandatory suite of TLS 1.2 works, and IPMI hides no error of TLS.
+func TestTLSAtFirstContact(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*tls.Config){
+		"": func(c *tls.Config) {
+			c.MaxVersion, c.CipherSuites = tls.VersionTLS12, []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA}
+		},
+		"protocol version":  func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS10, tls.VersionTLS10 },
+		"handshake failure": func(c *tls.Config) { c.MaxVersion, c.ClientAuth = tls.VersionTLS12, tls.RequireAnyClientCert },
+	} {
+		_, to := redfishBMC(t, redfishsim.Config{TLS: change})
+		closed := listen(t)
+		closed.Close()
+		to.Addr, to.Redfish.Last = addrOf(closed), ""
+		if _, err := bmc.Do(t.Context(), to, bmc.Status); want != "" {
+			wantError(t, err, want)
+		} else if err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestSlowIsNotSilent(t *testing.T) {
+	t.Parallel()
+	for path, slow := range map[string]bool{redfishsim.Root + "/": false, redfishsim.System: true} {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		_, to := redfishBMC(t, at(path, 1, func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() }))
+		if _, err := bmc.Do(ctx, to, bmc.Status); !errors.Is(err, bmc.ErrNoAnswer) || errors.Is(err, bmc.ErrSlow) != slow {
+			t.Errorf("%s: %v", path, err)
+		}
+		cancel()
+	}
+}

@@ -73,6 +73,9 @@ func dial(ctx context.Context, t Target, op Op) (*session, error) {
 		if errors.Is(err, errFull) {
 			return nil, fmt.Errorf("%w: %s had no session free within %s: close others, or wait a minute until it forgets them", ErrNoAnswer, s.addr(), within)
 		}
+		if t.heard != nil && t.heard.Load() {
+			return nil, fmt.Errorf("%w: %s has not completed the login within %s: use a longer --timeout", ErrSlow, s.addr(), within)
+		}
 		return nil, fmt.Errorf("%w: no answer from %s within %s: check the cable and the address", ErrNoAnswer, s.addr(), within)
 	}
 }
@@ -238,6 +241,8 @@ func (s *session) noAnswer(ctx context.Context, err error) error {
 		return interrupted(ctx)
 	case s.id == 0:
 		return errAgain
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w: %s stopped answering during %q, or needs a longer --timeout", ErrSlow, s.addr(), s.op)
 	}
 	return fmt.Errorf("%w: %s stopped answering during %q", ErrNoAnswer, s.addr(), s.op)
 }

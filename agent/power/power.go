@@ -270,6 +270,7 @@ func event(t target, o bmc.Outcome, head string) api.JobEvent {
 	r := &api.PowerResult{Node: t.Name, Address: t.Addr.Addr(), Head: head, Power: o.Power, Verified: o.Verified}
 	if o.Err != nil {
 		r.Error, r.Silent = o.Err.Error(), errors.Is(o.Err, bmc.ErrNoAnswer)
+		r.Slow = errors.Is(o.Err, bmc.ErrSlow)
 	}
 	return api.JobEvent{Phase: "power", Power: r}
 }
