@@ -117,7 +117,7 @@ func (op Op) validate(t Target) error {
 	switch op {
 	case NextBoot:
 		return t.Boot.Validate()
-	case Inspect, ListPorts:
+	case Inspect, ListPorts, ReadBIOS, ReadLog, ReadHealth:
 		return nil
 	}
 	_, err := ParseOp(string(op))
@@ -152,6 +152,8 @@ type Result struct {
 	Redfish bool
 	// Facts is the result of [Inspect] and [ListPorts].
 	Facts *Facts
+	// Reading is the result of [ReadBIOS], [ReadLog] and [ReadHealth].
+	Reading *Reading
 }
 
 // The kinds of errors of [Do]. The text of an error has the details.
@@ -231,6 +233,8 @@ func execute(ctx context.Context, t Target, op Op, c connection) (Result, error)
 		return Result{}, c.nextBoot(ctx, t.Boot)
 	case Inspect, ListPorts:
 		return inspect(ctx, t, op, c)
+	case ReadBIOS, ReadLog, ReadHealth:
+		return read(ctx, t, op, c)
 	}
 	return c.switchPower(ctx)
 }

@@ -32,7 +32,7 @@ type Outcome struct {
 func Each(ctx context.Context, targets []Target, op Op, o Options) iter.Seq2[int, Outcome] {
 	parallel := min(cmp.Or(o.Parallel, DefaultParallel), len(targets))
 	timeout := cmp.Or(o.Timeout, DefaultTimeout)
-	if op == ListPorts { // reads many resources, and a BMC can need a second for each
+	if op == ListPorts || op == ReadLog { // reads many resources, and a BMC can need a second for each
 		timeout = cmp.Or(o.Timeout, 3*DefaultTimeout)
 	}
 	type result struct {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/stmcginnis/gofish/common"
 )
@@ -23,24 +24,19 @@ type Facts struct {
 	Ports []Port
 }
 
-// inspect reads the facts over Redfish. If the BMC answers IPMI, Redfish gets only the login that IPMI has accepted.
+// inspect reads the facts over Redfish.
 func inspect(ctx context.Context, t Target, op Op, c connection) (Result, error) {
 	r, ok := c.controller.(*redfish)
 	if !ok {
 		power, err := c.power(ctx)
-		if c.close(); err != nil || t.Redfish == nil {
-			return Result{Power: power}, cmp.Or(err, ErrNoRedfish)
-		}
-		r = newRedfish(t.With(t.logins()[c.login]), op)
-		defer r.close()
-		if err = r.find(ctx); errors.Is(err, ErrNoAnswer) && !errors.Is(err, errTLS) {
-			return Result{Power: power}, fmt.Errorf("%w: %s answers only IPMI", ErrNoRedfish, t.Addr.Addr())
-		} else if err == nil {
-			err = r.login(ctx)
+		c.close()
+		if err == nil {
+			r, err = besideIPMI(ctx, t, op, c)
 		}
 		if err != nil {
 			return Result{Power: power}, err
 		}
+		defer r.close()
 	}
 	system, err := r.system(ctx)
 	if err != nil {
@@ -58,42 +54,59 @@ func inspect(ctx context.Context, t Target, op Op, c connection) (Result, error)
 	return result, err
 }
 
+// logPatience is the wait for a Redfish service, before [ReadLog] uses IPMI.
+const logPatience = 4 * time.Second
+
+// besideIPMI opens a session over Redfish with a BMC that answers IPMI. Redfish gets only the login that IPMI has accepted.
+func besideIPMI(ctx context.Context, t Target, op Op, c connection) (*redfish, error) {
+	if t.Redfish == nil {
+		return nil, ErrNoRedfish
+	}
+	search := ctx
+	if op == ReadLog {
+		var cancel context.CancelFunc
+		search, cancel = context.WithTimeout(ctx, logPatience)
+		defer cancel()
+	}
+	r := newRedfish(t.With(t.logins()[c.login]), op)
+	err := r.find(search)
+	if err == nil {
+		err = r.login(ctx)
+	} else if errors.Is(err, ErrNoAnswer) && !errors.Is(err, errTLS) {
+		err = fmt.Errorf("%w: %s answers only IPMI", ErrNoRedfish, t.Addr.Addr())
+	}
+	if err != nil {
+		r.close()
+		return nil, err
+	}
+	return r, nil
+}
+
 // healths has the values of the health, the best value first.
 var healths = []common.Health{common.OKHealth, common.WarningHealth, common.CriticalHealth}
 
 // facts describes the system, its chassis with the fans and the power supplies, and its manager.
 func (r *redfish) facts(ctx context.Context, system, chassis *resource) (*Facts, error) {
-	managers := system.Links.ManagedBy
-	if len(managers) == 0 && r.root.Managers != "" {
-		if all, err := common.GetCollection(r.library(ctx), r.root.Managers.String()); err == nil && len(all.ItemLinks) > 0 {
-			managers = common.Links{common.Link(all.ItemLinks[0])}
-		}
-	}
-	manager, err := r.first(ctx, managers)
+	manager, err := r.manager(ctx, system)
 	if err != nil {
 		return nil, err
 	}
+	health := worstHealth(system, chassis)
+	firmware := r.firmware(ctx, manager)
+	chassis = r.housing(ctx, system, chassis)
 	f := &Facts{
 		Manufacturer: cmp.Or(printable(system.Manufacturer), printable(chassis.Manufacturer)), Model: cmp.Or(printable(system.Model), printable(chassis.Model)),
-		Serial: cmp.Or(printable(system.SerialNumber), printable(chassis.SerialNumber)), BIOS: printable(system.BiosVersion), Firmware: printable(manager.FirmwareVersion),
-		SKU: cmp.Or(printable(system.SKU), printable(chassis.SKU)),
-	}
-	for _, h := range healths {
-		if slices.Contains([]common.Health{system.Status.Health, system.Status.HealthRollup, chassis.Status.Health, chassis.Status.HealthRollup}, h) {
-			f.Health = string(h)
-		}
+		Serial: cmp.Or(printable(system.SerialNumber), printable(chassis.SerialNumber)), BIOS: printable(system.BiosVersion), Firmware: printable(firmware),
+		SKU: cmp.Or(printable(system.SKU), printable(chassis.SKU)), Health: health,
 	}
 	return f, nil
 }
 
-// first reads the resource of the first link. The resource is empty if the BMC lacks or refuses it.
-func (r *redfish) first(ctx context.Context, links common.Links) (*resource, error) {
-	if len(links) == 0 {
-		return &resource{}, nil
+func worstHealth(system, chassis *resource) (worst string) {
+	for _, h := range healths {
+		if slices.Contains([]common.Health{system.Status.Health, system.Status.HealthRollup, chassis.Status.Health, chassis.Status.HealthRollup}, h) {
+			worst = string(h)
+		}
 	}
-	found, err := r.get(ctx, links[0].String())
-	if statusOf(err)/100 == 4 {
-		return &resource{}, nil
-	}
-	return found, err
+	return worst
 }

@@ -159,7 +159,8 @@ type request struct {
 	method, link string
 	body         any
 	header       map[string]string
-	once         bool // no repetition after a temporary error
+	once         bool  // no repetition after a temporary error
+	limit        int64 // bytes of the answer; 0 stands for maxAnswer
 }
 
 // failure is an answer with an error status.
@@ -251,9 +252,10 @@ func (w *wire) send(ctx context.Context, r request) (*http.Response, error) {
 	}
 	defer resp.Body.Close()
 	w.answered.Store(true)
-	switch content, err = bounded.ReadAll(resp.Body, maxAnswer); {
+	limit := cmp.Or(r.limit, maxAnswer)
+	switch content, err = bounded.ReadAll(resp.Body, limit); {
 	case errors.Is(err, bounded.ErrTooLong):
-		return nil, fmt.Errorf("the answer of %s for %s has more than %d bytes", w.addr, printable(u.Path), maxAnswer)
+		return nil, fmt.Errorf("the answer of %s for %s has more than %d bytes", w.addr, printable(u.Path), limit)
 	case err != nil:
 		return nil, w.unreachable(ctx, err)
 	case resp.StatusCode/100 != 2:

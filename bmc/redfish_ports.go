@@ -29,27 +29,31 @@ func (r *redfish) ports(ctx context.Context, system, chassis *resource) ([]Port,
 	if err != nil {
 		return nil, err
 	}
+	var foreign []string // an iLO also lists these ports as Ethernet interfaces of the system
 	for _, card := range cards {
 		for _, link := range []common.Link{card.Ports, card.NetworkPorts, card.NetworkDeviceFunctions} {
 			all, err := r.optionalMembers(ctx, link)
 			if err != nil {
 				return nil, err
 			}
+			foreign = append(foreign, foreignAddresses(all)...)
 			if ports = addPorts(ports, card.ID, all); addPorts(nil, "", all) != nil {
 				break // the further collections describe the same ports
 			}
 		}
 	}
-	return ports, nil
+	return slices.DeleteFunc(ports, func(p Port) bool { return slices.Contains(foreign, p.MAC) }), nil
 }
 
-// optionalMembers is like members. The result is empty if the BMC lacks or refuses the collection.
-func (r *redfish) optionalMembers(ctx context.Context, link common.Link) ([]*resource, error) {
-	all, err := r.members(ctx, link.String())
-	if statusOf(err)/100 == 4 {
-		return nil, nil
+// foreignAddresses returns the addresses of the ports that are no Ethernet ports. iSCSI and FCoE are functions of Ethernet ports.
+func foreignAddresses(ports []*resource) (macs []string) {
+	for _, p := range ports {
+		technology := cmp.Or(p.ActiveLinkTechnology, p.LinkNetworkTechnology, "Ethernet")
+		if technology != "Ethernet" || p.NetDevFuncType == "InfiniBand" || p.NetDevFuncType == "FibreChannel" {
+			macs = append(macs, p.mac())
+		}
 	}
-	return all, err
+	return macs
 }
 
 // addPorts adds the ports with a new MAC address. The USB link between the machine and its BMC is no such port. card is the ID of

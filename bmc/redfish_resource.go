@@ -27,8 +27,12 @@ type resource struct {
 	headerETag string          // of the HTTP header
 	ETag       string          `json:"@odata.etag"`
 	Settings   common.Settings `json:"@Redfish.Settings"`
-	Status     common.Status
-	Links      struct {
+	Status     struct {
+		State                common.State
+		Health, HealthRollup common.Health
+		Conditions           []logEntry
+	}
+	Links struct {
 		Sessions           common.Link
 		Chassis, ManagedBy common.Links
 
@@ -36,7 +40,7 @@ type resource struct {
 		ManagerForServers, ComputerSystems        common.Links
 	}
 
-	Systems, Managers common.Link // of the service root
+	Systems, Chassis, UpdateService, Managers common.Link // of the service root
 
 	// Of a computer system, a chassis or a manager.
 	SystemType, PowerState                                               string
@@ -53,7 +57,12 @@ type resource struct {
 	UUID, ServiceEntryPointUUID, ManagerType, ChassisType string
 	Bios                                                  common.Link
 
+	// For the event log.
+	LogServices, Entries common.Link
+	LogEntryType         string
+
 	// Of a network port.
+	ActiveLinkTechnology, LinkNetworkTechnology, NetDevFuncType                     string
 	Description, MACAddress, PermanentMACAddress, LinkStatus, EthernetInterfaceType string
 	AssociatedNetworkAddresses                                                      []string
 	Ethernet                                                                        struct {

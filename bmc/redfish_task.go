@@ -63,11 +63,8 @@ func taskLinks(accepted *http.Response) (links []string) {
 // await returns the final answer to a change. If the BMC shows no result, the error wraps errUnknown, and a quarter of the time
 // remains for a look at the effect.
 func (w *wire) await(ctx context.Context, change request, resp *http.Response) (*http.Response, error) {
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/4*3)
-		defer cancel()
-	}
+	ctx, cancel := withReserve(ctx)
+	defer cancel()
 	accepted := fmt.Sprintf("%s has accepted %s %s", w.addr, change.method, printable(change.link))
 	links := taskLinks(resp)
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
@@ -96,6 +93,15 @@ func (w *wire) await(ctx context.Context, change request, resp *http.Response) (
 			links = links[1:]
 		}
 	}
+}
+
+// withReserve returns a context with three quarters of the remaining time.
+func withReserve(ctx context.Context) (context.Context, context.CancelFunc) {
+	left := DefaultTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		left = time.Until(deadline)
+	}
+	return context.WithTimeout(ctx, left/4*3)
 }
 
 // endsTask reports whether an error from a task monitor is the result of the task, and not a problem of the monitor.

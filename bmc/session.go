@@ -101,7 +101,7 @@ func (s *session) addr() netip.AddrPort {
 // level returns the lowest privilege level that allows the operation (appendix G).
 func (s *session) level() types.PrivilegeLevel {
 	switch s.op {
-	case Status, Inspect, ListPorts:
+	case Status, Inspect, ListPorts, ReadBIOS, ReadLog, ReadHealth:
 		return types.PrivilegeLevelUser
 	case NextBoot:
 		if s.target.Boot.Persistent { // table 28-14

@@ -39,6 +39,8 @@ type Config struct {
 	User, Password string
 	Serial, SKU    string
 	Ports          []Port
+	BIOS           map[string]any
+	Events         []Event
 	// ResetTypes are the allowed values. Nil: On, ForceOff, ForceRestart, PowerCycle and GracefulShutdown.
 	ResetTypes []string
 	// Switch is called when the power changes. A restart is off and on. Nil: no machine.

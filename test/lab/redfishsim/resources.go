@@ -69,6 +69,9 @@ func (s *Sim) resource(path string) object {
 	case Manager:
 		return resource(path, "Manager.v1_14_0", object{"ManagerType": "BMC", "FirmwareVersion": "7.10.30", "Status": status})
 	}
+	if found := s.reading(path); found != nil {
+		return found
+	}
 	return s.network(path)
 }
 
@@ -132,7 +135,8 @@ func (s *Sim) system() object {
 	system := object{
 		"SystemType": "Physical", "Manufacturer": "Luna", "Model": "Simulator", "SerialNumber": c.Serial, "SKU": c.SKU, "BiosVersion": "2.4.1", "PowerState": power,
 		"Status": object{"State": "Enabled", "Health": "OK"}, "Boot": s.boot(), "EthernetInterfaces": link(System + "/EthernetInterfaces"),
-		"Links":   object{"Chassis": []object{link(Chassis)}, "ManagedBy": []object{link(Manager)}},
+		"Links": object{"Chassis": []object{link(Chassis)}, "ManagedBy": []object{link(Manager)}},
+		"Bios":  link(System + "/Bios"), "LogServices": link(logs),
 		"Actions": object{"#ComputerSystem.Reset": reset},
 	}
 	if c.Settings == "/Settings" {
