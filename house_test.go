@@ -77,7 +77,7 @@ var mayImport = map[string][]string{
 
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
-		"internal/image/source", "internal/settings/lineage",
+		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
 		"internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},

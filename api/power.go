@@ -20,7 +20,7 @@ type PowerBackend interface {
 
 // PowerRequest is an operation on the BMCs of nodes.
 type PowerRequest struct {
-	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify,nextboot,inspect,ports" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish"`
+	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify,nextboot,inspect,ports,bios,log,health" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading"`
 	Interface string        `json:"interface,omitempty" doc:"interface of the nodes with the BMC's address; BMC by default"`
 	Parallel  int           `json:"parallel,omitempty" doc:"maximum number of concurrent connections to BMCs; 128 if 0"`
 	Timeout   time.Duration `json:"timeout,omitempty" doc:"timeout for each BMC in nanoseconds; 20 seconds if 0"`
@@ -42,6 +42,8 @@ type PowerResult struct {
 	Silent   bool       `json:"silent,omitempty" doc:"the operation failed because the BMC did not answer"`
 	Slow     bool       `json:"slow,omitempty" doc:"with silent: the BMC has answered at first, and the time has run out"`
 	BMC      *BMCReport `json:"bmc,omitempty" doc:"only after a contact with a Redfish service"`
+
+	Reading *BMCReading `json:"reading,omitempty" doc:"result of the operations bios, log and health"`
 }
 
 // BMC is the management controller of a node, with address and login.

@@ -10,18 +10,22 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 )
 
 func nodeBMC(a *app) *cobra.Command {
 	var out output
-	var accept, retry, yes bool
+	var accept, bios, events, retry, yes bool
 	c := named(&cobra.Command{
 		Use:   "bmc NAME",
 		Short: "Ask BMCs for serial numbers, firmware versions and health",
 		Long: `Ask the BMCs of nodes over Redfish for the serial number, the firmware versions and the
 health. luna node show has the same values, but does not wait for slow BMCs.
+
+--bios prints the BIOS settings in which the nodes differ from their groups, and asks all
+BMCs of these groups. --log prints the newest 20 events, also over IPMI.
 
 Luna pins the certificate of a BMC at the first contact, and sends no password to a BMC
 with another certificate. --accept-certificate prints the fingerprints of the changed
@@ -31,10 +35,19 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
 --retry ends the pause.
 ` + aboutSelections,
 		Example: `  luna node bmc %compute
+  luna node bmc %compute --bios
+  luna node bmc node001 --log
   luna node bmc node001 --accept-certificate
   luna node bmc node001 --retry`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			results, err := askBMCs(ctx, s, api.PowerRequest{Do: string(bmc.Inspect), Retry: retry, Timeout: bmcTimeout(a, s)})
+			request := api.PowerRequest{Do: string(bmc.Inspect), Retry: retry, Timeout: bmcTimeout(a, s)}
+			switch {
+			case bios:
+				return printBIOSDifferences(ctx, s, &out, request)
+			case events:
+				return printBMCLogs(ctx, s, &out, request)
+			}
+			results, err := askBMCs(ctx, s, request)
 			if err != nil {
 				return err
 			}
@@ -56,6 +69,10 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
 	f.BoolVar(&accept, "accept-certificate", false, "pin the present certificates of the BMCs")
 	f.BoolVar(&retry, "retry", false, "send a refused login again at once")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation")
+	f.BoolVar(&bios, "bios", false, "print the BIOS settings that differ from the group")
+	f.BoolVar(&events, "log", false, "print the newest events of the BMCs")
+	syntax12.Exact(c, "bios", "log")
+	c.MarkFlagsMutuallyExclusive("accept-certificate", "bios", "log")
 	return c
 }
 

@@ -95,7 +95,7 @@ func operation(r api.PowerRequest) (bmc.Op, error) {
 	switch op := bmc.Op(r.Do); op {
 	case bmc.NextBoot:
 		return op, bootOf(r).Validate()
-	case bmc.Inspect, bmc.ListPorts:
+	case bmc.Inspect, bmc.ListPorts, bmc.ReadBIOS, bmc.ReadLog, bmc.ReadHealth:
 		return op, nil
 	}
 	return bmc.ParseOp(r.Do)
@@ -161,7 +161,7 @@ func (p *Controller) redfish(g *guard, op bmc.Op, r api.PowerRequest) *bmc.Redfi
 	} else if known {
 		s.Last = bmc.IPMI
 	}
-	if r.Timeout == 0 && s.Last != bmc.IPMI && (op == bmc.Status || op == bmc.Inspect || op == bmc.ListPorts) {
+	if r.Timeout == 0 && s.Last != bmc.IPMI && (op == bmc.Status || op.Reads()) {
 		s.Silence = silence
 	}
 	return s
@@ -267,7 +267,7 @@ func (p *Controller) store(ctx context.Context, switched inventory.RecordStatus)
 }
 
 func event(t target, o bmc.Outcome, head string) api.JobEvent {
-	r := &api.PowerResult{Node: t.Name, Address: t.Addr.Addr(), Head: head, Power: o.Power, Verified: o.Verified}
+	r := &api.PowerResult{Node: t.Name, Address: t.Addr.Addr(), Head: head, Power: o.Power, Verified: o.Verified, Reading: readingOf(o)}
 	if o.Err != nil {
 		r.Error, r.Silent = o.Err.Error(), errors.Is(o.Err, bmc.ErrNoAnswer)
 		r.Slow = errors.Is(o.Err, bmc.ErrSlow)
