@@ -20,7 +20,7 @@ var (
 	// aboutImage matches the commands for the osimage and the scripts, which a system on a disk no longer uses.
 	aboutImage = regexp.MustCompile(`^(lchroot|luna osimage|luna log group/)`)
 	// needsBMC matches the commands that work only with a BMC.
-	needsBMC = regexp.MustCompile(`^(lpower|ipmitool|luna node console|luna node nextboot) `)
+	needsBMC = regexp.MustCompile(`^(lpower|luna node bmc|luna node console|luna node nextboot) `)
 )
 
 // hasScriptRoot reports whether a script provides the root file system. Such a script usually creates partitions.

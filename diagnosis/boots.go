@@ -287,6 +287,23 @@ func (n *node) lastSteps() []string {
 // furtherRules find problems that do not stop a boot.
 var furtherRules = []rule{
 	{
+		name: "critical-health", further: true, apart: true, node: hasCriticalHealth,
+		cause: "the BMC reports a critical health. Newest critical event: {event}",
+		remedies: try(
+			"luna node bmc {nodes} --log", "show the newest events",
+			"luna node bmc {nodes}", "after the repair: read the health again"),
+	},
+	{
+		name: "bmc-certificate", further: true, node: hasNewCertificate,
+		cause:    "the BMC has another certificate than at the first contact, so Luna sends no password",
+		remedies: try("luna node bmc {nodes} --accept-certificate", "after a new mainboard or a firmware update: compare and accept the certificate"),
+	},
+	{
+		name: "bmc-system", further: true, node: lacksSystem,
+		cause:    "{reason}",
+		remedies: try("luna node set {node} bmc_system=ID", "name the computer system of the node"),
+	},
+	{
 		name: "bmc-silent", further: true, node: func(n *node) *match { return n.bmcError(true) },
 		cause: "{reason}",
 		remedies: try(
@@ -351,6 +368,9 @@ var furtherRules = []rule{
 func (n *node) bmcError(silent bool) *match {
 	answer, asked := n.site.Power[n.Name]
 	if !asked || answer.Error == "" || answer.Silent != silent || answer.Power != "" {
+		return nil
+	}
+	if answer.Slow || hasNewCertificate(n) != nil || lacksSystem(n) != nil {
 		return nil
 	}
 	m := because()

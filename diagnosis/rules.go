@@ -149,7 +149,7 @@ var messageRules = []rule{
 	{
 		name: "hardware", system: true, node: says(`(?i)\[Hardware Error\]|machine check exception|uncorrected error`),
 		cause:    "the hardware of the machine reports an error",
-		remedies: try("ipmitool -H BMC sel list", "show the log of the BMC"),
+		remedies: try("luna node bmc {nodes} --log", "show the log of the BMC"),
 	},
 	{
 		name: "script-failed", fields: scriptFields + " " + setupFields, node: says(`the (?P<script>\w+script) failed: (exit status |signal: )(?P<status>\S+)`),

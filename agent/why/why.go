@@ -24,6 +24,8 @@ const (
 	selectedAge, clusterAge = 5 * time.Second, time.Minute
 	// bmcTimeout is the timeout for the power state of a machine.
 	bmcTimeout = 3 * time.Second
+	// healthTimeout is the timeout for the health and its event.
+	healthTimeout = 5 * time.Second
 )
 
 // Sources are the parts of the agent that observe nodes and heads.
@@ -88,7 +90,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		parts.Go(func() { f.RefusesSSH = e.ssh.findings(ctx, sshTargets(f, isNeighbour), names != nil) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
-			asked, maxAge = withProblem(f.States), clusterAge
+			asked, maxAge = withCritical(f.Inventory, withProblem(f.States)), clusterAge
 		}
 		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
 	})
@@ -123,6 +125,16 @@ func withProblem(states []api.NodeState) (nodes []string) {
 	for _, s := range states {
 		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService}, s.State) {
 			nodes = append(nodes, s.Name)
+		}
+	}
+	return nodes
+}
+
+// withCritical adds the nodes whose stored health is critical, up to maxAsked nodes in total.
+func withCritical(inv *inventory.Inventory, nodes []string) []string {
+	for n := range inv.Nodes() {
+		if len(nodes) < maxAsked && diagnosis.WasCritical(inv, n) && !slices.Contains(nodes, n.Name) {
+			nodes = append(nodes, n.Name)
 		}
 	}
 	return nodes
@@ -171,13 +183,24 @@ func (e *Explainer) consoles(ctx context.Context, nodes []string) map[string][]s
 	return all
 }
 
-// power asks the BMCs of the nodes for the power state.
+// power asks the BMCs of the nodes for the power state, and the working BMCs for the health.
 func (e *Explainer) power(ctx context.Context, nodes []string) map[string]api.PowerResult {
+	results := e.ask(ctx, nodes, api.PowerRequest{Do: "status", Timeout: bmcTimeout, Parallel: maxAsked})
+	working := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return results[n].Power == "" })
+	for n, health := range e.ask(ctx, working, api.PowerRequest{Do: "health", Timeout: healthTimeout, Parallel: maxAsked, Background: true}) {
+		r := results[n]
+		r.Reading = health.Reading
+		results[n] = r
+	}
+	return results
+}
+
+// ask sends a request to the BMCs of the nodes.
+func (e *Explainer) ask(ctx context.Context, nodes []string, r api.PowerRequest) map[string]api.PowerResult {
 	results := map[string]api.PowerResult{}
 	if len(nodes) == 0 {
 		return results
 	}
-	r := api.PowerRequest{Do: "status", Timeout: bmcTimeout, Parallel: maxAsked}
 	// An error concerns the whole request. The findings then have no power states.
 	_ = e.sources.Power(ctx, inventory.CompressHostlist(nodes), r, true, func(event api.JobEvent) {
 		if event.Power != nil && event.Power.Head != "" { // without a head, the node has no BMC
