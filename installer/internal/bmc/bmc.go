@@ -61,6 +61,7 @@ func (b bmcSetup) run(ctx context.Context, p plan.BMC) (login bool, _ error) {
 		return false, err
 	}
 	lan, lanErr := b.lan(ctx, p)
+	p.UserID = b.userID(ctx, p)
 	user, userErr := b.user(ctx, p)
 	errs := []error{lanErr, userErr}
 	if !p.KeepIPMI {

@@ -53,6 +53,7 @@ case "$*" in
 "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4") echo enabled >ipmi; echo ADMINISTRATOR >privilege ;;
 "exec "*) cat >>input ;;
 "user enable 3") ;;
+"-c user list 1") echo "3,$(get name ''),true,true,true,ADMINISTRATOR" ;;
 "raw 0x0c 0x02 0x01 0x04 "*) [ -e ipsrc ] && echo " 11 01" || echo " 11 02" ;;
 "raw 0x0c 0x02 0x01 0x03 "*) parameter ipaddr ;;
 "raw 0x0c 0x02 0x01 0x06 "*) parameter netmask ;;
@@ -126,7 +127,8 @@ func TestSetupBMC(t *testing.T) {
 	load := []string{"modprobe ipmi_msghandler", "modprobe ipmi_devintf", "modprobe ipmi_si", "modprobe ipmi_ssif"}
 	const lan, user, sol, payload = "lan print 1", "channel getaccess 1 3", "raw 0x0c 0x22 0x01 0x01 0x00 0x00", "raw 0x06 0x4d 0x01 0x03"
 	const stored, active = "raw 0x06 0x41 0x01 0x40", "raw 0x06 0x41 0x01 0x80"
-	unchanged := []string{lan, user, password, "user enable 3", user, stored, active, sol, payload}
+	const list = "-c user list 1"
+	unchanged := []string{lan, list, user, password, "user enable 3", user, stored, active, sol, payload}
 	for _, step := range []struct {
 		name   string
 		change func()
@@ -134,13 +136,13 @@ func TestSetupBMC(t *testing.T) {
 	}{
 		{"a new machine", func() {}, append(load,
 			lan, "lan set 1 ipsrc static", "lan set 1 ipaddr 10.148.0.1", "lan set 1 netmask 255.255.0.0", "lan set 1 defgw ipaddr 10.148.255.254", lan,
-			user, "user set name 3 ladmin", user, password, "user enable 3", user, "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4", user,
+			list, user, "user set name 3 ladmin", user, password, "user enable 3", user, "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4", user,
 			stored, active, "lan set 1 access on", stored, active, sol, "sol set enabled true 1", sol, payload, "sol payload enable 1 3", payload,
 			"mc reset cold")},
 		{"again", func() {}, unchanged},
 		{"another password", func() { p.Password = "20 bytes of password" }, unchanged},
 		{"no gateway in the plan", func() { p.Gateway = netip.Addr{} }, unchanged},
-		{"another name", func() { p.User = "root" }, slices.Concat([]string{lan, user, "user set name 3 root"}, unchanged[1:], []string{"mc reset cold"})},
+		{"another name", func() { p.User = "root" }, slices.Concat([]string{lan, list, user, "user set name 3 root"}, unchanged[2:], []string{"mc reset cold"})},
 		{"no BMC interface", func() { p.Address = netip.Prefix{} }, unchanged[1:]},
 	} {
 		step.change()
@@ -159,6 +161,20 @@ func TestSetupBMC(t *testing.T) {
 	long := "raw 0x06 0x47 0x83 0x02 0x32 0x30 0x20 0x62 0x79 0x74 0x65 0x73 0x20 0x6f 0x66 0x20 0x70 0x61 0x73 0x73 0x77 0x6f 0x72 0x64\n"
 	if diff := cmp.Diff(want+want+strings.Repeat(long, 4), string(input)); diff != "" {
 		t.Errorf("secret input (-want +got):\n%s", diff)
+	}
+}
+
+// TestUserWithAnotherNumber: the BMC has given the user the number 3, and the plan has the number 5.
+func TestUserWithAnotherNumber(t *testing.T) {
+	t.Parallel()
+	b, dir := fakeBMC(t)
+	writeProgram(t, filepath.Join(dir, "name"), "ladmin\n")
+	p := planBMC()
+	p.UserID = 5
+	login, err := b.run(t.Context(), p)
+	calls := strings.Join(told(t, dir), "\n")
+	if err != nil || !login || strings.Contains(calls, "user set name") || !strings.Contains(calls, "sol payload enable 1 3") {
+		t.Errorf("login %t, error %v, calls:\n%s", login, err, calls)
 	}
 }
 

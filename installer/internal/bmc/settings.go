@@ -153,6 +153,19 @@ func choose(is bool, yes, no string) string {
 	return no
 }
 
+// userID returns the number of the user with the name of the plan, or else the number of the plan. A BMC selects the
+// number of a user from Redfish itself, and refuses a second user with the same name.
+func (b bmcSetup) userID(ctx context.Context, p plan.BMC) int {
+	list, _ := b.call(ctx, "-c", "user", "list", strconv.Itoa(p.MgmtChannel)) // some BMCs end the list with an error
+	for line := range strings.Lines(list) {
+		number, rest, _ := strings.Cut(line, ",")
+		if id, err := strconv.Atoi(number); err == nil && p.User != "" && strings.HasPrefix(rest, p.User+",") {
+			return id
+		}
+	}
+	return p.UserID
+}
+
 // user sets the administrator of the BMC, and reports whether a setting has changed.
 func (b bmcSetup) user(ctx context.Context, p plan.BMC) (changed bool, err error) {
 	channel, id := strconv.Itoa(p.MgmtChannel), strconv.Itoa(p.UserID)
