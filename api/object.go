@@ -388,6 +388,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: wanted, WantedVersion: wanted,
 		Interfaces: make(map[string]inventory.Addresses, len(g.interfaces)), Switch: nameOf(r.inv.SwitchByID(n.Switch)), NodeSettings: n.NodeSettings,
 	}
+	out.BMCPassword = masked(n.BMCPassword, false) // only an export has the password
 	out.BMC = r.inv.Redfish(n.ID).Facts
 	out.Disks = disksOf(r.inv, n, g.disks)
 	if out.Tags == nil {

@@ -20,7 +20,7 @@ type PowerBackend interface {
 
 // PowerRequest is an operation on the BMCs of nodes.
 type PowerRequest struct {
-	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify,nextboot,inspect,ports,bios,log,health" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading"`
+	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify,nextboot,inspect,ports,bios,log,health,setup" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading"`
 	Interface string        `json:"interface,omitempty" doc:"interface of the nodes with the BMC's address; BMC by default"`
 	Parallel  int           `json:"parallel,omitempty" doc:"maximum number of concurrent connections to BMCs; 128 if 0"`
 	Timeout   time.Duration `json:"timeout,omitempty" doc:"timeout for each BMC in nanoseconds; 20 seconds if 0"`
@@ -29,6 +29,8 @@ type PowerRequest struct {
 	Boot       NextBoot `json:"boot,omitzero" doc:"argument of nextboot"`
 	Retry      bool     `json:"retry,omitempty" doc:"send a login that Redfish has refused again at once"`
 	Background bool     `json:"background,omitempty" doc:"never send a login that Redfish has refused again"`
+
+	Setup BMCSetupOptions `json:"setup,omitzero" doc:"arguments of the operation setup, which has its own route"`
 }
 
 // PowerResult is the result of a power operation on a node.
@@ -43,7 +45,8 @@ type PowerResult struct {
 	Slow     bool       `json:"slow,omitempty" doc:"with silent: the BMC has answered at first, and the time has run out"`
 	BMC      *BMCReport `json:"bmc,omitempty" doc:"only after a contact with a Redfish service"`
 
-	Reading *BMCReading `json:"reading,omitempty" doc:"result of the operations bios, log and health"`
+	Reading *BMCReading     `json:"reading,omitempty" doc:"result of the operations bios, log and health"`
+	Setup   *BMCSetupReport `json:"setup,omitempty" doc:"result of a successful setup"`
 }
 
 // BMC is the management controller of a node, with address and login.
@@ -60,11 +63,15 @@ type BMC struct {
 func (s *server) power() {
 	run := func(forward bool) func(context.Context, inventory.Asker, string, PowerRequest, func(JobEvent)) error {
 		return func(ctx context.Context, _ inventory.Asker, nodes string, r PowerRequest, progress func(JobEvent)) error {
+			if forward && r.Do == DoSetup {
+				return inventory.Errorf(inventory.KindInvalid, "node", nodes, "the operation setup needs the route /v1/nodes/{name}/bmc/setup, and the role admin")
+			}
 			return s.b.Power(ctx, nodes, r, forward, progress)
 		}
 	}
 	job(s, RoleOperator, "/v1/nodes/{name}/power", "Switch nodes on or off through their BMCs, or show the power state", run(true))
 	job(s, RoleHead, commands+"/power/{name}", "Connect from this head to the BMCs of nodes", run(false))
+	s.bmcSetup()
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/bmc", "Show user and password of the BMCs of nodes", func(ctx context.Context, in *struct {
 		Name    string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
@@ -105,7 +112,11 @@ func bmcOf(inv *inventory.Inventory, n *inventory.Node, secrets bool) BMC {
 
 // Power executes an operation on the BMCs of the selected nodes. The first event lists the nodes.
 func (c *Client) Power(ctx context.Context, nodes string, r PowerRequest, progress func(JobEvent)) error {
-	_, err := c.job(ctx, p("/v1/nodes/%s/power", nodes), r, progress)
+	path := p("/v1/nodes/%s/power", nodes)
+	if r.Do == DoSetup {
+		path = p("/v1/nodes/%s/bmc/setup", nodes)
+	}
+	_, err := c.job(ctx, path, r, progress)
 	return err
 }
 

@@ -77,6 +77,10 @@ func learnPorts(results []api.PowerResult, nodes []api.Node, machines []api.Mach
 	}
 	for i, r := range results {
 		own := has[r.Node]
+		if own != "" && strings.HasPrefix(r.Error, bmc.ErrNoRedfish.Error()) { // the node needs no address
+			results[i].Error = ""
+			continue
+		}
 		if r.Error != "" || slices.ContainsFunc(r.BMC.Ports, func(p api.BMCPort) bool { return p.MAC == own }) {
 			continue
 		}

@@ -119,7 +119,7 @@ func (s *session) printRotationTasks(ctx context.Context) error {
 	s.note("join tokens that were not used are invalid: luna head invite")
 	s.note("make a new backup: luna cluster backup. Keys in older backups are not accepted")
 	s.note("if another DHCP server uses an exported dhcpd.conf, export it again: luna cluster makedhcp --export")
-	s.note("BMCs with a password of their own get a new one when their node boots")
+	s.note("BMCs with a password of their own get a new one when their node boots, or at once: luna node bmc NODES --setup")
 	c, err := s.Cluster(ctx)
 	if err == nil && c.FrontendHTTPS {
 		s.note("nodes fetch over https, and trust the old authority: build iPXE with the new one, and pack all osimages again")

@@ -30,6 +30,7 @@ are ignored. One row contains the titles of the columns, in any order:
   tags                            all tags of the node, separated by blanks or commas
   ip, or BOOTIF                   address of the boot interface
   bmc, bmcip                      address of the BMC
+  bmc_user, bmc_password          factory login of the BMC, for luna node bmc --setup
   any INTERFACE                   address of the interface with this name
 Usual titles such as Hostname, MAC Address, BMC MAC and IPMI IP work too. Of LAN1 MAC and
 LAN2 MAC, the first is the mac. Other columns are skipped, and a message names them.

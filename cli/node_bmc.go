@@ -17,7 +17,8 @@ import (
 
 func nodeBMC(a *app) *cobra.Command {
 	var out output
-	var accept, bios, events, retry, yes bool
+	var options api.BMCSetupOptions
+	var setup, accept, bios, events, retry, yes bool
 	c := named(&cobra.Command{
 		Use:   "bmc NAME",
 		Short: "Ask BMCs for serial numbers, firmware versions and health",
@@ -33,8 +34,10 @@ certificates, asks for a confirmation, and pins them. The option needs the role 
 
 After a failed login, Luna pauses this login, so that the BMC does not lock the account.
 --retry ends the pause.
-` + aboutSelections,
+` + aboutBMCSetup + aboutSelections,
 		Example: `  luna node bmc %compute
+  luna node bmc %compute --setup
+  luna node bmc %compute --setup --rotate
   luna node bmc %compute --bios
   luna node bmc node001 --log
   luna node bmc node001 --accept-certificate
@@ -42,6 +45,11 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			request := api.PowerRequest{Do: string(bmc.Inspect), Retry: retry, Timeout: bmcTimeout(a, s)}
 			switch {
+			case setup:
+				request.Setup = options
+				return setUpBMCs(ctx, s, &out, request)
+			case options.Rotate, options.DisableFactory:
+				return usagef("--rotate and --disable-factory need --setup")
 			case bios:
 				return printBIOSDifferences(ctx, s, &out, request)
 			case events:
@@ -67,12 +75,13 @@ After a failed login, Luna pauses this login, so that the BMC does not lock the 
 	out.list(c)
 	f := c.Flags()
 	f.BoolVar(&accept, "accept-certificate", false, "pin the present certificates of the BMCs")
+	addSetupFlags(c, &setup, &options)
 	f.BoolVar(&retry, "retry", false, "send a refused login again at once")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation")
 	f.BoolVar(&bios, "bios", false, "print the BIOS settings that differ from the group")
 	f.BoolVar(&events, "log", false, "print the newest events of the BMCs")
 	syntax12.Exact(c, "bios", "log")
-	c.MarkFlagsMutuallyExclusive("accept-certificate", "bios", "log")
+	c.MarkFlagsMutuallyExclusive("accept-certificate", "bios", "log", "setup")
 	return c
 }
 

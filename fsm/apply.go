@@ -38,6 +38,8 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, recordStatus(tx, c)
 	case inventory.RecordBMCs:
 		return nil, recordBMCs(tx, c)
+	case inventory.RecordBMCSetup:
+		return nil, recordBMCSetup(tx, c)
 	case inventory.RecordRedfish:
 		recordRedfish(tx, c)
 		return nil, nil

@@ -1,10 +1,8 @@
 package fsm
 
 import (
-	"maps"
 	"net/netip"
 	"reflect"
-	"slices"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
@@ -29,6 +27,10 @@ func (d *document) nodes() error {
 	}
 	macs := map[inventory.MAC]string{}
 	for name, p := range d.sorted.all {
+		p, err := d.withoutMasked(name, p)
+		if err != nil {
+			return err
+		}
 		n, err := d.node(name, p)
 		if err != nil {
 			return err
@@ -50,6 +52,15 @@ func (d *document) nodes() error {
 		d.putNode(n)
 	}
 	return nil
+}
+
+// withoutMasked lets a node keep its bmc_password if the document masks the password.
+func (d *document) withoutMasked(name string, p inventory.Patch[inventory.NodeSpec]) (inventory.Patch[inventory.NodeSpec], error) {
+	if p.Value.BMCPassword == "" { // saves the reflection for most nodes
+		return p, nil
+	}
+	_, exists := d.tx.Node(name)
+	return inventory.DropMasked(p, exists, name)
 }
 
 // checkNewNodes returns an error if the networks have too few free addresses for new nodes. The check runs before the
@@ -267,16 +278,6 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		known, ok := tx.Hardware(r.Node)
 		if _, exists := tx.NodeByID(r.Node); exists && (!ok || !r.Since.Before(known.Since)) {
 			tx.Put(&r)
-		}
-	}
-	return nil
-}
-
-func recordBMCs(tx *inventory.Tx, c inventory.RecordBMCs) error {
-	for _, name := range slices.Sorted(maps.Keys(c.Logins)) {
-		if n, ok := tx.Node(name); ok {
-			tx.RecordLogin(n, c.Logins[name])
-			forgetRefusals(tx, tx.BMCOwner(n))
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ func rotateKeys(tx *inventory.Tx, c inventory.RotateKeys) error {
 // recordLogins records the current BMC login of each node without a recorded login.
 func recordLogins(tx *inventory.Tx) {
 	for _, n := range slices.Collect(tx.Nodes()) {
-		if _, known := tx.RecordedLogin(n); known {
+		if _, known := tx.RecordedLogin(n); known || tx.BMCOwner(n).BMCPassword != "" { // a delivered BMC has its factory login
 			continue
 		}
 		if login, ok := tx.SetupLogin(n); ok {

@@ -404,6 +404,10 @@ func (g generator) head() inventory.Command {
 			Hardware: []inventory.HardwareRecord{{Node: inventory.ID(g.between(1, 40)), Since: epoch}},
 		}
 	case 6:
+		if n, ok := g.inv.Node(g.nodeNames()[0]); ok && g.between(0, 1) == 0 {
+			changes := inventory.BMCChanges{Revision: g.between(1, 2), Rotation: g.between(0, 1), Next: inventory.BMCLogin{User: "ladmin", Password: g.one("a", "c")}}
+			return inventory.RecordBMCSetup{Node: n.ID, Login: inventory.BMCLogin{User: "root", Password: "calvin"}, Changes: changes}
+		}
 		return inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{g.nodeNames()[0]: {User: "ladmin", Password: g.one("a", "b")}}}
 	case 7:
 		state := inventory.RedfishState{Certificate: strings.Repeat(g.one("a", "b"), 64), Refused: []inventory.RefusedLogin{{Login: "l", Count: 1, At: epoch}}}

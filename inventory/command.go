@@ -19,7 +19,7 @@ type Command interface {
 // listed.
 var since = map[string]int{
 	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
-	"record-tests": FormatImageTests,
+	"record-tests": FormatImageTests, "record-bmc-setup": FormatBMCSetup,
 }
 
 // Since returns the first format version that supports the command and the values of its fields.
@@ -106,6 +106,7 @@ var verbs = map[string]reflect.Type{
 	"revoke-credential": reflect.TypeFor[RevokeCredential](),
 	"record-status":     reflect.TypeFor[RecordStatus](),
 	"record-bmcs":       reflect.TypeFor[RecordBMCs](),
+	"record-bmc-setup":  reflect.TypeFor[RecordBMCSetup](),
 	"record-rollout":    reflect.TypeFor[RecordRollout](),
 	"record-tests":      reflect.TypeFor[RecordTests](),
 	"record-redfish":    reflect.TypeFor[RecordRedfish](),

@@ -42,6 +42,7 @@ const (
 	FormatRestartsOverSSH  = 9 // reports and answers to pings can arrive before or after the record of a restart
 	FormatAccountDates     = 9 // a sync writes the expiry of accounts
 	FormatSharedBMCs       = 9 // nodes can share a BMC
+	FormatBMCSetup         = 9 // the heads change the accounts of BMCs
 	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatImageTests       = 9 // the heads store the results of luna osimage test
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode

@@ -287,6 +287,9 @@ type NodeSettings struct {
 	KernOpts  string   `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage and the group"`
 	Vars      Vars     `json:"vars" since:"6" doc:"variables for the templates of files, with priority over those of the group"`
 	BMCSystem string   `json:"bmc_system" maxLength:"128" since:"9" doc:"ID of the Redfish system of the node, if the BMC has several systems"`
+
+	BMCUser     string `json:"bmc_user" maxLength:"16" since:"9" doc:"factory user of the BMC; the initial_user of the bmcsetup by default"`
+	BMCPassword string `json:"bmc_password" maxLength:"20" secret:"true" since:"9" doc:"factory password of the BMC; the initial_password of the bmcsetup by default"`
 }
 
 // DefaultNodeSettings are the settings of a new node.

@@ -26,6 +26,7 @@ type RefusedLogin struct {
 	Login string    `json:"login"` // hash of the user and the password
 	Count int       `json:"count"` // number of refusals
 	At    time.Time `json:"at"`    // time of the last refusal
+	User  string    `json:"user,omitempty" since:"9"`
 }
 
 // BMCFacts is the description of a machine by its BMC.

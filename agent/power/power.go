@@ -44,6 +44,9 @@ type target struct {
 	node    *inventory.Node
 	network inventory.ID // of the BMC
 	refusal error        // why the BMC cannot be used
+
+	logins   []bmc.Login
+	revision int // of the changes in the BMC, at the time of logins
 }
 
 // Power executes an operation on the BMCs of the selected nodes. No event contains a password.
@@ -52,7 +55,11 @@ func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest
 	if err != nil || r.Parallel < 0 || r.Timeout < 0 {
 		return inventory.Errorf(inventory.KindInvalid, "node", nodes, "%v", cmp.Or(err, errors.New("parallel and timeout cannot be negative")))
 	}
-	if err := p.mesh.Fresh(ctx); err != nil { // without a leader, the state of the local head decides
+	if r.Do == api.DoSetup {
+		if err := p.checkSetUp(ctx); err != nil {
+			return err
+		}
+	} else if err := p.mesh.Fresh(ctx); err != nil { // without a leader, the state of the local head decides
 		api.Stale(ctx, err.Error())
 	}
 	inv := p.mesh.View()
@@ -84,6 +91,10 @@ func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest
 				return err
 			}
 		}
+		if r.Do == api.DoSetup {
+			p.setUp(ctx, targets, r, progress)
+			continue
+		}
 		p.execute(ctx, targets, op, r, progress)
 	}
 	progress(api.JobEvent{Phase: api.JobDone})
@@ -93,6 +104,8 @@ func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest
 // operation returns the operation of a valid request.
 func operation(r api.PowerRequest) (bmc.Op, error) {
 	switch op := bmc.Op(r.Do); op {
+	case api.DoSetup:
+		return op, nil
 	case bmc.NextBoot:
 		return op, bootOf(r).Validate()
 	case bmc.Inspect, bmc.ListPorts, bmc.ReadBIOS, bmc.ReadLog, bmc.ReadHealth:
@@ -134,22 +147,12 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 		return refuse("its interface %s has no address: set a network with `luna group change %s -i %s --setnet NETWORK`", nic, g.Name, nic)
 	}
 	t.Addr = netip.AddrPortFrom(addr, bmc.DefaultPort)
-	setup, ok := inv.SetupLogin(n)
-	if !ok {
+	if _, ok := inv.BMCSetupOf(n); !ok {
 		return refuse("its group %s has no bmcsetup: give it one with `luna group change %s --bmcsetup NAME`", g.Name, g.Name)
 	}
-	t.User, t.Password = setup.User, setup.Password
-	// The BMC gets the login of the bmcsetup when the node boots. Until then, the BMC has the recorded login.
-	// The record can be wrong too: the mainboard was replaced, or a report was lost.
-	if recorded, ok := inv.RecordedLogin(n); ok && recorded != setup {
-		t.User, t.Password = recorded.User, recorded.Password
-		t.Other = &bmc.Login{User: setup.User, Password: setup.Password}
-	}
-	if b, _ := inv.BMCSetupByID(g.BMCSetup); b.InitialUser != "" {
-		if initial := (bmc.Login{User: b.InitialUser, Password: b.InitialPassword}); initial != (bmc.Login{User: t.User, Password: t.Password}) {
-			t.Initial = &initial
-		}
-	}
+	t.logins = candidates(inv, n)
+	t.Target = t.With(t.logins...)
+	t.revision = inv.BMCChanges(n).Revision
 	return t
 }
 
@@ -228,13 +231,7 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 		progress(e)
 		if o.Err == nil {
 			changes.Statuses = append(changes.Statuses, p.switched(t.node, op, begin)...)
-			login := inventory.BMCLogin{User: t.User, Password: t.Password}
-			if o.Other {
-				login = inventory.BMCLogin(*t.Other)
-			} else if o.Initial {
-				login = inventory.BMCLogin(*t.Initial)
-			}
-			p.logins.Add(t.node, login)
+			p.logins.add(t.node, sighting{inventory.BMCLogin(t.logins[o.Further]), &t.revision})
 		}
 	}
 	p.services.save(ctx)

@@ -2,27 +2,15 @@ package power
 
 import (
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/inventory"
-)
-
-const (
-	// firstLoginPause is the time in which a BMC does not get a refused login again. Each further refusal multiplies the
-	// pause by four, up to maxLoginPause.
-	firstLoginPause = 2 * time.Minute
-	maxLoginPause   = 24 * time.Hour
-	// maxRefused limits the stored refusals of a BMC.
-	maxRefused = 8
 )
 
 // services has the states of the Redfish services. A change stays in memory until the inventory has the change. So a head
@@ -64,6 +52,10 @@ func (s *services) save(ctx context.Context) {
 	s.mu.Lock()
 	states := maps.Clone(s.unsaved)
 	s.mu.Unlock()
+	s.store(ctx, states)
+}
+
+func (s *services) store(ctx context.Context, states map[inventory.ID]*inventory.RedfishState) {
 	if len(states) == 0 || s.mesh.View().Format() < inventory.FormatRedfish {
 		return
 	}
@@ -116,6 +108,21 @@ type guard struct {
 	retry      bool            // send a refused login again at once
 	background bool            // never send a refused login again
 	presented  string          // fingerprint of the certificate of the BMC
+
+	// Of a setup.
+	guesses       []bmc.Login // improbable logins, which never risk a lock
+	written       bmc.Login   // the BMC has got this login just now, so its earlier refusal causes no pause
+	savesRefusals bool        // before the next attempt
+}
+
+// saveOwn stores the state of the BMC.
+func (g *guard) saveOwn(ctx context.Context) {
+	g.mu.Lock()
+	state, changed := g.unsaved[g.node.ID]
+	g.mu.Unlock()
+	if changed {
+		g.store(ctx, map[inventory.ID]*inventory.RedfishState{g.node.ID: state})
+	}
 }
 
 // Trust pins the first certificate of a BMC.
@@ -131,43 +138,4 @@ func (g *guard) Trust(fingerprint string) error {
 			"After a new mainboard or a firmware update, accept the certificate with `luna node bmc %s --accept-certificate`", g.node.Name)
 	}
 	return nil
-}
-
-// Login records refused logins, and pauses them.
-func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error {
-	unlock, err := g.lock(ctx, g.node.ID)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	refusal := inventory.RefusedLogin{Login: fmt.Sprintf("%.8x", sha256.Sum256([]byte(l.User+"\x00"+l.Password)))}
-	same := func(r inventory.RefusedLogin) bool { return r.Login == refusal.Login }
-	refused := g.state(g.node.ID).Refused
-	if i := slices.IndexFunc(refused, same); i >= 0 {
-		refusal = refused[i]
-		if left := loginPause(refusal.Count) - g.mesh.Clocks.Now().Sub(refusal.At); g.background || left > 0 && !g.retry {
-			return fmt.Errorf("%w: the last login of user %q over Redfish has failed. To keep the account unlocked, the next attempt is in %d minutes: "+
-				"correct the password, or use `luna node bmc %s --retry`", bmc.ErrLogin, l.User, int(max(0, left).Minutes())+1, g.node.Name)
-		}
-	}
-	err = try()
-	g.update(g.node.ID, func(s *inventory.RedfishState) {
-		if err == nil {
-			s.Refused = slices.DeleteFunc(s.Refused, same)
-		} else if errors.Is(err, bmc.ErrLogin) {
-			refusal.Count, refusal.At = refusal.Count+1, g.mesh.Clocks.Now().UTC()
-			s.Refused = append(slices.DeleteFunc(s.Refused, same), refusal)
-			s.Refused = s.Refused[max(0, len(s.Refused)-maxRefused):]
-		}
-	})
-	return err
-}
-
-// loginPause returns the pause after a number of refusals.
-func loginPause(refusals int) time.Duration {
-	pause := firstLoginPause
-	for ; refusals > 1 && pause < maxLoginPause; refusals-- {
-		pause *= 4
-	}
-	return min(pause, maxLoginPause)
 }

@@ -163,11 +163,12 @@ class Document(Task):
             document=dict(type="dict"),
             prune=dict(type="bool", default=False),
         ), required_one_of=[("nodes", "document")], no_log=True)  # without no_log, the system log would contain the passwords of the document
-        bmcsetups = (self.module.params["document"] or {}).get("bmcsetups")
-        for setup in bmcsetups.values() if isinstance(bmcsetups, dict) else ():
-            for field in ("password", "initial_password"):
-                if isinstance(setup, dict) and setup.get(field):
-                    self.module.no_log_values.add(str(setup[field]))
+        for section in ("bmcsetups", "nodes"):
+            objects = (self.module.params["document"] or {}).get(section)
+            for fields in objects.values() if isinstance(objects, dict) else ():
+                for field in ("password", "initial_password", "bmc_password"):
+                    if isinstance(fields, dict) and fields.get(field):
+                        self.module.no_log_values.add(str(fields[field]))
         self.name = "document"
         self.entry = 0
         self.sent = {}

@@ -39,7 +39,14 @@ const (
 	// cardWords are the parts of the names of Ethernet cards, without their numbers.
 	cardWords = `(?:lan|nic|eth|ethernet|eno|em|lom|onboard|embedded|integrated|port|host|node|system|[0-9])+`
 	bootWords = `pxe|boot|bootif|provisioning|primary`
+	// The titles of the factory login of a BMC.
+	loginOf       = `(default|factory|initial|unique)?(` + bmcWords + `|factory)[0-9]*(default|factory|initial|unique|admin)?`
+	userWords     = `user|username|login|account`
+	passwordWords = `password|passwd|passwort|pass|pwd|pw`
 )
+
+// passwordKey is the column whose values no message may quote.
+const passwordKey = "bmc_password"
 
 // usualTitles are the titles in the sheets of vendors, in lower case, without blanks and punctuation.
 var usualTitles = []struct {
@@ -55,6 +62,8 @@ var usualTitles = []struct {
 	{regexp.MustCompile(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
 	{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
 	{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
+	{regexp.MustCompile(`^` + loginOf + `(` + userWords + `)$`), "bmc_user", certain},
+	{regexp.MustCompile(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
 	{regexp.MustCompile(`^switchname$`), "switch", certain},
 	{regexp.MustCompile(`^switchport$`), "port", certain},
 	{regexp.MustCompile(`^nodegroup$|^groupname$`), "group", certain},
@@ -68,6 +77,7 @@ var (
 	bmcWord     = regexp.MustCompile(`(?i)(^|[^a-z])(` + bmcWords + `)($|[^a-z])`)
 	// The two parts of a title in a header of two rows.
 	addressTitle = regexp.MustCompile(`^(mac|ip|ipv4)(address)?$`)
+	loginTitle   = regexp.MustCompile(`^(default)?(` + userWords + `|` + passwordWords + `)$`)
 	cardTitle    = regexp.MustCompile(`^(` + bmcWords + `|` + bootWords + `|(lan|nic|eth|eno|lom|port)[0-9]*)[0-9]*$`)
 	otherDevice  = regexp.MustCompile(`(?i)(^|[^a-z])(mgmt|management|ib|infiniband|hca|switch|pdu)($|[^a-z])`)
 )
@@ -189,7 +199,7 @@ func (o *TableOptions) columnsOf(s *sheet) ([]column, error) {
 func (o *TableOptions) below(group string, c column) column {
 	isAddress := addressTitle.MatchString(squash(c.title))
 	switch {
-	case isAddress && bmcWord.MatchString(group):
+	case (isAddress || loginTitle.MatchString(squash(c.title))) && bmcWord.MatchString(group):
 		return o.meaning("BMC " + c.title)
 	case isAddress && (cardTitle.MatchString(squash(group)) || otherDevice.MatchString(group)):
 		return o.meaning(group + " " + c.title)
@@ -257,6 +267,9 @@ func (o *TableOptions) keys() []string {
 }
 
 func (o *TableOptions) suggestion(title string) string {
+	if loginTitle.MatchString(squash(title)) { // can also be the login of the operating system
+		return fmt.Sprintf(" (did you mean %s?)", o.meaning("BMC "+title).key)
+	}
 	if near := spelling.Nearest(title[:min(len(title), maxTitle)], o.keys()); len(near) > 0 && !slices.Contains(near, title) {
 		return fmt.Sprintf(" (did you mean %s?)", strings.Join(near, " or "))
 	}

@@ -126,6 +126,9 @@ func noHeader(file string, rows []row) error {
 		return BadFile("%s: there is no line in it that names the columns", file)
 	}
 	r := slices.MaxFunc(rows, func(a, b row) int { return filled(a) - filled(b) })
+	if r.hasAddress() && len(r.cells) > 2 { // no header, so a later cell can have a password
+		r.cells = []string{r.cells[0], "..."}
+	}
 	return r.errorAt(file, 0, "no column is called 'name' or 'hostname' in '%.80s': add a line with the names of the columns, or give --column 'TITLE=name'",
 		strings.ToValidUTF8(strings.Join(r.cells, ", "), "?"))
 }

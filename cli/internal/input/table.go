@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -161,7 +162,7 @@ func (t *tableReader) add(r row, group string) error {
 	}
 	name, node, err := t.readRow(r)
 	if err != nil {
-		return err
+		return t.withoutPassword(r, err)
 	}
 	if first, twice := t.Lines["nodes/"+name]; twice {
 		return BadFile("%s:%d: node '%s' stands in line %d already", t.name, r.line, name, first)
@@ -182,6 +183,15 @@ func (t *tableReader) add(r row, group string) error {
 		t.addresses[a.V4.String()], t.addresses[a.V6.String()] = r.line, r.line
 	}
 	return nil
+}
+
+// withoutPassword replaces the error about a row with moved cells, because any of these cells can have a password.
+func (t *tableReader) withoutPassword(r row, err error) error {
+	moved := r.columns != nil && len(r.cells) != len(t.sheet.header.cells)
+	if !moved || !slices.ContainsFunc(t.columns, func(c column) bool { return c.key == passwordKey }) {
+		return err
+	}
+	return r.errorAt(t.name, 0, "this row has %d cells, but the header has %d: add the missing cells, and put a password with a delimiter into quotes", len(r.cells), len(t.sheet.header.cells))
 }
 
 // readRow returns the node in a row.
@@ -225,6 +235,7 @@ var (
 	formulaError = regexp.MustCompile(`^#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|#+)$`)
 	noValue      = regexp.MustCompile(`(?i)^([-–—]+|n/a)$`)
 	forcedText   = regexp.MustCompile(`^="(.*)"$`)
+	exponent     = regexp.MustCompile(`^[0-9][.,][0-9]+E\+[0-9]+$`)
 	wholeNumber  = regexp.MustCompile(`^([0-9]+)\.0$`)
 	// A spreadsheet converts the port 1/1 to a date, and a MAC address of digits to a number.
 	date       = regexp.MustCompile(`(?i)^([0-9]{1,2}[-. ]+)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-. ]+[0-9]{1,4})?$|^[0-9]{1,2}[-./][0-9]{1,2}[-./](19|20)[0-9]{2}$|^(20)?[0-9]{2}-[0-9]{2}-[0-9]{2}$`)
@@ -249,6 +260,12 @@ func cellValue(key, cell string) (string, error) {
 	}
 	if key == "comment" {
 		return norm.NFC.String(strings.ReplaceAll(cell, "\u00a0", " ")), nil
+	}
+	if key == passwordKey && !noValue.MatchString(cell) {
+		if exponent.MatchString(cell) {
+			return "", errors.New("the spreadsheet has made a number of the password: format the column as text, and type the password again")
+		}
+		return cell, nil
 	}
 	switch cell = norm.NFKC.String(cell); {
 	case noValue.MatchString(cell):

@@ -1,0 +1,71 @@
+package power
+
+import (
+	"slices"
+
+	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/inventory"
+)
+
+// rotationsAhead is the number of rotations after a backup that a setup can find again.
+const rotationsAhead = 4
+
+// candidates returns the logins that the BMC of a node can have, the most probable login first. The node must have a bmcsetup.
+//
+// The BMC has the recorded login until a setup or a boot changes the login. The record is wrong after an interrupted
+// setup, a lost report, or a new mainboard.
+func candidates(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
+	changes := inv.BMCChanges(n)
+	wanted, _ := inv.SetupLogin(n)
+	first, known := inv.RecordedLogin(n)
+	factory := inv.FactoryLogin(n)
+	if factory == changes.Factory {
+		if factory.Password = changes.FactoryPassword; factory.Password == "" {
+			factory = inventory.BMCLogin{}
+		}
+	}
+	if !known && inv.BMCOwner(n).BMCPassword != "" && factory.User != "" {
+		first = factory
+	}
+	if factory.User == "" {
+		factory = inventory.BMCLogin{}
+	}
+	if inv.HasInheritedLogin(n) { // the address can have a new BMC, and no BMC has the login of the new node yet
+		return distinct(first, changes.Next, factory, wanted)
+	}
+	return distinct(first, changes.Next, wanted, factory)
+}
+
+// guesses returns further logins for a setup. A BMC has such a login after a restore of an older backup, or after a reset
+// to its factory settings.
+func guesses(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
+	changes, factory := inv.BMCChanges(n), inv.FactoryLogin(n)
+	if _, known := inv.RecordedLogin(n); !known && factory.User == "" {
+		return nil
+	}
+	rotated := func(ahead int) inventory.BMCLogin {
+		login, _ := inv.RotatedLogin(n, max(0, changes.Rotation+ahead))
+		return login
+	}
+	all := []inventory.BMCLogin{rotated(1), changes.Abandoned, factory}
+	if changes.FactoryPassword != "" { // after a restore, this password would have worked
+		all = []inventory.BMCLogin{factory, {User: factory.User, Password: changes.FactoryPassword}, rotated(1), changes.Abandoned}
+	}
+	all = append(all, inventory.BMCLogin{User: factory.User, Password: inv.ForcedPassword(n, 0)})
+	for ahead := 2; ahead <= rotationsAhead; ahead++ {
+		all = append(all, rotated(ahead))
+	}
+	all = append(all, rotated(-1)) // from a node that has booted during a rotation
+	likely := candidates(inv, n)
+	return slices.DeleteFunc(distinct(all...), func(l bmc.Login) bool { return l.User == "" || slices.Contains(likely, l) })
+}
+
+// distinct returns the logins without empty logins and repetitions.
+func distinct(logins ...inventory.BMCLogin) (all []bmc.Login) {
+	for _, l := range logins {
+		if l != (inventory.BMCLogin{}) && !slices.Contains(all, bmc.Login(l)) {
+			all = append(all, bmc.Login(l))
+		}
+	}
+	return all
+}

@@ -1,0 +1,130 @@
+package power
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file keeps wrong passwords from locking an account.
+
+const (
+	// firstLoginPause is the time in which a BMC does not get a refused login again. Each further refusal multiplies the
+	// pause by four, up to maxLoginPause.
+	firstLoginPause = 2 * time.Minute
+	maxLoginPause   = 24 * time.Hour
+	// The strictest BMCs lock an account at the third failure, and forget the failures after quietTime at the latest.
+	safeRefusals = 2
+	quietTime    = 15 * time.Minute
+	// maxRefused limits the stored refusals of a BMC.
+	maxRefused = 16
+)
+
+// refusals sums up the refusals of a BMC for one login.
+type refusals struct {
+	own         inventory.RefusedLogin
+	ofUser, all int
+	last        time.Time
+}
+
+func refusalsOf(l bmc.Login, refused []inventory.RefusedLogin) refusals {
+	var sum refusals
+	sum.own.Login = fmt.Sprintf("%.8x", sha256.Sum256([]byte(l.User+"\x00"+l.Password)))
+	for _, r := range refused {
+		if r.Login == sum.own.Login {
+			sum.own = r
+		}
+		if r.Login == sum.own.Login || r.User == l.User {
+			sum.ofUser += r.Count
+		}
+		if r.At.After(sum.last) {
+			sum.last = r.At
+		}
+		sum.all += r.Count
+	}
+	return sum
+}
+
+// Login records refused logins, and pauses them.
+func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error {
+	unlock, err := g.lock(ctx, g.node.ID)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	sum := refusalsOf(l, g.state(g.node.ID).Refused)
+	if err := g.permit(l, sum, g.mesh.Clocks.Now()); err != nil {
+		return err
+	}
+	err = try()
+	same := func(r inventory.RefusedLogin) bool { return r.Login == sum.own.Login }
+	switch {
+	case err == nil: // the BMC resets the count of the user
+		g.update(g.node.ID, func(s *inventory.RedfishState) {
+			s.Refused = slices.DeleteFunc(s.Refused, func(r inventory.RefusedLogin) bool { return same(r) || r.User == l.User })
+		})
+	case errors.Is(err, bmc.ErrLogin):
+		refusal := inventory.RefusedLogin{Login: sum.own.Login, Count: sum.own.Count + 1, At: g.mesh.Clocks.Now().UTC()}
+		if g.mesh.View().Format() >= inventory.FormatBMCSetup {
+			refusal.User = l.User
+		}
+		g.update(g.node.ID, func(s *inventory.RedfishState) {
+			s.Refused = append(slices.DeleteFunc(s.Refused, same), refusal)
+			s.Refused = s.Refused[max(0, len(s.Refused)-maxRefused):]
+		})
+		if g.savesRefusals {
+			g.saveOwn(ctx)
+		}
+	}
+	return err
+}
+
+// permit returns an error if the BMC must not get a login now.
+func (g *guard) permit(l bmc.Login, sum refusals, now time.Time) error {
+	guess := slices.Contains(g.guesses, l)
+	if g.retry && !guess {
+		return nil
+	}
+	repeated := sum.own.Count > 0 && l != g.written
+	var left time.Duration
+	if sum.ofUser >= safeRefusals || repeated && sum.all >= safeRefusals {
+		left = quietTime - now.Sub(sum.last)
+	}
+	if repeated {
+		left = max(left, loginPause(sum.own.Count)-now.Sub(sum.own.At))
+	}
+	fromSheet := l.Password != "" && l.Password == g.node.BMCPassword // time does not correct a wrong sheet
+	next := fmt.Sprintf("the next attempt is in %d minutes", int(left.Minutes())+1)
+	switch {
+	case repeated && (g.background || fromSheet) && !g.retry, guess && sum.all >= safeRefusals && !g.retry:
+		next = "Luna does not repeat the login"
+	case left <= 0:
+		return nil
+	}
+	return fmt.Errorf("%w: the last login of user %q has failed. To keep the account unlocked, %s: "+
+		"correct the password, or use `luna node bmc %s --retry`", bmc.ErrLogin, l.User, next, g.node.Name)
+}
+
+// leastRefused sorts logins by their refusals, so that repeated commands reach all logins.
+func (g *guard) leastRefused(logins []bmc.Login) []bmc.Login {
+	refused := g.state(g.node.ID).Refused
+	slices.SortStableFunc(logins, func(a, b bmc.Login) int {
+		return refusalsOf(a, refused).own.Count - refusalsOf(b, refused).own.Count
+	})
+	return logins
+}
+
+// loginPause returns the pause after a number of refusals.
+func loginPause(refusals int) time.Duration {
+	pause := firstLoginPause
+	for ; refusals > 1 && pause < maxLoginPause; refusals-- {
+		pause *= 4
+	}
+	return min(pause, maxLoginPause)
+}
