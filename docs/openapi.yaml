@@ -351,25 +351,6 @@ components:
         - known
         - pending
       type: object
-    BMCEvent:
-      additionalProperties: false
-      properties:
-        id:
-          description: ID in the log
-          type: string
-        message:
-          type: string
-        severity:
-          description: OK, Warning or Critical
-          type: string
-        time:
-          description: time by the clock of the BMC
-          format: date-time
-          type: string
-      required:
-        - id
-        - message
-      type: object
     BMCFacts:
       additionalProperties: false
       properties:
@@ -413,29 +394,6 @@ components:
       required:
         - id
         - mac
-      type: object
-    BMCReading:
-      additionalProperties: false
-      properties:
-        bios:
-          additionalProperties:
-            type: string
-          description: settings of the firmware, without passwords
-          type: object
-        events:
-          description: newest events, the oldest first; for a critical health, the newest critical event
-          items:
-            $ref: "#/components/schemas/BMCEvent"
-          type:
-            - array
-            - "null"
-        health:
-          description: worst health of the system and its chassis
-          enum:
-            - OK
-            - Warning
-            - Critical
-          type: string
       type: object
     BMCReport:
       additionalProperties: false
@@ -577,6 +535,43 @@ components:
         - initial_user
         - initial_password
         - keep_ipmi
+      type: object
+    BMCSetupOptions:
+      additionalProperties: false
+      properties:
+        disable_factory:
+          description: disable the factory user after the proof of the new login
+          type: boolean
+        rotate:
+          description: give each BMC a new password
+          type: boolean
+      type: object
+    BMCSetupReport:
+      additionalProperties: false
+      properties:
+        changed:
+          description: the setup has written a password
+          type: boolean
+        disabled:
+          description: factory user that is disabled now
+          type: string
+        forced:
+          description: the BMC has demanded a new password
+          type: boolean
+        protocols:
+          description: "protocols over which the BMC has accepted the login: IPMI, Redfish"
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        user:
+          description: user of the bmcsetup
+          type: string
+      required:
+        - user
+        - protocols
+        - changed
       type: object
     Boot:
       additionalProperties: false
@@ -2778,9 +2773,17 @@ components:
         bmc_of:
           description: node whose BMC also controls this node; the interface BMC has the address of that BMC
           type: string
+        bmc_password:
+          description: factory password of the BMC; the initial_password of the bmcsetup by default
+          maxLength: 20
+          type: string
         bmc_system:
           description: ID of the Redfish system of the node, if the BMC has several systems
           maxLength: 128
+          type: string
+        bmc_user:
+          description: factory user of the BMC; the initial_user of the bmcsetup by default
+          maxLength: 16
           type: string
         boots:
           description: last ten boots, the newest last; only in the answer for a single node
@@ -2886,6 +2889,8 @@ components:
         - kernopts
         - vars
         - bmc_system
+        - bmc_user
+        - bmc_password
       type: object
     NodeCounts:
       additionalProperties: false
@@ -3185,9 +3190,17 @@ components:
           type:
             - string
             - "null"
+        bmc_password:
+          description: factory password of the BMC; the initial_password of the bmcsetup by default
+          maxLength: 20
+          type: string
         bmc_system:
           description: ID of the Redfish system of the node, if the BMC has several systems
           maxLength: 128
+          type: string
+        bmc_user:
+          description: factory user of the BMC; the initial_user of the bmcsetup by default
+          maxLength: 16
           type: string
         comment:
           description: comment
@@ -3265,6 +3278,8 @@ components:
         - kernopts
         - vars
         - bmc_system
+        - bmc_user
+        - bmc_password
       type: object
     NodeState:
       additionalProperties: false
@@ -3700,14 +3715,11 @@ components:
             - "on"
             - "off"
           type: string
-        reading:
-          $ref: "#/components/schemas/BMCReading"
-          description: result of the operations bios, log and health
+        setup:
+          $ref: "#/components/schemas/BMCSetupReport"
+          description: result of a successful setup
         silent:
           description: the operation failed because the BMC did not answer
-          type: boolean
-        slow:
-          description: "with silent: the BMC has answered at first, and the time has run out"
           type: boolean
         verified:
           description: the power state shows the effect of the operation; false if the BMC has only accepted the operation
@@ -5580,7 +5592,7 @@ paths:
                   $ref: "#/components/schemas/NextBoot"
                   description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
                   enum:
                     - status
                     - "on"
@@ -5590,11 +5602,9 @@ paths:
                     - identify
                     - noidentify
                     - nextboot
+                    - setup
                     - inspect
                     - ports
-                    - bios
-                    - log
-                    - health
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -5609,6 +5619,9 @@ paths:
                 retry:
                   description: send a login that Redfish has refused again at once
                   type: boolean
+                setup:
+                  $ref: "#/components/schemas/BMCSetupOptions"
+                  description: arguments of the operation setup, which has its own route
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0
                   format: int64
@@ -7694,6 +7707,119 @@ paths:
       summary: Show serial numbers, firmware versions and health, and ask the BMCs for newer values
       tags:
         - nodes
+  /v1/nodes/{name}/bmc/setup:
+    post:
+      description: "Role: admin"
+      operationId: post-nodes-name-bmc-setup
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              additionalProperties: false
+              properties:
+                background:
+                  description: never send a login that Redfish has refused again
+                  type: boolean
+                boot:
+                  $ref: "#/components/schemas/NextBoot"
+                  description: argument of nextboot
+                do:
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
+                  enum:
+                    - status
+                    - "on"
+                    - "off"
+                    - reset
+                    - cycle
+                    - identify
+                    - noidentify
+                    - nextboot
+                    - setup
+                    - inspect
+                    - ports
+                  type: string
+                dry_run:
+                  description: only list the selected nodes and the addresses of their BMCs
+                  type: boolean
+                interface:
+                  description: interface of the nodes with the BMC's address; BMC by default
+                  type: string
+                parallel:
+                  description: maximum number of concurrent connections to BMCs; 128 if 0
+                  format: int64
+                  type: integer
+                retry:
+                  description: send a login that Redfish has refused again at once
+                  type: boolean
+                setup:
+                  $ref: "#/components/schemas/BMCSetupOptions"
+                  description: arguments of the operation setup, which has its own route
+                timeout:
+                  description: timeout for each BMC in nanoseconds; 20 seconds if 0
+                  format: int64
+                  type: integer
+              required:
+                - do
+              type: object
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                additionalProperties: false
+                properties:
+                  done:
+                    description: completed bytes
+                    format: int64
+                    type: integer
+                  error:
+                    $ref: "#/components/schemas/Error"
+                    description: reason of the failure, in the last event
+                  message:
+                    description: text for the user
+                    type: string
+                  nodes:
+                    description: all nodes of a power command or a sync, in the first event
+                    items:
+                      type: string
+                    type:
+                      - array
+                      - "null"
+                  phase:
+                    description: step of the job, for example tree or initrd; done in the last event of a successful job
+                    type: string
+                  power:
+                    $ref: "#/components/schemas/PowerResult"
+                    description: result of one node
+                  sync:
+                    $ref: "#/components/schemas/SyncResult"
+                    description: result of one node in a sync
+                  test:
+                    $ref: "#/components/schemas/TestReport"
+                    description: result of the test of a version
+                  total:
+                    description: total bytes; 0 if not known yet
+                    format: int64
+                    type: integer
+                  version:
+                    description: ID of the new version, at the end of a pack
+                    type: string
+                  written:
+                    $ref: "#/components/schemas/Written"
+                    description: change of the inventory, at the end of the job
+                required:
+                  - phase
+                type: object
+          description: one JobEvent on each line; the last JobEvent has the phase done, or an error
+      summary: Give BMCs the login of their bmcsetup, or new passwords
+      tags:
+        - nodes
   /v1/nodes/{name}/console:
     get:
       description: "Role: admin"
@@ -7839,7 +7965,7 @@ paths:
                   $ref: "#/components/schemas/NextBoot"
                   description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
                   enum:
                     - status
                     - "on"
@@ -7849,11 +7975,9 @@ paths:
                     - identify
                     - noidentify
                     - nextboot
+                    - setup
                     - inspect
                     - ports
-                    - bios
-                    - log
-                    - health
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -7868,6 +7992,9 @@ paths:
                 retry:
                   description: send a login that Redfish has refused again at once
                   type: boolean
+                setup:
+                  $ref: "#/components/schemas/BMCSetupOptions"
+                  description: arguments of the operation setup, which has its own route
                 timeout:
                   description: timeout for each BMC in nanoseconds; 20 seconds if 0
                   format: int64

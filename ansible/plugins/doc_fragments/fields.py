@@ -363,6 +363,12 @@ options:
   bmc_system:
     description: "ID of the Redfish system of the node, if the BMC has several systems."
     type: str
+  bmc_user:
+    description: "Factory user of the BMC; the initial_user of the bmcsetup by default."
+    type: str
+  bmc_password:
+    description: "Factory password of the BMC; the initial_password of the bmcsetup by default."
+    type: str
 """
 
     ACCOUNT = r"""

@@ -135,6 +135,8 @@ FIELDS = {
         "kernopts": ("str", False, False),
         "vars": ("dict", False, False),
         "bmc_system": ("str", False, False),
+        "bmc_user": ("str", False, False),
+        "bmc_password": ("str", False, True),
     },
     "account": {
         "uid": ("int", True, False),
