@@ -13,6 +13,8 @@ type BMCChanges struct {
 	Rotation int `json:"rotation,omitempty"`
 	// Next is a login that a setup sends to the BMC after this record. The BMC has not accepted the login yet.
 	Next BMCLogin `json:"next,omitzero"`
+	// NextFirst lets the heads try Next before the recorded login.
+	NextFirst bool `json:"next_first,omitempty"`
 	// Abandoned is the last value of Next that was replaced. A slow BMC can still apply the login.
 	Abandoned BMCLogin `json:"abandoned,omitzero"`
 	// Factory is the factory login at the time of the setup, and FactoryPassword is the present password of its user.

@@ -30,10 +30,14 @@ func candidates(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
 	if factory.User == "" {
 		factory = inventory.BMCLogin{}
 	}
-	if inv.HasInheritedLogin(n) { // the address can have a new BMC, and no BMC has the login of the new node yet
-		return distinct(first, changes.Next, factory, wanted)
+	second := changes.Next
+	if changes.NextFirst {
+		first, second = second, first
 	}
-	return distinct(first, changes.Next, wanted, factory)
+	if inv.HasInheritedLogin(n) { // the address can have a new BMC, and no BMC has the login of the new node yet
+		return distinct(first, second, factory, wanted)
+	}
+	return distinct(first, second, wanted, factory)
 }
 
 // guesses returns further logins for a setup. A BMC has such a login after a restore of an older backup, or after a reset

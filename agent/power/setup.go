@@ -63,6 +63,9 @@ func (s *setup) login(rotation int) bmc.Login {
 func (s *setup) run(ctx context.Context) error {
 	s.changes = s.inv.BMCChanges(s.node)
 	s.report.User = s.settings.User
+	if err := s.alternate(ctx); err != nil {
+		return err
+	}
 	s.guard.guesses = guesses(s.inv, s.node)
 	if err := s.open(ctx, s.guard.leastRefused(append(candidates(s.inv, s.node), s.guard.guesses...))...); err != nil {
 		return s.advise(err)
@@ -79,6 +82,17 @@ func (s *setup) run(ctx context.Context) error {
 		return s.disable(ctx, factory)
 	}
 	return nil
+}
+
+// alternate lets the next command start with the other password of an interrupted change. A head that stops during a
+// login does not record the refusal, so a series of stops must not repeat the same password.
+func (s *setup) alternate(ctx context.Context) error {
+	recorded, _ := s.inv.RecordedLogin(s.node)
+	if s.changes.Next.User == "" || s.changes.Next.User != recorded.User {
+		return nil
+	}
+	s.changes.NextFirst = !s.changes.NextFirst
+	return s.commit(ctx, recorded)
 }
 
 // advise adds the remedy to a refusal of all logins.
@@ -235,7 +249,11 @@ func (s *setup) store(ctx context.Context, next bmc.Login) error {
 			s.changes.FactoryPassword = ""
 		}
 	}
-	s.changes.Next = inventory.BMCLogin(next)
+	s.changes.Next, s.changes.NextFirst = inventory.BMCLogin(next), false
+	return s.commit(ctx, have)
+}
+
+func (s *setup) commit(ctx context.Context, have inventory.BMCLogin) error {
 	s.changes.Revision++
 	s.guard.saveOwn(ctx)
 	m := s.guard.mesh

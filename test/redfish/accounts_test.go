@@ -84,7 +84,7 @@ func TestDeliveredRack(t *testing.T) {
 	t.Parallel()
 	const both, onlyIPMI = 38, 39
 	r := newRack(t, "rfrack", 2, "node[001-040]")
-	r.ok(0, "luna node delete node[001-040] --yes")
+	r.ok(0, "luna node delete node[001-040]")
 	var sims []*redfishsim.Sim
 	for node := range both {
 		sims = append(sims, r.delivered(node, vendor(node)))
@@ -194,7 +194,7 @@ func TestSetupSequences(t *testing.T) {
 	r.ok(0, setup+" --disable-factory", "user ADMIN disabled")
 
 	// The new node has another ID, and so another derived password.
-	r.ok(0, "luna undo --yes")
+	r.ok(0, "luna undo")
 	r.ok(0, r.sheet(nil))
 	works()
 	r.ok(0, setup, "new password")

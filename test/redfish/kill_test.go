@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/clustervision/luna/api"
@@ -101,6 +102,40 @@ func TestKilledSetup(t *testing.T) {
 		}
 	}
 	must(t, r.NeverDiverged())
+}
+
+// TestKilledDuringLogins: the BMC has the new password, and the head stops at each following login before the answer.
+func TestKilledDuringLogins(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfkill2", 1, "node001")
+	var fatal atomic.Value // the method of the request that kills the head
+	kill := make(chan struct{})
+	s := r.bmc(0, redfishsim.Config{Intercept: func(_ http.ResponseWriter, request *http.Request, next http.Handler) bool {
+		if !fatal.CompareAndSwap(request.Method, "") {
+			return false
+		}
+		next.ServeHTTP(httptest.NewRecorder(), request)
+		kill <- struct{}{}
+		<-request.Context().Done()
+		return true
+	}})
+	for _, method := range []string{http.MethodPatch, http.MethodPost, http.MethodPost, http.MethodPost} {
+		fatal.Store(method)
+		cmd := r.command(0, "luna node bmc node001 --setup --rotate")
+		ended := make(chan error, 1)
+		go func() { ended <- cmd.Run() }()
+		select {
+		case err := <-ended:
+			t.Fatalf("the setup has ended before the kill: %v", err)
+		case <-kill:
+		}
+		r.Heads[0].Agent.Kill9()
+		<-ended
+		s.ExpireSessions()
+		must(t, r.Heads[0].Start(t.Context()))
+		must(t, r.Settle(t.Context()))
+	}
+	r.ok(0, "lpower node001 status")
 }
 
 // killDuring starts the setup of a command line, and kills the head when each BMC has reached its point or its end.
