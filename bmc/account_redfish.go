@@ -133,7 +133,7 @@ func (r *redfishAccounts) set(ctx context.Context, want Account) (err error) {
 	} else {
 		err = r.create(ctx, want)
 	}
-	if declined(err) {
+	if declined(err) || errors.Is(err, errTaskFailed) {
 		return fmt.Errorf("%w: %w", ErrDeclined, err)
 	}
 	if err != nil || want.User == r.user {

@@ -18,6 +18,8 @@ import (
 // This file follows the task of a change that a BMC has answered with the status 202. A task monitor answers 202 until it has the
 // answer to the change. A task resource always answers 200, and has a state.
 
+var errTaskFailed = errors.New("the task has failed")
+
 // task is the body of an answer about a task. All properties are optional.
 type task struct {
 	Link                               string `json:"@odata.id"`
@@ -70,7 +72,7 @@ func (w *wire) await(ctx context.Context, change request, resp *http.Response) (
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		switch t := taskOf(resp); {
 		case t.failed():
-			return nil, fmt.Errorf("%s, but the task has failed: %s", accepted, w.target.quote(t.reason()))
+			return nil, fmt.Errorf("%s, but %w: %s", accepted, errTaskFailed, w.target.quote(t.reason()))
 		case t.TaskState == "Completed", t.TaskState == "" && resp.StatusCode != http.StatusAccepted:
 			return resp, nil
 		case len(links) == 0:
@@ -86,7 +88,7 @@ func (w *wire) await(ctx context.Context, change request, resp *http.Response) (
 		case err == nil:
 			resp = next
 		case refused && f.endsTask():
-			return nil, fmt.Errorf("%s, but the task has failed with HTTP status %d: %s", accepted, f.status, w.target.quote(f.message()))
+			return nil, fmt.Errorf("%s, but %w with HTTP status %d: %s", accepted, errTaskFailed, f.status, w.target.quote(f.message()))
 		case statusOf(err) == http.StatusUnauthorized: // further requests could lock the account
 			links = nil
 		case !temporary(err) && ctx.Err() == nil:

@@ -20,6 +20,8 @@ const (
 	// maxChanges limits the passwords of a setup: for the factory user, for the user of the bmcsetup, after a demand for
 	// that user, and after a declined password.
 	maxChanges = 5
+	// changeTimeout leaves time for the proof if a BMC does not complete a change.
+	changeTimeout = 90 * time.Second
 	// proofPause is the time for a BMC that applies a new password late.
 	proofPause = 3 * time.Second
 )
@@ -185,11 +187,13 @@ func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error 
 	if err := s.store(ctx, want); err != nil {
 		return err
 	}
-	failed := old.Set(ctx, bmc.Account{Login: want, ID: s.settings.UserID})
+	limited, cancel := context.WithTimeout(ctx, changeTimeout)
+	failed := old.Set(limited, bmc.Account{Login: want, ID: s.settings.UserID})
+	cancel()
 	s.guard.written = want
 	var err error
 	switch {
-	case failed == nil:
+	case failed == nil, want.User == old.Login.User && !errors.Is(failed, bmc.ErrDeclined):
 		err = s.prove(ctx, want, old.Login)
 	case !s.isDerived() && old.Had(want.User): // a BMC with a history declines the password that the other user has already
 		err = s.open(ctx, want, old.Login)

@@ -1,0 +1,41 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// TestStepsOfBMCSetups: neither a second setup nor a late result of lpower replaces a newer login.
+func TestStepsOfBMCSetups(t *testing.T) {
+	s := basicSite(t)
+	s.must(t, kit.AddNodes{Names: []string{"delivered"}, Group: "compute"})
+	n, _ := s.View().Node("delivered")
+	login := func(password string) inventory.BMCLogin {
+		return inventory.BMCLogin{User: "ladmin", Password: password}
+	}
+	step := func(revision int, have, next string) inventory.RecordBMCSetup {
+		return inventory.RecordBMCSetup{Node: n.ID, Login: login(have), Changes: inventory.BMCChanges{Revision: revision, Next: login(next)}}
+	}
+	seen := func(revision int, have string) inventory.RecordBMCs {
+		return inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{n.Name: login(have)}, Revisions: map[string]int{n.Name: revision}}
+	}
+	for i, tt := range []struct {
+		command inventory.Command
+		want    [3]string // recorded, next, abandoned
+	}{
+		{step(1, "a", "b"), [3]string{"a", "b", ""}},
+		{step(1, "a", "x"), [3]string{"a", "b", ""}},
+		{step(2, "a", "c"), [3]string{"a", "c", "b"}},
+		{seen(1, "x"), [3]string{"a", "c", "b"}},
+		{seen(2, "c"), [3]string{"c", "", "b"}},
+	} {
+		s.do(tt.command)
+		recorded, _ := s.View().RecordedLogin(n)
+		changes := s.View().BMCChanges(n)
+		if got := [3]string{recorded.Password, changes.Next.Password, changes.Abandoned.Password}; got != tt.want {
+			t.Errorf("step %d: got %q, want %q", i, got, tt.want)
+		}
+	}
+}
