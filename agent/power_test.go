@@ -68,6 +68,27 @@ func power(t *testing.T, c *api.Client, nodes string, r api.PowerRequest) (resul
 	return strings.Join(text, ", "), all
 }
 
+// TestSetupNeedsAdmin: no route lets an operator change the accounts of a BMC.
+func TestSetupNeedsAdmin(t *testing.T) {
+	t.Parallel()
+	h := agenttest.Start(t, "h1")
+	agenttest.Init(t, h)
+	bmcs(t, h, "127.252.45.0/24")
+	credential, err := h.Client.IssueCredential(t.Context(), "olga", api.CredentialRequest{Role: "operator"})
+	noError(t, err)
+	olga := byTLS(t, h, credential)
+	for route, want := range map[string]int{"bmc/setup": http.StatusForbidden, "power": http.StatusBadRequest} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, olga.Base+"/v1/nodes/node001/"+route, strings.NewReader(`{"do": "setup"}`))
+		noError(t, err)
+		answer, err := olga.HTTP.Do(request)
+		noError(t, err)
+		answer.Body.Close()
+		if answer.StatusCode != want {
+			t.Errorf("%s: %s, want %d", route, answer.Status, want)
+		}
+	}
+}
+
 // TestPowerWithPasswords: an operator switches nodes and sees no password. Luna uses the old password until
 // the node reports the new password.
 func TestPowerWithPasswords(t *testing.T) {
