@@ -124,7 +124,7 @@ func (op Op) validate(t Target) error {
 	return err
 }
 
-var ops = []string{string(Status), string(On), string(Off), string(Reset), string(Cycle), string(Identify), string(NoIdentify)}
+var ops = []string{string(Status), string(On), string(Off), string(Shutdown), string(Reset), string(Cycle), string(Identify), string(NoIdentify)}
 
 // ParseOp returns the operation of lpower with the name. The error lists the valid names.
 func ParseOp(name string) (Op, error) {
@@ -225,6 +225,8 @@ func execute(ctx context.Context, t Target, op Op, c connection) (Result, error)
 		return Result{Power: power, Verified: err == nil}, err
 	case Identify, NoIdentify:
 		return Result{}, c.identify(ctx)
+	case Shutdown:
+		return c.shutdown(ctx)
 	case Reset:
 		return c.reset(ctx)
 	case Cycle:

@@ -282,7 +282,7 @@ func TestParseOp(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, op, err)
 		}
 	}
-	if _, err := bmc.ParseOp("ON"); err == nil || err.Error() != `"ON" is not an operation: choose from status, on, off, reset, cycle, identify, noidentify` {
+	if _, err := bmc.ParseOp("ON"); err == nil || err.Error() != `"ON" is not an operation: choose from status, on, off, shutdown, reset, cycle, identify, noidentify` {
 		t.Error(err)
 	}
 }

@@ -23,6 +23,7 @@ const (
 type controller interface {
 	power(ctx context.Context) (string, error)
 	switchPower(ctx context.Context) (Result, error)
+	shutdown(ctx context.Context) (Result, error)
 	reset(ctx context.Context) (Result, error)
 	cycle(ctx context.Context) (Result, error)
 	identify(ctx context.Context) error

@@ -41,14 +41,14 @@ func (s *session) power(ctx context.Context) (string, error) {
 
 // controls are the arguments of Chassis Control (§28.3).
 var controls = map[Op]chassis.ChassisControl{
-	On: chassis.ChassisControlPowerUp, Off: chassis.ChassisControlPowerDown,
+	On: chassis.ChassisControlPowerUp, Off: chassis.ChassisControlPowerDown, Shutdown: chassis.ChassisControlSoftShutdown,
 	Reset: chassis.ChassisControlHardReset, Cycle: chassis.ChassisControlPowerCycle,
 }
 
 // command sends the command for the operation. A reset or a cycle without an answer is not sent again: a BMC should
 // recognize the repeated sequence number (§6.12.13), but OpenBMC and others restart the machine a second time.
 func (s *session) command(ctx context.Context) error {
-	if s.op == Reset || s.op == Cycle {
+	if s.op == Reset || s.op == Cycle || s.op == Shutdown {
 		s.client.WithRetry(0).WithTimeout((commandRetries + 1) * commandTimeout)
 		defer func() { s.client.WithRetry(commandRetries).WithTimeout(commandTimeout) }()
 	}

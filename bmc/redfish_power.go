@@ -25,6 +25,8 @@ var resetTypes = map[Op][]string{
 	Off:   {"ForceOff", "GracefulShutdown", "PushPowerButton"},
 	Reset: {"ForceRestart", "PowerCycle", offAndOn, "GracefulRestart"},
 	Cycle: {"PowerCycle", offAndOn, "ForceRestart"},
+
+	Shutdown: {"GracefulShutdown"}, // the power button could switch a machine on
 }
 
 // offAndOn stands for ForceOff, and then the operation On.
