@@ -20,10 +20,10 @@ type PowerBackend interface {
 
 // PowerRequest is an operation on the BMCs of nodes.
 type PowerRequest struct {
-	Do        string        `json:"do" enum:"status,on,off,reset,cycle,identify,noidentify,nextboot,inspect,ports,bios,log,health,setup" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading"`
+	Do        string        `json:"do" enum:"status,on,off,shutdown,reset,cycle,identify,noidentify,nextboot,inspect,ports,bios,log,health,setup" doc:"operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading"`
 	Interface string        `json:"interface,omitempty" doc:"interface of the nodes with the BMC's address; BMC by default"`
 	Parallel  int           `json:"parallel,omitempty" doc:"maximum number of concurrent connections to BMCs; 128 if 0"`
-	Timeout   time.Duration `json:"timeout,omitempty" doc:"timeout for each BMC in nanoseconds; 20 seconds if 0"`
+	Timeout   time.Duration `json:"timeout,omitempty" doc:"timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0"`
 	DryRun    bool          `json:"dry_run,omitempty" doc:"only list the selected nodes and the addresses of their BMCs"`
 
 	Boot       NextBoot `json:"boot,omitzero" doc:"argument of nextboot"`

@@ -107,7 +107,7 @@ func argumentTakes(c *cobra.Command, args []string) string {
 	switch {
 	case c.Name() == "lpower":
 		if len(args) == 1 || len(args) == 0 && c.Flags().Changed("groups") {
-			return string(bmc.Status + "|" + bmc.On + "|" + bmc.Off + "|" + bmc.Reset + "|" + bmc.Cycle + "|" + bmc.Identify + "|" + bmc.NoIdentify)
+			return string(bmc.Status + "|" + bmc.On + "|" + bmc.Off + "|" + bmc.Shutdown + "|" + bmc.Reset + "|" + bmc.Cycle + "|" + bmc.Identify + "|" + bmc.NoIdentify)
 		}
 		if len(args) == 0 {
 			return takesSelection

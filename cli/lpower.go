@@ -28,7 +28,7 @@ func powerCommand(a *app) *cobra.Command {
 	var groups string
 	var p power
 	c := &cobra.Command{
-		Use:   "lpower [NAME] status|on|off|reset|cycle|identify|noidentify",
+		Use:   "lpower [NAME] status|on|off|shutdown|reset|cycle|identify|noidentify",
 		Short: "Switch nodes on and off through their BMCs, or show the power state",
 		Long: `Switch nodes on and off through their BMCs, show the power state, or switch the
 identification light (with IPMI for 255 seconds).
@@ -40,6 +40,9 @@ of the node. Passwords stay on the heads, and a credential with the role operato
 sufficient. Luna stores the present password of each BMC. After a change of the
 password in a bmcsetup, the old password is used until the node boots and gets the new
 password.
+
+off cuts the power. shutdown asks the operating system to stop, and waits until the
+machine is off: for 5 minutes, or the time in --timeout. shutdown never cuts the power.
 
 Ctrl-C also stops the work on the heads. Operations already sent to a BMC are
 completed.

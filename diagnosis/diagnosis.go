@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -160,6 +161,9 @@ func (n *node) problem() string {
 		}
 		return "sends no reports since " + cmp.Or(n.state.Stage, n.status.Stage)
 	case api.NodeDown:
+		if n.state.Stage == nodestate.StagePowerOn {
+			return "has not booted after the command to start"
+		}
 		return "was up, and does not answer pings"
 	case api.NodeService:
 		return "is in service mode"

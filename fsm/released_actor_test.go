@@ -156,6 +156,8 @@ func (a *storyActor) status(word string) inventory.Status {
 		return inventory.Status{Stage: inventory.StageRequest, Message: inventory.MessageLocalBoot}
 	case "up", "down", "off":
 		return inventory.Status{Up: word == "up", Off: word == "off", UpSince: a.now}
+	case "shutdown":
+		return inventory.Status{Shutdown: a.now}
 	case "restart":
 		return inventory.Status{UpSince: a.now, SwitchedOn: a.now}
 	}

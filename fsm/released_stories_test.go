@@ -29,6 +29,8 @@ func ruleStories() []string {
 		"restart 1s address 1s off 1s script" + diskless + "1s up 1s off" + diskless + "1s up 1s restart" + diskless,
 		diskless + "1s up 1m address restart 1s script -2s restart 3s begin 1s success 1s up -10s restart",
 		diskless + "1s up 2h kexec kexec 1s begin 1s success 2h begin 1s kexec 1s success kexec 2h address kexec",
+		// Shutdowns.
+		diskless + "1s up 1m shutdown 14m down 1s up 1m down 1s up 1s shutdown 1s restart 1s down",
 		// Long boots and long histories.
 		"address 1s script begin write download success 1s up 1s down" + strings.Repeat(" 1s custom", 15) + " success 1s up 1s down 1s up",
 		diskless + "localboot" + strings.Repeat(" 1h"+local+"1m up", 11) + packs + "off drop:4 netboot drop:4",

@@ -43,6 +43,7 @@ const (
 	FormatAccountDates     = 9 // a sync writes the expiry of accounts
 	FormatSharedBMCs       = 9 // nodes can share a BMC
 	FormatBMCSetup         = 9 // the heads change the accounts of BMCs
+	FormatShutdowns        = 9 // the status of a node has the time of a requested shutdown
 	FormatRollouts         = 9 // the heads store the results of canaries
 	FormatImageTests       = 9 // the heads store the results of luna osimage test
 	FormatMicrocode        = 9 // the hardware of a node has its MAC address and the CPUs for the microcode

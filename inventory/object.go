@@ -337,6 +337,9 @@ type Status struct {
 	Off        bool      `json:"off,omitempty"`
 	UpSince    time.Time `json:"up_since,omitzero"`
 	SwitchedOn time.Time `json:"switched_on,omitzero"`
+	// Shutdown is the time at which an administrator has asked the present system to shut down. A report with this field changes
+	// nothing else.
+	Shutdown time.Time `json:"shutdown,omitzero" since:"9"`
 	// Boots has the last boots, the newest last. Only the state machine sets this field.
 	Boots []Boot `json:"boots,omitempty"`
 	// Installed is the image version of the last installation, which may be older than all Boots. It is empty if this
@@ -370,6 +373,10 @@ func bootOrder(stage string) int {
 // of the boot. Reports from different sources contain no problems: the earlier problems remain until a new boot
 // begins. The count of finished boots never decreases. A machine that boots again is not up.
 func (s Status) Replacing(earlier Status) Status {
+	if !s.Shutdown.IsZero() {
+		earlier.Shutdown = s.Shutdown
+		return earlier
+	}
 	if s.Stage == "" {
 		if !earlier.MayRun() && !s.Off && !earlier.Off && s.SwitchedOn.IsZero() {
 			return earlier // the answer came from iPXE or the installer, or the node is booting again
@@ -378,6 +385,10 @@ func (s Status) Replacing(earlier Status) Status {
 		if s.Up || s.Off || !s.SwitchedOn.IsZero() { // a node without answers to pings may still be starting
 			earlier.SwitchedOn = s.SwitchedOn
 		}
+		if !s.SwitchedOn.IsZero() {
+			earlier.Shutdown = time.Time{}
+		}
+		earlier.Off = earlier.Off || earlier.hasShutDown()
 		return earlier
 	}
 	if s.MayRun() && !strings.HasPrefix(s.Stage, "boot.") && s.UpSince.IsZero() {
@@ -389,6 +400,14 @@ func (s Status) Replacing(earlier Status) Status {
 		s.Problems = earlier.Problems
 	}
 	return s
+}
+
+// shutdownTime is the time after the request for a shutdown in which the end of the answers to pings is intended.
+const shutdownTime = 15 * time.Minute
+
+// hasShutDown reports whether the answers to pings have ended because of a requested shutdown. The rule needs no running command.
+func (s Status) hasShutDown() bool {
+	return !s.Up && s.UpSince.After(s.Shutdown) && s.UpSince.Before(s.Shutdown.Add(shutdownTime))
 }
 
 // Lease is the DHCP lease of a machine that is not a node.

@@ -51,6 +51,14 @@ type target struct {
 
 // Power executes an operation on the BMCs of the selected nodes. No event contains a password.
 func (p *Controller) Power(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error {
+	if r.Do == string(bmc.Shutdown) && forward && !r.DryRun {
+		return p.shutdown(ctx, nodes, r, progress)
+	}
+	return p.once(ctx, nodes, r, forward, progress)
+}
+
+// once is Power with a single operation on each BMC.
+func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest, forward bool, progress func(api.JobEvent)) error {
 	op, err := operation(r)
 	if err != nil || r.Parallel < 0 || r.Timeout < 0 {
 		return inventory.Errorf(inventory.KindInvalid, "node", nodes, "%v", cmp.Or(err, errors.New("parallel and timeout cannot be negative")))
@@ -229,8 +237,10 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 		e := event(t, o, p.mesh.Name)
 		e.Power.BMC = p.remember(guards[i], o)
 		progress(e)
+		if o.Err == nil || ctx.Err() == nil {
+			changes.Statuses = append(changes.Statuses, p.switched(t.node, op, o, begin)...)
+		}
 		if o.Err == nil {
-			changes.Statuses = append(changes.Statuses, p.switched(t.node, op, begin)...)
 			p.logins.add(t.node, sighting{inventory.BMCLogin(t.logins[o.Further]), &t.revision})
 		}
 	}
@@ -240,10 +250,16 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 
 // switched returns the records of an operation. A start has the time at which the operation began, because the boot can begin
 // before the answer of the BMC arrives.
-func (p *Controller) switched(n *inventory.Node, op bmc.Op, begin time.Time) []inventory.NodeStatus {
+func (p *Controller) switched(n *inventory.Node, op bmc.Op, o bmc.Outcome, begin time.Time) []inventory.NodeStatus {
 	inv := p.mesh.View()
 	switch {
-	case op == bmc.Off:
+	case op == bmc.On && nodestate.StatusOf(inv, n).Off: // also after an error: the state off would hide a node that cannot start
+		return nodestate.Restart{At: begin}.Records(inv, n)
+	case o.Err != nil:
+		return nil
+	case op == bmc.Shutdown && !o.Verified:
+		return nodestate.Shutdown(inv, n, begin)
+	case op == bmc.Off, op == bmc.Shutdown:
 		return nodestate.SwitchOff(n, p.mesh.Clocks.Now().UTC())
 	case op == bmc.Cycle, op == bmc.Reset, op == bmc.On && !nodestate.StatusOf(inv, n).Up:
 		return nodestate.Restart{At: begin}.Records(inv, n)

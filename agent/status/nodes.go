@@ -101,7 +101,11 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state api.No
 	case api.NodeStalled:
 		r.add(n, state.State, state.Stage, state.Reason)
 	case api.NodeLooping, api.NodeDown:
-		r.add(n, state.State, "", state.Reason)
+		stage := ""
+		if state.Stage == nodestate.StagePowerOn {
+			stage = state.Stage
+		}
+		r.add(n, state.State, stage, state.Reason)
 	case api.NodeBooting:
 		if state.Queued > 0 {
 			r.counts.Queued++

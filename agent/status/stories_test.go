@@ -132,6 +132,12 @@ func (s *story) play(word string) {
 		return
 	case word == "up", word == "down":
 		report = inventory.Status{Up: word == "up", UpSince: s.at}
+	case word == "shutdown":
+		report = inventory.Status{Shutdown: s.at}
+	case word == "off":
+		report = inventory.Status{Off: true, UpSince: s.at}
+	case word == "on":
+		report = inventory.Status{UpSince: s.at.Add(-time.Second), SwitchedOn: s.at}
 	case word == "lpower":
 		report = inventory.Status{SwitchedOn: s.at}
 	case word == "late-lpower": // sent two minutes ago, when the old system was up
@@ -328,4 +334,29 @@ func TestLocalBootIsOneBoot(t *testing.T) {
 			t.Errorf("boots: %+v", boots)
 		}
 	})
+}
+
+func TestShutdownAndWakeUp(t *testing.T) {
+	for name, tt := range map[string]struct{ events, state, problem string }{
+		"the system still runs":     {"1:shutdown", api.NodeUp, ""},
+		"nobody waits for the end":  {"90:shutdown 82:down", api.NodeOff, ""},
+		"late results of pings":     {"9:shutdown 8:off 8:up 7:down", api.NodeOff, ""},
+		"a crash much later":        {"90:shutdown 5:down", api.NodeDown, "down "},
+		"a crash of the next boot":  {"9:shutdown 8:off 7:good 5:down", api.NodeDown, "down "},
+		"the self-test":             {"9:shutdown 8:off 7:on 7:down", api.NodeBooting, ""},
+		"the machine does not wake": {"13:shutdown 12:off 11:on", api.NodeDown, "down power.on"},
+		"short jobs":                {"30:on 29:good 28:shutdown 27:down 20:on 19:good 18:shutdown 17:off 9:on 8:good 7:shutdown 6:down 3:on 2:good", api.NodeUp, ""},
+	} {
+		s := newStory(t, inventory.FormatVersion, "300:good "+tt.events)
+		problem := ""
+		for _, p := range reviewNodes(s.View(), reviewed, nil).list() {
+			problem += p.Kind + " " + p.Stage
+		}
+		if state := s.state().State; state != tt.state || problem != tt.problem {
+			t.Errorf("%s: state %s, problem %q", name, state, problem)
+		}
+		if f := s.finding(); (f.Rule != "" && f.Rule != "booting") != (tt.problem != "") {
+			t.Errorf("%s: luna why finds %+v", name, f)
+		}
+	}
 }

@@ -13,6 +13,14 @@ groups:
           summary: "Nodes in the state {{ $labels.state }}: {{ $value }}."
           command: luna why
 
+      - alert: LunaNodesNotStarted
+        expr: count without (node) (max without (instance) (luna_cluster_node_problem{stage="power.on"})) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes without a boot after the command to start: {{ $value }}."
+          command: luna why
+
       # If no head answers Prometheus, the alert has no label "head".
       - alert: LunaHeadDown
         expr: max without (instance) (luna_peer_up) == 0 or sum without (instance) (up{job=~"luna.*"}) == 0

@@ -37,7 +37,20 @@ tests:
         values: '3x2 1x60'
       - series: 'luna_cluster_osimage_required_copies{job="luna", instance="a", osimage="compute"}'
         values: '2x60'
+      - series: 'luna_cluster_nodes{job="luna", instance="a", state="off"}'
+        values: '7x60'
+      - series: 'luna_cluster_node_problem{job="luna", instance="a", node="n1", state="down", stage="power.on"}'
+        values: '1x60'
+      - series: 'luna_cluster_node_problem{job="luna", instance="b", node="n1", state="down", stage="power.on"}'
+        values: '1x60'
+      - series: 'luna_cluster_node_problem{job="luna", instance="a", node="n2", state="down"}'
+        values: '1x60'
     alert_rule_test:
+      - eval_time: 6m
+        alertname: LunaNodesNotStarted
+        exp_alerts:
+          - exp_labels: {job: luna, severity: warning, state: down, stage: power.on}
+            exp_annotations: {summary: "Nodes without a boot after the command to start: 1.", command: luna why}
       - {eval_time: 2m, alertname: LunaHeadDown}
       - {eval_time: 2m, alertname: LunaQuorumAtRisk}
       - {eval_time: 7m, alertname: LunaNodesFailed}

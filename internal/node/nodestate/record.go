@@ -14,6 +14,8 @@ import (
 const (
 	// StageMACAssigned is the stage after a user has selected the name of the node in the boot menu.
 	StageMACAssigned = "boot.mac_assigned"
+	// StagePowerOn is the stage of a node that is down because no boot has followed its start. No record has this stage.
+	StagePowerOn = "power.on"
 	// MessageService is the message of inventory.StageRequest for a node in service mode.
 	MessageService = "starts a shell instead of an installation"
 	// MessageKexec is the message of inventory.StageRequest for a node whose running system starts the next kernel.
@@ -72,6 +74,14 @@ func hasSameStage(known *inventory.Status, report inventory.Status) bool {
 // SwitchOff returns the records for a node that an administrator has switched off.
 func SwitchOff(n *inventory.Node, at time.Time) []inventory.NodeStatus {
 	return []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Off: true, UpSince: at}}}
+}
+
+// Shutdown returns the records for a node whose system has the request to shut down, or nil.
+func Shutdown(inv *inventory.Inventory, n *inventory.Node, at time.Time) []inventory.NodeStatus {
+	if inv.Format() < inventory.FormatShutdowns {
+		return nil
+	}
+	return []inventory.NodeStatus{{Name: n.Name, Status: inventory.Status{Shutdown: at}}}
 }
 
 // Restart is an intended start or restart of a node, through its BMC or over SSH.

@@ -119,6 +119,9 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		state.Boots = len(boots)
 	case s.Up:
 		set(Up, s.UpSince, "")
+	case !s.UpSince.IsZero() && HasMissedStart(s, r.now):
+		set(Down, s.UpSince, "no boot after the command to start")
+		state.Stage = StagePowerOn
 	case !s.UpSince.IsZero():
 		set(Down, s.UpSince, "no answer to pings")
 	case s.Stage == "" && n.MAC == "":
