@@ -45,6 +45,8 @@ install-client:
 	ln -sf luna $(DESTDIR)$(PREFIX)/bin/lpower
 	ln -sf luna $(DESTDIR)$(PREFIX)/bin/lchroot
 	install -D -t $(LIB)/luna packaging/slurm/slurm-reboot
+	install packaging/slurm/slurm-power $(LIB)/luna/slurm-suspend
+	install packaging/slurm/slurm-power $(LIB)/luna/slurm-resume
 	install -D -m 644 -t $(LIB)/systemd/system packaging/slurm/luna-slurm-reboot.*
 	install -D -m 644 -t $(SHARE)/man/man1 docs/man/*.1
 	gzip -9nf $(SHARE)/man/man1/*.1

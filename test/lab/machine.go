@@ -57,7 +57,7 @@ type MachineConfig struct {
 	SecureBoot bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
-	// Monitor allows [Machine.SetCarrier].
+	// Monitor allows [Machine.SetCarrier] and [Machine.PressPowerButton].
 	Monitor bool
 	// NVMe has the serial numbers of NVMe disks with 4 GiB. A new disk is empty, and keeps its content for a later machine with the same name.
 	NVMe []string

@@ -1,3 +1,3 @@
-// Package slurm follows docs/slurm.md and docs/slurm-reboot.md, with a head in a container. TestPage and TestLateLink have a node
-// in QEMU, and TestReboots has simulated nodes with a real slurmd.
+// Package slurm follows the pages about Slurm, with a head in a container. TestReboots has simulated nodes with a real slurmd. The
+// other tests have a node in QEMU.
 package slurm

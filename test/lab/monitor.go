@@ -18,6 +18,11 @@ func (m *Machine) SetCarrier(ctx context.Context, up bool) error {
 	return nil
 }
 
+// PressPowerButton sends the ACPI event of the power button. The machine needs [MachineConfig.Monitor].
+func (m *Machine) PressPowerButton(ctx context.Context) error {
+	return m.monitor(ctx, `{"execute": "system_powerdown"}`)
+}
+
 // monitor runs a command of the QEMU Machine Protocol.
 func (m *Machine) monitor(ctx context.Context, command string) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", m.file("qmp"))
