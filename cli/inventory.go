@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -98,7 +99,7 @@ func ansibleList(ctx context.Context, s *session) (ansibleInventory, error) {
 			g.Hosts = append(g.Hosts, n.Name)
 		}
 		hostvars[n.Name] = map[string]any{"bmc_ip": false}
-		if ip := n.Interfaces["BMC"].V4; ip.IsValid() {
+		if ip := cmp.Or(n.Interfaces["BMC"].V4, n.Interfaces["BMC"].V6); ip.IsValid() {
 			hostvars[n.Name]["bmc_ip"] = ip
 		}
 	}

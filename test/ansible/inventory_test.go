@@ -50,6 +50,14 @@ func (p *player) inventory(options ...string) listed {
 func inventories(t *testing.T, p *player, h *site.Head) {
 	_, err := h.Luna(t.Context(), "node", "change", "node001", "--tag", "gpu")
 	must(t, err)
+	luna := func(commands ...string) {
+		for _, command := range commands {
+			_, err := h.Luna(t.Context(), strings.Fields(command)...)
+			must(t, err)
+		}
+	}
+	luna("network add six network=fd00:6::/64", "group add six osimage=compute BOOTIF=cluster BMC=six", "node add six1 group=six")
+	defer luna("node delete six1", "group delete six", "network delete six")
 	source := filepath.Join(p.dir, "site.luna.yml")
 	must(t, os.WriteFile(source, []byte("plugin: clustervision.luna.luna\nkeyed_groups:\n  - {prefix: boots, key: luna.osimage}\n"), 0o644))
 	script := p.inventory() // the script in /etc/ansible/hosts
@@ -65,7 +73,7 @@ func inventories(t *testing.T, p *player, h *site.Head) {
 		want["groups.luna"] = append(want["groups.luna"], n.Name)
 		want[n.Group+".groups.luna"] = append(want[n.Group+".groups.luna"], n.Name)
 		var bmc any = false
-		if ip := n.Interfaces["BMC"]["4"]; ip != "" {
+		if ip := n.Interfaces["BMC"]["4"] + n.Interfaces["BMC"]["6"]; ip != "" {
 			bmc = ip
 		}
 		if s, p := script.hostvars[n.Name]["bmc_ip"], plugin.hostvars[n.Name]["bmc_ip"]; s != bmc || p != bmc {

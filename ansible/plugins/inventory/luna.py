@@ -132,7 +132,8 @@ class InventoryModule(BaseInventoryPlugin, Constructable):
             address = own.get("4") or own.get("6")
             if address and self.get_option("addresses"):
                 self.inventory.set_variable(name, "ansible_host", address)
-            self.inventory.set_variable(name, "bmc_ip", (interfaces.get("BMC") or {}).get("4") or False)
+            bmc = interfaces.get("BMC") or {}
+            self.inventory.set_variable(name, "bmc_ip", bmc.get("4") or bmc.get("6") or False)
             self.inventory.set_variable(name, "luna", node)
             for tag in node["tags"] if self.get_option("tags") else []:
                 self.inventory.add_group(tag + "." + TAGS)
