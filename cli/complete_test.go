@@ -164,7 +164,7 @@ func TestComplete(t *testing.T) {
 		"luna osimage change compute -k ":                    "6.1.0-10-amd64 6.1.0-9-amd64",
 		"luna osimage grab compute -H node00":                "node001 node002 node003",
 		"luna network add -N ":                               "",
-		"luna network list -o ":                              "json table yaml",
+		"luna network list -o ":                              "json names table yaml",
 		"luna network show cluster --output y":               "yaml",
 		"luna osimage show compute -o ":                      "json table yaml",
 		"luna group show -o j":                               "json",

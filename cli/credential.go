@@ -164,7 +164,7 @@ issue and revoke credentials. Root on a head needs no credential.`,
 		}),
 	})
 	c.Args = cobra.MaximumNArgs(1)
-	out.list(c)
+	out.list(c, view.FormatNames)
 	f := c.Flags()
 	f.Var(choice{&r.Role, inventory.CredentialRoles}, "role", "role of the owner")
 	f.IntVar(&r.Days, "days", 365, "lifetime in days")

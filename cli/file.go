@@ -74,7 +74,7 @@ func fileList(a *app) *cobra.Command {
 		}),
 	}
 	c.Flags().StringVar(&node, "node", "", "only the files that this node gets")
-	out.list(c)
+	out.list(c, view.FormatNames)
 	return c
 }
 

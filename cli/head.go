@@ -47,7 +47,7 @@ changes of the inventory, and the networks on which each head answers DHCP.`,
 			})
 		}),
 	}
-	out.list(c)
+	out.list(c, view.FormatNames)
 	return c
 }
 

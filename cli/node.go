@@ -89,7 +89,7 @@ are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 			return l.out.print(s.stdout(), machines, func() *view.Table { return view.MachinesTable(machines) })
 		}),
 	}
-	l.out.list(c)
+	l.out.list(c, view.FormatNames)
 	f := c.Flags()
 	f.StringVarP(&l.group, "group", "g", "", "only the nodes of this group")
 	f.BoolVarP(&l.oneLine, "one-line", "1", false, "print one line for each node, with its addresses")

@@ -45,7 +45,7 @@ func listCommand[T any](a *app, object, short string, header []string,
 		Example: "  luna " + object + " list",
 		Args:    noArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			all, err := get(ctx, s, !out.isTable())
+			all, err := get(ctx, s, !out.isTable() && out.format != view.FormatNames)
 			if err != nil {
 				return err
 			}
@@ -58,7 +58,7 @@ func listCommand[T any](a *app, object, short string, header []string,
 			})
 		}),
 	}
-	out.list(c)
+	out.list(c, view.FormatNames)
 	return c
 }
 

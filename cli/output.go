@@ -2,6 +2,7 @@ package cli
 
 import (
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -16,10 +17,10 @@ type output struct {
 	comment bool // print only the comment
 }
 
-// list declares the option --output.
-func (o *output) list(c *cobra.Command) {
+// list declares the option --output, with the usual formats and further ones.
+func (o *output) list(c *cobra.Command, further ...string) {
 	o.format = view.FormatTable
-	c.Flags().VarP(choice{&o.format, view.Formats}, "output", "o", "output format")
+	c.Flags().VarP(choice{&o.format, slices.Concat(view.Formats, further)}, "output", "o", "output format")
 	syntax12.Modern(c, "output")
 }
 
@@ -37,13 +38,15 @@ func (o *output) showObject(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("output", "raw", "comment")
 }
 
-// print writes v as JSON, as YAML, or as the table of asTable.
+// print writes v as JSON, as YAML, as names, or as the table of asTable.
 func (o *output) print(w io.Writer, v any, asTable func() *view.Table) error {
 	switch {
 	case o.raw || o.format == view.FormatJSON:
 		return view.WriteJSON(w, v)
 	case o.format == view.FormatYAML:
 		return view.WriteYAML(w, v)
+	case o.format == view.FormatNames:
+		return view.WriteNames(w, v)
 	}
 	return asTable().Write(w)
 }
