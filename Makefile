@@ -37,7 +37,7 @@ LUNA   ?= bin/luna
 SHARE  := $(DESTDIR)$(PREFIX)/share
 LIB    := $(DESTDIR)$(PREFIX)/lib
 
-install: build install-client install-head ## install everything to $(DESTDIR)$(PREFIX), and agent.yaml to $(DESTDIR)/etc
+install: build install-client install-head ## install everything to $(DESTDIR)$(PREFIX), and the configuration to $(DESTDIR)/etc
 
 # install-client and install-head install the files of the packages luna-client and luna.
 install-client:
@@ -47,6 +47,9 @@ install-client:
 	install -D -t $(LIB)/luna packaging/slurm/slurm-reboot
 	install packaging/slurm/slurm-power $(LIB)/luna/slurm-suspend
 	install packaging/slurm/slurm-power $(LIB)/luna/slurm-resume
+	install -t $(LIB)/luna packaging/clustershell/clustershell-groups
+	install -D -m 644 -t $(DESTDIR)/etc/clustershell/groups.conf.d packaging/clustershell/luna-client.conf
+	sed -i 's,/usr/lib/,$(PREFIX)/lib/,' $(DESTDIR)/etc/clustershell/groups.conf.d/luna-client.conf
 	install -D -m 644 -t $(LIB)/systemd/system packaging/slurm/luna-slurm-reboot.*
 	install -D -m 644 -t $(SHARE)/man/man1 docs/man/*.1
 	gzip -9nf $(SHARE)/man/man1/*.1

@@ -16,6 +16,8 @@ description: |
 
 contents:
   - {src: "${STAGE}/usr", dst: /usr, type: tree, expand: true}
+  # Not of the type config: dpkg would keep the file after a removal, and nodeset -L would fail.
+  - {src: "${STAGE}/etc/clustershell/groups.conf.d/luna-client.conf", dst: /etc/clustershell/groups.conf.d/luna-client.conf, expand: true}
 
 rpm:
   summary: Boot and image the nodes of a cluster, the command line

@@ -20,7 +20,7 @@ fi
 # The first line is the server. The second line has the dependencies in packaging/luna.yaml, and packages that real
 # servers have: a name server, a firewall and tools for tests.
 packages=systemd,systemd-sysv,udev,dbus,openssh-server,python3,python3-apt,iproute2,iputils-ping,procps,sudo,usr-is-merged
-packages=$packages,ca-certificates,curl,ipxe,rsync,zstd,xz-utils,lz4,lzop,man-db,bash-completion,bind9,firewalld,rpm,attr
+packages=$packages,ca-certificates,curl,ipxe,rsync,zstd,xz-utils,lz4,lzop,man-db,bash-completion,bind9,firewalld,rpm,attr,clustershell
 # The suggested packages for luna osimage test.
 packages=$packages,qemu-system-x86,ovmf
 

@@ -52,6 +52,7 @@ func debs(t *testing.T, dist string) {
 		{"Systemd", systemd},
 		{"Service", service},
 		{"PackAndBoot", func(t *testing.T, h head) { packAndBoot(t, h, l, image, deb(t, dist, "2.0.0")) }},
+		{"ClusterShell", clusterShell},
 		{"Restrictions", restrictions},
 		{"WithoutQuorum", func(t *testing.T, h head) { withoutQuorum(t, h, l, tree, dist, deb(t, dist, "2.0.0")) }},
 		{"Upgrade", func(t *testing.T, h head) { upgrade(t, h, deb(t, dist, "2.0.1")) }},
@@ -298,6 +299,7 @@ func remove(t *testing.T, h head, debs []string) {
 		if !strings.Contains(output, "/var/lib/luna is kept") {
 			t.Errorf("dpkg %s does not say that data are kept:\n%s", how, output)
 		}
+		h.run("nodeset", "-L")
 		if h.run("ls", "/var/lib/luna") == "" {
 			t.Errorf("dpkg %s removed the data", how)
 		}
