@@ -351,6 +351,25 @@ components:
         - known
         - pending
       type: object
+    BMCEvent:
+      additionalProperties: false
+      properties:
+        id:
+          description: ID in the log
+          type: string
+        message:
+          type: string
+        severity:
+          description: OK, Warning or Critical
+          type: string
+        time:
+          description: time by the clock of the BMC
+          format: date-time
+          type: string
+      required:
+        - id
+        - message
+      type: object
     BMCFacts:
       additionalProperties: false
       properties:
@@ -394,6 +413,29 @@ components:
       required:
         - id
         - mac
+      type: object
+    BMCReading:
+      additionalProperties: false
+      properties:
+        bios:
+          additionalProperties:
+            type: string
+          description: settings of the firmware, without passwords
+          type: object
+        events:
+          description: newest events, the oldest first; for a critical health, the newest critical event
+          items:
+            $ref: "#/components/schemas/BMCEvent"
+          type:
+            - array
+            - "null"
+        health:
+          description: worst health of the system and its chassis
+          enum:
+            - OK
+            - Warning
+            - Critical
+          type: string
       type: object
     BMCReport:
       additionalProperties: false
@@ -3715,11 +3757,17 @@ components:
             - "on"
             - "off"
           type: string
+        reading:
+          $ref: "#/components/schemas/BMCReading"
+          description: result of the operations bios, log and health
         setup:
           $ref: "#/components/schemas/BMCSetupReport"
           description: result of a successful setup
         silent:
           description: the operation failed because the BMC did not answer
+          type: boolean
+        slow:
+          description: "with silent: the BMC has answered at first, and the time has run out"
           type: boolean
         verified:
           description: the power state shows the effect of the operation; false if the BMC has only accepted the operation
@@ -5592,19 +5640,23 @@ paths:
                   $ref: "#/components/schemas/NextBoot"
                   description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading
                   enum:
                     - status
                     - "on"
                     - "off"
+                    - shutdown
                     - reset
                     - cycle
                     - identify
                     - noidentify
                     - nextboot
-                    - setup
                     - inspect
                     - ports
+                    - bios
+                    - log
+                    - health
+                    - setup
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -5623,7 +5675,7 @@ paths:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
                 timeout:
-                  description: timeout for each BMC in nanoseconds; 20 seconds if 0
+                  description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
                   format: int64
                   type: integer
               required:
@@ -7730,19 +7782,23 @@ paths:
                   $ref: "#/components/schemas/NextBoot"
                   description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading
                   enum:
                     - status
                     - "on"
                     - "off"
+                    - shutdown
                     - reset
                     - cycle
                     - identify
                     - noidentify
                     - nextboot
-                    - setup
                     - inspect
                     - ports
+                    - bios
+                    - log
+                    - health
+                    - setup
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -7761,7 +7817,7 @@ paths:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
                 timeout:
-                  description: timeout for each BMC in nanoseconds; 20 seconds if 0
+                  description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
                   format: int64
                   type: integer
               required:
@@ -7965,19 +8021,23 @@ paths:
                   $ref: "#/components/schemas/NextBoot"
                   description: argument of nextboot
                 do:
-                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish
+                  description: operation; identify and noidentify switch the identification light; inspect and ports read facts and network ports over Redfish; bios, log and health return a reading
                   enum:
                     - status
                     - "on"
                     - "off"
+                    - shutdown
                     - reset
                     - cycle
                     - identify
                     - noidentify
                     - nextboot
-                    - setup
                     - inspect
                     - ports
+                    - bios
+                    - log
+                    - health
+                    - setup
                   type: string
                 dry_run:
                   description: only list the selected nodes and the addresses of their BMCs
@@ -7996,7 +8056,7 @@ paths:
                   $ref: "#/components/schemas/BMCSetupOptions"
                   description: arguments of the operation setup, which has its own route
                 timeout:
-                  description: timeout for each BMC in nanoseconds; 20 seconds if 0
+                  description: timeout for each BMC in nanoseconds; 20 seconds if 0. For shutdown, the wait until the machines are off; 5 minutes if 0
                   format: int64
                   type: integer
               required:
