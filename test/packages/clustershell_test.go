@@ -10,7 +10,7 @@ import (
 
 // clusterShell verifies the group sources without any configuration. The group compute has node001.
 func clusterShell(t *testing.T, h head) {
-	h.run("sh", "-euc", `luna group add login osimage=compute; luna group add empty osimage=compute
+	h.run("sh", "-euc", `luna group add login osimage=compute BOOTIF=cluster; luna group add empty osimage=compute BOOTIF=cluster
 		luna node add 'login[1-3]' group=login; luna node set 'login[1-2]' tags=gpu,rack1`)
 	page := labtest.CodeBlocks(t, source+"/docs/parallel-shells.md", "ClusterShell", 1)[0]
 	for command, want := range map[string]string{
