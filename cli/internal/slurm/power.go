@@ -57,7 +57,7 @@ func (s Saver) Resume(ctx context.Context, names []string) error {
 	return missing(names, slices.Concat(started, restarted), "resumed")
 }
 
-// restart returns the nodes that it has seen off, and has switched on.
+// restart switches the nodes off and on, and returns the successful nodes.
 func (s Saver) restart(ctx context.Context, names []string) []string {
 	awaited := s.awaited(ctx, names)
 	off := s.do(ctx, awaited, api.PowerRequest{Do: "shutdown", Timeout: graceTime})
