@@ -54,6 +54,11 @@ func (a *Consoles) Open(ctx context.Context, t Target, take bool, output func([]
 	if err != nil {
 		return nil, err
 	}
+	return a.attach(ctx, s, take, output, ended)
+}
+
+// attach makes a console of a session. After an error, the session is closed.
+func (a *Consoles) attach(ctx context.Context, s *session, take bool, output func([]byte), ended func(error)) (*Console, error) {
 	a.mu.Lock()
 	own, exists := a.abandoned[s.addr()]
 	a.mu.Unlock()
