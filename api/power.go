@@ -105,7 +105,7 @@ func bmcOf(inv *inventory.Inventory, n *inventory.Node, secrets bool) BMC {
 	if !known {
 		login = setup
 	}
-	b.User, b.Password, b.Known, b.Pending = login.User, login.Password, known, n.SetupBMC && login != setup
+	b.User, b.Password, b.Known, b.Pending = login.User, login.Password, known, n.SetupBMC && !inv.SharesBMC(n) && login != setup
 	b.Password = masked(b.Password, secrets)
 	return b
 }

@@ -26,6 +26,9 @@ type BMCReport struct {
 	IPMI        bool                `json:"ipmi,omitempty" doc:"the BMC also works with IPMI"`
 	Facts       *inventory.BMCFacts `json:"facts,omitempty" doc:"result of the operations inspect and ports"`
 	Ports       []BMCPort           `json:"ports,omitempty" doc:"result of the operation ports"`
+
+	HostKey       string `json:"host_key,omitempty" doc:"fingerprint of the SSH host key at the last connection to the console"`
+	PinnedHostKey string `json:"pinned_host_key,omitempty" doc:"fingerprint of the only SSH host key that gets a password"`
 }
 
 // BMCPort is an Ethernet port of a machine, as its BMC reports the port.
@@ -62,5 +65,10 @@ func (c *Client) BMCFacts(ctx context.Context, nodes string) (map[string]invento
 
 // AcceptCertificates pins certificates of BMCs. The map has SHA-256 fingerprints by the name of the node.
 func (c *Client) AcceptCertificates(ctx context.Context, certificates map[string]string) (Written, error) {
-	return fetch[Written](ctx, c, "POST", "/v1/bmc-certificates", inventory.AcceptCertificates{Certificates: certificates})
+	return c.AcceptBMCKeys(ctx, inventory.AcceptCertificates{Certificates: certificates})
+}
+
+// AcceptBMCKeys pins certificates and SSH host keys of BMCs.
+func (c *Client) AcceptBMCKeys(ctx context.Context, keys inventory.AcceptCertificates) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/bmc-certificates", keys)
 }

@@ -23,7 +23,7 @@ func nodeConsole(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:   "console NAME",
 		Short: "Connect to the serial console of a node",
-		Long: `Connect to the serial console of a node over its BMC (serial over LAN). The command
+		Long: `Connect to the serial console of a node over its BMC (IPMI or SSH). The command
 needs a credential with the role admin. Several users can use the same console.
 
 To end the session, type ~. at the beginning of a line. In a session of ssh, type ~~.
@@ -35,7 +35,7 @@ whose group has console=yes, also if the node has failed. In other groups, Luna 
 to the BMC only while users are connected.
 
 A BMC accepts one console session. If another program has the session, for example
-ipmitool, the command is refused. --take ends the session of the program.`,
+ipmitool, the command is refused. --take ends the session of the program (only IPMI).`,
 		Example: `  luna node console node001
   luna node console node001 --lines 200
   luna group set compute console=yes`,

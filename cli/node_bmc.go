@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/inventory"
 )
 
 func nodeBMC(a *app) *cobra.Command {
@@ -31,6 +32,7 @@ BMCs of these groups. --log prints the newest 20 events, also over IPMI.
 Luna pins the certificate of a BMC at the first contact, and sends no password to a BMC
 with another certificate. --accept-certificate prints the fingerprints of the changed
 certificates, asks for a confirmation, and pins them. The option needs the role admin.
+The option also accepts a changed SSH host key that luna node console has reported.
 
 After a failed login, Luna pauses this login, so that the BMC does not lock the account.
 --retry ends the pause.
@@ -128,13 +130,21 @@ func printFailures(s *session, results []api.PowerResult) error {
 
 // acceptCertificates pins exactly the certificates that the user has seen.
 func acceptCertificates(ctx context.Context, s *session, out *output, results []api.PowerResult, yes bool) error {
-	changed, certificates := []api.PowerResult{}, map[string]string{}
+	changed := []api.PowerResult{}
+	keys := inventory.AcceptCertificates{Certificates: map[string]string{}, HostKeys: map[string]string{}}
 	for i, r := range results {
 		if r.BMC == nil {
 			continue
 		}
-		if results[i].Error = ""; r.BMC.Certificate != r.BMC.Pinned {
-			changed, certificates[r.Node] = append(changed, results[i]), r.BMC.Certificate
+		results[i].Error = ""
+		if r.BMC.Certificate != r.BMC.Pinned {
+			keys.Certificates[r.Node] = r.BMC.Certificate
+		}
+		if r.BMC.HostKey != r.BMC.PinnedHostKey {
+			keys.HostKeys[r.Node] = r.BMC.HostKey
+		}
+		if keys.Certificates[r.Node] != "" || keys.HostKeys[r.Node] != "" {
+			changed = append(changed, results[i])
 		}
 	}
 	if len(changed) == 0 && out.isTable() {
@@ -148,7 +158,7 @@ func acceptCertificates(ctx context.Context, s *session, out *output, results []
 				return err
 			}
 		}
-		if err := s.done(s.AcceptCertificates(ctx, certificates)); err != nil {
+		if err := s.done(s.AcceptBMCKeys(ctx, keys)); err != nil {
 			return err
 		}
 	}

@@ -24,7 +24,16 @@ func acceptCertificates(tx *inventory.Tx, c inventory.AcceptCertificates) error 
 		n = tx.BMCOwner(n)
 		forgetFactoryChange(tx, n)
 		// The BMC may be new. The facts and the refusals of the old BMC are then invalid.
-		tx.Put(&inventory.RedfishState{Node: n.ID, Certificate: c.Certificates[name], Only: tx.Redfish(n.ID).Only})
+		tx.Put(&inventory.RedfishState{Node: n.ID, Certificate: c.Certificates[name], Only: tx.Redfish(n.ID).Only, SSH: tx.Redfish(n.ID).SSH})
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.HostKeys)) {
+		n, ok := tx.Node(name)
+		if !ok {
+			return inventory.NotFound("node", name)
+		}
+		s := tx.Redfish(tx.BMCOwner(n).ID)
+		s.SSH = inventory.SSHState{Pinned: c.HostKeys[name], Presented: c.HostKeys[name]}
+		tx.Put(&s)
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ const (
 	FormatRepeatedProbes   = 9 // all heads repeat the DHCP request of luna doctor
 	FormatRestartsOverSSH  = 9 // reports and answers to pings can arrive before or after the record of a restart
 	FormatAccountDates     = 9 // a sync writes the expiry of accounts
+	FormatSSHConsoles      = 9 // the heads store the SSH host keys of BMCs
 	FormatSharedBMCs       = 9 // nodes can share a BMC
 	FormatBMCSetup         = 9 // the heads change the accounts of BMCs
 	FormatShutdowns        = 9 // the status of a node has the time of a requested shutdown

@@ -22,6 +22,9 @@ type BMCSettings struct {
 	InitialUser     string `json:"initial_user" maxLength:"16" since:"8" doc:"user of a BMC that Luna has not configured yet, such as the user of the vendor"`
 	InitialPassword string `json:"initial_password" maxLength:"20" secret:"true" since:"8" doc:"password of the initial_user"`
 	KeepIPMI        bool   `json:"keep_ipmi" since:"8" doc:"nodes do not enable IPMI over LAN and serial over LAN in their BMCs"`
+
+	ConsoleCommand string `json:"console_command" maxLength:"200" since:"9" doc:"command in the SSH shell of a BMC without IPMI that opens the serial console; {system} is the ID of the Redfish system; by default as the BMC announces"`
+	ConsolePort    int    `json:"console_port" minimum:"0" maximum:"65535" since:"9" doc:"SSH port of the serial console; 0: 22 with a console_command, and else as the BMC announces"`
 }
 
 // DefaultBMCSettings are the settings of a new bmcsetup, as in Luna 1.2. There is no default password.

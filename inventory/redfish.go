@@ -19,6 +19,15 @@ type RedfishState struct {
 	// few failed logins, so all heads need the list.
 	Refused []RefusedLogin `json:"refused,omitempty"`
 	Facts   *BMCFacts      `json:"facts,omitempty"`
+	SSH     SSHState       `json:"ssh,omitzero" since:"9"`
+}
+
+// SSHState is the knowledge of the heads about the SSH server of a BMC, which provides the serial console.
+type SSHState struct {
+	// Pinned is the fingerprint of the only host key that gets a password. Presented is the fingerprint from the last contact.
+	Pinned    string       `json:"pinned,omitempty"`
+	Presented string       `json:"presented,omitempty"`
+	Refused   RefusedLogin `json:"refused,omitzero"`
 }
 
 // RefusedLogin is a login that a Redfish service has refused.
@@ -49,10 +58,13 @@ func (inv *Inventory) Redfish(node ID) RedfishState {
 	return RedfishState{Node: node}
 }
 
-// Merge returns the state after a newer contact. The first certificate stays.
+// Merge returns the state after a newer contact. The first certificate and the first host key stay.
 func (s RedfishState) Merge(newer RedfishState) RedfishState {
 	if s.Certificate != "" {
 		newer.Certificate = s.Certificate
+	}
+	if s.SSH.Pinned != "" {
+		newer.SSH.Pinned = s.SSH.Pinned
 	}
 	if newer.Facts == nil || s.Facts != nil && newer.Facts.Time.Before(s.Facts.Time) {
 		newer.Facts = s.Facts
@@ -74,9 +86,10 @@ type RecordRedfish struct {
 
 func (c RecordRedfish) Validate() error { return nil }
 
-// AcceptCertificates replaces the pinned certificates of BMCs.
+// AcceptCertificates replaces the pinned certificates and host keys of BMCs.
 type AcceptCertificates struct {
-	Certificates map[string]string `json:"certificates"` // SHA-256 fingerprints, by the name of the node
+	Certificates map[string]string `json:"certificates"`                  // SHA-256 fingerprints, by the name of the node
+	HostKeys     map[string]string `json:"host_keys,omitempty" since:"9"` // fingerprints of SSH host keys, by the name of the node
 }
 
 func (c AcceptCertificates) Validate() error {
@@ -85,7 +98,15 @@ func (c AcceptCertificates) Validate() error {
 			return invalid("node", node, "the fingerprint of a certificate has 64 hexadecimal digits in lower case (SHA-256), but got %q", c.Certificates[node])
 		}
 	}
+	for _, node := range slices.Sorted(maps.Keys(c.HostKeys)) {
+		if !keyFingerprint.MatchString(c.HostKeys[node]) {
+			return invalid("node", node, "the fingerprint of a host key has the format of `ssh-keygen -l` (SHA256:...), but got %q", c.HostKeys[node])
+		}
+	}
 	return nil
 }
 
-var fingerprint = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var (
+	fingerprint    = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	keyFingerprint = regexp.MustCompile(`^SHA256:[0-9A-Za-z+/]{43}$`)
+)

@@ -28,8 +28,10 @@ const (
 	updateInterval = time.Second
 	// connectTimeout bounds a connection attempt. Heads wait 15 s for the answer of another head.
 	connectTimeout = 10 * time.Second
-	// onlyRedfishTimeout replaces connectTimeout for a BMC that did not work with IPMI at the last contact.
-	onlyRedfishTimeout = 3 * time.Second
+	// sshTimeout replaces connectTimeout in the background, for the two logins over Redfish and SSH.
+	sshTimeout = 45 * time.Second
+	// freshTimeout bounds the wait for the last change of a user, such as an accepted host key.
+	freshTimeout = time.Second
 	// maxConnecting limits the concurrent connection attempts.
 	maxConnecting = 128
 	// firstRetry and maxRetry bound the time between two connection attempts.
@@ -41,9 +43,10 @@ const (
 
 // Console provides the serial consoles of the nodes.
 type Console struct {
-	mesh *mesh.Mesh
-	bmcs *bmc.Consoles
-	held holdings // only for update
+	mesh  *mesh.Mesh
+	bmcs  *bmc.Consoles
+	power *power.Controller
+	held  holdings // only for update
 
 	mu      sync.Mutex
 	ports   map[inventory.ID]*port // by node
@@ -51,9 +54,12 @@ type Console struct {
 }
 
 // New returns a Console. The caller must call Run.
-func New(m *mesh.Mesh) (*Console, error) {
+func New(m *mesh.Mesh) (*Console, error) { return NewWith(m, power.New(m, power.NewLogins(m))) }
+
+// NewWith is like New. The Console shares the pinned keys and the refused logins with a Controller.
+func NewWith(m *mesh.Mesh, p *power.Controller) (*Console, error) {
 	bmcs, err := bmc.NewConsoles()
-	return &Console{mesh: m, bmcs: bmcs, ports: map[inventory.ID]*port{}, streams: map[io.Closer]struct{}{}}, err
+	return &Console{mesh: m, bmcs: bmcs, power: p, ports: map[inventory.ID]*port{}, streams: map[io.Closer]struct{}{}}, err
 }
 
 // Run keeps the connections to the BMCs until ctx ends.
@@ -72,6 +78,9 @@ func (c *Console) Run(ctx context.Context) error {
 	c.mu.Lock()
 	streams := c.streams
 	c.streams = nil
+	for _, p := range c.ports {
+		p.release(time.Now())
+	}
 	c.mu.Unlock()
 	for s := range streams {
 		s.Close()
@@ -95,6 +104,7 @@ func (c *Console) update(ctx context.Context, connecting *errgroup.Group) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, p := range c.ports {
+		p.checkRoute(inv, id)
 		held := c.held.nodes[id]
 		if held && !p.due(now) {
 			continue
@@ -114,7 +124,7 @@ func (c *Console) update(ctx context.Context, connecting *errgroup.Group) {
 			connecting.TryGo(func() error {
 				// A new holder takes the console from another client, because the client is probably a head that has failed. If a
 				// client takes the console later, the holder waits until the client ends its session.
-				_ = c.connect(ctx, inv, n, p, held && p.first()) // the port has the error, and update tries again
+				_ = c.connect(ctx, inv, n, p, attempt{take: held && p.first(), background: true}) // the port has the error, and update tries again
 				return nil
 			})
 		}
@@ -133,9 +143,19 @@ func (c *Console) port(node inventory.ID) *port {
 	return p
 }
 
+// attempt has the options of a connection attempt.
+type attempt struct {
+	take       bool // end the session of another client
+	background bool // no user has asked for the attempt
+}
+
 // connect connects a port with the BMC, unless the port has a connection.
-func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inventory.Node, p *port, take bool) error {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inventory.Node, p *port, a attempt) error {
+	timeout := connectTimeout
+	if a.background && c.power.UsesSSH(n) {
+		timeout = sshTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select {
 	case p.connecting <- struct{}{}:
@@ -146,35 +166,26 @@ func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inve
 	if p.connected() {
 		return nil
 	}
-	target, err := power.BMC(inv, n)
-	if err != nil { // not in the log: all nodes of a group have the same problem
+	if _, err := power.BMC(inv, n); err != nil { // not in the log: all nodes of a group have the same problem
 		p.failed(err)
 		return err
 	}
-	onlyRedfish := inv.Redfish(n.ID).Only
-	if onlyRedfish {
-		ctx, cancel = context.WithTimeout(ctx, onlyRedfishTimeout)
-		defer cancel()
-	}
-	session, err := c.bmcs.Open(ctx, target, take, p.receive, func(err error) {
+	r := routeOf(inv, n)
+	ended := func(err error) {
 		c.mesh.Log.Info("console disconnected", "node", n.Name, "err", err)
 		p.failed(err)
-	})
-	if errors.Is(err, bmc.ErrNoAnswer) && onlyRedfish {
-		err = errors.New("the BMC answers only Redfish, and consoles need IPMI over LAN: enable it in the BMC, or use the web page of the BMC")
-	} else if errors.Is(err, bmc.ErrNoAnswer) {
-		err = fmt.Errorf("%w (consoles need IPMI over LAN)", err)
 	}
+	session, err := c.power.Connect(ctx, c.bmcs, n, bmc.ConsoleRequest{Take: a.take, Route: r.ssh, Output: p.receive, Ended: ended}, a.background)
 	if err != nil {
 		if p.failed(err) {
 			c.mesh.Log.Warn("console not connected", "node", n.Name, "err", err)
 		}
 		return err
 	}
-	p.start(session)
+	p.start(session, r)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ports[n.ID] != p { // update has removed the port during the attempt
+	if c.ports[n.ID] != p || c.streams == nil { // update has removed the port during the attempt, or Run has ended
 		p.release(time.Now())
 	}
 	return nil
@@ -183,13 +194,16 @@ func (c *Console) connect(ctx context.Context, inv *inventory.Inventory, n *inve
 // OpenConsole connects a user with the serial console of a node. With take, OpenConsole ends the session of a program
 // that is not Luna. With forward, the head that holds the console answers.
 func (c *Console) OpenConsole(ctx context.Context, node string, take, forward bool) (io.ReadWriteCloser, error) {
+	waiting, cancel := context.WithTimeout(ctx, freshTimeout)
+	defer cancel()
+	_ = c.mesh.Fresh(waiting) // without a leader, the state of the local head decides
 	inv := c.mesh.View()
 	n, ok := inv.Node(node)
 	if !ok {
 		return nil, inventory.NotFound("node", node)
 	}
 	g, _ := inv.GroupByID(n.Group)
-	if head, ok := inv.Head(holder(n.ID, c.candidates(inv, g))); ok && forward && head.Name != c.mesh.Name {
+	if head, ok := inv.Head(holder(inv.BMCOwner(n).ID, c.candidates(inv, g))); ok && forward && head.Name != c.mesh.Name {
 		remote, err := c.mesh.ClientOf(head).OpenConsoleThere(ctx, node, take)
 		if err != nil {
 			return nil, err
@@ -197,8 +211,14 @@ func (c *Console) OpenConsole(ctx context.Context, node string, take, forward bo
 		return c.track(remote)
 	}
 	p := c.port(n.ID)
+	p.checkRoute(inv, n.ID)
 	u := p.attach()
-	if err := c.connect(ctx, inv, n, p, take); err != nil {
+	start := time.Now()
+	err := c.connect(ctx, inv, n, p, attempt{take: take})
+	isSlow := time.Since(start) >= connectTimeout && c.power.UsesSSH(n)
+	if err != nil && isSlow { // the user waits for an attempt with more time
+		p.failed(errors.New("the BMC is slow"))
+	} else if err != nil {
 		u.Close()
 		kind, advice := inventory.KindUnavailable, ""
 		if errors.Is(err, bmc.ErrConsoleInUse) {

@@ -35,7 +35,8 @@ func (c *Console) candidates(inv *inventory.Inventory, g *inventory.Group) []str
 }
 
 // holder returns the head that holds the console of a node, by a rendezvous hash: each head computes the same holder
-// without messages, and only the consoles of a failed head move.
+// without messages, and only the consoles of a failed head move. The nodes of a shared BMC use the ID of the owner,
+// so that one head counts their refused logins.
 func holder(node inventory.ID, heads []string) (name string) {
 	var highest [sha256.Size]byte
 	for _, h := range heads {
@@ -70,7 +71,7 @@ func (h *holdings) update(inv *inventory.Inventory, candidates map[inventory.ID]
 	h.inv, h.candidates = inv, candidates
 	for _, id := range changed {
 		delete(h.nodes, id)
-		if n, ok := inv.NodeByID(id); ok && holder(id, candidates[n.Group]) == head {
+		if n, ok := inv.NodeByID(id); ok && holder(inv.BMCOwner(n).ID, candidates[n.Group]) == head {
 			h.nodes[id], held = true, append(held, id)
 		}
 	}

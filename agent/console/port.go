@@ -17,6 +17,8 @@ const (
 	maxPending = 1024
 	// inputPause is the time between two attempts to send input to a BMC with a full buffer.
 	inputPause = 50 * time.Millisecond
+	// shortSession is the time in which the end of a session over SSH can be a late refusal of the command.
+	shortSession = 10 * time.Second
 )
 
 // port is the serial port of a node on the local head.
@@ -26,9 +28,11 @@ type port struct {
 	mu      sync.Mutex
 	history history
 	users   map[*user]struct{}
-	session *bmc.Console // nil without a connection
-	err     error        // of the last connection or attempt
-	held    bool         // the port had a connection since the local head needs the port
+	session bmc.Serial // nil without a connection
+	route   route      // of the session
+	since   time.Time  // start of the session
+	err     error      // of the last connection or attempt
+	held    bool       // the port had a connection since the local head needs the port
 	retry   time.Duration
 	next    time.Time // of the next attempt
 }
@@ -65,13 +69,13 @@ func (p *port) first() bool {
 }
 
 // start uses a new session, unless the session has already ended.
-func (p *port) start(s *bmc.Console) {
+func (p *port) start(s bmc.Serial, r route) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if s.Closed() {
 		return
 	}
-	p.session, p.retry, p.held = s, 0, true
+	p.session, p.route, p.since, p.held = s, r, time.Now(), true
 	if p.err != nil {
 		p.tell("connected again")
 	}
@@ -84,6 +88,9 @@ func (p *port) failed(err error) bool {
 	defer p.mu.Unlock()
 	if p.session != nil && !p.session.Closed() { // the error is from an older session
 		return false
+	}
+	if p.session != nil && (!isSSH(p.session) || time.Since(p.since) > shortSession) {
+		p.retry = 0
 	}
 	known := p.err != nil && p.err.Error() == err.Error()
 	p.session, p.err = nil, err

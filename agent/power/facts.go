@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -191,6 +192,9 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 		if o.Err == nil && o.Redfish { // the next operation starts with the accepted login
 			s.Refused = nil
 		}
+		if g.retry {
+			s.SSH.Refused = inventory.RefusedLogin{}
+		}
 	})
 	p.services.update(g.machine.ID, func(s *inventory.RedfishState) {
 		if report.Facts != nil && isNews(s.Facts, *report.Facts) {
@@ -204,6 +208,8 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 		p.inquiries.forget(g.machine.ID)
 	}
 	report.Pinned, report.IPMI = state.Certificate, o.Err == nil && !o.Redfish
+	report.HostKey = cmp.Or(state.SSH.Presented, state.SSH.Pinned)
+	report.PinnedHostKey = state.SSH.Pinned
 	return report
 }
 

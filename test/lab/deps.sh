@@ -24,6 +24,7 @@ set -eu
 # openipmi                      ipmi_sim, a simulated BMC (test/lab/bmcsim)
 # ipmitool                      IPMI client; the installer runs ipmitool too
 # python3-sushy, redfishtool    Redfish clients that check the simulator (test/lab/redfishsim)
+# dropbear-bin                  SSH server of a simulated BMC
 # snmpd                         SNMP server of simulated switches
 # bind9, bind9-utils
 # isc-dhcp-server               servers that load the exported configuration
@@ -55,7 +56,7 @@ build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
 zstd acl attr fdisk libcap2-bin cpio aria2 openipmi ipmitool python3-sushy redfishtool bash-completion zsh fish groff-base
-bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd
+bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd dropbear-bin
 rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 squashfs-tools busybox
 curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
 ifupdown network-manager netplan.io

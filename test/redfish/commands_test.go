@@ -50,7 +50,7 @@ func TestCommands(t *testing.T) {
 		t.Errorf("the BMC has %+v", got)
 	}
 	r.fails(0, "lpower node003 status --timeout 1s", "the BMC does not answer")
-	r.fails(0, "luna node console node001", "the BMC answers only Redfish, and consoles need IPMI over LAN")
+	r.fails(0, "luna node console node001", "announces no console over SSH: set the console_command")
 
 	// A new certificate gets no password from any head, until an administrator accepts the certificate.
 	old := s.Fingerprint()

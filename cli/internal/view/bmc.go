@@ -49,7 +49,12 @@ func BMCFactsTable(results []api.PowerResult) *Table {
 func CertificatesTable(results []api.PowerResult) *Table {
 	t := &Table{Header: []string{"Node", "Address", "Certificates (SHA-256)"}}
 	for _, r := range results {
-		t.Add(r.Node, r.Address.String(), "old "+r.BMC.Pinned+"\nnew "+r.BMC.Certificate)
+		if r.BMC.Certificate != r.BMC.Pinned {
+			t.Add(r.Node, r.Address.String(), "old "+r.BMC.Pinned+"\nnew "+r.BMC.Certificate)
+		}
+		if r.BMC.HostKey != r.BMC.PinnedHostKey {
+			t.Add(r.Node, r.Address.String(), "old SSH host key "+r.BMC.PinnedHostKey+"\nnew SSH host key "+r.BMC.HostKey)
+		}
 	}
 	return t
 }
