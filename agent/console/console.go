@@ -37,6 +37,8 @@ const (
 	// firstRetry and maxRetry bound the time between two connection attempts.
 	firstRetry = 2 * time.Second
 	maxRetry   = 2 * time.Minute
+	// maxUserRetry replaces maxRetry while a user waits.
+	maxUserRetry = 4 * time.Second
 	// keepTime is how long the lines of a console without a connection stay in memory.
 	keepTime = 24 * time.Hour
 )

@@ -95,6 +95,9 @@ func (p *port) failed(err error) bool {
 	known := p.err != nil && p.err.Error() == err.Error()
 	p.session, p.err = nil, err
 	p.retry = min(max(2*p.retry, firstRetry), maxRetry)
+	if len(p.users) > 0 {
+		p.retry = min(p.retry, maxUserRetry)
+	}
 	p.next = time.Now().Add(p.retry)
 	if !known {
 		p.tell(err.Error() + "; Luna tries again")
