@@ -7,6 +7,10 @@ components:
           additionalProperties:
             type: string
           type: object
+        host_keys:
+          additionalProperties:
+            type: string
+          type: object
       required:
         - certificates
       type: object
@@ -446,11 +450,17 @@ components:
         facts:
           $ref: "#/components/schemas/BMCFacts"
           description: result of the operations inspect and ports
+        host_key:
+          description: fingerprint of the SSH host key at the last connection to the console
+          type: string
         ipmi:
           description: the BMC also works with IPMI
           type: boolean
         pinned:
           description: fingerprint of the only certificate that gets a password
+          type: string
+        pinned_host_key:
+          description: fingerprint of the only SSH host key that gets a password
           type: string
         ports:
           description: result of the operation ports
@@ -471,6 +481,16 @@ components:
           type:
             - string
             - "null"
+        console_command:
+          description: command in the SSH shell of a BMC without IPMI that opens the serial console; {system} is the ID of the Redfish system; by default as the BMC announces
+          maxLength: 200
+          type: string
+        console_port:
+          description: "SSH port of the serial console; 0: 22 with a console_command, and else as the BMC announces"
+          format: int64
+          maximum: 65535
+          minimum: 0
+          type: integer
         initial_password:
           description: password of the initial_user
           maxLength: 20
@@ -518,6 +538,8 @@ components:
         - initial_user
         - initial_password
         - keep_ipmi
+        - console_command
+        - console_port
       type: object
     BMCSetup:
       additionalProperties: false
@@ -527,6 +549,16 @@ components:
           type:
             - string
             - "null"
+        console_command:
+          description: command in the SSH shell of a BMC without IPMI that opens the serial console; {system} is the ID of the Redfish system; by default as the BMC announces
+          maxLength: 200
+          type: string
+        console_port:
+          description: "SSH port of the serial console; 0: 22 with a console_command, and else as the BMC announces"
+          format: int64
+          maximum: 65535
+          minimum: 0
+          type: integer
         initial_password:
           description: password of the initial_user
           maxLength: 20
@@ -577,6 +609,8 @@ components:
         - initial_user
         - initial_password
         - keep_ipmi
+        - console_command
+        - console_port
       type: object
     BMCSetupOptions:
       additionalProperties: false

@@ -214,6 +214,12 @@ options:
   keep_ipmi:
     description: "Nodes do not enable IPMI over LAN and serial over LAN in their BMCs."
     type: bool
+  console_command:
+    description: "Command in the SSH shell of a BMC without IPMI that opens the serial console; {system} is the ID of the Redfish system; by default as the BMC announces."
+    type: str
+  console_port:
+    description: "SSH port of the serial console; 0: 22 with a console_command, and else as the BMC announces."
+    type: int
 """
 
     GROUP = r"""

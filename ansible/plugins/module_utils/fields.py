@@ -83,6 +83,8 @@ FIELDS = {
         "initial_user": ("str", False, False),
         "initial_password": ("str", False, True),
         "keep_ipmi": ("bool", False, False),
+        "console_command": ("str", False, False),
+        "console_port": ("int", False, False),
     },
     "group": {
         "osimage": ("str", False, False),
