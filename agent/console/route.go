@@ -17,7 +17,7 @@ type route struct {
 func routeOf(inv *inventory.Inventory, n *inventory.Node) route {
 	r := route{addresses: inv.BMCAddresses(n), system: n.BMCSystem}
 	if b, ok := inv.BMCSetupOf(n); ok {
-		r.ssh = bmc.SSHRoute{Port: uint16(b.ConsolePort), Command: b.ConsoleCommand} //nolint:gosec // the field has a maximum
+		r.ssh = bmc.SSHRoute{Port: uint16(b.ConsolePort), Command: b.ConsoleCommand}
 	}
 	return r
 }
