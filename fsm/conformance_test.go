@@ -123,7 +123,7 @@ var conformance = []check{
 	{name: "check 18: the same path", do: commands{kit.AddOSImage{Name: "o", Path: "/images/compute"}}, refused: "invalid: Path belongs to osimage 'compute'"},
 	{name: "check 18: a change to the same path", do: commands{kit.AddOSImage{Name: "o", Path: "/images/o"}, kit.ChangeOSImage{Name: "o", Path: ptr("/images/compute")}}, refused: "invalid: Path belongs to osimage 'compute'"},
 	{name: "check 18: a link to the same path", do: commands{kit.AddOSImage{Name: "o", Path: "/images/link"}}, is: `osimages.o.path="/images/link"`},
-	{name: "check 23: the defaults of a bmcsetup", is: `bmcsetups.base={"user":"ladmin","password":"","userid":3,"netchannel":1,"mgmtchannel":1,"comment":null,"initial_user":"","initial_password":"","keep_ipmi":false}`},
+	{name: "check 23: the defaults of a bmcsetup", is: `bmcsetups.base={"user":"ladmin","password":"","userid":3,"netchannel":1,"mgmtchannel":1,"comment":null,"initial_user":"","initial_password":"","keep_ipmi":false,"console_command":"","console_port":0}`},
 	{name: "check 25: the defaults of a group", is: `groups.compute.domain="cluster" groups.compute.prescript=null groups.compute.partscript="mount\u0020-t\u0020tmpfs\u0020tmpfs\u0020/sysroot" groups.compute.interfaces.BOOTIF={"4":"cluster"} groups.compute.torrent_if=null`},
 	{name: "check 26: no such osimage", do: commands{kit.AddGroup{Name: "g", OSImage: "x", Network: "cluster"}}, refused: "not-found: Object 'x' of type 'osimage'"},
 	{name: "check 26: no such network", do: commands{kit.AddGroup{Name: "g", OSImage: "compute", Network: "x"}}, refused: "not-found: Object 'x' of type 'network'"},

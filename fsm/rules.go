@@ -57,3 +57,6 @@ func checkChangedKernopts(image, opts string) error {
 	}
 	return nil
 }
+
+// maxNodesOfBMC limits the nodes that share a BMC.
+const maxNodesOfBMC = 64

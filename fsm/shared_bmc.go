@@ -163,8 +163,8 @@ func checkSharedBMC(inv *inventory.Inventory, n *inventory.Node) error {
 		}
 		systems[m.BMCSystem] = m.Name
 	}
-	if len(systems) > inventory.MaxNodesOfBMC {
-		return fmt.Errorf("%d nodes would share the BMC of node '%s': at most %d are possible", len(systems), owner.Name, inventory.MaxNodesOfBMC)
+	if len(systems) > maxNodesOfBMC {
+		return fmt.Errorf("%d nodes would share the BMC of node '%s': at most %d are possible", len(systems), owner.Name, maxNodesOfBMC)
 	}
 	return nil
 }

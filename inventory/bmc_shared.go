@@ -5,9 +5,6 @@ import "iter"
 // Several nodes can share a BMC. One node is the owner, and has the address, the logins and the pinned keys of the BMC.
 // The other nodes are guests, and refer to the owner with bmc_of.
 
-// MaxNodesOfBMC limits the nodes that share a BMC.
-const MaxNodesOfBMC = 64
-
 // BMCOwner returns the owner of the BMC of a node. A node without bmc_of owns its BMC.
 func (inv *Inventory) BMCOwner(n *Node) *Node {
 	if n.BMCOf == 0 {
