@@ -56,8 +56,8 @@ func inventories(t *testing.T, p *player, h *site.Head) {
 			must(t, err)
 		}
 	}
-	luna("network add six network=fd00:6::/64", "group add six osimage=compute BOOTIF=cluster BMC=six", "node add six1 group=six")
-	defer luna("node delete six1", "group delete six", "network delete six")
+	luna("network add bmc6 network=fd00:b3c::/64", "group add bmc6 osimage=compute BOOTIF=cluster BMC=bmc6", "node add blade1 group=bmc6")
+	defer luna("node delete blade1", "group delete bmc6", "network delete bmc6")
 	source := filepath.Join(p.dir, "site.luna.yml")
 	must(t, os.WriteFile(source, []byte("plugin: clustervision.luna.luna\nkeyed_groups:\n  - {prefix: boots, key: luna.osimage}\n"), 0o644))
 	script := p.inventory() // the script in /etc/ansible/hosts
