@@ -23,6 +23,7 @@ type BMCSetupReport struct {
 	Changed   bool     `json:"changed" doc:"the setup has written a password"`
 	Forced    bool     `json:"forced,omitempty" doc:"the BMC has demanded a new password"`
 	Disabled  string   `json:"disabled,omitempty" doc:"factory user that is disabled now"`
+	Former    string   `json:"former,omitempty" doc:"earlier user of Luna, which stays enabled"`
 }
 
 func (s *server) bmcSetup() {

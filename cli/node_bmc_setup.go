@@ -80,6 +80,9 @@ func describeSetup(r api.BMCSetupReport) string {
 	if r.Forced {
 		text += ", forced change completed"
 	}
+	if r.Former != "" {
+		text += fmt.Sprintf(", the earlier user %s stays enabled", r.Former)
+	}
 	if r.Disabled != "" {
 		text += fmt.Sprintf(", user %s disabled", r.Disabled)
 	}

@@ -634,6 +634,9 @@ components:
         forced:
           description: the BMC has demanded a new password
           type: boolean
+        former:
+          description: earlier user of Luna, which stays enabled
+          type: string
         protocols:
           description: "protocols over which the BMC has accepted the login: IPMI, Redfish"
           items:

@@ -38,14 +38,3 @@ func recordBMCSetup(tx *inventory.Tx, c inventory.RecordBMCSetup) error {
 	tx.RecordChanges(n, c.Login, c.Changes)
 	return nil
 }
-
-// forgetFactoryChange lets the heads try the factory login again, because the BMC may be new.
-func forgetFactoryChange(tx *inventory.Tx, n *inventory.Node) {
-	changes := tx.BMCChanges(n)
-	if changes.Factory.User == "" {
-		return
-	}
-	login, _ := tx.RecordedLogin(n)
-	changes.Factory = inventory.BMCLogin{}
-	tx.RecordChanges(n, login, changes)
-}

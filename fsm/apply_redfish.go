@@ -22,7 +22,7 @@ func acceptCertificates(tx *inventory.Tx, c inventory.AcceptCertificates) error 
 			return inventory.NotFound("node", name)
 		}
 		n = tx.BMCOwner(n)
-		forgetFactoryChange(tx, n)
+		tx.ForgetFactoryChange(n)
 		// The BMC may be new. The facts and the refusals of the old BMC are then invalid.
 		tx.Put(&inventory.RedfishState{Node: n.ID, Certificate: c.Certificates[name], Only: tx.Redfish(n.ID).Only, SSH: tx.Redfish(n.ID).SSH})
 	}

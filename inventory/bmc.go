@@ -27,7 +27,8 @@ func (l BMCLogin) Validate(node string) error {
 type BMCRecord struct {
 	Of string `json:"of"` // a MAC address, "node 12" with the ID of the node, or a key of [Inventory.bmcKeys]
 	BMCLogin
-	Changes BMCChanges `json:"changes,omitzero" since:"9"`
+	Changes BMCChanges     `json:"changes,omitzero" since:"9"`
+	Refused []RefusedLogin `json:"refused,omitempty" since:"9"` // only with a key of [Inventory.refusalsKey]
 }
 
 func nodeKey(n *Node) string { return fmt.Sprintf("node %d", n.ID) }
@@ -68,6 +69,7 @@ func (tx *Tx) RecordLogin(n *Node, login BMCLogin) {
 
 // ForgetLogin deletes the record of a deleted node. The other records remain.
 func (tx *Tx) ForgetLogin(n *Node) {
+	tx.keepRefusals(n)
 	r, ok := tx.bmcRecord(nodeKey(n))
 	if !ok {
 		return
@@ -127,7 +129,7 @@ func (s Secrets) derivedPassword(label string, symbol bool) string {
 	const length = 16
 	classes := []string{"23456789", "ABCDEFGHJKLMNPQRSTUVWXYZ", "abcdefghijkmnopqrstuvwxyz"}
 	if symbol {
-		classes = append(classes, "_")
+		classes = append(classes, "@")
 	}
 	alphabet := strings.Join(classes, "")
 	key := s.BMCKey

@@ -65,6 +65,46 @@ func (inv *Inventory) bmcKeys(n *Node) (keys []string) {
 	return keys
 }
 
+// LoginAtAddress returns the login of the last setup at the address of the BMC, for any node. The login can be empty.
+func (inv *Inventory) LoginAtAddress(n *Node) BMCLogin {
+	r, _ := inv.bmcRecord(inv.bmcKeys(inv.BMCOwner(n))...)
+	return r.BMCLogin
+}
+
+// ForgetFactoryChange lets the heads try the factory login again, because the BMC of the node may be new.
+func (tx *Tx) ForgetFactoryChange(n *Node) {
+	for _, key := range append(recordKeys(n), tx.bmcKeys(n)...) {
+		if r, _ := tx.bmcRecord(key); r.Changes.Factory.User != "" {
+			r.Changes.Factory = BMCLogin{}
+			tx.put(tBMC, &r)
+		}
+	}
+}
+
+// refusalsKey returns the key of the record with the refused logins of a deleted node.
+func (inv *Inventory) refusalsKey(n *Node) string {
+	addresses := inv.BMCAddresses(n)
+	return fmt.Sprint("refused ", cmp.Or(addresses.V4, addresses.V6))
+}
+
+// keepRefusals stores the refused logins of a deleted node, because its BMC still counts the failures.
+func (tx *Tx) keepRefusals(n *Node) {
+	state := tx.Redfish(n.ID)
+	if tx.Format() >= FormatBMCSetup && state.Certificate != "" && n.BMCOf == 0 {
+		tx.put(tBMC, &BMCRecord{Of: tx.refusalsKey(n), Refused: state.Refused})
+	}
+}
+
+// InheritedRefusals returns the logins that the BMC of a node has refused for a deleted node.
+func (inv *Inventory) InheritedRefusals(node ID) []RefusedLogin {
+	n, ok := inv.NodeByID(node)
+	if !ok {
+		return nil
+	}
+	r, _ := inv.bmcRecord(inv.refusalsKey(n))
+	return r.Refused
+}
+
 // HasInheritedLogin reports whether the recorded login comes from a setup for another node with the same address of the BMC.
 func (inv *Inventory) HasInheritedLogin(n *Node) bool {
 	_, own := inv.bmcRecord(recordKeys(inv.BMCOwner(n))...)

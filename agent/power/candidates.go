@@ -13,7 +13,7 @@ const rotationsAhead = 4
 // candidates returns the logins that the BMC of a node can have, the most probable login first. The node must have a bmcsetup.
 //
 // The BMC has the recorded login until a setup or a boot changes the login. The record is wrong after an interrupted
-// setup, a lost report, or a new mainboard.
+// setup, a lost report, a new mainboard, or an exchange of addresses.
 func candidates(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
 	changes := inv.BMCChanges(n)
 	wanted, _ := inv.SetupLogin(n)
@@ -37,7 +37,7 @@ func candidates(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
 	if inv.HasInheritedLogin(n) { // the address can have a new BMC, and no BMC has the login of the new node yet
 		return distinct(first, second, factory, wanted)
 	}
-	return distinct(first, second, wanted, factory)
+	return distinct(first, second, wanted, inv.LoginAtAddress(n), factory)
 }
 
 // guesses returns further logins for a setup. A BMC has such a login after a restore of an older backup, or after a reset

@@ -66,9 +66,7 @@ func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error 
 	same := func(r inventory.RefusedLogin) bool { return r.Login == sum.own.Login }
 	switch {
 	case err == nil: // the BMC resets the count of the user
-		g.update(g.node.ID, func(s *inventory.RedfishState) {
-			s.Refused = slices.DeleteFunc(s.Refused, func(r inventory.RefusedLogin) bool { return same(r) || r.User == l.User })
-		})
+		g.forgive(l)
 	case errors.Is(err, bmc.ErrLogin):
 		refusal := inventory.RefusedLogin{Login: sum.own.Login, Count: sum.own.Count + 1, At: g.mesh.Clocks.Now().UTC()}
 		if g.mesh.View().Format() >= inventory.FormatBMCSetup {
@@ -78,20 +76,30 @@ func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error 
 			s.Refused = append(slices.DeleteFunc(s.Refused, same), refusal)
 			s.Refused = s.Refused[max(0, len(s.Refused)-maxRefused):]
 		})
-		if g.savesRefusals {
+		if g.inSetup {
 			g.saveOwn(ctx)
 		}
 	}
 	return err
 }
 
+// forgive forgets the refusals of the user of a login.
+func (g *guard) forgive(l bmc.Login) {
+	hash := refusalsOf(l, nil).own.Login
+	g.update(g.node.ID, func(s *inventory.RedfishState) {
+		s.Refused = slices.DeleteFunc(s.Refused, func(r inventory.RefusedLogin) bool { return r.Login == hash || r.User == l.User })
+	})
+}
+
 // permit returns an error if the BMC must not get a login now.
 func (g *guard) permit(l bmc.Login, sum refusals, now time.Time) error {
 	guess := slices.Contains(g.guesses, l)
-	if g.retry && !guess {
+	repeated := sum.own.Count > 0 && l != g.written
+	retry := g.retry && (!g.inSetup || !repeated) // a setup has many logins, so its option adds only untried logins
+	fromSheet := l.Password != "" && l.Password == g.node.BMCPassword
+	if retry && !guess && (!g.inSetup || fromSheet) {
 		return nil
 	}
-	repeated := sum.own.Count > 0 && l != g.written
 	var left time.Duration
 	if sum.ofUser >= safeRefusals || repeated && sum.all >= safeRefusals {
 		left = quietTime - now.Sub(sum.last)
@@ -99,16 +107,15 @@ func (g *guard) permit(l bmc.Login, sum refusals, now time.Time) error {
 	if repeated {
 		left = max(left, loginPause(sum.own.Count)-now.Sub(sum.own.At))
 	}
-	fromSheet := l.Password != "" && l.Password == g.node.BMCPassword // time does not correct a wrong sheet
 	next := fmt.Sprintf("the next attempt is in %d minutes", int(left.Minutes())+1)
 	switch {
-	case repeated && (g.background || fromSheet) && !g.retry, guess && sum.all >= safeRefusals && !g.retry:
+	case repeated && (g.background || fromSheet), guess && sum.all >= safeRefusals && !retry: // time does not correct a sheet
 		next = "Luna does not repeat the login"
 	case left <= 0:
 		return nil
 	}
-	return fmt.Errorf("%w: the last login of user %q has failed. To keep the account unlocked, %s: "+
-		"correct the password, or use `luna node bmc %s --retry`", bmc.ErrLogin, l.User, next, g.node.Name)
+	return fmt.Errorf("%w: the last login of user %q has failed. To keep the account unlocked, %s. "+
+		"If you are sure that the password is right now, use `luna node bmc %s --retry`", bmc.ErrLogin, l.User, next, g.node.Name)
 }
 
 // leastRefused sorts logins by their refusals, so that repeated commands reach all logins.

@@ -39,6 +39,9 @@ func (s *services) update(node inventory.ID, change func(*inventory.RedfishState
 	if newer, ok := s.unsaved[node]; ok {
 		before = before.Merge(*newer)
 	}
+	if before.Certificate == "" {
+		before.Refused = s.mesh.View().InheritedRefusals(node)
+	}
 	after := before
 	after.Refused = slices.Clone(before.Refused)
 	if change(&after); !reflect.DeepEqual(before, after) {
@@ -110,9 +113,9 @@ type guard struct {
 	presented  string          // fingerprint of the certificate of the BMC
 
 	// Of a setup.
-	guesses       []bmc.Login // improbable logins, which never risk a lock
-	written       bmc.Login   // the BMC has got this login just now, so its earlier refusal causes no pause
-	savesRefusals bool        // before the next attempt
+	guesses []bmc.Login // improbable logins, which never risk a lock
+	written bmc.Login   // the BMC has got this login just now, so its earlier refusal causes no pause
+	inSetup bool        // a refusal is stored before the next attempt
 }
 
 // saveOwn stores the state of the BMC.

@@ -24,6 +24,8 @@ const (
 	changeTimeout = 90 * time.Second
 	// proofPause is the time for a BMC that applies a new password late.
 	proofPause = 3 * time.Second
+	// lateProofs is the number of proofs for a change without a result.
+	lateProofs = 5
 )
 
 // setup is the setup of one BMC.
@@ -74,6 +76,9 @@ func (s *setup) run(ctx context.Context) error {
 	}
 	defer func() { s.session.Close() }()
 	s.guard.guesses, s.guard.retry = nil, false
+	if user := s.session.Login.User; user != s.settings.User && user != s.inv.FactoryLogin(s.node).User {
+		s.report.Former = user
+	}
 	if err := s.converge(ctx); err != nil {
 		return err
 	}
@@ -103,9 +108,9 @@ func (s *setup) advise(err error) error {
 		return err
 	}
 	if s.changes.Revision > 0 {
-		return fmt.Errorf("%w. After a reset of the BMC or a restore, `--setup --retry` tries further logins. Or give a working login as bmc_user and bmc_password of the node", err)
+		return fmt.Errorf("%w. After a reset of the BMC or a restore, `--setup --retry` tries further logins. Or give a working login as bmc_user and bmc_password of node '%s'", err, s.node.Name)
 	}
-	return fmt.Errorf("%w. Compare bmc_user and bmc_password of the node with the label of the machine", err)
+	return fmt.Errorf("%w. Compare bmc_user and bmc_password of node '%s' with the label of the machine", err, s.node.Name)
 }
 
 // open replaces the session. After an error, the closed session stays.
@@ -187,15 +192,21 @@ func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error 
 	if err := s.store(ctx, want); err != nil {
 		return err
 	}
+	sameUser, existed := want.User == old.Login.User, old.Had(want.User)
 	limited, cancel := context.WithTimeout(ctx, changeTimeout)
 	failed := old.Set(limited, bmc.Account{Login: want, ID: s.settings.UserID})
 	cancel()
 	s.guard.written = want
 	var err error
 	switch {
-	case failed == nil, want.User == old.Login.User && !errors.Is(failed, bmc.ErrDeclined):
-		err = s.prove(ctx, want, old.Login)
-	case !s.isDerived() && old.Had(want.User): // a BMC with a history declines the password that the other user has already
+	case failed == nil:
+		if !sameUser && !existed { // a new account has no failures
+			s.guard.forgive(want)
+		}
+		err = s.prove(ctx, want, 2, want, old.Login)
+	case sameUser && !errors.Is(failed, bmc.ErrDeclined): // the change can take effect at any moment
+		err = s.prove(ctx, want, lateProofs, old.Login, want)
+	case !s.isDerived() && existed: // a BMC with a history declines the password that the other user has already
 		err = s.open(ctx, want, old.Login)
 	default:
 		err = s.open(ctx, old.Login, want)
@@ -210,16 +221,24 @@ func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error 
 		s.changes.Rotation = oldRotation
 		return cmp.Or(s.store(ctx, bmc.Login{}), failed)
 	}
-	return fmt.Errorf("%w. Luna keeps both logins: repeat the command", cmp.Or(failed, fmt.Errorf("the BMC has accepted the change, but refuses the new login of user %q", want.User)))
+	if failed == nil {
+		failed = fmt.Errorf("the BMC has accepted the change, but refuses the new login of user %q", want.User)
+	}
+	if refusalsOf(want, s.guard.state(s.node.ID).Refused).ofUser >= safeRefusals {
+		return fmt.Errorf("%w. To keep the account unlocked, repeat the command in %.0f minutes", failed, quietTime.Minutes())
+	}
+	return fmt.Errorf("%w. Luna keeps both logins: repeat the command", failed)
 }
 
-// prove tries the new login twice. In between, the old login resets the count of failures in the BMC.
-func (s *setup) prove(ctx context.Context, want, old bmc.Login) error {
-	if err := s.open(ctx, want, old); err != nil || s.session.Login == want {
-		return err
+// prove opens sessions until the BMC accepts the wanted login. Each accepted login resets the failures of its user in the BMC.
+func (s *setup) prove(ctx context.Context, want bmc.Login, attempts int, logins ...bmc.Login) error {
+	for attempt := 1; ; attempt++ {
+		err := s.open(ctx, logins...)
+		if err != nil || s.session.Login == want || attempt == attempts {
+			return err
+		}
+		mesh.Wait(ctx, nil, proofPause)
 	}
-	mesh.Wait(ctx, nil, proofPause)
-	return s.open(ctx, want, old)
 }
 
 // checkProtocols returns an error if the new login lacks a protocol of the old login. A demand can block IPMI.

@@ -59,7 +59,7 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 		return nil, t.refusal
 	}
 	owner := inv.BMCOwner(n)
-	g := &guard{services: p.services, node: owner, machine: n, retry: r.Retry, savesRefusals: true}
+	g := &guard{services: p.services, node: owner, machine: n, retry: r.Retry, inSetup: true}
 	t.Redfish = p.redfish(g, api.DoSetup, r)
 	t.Redfish.Silence = cmp.Or(r.Timeout, bmc.DefaultTimeout)
 	b, _ := inv.BMCSetupOf(owner)

@@ -1,6 +1,7 @@
 package redfish
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -226,6 +227,63 @@ func TestSetupSequences(t *testing.T) {
 	r.fails(0, setup, "--setup --retry")
 	r.ok(0, setup+" --retry", "forced change completed")
 	works()
+}
+
+// TestRepeatedMistakes: neither --setup --retry nor a new node sends a refused login again.
+func TestRepeatedMistakes(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfagain", 1, "node001")
+	r.ok(0, "luna bmcsetup set base user=ADMIN")
+	s := r.bmc(0, redfishsim.Config{User: "ADMIN", Password: "0THER"})
+	for range 3 {
+		r.ok(0, "luna node delete node001")
+		r.ok(0, r.sheet(nil))
+		r.fails(0, "lpower node001 status")
+		r.fails(0, "luna node bmc node001 --setup")
+		r.fails(0, "luna node bmc node001 --setup --retry")
+	}
+	if n := s.State().Failures; n >= redfishsim.LockAfter {
+		t.Fatalf("the BMC got %d wrong passwords", n)
+	}
+	r.ok(0, "luna node set node001 bmc_password=0THER")
+	r.ok(0, "luna node bmc node001 --setup --retry", "new password")
+}
+
+// TestExchangedAddresses: the sheet had two rows in the wrong order.
+func TestExchangedAddresses(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfswap", 1, "node[001-002]")
+	r.delivered(0, vendor(0))
+	r.delivered(1, vendor(0))
+	r.ok(0, r.sheet(nil))
+	r.ok(0, "luna node bmc %compute --setup --disable-factory")
+	r.logins[0].Name, r.logins[1].Name = r.logins[1].Name, r.logins[0].Name
+	r.ok(0, r.sheet(nil))
+	r.ok(0, "luna node bmc %compute --accept-certificate --yes")
+	r.ok(0, "luna node bmc node001 --setup", "new password")
+	r.ok(0, "luna node bmc node002 --setup", "new password")
+}
+
+// TestLatePassword: the BMC shows no task, and applies the password directly after the next login.
+func TestLatePassword(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rflate", 1, "node001")
+	var late atomic.Pointer[string]
+	var bmc atomic.Pointer[redfishsim.Sim]
+	bmc.Store(r.bmc(0, redfishsim.Config{Intercept: func(w http.ResponseWriter, r *http.Request, next http.Handler) bool {
+		var change struct{ Password string }
+		if r.Method == http.MethodPatch && json.NewDecoder(r.Body).Decode(&change) == nil {
+			late.Store(&change.Password)
+			w.WriteHeader(http.StatusAccepted)
+			return true
+		}
+		next.ServeHTTP(w, r)
+		if r.Method == http.MethodPost && late.Load() != nil {
+			bmc.Load().SetLogin("ladmin", *late.Swap(nil))
+		}
+		return true
+	}}))
+	r.ok(0, "luna node bmc node001 --setup --rotate", "new password")
 }
 
 // TestSetupAfterRestore: a backup from before a rotation loses no BMC.

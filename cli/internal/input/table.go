@@ -156,6 +156,9 @@ func (t *tableReader) add(r row, group string) error {
 	if r.blank() || t.isComment(r) && !mayBeNode {
 		return nil
 	}
+	if t.isComment(r) && t.columns[0].key == passwordKey {
+		return r.errorAt(t.name, 0, "this row can be a comment, or have a password that begins with #: move the column of the passwords, or delete the row")
+	}
 	if t.isComment(r) || t.hasNoNode(r) {
 		t.skipped = append(t.skipped, strconv.Itoa(r.line))
 		return nil

@@ -158,7 +158,7 @@ func (s *Sim) changeAccount(w http.ResponseWriter, a, by *account, body object) 
 		return false
 	}
 	if password, ok := body["Password"].(string); ok {
-		if c.History && slices.Contains(a.history, password) || c.NeedsSymbol && !strings.ContainsAny(password, "!#$%-_") {
+		if c.History && slices.Contains(a.history, password) || c.NeedsSymbol && !strings.ContainsAny(password, "!@#-") {
 			Fail(w, http.StatusBadRequest, "Base.1.12.PropertyValueFormatError", fmt.Sprintf("The value %s for Password is not permitted.", password))
 			return false
 		}
