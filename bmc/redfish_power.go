@@ -26,8 +26,11 @@ var resetTypes = map[Op][]string{
 	Reset: {"ForceRestart", "PowerCycle", offAndOn, "GracefulRestart"},
 	Cycle: {"PowerCycle", offAndOn, "ForceRestart"},
 
-	Shutdown: {"GracefulShutdown"}, // the power button could switch a machine on
+	Shutdown: {"GracefulShutdown", softOff}, // the power button could switch a machine on
 }
+
+// softOff is no standard type. A BMC that lists the type beside ForceOff, such as that of a Cray EX, shuts the system down.
+const softOff = "Off"
 
 // offAndOn stands for ForceOff, and then the operation On.
 const offAndOn = "ForceOff and On"
@@ -85,6 +88,9 @@ func (r *redfish) command(ctx context.Context, system *resource, op Op) (used st
 		value, _, _ := strings.Cut(used, " ")
 		_, unknown := r.powerOf(system)
 		if system.Actions.Reset.Target == "" || len(allowed) > 0 && !slices.Contains(allowed, value) || value == "PushPowerButton" && unknown != nil {
+			continue
+		}
+		if used == softOff && !slices.Contains(allowed, "ForceOff") {
 			continue
 		}
 		if used == offAndOn {

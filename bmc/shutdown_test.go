@@ -11,7 +11,7 @@ import (
 // TestRedfishShutdown verifies that a shutdown neither cuts the power nor switches a machine on.
 func TestRedfishShutdown(t *testing.T) {
 	t.Parallel()
-	for offered, want := range map[string]string{"GracefulShutdown": "On GracefulShutdown", "PushPowerButton": "On"} {
+	for offered, want := range map[string]string{"GracefulShutdown": "On GracefulShutdown", "Off": "On Off", "PushPowerButton": "On"} {
 		s, target := redfishBMC(t, redfishsim.Config{ResetTypes: []string{"On", "ForceOff", offered}})
 		for _, op := range []bmc.Op{bmc.Shutdown, bmc.On} {
 			if r, err := bmc.Do(t.Context(), target, op); err != nil || !r.Verified {

@@ -135,7 +135,7 @@ func (s *Sim) reset(w http.ResponseWriter, resetType string) {
 		return
 	}
 	steps := map[string][]bool{
-		"On": {true}, "ForceOn": {true}, "ForceOff": {false}, "GracefulShutdown": {false}, "PushPowerButton": {!s.state.On},
+		"On": {true}, "ForceOn": {true}, "Off": {false}, "ForceOff": {false}, "GracefulShutdown": {false}, "PushPowerButton": {!s.state.On},
 		"ForceRestart": {false, true}, "GracefulRestart": {false, true}, "PowerCycle": {false, true},
 	}[resetType]
 	if len(steps) == 0 || steps[0] == s.state.On {
