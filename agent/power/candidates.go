@@ -52,8 +52,11 @@ func guesses(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
 		return login
 	}
 	all := []inventory.BMCLogin{rotated(1), changes.Abandoned, factory}
-	if changes.FactoryPassword != "" { // after a restore, this password would have worked
-		all = []inventory.BMCLogin{factory, {User: factory.User, Password: changes.FactoryPassword}, rotated(1), changes.Abandoned}
+	switch {
+	case changes.FactoryPassword != "": // after a restore, this password would have worked
+		all = slices.Insert(all, 0, factory, inventory.BMCLogin{User: factory.User, Password: changes.FactoryPassword})
+	case factory.User == rotated(0).User: // the user has only one safe attempt left
+		all = slices.Insert(all, 0, factory)
 	}
 	all = append(all, inventory.BMCLogin{User: factory.User, Password: inv.ForcedPassword(n, 0)})
 	for ahead := 2; ahead <= rotationsAhead; ahead++ {

@@ -114,8 +114,10 @@ func (g *guard) permit(l bmc.Login, sum refusals, now time.Time) error {
 	case left <= 0:
 		return nil
 	}
-	return fmt.Errorf("%w: the last login of user %q has failed. To keep the account unlocked, %s. "+
-		"If you are sure that the password is right now, use `luna node bmc %s --retry`", bmc.ErrLogin, l.User, next, g.node.Name)
+	if !g.inSetup || fromSheet && !guess { // otherwise the option would send another login, which is probably wrong
+		next += fmt.Sprintf(". If you are sure that the password is right now, use `luna node bmc %s --retry`", g.node.Name)
+	}
+	return fmt.Errorf("%w: the last login of user %q has failed. To keep the account unlocked, %s", bmc.ErrLogin, l.User, next)
 }
 
 // leastRefused sorts logins by their refusals, so that repeated commands reach all logins.

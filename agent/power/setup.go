@@ -221,11 +221,11 @@ func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error 
 		s.changes.Rotation = oldRotation
 		return cmp.Or(s.store(ctx, bmc.Login{}), failed)
 	}
+	if failed == nil && refusalsOf(want, s.guard.state(s.node.ID).Refused).ofUser >= safeRefusals {
+		return fmt.Errorf("the BMC has accepted the change, but a proof could lock user %q after failed logins: repeat the command in %.0f minutes", want.User, quietTime.Minutes())
+	}
 	if failed == nil {
 		failed = fmt.Errorf("the BMC has accepted the change, but refuses the new login of user %q", want.User)
-	}
-	if refusalsOf(want, s.guard.state(s.node.ID).Refused).ofUser >= safeRefusals {
-		return fmt.Errorf("%w. To keep the account unlocked, repeat the command in %.0f minutes", failed, quietTime.Minutes())
 	}
 	return fmt.Errorf("%w. Luna keeps both logins: repeat the command", failed)
 }

@@ -247,6 +247,9 @@ func TestRepeatedMistakes(t *testing.T) {
 	}
 	r.ok(0, "luna node set node001 bmc_password=0THER")
 	r.ok(0, "luna node bmc node001 --setup --retry", "new password")
+
+	s.FactoryReset()
+	r.ok(0, "luna node bmc node001 --setup", "new password")
 }
 
 // TestExchangedAddresses: the sheet had two rows in the wrong order.
