@@ -73,7 +73,7 @@ func TestSetupNeedsAdmin(t *testing.T) {
 	t.Parallel()
 	h := agenttest.Start(t, "h1")
 	agenttest.Init(t, h)
-	bmcs(t, h, "127.252.45.0/24")
+	bmcs(t, h, "127.252.46.0/24")
 	credential, err := h.Client.IssueCredential(t.Context(), "olga", api.CredentialRequest{Role: "operator"})
 	noError(t, err)
 	olga := byTLS(t, h, credential)
