@@ -103,7 +103,7 @@ func TestWaysToSaveATable(t *testing.T) {
 		"empty first cell":       {"mac\tname\tbmc_mac\n\tn1\tM3\n", "n1 bmc_mac=" + mac3},
 		"header of two lines":    {"Hostname,\"PXE\nMAC\",\"IPMI\nMAC address\"\nn1,M1,M3\n", withBoth},
 		"header of two rows":     {",Host,iDRAC,\nName,MAC,MAC,IP\nn1,M1,M3,10.31.0.1\n", "n1 BMC=10.31.0.1 bmc_mac=" + mac3 + " mac=" + mac1},
-		"words above the titles": {"BMC passwords,,BMC Information,\nHostname,MAC,MAC-Adresse,Password\nn1,M1,M3,x\n", withBoth},
+		"words above the titles": {"BMC passwords,,BMC Information,\nHostname,MAC,MAC-Adresse,Password\nn1,M1,M3,x\n", strings.Replace(withBoth, " mac=", " bmc_password=x mac=", 1)},
 		"name in the first row":  {"Hostname,BMC,,Host,\n,MAC,IP,MAC,IP\nn1,M3,,M1,\n", withBoth},
 		"cards below MAC":        {",MAC Address,,\nHostname,BMC,LAN1,LAN2\nn1,M3,M1,M2\n", withBoth},
 		"numbers of racks":       {"Rack,Hostname,MAC\n#1,n1,M1\n# 2,n2,M2\n#REF!,n3,\n# \"a\",\"b\" c\n", withMAC + " | n3"},
