@@ -27,8 +27,8 @@ func (l BMCLogin) Validate(node string) error {
 type BMCRecord struct {
 	Of string `json:"of"` // a MAC address, "node 12" with the ID of the node, or a key of [Inventory.bmcKeys]
 	BMCLogin
-	Changes BMCChanges     `json:"changes,omitzero" since:"9"`
-	Refused []RefusedLogin `json:"refused,omitempty" since:"9"` // only with a key of [Inventory.refusalsKey]
+	Changes BMCChanges      `json:"changes,omitzero" since:"9"`
+	Refused *[]RefusedLogin `json:"refused,omitempty" since:"9"` // only with a key of [Inventory.refusalsKey]; a pointer keeps the type comparable
 }
 
 func nodeKey(n *Node) string { return fmt.Sprintf("node %d", n.ID) }

@@ -91,7 +91,11 @@ func (inv *Inventory) refusalsKey(n *Node) string {
 func (tx *Tx) keepRefusals(n *Node) {
 	state := tx.Redfish(n.ID)
 	if tx.Format() >= FormatBMCSetup && state.Certificate != "" && n.BMCOf == 0 {
-		tx.put(tBMC, &BMCRecord{Of: tx.refusalsKey(n), Refused: state.Refused})
+		r := BMCRecord{Of: tx.refusalsKey(n)}
+		if len(state.Refused) > 0 {
+			r.Refused = &state.Refused
+		}
+		tx.put(tBMC, &r)
 	}
 }
 
@@ -102,7 +106,10 @@ func (inv *Inventory) InheritedRefusals(node ID) []RefusedLogin {
 		return nil
 	}
 	r, _ := inv.bmcRecord(inv.refusalsKey(n))
-	return r.Refused
+	if r.Refused == nil {
+		return nil
+	}
+	return *r.Refused
 }
 
 // HasInheritedLogin reports whether the recorded login comes from a setup for another node with the same address of the BMC.
