@@ -120,7 +120,7 @@ func (g *guard) permit(l bmc.Login, sum refusals, now time.Time) error {
 	return fmt.Errorf("%w: the last login of user %q has failed. To keep the account unlocked, %s", bmc.ErrLogin, l.User, next)
 }
 
-// leastRefused sorts logins by their refusals, so that repeated commands reach all logins.
+// leastRefused sorts logins by the number of refusals. Repeated commands then reach all logins.
 func (g *guard) leastRefused(logins []bmc.Login) []bmc.Login {
 	refused := g.state(g.node.ID).Refused
 	slices.SortStableFunc(logins, func(a, b bmc.Login) int {

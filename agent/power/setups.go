@@ -17,7 +17,7 @@ import (
 // second for each request.
 const setupTimeout = 5 * time.Minute
 
-// setUp runs one setup for each BMC. All nodes of a shared BMC get its result.
+// setUp runs one setup for each BMC. All nodes of a shared BMC get the same result.
 func (p *Controller) setUp(ctx context.Context, targets []target, r api.PowerRequest, progress func(api.JobEvent)) {
 	inv := p.mesh.View()
 	byOwner := map[inventory.ID][]target{}

@@ -71,7 +71,7 @@ func (s Saver) restart(ctx context.Context, names []string) []string {
 	return slices.Concat(started, except(on, neverOff))
 }
 
-// awaited returns the nodes for whose boot Slurm waits. All other nodes may run jobs.
+// awaited returns the nodes with the flag POWERING_UP in Slurm. A node without the flag may run jobs.
 func (s Saver) awaited(ctx context.Context, names []string) []string {
 	if len(names) == 0 {
 		return nil
