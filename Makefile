@@ -116,8 +116,8 @@ test-suites:
 	@# The longest packages start first, so that both CPUs have work until the end.
 	$(TEST) -json -p 2 ./test ./test/{ansible,upgrade,bootkill,conformance} ./test/... | $(RESULTS) # emulated machines need the CPUs
 
-race: deps build ## run all unit tests with the race detector
-	$(RACETEST) $(UNIT)
+race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)
+	$(RACETEST) -json -count 1 -timeout 2h $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS)
 
 lint: ## run golangci-lint (installs it), and flake8, mypy and shellcheck on new files
 	test/lint-scripts.sh
@@ -196,9 +196,11 @@ demo: ## boot a machine from three heads while one head fails (root)
 vagrant-test: ## run the demo with three heads and two nodes as virtual machines (libvirt, KVM)
 	test/vagrant/run.sh
 
-soak: build ## run all tests with their full length, for hours
+SOAK_DIR ?= .soak
+
+soak: build ## run all tests with their full length, for hours, or continue such a run; PACKAGES="test/slurm agent/..." selects (root)
 	@test/lab/deps.sh --soak
-	LUNA_SOAK=$(or $(LUNA_SOAK),1) $(GO) test -p 1 -timeout 6h ./...
+	@GO='$(GO)' RESULTS='$(RESULTS)' test/soak.sh '$(SOAK_DIR)' $(PACKAGES)
 
 clean: ## remove the programs, the packages and the cached image of the lab
 	rm -rf bin dist .cache /var/cache/luna-lab

@@ -1,11 +1,13 @@
 // Command results reads the output of `go test -json`, and prints what `go test` prints without -json. The command fails if a
 // test was skipped that is not in skips.txt, because a missing program or privilege must not look like a success.
+// With -soak, the list is skips-soak.txt, and the command prints the output of all tests at once.
 package main
 
 import (
 	_ "embed"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -18,18 +20,27 @@ import (
 //go:embed skips.txt
 var expectedSkips string
 
+//go:embed skips-soak.txt
+var soakSkips string
+
 const module = "github.com/clustervision/luna/"
 
 func main() {
-	if err := report(os.Stdin, os.Stdout, expectedSkips); err != nil {
+	soak := flag.Bool("soak", false, "print all output, and accept only the skips of skips-soak.txt")
+	flag.Parse()
+	expected, brief, verbose := expectedSkips, io.Writer(os.Stdout), io.Discard
+	if *soak {
+		expected, brief, verbose = soakSkips, io.Discard, os.Stdout
+	}
+	if err := report(os.Stdin, brief, verbose, expected); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
 // report prints the result of each package, and the output of each test that fails, does not end, or is skipped unexpectedly.
-// expected has a line "PACKAGE TEST" for each test that may be skipped.
-func report(events io.Reader, out io.Writer, expected string) (failures error) {
+// expected has a line "PACKAGE TEST" for each test that may be skipped. verbose gets all output without a delay.
+func report(events io.Reader, out, verbose io.Writer, expected string) (failures error) {
 	maySkip := strings.Split(expected, "\n")
 	running := map[string][]byte{} // output by "PACKAGE TEST"
 	defer func() {
@@ -42,6 +53,7 @@ func report(events io.Reader, out io.Writer, expected string) (failures error) {
 		if err := in.Decode(&e); err != nil {
 			return errors.Join(failures, fmt.Errorf("read the output of go test -json: %w", err))
 		}
+		fmt.Fprint(verbose, e.Output)
 		name := strings.TrimPrefix(e.Package, module) + " " + e.Test
 		switch {
 		case e.Action == "fail":
@@ -49,7 +61,7 @@ func report(events io.Reader, out io.Writer, expected string) (failures error) {
 		case e.Test == "":
 			fmt.Fprint(out, strings.TrimPrefix(e.Output, "PASS\n"))
 		case e.Action == "skip" && !slices.Contains(maySkip, name):
-			failures = errors.Join(failures, fmt.Errorf("FAIL: %s was skipped: remove the cause, or add the test to test/internal/results/skips.txt", name))
+			failures = errors.Join(failures, fmt.Errorf("FAIL: %s was skipped: remove the cause, or add the test to a list in test/internal/results", name))
 		case e.Action == "skip", e.Action == "pass":
 			running[name] = nil
 		default:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 )
@@ -23,7 +24,7 @@ func TestReport(t *testing.T) {
 		"no JSON":         {"ok", "", "go test -json"},
 	} {
 		var out strings.Builder
-		err := report(strings.NewReader(c.events), &out, "# comment\nfsm TestLong\n")
+		err := report(strings.NewReader(c.events), &out, io.Discard, "# comment\nfsm TestLong\n")
 		if out.String() != c.output || !strings.Contains(fmt.Sprint(err), c.failure) {
 			t.Errorf("%s: output %q, error %v, want %q and %s", name, &out, err, c.output, c.failure)
 		}
