@@ -97,13 +97,13 @@ func TestTaskPagesAreShort(t *testing.T) {
 	}
 }
 
-// TestREADMEListsAllPages verifies that the table of pages is complete.
-func TestREADMEListsAllPages(t *testing.T) {
+// TestIndexListsAllPages verifies that the list of pages is complete.
+func TestIndexListsAllPages(t *testing.T) {
 	files := markdownFiles(t)
-	_, table, _ := strings.Cut(files["README.md"], "\n## Documentation\n")
+	listed := append(links(files["docs/index.md"]), "index.md")
 	for file := range files {
-		if strings.HasPrefix(file, "docs/") && !slices.Contains(links(table), file) {
-			t.Errorf("the table in README.md has no link to %s", file)
+		if page, ok := strings.CutPrefix(file, "docs/"); ok && !slices.Contains(listed, page) {
+			t.Errorf("docs/index.md has no link to %s", page)
 		}
 	}
 }
