@@ -86,6 +86,14 @@ packages: ## build the packages in dist; ARCH=amd64 FORMAT=deb selects packages
 generate: ## write the generated files: manual, API description, list of metrics, options of the Ansible modules
 	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis ./inventory ./fsm -run 'TestManual|TestTheFile|TestStoredFields|TestReleasedLogs' -update
 
+SITE ?= site
+
+.PHONY: docs
+docs: ## build the manual as a searchable site that needs no server; installs MkDocs if it is missing (root)
+	@test/lab/deps.sh --docs
+	/usr/bin/python3 -B -m mkdocs build --site-dir '$(SITE)'
+	@echo 'Open $(SITE)/index.html in a browser.'
+
 # The packages without the lab.
 UNIT = $(shell $(GO) list ./... | grep -v /test)
 # The packages that `make test` tests with the race detector.
@@ -203,4 +211,4 @@ soak: build ## run all tests with their full length, for hours, or continue such
 	@GO='$(GO)' RESULTS='$(RESULTS)' test/soak.sh '$(SOAK_DIR)' $(PACKAGES)
 
 clean: ## remove the programs, the packages and the cached image of the lab
-	rm -rf bin dist .cache /var/cache/luna-lab
+	rm -rf bin dist site .cache /var/cache/luna-lab

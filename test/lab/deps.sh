@@ -52,9 +52,11 @@ set -eu
 # chromium                      shows the web page (test/browser)
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 # sbsigntool, openssl           sign UEFI programs with test keys
+# mkdocs, python3-markdown-it   build the site of the manual; `deps.sh --docs` installs only these packages
+docs="mkdocs python3-markdown-it"
 build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
-packages="$demo gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
+packages="$demo $docs gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
 zstd acl attr fdisk libcap2-bin cpio aria2 openipmi ipmitool python3-sushy redfishtool bash-completion zsh fish groff-base
 bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd dropbear-bin
 rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 squashfs-tools busybox
@@ -71,6 +73,7 @@ soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test"
 case ${1:-} in
 --soak) packages="$packages $soak" ;;
 --build) packages=$build ;;
+--docs) packages=$docs ;;
 --demo) packages=$demo ;;
 --bench) packages="$packages python3-libtorrent iptables" ;;
 esac

@@ -1,0 +1,80 @@
+package browser
+
+import (
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// TestManualSite builds the site of the manual, and searches the site with and without a server.
+func TestManualSite(t *testing.T) {
+	dir := t.TempDir()
+	if out, err := exec.CommandContext(t.Context(), "make", "-C", "../..", "docs", "SITE="+dir).CombinedOutput(); err != nil {
+		t.Fatalf("make docs: %v\n%s", err, out)
+	}
+	checkSiteLinks(t, readSite(t, os.DirFS(dir)))
+	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
+	t.Cleanup(server.Close)
+	b := open(t, "about:blank")
+	for _, base := range []string{"file://" + dir, server.URL} {
+		b.do(t, chromedp.Navigate(base+"/docs/upgrade.html"))
+		b.wait(t, `document.querySelector("article li pre") && document.querySelector("article table")`)
+		first := evaluate[string](t, b, `query.value = "Retired addresses symptom";
+			query.dispatchEvent(new Event("input"));
+			document.querySelector("#results:not([hidden]) a").href`)
+		if want := base + "/docs/troubleshooting.html#retired-addresses"; first != want {
+			t.Errorf("the first result is %s, want %s", first, want)
+		}
+		b.noErrors(t, base)
+	}
+}
+
+// readSite returns the content of all files by their paths.
+func readSite(t *testing.T, site fs.FS) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := fs.WalkDir(site, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(site, name)
+		files[name] = string(content)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// checkSiteLinks verifies that the site has each linked file and anchor. Only a hyperlink may lead to another host.
+func checkSiteLinks(t *testing.T, files map[string]string) {
+	reference := regexp.MustCompile(`<(\w+) [^>]*(?:href|src)="([^"]*)"`)
+	for name, content := range files {
+		if path.Ext(name) != ".html" {
+			continue
+		}
+		for _, m := range reference.FindAllStringSubmatch(content, -1) {
+			link := m[2]
+			if link == "data:," || m[1] == "a" && strings.Contains(link, "://") {
+				continue
+			}
+			file, anchor, _ := strings.Cut(link, "#")
+			if file == "" {
+				file = path.Base(name)
+			}
+			target, exists := files[path.Join(path.Dir(name), file)]
+			if !exists || anchor != "" && !strings.Contains(target, `id="`+anchor+`"`) {
+				t.Errorf("%s: the site lacks %s", name, link)
+			}
+		}
+	}
+}
