@@ -35,7 +35,7 @@ func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 	}
 	// The command line is an argument of the program kexec, so the users of the running system could read a token in it.
 	if v, _ := s.Inventory.Version(data.Version); !v.TokenInInitrd {
-		return Kexec{}, fmt.Errorf("version %s was packed with --copy_boot, or by release e94f7f4", v.ID)
+		return Kexec{}, fmt.Errorf("version %s was packed with --copy_boot, or by an early release of Luna", v.ID)
 	}
 	return Kexec{data.Version, data.Args, data.SmallInitrd, tokenArchive(newToken(s.Inventory, n, NodeToken))}, nil
 }

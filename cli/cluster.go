@@ -97,7 +97,7 @@ a list, such as dns_forwarders.`,
 		}
 		return nil
 	})
-	c.Flags().Int("seed_seconds", 0, "no effect, kept for compatibility with release e94f7f4")
+	c.Flags().Int("seed_seconds", 0, "no effect, kept for older scripts")
 	syntax12.Modern(c, "seed_seconds")
 	return c
 }

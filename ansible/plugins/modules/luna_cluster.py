@@ -28,7 +28,7 @@ options:
     type: bool
     default: false
   seed_seconds:
-    description: No effect, kept for compatibility with release e94f7f4.
+    description: No effect, kept for older playbooks.
     type: int
   makedhcp:
     description:

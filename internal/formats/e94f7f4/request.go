@@ -90,7 +90,7 @@ func take[T any](r *Request, field string) (value T) {
 // put adds a field that replaces old fields.
 func (r *Request) put(field string, value any) {
 	if _, taken := r.fields[field]; taken {
-		r.refuse("the request has the field '%s' and also its form of release e94f7f4: use only '%[1]s'", field)
+		r.refuse("the request has the field '%s' and also its older form: use only '%[1]s'", field)
 	}
 	r.fields[field] = value
 }

@@ -51,7 +51,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(options); {
 	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
-		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy_boot, or by release e94f7f4", v.ID)}
+		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy_boot, or by an early release of Luna", v.ID)}
 	case n.Service:
 		return Path{Initrd: Complete, Reason: shell}
 	case v.SmallInitrd.SHA256 == "":
