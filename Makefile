@@ -4,7 +4,7 @@ SHELL   := /bin/bash
 GO      ?= go
 # The version is read once, because a commit can be added during a long target.
 ifndef VERSION
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION := $(shell packaging/describe.sh version)
 endif
 LDFLAGS := -s -w -X main.version=$(VERSION)
 # Static binaries, because luna-install runs in an initrd without libc.
@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test soak clean
+.PHONY: help deps build build-native install install-client install-head packages release generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -38,6 +38,14 @@ SHARE  := $(DESTDIR)$(PREFIX)/share
 LIB    := $(DESTDIR)$(PREFIX)/lib
 
 install: build install-client install-head ## install everything to $(DESTDIR)$(PREFIX), and the configuration to $(DESTDIR)/etc
+ifeq ($(DESTDIR),)
+	@# A machine without systemd can run `luna agent` directly.
+	-systemd-sysusers $(LIB)/sysusers.d/luna.conf
+	-systemd-tmpfiles --create $(LIB)/tmpfiles.d/luna.conf
+	[ ! -d /run/systemd/system ] || systemctl daemon-reload
+	@echo "luna: a head also needs iPXE, rsync, ssh, xz and lz4. Start the agent: systemctl enable --now luna"
+	@echo "luna: a running agent keeps its version until: systemctl restart luna"
+endif
 
 # install-client and install-head install the files of the packages luna-client and luna.
 install-client:
@@ -51,8 +59,9 @@ install-client:
 	install -D -m 644 -t $(DESTDIR)/etc/clustershell/groups.conf.d packaging/clustershell/luna-client.conf
 	sed -i 's,/usr/lib/,$(PREFIX)/lib/,' $(DESTDIR)/etc/clustershell/groups.conf.d/luna-client.conf
 	install -D -m 644 -t $(LIB)/systemd/system packaging/slurm/luna-slurm-reboot.*
+	sed -i 's,=/usr/bin/luna ,=$(PREFIX)/bin/luna ,' $(LIB)/systemd/system/luna-slurm-reboot.service
 	install -D -m 644 -t $(SHARE)/man/man1 docs/man/*.1
-	gzip -9nf $(SHARE)/man/man1/*.1
+	cd $(SHARE)/man/man1 && gzip -9nf $(notdir $(wildcard docs/man/*.1))
 	install -d $(SHARE)/bash-completion/completions $(SHARE)/zsh/site-functions $(SHARE)/fish/vendor_completions.d
 	for p in luna lpower lchroot; do \
 		$(LUNA) completion bash $$p >$(SHARE)/bash-completion/completions/$$p && \
@@ -65,6 +74,7 @@ install-head:
 	install -D -t $(LIB)/luna $(BIN)/luna-install $(BIN)/luna-install-a*64
 	install -D packaging/selinux/module.sh $(LIB)/luna/luna-selinux
 	install -D -m 644 -t $(LIB)/systemd/system packaging/systemd/luna.service
+	sed -i 's,=/usr/bin/luna ,=$(PREFIX)/bin/luna ,' $(LIB)/systemd/system/luna.service
 	@# The services of Luna 1.2, for playbooks that start or reload them. Links in the package need no `systemctl enable`.
 	ln -sf luna.service $(LIB)/systemd/system/lweb.service
 	ln -sf luna.service $(LIB)/systemd/system/ltorrent.service
@@ -76,14 +86,20 @@ install-head:
 	ansible/install.sh $(SHARE)
 	install -D -m 644 LICENSE $(SHARE)/doc/luna/copyright
 	@# An existing configuration file is kept.
-	[ -e $(DESTDIR)/etc/luna/agent.yaml ] || install -D -m 644 -t $(DESTDIR)/etc/luna packaging/agent.yaml
+	[ -e $(DESTDIR)/etc/luna/agent.yaml ] || { \
+		install -D -m 644 -t $(DESTDIR)/etc/luna packaging/agent.yaml && \
+		if [ $(PREFIX) != /usr ]; then sed -i 's,^#installer: /usr,installer: $(PREFIX),' $(DESTDIR)/etc/luna/agent.yaml; fi; }
 
 DIST ?= dist
 
 packages: ## build the packages in dist; ARCH=amd64 FORMAT=deb selects packages
 	@ARCHES='$(ARCH)' FORMATS='$(FORMAT)' GO='$(GO)' packaging/build.sh '$(VERSION)' '$(DIST)'
 
-generate: ## write the generated files: manual, API description, list of metrics, options of the Ansible modules
+release: ## build packages, source archive, Ansible collection and checksums in dist/TAG; needs TAG=luna-NUMBER
+	@GO='$(GO)' packaging/release.sh "$$TAG" '$(DIST)'
+
+generate: ## write the generated files: manual, API description, list of metrics, version and options of the Ansible modules
+	sed -i "s/^version: .*/version: $$(packaging/describe.sh number)/" ansible/galaxy.yml
 	$(GO) test ./cmd/luna ./api ./agent/metrics ./diagnosis ./inventory ./fsm -run 'TestManual|TestTheFile|TestStoredFields|TestReleasedLogs' -update
 
 SITE ?= site
@@ -127,8 +143,9 @@ test-suites:
 race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)
 	$(RACETEST) -json -count 1 -timeout 2h $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS)
 
-lint: ## run golangci-lint (installs it), and flake8, mypy and shellcheck on new files
+lint: ## run golangci-lint and actionlint (installs them), and flake8, mypy and shellcheck on new files
 	test/lint-scripts.sh
+	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
 
 bench-limits: deps build ## check the limits of time and memory in the lab; needs an idle machine (root)
@@ -204,11 +221,19 @@ demo: ## boot a machine from three heads while one head fails (root)
 vagrant-test: ## run the demo with three heads and two nodes as virtual machines (libvirt, KVM)
 	test/vagrant/run.sh
 
+rocky-test: deps build-native ## build the Containerfile for Rocky Linux, and run luna osimage test; needs the Internet (root)
+	test/containerfile.sh docs/containerfiles/Containerfile.rocky
+
 SOAK_DIR ?= .soak
 
 soak: build ## run all tests with their full length, for hours, or continue such a run; PACKAGES="test/slurm agent/..." selects (root)
 	@test/lab/deps.sh --soak
 	@GO='$(GO)' RESULTS='$(RESULTS)' test/soak.sh '$(SOAK_DIR)' $(PACKAGES)
+
+# The jobs of the nightly workflow as JSON: one for each package in test/, and one for all other packages.
+soak-jobs:
+	@git ls-files '*_test.go' | xargs dirname | sort -u | jq -Rnc \
+		'[inputs | {package: ., name: (if test("^test(/|$$)") then gsub("/"; "-") else "unit" end)}] | group_by(.name) | map({name: .[0].name, packages: map(.package) | join(" ")})'
 
 clean: ## remove the programs, the packages and the cached image of the lab
 	rm -rf bin dist site .cache /var/cache/luna-lab

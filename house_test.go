@@ -138,7 +138,7 @@ var mayImport = map[string][]string{
 }
 
 // forAll lists the packages that every package may import. They import no package of this module.
-var forAll = []string{"internal/text/bounded", "internal/text/kernopts"}
+var forAll = []string{"internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts"}
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{

@@ -3,7 +3,7 @@
 #
 #	build.sh DESCRIPTION DIRECTORY
 #
-# DESCRIPTION is the output of git describe. The packages are written to DIRECTORY. The environment variables ARCHES and
+# DESCRIPTION is the output of `describe.sh version`. The packages are written to DIRECTORY. The environment variables ARCHES and
 # FORMATS select architectures and formats. The defaults are amd64 and arm64, deb and rpm. Temporary files are in a
 # directory in .cache.
 set -eu
@@ -15,8 +15,8 @@ cd "$(dirname "$0")"/..
 # and later are not available.
 nfpm="${GO:=go} run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.43.4"
 
-date=$(git log -1 --format=%cd --date=format:%Y%m%d%H%M%S 2>/dev/null || true)
-SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
+SOURCE_DATE_EPOCH=$(packaging/describe.sh time)
+date=$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)
 VERSION=$(packaging/version.sh "$description" "$date")
 export SOURCE_DATE_EPOCH VERSION CGO_ENABLED=0
 

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Convert the output of git describe to a version that dpkg and rpm sort correctly.
+# Convert the output of describe.sh or git describe to a version that dpkg and rpm sort correctly.
 #
 #	version.sh DESCRIPTION [DATE]
 #
+#	2.1.0+1234567            2.1.0+20260131120000.1234567 after 2.1.0, in the order of DATE
 #	v2.1.0                   2.1.0
 #	v2.1.0-rc1               2.1.0~rc1                    before 2.1.0
 #	v2.1.0-5-g1234567        2.1.0+5.g1234567             after 2.1.0, before 2.1.1
@@ -12,6 +13,11 @@
 set -eu
 
 description=${1:?usage: version.sh DESCRIPTION [DATE]} date=${2:-0}
+case $description in *+*)
+	echo "$("$0" "${description%%+*}")+$date.${description#*+}"
+	exit
+	;;
+esac
 version=${description%-dirty} dirty=
 [ "$version" = "$description" ] || dirty=dirty
 commits=$(printf '%s\n' "$version" | sed -nE 's/^.*-([0-9]+)-(g[0-9a-f]{7,40})$/\1.\2/p')

@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -20,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer"
+	"github.com/clustervision/luna/internal/text/buildversion"
 	"github.com/clustervision/luna/smallinitrd"
 )
 
@@ -31,6 +33,9 @@ Exit status: 0 the node is installed, 1 the installation failed, 2 wrong flags o
 
 flags:
 `
+
+// version replaces the version of the source if the linker sets it: -X main.version=...
+var version string
 
 func main() {
 	if os.Getpid() == 1 && os.Args[0] == "/init" {
@@ -58,6 +63,7 @@ func run(args []string, stderr io.Writer) int {
 		runAll    = flags.Bool("scripts", false, "run the scripts of the group even with --no-network; $SYSROOT is DIR")
 		once      = flags.Bool("once", false, "exit after the first error instead of trying again")
 		features  = flags.Bool("features", false, "print the parts of the install plan that this program supports, and exit")
+		identify  = flags.Bool("version", false, "print the version, and exit")
 		small     = flags.Bool("small", false, "this is the small initrd: start the complete initrd if the installation needs more tools or drivers")
 	)
 	switch err := flags.Parse(args); {
@@ -68,6 +74,9 @@ func run(args []string, stderr io.Writer) int {
 	case flags.NArg() > 0:
 		fmt.Fprintf(stderr, "luna-install: unexpected argument %q, see --help\n", flags.Arg(0))
 		return 2
+	case *identify:
+		fmt.Println("luna-install version", cmp.Or(version, buildversion.String()))
+		return 0
 	case *features:
 		fmt.Print(installer.Features)
 		return 0

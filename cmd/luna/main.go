@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
@@ -15,10 +16,11 @@ import (
 	"github.com/clustervision/luna/cli"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/image"
+	"github.com/clustervision/luna/internal/text/buildversion"
 )
 
-// version is set by the linker: -X main.version=...
-var version = "dev"
+// version replaces the version of the source if the linker sets it: -X main.version=...
+var version string
 
 func main() {
 	image.ChrootChild()    // for the child process of lchroot and of packing
@@ -31,13 +33,14 @@ func main() {
 
 // program returns the root command for the name of the executable.
 func program(name string) *cobra.Command {
-	root := cli.Root(agentCommand(version))
+	build := cmp.Or(version, buildversion.String())
+	root := cli.Root(agentCommand(build))
 	switch name {
 	case "lpower":
 		root = cli.Power()
 	case "lchroot":
 		root = cli.Chroot()
 	}
-	root.Version = version
+	root.Version = build
 	return root
 }
