@@ -107,3 +107,22 @@ func TestIndexListsAllPages(t *testing.T) {
 		}
 	}
 }
+
+// upgradePages may name the releases that have no version number.
+var upgradePages = []string{"upgrade.md", "from-e94f7f4.md", "clients.md", "support.md", "known-issues.md", "index.md", "DESIGN.md"}
+
+// TestPagesNameNoCommits verifies that the README and the other pages speak of versions and capabilities.
+func TestPagesNameNoCommits(t *testing.T) {
+	hash := regexp.MustCompile(`\b[0-9a-f]{7}\b`)
+	for file, text := range markdownFiles(t) {
+		inManual := file == "README.md" || strings.HasPrefix(file, "docs/")
+		if !inManual || slices.Contains(upgradePages, filepath.Base(file)) {
+			continue
+		}
+		for _, word := range hash.FindAllString(linkTarget.ReplaceAllString(text, ""), -1) {
+			if word != "ed25519" && strings.ContainsAny(word, "abcdef") && strings.ContainsAny(word, "0123456789") {
+				t.Errorf("%s names the commit %s: name a version or a capability", file, word)
+			}
+		}
+	}
+}
