@@ -31,6 +31,7 @@ var mayImport = map[string][]string{
 	"swarm":                     {"netguard"},
 	"boot/tftp":                 {"netguard"},
 	"fsm":                       {"internal/node/boothistory", "internal/install/plan", "inventory"},
+	"internal/golden":           {},
 	"internal/seeded":           {},
 	"internal/settings/lineage": {"inventory"},
 	"internal/formats/backup":   {"inventory"},
@@ -233,7 +234,7 @@ func TestLayers(t *testing.T) {
 		return slices.IndexFunc(layers, func(layer string) bool { return strings.HasPrefix(pkg, "internal/"+layer+"/") })
 	}
 	for pkg, imports := range mayImport {
-		if !strings.HasPrefix(pkg, "internal/") || pkg == "internal/seeded" {
+		if !strings.HasPrefix(pkg, "internal/") || pkg == "internal/seeded" || pkg == "internal/golden" {
 			continue
 		}
 		if layerOf(pkg) < 0 {

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 )
@@ -184,7 +185,7 @@ func TestGRUBScripts(t *testing.T) {
 	add("shim of another osimage", s.get(dirOf(macOne)+"boot.cfg?loader=0000000000000000&failed=kernel-"+versionA, fromNode1), macOne)
 	s.group("compute", func(g *inventory.Group) { g.KernOpts = strings.Repeat("x", 1700) })
 	add("long options", s.bootScript(macOne, ""), macOne)
-	golden(t, "grub.txt", all.Bytes())
+	golden.Check(t, "testdata/grub.txt", all.Bytes())
 }
 
 func TestGRUBOfUnknownMachine(t *testing.T) {

@@ -2,12 +2,9 @@ package boot
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,28 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/inventory"
 )
-
-var update = flag.Bool("update", false, "rewrite the golden files in testdata")
-
-// golden compares got with testdata/name.
-func golden(t *testing.T, name string, got []byte) {
-	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatalf("%v: run 'go test -update' and check the new file", err)
-	}
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s differs (-want +got):\n%s", name, diff)
-	}
-}
 
 const (
 	macOne   = inventory.MAC("52:54:00:00:00:01")
@@ -159,25 +137,25 @@ func TestScripts(t *testing.T) {
 	inv := fixture()
 	site := Site{Inventory: inv}
 	first := site.FirstScript(macOne, testTicket)
-	golden(t, "first.ipxe", []byte(first))
+	golden.Check(t, "testdata/first.ipxe", []byte(first))
 	if len(first) >= 512 {
 		t.Errorf("the first script of a site with three heads is %d bytes long: it should be one packet", len(first))
 	}
-	golden(t, "menu.ipxe", []byte(site.Menu("", "", false)))
-	golden(t, "menu-known.ipxe", []byte(site.Menu(macOne, testTicket, false)))
-	golden(t, "menu-unknown.ipxe", []byte(site.Menu("52:54:00:00:00:99", testTicket, false)))
-	golden(t, "menu-list.ipxe", []byte(site.Menu(macOne, testTicket, true)))
+	golden.Check(t, "testdata/menu.ipxe", []byte(site.Menu("", "", false)))
+	golden.Check(t, "testdata/menu-known.ipxe", []byte(site.Menu(macOne, testTicket, false)))
+	golden.Check(t, "testdata/menu-unknown.ipxe", []byte(site.Menu("52:54:00:00:00:99", testTicket, false)))
+	golden.Check(t, "testdata/menu-list.ipxe", []byte(site.Menu(macOne, testTicket, true)))
 	for n := range inv.Nodes() {
-		golden(t, n.Name+".ipxe", []byte(site.BootScript(n, testTicket)))
+		golden.Check(t, "testdata/"+n.Name+".ipxe", []byte(site.BootScript(n, testTicket)))
 	}
-	golden(t, "menu-no-ticket.ipxe", []byte(site.Menu(macOne, "", false)))
-	golden(t, "other-nic.ipxe", []byte(site.OtherNICScript(mustNode(t, inv, "node001"), testTicket)))
+	golden.Check(t, "testdata/menu-no-ticket.ipxe", []byte(site.Menu(macOne, "", false)))
+	golden.Check(t, "testdata/other-nic.ipxe", []byte(site.OtherNICScript(mustNode(t, inv, "node001"), testTicket)))
 	for _, name := range []string{"node001", "node002"} {
 		config, err := site.Syslinux(mustNode(t, inv, name), testTicket)
 		if err != nil {
 			t.Fatal(err)
 		}
-		golden(t, name+".syslinux", []byte(config))
+		golden.Check(t, "testdata/"+name+".syslinux", []byte(config))
 	}
 	if _, err := site.Syslinux(mustNode(t, inv, "node004"), ""); err == nil {
 		t.Error("a pxelinux configuration without a packed osimage")
@@ -280,10 +258,10 @@ func TestPlan(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		golden(t, name+".plan.json", append(b, '\n'))
+		golden.Check(t, "testdata/"+name+".plan.json", append(b, '\n'))
 		if name == "node001" {
 			for _, d := range []Detail{Masked, Scripts, Full} {
-				golden(t, fmt.Sprintf("%s.install%d.sh", name, d), []byte(InstallScript(plan, d)))
+				golden.Check(t, "testdata/"+fmt.Sprintf("%s.install%d.sh", name, d), []byte(InstallScript(plan, d)))
 			}
 		}
 	}

@@ -1,26 +1,22 @@
 package diagnosis
 
 import (
-	"flag"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
-
-var update = flag.Bool("update", false, "write testdata and docs/reference/diagnosis.md anew")
 
 // now is the time of the request in the tests.
 var now = time.Date(2026, 1, 2, 15, 0, 0, 0, time.UTC)
@@ -334,19 +330,7 @@ func TestRules(t *testing.T) {
 		tested[c.rule] = true
 		writeFinding(&text, ruleFor(t, c.rule, c.findings(t)))
 	}
-	const golden = "testdata/findings.txt"
-	if *update {
-		if err := os.WriteFile(golden, []byte(text.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(want), text.String()); diff != "" {
-		t.Errorf("%s (-want +got): go test ./diagnosis -update\n%s", golden, diff)
-	}
+	golden.Check(t, "testdata/findings.txt", text.String())
 	for _, r := range rules {
 		if !tested[r.name] && !slices.Contains(testedApart, r.name) {
 			t.Errorf("rule %s has no scene", r.name)

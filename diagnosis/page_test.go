@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/clustervision/luna/cli"
+	"github.com/clustervision/luna/internal/golden"
 )
 
 // capitals replaces names in braces with names in capitals, such as GROUP.
@@ -71,19 +69,7 @@ a warning.
 
 // TestTheFileOfTheRules compares docs/reference/diagnosis.md with the rules.
 func TestTheFileOfTheRules(t *testing.T) {
-	const file = "../docs/reference/diagnosis.md"
-	if *update {
-		if err := os.WriteFile(file, []byte(page()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(got), page()); diff != "" {
-		t.Errorf("%s is not up to date: make generate (-file +rules):\n%s", file, diff)
-	}
+	golden.Check(t, "../docs/reference/diagnosis.md", page())
 }
 
 // TestCommands verifies that the commands against a problem exist, with their options. The option --help stops each command

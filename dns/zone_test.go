@@ -1,39 +1,17 @@
 package dns
 
 import (
-	"flag"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	miekg "github.com/miekg/dns"
 
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/inventory"
 )
-
-var update = flag.Bool("update", false, "write the golden files under testdata anew")
-
-// golden compares got with testdata/name.
-func golden(t *testing.T, name string, got []byte) {
-	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatalf("%v: run 'go test -update' and look at what it wrote", err)
-	}
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s differs (-want +got):\n%s", name, diff)
-	}
-}
 
 var (
 	ip     = netip.MustParseAddr
@@ -179,7 +157,7 @@ func TestGolden(t *testing.T) {
 			for _, f := range files {
 				fmt.Fprintf(&got, "-- %s --\n%s", f.Path, f.Text)
 			}
-			golden(t, name+".txt", []byte(got.String()))
+			golden.Check(t, "testdata/"+name+".txt", []byte(got.String()))
 			loads(t, inv)
 		})
 	}

@@ -2,13 +2,13 @@ package legacy
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,27 +20,13 @@ func TestConvertGoldens(t *testing.T) {
 			if err := doc.Validate(); err != nil {
 				t.Errorf("the document is invalid: %v", err)
 			}
-			golden(t, filepath.Join("testdata", name, "report.txt"), report.String())
+			golden.Check(t, filepath.Join("testdata", name, "report.txt"), report.String())
 			b, err := json.MarshalIndent(doc, "", "  ")
 			if err != nil {
 				t.Fatal(err)
 			}
-			golden(t, filepath.Join("testdata", name, "document.json"), string(b)+"\n")
+			golden.Check(t, filepath.Join("testdata", name, "document.json"), string(b)+"\n")
 		})
-	}
-}
-
-func golden(t *testing.T, path, got string) {
-	t.Helper()
-	if *update {
-		write(t, path, []byte(got))
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", path, diff)
 	}
 }
 

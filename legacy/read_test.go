@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"errors"
-	"flag"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,9 +14,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.mongodb.org/mongo-driver/v2/bson"
-)
 
-var update = flag.Bool("update", false, "rewrite the stores and golden files in testdata")
+	"github.com/clustervision/luna/internal/golden"
+)
 
 // stores are the databases of testdata.
 var stores = map[string]func() *store{"clean": cleanStore, "dirty": dirtyStore}
@@ -47,7 +46,7 @@ var writeStores sync.Once
 // storeDir returns the directory of a store. With -update, it writes the stores first.
 func storeDir(t *testing.T, name string) string {
 	t.Helper()
-	if *update {
+	if *golden.Update {
 		writeStores.Do(func() {
 			for name, store := range stores {
 				store().writeAll(t, filepath.Join("testdata", name))

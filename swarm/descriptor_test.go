@@ -16,25 +16,9 @@ import (
 
 	"github.com/anacrolix/torrent/bencode"
 	"github.com/google/go-cmp/cmp"
-)
 
-// golden compares got with a golden file. With -update it writes the file.
-func golden(t *testing.T, name string, got []byte) {
-	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", name, diff)
-	}
-}
+	"github.com/clustervision/luna/internal/golden"
+)
 
 func TestDescriptorGolden(t *testing.T) {
 	data := randomBytes(3*minPiece+1000, 20)
@@ -43,12 +27,12 @@ func TestDescriptorGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "descriptor.json", append(js, '\n'))
+	golden.Check(t, "testdata/descriptor.json", append(js, '\n'))
 	tor, err := d.Torrent([]string{"http://10.1.0.1:7050/announce", "http://10.1.0.2:7050/announce"}, []string{"http://10.1.0.1:7050/image"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "image.torrent", tor)
+	golden.Check(t, "testdata/image.torrent", tor)
 	again, err := d.Torrent([]string{"http://10.1.0.1:7050/announce", "http://10.1.0.2:7050/announce"}, []string{"http://10.1.0.1:7050/image"})
 	if err != nil || !bytes.Equal(tor, again) {
 		t.Errorf("the same input results in another torrent: %v", err)

@@ -3,7 +3,6 @@ package swarm
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -19,8 +18,6 @@ import (
 
 	"go.uber.org/goleak"
 )
-
-var update = flag.Bool("update", false, "update the golden files")
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)

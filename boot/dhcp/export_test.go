@@ -22,6 +22,7 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -127,7 +128,7 @@ func TestExportDHCPD(t *testing.T) {
 					t.Errorf("dhcpd -t refuses %s: %v\n%s", n, err, out)
 				}
 			}
-			golden(t, name+".txt", []byte(text.String()))
+			golden.Check(t, "testdata/"+name+".txt", []byte(text.String()))
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -379,7 +380,7 @@ func TestReplies(t *testing.T) {
 		v := newState(fixture(), Everyone).respond(r, lease{})
 		fmt.Fprintf(&text, "=== %s: to %+v\n%s", c.name, v.to.addr, strings.ReplaceAll(v.reply.Summary(), "\x00", `\0`))
 	}
-	golden(t, "replies.txt", []byte(text.String()))
+	golden.Check(t, "testdata/replies.txt", []byte(text.String()))
 }
 
 // Some PXE ROMs read options 66 and 67 up to the next NUL byte and ignore their length.
