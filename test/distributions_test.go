@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -26,9 +27,7 @@ const (
 // onlyInSoak skips a subtest of TestDistributions that runs only in make soak.
 func onlyInSoak(t *testing.T) {
 	t.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("an emulated machine needs minutes for a complete distribution; run make soak")
-	}
+	sitetest.RequireSoak(t, "an emulated machine needs minutes for a complete distribution")
 }
 
 // TestDistributions builds trees with the recipes of the manual, and boots each tree in every way: with BIOS and UEFI;

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -17,9 +18,7 @@ import (
 
 // TestHardware boots three diskless machines with the small initrd. The last machine has less memory, another BIOS, and no NVMe disk.
 func TestHardware(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("three emulated machines need minutes; run make soak")
-	}
+	sitetest.RequireSoak(t, "three emulated machines need minutes")
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	d.pack(t)
 	ctx := labtest.Context(t, cellTimeout)

@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -244,9 +245,7 @@ func (s importSite) lostHead(t *testing.T) {
 
 // TestContainerfile builds the Containerfile for Debian, and boots the imported image. The base image is a minimal Debian 12.
 func TestContainerfile(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("building and booting a complete distribution needs minutes; run make soak")
-	}
+	sitetest.RequireSoak(t, "building and booting a complete distribution needs minutes")
 	labtest.RequireRoot(t)
 	examples, err := filepath.Abs("../docs/containerfiles")
 	must(t, err)

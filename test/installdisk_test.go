@@ -16,6 +16,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -67,9 +68,7 @@ const failedCommand = "partscript: line 2: parted: exit 1"
 // success. The node must report the failed commands of the scripts. After the second installation, the machine must
 // boot from disk. TestDistributions tests the scripts of the manual.
 func TestInstallToDisk(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("boots an emulated machine three times; run make soak")
-	}
+	sitetest.RequireSoak(t, "boots an emulated machine three times")
 	s := newMesh(t, "todisk", 1)
 	ctx := labtest.Context(t, 40*time.Minute)
 	_, err := s.ServeDHCP(ctx)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -17,6 +16,7 @@ import (
 	"github.com/cavaliergopher/cpio"
 
 	"github.com/clustervision/luna/internal/install/microcode"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -87,9 +87,7 @@ func (d distribution) checkEachCPU(t *testing.T, small []byte) {
 // TestChangedCPU boots a node with a CPU of AMD, and then with a Xeon. The prescript of the complete initrd shows the microcode
 // that the kernel has unpacked.
 func TestChangedCPU(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("five boots of an emulated machine need minutes; run make soak")
-	}
+	sitetest.RequireSoak(t, "five boots of an emulated machine need minutes")
 	const xeon, restart, starts = "intel-06-ad-01-00", "the CPU has changed", "the operating system starts"
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	d.pack(t)

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -140,9 +140,7 @@ func TestTorrentInterface(t *testing.T) {
 // TestTorrentInterfaceFails verifies that nodes use their boot interface if the switch of the torrent_if forwards nothing, from
 // the start or during the transfer.
 func TestTorrentInterfaceFails(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("takes more than a minute; run make soak")
-	}
+	sitetest.RequireSoak(t, "takes more than a minute")
 	ctx := labtest.Context(t, 5*time.Minute)
 	s := newTorrentSite(ctx, t, "torrentcut")
 	early, startEarly := s.boot(ctx, t, 1, 2)
@@ -164,9 +162,7 @@ func TestTorrentInterfaceFails(t *testing.T) {
 
 // TestTorrentInterfaceOfMachine boots a machine whose second card is the torrent_if. The installer must configure the card.
 func TestTorrentInterfaceOfMachine(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("an emulated machine needs minutes for a complete distribution; run make soak")
-	}
+	sitetest.RequireSoak(t, "an emulated machine needs minutes for a complete distribution")
 	ctx := labtest.Context(t, cellTimeout)
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	scriptOn(ctx, t, d.head.Host, "ip address add 10.40.0.254/24 dev eth0")

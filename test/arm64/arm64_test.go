@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -26,12 +28,7 @@ const (
 	binfmt   = "/proc/sys/fs/binfmt_misc"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = imagetest.Must
 
 // registerEmulator does the work of systemd-binfmt, for machines without systemd.
 func registerEmulator(t *testing.T) {
@@ -50,9 +47,7 @@ func registerEmulator(t *testing.T) {
 // The options are for mmdebstrap.
 func armTree(t *testing.T, options string) string {
 	t.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("the emulator needs minutes for the tree, the pack and each boot; run make soak")
-	}
+	sitetest.RequireSoak(t, "the emulator needs minutes for the tree, the pack and each boot")
 	labtest.RequireRoot(t)
 	registerEmulator(t)
 	recipe := strings.NewReplacer(treePath, `"$1"`, "mmdebstrap ", "mmdebstrap "+options).Replace(labtest.CodeBlocks(t, page, "Debian 13", 1)[0])
@@ -111,10 +106,7 @@ func (c cluster) switchOn(name string, firmware lab.Firmware, mac byte) *lab.Mac
 	config := c.hardware
 	config.Name, config.Firmware, config.MAC, config.MemoryMiB, config.Life = name, firmware, []byte{2, 0, 0, 0, 0, mac}, 3072, time.Hour
 	c.luna("node", "set", node, "mac="+config.MAC.String())
-	m, err := c.lab.Machine(c.Context(), config)
-	must(c.T, err)
-	c.Cleanup(m.Kill)
-	return m
+	return sitetest.SwitchOn(c.T, c.lab, config)
 }
 
 func (c cluster) wait(m *lab.Machine, pattern string) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -66,13 +67,9 @@ func newCluster(t *testing.T, name string) (s *site.Site, tree string) {
 	ctx := labtest.Context(t, 5*time.Minute)
 	tree = labtest.Tree(t)
 	l := labtest.New(t, name)
-	bin, err := site.Bin()
-	must(t, err)
-	s, err = site.New(ctx, l, bin, 3)
-	must(t, err)
-	must(t, s.Mesh(ctx))
+	s = sitetest.Mesh(ctx, t, l, sitetest.Bin(t), 3)
 	must(t, s.Settle(ctx))
-	_, err = s.ServeDHCP(ctx)
+	_, err := s.ServeDHCP(ctx)
 	must(t, err)
 	h := s.Heads[0]
 	for _, args := range [][]string{

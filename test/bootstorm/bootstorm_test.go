@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -80,13 +81,9 @@ func TestBootStorm(t *testing.T) {
 // newSite starts three heads, and creates an osimage with a version and an osimage without a version.
 func newSite(ctx context.Context, t *testing.T) *site.Site {
 	l := labtest.New(t, "storm")
-	bin, err := site.Bin()
-	must(t, err)
-	s, err := site.New(ctx, l, bin, 3)
-	must(t, err)
-	must(t, s.Mesh(ctx))
+	s := sitetest.Mesh(ctx, t, l, sitetest.Bin(t), 3)
 	must(t, s.Settle(ctx))
-	_, err = s.ServeDHCP(ctx)
+	_, err := s.ServeDHCP(ctx)
 	must(t, err)
 	for _, image := range []string{"compute", "unpacked"} {
 		for path, text := range map[string]string{

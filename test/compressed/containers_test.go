@@ -1,12 +1,12 @@
 package compressed
 
 import (
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -31,9 +31,7 @@ const inContainer = ` sh -c 'echo changed >>/etc/place && cat /etc/place'`
 // TestContainers runs Podman and Apptainer on a compressed root, as root and as a user. The node has the packages and the files
 // of the manual.
 func TestContainers(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("an emulated machine needs minutes for a complete distribution; run make soak")
-	}
+	sitetest.RequireSoak(t, "an emulated machine needs minutes for a complete distribution")
 	manual := labtest.CodeBlocks(t, "../../docs/compressed-root.md", "Containers", 2)
 	packages := strings.TrimPrefix(strings.TrimSpace(manual[0]), "--include=")
 	recipe := labtest.Recipe{Suite: "trixie", Packages: []string{packages + ",busybox-static"}}

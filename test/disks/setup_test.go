@@ -1,7 +1,6 @@
 package disks
 
 import (
-	"context"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -50,24 +50,15 @@ func newCluster(t *testing.T, settings ...string) cluster {
 // newClusterOf runs the programs of a released commit, or the present programs for "".
 func newClusterOf(t *testing.T, commit string, settings ...string) cluster {
 	t.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("boots an emulated machine several times; run make soak")
-	}
+	sitetest.RequireSoak(t, "boots an emulated machine several times")
 	tree := diskTree(t)
-	bin, err := site.Bin()
-	must(t, err)
+	bin := sitetest.Bin(t)
 	if commit != "" {
 		bin = release.Programs(t, commit)
 	}
-	s, err := site.New(t.Context(), labtest.New(t, "disks"), bin, 1)
-	must(t, err)
-	must(t, s.Mesh(t.Context()))
-	_, err = s.ServeDHCP(t.Context())
-	must(t, err)
+	s := sitetest.Mesh(t.Context(), t, labtest.New(t, "disks"), bin, 1)
 	c := cluster{s, t, t.TempDir(), mac}
-	c.luna("osimage", "add", "compute", "-p", tree)
-	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet rd.retry=60") // shortens the wait for a missing disk
-	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
+	sitetest.AddCompute(t, s, tree, "console=ttyS0 quiet rd.retry=60") // shortens the wait for a missing disk
 	c.luna("group", "set", "compute", "postscript="+keepInitrd+"; "+longTimeout)
 	c.luna(append([]string{"group", "set", "compute"}, settings...)...)
 	c.luna("node", "add", node, "-g", "compute")
@@ -77,19 +68,13 @@ func newClusterOf(t *testing.T, commit string, settings ...string) cluster {
 }
 
 func (c cluster) try(args ...string) (string, error) {
-	h := c.Heads[0]
-	out, err := h.Command(c.t.Context(), append([]string{filepath.Join(c.Bin, "luna"), "--server", "unix://" + h.Socket()}, args...)...).CombinedOutput()
-	return string(out), err
+	return sitetest.Try(c.t, c.Site, args...)
 }
 
 // luna runs a command that must succeed, and returns the output with the warnings.
 func (c cluster) luna(args ...string) string {
 	c.t.Helper()
-	out, err := c.try(args...)
-	if err != nil {
-		c.t.Fatalf("luna %s: %v\n%s", args, err, out)
-	}
-	return out
+	return sitetest.Luna(c.t, c.Site, args...)
 }
 
 // await waits until the output of a command has all patterns.
@@ -151,19 +136,13 @@ func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
 		}
 	}
 	c.t.Logf("%s: power on with the disks %s", time.Now().Format(time.TimeOnly), disks)
-	m, err := c.Lab.Machine(c.t.Context(), config)
-	must(c.t, err)
-	c.t.Cleanup(m.Kill)
-	return machine{m, c.t}
+	return machine{sitetest.SwitchOn(c.t, c.Lab, config), c.t}
 }
 
 // wait waits for a pattern on the console. A failed stage ends the test, unless the pattern matches its line.
 func (m machine) wait(pattern string) {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), life)
-	defer cancel()
-	line, err := m.WaitFor(ctx, regexp.MustCompile(pattern+`|the stage failed.*\n`))
-	must(m.t, err)
+	line := sitetest.Wait(m.t, m.Machine, life, pattern+`|the stage failed.*\n`)
 	if !regexp.MustCompile(pattern).MatchString(line) {
 		m.t.Fatalf("waiting for %q: %s", pattern, line)
 	}

@@ -1,19 +1,17 @@
 package secureboot
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -47,9 +45,7 @@ func newCluster(t *testing.T, name string, heads int) cluster {
 
 func requireSoak(t *testing.T) {
 	t.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("an emulated machine with Secure Boot needs minutes; run make soak")
-	}
+	sitetest.RequireSoak(t, "an emulated machine with Secure Boot needs minutes")
 	labtest.RequireRoot(t)
 }
 
@@ -57,18 +53,9 @@ func requireSoak(t *testing.T) {
 func newClusterOf(t *testing.T, name string, heads int, tree string) cluster {
 	t.Helper()
 	l := labtest.New(t, name)
-	bin, err := site.Bin()
-	must(t, err)
-	s, err := site.New(t.Context(), l, bin, heads)
-	must(t, err)
-	must(t, s.Mesh(t.Context()))
-	_, err = s.ServeDHCP(t.Context())
-	must(t, err)
+	s := sitetest.Mesh(t.Context(), t, l, sitetest.Bin(t), heads)
 	c := cluster{s, t, labtest.CopyTree(t, tree)}
-	c.luna("osimage", "add", "compute", "-p", c.tree)
-	// On a busy host, systemd would give up the serial port after 90 seconds.
-	c.luna("osimage", "set", "compute", "kernopts=console=ttyS0 quiet systemd.default_device_timeout_sec=1800")
-	c.luna("group", "add", "compute", "-o", "compute", "-N", "cluster")
+	sitetest.AddCompute(t, s, c.tree, sitetest.KernOpts)
 	c.luna("group", "set", "compute", "secureboot=grub")
 	c.luna("node", "add", node, "-g", "compute")
 	return c
@@ -76,19 +63,13 @@ func newClusterOf(t *testing.T, name string, heads int, tree string) cluster {
 
 // try runs a command on a running head, and returns the output with the warnings.
 func (c cluster) try(args ...string) (string, error) {
-	h := c.Other(nil)
-	out, err := h.Command(c.t.Context(), append([]string{filepath.Join(c.Bin, "luna"), "--server", "unix://" + h.Socket()}, args...)...).CombinedOutput()
-	return string(out), err
+	return sitetest.Try(c.t, c.Site, args...)
 }
 
 // luna runs a command that must succeed.
 func (c cluster) luna(args ...string) string {
 	c.t.Helper()
-	out, err := c.try(args...)
-	if err != nil {
-		c.t.Fatalf("luna %s: %v\n%s", args, err, out)
-	}
-	return out
+	return sitetest.Luna(c.t, c.Site, args...)
 }
 
 // says waits until a command prints the text, and returns the output. luna why fails if it finds a problem.
@@ -140,28 +121,19 @@ type machine struct {
 func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
 	c.t.Helper()
 	config := lab.MachineConfig{Name: node, MAC: mac, Firmware: firmware, SecureBoot: true, MemoryMiB: 1536, Life: life, NVMe: disks}
-	m, err := c.Lab.Machine(c.t.Context(), config)
-	must(c.t, err)
-	c.t.Cleanup(m.Kill)
-	return machine{m, c.t}
+	return machine{sitetest.SwitchOn(c.t, c.Lab, config), c.t}
 }
 
 // wait returns the next text on the console that matches a pattern.
 func (m machine) wait(pattern string) string {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), 20*time.Minute)
-	defer cancel()
-	text, err := m.WaitFor(ctx, regexp.MustCompile(pattern))
-	must(m.t, err)
-	return text
+	return sitetest.Wait(m.t, m.Machine, 20*time.Minute, pattern)
 }
 
 // run runs a command on the console that must succeed, after a login.
 func (m machine) run(command string) string {
 	m.t.Helper()
-	out, err := m.Run(m.t.Context(), command)
-	must(m.t, err)
-	return strings.TrimSpace(out)
+	return sitetest.Run(m.t, m.Machine, command)
 }
 
 // login logs in, and checks that the firmware and the kernel enforce Secure Boot.

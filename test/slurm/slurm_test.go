@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
-	"github.com/clustervision/luna/test/site"
 )
 
 const (
@@ -92,10 +92,7 @@ func (h *head) start(ctx context.Context, name string, ready lab.Ready, argv ...
 // server in its kernel. So chronyd gets the option -x, and Ganesha shares /home.
 func newHead(ctx context.Context, t *testing.T, l *lab.Lab, packages []string) *head {
 	t.Helper()
-	bin, err := site.Bin()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := sitetest.Bin(t)
 	packages = strings.Fields(strings.Replace(strings.Join(packages, " "), "nfs-kernel-server", "nfs-ganesha nfs-ganesha-vfs", 1))
 	root := labtest.CopyTree(t, tree(t, "slurm-head", append(packages, "ipxe", "openssh-client")))
 	for name, text := range map[string]string{
@@ -136,9 +133,7 @@ EXPORT { Export_Id = 1; Path = /var/lib/luna/home; Pseudo = /home; Access_Type =
 
 // TestPage follows the page. The trees come from mmdebstrap, because the lab has no base images. The image has two kernels.
 func TestPage(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("two distributions and an emulated machine need minutes; run make soak")
-	}
+	sitetest.RequireSoak(t, "two distributions and an emulated machine need minutes")
 	labtest.RequireRoot(t)
 	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
 	onHead := section("The head", 4)

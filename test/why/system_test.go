@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -19,9 +20,7 @@ import (
 
 func requireSoak(t *testing.T) {
 	t.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("waits for timeouts of several minutes; run make soak")
-	}
+	sitetest.RequireSoak(t, "waits for timeouts of several minutes")
 }
 
 // TestWhyAfterTheInstaller lets nodes restart, boot from their disks and hang. The leader fails before the timeouts end.

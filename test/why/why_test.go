@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -105,11 +106,7 @@ func TestWhy(t *testing.T) {
 // newCluster creates the heads and the objects. Before the network has a DHCP range, luna why must name this cause.
 func newCluster(t *testing.T, name string) *cluster {
 	l := labtest.New(t, name)
-	bin, err := site.Bin()
-	must(t, err)
-	s, err := site.New(t.Context(), l, bin, 3)
-	must(t, err)
-	must(t, s.Mesh(t.Context()))
+	s := sitetest.Mesh(t.Context(), t, l, sitetest.Bin(t), 3)
 	must(t, s.Settle(t.Context()))
 	c := &cluster{s, l.Dir()}
 	for _, image := range []string{"compute", "unpacked"} {
