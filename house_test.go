@@ -40,7 +40,7 @@ var mayImport = map[string][]string{
 	"internal/text/textfile":    {},
 	"dns":                       {"internal/text/textfile", "inventory", "netguard"},
 	"discovery":                 {"inventory"},
-	"api":                       {"internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
+	"api":                       {"internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
 	"smallinitrd":               {"internal/install/microcode", "internal/image/kmod", "internal/image/squashfs", "internal/install/plan"},
 	"boot":                      {"internal/install/microcode", "internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/nodestate", "internal/node/topology", "inventory", "smallinitrd"},
 	"boot/dhcp":                 {"inventory", "boot"},
@@ -67,7 +67,7 @@ var mayImport = map[string][]string{
 	"agent/membership":          {"agent/config", "agent/disk", "agent/identity", "agent/mesh", "agent/status", "api", "consensus", "fsm", "internal/formats/backup", "internal/formats/e94f7f4", "internal/settings/erasure", "inventory", "pki"},
 	"agent": {
 		"agent/checks", "agent/config", "agent/console", "agent/doctor", "agent/exports", "agent/identity", "agent/images", "agent/internal/boottest", "agent/leader", "agent/membership", "agent/mesh", "agent/metrics",
-		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/formats/e94f7f4", "internal/formats/oldclient", "inventory", "netguard",
+		"agent/nodes", "agent/observe", "agent/power", "agent/redeploy", "agent/status", "agent/switches", "agent/web", "agent/why", "api", "consensus", "fsm", "internal/formats/e94f7f4", "internal/formats/oldclient", "internal/text/hostlog", "inventory", "netguard",
 	},
 	"agent/internal/boottest": {
 		"agent/config", "agent/mesh", "api", "diagnosis", "internal/formats/backup", "internal/image/qemu", "internal/install/plan", "internal/node/boothistory",
@@ -79,7 +79,7 @@ var mayImport = map[string][]string{
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
-		"internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/textfile", "inventory", "legacy", "netguard",
+		"internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
@@ -114,6 +114,8 @@ var mayImport = map[string][]string{
 	"internal/settings/faults":    {"boot", "dns", "internal/settings/bootpath", "internal/install/plan", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
 	"internal/install/netconf":    {"internal/install/plan"},
 	"internal/formats/oldclient":  {"inventory"},
+	"internal/settings/redact":    {"inventory"},
+	"internal/text/hostlog":       {},
 	"internal/text/authkeys":      {},
 	"internal/install/nodefiles":  {"internal/install/bootfiles", "internal/text/authkeys", "internal/install/plan"},
 	"cli/internal/rollout":        {"api", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "internal/install/microcode", "internal/install/plan"},

@@ -31,6 +31,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/internal/text/hostlog"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -43,6 +44,7 @@ func Defaults() Config { return config.Defaults() }
 // Agent is a head. Make an Agent with New and call Run once.
 type Agent struct {
 	cfg       Config
+	log       hostlog.Recent
 	socket    net.Listener
 	lifecycle *membership.Lifecycle
 	unjoined  http.Handler // the API before the local head is a member
@@ -90,6 +92,7 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{cfg: cfg, joined: make(chan struct{})}
+	a.cfg.Logger = a.log.Record(cfg.Logger)
 	a.lifecycle = membership.New(&a.cfg, a)
 	a.unjoined = unjoinedHandler(a)
 	if err := os.MkdirAll(cfg.DataDir, 0o700); errors.Is(err, unix.ENOTDIR) {

@@ -169,6 +169,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.why()
 	s.doctor()
 	s.web()
+	reportRoutes(s)
 	oldRoutes(s)
 	return s, mux
 }

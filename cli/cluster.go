@@ -17,7 +17,7 @@ func clusterCommand(a *app) *cobra.Command {
 	return noun("cluster", "Create and manage the cluster", "  luna cluster show",
 		clusterInit(a), clusterShow(a), clusterChange(a), setCommand(a, "cluster"), getCommand(a, "cluster"), clusterSync(a), clusterMakeDHCP(a), clusterMakeDNS(a),
 		clusterListMACs(a), clusterImport(a), clusterDelete(a), clusterCredential(a),
-		clusterStatus(a), clusterSafe(a), clusterBackup(a), clusterRestore(a), clusterRecover(a), clusterRotate(a))
+		clusterStatus(a), clusterSafe(a), clusterReport(a), clusterBackup(a), clusterRestore(a), clusterRecover(a), clusterRotate(a))
 }
 
 // parseAddr parses the IP address in an option. The error names the object.

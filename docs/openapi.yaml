@@ -2176,6 +2176,28 @@ components:
           format: int64
           type: integer
       type: object
+    HeadLog:
+      additionalProperties: false
+      properties:
+        change:
+          format: int64
+          minimum: 0
+          type: integer
+        journal:
+          type: string
+        no_journal:
+          type: string
+        recent:
+          type: string
+        system:
+          type: string
+      required:
+        - system
+        - recent
+        - journal
+        - no_journal
+        - change
+      type: object
     HeadStatus:
       additionalProperties: false
       properties:
@@ -3953,6 +3975,23 @@ components:
           description: lifetime of the join token in nanoseconds; one hour if 0
           format: int64
           type: integer
+      type: object
+    Report:
+      additionalProperties: false
+      properties:
+        files:
+          additionalProperties:
+            type: string
+          description: contents by the name of the file; names and formats can change with each release
+          type: object
+        missing:
+          additionalProperties:
+            type: string
+          description: reasons for missing and incomplete parts, by the name of the part
+          type: object
+      required:
+        - files
+        - missing
       type: object
     Restart:
       additionalProperties: false
@@ -9700,6 +9739,34 @@ paths:
       summary: Rename an object
       tags:
         - rename
+  /v1/report:
+    get:
+      description: "Role: admin"
+      operationId: get-report
+      parameters:
+        - description: "selection of nodes: a hostlist, @tag or %group; the nodes with a problem by default"
+          explode: false
+          in: query
+          name: names
+          schema:
+            description: "selection of nodes: a hostlist, @tag or %group; the nodes with a problem by default"
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Report"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Collect the data for a bug report, without secrets
+      tags:
+        - report
   /v1/restore:
     post:
       description: "Role: root"

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"fmt"
+	"iter"
 	"strings"
 )
 
@@ -30,6 +31,9 @@ type BMCRecord struct {
 	Changes BMCChanges      `json:"changes,omitzero" since:"9"`
 	Refused *[]RefusedLogin `json:"refused,omitempty" since:"9"` // only with a key of [Inventory.refusalsKey]; a pointer keeps the type comparable
 }
+
+// BMCRecords returns all records, including those of deleted nodes.
+func BMCRecords(inv *Inventory) iter.Seq[*BMCRecord] { return each[BMCRecord](inv, tBMC, "id") }
 
 func nodeKey(n *Node) string { return fmt.Sprintf("node %d", n.ID) }
 

@@ -36,6 +36,7 @@ var pages = []struct {
 	{"services.md", 2},
 	{"reference/api.md", 2},
 	{"web.md", 1},
+	{"report.md", 2},
 	{"troubleshooting.md", 2},
 	{"compressed-root.md", 4},
 	{"heads.md", 7},

@@ -1,0 +1,85 @@
+package redact
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// TestEachStoredTextIsClassified fails for a new stored text, until somebody has decided whether the text can be a secret.
+func TestEachStoredTextIsClassified(t *testing.T) {
+	reviewed := map[string][]string{}
+	for line := range strings.Lines(read(t, "testdata/harmless.txt")) {
+		words := strings.Fields(line)
+		reviewed[words[0]] = words[1:]
+	}
+	stored := read(t, fmt.Sprintf("../../../inventory/testdata/format%d.txt", inventory.FormatVersion))
+	texts := regexp.MustCompile(`(?m)^table ([\w-]+)\.(?:.*\.)?(\w+)[^.\n]* (?:string|uint8|JSON)$`).FindAllStringSubmatch(stored, -1)
+	if len(texts) < 250 {
+		t.Fatalf("only %d stored texts", len(texts))
+	}
+	for _, match := range texts {
+		table, field := match[1], match[2]
+		isSecret := secretFields[field] != harmless
+		if isSecret == slices.Contains(reviewed[table], field) {
+			t.Errorf("%s: add the field either to secretFields or to testdata/harmless.txt", match[0])
+		}
+		if isSecret && !slices.Contains(append([]string{"cluster", "bmc-login"}, namedObjects...), table) {
+			t.Errorf("%s: eachObject does not visit the table", match[0])
+		}
+		if !isSecret && slices.ContainsFunc(inventory.FieldsOf(table), func(f inventory.Field) bool { return f.Name == field && f.Secret }) {
+			t.Errorf("%s: the field has the tag secret, and is missing in secretFields", match[0])
+		}
+	}
+}
+
+func TestClean(t *testing.T) {
+	tx := inventory.Empty().Begin()
+	for i, password := range []string{`a"<\'b`, "xy", "correct-horse-staple"} {
+		tx.Put(&inventory.BMCSetup{ID: inventory.ID(i + 1), Name: fmt.Sprint("b", i), BMCSettings: inventory.BMCSettings{Password: password}})
+	}
+	tx.Put(&inventory.Group{ID: 9, Name: "g", GroupSettings: inventory.GroupSettings{PreScript: new("PW='ab12c'\nfi\n"), PartScript: new(inventory.DefaultPartScript)}})
+	inv := tx.Commit(1)
+	for text, want := range map[string]string{
+		`1 a"<\'b 2 a\"\u003c\\'b 3 a\"<\\'b 4 a%22%3C%5C%27b 5 a"<\'\''b`: "1 # 2 # 3 # 4 # 5 #",
+		"proxy xy":                        "proxy #",
+		"correct-ho\nrse-staple":          "#\n#",
+		"wrong login ab12c for a file":    "wrong login # for a file",
+		"[ 1.5] ++ curl -u a:b x\nfailed": "[ 1.5] ++ curl #\nfailed",
+		"https://u:p@host/v2?sig=1 fails": "https://#@host/v2?# fails",
+		"root:$y$j9T$salt$hash:1":         "root:#:1",
+		"quiet luna.token=AgE ro":         "quiet luna.token=# ro",
+		"mount -t tmpfs tmpfs /sysroot":   "mount -t tmpfs tmpfs /sysroot",
+		"8facd5a91b3c0e77 6.1.0-9-amd64":  "8facd5a91b3c0e77 6.1.0-9-amd64",
+	} {
+		trees := map[string]any{"console.txt": text}
+		Clean(inv, trees)
+		if got := trees["console.txt"]; got != strings.ReplaceAll(want, "#", inventory.Masked) {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestPublic(t *testing.T) {
+	tree, err := Tree(json.RawMessage(`{"future":["x"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=\"b c\"","name":"n","password":"10.0.0.1","vars":{"name":"x"}}`))
+	got, _ := json.Marshal(Public(tree))
+	const want = `{"future":["#"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=#","name":"n","password":"#","vars":{"name":"#"}}`
+	if err != nil || string(got) != strings.ReplaceAll(want, "#", inventory.Masked) {
+		t.Errorf("%s, %v", got, err)
+	}
+}
