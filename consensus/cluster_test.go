@@ -212,13 +212,6 @@ func (c *cluster) form(n int, functions ...func(*head, context.Context) error) [
 	for i := 2; i <= n; i++ {
 		heads = append(heads, c.join(first, fmt.Sprint("h", i), functions...))
 	}
-	// A head that has not heard of a new voter refuses to vote for it. Tests stop the leader at once.
-	index := c.leader().CommitIndex()
-	for _, h := range heads {
-		if err := h.WaitApplied(c.ctx(), index); err != nil {
-			c.t.Fatal(err)
-		}
-	}
 	return heads
 }
 

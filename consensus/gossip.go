@@ -49,6 +49,9 @@ type Member struct {
 	// Unfit reports whether the head cannot write its raft log. The head is then neither leader
 	// nor voter: see [Peer.DiskError].
 	Unfit bool
+
+	// Barred reports whether the head has the standing [Barred].
+	Barred bool
 }
 
 // memberMeta is the metadata of a member in gossip, as JSON. memberlist panics if the metadata have
@@ -59,6 +62,7 @@ type memberMeta struct {
 	Format     int            `json:"format,omitempty"`
 	Generation uint64         `json:"generation,omitempty"`
 	Unfit      bool           `json:"unfit,omitempty"`
+	Barred     bool           `json:"barred,omitempty"`
 }
 
 const (
@@ -85,6 +89,7 @@ type gossip struct {
 	mu      sync.Mutex
 	leaving bool
 	unfit   bool
+	barred  bool
 	members map[string]Member
 }
 
@@ -272,13 +277,16 @@ func (g *gossip) SetGossipKeys(keys ...[]byte) error {
 	return err
 }
 
-// publishDiskState publishes errors of the local disk to the remote heads, until ctx ends.
-func (g *gossip) publishDiskState(ctx context.Context, d *disk) {
+// publishHealth publishes errors of the local disk and the standing to the remote heads, until ctx ends.
+func (g *gossip) publishHealth(ctx context.Context, d *disk, s *standing) {
 	for {
 		changed := d.DiskChanged()
+		judged := s.changed.wait()
 		unfit := d.DiskError() != nil
+		barred := s.is(Barred)
 		g.mu.Lock()
-		same := g.unfit == unfit
+		same := g.unfit == unfit && g.barred == barred
+		g.barred = barred
 		g.unfit = unfit
 		g.mu.Unlock()
 		if !same {
@@ -288,6 +296,7 @@ func (g *gossip) publishDiskState(ctx context.Context, d *disk) {
 		case <-ctx.Done():
 			return
 		case <-changed:
+		case <-judged:
 		}
 	}
 }
@@ -341,7 +350,7 @@ func (g *gossip) update(node *memberlist.Node, gone bool) {
 	addr, _ := netip.AddrFromSlice(node.Addr)
 	m := Member{
 		Name: node.Name, Addr: netip.AddrPortFrom(addr.Unmap(), node.Port), Raft: meta.Raft,
-		State: Alive, Since: time.Now(), Format: meta.Format, Generation: meta.Generation, Unfit: meta.Unfit,
+		State: Alive, Since: time.Now(), Format: meta.Format, Generation: meta.Generation, Unfit: meta.Unfit, Barred: meta.Barred,
 	}
 	switch {
 	case meta.Leaving:
@@ -384,7 +393,7 @@ func (d gossipDelegate) NodeMeta(int) []byte {
 	d.g.mu.Lock()
 	defer d.g.mu.Unlock()
 	meta, _ := json.Marshal(memberMeta{ // never fails for these fields
-		Raft: d.g.raftAddr, Leaving: d.g.leaving, Format: d.g.cfg.Format, Generation: d.g.cfg.Generation, Unfit: d.g.unfit,
+		Raft: d.g.raftAddr, Leaving: d.g.leaving, Format: d.g.cfg.Format, Generation: d.g.cfg.Generation, Unfit: d.g.unfit, Barred: d.g.barred,
 	})
 	return meta
 }

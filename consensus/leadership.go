@@ -172,7 +172,7 @@ func (r *voters) configure(ctx context.Context, doing, name string, begin func(t
 }
 
 // TransferLeadership makes a remote voter the leader and returns when the local head has stepped down.
-// Candidates are the alive voters with a working disk, except the heads in avoid.
+// Candidates are the alive voters with a working disk, except barred heads and the heads in avoid.
 func (r *voters) TransferLeadership(ctx context.Context, avoid ...string) error {
 	servers, err := r.Servers()
 	if err != nil {
@@ -184,7 +184,7 @@ func (r *voters) TransferLeadership(ctx context.Context, avoid ...string) error 
 	defer r.transport.sendAll()()
 	var errs []error
 	for _, s := range servers {
-		if m := r.members.member(s.Name); !s.Voter || s.Name == r.name || m.State != Alive || m.Unfit || slices.Contains(avoid, s.Name) {
+		if m := r.members.member(s.Name); !s.Voter || s.Name == r.name || m.State != Alive || m.Unfit || m.Barred || slices.Contains(avoid, s.Name) {
 			continue
 		}
 		// For a moment, a killed head is alive for gossip. raft would wait for the answer of the head, and refuse every
@@ -243,7 +243,7 @@ func (r *voters) requestElection() {
 	term, next, newest := r.raft.CurrentTerm(), Server{}, uint64(0)
 	for _, s := range servers {
 		matched, follows := r.transport.answers.matched(s.Name, term)
-		if follows && s.Voter && s.Name != r.name && (next.Name == "" || matched > newest) {
+		if follows && s.Voter && s.Name != r.name && !r.members.member(s.Name).Barred && (next.Name == "" || matched > newest) {
 			next, newest = s, matched
 		}
 	}
@@ -271,6 +271,10 @@ type leadership struct {
 func (l *leadership) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := l.LeaderChanged()
+		if l.IsLeader() && l.mustHandOver() {
+			l.resign(ctx)
+			continue
+		}
 		l.logLeader()
 		if l.IsLeader() {
 			if err := l.lead(ctx, l.raft.CurrentTerm()); err != nil {
@@ -323,7 +327,7 @@ func (l *leadership) lead(ctx context.Context, term uint64) error {
 		l.logLeader()
 		// A leader that lost an election and won the next one has a new term. The functions
 		// start again, because another leader may have changed the state in between.
-		if !l.IsLeader() || l.raft.CurrentTerm() != term {
+		if !l.IsLeader() || l.raft.CurrentTerm() != term || l.mustHandOver() {
 			break
 		}
 		select {

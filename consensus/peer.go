@@ -74,7 +74,7 @@ func (p *Peer) Run(ctx context.Context) error {
 		return nil
 	})
 	parts.Go(func() error {
-		p.publishDiskState(running, p.disk)
+		p.publishHealth(running, p.disk, &p.replica.transport.standing)
 		return nil
 	})
 	parts.Go(func() error {

@@ -108,6 +108,7 @@ func openReplica(cfg *Config, fsm raft.FSM, trans *transport, logger hclog.Logge
 		}
 		return false
 	}))
+	go r.receive()
 	return r, nil
 }
 
@@ -168,6 +169,9 @@ func (r *replica) Bootstrap(ctx context.Context) error {
 // entry was not written. If leadership is lost or ctx ends after raft has accepted the
 // entry, the error is [ErrOutcomeUnknown].
 func (r *core) Apply(ctx context.Context, data []byte) (any, uint64, error) {
+	if r.IsLeader() && r.mustHandOver() {
+		return nil, 0, fmt.Errorf("%w: %w", ErrNoLeader, errBarred)
+	}
 	return r.propose(ctx, raft.Log{Data: data})
 }
 

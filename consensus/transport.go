@@ -40,6 +40,7 @@ var errSilent = errors.New("the raft log of this head cannot be written")
 //     succeeds; raft sends several heartbeats per second.
 //   - Replication to a follower with a full disk repeats the request until the follower can write.
 //   - The local head sends no heartbeats and vote requests while the local disk fails.
+//   - Elections and snapshots have further rules: see election.go and standing.go.
 type transport struct {
 	*raft.NetworkTransport
 	stream *stream
@@ -48,6 +49,10 @@ type transport struct {
 	ready   chan struct{}
 	address func(name string) (netip.AddrPort, bool)
 	disk    func() error // [Peer.DiskError]
+
+	standing  standing
+	candidate atomic.Pointer[candidacy] // the last remote candidate
+	received  chan raft.RPC             // see core.receive
 
 	answers   answers       // of the followers, while the local head is the leader
 	lastEntry atomic.Uint64 // the last entry in the log of the local head
@@ -67,6 +72,7 @@ var _ raft.WithPreVote = (*transport)(nil)
 
 func newTransport(s *stream, logger hclog.Logger) *transport {
 	t := &transport{stream: s, begun: time.Now(), ready: make(chan struct{}), absent: make(map[raft.ServerID]chan struct{})}
+	t.received = make(chan raft.RPC)
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: t,
 		Logger:                logger,
@@ -99,22 +105,6 @@ func (t *transport) isOpen() bool {
 
 // silent reports whether the local head must not be leader or candidate.
 func (t *transport) silent() bool { return t.isOpen() && t.disk() != nil }
-
-// RequestVote implements raft.Transport.
-func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if t.silent() {
-		return errSilent
-	}
-	return t.NetworkTransport.RequestVote(id, target, req, resp)
-}
-
-// RequestPreVote implements raft.WithPreVote.
-func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if t.silent() {
-		return errSilent
-	}
-	return t.NetworkTransport.RequestPreVote(id, target, req, resp)
-}
 
 // ServerAddr implements raft.ServerAddressProvider.
 func (t *transport) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
