@@ -93,10 +93,6 @@ func TestWriteOnFullDisk(t *testing.T) {
 		h.JoinAt(t, bad)
 	}
 	heads[0].Do(t, network(1))
-	agenttest.Eventually(t, time.Minute, "three heads vote", func() bool {
-		s, err := bad.Client.Self(t.Context())
-		return err == nil && len(s.Voters) == 3
-	})
 	free := fillDisk(t, bad)
 	comment := func(text string) inventory.Command {
 		return kit.ChangeNetwork{Name: network(1).Name, Comment: &text}
@@ -140,10 +136,6 @@ func TestStartOnFullDisk(t *testing.T) {
 	h.Do(t, network(1))
 	text := strings.Repeat("x", 20000)
 	h.Do(t, kit.ChangeNetwork{Name: network(1).Name, Comment: &text})
-	agenttest.Eventually(t, time.Minute, "the head has recorded the end of the initialization", func() bool {
-		id, err := identity.Load(h.Config.DataDir)
-		return err == nil && id != nil && id.Init == nil
-	})
 	h.Stop(t)
 	free := fillDisk(t, h)
 	h.Run(t)
@@ -174,4 +166,36 @@ func TestStartOnFullDisk(t *testing.T) {
 		return err == nil
 	})
 	agenttest.Eventually(t, time.Minute, "nothing is wrong", func() bool { return len(entryOf(t, h, "h1").Warnings) == 0 })
+}
+
+// TestFullDiskAfterInit kills the agent directly after the init, or before its last step, and starts it on a full disk.
+func TestFullDiskAfterInit(t *testing.T) {
+	t.Parallel()
+	for name, interrupted := range map[string]bool{"complete": false, "interrupted": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := agenttest.Start(t, "h1", onSmallDisk(t))
+			agenttest.Init(t, h)
+			id, err := identity.Load(h.Config.DataDir)
+			noError(t, err)
+			if id.Init != nil {
+				t.Fatal("the init has returned before its last step")
+			}
+			cluster, _ := h.View().Cluster()
+			h.Kill(t)
+			if interrupted {
+				id.Init = &inventory.InitCluster{Cluster: *cluster, Head: inventory.Head{Name: h.Name}}
+				noError(t, id.Save(h.Config.DataDir))
+			}
+			free := fillDisk(t, h)
+			h.Run(t)
+			_, err = h.Client.Invite(t.Context(), api.InviteRequest{})
+			refused(t, "a change", err, "no space left on device")
+			free()
+			agenttest.Eventually(t, time.Minute, "the init is complete", func() bool {
+				return h.Mesh().Keys.File.Get().Init == nil && entryOf(t, h, "h1").Leader
+			})
+			h.Do(t, network(1))
+		})
+	}
 }

@@ -52,6 +52,16 @@ func TestDivergence(t *testing.T) {
 			}
 			_, err = heads[1].Client.Backup(t.Context())
 			noError(t, err)
+			agenttest.Eventually(t, time.Minute, "another head leads", func() bool {
+				return heads[1].Mesh().Peer.IsLeader() || heads[2].Mesh().Peer.IsLeader()
+			})
+			for _, h := range heads {
+				s, err := heads[1].Client.Safe(t.Context(), h.Name)
+				noError(t, err)
+				if counted := strings.Contains(strings.Join(s.Reasons, "\n"), "h1 has diverged"); counted == (h == wrong) {
+					t.Errorf("the reasons against a stop of %s: %q", h.Name, s.Reasons)
+				}
+			}
 
 			noError(t, wrong.Client.Leave(t.Context(), "h1", api.LeaveRequest{}, func(api.JobEvent) {}))
 			voters(t, heads[1:], "h2", "h3")
@@ -61,6 +71,35 @@ func TestDivergence(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestOutvotedAfterFailures verifies that the heads still know the wrong state after a head of the majority has failed.
+func TestOutvotedAfterFailures(t *testing.T) {
+	t.Parallel()
+	heads := agenttest.Mesh(t, 3)
+	wrong := heads[0]
+	alterSnapshot(t, wrong)
+	agenttest.Eventually(t, time.Minute, "h1 hands over", func() bool { return wrong.Mesh().Diverged() != nil && !wrong.Mesh().Peer.IsLeader() })
+	leader, others := leaderOf(t, heads[1:])
+	right := others[0]
+	leader.Kill(t)
+	right.Do(t, network(1))
+	if got := right.Mesh().Leader(); got != right.Name {
+		t.Errorf("%s leads", got)
+	}
+	killed := time.Now()
+	agenttest.Eventually(t, time.Minute, "the two heads are compared", func() bool { return right.Mesh().LastAnswers()["h1"].Time.After(killed) })
+	_, err := right.Client.Backup(t.Context())
+	noError(t, err)
+
+	right.Kill(t)
+	wrong.Kill(t)
+	wrong.Run(t)
+	if wrong.Mesh().Diverged() == nil {
+		t.Error("h1 trusts its state after a restart, without a comparison")
+	}
+	right.Run(t)
+	agenttest.Eventually(t, time.Minute, "the replay of the log has repaired h1", func() bool { return wrong.Mesh().Diverged() == nil })
 }
 
 // TestNoJoinAtDivergedLeader verifies that a third head cannot turn one of two different states into the majority, and

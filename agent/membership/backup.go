@@ -162,14 +162,7 @@ func (l *Lifecycle) openRestored(ctx context.Context, c *inventory.Cluster, ca *
 	if err != nil {
 		return nil, err
 	}
-	return m, waitForGeneration(ctx, m, id.Generation)
-}
-
-func waitForGeneration(ctx context.Context, m *mesh.Mesh, generation uint64) error {
-	return m.WaitFor(ctx, func(inv *inventory.Inventory) bool {
-		c, ok := inv.Cluster()
-		return ok && c.Generation == generation
-	})
+	return m, waitForBegin(ctx, m)
 }
 
 // formerAddress returns the address of the local head in the backup if the machine still has that address, else
@@ -216,7 +209,7 @@ func (l *Lifecycle) Recover(ctx context.Context, by inventory.Asker) error {
 	if m = l.host.Mesh(); m == nil {
 		return ErrUnjoined()
 	}
-	return waitForGeneration(ctx, m, c.Generation+1)
+	return waitForBegin(ctx, m)
 }
 
 // checkRecover refuses a recovery if the cluster still works, or if the recovery cannot succeed.

@@ -32,8 +32,18 @@ func Begin(ctx context.Context, m *mesh.Mesh) error {
 	} else if !adopt(ctx, m, &id) {
 		return nil
 	}
-	if err := m.Keys.File.Update(func(id *identity.Identity) { id.Init, id.Adopt = nil, nil }); err != nil {
-		return err // the next start of the agent repeats the missing steps
+	for {
+		err := m.Keys.File.Update(func(id *identity.Identity) { id.Init, id.Adopt = nil, nil })
+		if err != nil && id.Adopt != nil && id.Adopt.Alone {
+			return err // no head may join, because the next start removes the votes of the other heads again
+		}
+		m.Warnings.Set("identity", err) // a head with a full disk serves nodes
+		if err == nil {
+			break
+		}
+		if !mesh.Sleep(ctx, time.Second) {
+			return nil
+		}
 	}
 	if id.Adopt != nil && id.Adopt.Backup != "" {
 		_ = os.Remove(filepath.Join(m.Config.DataDir, id.Adopt.Backup)) // needed until now; a leftover does no harm
@@ -41,8 +51,26 @@ func Begin(ctx context.Context, m *mesh.Mesh) error {
 	return nil
 }
 
+// waitForBegin waits until Begin is complete. The next start of the agent then needs no space on the disk.
+func waitForBegin(ctx context.Context, m *mesh.Mesh) error {
+	for {
+		if id := m.Keys.File.Get(); id.Init == nil && id.Adopt == nil {
+			return nil
+		}
+		if !mesh.Sleep(ctx, 10*time.Millisecond) {
+			return inventory.Errorf(inventory.KindUnavailable, "head", m.Name, "timeout: the cluster is not complete yet, and the agent continues in the background: check the free space of %s, and the log of the agent", m.Config.DataDir)
+		}
+	}
+}
+
 // bootstrap makes the local head the only voter of a new cluster, unless Raft has a state already.
+// bootstrap first waits until the disk can be written, or until ctx ends.
 func bootstrap(ctx context.Context, m *mesh.Mesh) error {
+	for m.Peer.DiskError() != nil {
+		if !mesh.Sleep(ctx, 200*time.Millisecond) {
+			return nil
+		}
+	}
 	has, err := m.Peer.HasState()
 	if err == nil && !has {
 		err = m.Peer.Bootstrap(ctx)

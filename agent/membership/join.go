@@ -14,15 +14,13 @@ import (
 
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/agent/identity"
-	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
 )
 
 // Join makes the local head a member of the cluster of a remote head. Join returns when the local head has the
-// state of the cluster, and a vote if available.
+// state of the cluster, and a vote if available. The other voters then know the vote.
 func (l *Lifecycle) Join(ctx context.Context, r api.JoinRequest) error {
 	l.busy.Lock()
 	defer l.busy.Unlock()
@@ -49,7 +47,10 @@ func (l *Lifecycle) Join(ctx context.Context, r api.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	return waitForVote(ctx, m, index)
+	if err := waitForVote(ctx, m, index); err != nil {
+		return err
+	}
+	return waitUntilVoteIsKnown(ctx, m)
 }
 
 // connect connects to a head and verifies the cluster of the token. connect also returns the local address of
@@ -153,38 +154,4 @@ func (l *Lifecycle) openPorts() (api.Ports, func(), error) {
 		*port.opened = config.Port(listener)
 	}
 	return p, closeAll, nil
-}
-
-// waitForVote waits until the local head has applied the log up to the index, and has a vote or waits for one
-// beside the largest number of voters.
-func waitForVote(ctx context.Context, m *mesh.Mesh, index uint64) error {
-	if err := m.Peer.WaitApplied(ctx, index); err != nil {
-		return inventory.Errorf(inventory.KindUnavailable, "head", m.Name, "this head is a member now, but does not have the state of the cluster yet (%v): it continues in the background, see `luna head list`", err)
-	}
-	for {
-		servers, err := m.Peer.Servers()
-		if err != nil {
-			return err
-		}
-		if hasPlace(servers, m.Name) {
-			return nil
-		}
-		if !mesh.Sleep(ctx, 20*time.Millisecond) { // raft has no event for a new configuration
-			return inventory.Errorf(inventory.KindUnavailable, "head", m.Name, "this head is a member, but has no vote yet: the leader gives it a vote soon, see `luna head list`")
-		}
-	}
-}
-
-// hasPlace reports whether a head has a vote, or belongs to the cluster while every vote is taken.
-func hasPlace(servers []consensus.Server, name string) bool {
-	member, voter, votes := false, false, 0
-	for _, s := range servers {
-		if s.Voter {
-			votes++
-		}
-		if s.Name == name {
-			member, voter = true, s.Voter
-		}
-	}
-	return voter || member && votes >= mesh.MaxVoters
 }

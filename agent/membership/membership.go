@@ -96,7 +96,7 @@ func (l *Lifecycle) Init(ctx context.Context, settings inventory.Patch[inventory
 	}
 	m, err := l.open(id)
 	if err == nil {
-		err = m.WaitFor(ctx, func(inv *inventory.Inventory) bool { _, ok := inv.Cluster(); return ok })
+		err = waitForBegin(ctx, m)
 	}
 	return api.InitReply{UUID: cluster.UUID, Head: l.cfg.Name, Credential: credential}, err
 }

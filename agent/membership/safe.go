@@ -51,7 +51,8 @@ func (h *Manager) Safe(ctx context.Context, name string) (api.Safety, error) {
 }
 
 // votesWithout explains a missing majority of the voters without the given head. The head is off for a while,
-// or removed for good. Only responsive voters count.
+// or removed for good. Only responsive voters count. A diverged voter counts only for the removal of
+// another diverged head, which is a step of the repair.
 func votesWithout(v mesh.Votes, name string, removed bool, answers map[string]api.HeadStatus) []string {
 	if !slices.Contains(v.All, name) {
 		return nil
@@ -60,12 +61,15 @@ func votesWithout(v mesh.Votes, name string, removed bool, answers map[string]ap
 		return slices.DeleteFunc(slices.Clone(names), func(voter string) bool { return voter == name })
 	}
 	fit, unfit, away := others(v.Fit), others(v.Unfit), others(v.Away)
-	silent := slices.DeleteFunc(slices.Clone(fit), func(voter string) bool { return mesh.Connected(voter, answers) })
+	repair := removed && answers[name].Diverged
+	unusable := slices.DeleteFunc(slices.Clone(fit), func(voter string) bool {
+		return mesh.Connected(voter, answers) && (repair || !answers[voter].Diverged)
+	})
 	votes := len(v.All)
 	if removed {
 		votes--
 	}
-	count, need := len(fit)-len(silent), votes/2+1
+	count, need := len(fit)-len(unusable), votes/2+1
 	if count >= need || votes == 0 && !removed {
 		return nil
 	}
@@ -81,11 +85,14 @@ func votesWithout(v mesh.Votes, name string, removed bool, answers map[string]ap
 	if len(unfit) > 0 {
 		missing = append(missing, inventory.CompressHostlist(unfit)+" cannot write to disk")
 	}
-	for _, voter := range silent {
-		if s, answered := answers[voter]; answered {
-			missing = append(missing, fmt.Sprintf("%s has no contact to a leader for %.0f s", voter, s.CutOff))
-		} else {
+	for _, voter := range unusable {
+		switch s, answered := answers[voter]; {
+		case !answered:
 			missing = append(missing, voter+" is alive, but does not answer")
+		case s.CutOff > 0:
+			missing = append(missing, fmt.Sprintf("%s has no contact to a leader for %.0f s", voter, s.CutOff))
+		default:
+			missing = append(missing, "the inventory of "+voter+" has diverged")
 		}
 	}
 	text := fmt.Sprintf("without it %d of %d voters are available, and changes need %d", count, votes, need)

@@ -4,11 +4,16 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,11 +29,17 @@ type divergence struct {
 	damaged atomic.Bool // the records do not match the checksum
 	// equal has the result of the last comparison, by remote head. A difference stays known while the head is silent.
 	equal atomic.Pointer[map[inventory.ID]bool]
+
+	outvoters atomic.Pointer[[]inventory.ID] // the last result of the function outvoters
+	file      outvotersFile
 }
 
 func newDivergence(m *Mesh) *divergence {
 	d := &divergence{mesh: m}
 	d.equal.Store(&map[inventory.ID]bool{})
+	d.file.path = filepath.Join(m.Config.DataDir, identity.RaftDir, "outvoted")
+	stored := d.file.read()
+	d.outvoters.Store(&stored)
 	return d
 }
 
@@ -41,22 +52,66 @@ func (d *divergence) checksumAt(index uint64) string {
 	return fmt.Sprintf("%016x", sum)
 }
 
-// compare compares the checksum of each remote head with the local checksum at the same index, and sets the warning.
+// compare compares the checksum of each remote head with the local checksum at the same index, and applies the result.
 func (d *divergence) compare(ctx context.Context, answers map[string]api.HeadStatus) {
 	m := d.mesh
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	equal := maps.Clone(*d.equal.Load())
 	maps.DeleteFunc(equal, func(_ inventory.ID, same bool) bool { return same })
-	for h := range m.View().Heads() {
-		if s := answers[h.Name]; h.Name != m.Name && s.Checksum != "" && m.Peer.WaitApplied(ctx, s.AppliedIndex) == nil {
-			if own := d.checksumAt(s.AppliedIndex); own != "" {
-				equal[h.ID] = own == s.Checksum
-			}
+	var before []inventory.ID
+	var compared []comparison
+	for _, h := range d.peers() {
+		if slices.Contains(*d.outvoters.Load(), h.ID) {
+			before = append(before, h.ID)
+		}
+		if difference, ok := d.difference(ctx, answers[h.Name]); ok {
+			equal[h.ID] = difference == 0
+			compared = append(compared, comparison{head: h.ID, difference: difference, doubts: answers[h.Name].Diverged})
 		}
 	}
+	now := outvoters(before, compared, d.damaged.Load())
+	if err := d.file.write(now); err != nil {
+		m.Log.Warn("cannot store the result of the comparison with the other heads", "err", err)
+	}
 	d.equal.Store(&equal)
-	if err := m.Diverged(); m.Warnings.Set("state", err) && err != nil {
+	d.outvoters.Store(&now)
+	d.apply()
+}
+
+// peers returns the remote heads whose state counts. A barred head has admitted that its state is wrong.
+func (d *divergence) peers() (heads []*inventory.Head) {
+	for h := range d.mesh.View().Heads() {
+		if h.Name != d.mesh.Name && !d.mesh.barred(h.Name) {
+			heads = append(heads, h)
+		}
+	}
+	return heads
+}
+
+// difference returns the checksum of a remote head minus the local checksum, if both are known.
+func (d *divergence) difference(ctx context.Context, s api.HeadStatus) (uint64, bool) {
+	remote, err := strconv.ParseUint(s.Checksum, 16, 64)
+	if err != nil || d.mesh.Peer.WaitApplied(ctx, s.AppliedIndex) != nil {
+		return 0, false
+	}
+	own, ok := d.mesh.machine.ChecksumAt(s.AppliedIndex)
+	return remote - own, ok && own != 0
+}
+
+// apply sets the standing in Raft and the warning.
+func (d *divergence) apply() {
+	m := d.mesh
+	err := m.Diverged()
+	switch {
+	case err == nil:
+		m.Peer.SetStanding(consensus.Trusted)
+	case len(*d.outvoters.Load()) == 0:
+		m.Peer.SetStanding(consensus.Doubted)
+	default:
+		m.Peer.SetStanding(consensus.Barred)
+	}
+	if m.Warnings.Set("state", err) && err != nil {
 		m.Log.Error("the state of this head has diverged", "err", err)
 	}
 }
@@ -64,21 +119,29 @@ func (d *divergence) compare(ctx context.Context, answers map[string]api.HeadSta
 // Diverged returns an error with the remedy if the state of the local head may be wrong. A removed head does not count any
 // more, so a repair has an effect before the next comparison.
 func (m *Mesh) Diverged() error {
-	compared := *m.divergence.equal.Load()
-	heads, equal, others := 0, 1, []string{}
-	for h := range m.View().Heads() {
-		heads++
+	d := m.divergence
+	compared := *d.equal.Load()
+	peers := d.peers()
+	equal := 1
+	var others, majority []string
+	for _, h := range peers {
+		if slices.Contains(*d.outvoters.Load(), h.ID) {
+			majority = append(majority, h.Name)
+		}
 		if same, ok := compared[h.ID]; same {
 			equal++
 		} else if ok {
 			others = append(others, h.Name)
 		}
 	}
-	return judge(m.Name, heads, equal, others, m.divergence.damaged.Load())
+	if len(majority) > 0 {
+		return judge(m.Name, 1+len(peers), 0, majority, d.damaged.Load())
+	}
+	return judge(m.Name, 1+len(peers), equal, others, d.damaged.Load())
 }
 
-// judge returns the warning for a head, or nil. equal is the number of heads with the same state, including the head.
-// others are the heads with a different state.
+// judge returns the warning for a head, or nil. equal is the number of heads with the same state, including the head,
+// or 0 if the head is outvoted. others are the heads with a different state.
 func judge(head string, heads, equal int, others []string, damaged bool) error {
 	remedy := fmt.Sprintf("run `luna leave` on '%s', then `luna join` with a token of `luna head invite` from another head", head)
 	switch {
@@ -88,7 +151,7 @@ func judge(head string, heads, equal int, others []string, damaged bool) error {
 		return fmt.Errorf("the inventory in memory has diverged from its checksum: %s", remedy)
 	case equal > len(others):
 		return nil
-	case equal == len(others):
+	case equal > 0:
 		remedy = "no majority shows which head is right. Compare `luna export` on the heads. If this head is wrong, " + remedy
 	}
 	return fmt.Errorf("the inventory has diverged, and differs from that of %s: %s", strings.Join(others, ", "), remedy)

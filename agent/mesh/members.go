@@ -81,7 +81,12 @@ func (m *Members) Voters() []string {
 
 // AbleVoter reports whether a voter, except the given head, can lead and take over duties.
 func (m *Members) AbleVoter(except string) bool {
-	return slices.ContainsFunc(m.Voters(), func(voter string) bool { return voter != except && m.Able(voter) })
+	return slices.ContainsFunc(m.Voters(), func(voter string) bool { return voter != except && m.Able(voter) && !m.barred(voter) })
+}
+
+// barred reports whether a head does not lead, because its state is wrong.
+func (m *Members) barred(head string) bool {
+	return slices.ContainsFunc(m.peer.Members(), func(p consensus.Member) bool { return p.Name == head && p.Barred })
 }
 
 // Votes are the voters, sorted by whether their vote helps a majority now.

@@ -100,6 +100,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 	m.Monitor.begin(exists && id.Adopt == nil) // the state of a backup does not list the local head yet
 	m.access.replica, m.access.members, m.access.monitor = m.Replica, m.Members, m.Monitor
 	close(opened)
+	m.divergence.apply()
 	m.head = inventory.Head{
 		Name: cfg.Name, Address: address, APIPort: o.APIPort, HTTPPort: o.HTTPPort, Version: cfg.Version, Witness: cfg.Witness,
 		RaftPort: int(m.Peer.RaftAddr().Port()), GossipPort: int(m.Peer.GossipAddr().Port()),
