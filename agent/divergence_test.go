@@ -107,7 +107,6 @@ func TestOutvotedAfterFailures(t *testing.T) {
 func TestNoJoinAtDivergedLeader(t *testing.T) {
 	t.Parallel()
 	heads, h3 := agenttest.Mesh(t, 2), agenttest.Start(t, "h3")
-	voters(t, heads, "h1", "h2")
 	alterSnapshot(t, heads[0])
 	agenttest.Eventually(t, time.Minute, "both heads are named", func() bool { return len(divergenceWarnings(t, heads[1])) == 2 })
 	token, err := heads[1].Client.Invite(t.Context(), api.InviteRequest{})

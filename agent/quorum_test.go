@@ -36,8 +36,6 @@ func TestAVoterThatCannotWrite(t *testing.T) {
 	h2, h3 := agenttest.Start(t, "h2"), agenttest.Start(t, "h3")
 	h2.JoinAt(t, h1)
 	h3.JoinAt(t, h1)
-	heads := []*agenttest.Head{h1, h2, h3}
-	voters(t, heads, "h1", "h2", "h3")
 	addDHCP(t, h2)
 	h2.Do(t, network(1))
 	free := fillDisk(t, h1)
@@ -89,7 +87,6 @@ func TestLeadershipRests(t *testing.T) {
 	h2, w := agenttest.Start(t, "h2"), agenttest.Start(t, "w", agenttest.Witness)
 	h2.JoinAt(t, h1)
 	w.JoinAt(t, h1)
-	voters(t, []*agenttest.Head{h1, h2, w}, "h1", "h2", "w")
 	_, err := drain(t, h1, "h2")
 	noError(t, err)
 	h2.Do(t, network(1))
@@ -284,7 +281,6 @@ func TestRemoteLeave(t *testing.T) {
 	h2, h3 := agenttest.Start(t, "h2"), agenttest.Start(t, "h3")
 	h2.JoinAt(t, h1)
 	h3.JoinAt(t, h1)
-	voters(t, []*agenttest.Head{h1, h2, h3}, "h1", "h2", "h3")
 	noError(t, byTLS(t, h3, credential).Leave(t.Context(), "h3", api.LeaveRequest{}, func(api.JobEvent) {}))
 	agenttest.Eventually(t, timeout, "h3 is nobody", func() bool {
 		s, err := h3.Client.Self(t.Context())

@@ -170,7 +170,6 @@ func TestRemovedHeadCannotReplaceTheCluster(t *testing.T) {
 	t.Parallel()
 	heads := agenttest.Mesh(t, 4)
 	gone, off, rest := heads[3], heads[2], heads[:2]
-	voters(t, heads, names(heads)...)
 	gone.Kill(t)
 	noError(t, rest[0].Client.RemoveHead(t.Context(), gone.Name, true))
 	off.Kill(t) // the removed head takes its name

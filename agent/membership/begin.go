@@ -19,6 +19,11 @@ func Begin(ctx context.Context, m *mesh.Mesh) error {
 	if id.Init == nil && id.Adopt == nil {
 		return nil
 	}
+	for m.Peer.DiskError() != nil { // the head serves nodes meanwhile
+		if !mesh.Sleep(ctx, 200*time.Millisecond) {
+			return nil
+		}
+	}
 	if id.Init != nil {
 		if err := bootstrap(ctx, m); err != nil {
 			return err
@@ -32,18 +37,8 @@ func Begin(ctx context.Context, m *mesh.Mesh) error {
 	} else if !adopt(ctx, m, &id) {
 		return nil
 	}
-	for {
-		err := m.Keys.File.Update(func(id *identity.Identity) { id.Init, id.Adopt = nil, nil })
-		if err != nil && id.Adopt != nil && id.Adopt.Alone {
-			return err // no head may join, because the next start removes the votes of the other heads again
-		}
-		m.Warnings.Set("identity", err) // a head with a full disk serves nodes
-		if err == nil {
-			break
-		}
-		if !mesh.Sleep(ctx, time.Second) {
-			return nil
-		}
+	if err := m.Keys.File.Update(func(id *identity.Identity) { id.Init, id.Adopt = nil, nil }); err != nil {
+		return err // the next start of the agent repeats the missing steps
 	}
 	if id.Adopt != nil && id.Adopt.Backup != "" {
 		_ = os.Remove(filepath.Join(m.Config.DataDir, id.Adopt.Backup)) // needed until now; a leftover does no harm
@@ -64,13 +59,7 @@ func waitForBegin(ctx context.Context, m *mesh.Mesh) error {
 }
 
 // bootstrap makes the local head the only voter of a new cluster, unless Raft has a state already.
-// bootstrap first waits until the disk can be written, or until ctx ends.
 func bootstrap(ctx context.Context, m *mesh.Mesh) error {
-	for m.Peer.DiskError() != nil {
-		if !mesh.Sleep(ctx, 200*time.Millisecond) {
-			return nil
-		}
-	}
 	has, err := m.Peer.HasState()
 	if err == nil && !has {
 		err = m.Peer.Bootstrap(ctx)

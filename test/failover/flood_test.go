@@ -81,37 +81,41 @@ func TestFlood(t *testing.T) {
 // 7052.
 func tcpPorts() []int { return []int{53, 7050, 7051, 8300, 7946, 7052, 7053, 7054} }
 
-// TestFloodSinglePort measures the effect of a flood on each TCP port: the number of leader changes
-// and the duration of writes. The test runs only in a soak.
+// TestFloodSinglePort floods each TCP port of the leader at the maximum rate. Writes must succeed, and the leader and
+// the DHCP holder must stay the same.
 func TestFloodSinglePort(t *testing.T) {
 	full, _ := soak()
 	if !full {
-		t.Skip("only a measurement; run make soak")
+		t.Skip("takes minutes; run make soak")
 	}
 	m := newMesh(t, "floods", false)
 	attacker, err := m.Lab.Host(t.Context(), "bad", netip.MustParsePrefix("10.30.200.1/16"))
 	must(t, err)
 	m.startWrites(t)()
-	for _, ports := range [][]int{nil, {7050}, {7051}, {7052}, {7946}, {8300}, tcpPorts()} {
-		must(t, m.Settle(t.Context()))
-		target, err := m.leader(t.Context(), m.Heads[0])
-		must(t, err)
-		leaderChanges, err := m.leaderChanges()
-		must(t, err)
-		cpu, err := cpuTime(target.Agent.Pid())
-		must(t, err)
-		stop := m.repeatWrites(t)
-		f := flood{Target: target.Addr, TCP: ports, Connecting: 8, Lasting: lasting(10*time.Second, 30*time.Second)}
-		sent, err := f.runOn(t.Context(), attacker)
-		must(t, err)
-		writes := stop()
-		spent, err := cpuTime(target.Agent.Pid())
-		must(t, err)
-		must(t, m.Settle(t.Context()))
-		again, err := m.leaderChanges()
-		must(t, err)
-		t.Logf("ports %d: %d connections with %d MiB in %s; %d leader changes; CPU time of the agent %s\n%s", ports,
-			sent.Connections, sent.Bytes>>20, f.Lasting, again-leaderChanges, spent-cpu, durationTable(map[string]sample{"write is done": writes}))
+	for _, port := range []int{53, 7050, 7051, 7052, 7946, 8300} {
+		t.Run(strconv.Itoa(port), func(t *testing.T) {
+			checkStable := m.watchStability(t)
+			target, err := m.leader(t.Context(), m.Heads[0])
+			must(t, err)
+			cpu, err := cpuTime(target.Agent.Pid())
+			must(t, err)
+			stop := m.repeatWrites(t)
+			f := flood{Target: target.Addr, TCP: []int{port}, Connecting: 8, Lasting: lasting(10*time.Second, 30*time.Second)}
+			sent, err := f.runOn(t.Context(), attacker)
+			must(t, err)
+			writes := stop()
+			spent, err := cpuTime(target.Agent.Pid())
+			must(t, err)
+			checkStable(t)
+			if sent.Connections <= leftOpen {
+				t.Errorf("the flood has opened only %d connections", sent.Connections)
+			}
+			if len(writes) < len(m.Heads) {
+				t.Errorf("only %d heads have written during the flood", len(writes))
+			}
+			t.Logf("%d connections with %d MiB in %s; CPU time of the agent %s\n%s",
+				sent.Connections, sent.Bytes>>20, f.Lasting, spent-cpu, durationTable(map[string]sample{"write is done": writes}))
+		})
 	}
 }
 
@@ -274,7 +278,6 @@ func (f *flood) run(ctx context.Context) error {
 		}
 		all.Go(func() error { return f.holdConnections(ctx, port) })
 	}
-	all.Go(func() error { <-ctx.Done(); return nil }) // keep the full test time, even without any port
 	if slices.Contains(f.UDP, serverPort) {
 		all.Go(func() error { return f.inventMachines(ctx) })
 	}
