@@ -20,7 +20,8 @@ finish() {
 }
 trap finish EXIT
 
-luna() { "$bin/luna" --server "unix://$work/socket" "$@"; }
+# luna cluster init writes a credential to the home directory.
+luna() { HOME=$work "$bin/luna" --server "unix://$work/socket" "$@"; }
 
 buildah --root "$work/images" --runroot "$work/run" --storage-driver vfs \
 	build --isolation chroot -t "oci-archive:$work/image.tar" -f "$file" "$(dirname "$file")"
