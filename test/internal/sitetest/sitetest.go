@@ -3,6 +3,7 @@ package sitetest
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -62,7 +63,7 @@ func Try(tb testing.TB, s *site.Site, args ...string) (string, error) {
 	tb.Helper()
 	h := s.Other(nil)
 	if h == nil {
-		tb.Fatalf("luna %s: no head runs", args)
+		return "", errors.New("no head runs")
 	}
 	argv := append([]string{filepath.Join(s.Bin, "luna"), "--server", "unix://" + h.Socket()}, args...)
 	out, err := h.Command(tb.Context(), argv...).CombinedOutput()
