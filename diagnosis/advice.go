@@ -52,6 +52,7 @@ func (n *node) advise(all []api.Remedy) (list []api.Remedy) {
 		}
 		switch {
 		case needsBMC.MatchString(r.Command) && !n.hasBMC():
+		case n.isRefusedRollback(r.Command):
 		case n.isLocal && aboutImage.MatchString(r.Command):
 		case slices.ContainsFunc(list, func(has api.Remedy) bool { return has.Command == r.Command }):
 		case strings.HasSuffix(r.Effect, erases):

@@ -16,7 +16,7 @@ var warningRules = []rule{
 		cause: "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
 		remedies: try(
 			"luna head list", "find the heads that do not answer, and start them",
-			"luna cluster recover", "only if the heads are lost for ever: continue with this head alone"),
+			"luna cluster recover --help", "only if the heads are lost for ever: read how to continue with this head alone"),
 	},
 	{
 		name: "head-failed", warning: regexp.MustCompile(`^(?P<head>\S+): (has not answered|does not answer|its agent was stopped)`),

@@ -106,6 +106,15 @@ func (n *node) isUpgrade(o onset) bool {
 	return isNew && exists && existed && was.Image == is.Image && is.Compare(was) > 0
 }
 
+// isRefusedRollback reports whether a command returns to the previous version of an osimage that has no such version.
+func (n *node) isRefusedRollback(command string) bool {
+	if n.image == nil || command != "luna osimage rollback "+n.image.Name {
+		return false
+	}
+	_, err := inventory.RollbackOf(n.site.Inventory, n.image.Name, "")
+	return err != nil
+}
+
 // rollback returns the commands against a problem that has begun with a pack.
 func rollback(n *node, o onset) []api.Remedy {
 	inv := n.site.Inventory
