@@ -75,8 +75,7 @@ func (d *draft) lacks(name, reason string) {
 // nodesOf returns the nodes with details: the selected nodes, or without a selection the nodes with a problem.
 func (d *draft) nodesOf(states []NodeState, selected bool) (names []string) {
 	for _, s := range states {
-		hasProblem := s.State == NodeFailed || s.State == NodeLooping || s.State == NodeStalled || s.State == NodeDown || s.Incomplete != ""
-		if selected || hasProblem {
+		if selected || isProblem(s.State) || s.Incomplete != "" {
 			names = append(names, s.Name)
 		}
 	}

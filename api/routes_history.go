@@ -28,6 +28,7 @@ type Entry struct {
 	UndoneBy  uint64    `json:"undone_by" doc:"number of the entry with the undo; 0 if the change was not undone"`
 	Forgotten bool      `json:"forgotten" doc:"the log has deleted the changes of the entry, to make room for new entries"`
 	Changes   []Change  `json:"changes,omitempty" doc:"changed objects; only in the answer for a single entry"`
+	Undoable  bool      `json:"undoable,omitempty" doc:"only with check_undo: a dry run of the undo has succeeded"`
 }
 
 func entryOf(e *inventory.Entry) Entry {
@@ -43,10 +44,12 @@ type numbered struct {
 }
 
 func (s *server) history() {
+	var undos undoChecks
 	on(s, RoleReader, "GET", "/v1/log", "List the changes of the inventory, the newest first", func(_ context.Context, in *struct {
 		Object string `query:"object" doc:"type of the changed objects; all types by default"`
 		Name   string `query:"name" doc:"name of the changed object; all objects by default"`
 		Limit  int    `query:"limit" default:"100" doc:"maximum number of entries; 0 for all"`
+		Check  bool   `query:"check_undo" doc:"set undoable; a request checks entries for one second, and the next request continues"`
 	},
 	) (*body[[]Entry], error) {
 		out := &body[[]Entry]{Body: []Entry{}}
@@ -57,6 +60,9 @@ func (s *server) history() {
 			if e.Touches(in.Object, in.Name) {
 				out.Body = append(out.Body, entryOf(e))
 			}
+		}
+		if in.Check {
+			undos.mark(s.b, out.Body)
 		}
 		return out, nil
 	})

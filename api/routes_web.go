@@ -33,6 +33,8 @@ type Overview struct {
 	Booting int            `json:"booting" doc:"nodes that boot, have a problem, or have finished their boot in the last 15 minutes"`
 	Stages  map[string]int `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
 	Slowest []NodeState    `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
+
+	Groups []GroupProgress `json:"groups,omitempty" doc:"progress towards the wanted versions"`
 }
 
 // OverviewRow has the nodes of a group, a tag or a switch.
@@ -66,9 +68,19 @@ func (s *server) web() {
 		if err != nil {
 			return nil, err
 		}
-		o := overviewOf(s.b.View(), s.b.States(ctx, nil), in.By, self.Time)
+		states := s.b.States(ctx, nil)
+		o := overviewOf(s.b.View(), states, in.By, self.Time)
+		o.Groups = progressOf(s.b.View(), states, self.Time)
 		o.Head = self.Name
 		return &body[Overview]{o}, nil
+	})
+	on(s, RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(_ context.Context, in *named) (*body[NodeOverview], error) {
+		inv := s.b.View()
+		n, ok := inv.Node(in.Name)
+		if !ok {
+			return nil, inventory.NotFound("node", in.Name)
+		}
+		return &body[NodeOverview]{nodeOverviewOf(inv, n)}, nil
 	})
 }
 
@@ -110,6 +122,11 @@ func (o *Overview) countBoot(s NodeState) {
 	case NodeBooting:
 		o.Slowest = append(o.Slowest, s)
 	case NodeFailed, NodeLooping, NodeStalled:
+	case NodeBooted:
+		if !isStarting(s, o.Time) {
+			return
+		}
+		stage = inventory.StageSuccess // also of a local boot
 	case NodeUp:
 		if o.Time.Sub(s.Since) > recentBoot {
 			return

@@ -120,6 +120,15 @@ type reviewer interface {
 	Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error)
 }
 
+// review applies the rules of the head to the result of a command.
+func review(b StateBackend, c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
+	err = inventory.CheckGrowth(c, before, after)
+	if judge, ok := b.(reviewer); ok && err == nil {
+		return judge.Review(c, before, after)
+	}
+	return nil, err
+}
+
 type dryRunKey struct{}
 
 // preview returns an error if a command would exceed the capacity of the cluster, or fails the review. For a dry run, preview also
@@ -133,11 +142,7 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 	if then == nil {
 		return r, out, nil
 	}
-	var warnings []string
-	err = inventory.CheckGrowth(c, now, then)
-	if judge, ok := b.(reviewer); ok && err == nil {
-		warnings, err = judge.Review(c, now, then)
-	}
+	warnings, err := review(b, c, now, then)
 	if err == nil && dry {
 		out.Describe(c, changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)

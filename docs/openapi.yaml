@@ -1435,6 +1435,9 @@ components:
           type:
             - array
             - "null"
+        undoable:
+          description: "only with check_undo: a dry run of the undo has succeeded"
+          type: boolean
         undone_by:
           description: number of the entry with the undo; 0 if the change was not undone
           format: int64
@@ -1593,6 +1596,35 @@ components:
         - secret
         - reload
         - comment
+      type: object
+    FileInfo:
+      additionalProperties: false
+      properties:
+        link:
+          description: the file is a symbolic link
+          type: boolean
+        mode:
+          description: permissions in octal
+          type: string
+        owner:
+          type: string
+        path:
+          type: string
+        scope:
+          description: nodes that get the file; empty for all nodes
+          type: string
+        secret:
+          type: boolean
+        template:
+          type: boolean
+      required:
+        - path
+        - scope
+        - owner
+        - mode
+        - secret
+        - template
+        - link
       type: object
     FileSettings:
       additionalProperties: false
@@ -1927,6 +1959,47 @@ components:
           type: string
       required:
         - name
+      type: object
+    GroupProgress:
+      additionalProperties: false
+      properties:
+        booting:
+          description: nodes that boot, or start their system
+          format: int64
+          type: integer
+        current:
+          description: nodes that have booted their wanted version
+          format: int64
+          type: integer
+        group:
+          type: string
+        nodes:
+          description: all nodes of the group
+          format: int64
+          type: integer
+        outdated:
+          description: nodes that have booted another version
+          format: int64
+          type: integer
+        problems:
+          description: failed, looping, stalled and down nodes
+          format: int64
+          type: integer
+        wanted:
+          description: wanted image versions; several if nodes are pinned
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - group
+        - wanted
+        - nodes
+        - current
+        - booting
+        - outdated
+        - problems
       type: object
     GroupSpec:
       additionalProperties: false
@@ -3167,6 +3240,32 @@ components:
         - threads
         - memory_mib
       type: object
+    NodeOverview:
+      additionalProperties: false
+      properties:
+        comparison:
+          description: one element, with the differences of the node from its group
+          items:
+            $ref: "#/components/schemas/GroupHardware"
+          type:
+            - array
+            - "null"
+        files:
+          items:
+            $ref: "#/components/schemas/FileInfo"
+          type:
+            - array
+            - "null"
+        hardware:
+          description: missing before the first report of the node
+          items:
+            $ref: "#/components/schemas/Fact"
+          type:
+            - array
+            - "null"
+      required:
+        - files
+      type: object
     NodePort:
       additionalProperties: false
       properties:
@@ -3675,6 +3774,13 @@ components:
             type: integer
           description: number of nodes in each state
           type: object
+        groups:
+          description: progress towards the wanted versions
+          items:
+            $ref: "#/components/schemas/GroupProgress"
+          type:
+            - array
+            - "null"
         head:
           description: name of the answering head
           type: string
@@ -7109,6 +7215,13 @@ paths:
             description: maximum number of entries; 0 for all
             format: int64
             type: integer
+        - description: set undoable; a request checks entries for one second, and the next request continues
+          explode: false
+          in: query
+          name: check_undo
+          schema:
+            description: set undoable; a request checks entries for one second, and the next request continues
+            type: boolean
       responses:
         "200":
           content:
@@ -8072,6 +8185,32 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Show the kernel command line and the boot token of a node
+      tags:
+        - nodes
+  /v1/nodes/{name}/overview:
+    get:
+      description: "Role: reader"
+      operationId: get-nodes-name-overview
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NodeOverview"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the hardware of a node, and its files without contents
       tags:
         - nodes
   /v1/nodes/{name}/power:

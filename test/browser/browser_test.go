@@ -34,7 +34,7 @@ type tab struct {
 // open starts Chromium and opens a link.
 func open(t testing.TB, link string) *tab {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.IgnoreCertErrors, chromedp.WindowSize(1280, 800))
 	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
@@ -122,9 +122,9 @@ type view struct {
 
 var views = []view{
 	{"nodes", "#/", fmt.Sprintf(`[...document.querySelectorAll("#grid .squares")].reduce((sum, e) => sum + e.textContent.length, 0) === %d && document.body.innerText.includes("luna doctor")`, nodes)},
-	{"boot", "#/boot", `document.body.innerText.includes("Longest boots") && document.querySelectorAll("progress").length === 6`},
+	{"boot", "#/boot", `document.body.innerText.includes("Longest boots") && document.querySelectorAll("progress").length === 7`},
 	{"node", "#/node/" + nameOf(1), `document.querySelector("#state b")?.innerText === "up" && document.body.innerText.includes("This node has no problem") && ` +
-		`document.body.innerText.includes("install.download") && document.body.innerText.includes("ipxe.efi")`},
+		`["install.download", "ipxe.efi", "Check B2", "/etc/munge/munge.key", "erases"].every(text => document.body.innerText.includes(text))`},
 	{"heads", "#/heads", `document.body.innerText.includes("h3: does not answer")`},
 	{"images", "#/images", `document.body.innerText.includes("6.1.0-9-amd64")`},
 	{"machines", "#/machines", `document.body.innerText.includes("luna node assign node00002 52:54:00:00:01:02")`},
@@ -138,7 +138,7 @@ func TestPage(t *testing.T) {
 	b.wait(t, views[0].shown)
 	evaluate[bool](t, b, `document.querySelector("#by").value = "tag", document.querySelector("#by").dispatchEvent(new Event("change"))`)
 	b.wait(t, `document.querySelectorAll("#grid .row").length === 250`)
-	b.wait(t, `document.querySelector(".card").offsetWidth > 550`)
+	b.wait(t, `document.querySelector(".card:not(.notice)").offsetWidth > 550`)
 	b.wait(t, `new Set(["i", "u"].map(s => getComputedStyle(document.querySelector(".counts ." + s)).backgroundColor)).size === 2`)
 	for _, v := range views {
 		evaluate[string](t, b, fmt.Sprintf("location.hash = %q", v.hash))

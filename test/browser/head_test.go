@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/agent/web"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -107,6 +108,33 @@ func (h *fakeHead) fill(t testing.TB) {
 	h.do(t, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: nameOf(181), Status: inventory.Status{
 		Stage: "install.partscript", Time: h.start, Head: "h1", Failed: true, Message: h.failure,
 	}}}})
+	h.fillDetails(t)
+}
+
+// fillDetails adds files and hardware. The second node lacks a DIMM.
+func (h *fakeHead) fillDetails(t testing.TB) {
+	t.Helper()
+	var report inventory.RecordStatus
+	for n := range h.View().Nodes() {
+		slots := []string{"A1", "A2", "B1", "B2"}
+		if n.Name == nameOf(1) {
+			slots = slots[:3]
+		}
+		report.Hardware = append(report.Hardware, inventory.HardwareRecord{Node: n.ID, Since: h.start, Hardware: plan.Hardware{
+			Arch: "amd64", Model: "Supermicro SYS-120U", BIOS: "1.4", CPU: "Xeon Gold 6338", Sockets: 2, Cores: 64, Threads: 128, MemoryMiB: int64(len(slots)) << 16,
+			DIMMs: []plan.HardwarePart{{Count: len(slots), Name: "DDR4", Size: 64 << 30, Places: slots}},
+		}})
+	}
+	h.do(t, report)
+	h.do(t, inventory.Apply{Mode: inventory.ModeAdd, Document: inventory.Document{Luna: inventory.DocumentVersion, Files: inventory.Objects[inventory.FileSettings]{
+		"/etc/munge/munge.key": inventory.Given(inventory.FileSettings{Content: "key", Secret: true, Owner: new("munge")}),
+		"%compute:/etc/motd":   inventory.Given(inventory.FileSettings{Content: "Welcome", Template: true}),
+	}}})
+}
+
+func (h *fakeHead) Preview(by inventory.Asker, c inventory.Command) (inventory.Result, []inventory.Change, *inventory.Inventory, error) {
+	r, changes, then := h.machine.Preview(inventory.Envelope{Asker: by, Command: c})
+	return r, changes, then, nil
 }
 
 func nameOf(i int) string { return fmt.Sprintf("node%05d", i+1) }
@@ -146,6 +174,7 @@ func (h *fakeHead) States(_ context.Context, names []string) []api.NodeState {
 	all := make([]api.NodeState, nodes)
 	for i := range all {
 		s := api.NodeState{Name: nameOf(i), State: api.NodeUp, Stage: "install.success", Since: h.start.Add(-72 * time.Hour)}
+		s.Version = "8facd5a91b3c0e77"
 		switch rack := i / perRack; {
 		case i >= 181 && i < 190:
 			s.State, s.Stage, s.Reason = api.NodeFailed, "install.partscript", h.failure
@@ -212,6 +241,7 @@ func (h *fakeHead) Machines(context.Context) []api.Machine {
 
 func (h *fakeHead) Status(context.Context) (api.ClusterStatus, error) {
 	s := api.ClusterStatus{Asked: "h1", Leader: "h1", Voters: 3, Alive: 2, Quorum: 2, Warnings: []string{"h3: does not answer since 03:02:10"}}
+	s.Armed = []api.ArmedNodes{{Nodes: []string{nameOf(1), nameOf(2)}, Erases: "the installed system"}}
 	for i, state := range []string{"alive", "alive", "failed"} {
 		s.Heads = append(s.Heads, api.Head{
 			Name: fmt.Sprintf("h%d", i+1), Address: netip.AddrFrom4([4]byte{10, 30, 255, byte(254 - i)}), State: state, Version: "2.1",

@@ -13,7 +13,7 @@ export function el(tag, attributes, ...children) {
 // table returns a table. Each row is a list of cells: text or elements.
 export function table(header, rows) {
 	return el("div", {class: "scroll"}, el("table", {},
-		el("thead", {}, el("tr", {}, header.map(text => el("th", {scope: "col"}, text)))),
+		el("thead", {}, el("tr", {}, header.map((text, i) => el("th", {scope: "col", class: typeof rows[0]?.[i] === "number" && "number"}, text)))),
 		el("tbody", {}, rows.map(cells => el("tr", {}, cells.map(cell => el("td", {class: typeof cell === "number" && "number"}, [cell].flat().map(asText))))))));
 }
 

@@ -31,6 +31,7 @@ async function load(path) {
 		throw new HeadError(reason);
 	}
 	source.dataset.stale = answer.headers.get("Luna-Stale") ?? "";
+	main.classList.toggle("stale", source.dataset.stale !== "");
 	if (answer.headers.get("Content-Type").includes("ndjson")) return text.split("\n").filter(Boolean).map(line => JSON.parse(line));
 	return JSON.parse(text);
 }
@@ -39,12 +40,13 @@ let answered = new Date();
 
 // refresh loads and shows all panels. The panels are independent: a slow answer does not delay the rest of the page.
 async function refresh(panels) {
-	const results = await Promise.allSettled(panels.map(async p => p.update(await load(p.path()))));
+	const answers = {}; // panels with the same path share a request
+	const results = await Promise.allSettled(panels.map(async p => p.update(await (answers[p.path()] ??= load(p.path())))));
 	const error = results.find(r => r.status === "rejected")?.reason;
 	if (!error) {
 		answered = new Date();
 		source.textContent = `${location.hostname}, ${answered.toLocaleTimeString()}`;
-		warn(source.dataset.stale && "The data may be old: " + source.dataset.stale);
+		warn(source.dataset.stale && "The data may be old, so the page offers only commands for the heads: " + source.dataset.stale);
 	} else if (error instanceof HeadError) {
 		warn(error.message || `The head has not answered since ${answered.toLocaleTimeString()}. The page shows the last data. ` +
 			"The link of luna web is also valid on the other heads.");

@@ -5,7 +5,7 @@ import {newGrid, states} from "./grid.js";
 
 const none = text => el("p", {class: "soft"}, text);
 
-// panel returns a panel that shows the answer again whenever the answer has changed. show returns elements.
+// panel returns a panel that shows the answer again whenever the answer has changed. show returns elements, or false to hide the panel.
 function panel(title, path, show, size = "") {
 	const body = el("div");
 	let last = "";
@@ -15,6 +15,7 @@ function panel(title, path, show, size = "") {
 		update(data) {
 			const now = JSON.stringify(data);
 			if (now !== last) replace(body, show(data));
+			this.section.hidden = !body.hasChildNodes();
 			last = now;
 		},
 	};
@@ -48,44 +49,66 @@ function nodesPanel(page) {
 	};
 }
 
-const problemsPanel = names => panel("Problems", "/v1/why" + (names ? "?names=" + encodeURIComponent(names) : ""), findings =>
-	findings.length === 0 ? none(names ? "This node has no problem." : "No node has a problem.") : findings.map(f => el("div", {class: "card"},
+// worksWithoutQuorum reports whether the commands of a finding repair heads without a change of the cluster.
+const worksWithoutQuorum = f => /^(no-quorum|head-)/.test(f.rule) && f.rule !== "head-failed";
+
+const findingCard = f =>
+	el("div", {class: "card" + (worksWithoutQuorum(f) ? " heads" : "")},
 		el("h3", {}, f.problem),
 		el("p", {}, f.nodes?.length > 0 && [badge(f.state), " ", ...nodeLinks(f.nodes)], (f.machines ?? []).join(", "), f.since && ` since ${time(f.since)}`),
 		f.cause !== f.problem && el("p", {}, f.cause),
 		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.problem}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
 		(f.changes ?? []).map(c => el("p", {}, `Change ${c.id} by ${c.by} at ${time(c.time)}: ${c.objects.join(", ")}`)),
-		(f.remedies ?? []).map(r => command(r.command, r.effect)))), "wide");
+		(f.remedies ?? []).map(r => command(r.command, r.effect)));
 
-const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?limit=" + limit, entries =>
+// problemsPanel counts neither a normal boot nor the wait for a redeployment as a problem.
+const problemsPanel = name => panel("Problems", "/v1/why" + (name ? "?names=" + encodeURIComponent(name) : ""), findings => {
+	const waiting = findings.filter(f => f.rule === "old-version").map(f =>
+		el("div", {class: "card notice"}, el("p", {}, nodeLinks(f.nodes), ": " + f.cause), f.remedies.map(r => command(r.command, r.effect))));
+	const problems = findings.filter(f => f.rule !== "booting" && f.rule !== "old-version");
+	if (problems.some(f => !name || f.nodes?.length > 0)) return [...problems.map(findingCard), ...waiting];
+	return [none(name ? "This node has no problem." : "No node has a problem."), ...waiting];
+}, "wide");
+
+// armedPanel shows what the next boot of a node, or of any node, erases.
+function armedPanel(name) {
+	const armed = panel("Armed erasures", "/v1/status", s => (s.armed ?? []).filter(a => !name || a.nodes.includes(name)).map(a =>
+		el("div", {class: "card notice"}, "The next boot of ", name ?? nodeLinks(a.nodes), " erases ", el("b", {}, a.erases), ".")), "full");
+	armed.section.hidden = true;
+	return armed;
+}
+
+const progressPanel = () => panel("Wanted versions", "/v1/overview", o => o.groups &&
+	table(["Group", "Progress", "Booting", "Outdated", "Problems", "Other", "Wanted version"], o.groups.map(g => [
+		g.group,
+		[el("div", {class: "nowrap"}, `${g.current.toLocaleString()} of ${g.nodes.toLocaleString()}`), el("progress", {max: g.nodes, value: g.current, "aria-label": g.group})],
+		g.booting, g.outdated, g.problems, g.nodes - g.current - g.booting - g.outdated - g.problems, g.wanted.map(id => id.slice(0, 12)).join(", ") || "none",
+	])), "full");
+
+const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?check_undo=true&limit=" + limit, entries =>
 	entries.length === 0 ? none("There are no changes.") : table(["Number", "Time", "User", "Change", "Objects", "Command"], entries.map(e => [
 		e.id, time(e.at), e.by, e.verb.replaceAll("-", " ") + (e.undone_by ? ` (reverted by ${e.undone_by})` : ""), e.objects.join(", "),
-		e.undone_by ? "" : command(`luna undo ${e.id}`),
+		e.undoable && command(`luna undo ${e.id}`),
 	])), size);
 
 // milestones are the stages that the boot view shows. order lists all stages of a boot.
 const order = ["boot.address", "boot.mac_assigned", "boot.request", "install.request", "install.prescript", "install.setupbmc", "install.checkdisks", "install.found",
-	"install.partscript", "install.download", "install.unpack", "install.setnet", "install.postscript", "install.success", "node.up"];
+	"install.partscript", "install.download", "install.unpack", "install.setnet", "install.postscript", "install.handover", "install.success", "node.up"];
 const milestones = {
 	"boot.address": "Address", "boot.request": "Boot script", "install.request": "Installer", "install.download": "Image",
-	"install.success": "Installed", "node.up": "Up",
+	"install.success": "System starts", "node.up": "Up",
 };
 
 const bootPanel = () => panel("Boot", "/v1/overview", o => {
 	const reached = stage => Object.entries(o.stages).reduce((sum, [s, n]) => order.indexOf(s) >= order.indexOf(stage) ? sum + n : sum, 0);
-	const rows = o.rows.map(r => {
-		const count = letters => Array.from(r.states).filter(s => letters.includes(s)).length;
-		return [r.name || "none", count("u"), count("b"), count("flsd")];
-	}).filter(r => r[2] + r[3] > 0);
 	return [
-		el("p", {}, o.booting ? `${o.booting.toLocaleString()} nodes boot, or have booted in the last 15 minutes.` : "No node boots."),
+		el("p", {}, o.booting ? `${o.booting.toLocaleString()} ${o.booting === 1 ? "node boots, or has" : "nodes boot, or have"} booted in the last 15 minutes.` : "No node boots."),
 		o.booting > 0 && table(["Reached stage", "Nodes", "Share"], Object.entries(milestones).map(([stage, name]) => [
 			name, reached(stage), el("progress", {max: o.booting, value: reached(stage), "aria-label": name}),
 		])),
 		o.slowest.length > 0 && [el("h3", {}, "Longest boots"), table(["Node", "Since", "Stage", "Image"], o.slowest.map(n => [
-			nodeLink(n.name), time(n.since), n.stage ?? "", n.queued ? `waits for ${duration(n.queued)}` : n.percent ? Math.round(n.percent) + " %" : "",
+			nodeLink(n.name), time(n.since), n.stage ?? "restarts", n.queued ? `waits for ${duration(n.queued)}` : n.percent ? Math.round(n.percent) + " %" : "",
 		]))],
-		rows.length > 0 && [el("h3", {}, "Groups"), table(["Group", "Up", "Booting", "Problems"], rows)],
 	].flat().filter(Boolean);
 }, "wide");
 
@@ -109,7 +132,7 @@ const imageOf = n => n.localboot ? `${n.osimage}, installed version: ${n.status 
 const statePanel = name => panel(name, "/v1/states?names=" + encodeURIComponent(name), list => list.map(s =>
 	el("p", {id: "state"}, badge(s.state), " ", el("b", {}, s.state), s.since && ` since ${time(s.since)}`, s.reason && ": " + s.reason)), "full");
 
-const nodePanel = name => panel("Settings and boots", "/v1/nodes/" + encodeURIComponent(name), n => {
+const nodePanel = name => panel("Settings", "/v1/nodes/" + encodeURIComponent(name), n => {
 	const addresses = Object.entries(n.interfaces).map(([i, a]) => `${i} ${Object.values(a).filter(Boolean).join(" ")}`);
 	const fields = {
 		"Last report": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "none",
@@ -119,14 +142,37 @@ const nodePanel = name => panel("Settings and boots", "/v1/nodes/" + encodeURICo
 	};
 	return [
 		el("dl", {}, Object.entries(fields).filter(([, value]) => value).flatMap(([key, value]) => [el("dt", {}, key), el("dd", {}, value)])),
-		...boots(n.boots ?? []),
 	];
 }, "wide");
+
+const overviewOf = name => `/v1/nodes/${encodeURIComponent(name)}/overview`;
+
+const factNames = {model: "Model", bios: "BIOS", cpu: "CPU", memory: "Memory", dimms: "DIMMs", disks: "Disks", cards: "Cards"};
+
+const hardwarePanel = name => panel("Hardware", overviewOf(name), n => {
+	if (!n.hardware) return none("The node reports its hardware during its next installation.");
+	const [{group, reported, differences}] = n.comparison;
+	const difference = d => el("div", {class: "card notice"},
+		d.usual ? `Different. Usual in group ${group}: ${d.usual}` : `Group ${group} has no usual value`, d.places && `. Check ${d.places.join(", ")}`);
+	return [
+		el("dl", {}, n.hardware.flatMap(f => [
+			el("dt", {}, factNames[f.name] ?? f.name), el("dd", {}, f.value, differences.filter(d => d.fact === f.name).map(difference)),
+		])),
+		differences.length === 0 && none(reported > 1 ? `No difference from group ${group}.` : `No other node of group ${group} has reported its hardware.`),
+	];
+}, "wide");
+
+const filesPanel = name => panel("Files", overviewOf(name), n =>
+	n.files.length === 0 ? none("Luna gives the node no files.") : table(["Path", "For", "Owner", "Mode", "Kind"], n.files.map(f => [
+		f.path, f.scope || "all nodes", f.owner, f.link ? "" : f.mode, ["secret", "template", "link"].filter(kind => f[kind]).join(", "),
+	])), "wide");
+
+const bootsPanel = name => panel("Boots", "/v1/nodes/" + encodeURIComponent(name), n => boots(n.boots ?? []), "wide");
 
 const eventsPanel = name => panel("Events", "/v1/events?node=" + encodeURIComponent(name), events =>
 	events.length === 0 ? none("No head has seen the node since the start of its agent.") : table(["Time", "Event", "Head"], events.slice(-100).toReversed().map(e => [
 		time(e.time), [e.type, e.firmware, e.stage, e.file, e.address, e.server, e.failed && "failed", e.message].filter(Boolean).join(" "), e.head,
-	])), "full");
+	])), "wide");
 
 const quorum = s =>
 	el("p", {}, s.leader ? `${s.leader} is the leader. ` : "There is no leader. ", `${s.alive} of ${s.voters} voters are alive, and changes need ${s.quorum}.`);
@@ -144,7 +190,7 @@ const headsPanel = () => panel("Heads", "/v1/status", s => [
 
 const imagesPanel = () => panel("Images", "/v1/osimages", images =>
 	images.length === 0 ? none("There are no images.") : images.map(i => el("div", {}, el("h3", {}, i.name),
-		i.versions.length === 0 ? command("luna osimage pack " + i.name, "packs the first version") :
+		i.versions.length === 0 ? command("luna osimage pack " + i.name, `packs the first version, on the head with ${i.path}`) :
 			table(["Version", "Packed", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
 				v.id.slice(0, 12), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
 				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "withdrawn"}[v.state], v.heads.join(", "),
@@ -163,12 +209,12 @@ const machinesPanel = () => panel("Unknown machines", "/v1/machines", machines =
 // the data of the panels at once.
 export function panelsOf(path, page) {
 	const node = path.startsWith("node/") && decodeURIComponent(path.slice(5));
-	if (node) return [node, [statePanel(node), nodePanel(node), problemsPanel(node), eventsPanel(node)]];
+	if (node) return [node, [statePanel, armedPanel, nodePanel, problemsPanel, hardwarePanel, filesPanel, bootsPanel, eventsPanel].map(p => p(node))];
 	return {
-		boot: ["Boot", [bootPanel(), problemsPanel()]],
+		boot: ["Boot", [progressPanel(), bootPanel(), problemsPanel()]],
 		heads: ["Heads", [headsPanel()]],
-		images: ["Images", [imagesPanel()]],
+		images: ["Images", [imagesPanel(), progressPanel()]],
 		machines: ["Unknown machines", [machinesPanel()]],
 		changes: ["Changes", [changesPanel(100, "full")]],
-	}[path] ?? ["Nodes", [nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
+	}[path] ?? ["Nodes", [armedPanel(), nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
 }

@@ -1,0 +1,88 @@
+package api
+
+import (
+	"slices"
+	"time"
+
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/hardware"
+	"github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/inventory"
+)
+
+// GroupProgress counts the nodes of a group on their way to the wanted version. A node is in at most one counter besides Nodes.
+type GroupProgress struct {
+	Group    string   `json:"group"`
+	Wanted   []string `json:"wanted" doc:"wanted image versions; several if nodes are pinned"`
+	Nodes    int      `json:"nodes" doc:"all nodes of the group"`
+	Current  int      `json:"current" doc:"nodes that have booted their wanted version"`
+	Booting  int      `json:"booting" doc:"nodes that boot, or start their system"`
+	Outdated int      `json:"outdated" doc:"nodes that have booted another version"`
+	Problems int      `json:"problems" doc:"failed, looping, stalled and down nodes"`
+}
+
+// isStarting reports whether a node starts its system. Later, a node without an answer probably has a firewall.
+func isStarting(s NodeState, now time.Time) bool {
+	return s.State == NodeBooted && now.Sub(s.Since) <= recentBoot
+}
+
+func isProblem(state string) bool {
+	return state == NodeFailed || state == NodeLooping || state == NodeStalled || state == NodeDown
+}
+
+func progressOf(inv *inventory.Inventory, states []NodeState, now time.Time) (all []GroupProgress) {
+	wanted := boothistory.NewWanted(inv)
+	groups := map[inventory.ID]*GroupProgress{}
+	for _, s := range states {
+		n, ok := inv.Node(s.Name)
+		if !ok {
+			continue // deleted a moment ago
+		}
+		if groups[n.Group] == nil {
+			groups[n.Group] = &GroupProgress{Group: nameOf(inv.GroupByID(n.Group)), Wanted: []string{}}
+		}
+		groups[n.Group].count(s, wanted.Of(n), now)
+	}
+	for _, g := range groups {
+		all = append(all, *g)
+	}
+	slices.SortFunc(all, func(a, b GroupProgress) int { return inventory.Natural(a.Group, b.Group) })
+	return all
+}
+
+func (g *GroupProgress) count(s NodeState, wanted string, now time.Time) {
+	g.Nodes++
+	if wanted != "" && !slices.Contains(g.Wanted, wanted) {
+		g.Wanted = append(g.Wanted, wanted)
+	}
+	switch {
+	case isProblem(s.State):
+		g.Problems++
+	case s.State == NodeBooting || isStarting(s, now):
+		g.Booting++
+	case s.State != NodeUp && s.State != NodeBooted:
+	case s.Outdated:
+		g.Outdated++
+	case wanted != "" && s.Version == wanted:
+		g.Current++
+	}
+}
+
+// NodeOverview has the hardware and the files of a node, for the web page.
+type NodeOverview struct {
+	Hardware   []hardware.Fact `json:"hardware,omitempty" doc:"missing before the first report of the node"`
+	Comparison []GroupHardware `json:"comparison,omitempty" doc:"one element, with the differences of the node from its group"`
+	Files      []FileInfo      `json:"files"`
+}
+
+func nodeOverviewOf(inv *inventory.Inventory, n *inventory.Node) NodeOverview {
+	o := NodeOverview{Files: []FileInfo{}}
+	if record, ok := inv.Hardware(n.ID); ok {
+		o.Hardware = hardware.Facts(record.Hardware)
+		o.Comparison = hardware.Compare(inv, []*inventory.Node{n})
+	}
+	for _, f := range render.FilesOf(inv, n) {
+		o.Files = append(o.Files, fileInfoOf(f))
+	}
+	return o
+}
