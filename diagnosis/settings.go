@@ -131,14 +131,17 @@ func cannotReachHeads(n *node) *match {
 
 // lacksDHCP ignores groups that have booted before: their site has its own DHCP server.
 func lacksDHCP(n *node) *match {
-	if n.network == nil || n.network.ServesDHCP() || n.site.works[n.Group] {
+	if n.network == nil || n.network.ServesDHCP() || n.site.works[n.Group] || n.hasPassedDHCP() {
 		return nil
 	}
 	return because()
 }
 
+// hasPassedDHCP reports whether the node boots in time with an address, which can be from the DHCP server of the site.
+func (n *node) hasPassedDHCP() bool { return n.state.State == api.NodeBooting && n.state.Stage != "" }
+
 func lacksHolder(n *node) *match {
-	if n.network == nil || !n.network.ServesDHCP() {
+	if n.network == nil || !n.network.ServesDHCP() || n.hasPassedDHCP() {
 		return nil
 	}
 	holder, ok := n.site.Inventory.HeadByID(n.network.Duty.Holder)
