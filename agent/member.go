@@ -152,7 +152,8 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
 		m.images, images.NewTrees(m.images), m.power, exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
-		redeploy.New(m.mesh, m.images.Path), logs{m.mesh, &a.log},
+		redeploy.New(m.mesh, m.images.Path),
+		logs{m.mesh, &a.log},
 	}
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)
 	b.Doctor = doctor.New(m.mesh, b)
