@@ -32,6 +32,7 @@ var mayImport = map[string][]string{
 	"boot/tftp":                 {"netguard"},
 	"fsm":                       {"internal/node/boothistory", "internal/install/plan", "inventory"},
 	"internal/golden":           {},
+	"internal/isolated":         {},
 	"internal/seeded":           {},
 	"internal/settings/lineage": {"inventory"},
 	"internal/formats/backup":   {"inventory"},
@@ -236,7 +237,7 @@ func TestLayers(t *testing.T) {
 		return slices.IndexFunc(layers, func(layer string) bool { return strings.HasPrefix(pkg, "internal/"+layer+"/") })
 	}
 	for pkg, imports := range mayImport {
-		if !strings.HasPrefix(pkg, "internal/") || pkg == "internal/seeded" || pkg == "internal/golden" {
+		if !strings.HasPrefix(pkg, "internal/") || pkg == "internal/seeded" || pkg == "internal/golden" || pkg == "internal/isolated" {
 			continue
 		}
 		if layerOf(pkg) < 0 {

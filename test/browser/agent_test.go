@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	_ "github.com/clustervision/luna/internal/isolated"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/cli"
+	_ "github.com/clustervision/luna/internal/isolated"
 )
 
 // makeTrees returns a directory with the trees of the sample osimages.

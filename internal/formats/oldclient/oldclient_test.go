@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	_ "github.com/clustervision/luna/internal/isolated"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
