@@ -136,6 +136,7 @@ func TestReport(t *testing.T) {
 	output := strings.Join(s.markers, "\n")
 	output += fmt.Sprintf("\nhttps://user:%s@registry.example.org/v2?signature=%s\n", s.mark(), s.mark())
 	s.luna("node set node001 comment=" + s.mark())
+	s.refused("switch set sw1 snmp_auth_type=" + s.mark())
 	for line := range strings.Lines(output) {
 		h1.Mesh().Log.Warn("printed on h1", "line", line)
 		h2.Mesh().Log.Warn("printed on h2", "line", line)

@@ -31,6 +31,7 @@ var shapes = []struct {
 	{regexp.MustCompile(`://(\S+)@`), nil},
 	{regexp.MustCompile(`://[^\s?]+\?([^\s"]+)`), nil},
 	{regexp.MustCompile(`(?i)(?:pass|passwd|password|secret|token|ticket|key)=("[^"\n]*"|'[^'\n]*'|\S+)`), nil},
+	{regexp.MustCompile(`msg=audit .*? result="[\w-]+: (.*)`), nil}, // a refusal can repeat a value that was never stored
 	{regexp.MustCompile(`(?:Bearer|Authorization: \w+) (\S+)`), nil},
 	{regexp.MustCompile(`(?m)(?:^|[\]:] |\\n|")\++ [^\s=]+[ =](.+)`), nil},                            // arguments in the output of set -x
 	{regexp.MustCompile(`([\w-]{32,})`), []func(rune) bool{unicode.IsUpper, unicode.IsLower}},         // boot tokens, tickets, keys of links
@@ -41,13 +42,14 @@ var shapes = []struct {
 
 // cleaner indexes the report instead of the secrets, because secret files can be much larger than a report.
 type cleaner struct {
-	windows map[string]bool // all windows of the report; true for a part of a secret
-	short   map[string]bool // secrets that are shorter than a window
+	windows map[string]bool     // all windows of the report; true for a part of a secret
+	short   map[string]bool     // secrets that are shorter than a window
+	phrases map[string][]string // lines of prose, by their first window
 }
 
 // Clean removes the secrets of an inventory from the texts of trees, in place.
 func Clean(inv *inventory.Inventory, trees map[string]any) {
-	c := cleaner{map[string]bool{}, map[string]bool{}}
+	c := cleaner{map[string]bool{}, map[string]bool{}, map[string][]string{}}
 	rewrite(trees, "", func(_, text string) string {
 		for i := 0; i+window <= len(text); i++ {
 			c.windows[text[i:i+window]] = false
@@ -60,8 +62,10 @@ func Clean(inv *inventory.Inventory, trees map[string]any) {
 			c.learn(hex.EncodeToString([]byte(s.text)))
 		}
 		for part := range s.parts() {
-			for _, form := range forms(part) {
-				c.learn(form)
+			if s.kind == prose {
+				c.learnProse(inv, part)
+			} else {
+				c.learn(part)
 			}
 		}
 	}
@@ -69,7 +73,7 @@ func Clean(inv *inventory.Inventory, trees map[string]any) {
 		if slices.Contains(ownFields, field) || isTimeOrAddress(text) {
 			return text
 		}
-		return c.clean(text)
+		return c.clean(text, strings.HasSuffix(field, "/log.txt"))
 	})
 }
 
@@ -88,19 +92,62 @@ func forms(text string) []string {
 	return slices.Compact(all)
 }
 
+// learn learns all forms of a secret, with their fragments.
 func (c cleaner) learn(secret string) {
-	if len(secret) < window {
-		c.short[secret] = true
+	for _, form := range forms(secret) {
+		if len(form) < window {
+			c.short[form] = true
+		}
+		for i := 0; i+window <= len(form); i++ {
+			if _, occurs := c.windows[form[i:i+window]]; occurs {
+				c.windows[form[i:i+window]] = true
+			}
+		}
 	}
-	for i := 0; i+window <= len(secret); i++ {
-		if _, occurs := c.windows[secret[i:i+window]]; occurs {
-			c.windows[secret[i:i+window]] = true
+}
+
+// learnProse learns a line as a whole, and its long words. Fragments across words would match most English texts.
+// Addresses and names of objects are no secrets, because the report lists them anyway.
+func (c cleaner) learnProse(inv *inventory.Inventory, line string) {
+	isPublic := func(word string) bool {
+		return isTimeOrAddress(word) || slices.ContainsFunc(namedObjects, func(object string) bool { return inv.Named(object, word) != nil })
+	}
+	if isPublic(line) {
+		return
+	}
+	if len(line) < window {
+		c.learn(line)
+		return
+	}
+	for _, form := range forms(line) {
+		if _, occurs := c.windows[form[:window]]; occurs {
+			c.phrases[form[:window]] = append(c.phrases[form[:window]], form)
+		}
+	}
+	for word := range strings.FieldsSeq(strings.ReplaceAll(line, "=", " ")) {
+		if len(word) >= window && !isPublic(word) {
+			c.learn(word)
+		}
+	}
+}
+
+// attribute matches a key and its value in a log.
+var attribute = regexp.MustCompile(`([\w.]+=)(?:"(?:\\.|[^"\\\n])*"?|\S*)`)
+
+// showOwnWords unmarks the parts of a log that come from source code: keys and messages.
+func showOwnWords(log string, hidden []bool) {
+	for _, at := range attribute.FindAllStringSubmatchIndex(log, -1) {
+		switch log[at[2]:at[3]] {
+		case "time=", "level=", "msg=":
+			clear(hidden[at[0]:at[1]])
+		default:
+			clear(hidden[at[2]:at[3]])
 		}
 	}
 }
 
 // clean marks all secrets before the first replacement, because secrets can overlap.
-func (c cleaner) clean(text string) string {
+func (c cleaner) clean(text string, isLog bool) string {
 	hidden := make([]bool, len(text))
 	hide := func(from, to int) {
 		for i := from; i < to; i++ {
@@ -113,6 +160,14 @@ func (c cleaner) clean(text string) string {
 				hide(from, to)
 			}
 		}
+		for _, phrase := range c.phrases[text[from:min(from+window, len(text))]] {
+			if strings.HasPrefix(text[from:], phrase) {
+				hide(from, from+len(phrase))
+			}
+		}
+	}
+	if isLog {
+		showOwnWords(text, hidden)
 	}
 	for _, shape := range shapes {
 		for _, at := range shape.FindAllStringSubmatchIndex(text, -1) {

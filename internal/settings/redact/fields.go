@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -25,11 +26,15 @@ var publicFields = strings.Fields(`
 	others outdated owner packed_by parent path pinned_groups pinned_nodes places port role root routes rule running scope secureboot
 	service snmp_auth_type snmp_priv_type stage state switch tags torrent_if type uefi_cas verb version voters wanted wanted_version`)
 
-// publicOptions are the kernel options whose values are harmless.
+// publicOptions are the kernel options that are harmless with each value.
 var publicOptions = strings.Fields(`
 	acpi amd_iommu biosdevname console crashkernel default_hugepagesz earlycon earlyprintk enforcing hugepages hugepagesz init
 	intel_iommu iommu isolcpus loglevel mem mitigations modprobe.blacklist module_blacklist net.ifnames nohz_full panic pci
-	rd.driver.blacklist selinux systemd.unit transparent_hugepage`)
+	rd.driver.blacklist selinux systemd.unit transparent_hugepage
+	debug noapic nomodeset nosmt quiet rd.debug rd.shell rhgb ro rw single splash`)
+
+// namedOption matches a kernel option whose first part is a name. Other words can be parts of a secret.
+var namedOption = regexp.MustCompile(`^[a-z][a-z0-9_.-]*=[^=]`)
 
 // maxList limits the elements of a list in a tree.
 const maxList = 1000
@@ -91,9 +96,14 @@ func splitOptions(line string) (public string, values []string) {
 	all := kernopts.Split(line)
 	for i, option := range all {
 		name, value, _ := kernopts.Parse(option)
-		if value != "" && !slices.Contains(publicOptions, name) {
+		switch {
+		case slices.Contains(publicOptions, name):
+		case namedOption.MatchString(option):
 			all[i] = fmt.Sprintf("%s=%s", name, inventory.Masked)
-			values = append(values, value)
+			values = append(values, strings.Trim(value, "'"))
+		default:
+			all[i] = inventory.Masked
+			values = append(values, strings.Trim(option, `'"`))
 		}
 	}
 	return strings.Join(all, " "), values

@@ -75,10 +75,31 @@ func TestClean(t *testing.T) {
 	}
 }
 
+// TestLogStaysReadable has a script with ordinary words, an address and the name of a group.
+func TestLogStaysReadable(t *testing.T) {
+	script := "echo the server does not answer\n# configuration of the operation\nping 10.30.255.1\nROLE=compute\nlogin ab12c\nlogin k3j4h5g6f7"
+	tx := inventory.Empty().Begin()
+	tx.Put(&inventory.Group{ID: 1, Name: "compute", GroupSettings: inventory.GroupSettings{PostScript: &script}})
+	inv := tx.Commit(1)
+	const harmless = `msg="raft configuration changed" operation=compute err="10.30.255.2 does not answer"`
+	for line, want := range map[string]string{
+		harmless: harmless,
+		`msg=failed out="login ab12c \" msg=k3j4h5g6f7"`:   `msg=failed out="# \" msg=#"`,
+		`msg=failed out="cut off msg=k3j4h5g6`:             `msg=failed out="cut off msg=#`,
+		`msg=audit user=root result="invalid: not 'typo'"`: `msg=audit user=root result="invalid: #`,
+	} {
+		trees := map[string]any{"heads/h1/log.txt": line}
+		Clean(inv, trees)
+		if got := trees["heads/h1/log.txt"]; got != strings.ReplaceAll(want, "#", inventory.Masked) {
+			t.Errorf("%q becomes %q, want %q", line, got, want)
+		}
+	}
+}
+
 func TestPublic(t *testing.T) {
-	tree, err := Tree(json.RawMessage(`{"future":["x"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=\"b c\"","name":"n","password":"10.0.0.1","vars":{"name":"x"}}`))
+	tree, err := Tree(json.RawMessage(`{"future":["x"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=\"b c\" d='e f' YQ== word","name":"n","password":"10.0.0.1","vars":{"name":"x"}}`))
 	got, _ := json.Marshal(Public(tree))
-	const want = `{"future":["#"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=#","name":"n","password":"#","vars":{"name":"#"}}`
+	const want = `{"future":["#"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=# d=# # # #","name":"n","password":"#","vars":{"name":"#"}}`
 	if err != nil || string(got) != strings.ReplaceAll(want, "#", inventory.Masked) {
 		t.Errorf("%s, %v", got, err)
 	}

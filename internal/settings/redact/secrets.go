@@ -16,7 +16,7 @@ const (
 	password      // the whole value is a secret, however short
 	prose         // a secret can be anywhere in the text
 	options       // kernel options, of which the values are prose
-	content       // prose, if the file is or was secret
+	content       // each part is a secret, if the file is or was secret
 )
 
 // secretFields has the JSON names of the stored fields with secrets. TestEachStoredTextIsClassified demands a decision for a new field.
@@ -58,7 +58,7 @@ type secrets map[secret]bool
 
 type secret struct {
 	text string
-	kind kind // password or prose
+	kind kind // password, prose or content
 }
 
 // secretsOf returns the present and the earlier secrets of a cluster.
@@ -76,7 +76,7 @@ func secretsOf(inv *inventory.Inventory) secrets {
 	for _, f := range files {
 		if wasSecret[f.ID] {
 			b, _ := f.Bytes() // a stored content is valid
-			all.addText(string(b), prose)
+			all[secret{string(b), content}] = true
 		}
 	}
 	delete(all, secret{inventory.DefaultPartScript, prose})
