@@ -23,11 +23,11 @@ var warningRules = []rule{
 		cause: "head {head} is off, or its agent does not run",
 		remedies: try(
 			"systemctl start luna", "start the agent, on {head}",
-			"luna head replace {head}", "if the machine is lost: replace the head"),
+			"luna head replace --help", "if the machine is lost: read how to replace the head"),
 	},
 	{
 		name: "head-cut-off", warning: regexp.MustCompile(`^(?P<head>\S+): (has no contact to a leader|is alive, but has not answered)`),
-		cause:    "the network between head {head} and the other heads does not work: the ports 7051, 7946 and 8300 must be open",
+		cause:    "head {head} has no contact to the other heads. If these heads run, check the network: the ports 7051, 7946 and 8300 must be open",
 		remedies: try("luna head show {head}", "show the state of the head"),
 	},
 	{

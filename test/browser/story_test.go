@@ -194,9 +194,11 @@ func TestOfferedCommandsWork(t *testing.T) {
 	heads[2].Kill(t)
 	agenttest.Eventually(t, 30*time.Second, "the page explains the lost quorum", func() bool {
 		commands = s.offered("#/")
-		return slices.Contains(commands, "head list")
+		return slices.Contains(commands, "head list") && slices.Contains(commands, "systemctl start luna")
 	})
 	for _, line := range commands {
-		s.luna(line)
+		if line != "systemctl start luna" {
+			s.luna(line)
+		}
 	}
 }

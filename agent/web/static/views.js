@@ -50,7 +50,7 @@ function nodesPanel(page) {
 }
 
 // worksWithoutQuorum reports whether the commands of a finding repair heads without a change of the cluster.
-const worksWithoutQuorum = f => /^(no-quorum|head-)/.test(f.rule) && f.rule !== "head-failed";
+const worksWithoutQuorum = f => /^(no-quorum|head-)/.test(f.rule);
 
 const findingCard = f =>
 	el("div", {class: "card" + (worksWithoutQuorum(f) ? " heads" : "")},
