@@ -44,12 +44,13 @@ var shapes = []struct {
 type cleaner struct {
 	windows map[string]bool     // all windows of the report; true for a part of a secret
 	short   map[string]bool     // secrets that are shorter than a window
+	words   map[string]bool     // like short, but from prose
 	phrases map[string][]string // lines of prose, by their first window
 }
 
 // Clean removes the secrets of an inventory from the texts of trees, in place.
 func Clean(inv *inventory.Inventory, trees map[string]any) {
-	c := cleaner{map[string]bool{}, map[string]bool{}, map[string][]string{}}
+	c := cleaner{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string][]string{}}
 	rewrite(trees, "", func(_, text string) string {
 		for i := 0; i+window <= len(text); i++ {
 			c.windows[text[i:i+window]] = false
@@ -115,12 +116,10 @@ func (c cleaner) learnProse(inv *inventory.Inventory, line string) {
 	if isPublic(line) {
 		return
 	}
-	if len(line) < window {
-		c.learn(line)
-		return
-	}
 	for _, form := range forms(line) {
-		if _, occurs := c.windows[form[:window]]; occurs {
+		if len(form) < window {
+			c.words[form] = true
+		} else if _, occurs := c.windows[form[:window]]; occurs {
 			c.phrases[form[:window]] = append(c.phrases[form[:window]], form)
 		}
 	}
@@ -194,5 +193,8 @@ func (c cleaner) isSecret(text string, from, to int) bool {
 		return c.windows[text[from:to]]
 	}
 	isLetter := func(i int) bool { return i >= 0 && i < len(text) && unicode.IsLetter(rune(text[i])) }
+	if c.words[text[from:to]] && !isLetter(to) && (to == len(text) || !unicode.IsDigit(rune(text[to]))) {
+		return true // the value "node" does not hide node001
+	}
 	return c.short[text[from:to]] && (to-from >= minProse || !isLetter(from-1) && !isLetter(to))
 }

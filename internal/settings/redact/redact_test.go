@@ -77,11 +77,11 @@ func TestClean(t *testing.T) {
 
 // TestLogStaysReadable has a script with ordinary words, an address and the name of a group.
 func TestLogStaysReadable(t *testing.T) {
-	script := "echo the server does not answer\n# configuration of the operation\nping 10.30.255.1\nROLE=compute\nlogin ab12c\nlogin k3j4h5g6f7"
+	script := "echo the server does not answer\n# configuration of the operation\nping 10.30.255.1\nROLE=compute\nKIND=node\nlogin ab12c\nlogin k3j4h5g6f7"
 	tx := inventory.Empty().Begin()
 	tx.Put(&inventory.Group{ID: 1, Name: "compute", GroupSettings: inventory.GroupSettings{PostScript: &script}})
 	inv := tx.Commit(1)
-	const harmless = `msg="raft configuration changed" operation=compute err="10.30.255.2 does not answer"`
+	const harmless = `msg="raft configuration changed" operation=compute err="node002 at 10.30.255.2 does not answer"`
 	for line, want := range map[string]string{
 		harmless: harmless,
 		`msg=failed out="login ab12c \" msg=k3j4h5g6f7"`:   `msg=failed out="# \" msg=#"`,
