@@ -87,7 +87,8 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 	parts.Go(func() {
 		f.States = e.sources.States(ctx, related)
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
-		parts.Go(func() { f.RefusesSSH = e.ssh.findings(ctx, sshTargets(f, isNeighbour), names != nil) })
+		known := diagnosis.Facts{Now: f.Now, Inventory: f.Inventory, Selected: names, States: f.States} // the other parts still write to f
+		parts.Go(func() { f.RefusesSSH = e.ssh.findings(ctx, sshTargets(known, isNeighbour), names != nil) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
 			asked, maxAge = withCritical(f.Inventory, withProblem(f.States)), clusterAge
