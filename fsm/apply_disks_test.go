@@ -81,6 +81,9 @@ func TestBootsLocally(t *testing.T) {
 			default:
 				apply(`{"groups": {"` + g.Name + `": {"root": "` + event + `"}}}`)
 			}
+			if err := consistent(s.View()); err != nil {
+				t.Errorf("after %s in %q: %v", event, events, err)
+			}
 		}
 		got := map[bool]string{true: "local", false: "install"}[s.View().BootsLocally(node())]
 		if s.View().PendingReinstallation(node()).Wipe {

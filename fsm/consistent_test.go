@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -326,7 +327,11 @@ func (s *state) checkReferences() error {
 		}
 	}
 	for _, o := range s.Statuses {
-		refs = append(refs, ref("node", o.Node))
+		// A deleted node leaves the facts about its disks for an undo, and nothing else.
+		facts := inventory.Status{Node: o.Node, Installed: o.Installed, Disks: o.Disks}
+		if !reflect.DeepEqual(o, facts) || o.Disks == (inventory.DiskStatus{}) {
+			refs = append(refs, ref("node", o.Node))
+		}
 	}
 	for _, o := range s.Attempts {
 		refs = append(refs, ref("node", o.Node))
