@@ -39,6 +39,8 @@ const (
 	stopTimeout = time.Second
 	// maxConnections is the number of open TCP connections at an address.
 	maxConnections = 1024
+	// maxQuery is the length of the longest query in bytes.
+	maxQuery = 4096
 	// udpSize is the size of UDP packets that no network splits (RFC 9715).
 	udpSize = 1232
 	// maxAmplification limits the length of an answer over UDP to unknown clients, as a multiple of the length of the
@@ -126,6 +128,7 @@ func portError(err error) error {
 func (l *Listener) Run(ctx context.Context) (err error) {
 	handler := miekg.HandlerFunc(func(w miekg.ResponseWriter, q *miekg.Msg) { l.server.answer(ctx, w, q) })
 	tcp := &miekg.Server{Listener: l.tcp, Handler: handler}
+	tcp.DecorateReader = func(r miekg.Reader) miekg.Reader { return tcpReader{r, ctx} }
 	ended := make(chan error, 2)
 	var running sync.WaitGroup
 	defer running.Wait()

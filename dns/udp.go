@@ -20,7 +20,7 @@ const maxParallel = 16
 func serveUDP(conn *net.UDPConn, handler miekg.Handler) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	slots, packet := make(chan struct{}, maxParallel), make([]byte, miekg.DefaultMsgSize)
+	slots, packet := make(chan struct{}, maxParallel), make([]byte, maxQuery)
 	for {
 		n, from, err := conn.ReadFromUDPAddrPort(packet)
 		if errors.Is(err, net.ErrClosed) {
