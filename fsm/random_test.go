@@ -378,6 +378,7 @@ func (r *run) checkOldDocument(c inventory.Apply) inventory.Command {
 	result, _, then := r.preview(c)
 	switch {
 	case cluster.Deleted || c.Document.Cluster == nil || result.Error != nil && causedByHead(result.Error):
+	case causedByFamily(r.View(), c.Document, result.Error): // see TestExportWithOtherFamily
 	case result.Error != nil:
 		r.t.Fatalf("an older document is refused: %v", result.Error)
 	default:
