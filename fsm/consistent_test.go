@@ -495,15 +495,16 @@ func (s *state) checkRanges() error {
 }
 
 // hasAddress reports whether a machine has an address, as a node or by a lease.
-func (s *state) hasAddress(mac inventory.MAC, a netip.Addr) bool {
+func (s *state) hasAddress(r inventory.Retired) bool {
 	for _, n := range s.Nodes {
 		for _, i := range n.Interfaces {
-			if n.MAC == mac && i.V4 == a {
-				return true
+			if n.MAC == r.MAC && i.V4 == r.Addr {
+				return r.Until.IsZero() // the entry of a lease stays
 			}
 		}
 	}
-	return slices.ContainsFunc(s.Leases, func(l inventory.Lease) bool { return l.MAC == mac && l.Addr == a })
+	leased := slices.ContainsFunc(s.Leases, func(l inventory.Lease) bool { return l.MAC == r.MAC && l.Addr == r.Addr })
+	return leased && r.Index == 0 // the entry of a node stays
 }
 
 // checkRetired verifies that an address is retired once per machine, and not for the machine with the address.
@@ -519,9 +520,9 @@ func (s *state) checkRetired() error {
 		switch {
 		case seen[k] || !r.Addr.IsValid() || r.MAC == "":
 			return fmt.Errorf("%v is retired from nobody, or twice", r)
-		case s.hasAddress(r.MAC, r.Addr):
+		case s.hasAddress(r):
 			return fmt.Errorf("%v is retired from the machine that has it", r)
-		case (r.Index == 0) == r.Until.IsZero():
+		case r.Index == 0 && r.Until.IsZero(), (r.Index == 0) != (r.Node == ""):
 			return fmt.Errorf("%v is neither a node's nor a lease", r)
 		case r.At.After(s.Sequence.Clock) || r.At.IsZero():
 			return fmt.Errorf("%v was retired at %v, by a clock that is at %v", r, r.At, s.Sequence.Clock)

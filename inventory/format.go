@@ -51,6 +51,7 @@ const (
 	FormatUEFICAs          = 9 // the hardware of a node has the settings of Secure Boot
 	FormatVersionSerials   = 9 // the state machine numbers the versions of an osimage
 	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options
+	FormatRetiredLeases    = 9 // an address can be retired for a node and for a lease of the same machine
 	FormatAccountRenames   = 9 // members, primary groups and the owners of files follow the rename of an account
 )
 

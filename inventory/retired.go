@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"iter"
 	"net/netip"
 	"slices"
@@ -67,10 +68,30 @@ func (tx *Tx) Enter(version int, at time.Time) {
 	tx.put(tSequence, &s)
 }
 
-// Retire retires the addresses that machines lose in the Tx. If a machine gets a retired address back, Retire
+// recipient is a machine that gets an address, as a node or by a lease.
+type recipient struct {
+	mac    MAC
+	leased bool
+}
+
+// returnsTo reports whether the old machine gets a retired address back, so that the entry is no longer needed. A lease
+// can end before all heads know of a deleted node, and a node can be deleted before an old lease ends. So neither replaces the other.
+func (tx *Tx) returnsTo(r Retired, to recipient) bool {
+	switch {
+	case r.MAC != to.mac:
+		return false
+	case tx.Format() < FormatRetiredLeases:
+		return true
+	case to.leased:
+		return r.Node == ""
+	}
+	return r.Until.IsZero()
+}
+
+// Retire retires the addresses that machines lose in the Tx. If a machine gets a retired address back in the same way, Retire
 // releases the address. index is the Raft index of the command.
 func (tx *Tx) Retire(index uint64) {
-	before, after := map[netip.Addr]Retired{}, map[netip.Addr]MAC{}
+	before, after := map[netip.Addr]Retired{}, map[netip.Addr]recipient{}
 	clock := tx.Clock()
 	for _, m := range tx.mutations() {
 		switch m.Table {
@@ -82,7 +103,7 @@ func (tx *Tx) Retire(index uint64) {
 			}
 			if n, ok := m.After.(*Node); ok && n.MAC != "" {
 				for _, a := range n.Interfaces {
-					after[a.V4] = n.MAC
+					after[a.V4] = recipient{mac: n.MAC}
 				}
 			}
 		case tLease:
@@ -90,20 +111,32 @@ func (tx *Tx) Retire(index uint64) {
 				before[l.Addr] = Retired{Addr: l.Addr, MAC: l.MAC, At: clock, Until: l.Expires}
 			}
 			if l, ok := m.After.(*Lease); ok {
-				after[l.Addr] = l.MAC
+				after[l.Addr] = recipient{mac: l.MAC, leased: true}
 			}
 		}
 	}
-	for a, mac := range after {
-		if r, ok := get[Retired](&tx.Inventory, tRetired, "id", retiredKey(a, mac)); ok {
+	for a, to := range after {
+		if r, ok := get[Retired](&tx.Inventory, tRetired, "id", retiredKey(a, to.mac)); ok && tx.returnsTo(*r, to) {
 			tx.release(r)
 		}
 	}
 	for a, r := range before {
-		if a.IsValid() && after[a] != r.MAC {
-			tx.put(tRetired, &r)
+		if a.IsValid() && !tx.returnsTo(r, after[a]) {
+			tx.putRetired(r)
 		}
 	}
+}
+
+// putRetired stores an entry. The conditions of an earlier entry for the same address and machine remain.
+func (tx *Tx) putRetired(r Retired) {
+	if old, ok := get[Retired](&tx.Inventory, tRetired, "id", retiredKey(r.Addr, r.MAC)); ok && tx.Format() >= FormatRetiredLeases {
+		r.Node = cmp.Or(r.Node, old.Node)
+		r.Index = max(r.Index, old.Index)
+		if old.Until.After(r.Until) {
+			r.Until = old.Until
+		}
+	}
+	tx.put(tRetired, &r)
 }
 
 // Release frees the retired addresses that every head knows of: applied is the index that every head has applied.
