@@ -90,6 +90,7 @@ func TestGarbageIsNotReceived(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	wire.start()
 	t.Cleanup(func() { _ = wire.Shutdown() })
 	conn, err := net.Dial("udp", fmt.Sprint("127.0.0.1:", wire.port()))
 	if err != nil {

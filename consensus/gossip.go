@@ -135,6 +135,9 @@ func openGossip(cfg *Config, raftAddr netip.AddrPort, limit *limiter) (*gossip, 
 		_ = transport.Shutdown()
 		return nil, fmt.Errorf("starting gossip: %w", err)
 	}
+	// Create reads messages before it adds the local head. After a message about the earlier run of the head, memberlist
+	// could take the head for dead, delete the head, and panic in UpdateNode.
+	transport.start()
 	return g, nil
 }
 

@@ -68,8 +68,6 @@ func listenGossip(cfg *Config) (*gossipTransport, error) {
 				ctx: ctx, cancel: cancel, log: cfg.Logger, tcp: tcp, udp: udp,
 				streams: make(chan net.Conn), packets: make(chan *memberlist.Packet),
 			}
-			t.listening.Go(t.accept)
-			t.listening.Go(t.receive)
 			return t, nil
 		}
 		if cfg.GossipPort != 0 || attempt == 10 {
@@ -92,6 +90,12 @@ func listenBoth(bind netip.Addr, port int) (*netguard.Listener, *net.UDPConn, er
 		return nil, nil, errors.Join(err, tcp.Close(), udp.Close())
 	}
 	return tcp, udp, nil
+}
+
+// start begins to pass messages to memberlist. Earlier messages wait in the sockets.
+func (t *gossipTransport) start() {
+	t.listening.Go(t.accept)
+	t.listening.Go(t.receive)
 }
 
 // port returns the port number of both sockets.
