@@ -61,7 +61,7 @@ var (
 	ipxe = when("ipxe", func(f frame, node int) bool { return f.gets(node, "GET", "/luna?step=discovery") })
 	// kernel and initrd: the download of the file is in progress.
 	kernel = step{name: "kernel", at: func(node int) func(frame) *site.Head { return middle(node, "vmlinuz", 2<<20) }}
-	initrd = step{name: "initrd", at: func(node int) func(frame) *site.Head { return middle(node, "initrd", 8<<20) }}
+	initrd = step{name: "initrd", at: func(node int) func(frame) *site.Head { return middle(node, "initrd", 2<<20) }}
 )
 
 // acked reports whether the head has just sent a DHCPACK to the node, with the given text in the
@@ -78,7 +78,7 @@ func acked(f frame, node int, file string) bool {
 // middle returns a function for download steps. The function returns the sending head after the
 // node has received enough bytes of the file.
 func middle(node int, file string, enough int) func(frame) *site.Head {
-	request := regexp.MustCompile(`^GET /boot/[^/ ]+/` + file + ` `)
+	request := regexp.MustCompile(`^GET /boot/[^/ ]+/` + file + `[ /?]`)
 	var by *site.Head // the sender of the file
 	sent := 0
 	return func(f frame) *site.Head {
@@ -119,12 +119,13 @@ func bootMachine(t *testing.T, s *site.Site, w *wire, p powerCycle, number int) 
 	must(t, bind(ctx, s, number))
 	start := time.Now()
 	since := func() string { return fmt.Sprintf("%6.1f s", time.Since(start).Seconds()) }
-	killed := make(chan error, 1)
-	go func() { killed <- p.kill(ctx, t, s, w, number, since) }()
 	node := nodeName(number)
 	machine, err := s.Lab.Machine(ctx, lab.MachineConfig{Name: node, MAC: nodeMAC(number), Firmware: p.firmware})
 	must(t, err)
 	defer machine.Kill()
+	machine.Pause() // until the test watches the packets
+	killed := make(chan error, 1)
+	go func() { killed <- p.kill(ctx, t, s, w, machine, number, since) }()
 	for _, pattern := range []string{`Luna: ` + node + ` boots compute`, `Linux version`, `OS-READY.*\n`} {
 		line, err := machine.WaitFor(ctx, regexp.MustCompile(pattern))
 		must(t, err)
@@ -141,14 +142,21 @@ func bootMachine(t *testing.T, s *site.Site, w *wire, p powerCycle, number int) 
 }
 
 // kill kills the serving head at each step, and starts the head again after the takeover.
-func (p powerCycle) kill(ctx context.Context, t *testing.T, s *site.Site, w *wire, number int, since func() string) error {
+// Between two steps the machine is paused, because a boot is faster than the start of a head.
+func (p powerCycle) kill(ctx context.Context, t *testing.T, s *site.Site, w *wire, machine *lab.Machine, number int, since func() string) error {
 	defer w.watch(nil)
-	for _, step := range p.steps {
+	defer machine.Continue()
+	for i, step := range p.steps {
+		killed := w.killAt(ctx, t, step, number)
+		machine.Continue()
 		select {
-		case d := <-w.killAt(ctx, t, step, number):
+		case d := <-killed:
 			t.Logf("%s kill -9 of %s at %s", since(), d.head.Name, step.name)
 			if err := w.waitForTakeover(ctx, d, number); err != nil {
 				return err
+			}
+			if i < len(p.steps)-1 {
+				machine.Pause()
 			}
 			t.Logf("%s another head serves the machine", since())
 			if err := revive(ctx, s, d.head); err != nil {

@@ -375,6 +375,12 @@ func (m *Machine) Running() bool { return m.process.Running() }
 // Kill switches the machine off at once.
 func (m *Machine) Kill() { m.process.Kill9() }
 
+// Pause freezes the machine until Continue. The clock of the machine continues to run.
+func (m *Machine) Pause() { m.process.Pause() }
+
+// Continue ends a pause. A running machine is not affected.
+func (m *Machine) Continue() { m.process.Continue() }
+
 // Cut disconnects the network cable.
 func (m *Machine) Cut(ctx context.Context) error { return m.link.cut(ctx) }
 
