@@ -40,10 +40,10 @@ LIB    := $(DESTDIR)$(PREFIX)/lib
 install: build install-client install-head ## install everything to $(DESTDIR)$(PREFIX), and the configuration to $(DESTDIR)/etc
 ifeq ($(DESTDIR),)
 	@# A machine without systemd can run `luna agent` directly.
-	-systemd-sysusers $(LIB)/sysusers.d/luna.conf
-	-systemd-tmpfiles --create $(LIB)/tmpfiles.d/luna.conf
+	-! command -v systemd-sysusers >/dev/null || systemd-sysusers $(LIB)/sysusers.d/luna.conf
+	-! command -v systemd-tmpfiles >/dev/null || systemd-tmpfiles --create $(LIB)/tmpfiles.d/luna.conf
 	[ ! -d /run/systemd/system ] || systemctl daemon-reload
-	@echo "luna: a head also needs iPXE, rsync, ssh, xz and lz4. Start the agent: systemctl enable --now luna"
+	@echo "luna: a head also needs iPXE, rsync, ssh, xz and lz4. Start the agent: systemctl enable --now luna (without systemd: luna agent)"
 	@echo "luna: a running agent keeps its version until: systemctl restart luna"
 endif
 
