@@ -76,6 +76,8 @@ func (d *testDisk) makeReadOnly(t *testing.T) {
 func (d *testDisk) repair(t *testing.T) {
 	t.Helper()
 	must(t, site.Until(t.Context(), 10*time.Second, "the disk is not in use", func() error { return unix.Unmount(d.dir, 0) }))
+	// A mount namespace of another test can still hold the failed file system. For the same file, mount would return that one.
+	shell(t, "", `cp "$1" "$1.new" && mv "$1.new" "$1"`, d.file)
 	shell(t, "", `e2fsck -fy "$1" >/dev/null || [ $? -le 1 ]`, d.file)
 	d.mount(t)
 }
