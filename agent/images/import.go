@@ -153,11 +153,8 @@ func (j *treeJob) packAndCommit(ctx context.Context, inv *inventory.Inventory, o
 	if err != nil {
 		return last, err
 	}
-	for !j.packing.TryLock() { // a refusal would waste the download
-		j.progress(api.JobEvent{Phase: "wait for another pack"})
-		if !mesh.Sleep(ctx, 200*time.Millisecond) {
-			return last, context.Cause(ctx)
-		}
+	if !j.lockPacking(ctx, j.progress) { // without a time limit, because a refusal would waste the download
+		return last, context.Cause(ctx)
 	}
 	defer j.packing.Unlock()
 	err = p.run(ctx, api.PackRequest{Test: test}, origin, func(d lineage.Decision) error {

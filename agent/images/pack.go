@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/agent/checks"
+	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagecheck"
@@ -34,9 +35,18 @@ import (
 	"github.com/clustervision/luna/swarm"
 )
 
+// cleanupTime is the time for which a pack waits for the end of an interrupted pack, or for the removal of artifacts.
+const cleanupTime = 15 * time.Second
+
 // Pack makes a new version of an osimage from the tree on the local head. Published versions never change, and
 // nodes can boot during a pack.
 func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r api.PackRequest, progress func(api.JobEvent)) error {
+	limited, cancel := context.WithTimeout(ctx, cleanupTime)
+	defer cancel()
+	if !i.lockPacking(limited, func(api.JobEvent) {}) { // after an event, a refusal would have the HTTP status 200
+		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is packing an image already: wait until it is done", i.mesh.Name)
+	}
+	defer i.packing.Unlock()
 	_ = i.mesh.CatchUp(ctx) // the state machine refuses a pack that has missed a version
 	inv := i.mesh.View()
 	o, ok := inv.OSImage(name)
@@ -59,10 +69,6 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		}
 		defer i.testing.Unlock()
 	}
-	if !i.packing.TryLock() {
-		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is packing an image already: wait until it is done", i.mesh.Name)
-	}
-	defer i.packing.Unlock()
 	file := source.OpenOrigin(o.Path)
 	defer file.Close()
 	origin := source.ReadOrigin(o.Path)
@@ -71,6 +77,17 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 		extendOrigin(file, origin, d.Origin, progress)
 		return i.finish(ctx, by, d.Command, progress, api.JobEvent{Version: d.Command.Version.ID})
 	})
+}
+
+// lockPacking waits for the lock packing. The result is false if ctx ends first.
+func (i *Images) lockPacking(ctx context.Context, progress func(api.JobEvent)) bool {
+	for !i.packing.TryLock() {
+		progress(api.JobEvent{Phase: "wait for another pack"})
+		if !mesh.Sleep(ctx, 200*time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }
 
 // newPacker checks the settings of an osimage, and finds the kernel in its tree.
