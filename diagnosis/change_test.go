@@ -74,6 +74,7 @@ var otherWords = map[string]string{
 	"unpin":     `{"groups": {"compute": {"version": null}}}`,
 	"hide-mode": `{"files": {"node001:/etc/changed": {"content": "x"}}}`,
 	"no-g":      `delete {"files": {"%compute:/etc/g": {}}}`,
+	"root":      `{"accounts": {"root": {}}}`,
 	"setup":     `{"files": {"/etc/s": {}}, "nodes": {"node009": {"group": "compute"}}}`,
 }
 
@@ -231,6 +232,7 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 		"deleted after a boot":      {"1m group-file 2m no-g 2m", "no-g", "", ""},
 		"undone after a boot":       {"2h mode 2m undo script 2m", "script", "", ""},
 		"before a local boot":       {"2h mode local script 2m", "mode script", "", ""},
+		"the login of root":         {"2h root 2m", "root", "luna log account/root --diff", "luna undo"},
 		"an undo that deletes more": {"2h setup 2m", "setup", "luna log file//etc/s --diff", "luna undo"},
 	} {
 		t.Run(name, func(t *testing.T) {

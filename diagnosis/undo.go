@@ -10,13 +10,15 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// undo returns the command that reverts a change. If the state machine would refuse the undo, or if the undo would delete nodes or
-// other objects, the command shows the earlier values.
+// undo returns the command that reverts a change. If the state machine would refuse the undo, or if the undo would delete nodes,
+// the account of root or other objects, the command shows the earlier values.
 func (s *site) undo(c api.RelatedChange, entry *inventory.Entry) []api.Remedy {
 	show := because().with("object", c.Objects[0]).command("luna log {object} --diff")
 	switch {
 	case slices.ContainsFunc(entry.Changes, createsObject):
 		return try(show, fmt.Sprintf("show the values before change %d. An undo would also delete the objects that the change has created", c.ID))
+	case slices.ContainsFunc(entry.Changes, createsRoot):
+		return try(show, fmt.Sprintf("show change %d. An undo would remove the login of root", c.ID))
 	case s.checkUndo(c.ID) != nil:
 		return try(show, fmt.Sprintf("show the values before change %d. Later changes prevent an undo", c.ID))
 	}
@@ -32,6 +34,10 @@ func (s *site) undo(c api.RelatedChange, entry *inventory.Entry) []api.Remedy {
 
 func createsObject(c inventory.Change) bool {
 	return c.Before == nil && c.Object != "file" && c.Object != "account"
+}
+
+func createsRoot(c inventory.Change) bool {
+	return c.Before == nil && c.Object == "account" && c.Name == "root"
 }
 
 func (s *site) checkUndo(entry uint64) error {
