@@ -75,7 +75,7 @@ func TestStatusListsProblems(t *testing.T) {
 
 	s := status()
 	text := strings.Join(s.Warnings, "\n")
-	if len(s.Warnings) != 1 || !strings.Contains(text, "osimage 'compute' has no version") || len(s.Duties) != 0 {
+	if len(s.Warnings) != 2 || !strings.Contains(text, "osimage 'compute' has no version") || !strings.Contains(text, "gateway=") || len(s.Duties) != 0 {
 		t.Errorf("warnings: %q, duties %+v", s.Warnings, s.Duties)
 	}
 	if len(s.Problems) != 1 || s.Problems[0].Reason != "no disk" || s.Problems[0].Nodes[0] != "node002" {
@@ -92,7 +92,7 @@ func TestStatusListsProblems(t *testing.T) {
 		t.Errorf("boots: %+v", n.Boots)
 	}
 
-	if len(s.Advice) != 3 || !strings.Contains(s.Advice[0], "gateway=") || !strings.Contains(s.Advice[1], "--read") || !strings.Contains(s.Advice[2], "dns_forwarders=") {
+	if len(s.Advice) != 2 || !strings.Contains(s.Advice[0], "--read") || !strings.Contains(s.Advice[1], "dns_forwarders=") {
 		t.Errorf("without dns_forwarders: %q", s.Advice)
 	}
 	_, err = h.Client.Apply(t.Context(), json.RawMessage(`{"luna":1,"cluster":{"dns_forwarders":["192.0.2.1"]},

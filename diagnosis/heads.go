@@ -31,6 +31,11 @@ var warningRules = []rule{
 		remedies: try("luna head show {head}", "show the state of the head"),
 	},
 	{
+		name: "head-address", warning: regexp.MustCompile(`^(?P<head>\S+): address: no active interface has the address (?P<address>\S+)`),
+		cause:    "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
+		remedies: try("ip address", "find the interface, on {head}, and restore the address"),
+	},
+	{
 		name: "head-clock", warning: regexp.MustCompile(`^(?P<head>\S+): (its clock is|the clocks of)`),
 		cause: "the clock of head {head} is wrong",
 		remedies: try(

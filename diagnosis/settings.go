@@ -38,6 +38,7 @@ var settingRules = []rule{
 		cause:   "the nodes of group {group} boot from network {network}, in which no head has an address, and which has no gateway. Witnesses do not count",
 		remedies: try(
 			"luna group set {group} BOOTIF=NETWORK", "use a network of the heads",
+			"ip address", "on the heads: check whether an interface has lost its address",
 			"luna network set {network} gateway=ADDRESS", "set the router to the heads"),
 	},
 	{

@@ -22,7 +22,7 @@ var checks = []struct{ test, title, missing string }{
 	{testTFTP, "TFTP between heads", noPartner},
 	{testHTTP, "HTTP between heads", noPartner},
 	{testMTU, "MTU", noPartner},
-	{testSTP, "spanning tree", "no head has an address in a network of the inventory: luna network add"},
+	{testSTP, "spanning tree", "no head has an address in a network of the inventory: compare `luna network list` with `ip address`"},
 	{testClocks, "clocks", "the check needs two heads that answer"},
 }
 

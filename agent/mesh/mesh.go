@@ -143,6 +143,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	parts.Go(func() { m.Keys.run(ctx) })
 	parts.Go(func() { m.register(ctx) })
 	parts.Go(func() { m.watchDisk(ctx) })
+	parts.Go(func() { m.watchAddress(ctx) })
 	parts.Go(func() { m.divergence.verify(ctx) })
 	parts.Go(func() {
 		for ok := true; ok; ok = Sleep(ctx, clockInterval) {
@@ -184,7 +185,7 @@ func (m *Mesh) register(ctx context.Context) {
 				changed = nil // only the addresses of the machine can change this
 			}
 		}
-		if !Wait(ctx, changed, 2*time.Second) {
+		if !Wait(ctx, changed, addressInterval) {
 			return
 		}
 	}

@@ -24,7 +24,7 @@ func TestBootNetworks(t *testing.T) {
 		network inventory.ID
 		nodes   int
 		stage   string
-	}{{11, 1, ""}, {12, 2, boot.StageBootRequest}, {13, 2, ""}, {13, 0, ""}, {13, 2, boot.StageRequest}} {
+	}{{11, 1, ""}, {12, 2, boot.StageBootRequest}, {13, 2, ""}, {13, 0, ""}, {13, 2, boot.StageRequest}, {12, 2, boot.StageRequest}} {
 		group := inventory.ID(20 + i)
 		tx.Put(&inventory.Group{ID: group, Name: fmt.Sprintf("g%d", i), Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: g.network}}})
 		for n := range g.nodes {
@@ -38,6 +38,7 @@ func TestBootNetworks(t *testing.T) {
 	want := []string{
 		"the nodes of group 'g1' are to boot from network 'silent', on which no head answers DHCP: luna cluster makedhcp -N silent -s START -e END",
 		"the nodes of group 'g2' boot from network 'away', in which no head has an address, and which has no gateway: luna network set away gateway=ADDRESS",
+		"the nodes of group 'g4' boot from network 'away', in which no head has an address, and which has no gateway: luna network set away gateway=ADDRESS",
 	}
 	problems, _ := split(list(steps, tx.Commit(1), scope{groups: true}))
 	if diff := cmp.Diff(want, slices.Sorted(slices.Values(listed(problems)))); diff != "" {

@@ -18,7 +18,7 @@ func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 
 // ofUnreachable returns a boot network without a way to the heads. Commands get the same text from inventory.Losses.
 func ofUnreachable(inv *inventory.Inventory, g *inventory.Group) []fault {
-	if awaitsFirstBoot(inv, g) {
+	if inv.CountNodes(g.ID) > 0 {
 		return plain(warning, inventory.Unreachable(inv, g))
 	}
 	return plain(advice, inventory.Unreachable(inv, g))
