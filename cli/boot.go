@@ -79,7 +79,7 @@ func watchBoots(ctx context.Context, s *session, since, limit time.Duration) err
 		v.Keys, restore = terminal.ReadKeys(s.cmd.InOrStdin())
 		defer restore()
 	}
-	_, err = await(ctx, limit, time.Second, func(ctx context.Context) (bool, error) {
+	ended, err := await(ctx, limit, time.Second, func(ctx context.Context) (bool, error) {
 		states, err := s.States(ctx, s.name)
 		now := time.Now()
 		if err != nil && now.Sub(answered) > headTime {
@@ -108,6 +108,9 @@ func watchBoots(ctx context.Context, s *session, since, limit time.Duration) err
 		if _, err := io.WriteString(s.stdout(), text.String()); err != nil {
 			return err
 		}
+	}
+	if !ended {
+		s.note("no result after %s: the boots continue, and a larger --timeout waits longer", limit)
 	}
 	if !v.AllUp() {
 		return &exitError{code: exitRefused}
