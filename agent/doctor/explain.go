@@ -16,7 +16,7 @@ const noPartner = "the check needs two heads with addresses in the same network"
 // Without a reason, such a check is left out.
 var checks = []struct{ test, title, missing string }{
 	{testHeads, "answers of the heads", ""},
-	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: luna cluster makedhcp"},
+	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna cluster makedhcp`"},
 	{testRequests, "DHCP between heads", noPartner},
 	{testWire, "networks on one wire", ""},
 	{testTFTP, "TFTP between heads", noPartner},
