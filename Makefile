@@ -114,6 +114,8 @@ docs: ## build the manual as a searchable site that needs no server; installs Mk
 UNIT = $(shell $(GO) list ./... | grep -v /test)
 # The packages that `make test` tests with the race detector.
 RACE = $(shell $(GO) list ./consensus/... ./fsm/... ./swarm/...)
+# These long tests of RACE use one goroutine, so the race detector would only make them slower.
+SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|RandomCommands|ReleasedLogs)$$'
 # golangci-lint includes go vet.
 TEST = $(GO) test -vet=off -timeout 35m
 # The race detector needs cgo. The tags leave out C libraries that Luna does not use.
@@ -126,7 +128,8 @@ check: lint ## lint, the unit tests and three agents in one process, without roo
 	$(TEST) ./agent -run 'TestAnyHeadMayDie$$'
 
 # $(call both,A,B) runs two commands at the same time, and fails if one of them fails.
-both = $(1) & $(2); status=$$?; wait $$! && exit $$status
+# Without the subshell, wait can return the status of only the last command of a pipeline.
+both = ($(1)) & $(2); status=$$?; wait $$! && exit $$status
 
 test: ## install the missing packages, then run the linters and all tests, with the lab (root)
 	@test/lab/deps.sh --build
@@ -136,7 +139,7 @@ test: ## install the missing packages, then run the linters and all tests, with 
 
 test-suites:
 	$(TEST) -json -p 4 $(filter-out $(RACE),$(UNIT)) | $(RESULTS)
-	$(RACETEST) -json -p 3 $(RACE) | $(RESULTS)
+	$(call both,$(TEST) -json -run $(SEQUENTIAL) $(RACE) | $(RESULTS),$(RACETEST) -json -p 3 -skip $(SEQUENTIAL) $(RACE) | $(RESULTS))
 	@# The longest packages start first, so that both CPUs have work until the end.
 	$(TEST) -json -p 2 ./test ./test/{ansible,upgrade,bootkill,conformance} ./test/... | $(RESULTS) # emulated machines need the CPUs
 
