@@ -141,7 +141,7 @@ test-suites:
 	$(TEST) -json -p 4 $(filter-out $(RACE),$(UNIT)) | $(RESULTS)
 	$(call both,$(TEST) -json -run $(SEQUENTIAL) $(RACE) | $(RESULTS),$(RACETEST) -json -p 3 -skip $(SEQUENTIAL) $(RACE) | $(RESULTS))
 	@# The longest packages start first, so that both CPUs have work until the end.
-	$(TEST) -json -p 2 ./test ./test/{ansible,upgrade,bootkill,conformance} ./test/... | $(RESULTS) # emulated machines need the CPUs
+	$(TEST) -json -p 2 ./test ./test/{ansible,upgrade,sync,conformance,packages,bootkill} ./test/... | $(RESULTS) # emulated machines need the CPUs
 
 race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)
 	$(RACETEST) -json -count 1 -timeout 2h $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS)

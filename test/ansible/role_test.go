@@ -13,7 +13,7 @@ import (
 const maxDuration = 3 * time.Minute
 
 // TestRole runs the role on a growing site. One playbook creates a cluster on three new servers, and changes nothing in
-// a second run. The heads are upgraded while nodes boot. Then a head is added and a head leaves. With LUNA_SOAK, the
+// a second run. With LUNA_SOAK, the heads are upgraded while nodes boot. Then a head is added and a head leaves. The long
 // test also verifies check mode on new servers, the installation of nodes while a head fails, the replacement of a lost head,
 // and the refusal to create a second cluster.
 func TestRole(t *testing.T) {
@@ -30,9 +30,9 @@ func TestRole(t *testing.T) {
 		return
 	}
 	t.Run("Repeat", func(t *testing.T) { s.on(t).repeat() })
-	t.Run("Upgrade", func(t *testing.T) { s.on(t).upgrade(s.all[:3]) })
-	t.Run("Exchange", func(t *testing.T) { s.on(t).exchange() })
 	if isSoak() {
+		t.Run("Upgrade", func(t *testing.T) { s.on(t).upgrade(s.all[:3]) })
+		t.Run("Exchange", func(t *testing.T) { s.on(t).exchange() })
 		t.Run("Scenario", func(t *testing.T) { s.on(t).scenario(tree, []*server{s.all[0], s.all[2], s.all[3]}) })
 		t.Run("Replace", func(t *testing.T) { s.on(t).replace() })
 		t.Run("Refuse", func(t *testing.T) { s.on(t).refuse() })

@@ -57,7 +57,10 @@ func TestNodesBootWhileHeadsAreKilled(t *testing.T) {
 	}
 	t.Run("Install", func(t *testing.T) { testInstalls(t, s, w, tree) })
 	t.Run("Rolling", func(t *testing.T) { testRollingReboot(t, s) })
-	t.Run("Relay", func(t *testing.T) { testRelay(t, s) })
+	t.Run("Relay", func(t *testing.T) {
+		sitetest.RequireSoak(t, "the transfers need up to two minutes")
+		testRelay(t, s)
+	})
 }
 
 // newCluster returns a cluster of three heads with DHCP, the packed image of a small Debian on each

@@ -35,6 +35,9 @@ const (
 
 // TestBootStorm boots 500 nodes at the same time. 20 nodes have faults of six kinds.
 func TestBootStorm(t *testing.T) {
+	if os.Getenv("LUNA_LIMITS") == "" {
+		sitetest.RequireSoak(t, "500 nodes and their timeouts need two minutes")
+	}
 	ctx, stop := context.WithCancel(labtest.Context(t, 4*time.Minute))
 	defer stop()
 	s := newSite(ctx, t)

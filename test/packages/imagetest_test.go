@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -105,7 +106,10 @@ func imageTest(t *testing.T, dist string) {
 	if after := strings.Replace(h.run("sh", "-ec", traces), "\ntests\n", "\n", 1); after != before {
 		t.Errorf("the tests have left traces. Before:\n%s\nAfter:\n%s", before, after)
 	}
-	t.Run("FailedPack", func(t *testing.T) { failedPack(h.in(t)) })
+	t.Run("FailedPack", func(t *testing.T) {
+		sitetest.RequireSoak(t, "another pack and another boot need a minute")
+		failedPack(h.in(t))
+	})
 }
 
 func refusals(h tester) {
