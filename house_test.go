@@ -33,7 +33,8 @@ var mayImport = map[string][]string{
 	"fsm":                       {"internal/node/boothistory", "internal/install/plan", "inventory"},
 	"internal/golden":           {},
 	"internal/isolated":         {},
-	"internal/seeded":           {},
+	"internal/seeded":           {"internal/soak"},
+	"internal/soak":             {},
 	"internal/settings/lineage": {"inventory"},
 	"internal/formats/backup":   {"inventory"},
 	"internal/formats/e94f7f4":  {"inventory"},
@@ -232,12 +233,15 @@ func TestImports(t *testing.T) {
 // layers are the folders of internal/, the lowest first.
 var layers = []string{"text", "install", "image", "settings", "node", "formats"}
 
+// forTests are the packages of internal/ that only tests import. They belong to no layer.
+var forTests = []string{"internal/golden", "internal/isolated", "internal/seeded", "internal/soak"}
+
 func TestLayers(t *testing.T) {
 	layerOf := func(pkg string) int {
 		return slices.IndexFunc(layers, func(layer string) bool { return strings.HasPrefix(pkg, "internal/"+layer+"/") })
 	}
 	for pkg, imports := range mayImport {
-		if !strings.HasPrefix(pkg, "internal/") || pkg == "internal/seeded" || pkg == "internal/golden" || pkg == "internal/isolated" {
+		if !strings.HasPrefix(pkg, "internal/") || slices.Contains(forTests, pkg) {
 			continue
 		}
 		if layerOf(pkg) < 0 {

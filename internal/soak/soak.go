@@ -1,0 +1,43 @@
+// Package soak decides what runs only in `make soak`, which sets LUNA_SOAK. A test leaves a case out with [Only], so the
+// results show the omission. It repeats a case less often with [Size] or [Duration]. Only tests import the package.
+package soak
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+// Skipped begins the message of a test that [Only] has skipped.
+const Skipped = "only in make soak: "
+
+// setting returns the value of LUNA_SOAK, and whether this run is a soak.
+func setting() (value string, isSoak bool) {
+	value = os.Getenv("LUNA_SOAK")
+	return value, value != ""
+}
+
+// Only skips a test or a subtest outside the soak. The reason says why the test does not run for each change.
+func Only(tb testing.TB, reason string) {
+	tb.Helper()
+	if _, isSoak := setting(); !isSoak {
+		tb.Skip(Skipped + reason)
+	}
+}
+
+// Size returns long in the soak, and short otherwise: a number of rounds, of objects or of bytes.
+func Size[T ~int | ~int64 | ~uint64](short, long T) T {
+	if _, isSoak := setting(); isSoak {
+		return long
+	}
+	return short
+}
+
+// Duration is like [Size] for the length of a test. A duration in the variable, such as LUNA_SOAK=5m, replaces long.
+func Duration(short, long time.Duration) time.Duration {
+	value, _ := setting()
+	if given, err := time.ParseDuration(value); err == nil {
+		return given
+	}
+	return Size(short, long)
+}
