@@ -4,22 +4,19 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/formats/backup"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 )
 
-// TestRestoreOfALargeCluster restores more networks than a document can have. With LUNA_SOAK, the backup also has more than
+// TestRestoreOfALargeCluster restores more networks than a document can have. In the soak, the backup also has more than
 // 200 MB, and the snapshot has more than 256 MB.
 func TestRestoreOfALargeCluster(t *testing.T) {
 	t.Parallel()
-	comment, random := make([]byte, 3), rand.NewChaCha8([32]byte{})
-	if os.Getenv("LUNA_SOAK") != "" {
-		comment = make([]byte, 210<<10)
-	}
+	comment, random := make([]byte, soak.Size(3, 210<<10)), rand.NewChaCha8([32]byte{})
 	first := agenttest.Mesh(t, 1)[0]
 	inv := first.View()
 	first.Stop(t)

@@ -3,21 +3,18 @@ package agent_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // TestLeaderDiesAfterJoin kills the leader as soon as the join of the third head has returned. A seed selects the
 // head that admits, the number of earlier changes, and whether the third head is a witness.
 func TestLeaderDiesAfterJoin(t *testing.T) {
 	t.Parallel()
-	runs := uint64(6)
-	if os.Getenv("LUNA_SOAK") != "" {
-		runs = 200
-	}
+	runs := soak.Size[uint64](6, 200)
 	for seed := range runs {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

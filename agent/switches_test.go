@@ -8,7 +8,6 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/snmpsim"
 )
@@ -181,13 +181,10 @@ func lastEntryOf(h *agenttest.Head, node string) *inventory.Entry {
 }
 
 // TestManySwitches: three heads read the tables of 256 switches with 48 ports within 30 s. Two switches are silent, and one
-// answers with garbage. The short test has 32 switches. The log contains the CPU time and the memory of the heads and the
-// simulated switches together.
+// answers with garbage. The short test has 32 switches. The log contains the memory of the heads and the simulated switches
+// together.
 func TestManySwitches(t *testing.T) {
-	count := 32
-	if os.Getenv("LUNA_SOAK") != "" {
-		count = 256
-	}
+	count := soak.Size(32, 256)
 	switches := make([]snmpsim.Switch, count)
 	for i := range switches {
 		switches[i] = snmpsim.Switch{Name: fmt.Sprintf("sw%03d", i), Community: "secret"}
@@ -220,11 +217,6 @@ func TestManySwitches(t *testing.T) {
 		return strings.Contains(text, "switch sw003: ") && strings.Contains(text, "switch sw004: ") && strings.Contains(text, "switch sw005: ")
 	})
 	t.Logf("%d MiB for three heads and the simulated switches", (memory()-before)>>20)
-	if os.Getenv("LUNA_SOAK") != "" {
-		used, from := cpuTime(t), time.Now()
-		<-time.After(time.Minute) // a measurement, not a wait for a condition
-		t.Logf("%.2f %% CPU for three heads and the simulated switches", 100*(cpuTime(t)-used).Seconds()/time.Since(from).Seconds())
-	}
 }
 
 // memory returns the size of the heap.
@@ -233,12 +225,4 @@ func memory() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
-}
-
-// cpuTime returns the CPU time of the process.
-func cpuTime(t *testing.T) time.Duration {
-	t.Helper()
-	var u syscall.Rusage
-	noError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // fastDir returns a directory in memory if possible, because the damage tests call fsync
@@ -174,9 +176,7 @@ func damages(name string, good []byte, random *rand.Rand) map[string][]byte {
 	if name == "raft.db" {
 		begin, flips = 2*page, 60
 	}
-	if os.Getenv("LUNA_SOAK") != "" {
-		flips *= 100
-	}
+	flips *= soak.Size(1, 100)
 	all := map[string][]byte{
 		"empty":       nil,
 		"a script":    []byte("#!/bin/sh\nexit 0\n"),

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // smallDisk mounts a small file system and returns its directory.
@@ -113,10 +115,10 @@ func TestFullDisk(t *testing.T) {
 		kind        string
 		leads, soak bool
 	}{{"tmpfs", true, false}, {"tmpfs", false, true}, {"ext4", true, true}, {"ext4", false, false}} {
-		if test.soak && os.Getenv("LUNA_SOAK") == "" {
-			continue // the other two cases cover both file systems and both roles
-		}
 		t.Run(fmt.Sprintf("%s leads %t", test.kind, test.leads), func(t *testing.T) {
+			if test.soak {
+				soak.Only(t, "the other two cases cover both file systems and both roles")
+			}
 			dir := smallDisk(t, test.kind)
 			c := newCalmCluster(t)
 			c.timing.Heartbeat, c.timing.Election, c.timing.Lease = 500*time.Millisecond, 500*time.Millisecond, 300*time.Millisecond

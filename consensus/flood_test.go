@@ -9,15 +9,16 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"runtime"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // TestFlood lets strangers at the ports of a leader, over a thousand, and ten thousand
-// with LUNA_SOAK: silent ones, such as talk garbage, such as begin to speak TLS, and
+// in the soak: silent ones, such as talk garbage, such as begin to speak TLS, and
 // datagrams of garbage without end.
 func TestFlood(t *testing.T) {
 	c := newCalmCluster(t)
@@ -29,10 +30,7 @@ func TestFlood(t *testing.T) {
 	_, _ = rand.Read(garbage)
 	var flood sync.WaitGroup
 	flood.Go(func() { datagrams(ctx, leader.GossipAddr().String(), garbage) })
-	each, crowds := 150, 8
-	if os.Getenv("LUNA_SOAK") != "" {
-		each = 1250
-	}
+	each, crowds := soak.Size(150, 1250), 8
 	var done sync.WaitGroup
 	for i := range crowds {
 		addr := leader.RaftAddr().String()

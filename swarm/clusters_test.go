@@ -2,9 +2,10 @@ package swarm
 
 import (
 	"math/rand/v2"
-	"os"
 	"testing"
 	"time"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // TestSimulatedClusters delivers 1 GB to nodes with 1 Gb/s. A link needs 8.4 s.
@@ -43,10 +44,7 @@ func TestSimulatedClusters(t *testing.T) {
 
 // TestSimulatedShapes delivers 1 GB to random clusters, whose uplinks have twice the rate of a node. A link needs 8.4 s.
 func TestSimulatedShapes(t *testing.T) {
-	shapes := uint64(30)
-	if os.Getenv("LUNA_SOAK") != "" {
-		shapes = 1000
-	}
+	shapes := soak.Size[uint64](30, 1000)
 	for _, c := range []struct {
 		name            string
 		change          func(*scenario)

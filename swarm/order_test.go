@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // orderTest is an order with nodes that receive pieces at the rate of their link.
@@ -259,10 +260,7 @@ func TestOrderKeepsChains(t *testing.T) {
 
 // TestOrderWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
 func TestOrderWithFaults(t *testing.T) {
-	seeds := uint64(600)
-	if os.Getenv("LUNA_SOAK") != "" {
-		seeds = 5000
-	}
+	seeds := soak.Size[uint64](600, 5000)
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
 		o := newOrderTest()

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -98,10 +99,7 @@ func damageCases() []damageCase {
 		{"flipped", "artifacts/*", flipAt(0.5), recovers},
 	}
 	random := rand.New(rand.NewPCG(4, uint64(time.Now().UnixNano())))
-	samples := 3
-	if os.Getenv("LUNA_SOAK") != "" {
-		samples = 60
-	}
+	samples := soak.Size(3, 60)
 	for range samples {
 		part := random.Float64()
 		all = append(all, damageCase{fmt.Sprintf("flipped at %.4f", part), "raft/raft.db", flipAt(part), either})

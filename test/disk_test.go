@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -375,9 +376,7 @@ func testReadOnlyLeader(t *testing.T, s *site.Site, d *testDisk, failing *site.H
 // and writes the snapshot later. The test needs thousands of log entries and some minutes.
 // testFullAtStart covers a snapshot without sufficient space, too.
 func TestDiskFullDuringSnapshot(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("takes some minutes; run make soak")
-	}
+	soak.Only(t, "takes some minutes")
 	s := newSite(t, "disksnap", 0)
 	var d *testDisk
 	for i := range 3 {

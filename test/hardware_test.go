@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -18,7 +18,7 @@ import (
 
 // TestHardware boots three diskless machines with the small initrd. The last machine has less memory, another BIOS, and no NVMe disk.
 func TestHardware(t *testing.T) {
-	sitetest.RequireSoak(t, "three emulated machines need minutes")
+	soak.Only(t, "three emulated machines need minutes")
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	d.pack(t)
 	ctx := labtest.Context(t, cellTimeout)

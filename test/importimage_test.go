@@ -16,7 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -245,7 +245,7 @@ func (s importSite) lostHead(t *testing.T) {
 
 // TestContainerfile builds the Containerfile for Debian, and boots the imported image. The base image is a minimal Debian 12.
 func TestContainerfile(t *testing.T) {
-	sitetest.RequireSoak(t, "building and booting a complete distribution needs minutes")
+	soak.Only(t, "building and booting a complete distribution needs minutes")
 	labtest.RequireRoot(t)
 	examples, err := filepath.Abs("../docs/containerfiles")
 	must(t, err)

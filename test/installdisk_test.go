@@ -15,8 +15,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -68,7 +68,7 @@ const failedCommand = "partscript: line 2: parted: exit 1"
 // success. The node must report the failed commands of the scripts. After the second installation, the machine must
 // boot from disk. TestDistributions tests the scripts of the manual.
 func TestInstallToDisk(t *testing.T) {
-	sitetest.RequireSoak(t, "boots an emulated machine three times")
+	soak.Only(t, "boots an emulated machine three times")
 	s := newMesh(t, "todisk", 1)
 	ctx := labtest.Context(t, 40*time.Minute)
 	_, err := s.ServeDHCP(ctx)

@@ -16,7 +16,7 @@ import (
 	"github.com/cavaliergopher/cpio"
 
 	"github.com/clustervision/luna/internal/install/microcode"
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -87,7 +87,7 @@ func (d distribution) checkEachCPU(t *testing.T, small []byte) {
 // TestChangedCPU boots a node with a CPU of AMD, and then with a Xeon. The prescript of the complete initrd shows the microcode
 // that the kernel has unpacked.
 func TestChangedCPU(t *testing.T) {
-	sitetest.RequireSoak(t, "five boots of an emulated machine need minutes")
+	soak.Only(t, "five boots of an emulated machine need minutes")
 	const xeon, restart, starts = "intel-06-ad-01-00", "the CPU has changed", "the operating system starts"
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	d.pack(t)

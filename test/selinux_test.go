@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -18,7 +18,7 @@ const selinuxPage = "../docs/selinux.md"
 // TestSELinux boots nodes that enforce SELinux, as the manual describes. The tree of Debian 12 has labels, and the tree of
 // Debian 13 has none.
 func TestSELinux(t *testing.T) {
-	sitetest.RequireSoak(t, "an emulated machine needs minutes to label a system")
+	soak.Only(t, "an emulated machine needs minutes to label a system")
 	blocks := labtest.CodeBlocks(t, selinuxPage, "Enable SELinux", 2)
 	policy := strings.TrimPrefix(strings.TrimSpace(blocks[0]), "--include=")
 	for _, tt := range []struct {

@@ -44,7 +44,7 @@ run() {
 	chmod 644 "$log"
 	echo "soak: $package: $log"
 	# -run, -skip and -short override a selection in GOFLAGS.
-	{ $GO test -json -vet=off -count=1 -run= -skip= -short=false -timeout 6h "./$package" | ${RESULTS:?} -soak; } &>"$log" || result=fail
+	{ $GO test -json -vet=off -count=1 -run= -skip= -short=false -timeout 6h "./$package" | ${RESULTS:?} -v; } &>"$log" || result=fail
 	[ -z "$interrupted" ] || result=interrupted
 	[ "$result" != fail ] || tail -n 40 "$log"
 	# After a change of the source, the programs and the tests do not belong to one commit.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -140,7 +140,7 @@ func TestTorrentInterface(t *testing.T) {
 // TestTorrentInterfaceFails verifies that nodes use their boot interface if the switch of the torrent_if forwards nothing, from
 // the start or during the transfer.
 func TestTorrentInterfaceFails(t *testing.T) {
-	sitetest.RequireSoak(t, "takes more than a minute")
+	soak.Only(t, "takes more than a minute")
 	ctx := labtest.Context(t, 5*time.Minute)
 	s := newTorrentSite(ctx, t, "torrentcut")
 	early, startEarly := s.boot(ctx, t, 1, 2)
@@ -162,7 +162,7 @@ func TestTorrentInterfaceFails(t *testing.T) {
 
 // TestTorrentInterfaceOfMachine boots a machine whose second card is the torrent_if. The installer must configure the card.
 func TestTorrentInterfaceOfMachine(t *testing.T) {
-	sitetest.RequireSoak(t, "an emulated machine needs minutes for a complete distribution")
+	soak.Only(t, "an emulated machine needs minutes for a complete distribution")
 	ctx := labtest.Context(t, cellTimeout)
 	d := newDistribution(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	scriptOn(ctx, t, d.head.Host, "ip address add 10.40.0.254/24 dev eth0")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -157,7 +157,7 @@ func testSettings(ctx context.Context, t *testing.T, h *site.Head, node *lab.Nod
 
 // TestBootOnSharedWire boots an emulated machine twice.
 func TestBootOnSharedWire(t *testing.T) {
-	sitetest.RequireSoak(t, "boots a machine twice")
+	soak.Only(t, "boots a machine twice")
 	ctx := labtest.Context(t, 2*bootTimeout)
 	s := newSharedWire(ctx, t, "wireboot", func(*lab.Lab) string { return labtest.Tree(t) })
 	h := s.Heads[0]

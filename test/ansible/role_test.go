@@ -1,11 +1,11 @@
 package ansible
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
@@ -13,7 +13,7 @@ import (
 const maxDuration = 3 * time.Minute
 
 // TestRole runs the role on a growing site. One playbook creates a cluster on three new servers, and changes nothing in
-// a second run. With LUNA_SOAK, the heads are upgraded while nodes boot. Then a head is added and a head leaves. The long
+// a second run. In the soak, the heads are upgraded while nodes boot. Then a head is added and a head leaves. The long
 // test also verifies check mode on new servers, the installation of nodes while a head fails, the replacement of a lost head,
 // and the refusal to create a second cluster.
 func TestRole(t *testing.T) {
@@ -22,24 +22,24 @@ func TestRole(t *testing.T) {
 	for _, v := range s.all[:3] {
 		v.vars = map[string]any{}
 	}
-	if isSoak() {
-		t.Run("CheckMode", func(t *testing.T) { s.on(t).checkMode(s.all[:3]) })
+	long := func(name string, step func(s *servers)) {
+		t.Run(name, func(t *testing.T) {
+			soak.Only(t, "each further run of the role takes about a minute")
+			step(s.on(t))
+		})
 	}
-	t.Run("Create", func(t *testing.T) { s.on(t).create(s.all[:3]) })
-	if t.Failed() {
+	long("CheckMode", func(s *servers) { s.checkMode(s.all[:3]) })
+	if !t.Run("Create", func(t *testing.T) { s.on(t).create(s.all[:3]) }) {
 		return
 	}
 	t.Run("Repeat", func(t *testing.T) { s.on(t).repeat() })
-	if isSoak() {
-		t.Run("Upgrade", func(t *testing.T) { s.on(t).upgrade(s.all[:3]) })
-		t.Run("Exchange", func(t *testing.T) { s.on(t).exchange() })
-		t.Run("Scenario", func(t *testing.T) { s.on(t).scenario(tree, []*server{s.all[0], s.all[2], s.all[3]}) })
-		t.Run("Replace", func(t *testing.T) { s.on(t).replace() })
-		t.Run("Refuse", func(t *testing.T) { s.on(t).refuse() })
-	}
+	long("RepeatInCheckMode", (*servers).repeatInCheckMode)
+	long("Upgrade", func(s *servers) { s.upgrade(s.all[:3]) })
+	long("Exchange", (*servers).exchange)
+	long("Scenario", func(s *servers) { s.scenario(tree, []*server{s.all[0], s.all[2], s.all[3]}) })
+	long("Replace", (*servers).replace)
+	long("Refuse", (*servers).refuse)
 }
-
-func isSoak() bool { return os.Getenv("LUNA_SOAK") != "" }
 
 // on returns a copy of the servers for a subtest.
 func (s *servers) on(t testing.TB) *servers {
@@ -80,14 +80,15 @@ func (s *servers) create(all []*server) {
 	}
 }
 
-// repeat verifies that a second run makes no changes. With LUNA_SOAK, repeat also verifies check mode.
+// repeat verifies that a second run makes no changes.
 func (s *servers) repeat() {
 	if p := s.play("site", release).must(s); p.total() != 0 {
 		s.Errorf("the second run made changes\n%s", p.out)
 	}
-	if !isSoak() {
-		return
-	}
+}
+
+// repeatInCheckMode verifies that check mode plans no changes after the first run.
+func (s *servers) repeatInCheckMode() {
 	if p := s.play("site", release, "--check", "--diff").must(s); p.total() != 0 || strings.Contains(p.out, "\n+++ ") {
 		s.Errorf("check mode reports changes\n%s", p.out)
 	}
@@ -134,12 +135,9 @@ func (s *servers) refuse() {
 }
 
 // TestSerial verifies the playbook with "serial: 1": three new servers become two heads and a witness. If an upgrade
-// stops after an error, one head stays drained, and the next run continues the upgrade. The test runs only with
-// LUNA_SOAK.
+// stops after an error, one head stays drained, and the next run continues the upgrade.
 func TestSerial(t *testing.T) {
-	if !isSoak() {
-		t.Skip("takes minutes: for make soak")
-	}
+	soak.Only(t, "four runs of the role take minutes")
 	s := newServers(t, "serial", 3)
 	h1, h2, w := s.all[0], s.all[1], s.all[2]
 	h1.vars, h2.vars, w.vars = map[string]any{}, map[string]any{}, map[string]any{"luna_witness": true}

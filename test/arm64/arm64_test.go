@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -47,7 +48,7 @@ func registerEmulator(t *testing.T) {
 // The options are for mmdebstrap.
 func armTree(t *testing.T, options string) string {
 	t.Helper()
-	sitetest.RequireSoak(t, "the emulator needs minutes for the tree, the pack and each boot")
+	soak.Only(t, "the emulator needs minutes for the tree, the pack and each boot")
 	labtest.RequireRoot(t)
 	registerEmulator(t)
 	recipe := strings.NewReplacer(treePath, `"$1"`, "mmdebstrap ", "mmdebstrap "+options).Replace(labtest.CodeBlocks(t, page, "Debian 13", 1)[0])

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -112,15 +113,16 @@ func attempts(t *testing.T, log string) int {
 // testInstalls verifies that a node installs successfully when the serving head is killed at any
 // step of the installer.
 func testInstalls(t *testing.T, s *site.Site, w *wire, tree string) {
-	steps := []step{status}
-	if soak() {
-		size := imageSize(t, s)
-		steps = []step{
-			plan, download(10, size), download(50, size), download(90, size), unpack, status,
-			plan.silently(), download(50, size).silently(), status.silently(),
-		}
-	}
-	for i, at := range steps {
-		t.Run(at.name, func(t *testing.T) { install(t, s, w, firstInstall+i, tree, at) })
+	size := imageSize(t, s)
+	for i, at := range []step{
+		plan, download(10, size), download(50, size), download(90, size), unpack, status,
+		plan.silently(), download(50, size).silently(), status.silently(),
+	} {
+		t.Run(at.name, func(t *testing.T) {
+			if at.name != status.name {
+				soak.Only(t, "each step needs another installation")
+			}
+			install(t, s, w, firstInstall+i, tree, at)
+		})
 	}
 }

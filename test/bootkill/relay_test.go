@@ -56,9 +56,7 @@ func testRelay(t *testing.T, s *site.Site) {
 		return err
 	}
 	var machines errgroup.Group
-	if soak() {
-		machines.Go(func() error { return boot(1, lab.BIOS, nil) })
-	}
+	machines.Go(func() error { return boot(1, lab.BIOS, nil) })
 	machines.Go(func() error { return boot(2, lab.UEFI, holder.Agent.Kill9) })
 	must(t, machines.Wait())
 	must(t, holder.Start(ctx))

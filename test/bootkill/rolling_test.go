@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -48,10 +49,8 @@ type rolling struct {
 // testRollingReboot drains, reboots and undrains every head in turn while nodes boot in a loop. No
 // node may fail, and writes may only be refused for a short time.
 func testRollingReboot(t *testing.T, s *site.Site) {
-	count, rate := 6, 100
-	if soak() {
-		count, rate = 36, 20
-	}
+	count := soak.Size(6, 36)
+	rate := soak.Size(100, 20)
 	ctx := labtest.Context(t, 30*time.Minute)
 	r := &rolling{Site: s, began: time.Now()}
 	verbs, err := s.Heads[0].Luna(ctx, "head", "--help")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -22,9 +23,6 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
-
-// soak reports whether the long tests are enabled.
-func soak() bool { return os.Getenv("LUNA_SOAK") != "" }
 
 // nodes is the number of nodes in the inventory. The first nodes boot in a loop. Emulated machines
 // start at firstMachine, and simulated installations at firstInstall. The last node is the target
@@ -52,13 +50,14 @@ func nodeAddr(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 30, 0, byte
 func TestNodesBootWhileHeadsAreKilled(t *testing.T) {
 	s, tree := newCluster(t, "bootkill")
 	w := newWire(t, s)
-	if soak() { // the firmware of an emulated machine needs one or two minutes to recover from each kill
-		t.Run("Machine", func(t *testing.T) { testMachines(t, s, w) })
-	}
+	t.Run("Machine", func(t *testing.T) {
+		soak.Only(t, "the firmware of an emulated machine needs one or two minutes to recover from each kill")
+		testMachines(t, s, w)
+	})
 	t.Run("Install", func(t *testing.T) { testInstalls(t, s, w, tree) })
 	t.Run("Rolling", func(t *testing.T) { testRollingReboot(t, s) })
 	t.Run("Relay", func(t *testing.T) {
-		sitetest.RequireSoak(t, "the transfers need up to two minutes")
+		soak.Only(t, "the transfers need up to two minutes")
 		testRelay(t, s)
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -36,7 +37,7 @@ const (
 // TestBootStorm boots 500 nodes at the same time. 20 nodes have faults of six kinds.
 func TestBootStorm(t *testing.T) {
 	if os.Getenv("LUNA_LIMITS") == "" {
-		sitetest.RequireSoak(t, "500 nodes and their timeouts need two minutes")
+		soak.Only(t, "500 nodes and their timeouts need two minutes")
 	}
 	ctx, stop := context.WithCancel(labtest.Context(t, 4*time.Minute))
 	defer stop()

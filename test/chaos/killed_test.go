@@ -6,13 +6,13 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -113,10 +113,7 @@ func TestAcknowledgedChangesSurviveKills(t *testing.T) {
 	for i := range writers {
 		clients.Go(func() { ledgers[i] = writer(ctx, t, i, sockets(s)) })
 	}
-	want := shortKills
-	if os.Getenv("LUNA_SOAK") != "" {
-		want = longKills
-	}
+	want := soak.Size(shortKills, longKills)
 	k := &killer{T: t, site: s, endpoints: sockets(s)}
 	k.kill(want)
 	stop()

@@ -23,19 +23,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// soak returns the test time: short for make test, long for make soak (LUNA_SOAK=1), or the
-// duration in LUNA_SOAK, for example 5m.
-func soak(short, long time.Duration) time.Duration {
-	set := os.Getenv("LUNA_SOAK")
-	if given, err := time.ParseDuration(set); err == nil {
-		return given
-	}
-	if set != "" {
-		return long
-	}
-	return short
-}
-
 // newMesh returns a cluster of three heads, with a group for nodes.
 func newMesh(t *testing.T, name string) *site.Site {
 	t.Helper()

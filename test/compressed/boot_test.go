@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
 // TestBoot follows an administrator who sets root=compressed after the pack. The node boots with each initrd, restarts, and
 // runs without the head. TestSELinux in package test boots a compressed root with SELinux.
 func TestBoot(t *testing.T) {
-	sitetest.RequireSoak(t, "an emulated machine needs minutes for two boots")
+	soak.Only(t, "an emulated machine needs minutes for two boots")
 	tree := labtest.CopyTree(t, labtest.Tree(t))
 	imagetest.Sparse(t, tree+"/var/log/lastlog", 1<<40, map[int64]string{1 << 39: "user"})
 	imagetest.Write(t, tree, map[string]string{"srv/dir/file": "old\n", "etc/fstab": "UUID=1 / ext4 errors=remount-ro 0 1\n"})

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -31,7 +31,7 @@ const inContainer = ` sh -c 'echo changed >>/etc/place && cat /etc/place'`
 // TestContainers runs Podman and Apptainer on a compressed root, as root and as a user. The node has the packages and the files
 // of the manual.
 func TestContainers(t *testing.T) {
-	sitetest.RequireSoak(t, "an emulated machine needs minutes for a complete distribution")
+	soak.Only(t, "an emulated machine needs minutes for a complete distribution")
 	manual := labtest.CodeBlocks(t, "../../docs/compressed-root.md", "Containers", 2)
 	packages := strings.TrimPrefix(strings.TrimSpace(manual[0]), "--include=")
 	recipe := labtest.Recipe{Suite: "trixie", Packages: []string{packages + ",busybox-static"}}

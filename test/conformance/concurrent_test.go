@@ -5,37 +5,19 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
 
-// Duration of TestConcurrentAutoNames: shortSoak by default. With the environment variable LUNA_SOAK (make soak), the
-// duration is longSoak or the given value: LUNA_SOAK=1m.
-const (
-	shortSoak = 20 * time.Second
-	longSoak  = 10 * time.Minute
-)
-
 const clients = 8
-
-func soakTime() time.Duration {
-	soak := os.Getenv("LUNA_SOAK")
-	if given, err := time.ParseDuration(soak); err == nil {
-		return given
-	}
-	if soak != "" {
-		return longSoak
-	}
-	return shortSoak
-}
 
 // TestConcurrentAutoNames verifies that concurrent clients on all heads never get the same node name or address. The
 // clients add nodes without names while heads are killed and restarted. Each acknowledged node must exist on each head.
@@ -58,7 +40,8 @@ func TestConcurrentAutoNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithTimeout(t.Context(), soakTime())
+	length := soak.Duration(20*time.Second, 10*time.Minute)
+	ctx, stop := context.WithTimeout(t.Context(), length)
 	defer stop()
 	var wg sync.WaitGroup
 	acknowledged := make([][]string, clients)
@@ -72,7 +55,7 @@ func TestConcurrentAutoNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := slices.Concat(acknowledged...)
-	t.Logf("%d nodes acknowledged by %d clients in %s, %d heads killed, errors: %v", len(all), clients, soakTime(), kills, failures)
+	t.Logf("%d nodes acknowledged by %d clients in %s, %d heads killed, errors: %v", len(all), clients, length, kills, failures)
 	if len(all) < 10*clients || kills < 2 {
 		t.Errorf("not enough for a result: %d nodes, %d heads killed", len(all), kills)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
@@ -50,7 +51,7 @@ func newCluster(t *testing.T, settings ...string) cluster {
 // newClusterOf runs the programs of a released commit, or the present programs for "".
 func newClusterOf(t *testing.T, commit string, settings ...string) cluster {
 	t.Helper()
-	sitetest.RequireSoak(t, "boots an emulated machine several times")
+	soak.Only(t, "boots an emulated machine several times")
 	tree := diskTree(t)
 	bin := sitetest.Bin(t)
 	if commit != "" {

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // TestBusyMachine verifies that the leader and the DHCP holder stay the same while processes keep
@@ -28,7 +30,7 @@ func TestBusyMachine(t *testing.T) {
 	unknown.begin()
 	select {
 	case <-t.Context().Done():
-	case <-time.After(lasting(10*time.Second, time.Hour)):
+	case <-time.After(soak.Duration(10*time.Second, time.Hour)):
 	}
 	measured := map[string]sample{"write is done": stop(), "node without an answer": {node.longest()}, "unknown machine without an answer": {unknown.longest()}}
 	checkStable(t)

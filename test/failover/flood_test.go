@@ -22,6 +22,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -34,7 +35,6 @@ const maxGrowth = 512 << 20
 // invented machines. Writes and DHCP requests must succeed, the leader must stay the same, and the
 // memory of the agents must not grow without limit.
 func TestFlood(t *testing.T) {
-	full, _ := soak()
 	m := newMesh(t, "flood", false)
 	importNodes(t, m, loadNodes())
 	w := m.newWire(t, "", "wire")
@@ -54,10 +54,9 @@ func TestFlood(t *testing.T) {
 	}
 	f := flood{
 		Target: target.Addr, UDP: []int{53, 67, 69, 7946}, TCP: tcpPorts(),
-		Burst: 50, Connecting: 1, Pause: 20 * time.Millisecond, Lasting: lasting(10*time.Second, 2*time.Minute),
-	}
-	if full { // maximum rate
-		f.Burst, f.Connecting, f.Pause = 1000, 8, 0
+		Lasting: soak.Duration(10*time.Second, 2*time.Minute),
+		// The soak floods at the maximum rate.
+		Burst: soak.Size(50, 1000), Connecting: soak.Size(1, 8), Pause: soak.Size(20*time.Millisecond, 0),
 	}
 	sent, err := f.runOn(t.Context(), attacker)
 	must(t, err)
@@ -84,10 +83,7 @@ func tcpPorts() []int { return []int{53, 7050, 7051, 8300, 7946, 7052, 7053, 705
 // TestFloodSinglePort floods each TCP port of the leader at the maximum rate. Writes must succeed, and the leader and
 // the DHCP holder must stay the same.
 func TestFloodSinglePort(t *testing.T) {
-	full, _ := soak()
-	if !full {
-		t.Skip("takes minutes; run make soak")
-	}
+	soak.Only(t, "six floods take minutes")
 	m := newMesh(t, "floods", false)
 	attacker, err := m.Lab.Host(t.Context(), "bad", netip.MustParsePrefix("10.30.200.1/16"))
 	must(t, err)
@@ -100,7 +96,7 @@ func TestFloodSinglePort(t *testing.T) {
 			cpu, err := cpuTime(target.Agent.Pid())
 			must(t, err)
 			stop := m.repeatWrites(t)
-			f := flood{Target: target.Addr, TCP: []int{port}, Connecting: 8, Lasting: lasting(10*time.Second, 30*time.Second)}
+			f := flood{Target: target.Addr, TCP: []int{port}, Connecting: 8, Lasting: soak.Duration(10*time.Second, 30*time.Second)}
 			sent, err := f.runOn(t.Context(), attacker)
 			must(t, err)
 			writes := stop()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/site"
 )
@@ -255,43 +256,19 @@ func (m *mesh) restart(ctx context.Context, dead server) error {
 // and that addresses stay unique. For comparison, the test runs the same failures with a pair of
 // ISC dhcpd.
 func TestKilledHolder(t *testing.T) {
-	rounds, peerRounds, until := 8, 2, time.Time{} // the pair needs up to 15 seconds to recover
-	full, length := soak()
-	if full {
-		rounds, peerRounds = 200, 50
-	}
-	if length > 0 {
-		until = time.Now().Add(length / 2)
-	}
 	m := newMesh(t, "holder", false)
 	importNodes(t, m, loadNodes())
 	conf := m.exportPair(t)
 	d := newLoad(t, m.Lab, m.offerLog, "luna")
-	lunaGaps, err := d.kill(t.Context(), m, rounds, until)
+	lunaGaps, err := d.kill(t.Context(), m, soak.Size(8, 200), endOfKills())
 	must(t, err)
 	d.stop()
 	for _, duplicate := range m.offerLog.duplicates() {
 		t.Error(duplicate)
 	}
 	must(t, m.Lab.Close())
+	logGaps(t, "luna", lunaGaps, m.offerLog)
 
-	if length > 0 {
-		until = time.Now().Add(length / 2)
-	}
-	p := newPair(t, conf)
-	dhcpdLoad := newLoad(t, p.lab, p.offerLog, "dhcpd")
-	dhcpdGaps, err := dhcpdLoad.kill(t.Context(), p, peerRounds, until)
-	must(t, err)
-	dhcpdLoad.stop()
-	for _, duplicate := range p.offerLog.duplicates() {
-		t.Logf("duplicate address of the dhcpd pair: %s", duplicate)
-	}
-
-	t.Log("\n" + gapTable(map[string]map[string]*gaps{"luna": lunaGaps, "dhcpd pair": dhcpdGaps}))
-	for name, b := range map[string]*offerLog{"luna": m.offerLog, "dhcpd pair": p.offerLog} {
-		offers, addresses := b.count()
-		t.Logf("%s: %d offers with %d addresses, %d addresses offered to more than one machine", name, offers, addresses, len(b.duplicates()))
-	}
 	var all sample
 	for how, g := range lunaGaps {
 		all = append(all, g.combined()...)
@@ -299,9 +276,37 @@ func TestKilledHolder(t *testing.T) {
 			t.Errorf("%s: a client got no answer for %s", how, worst)
 		}
 	}
-	if full && (all.at(0.5) > maxMedianGap || all.at(0.99) > maxP99Gap) {
-		t.Errorf("median gap %s, 99th percentile %s; want at most %s and %s", all.at(0.5), all.at(0.99), maxMedianGap, maxP99Gap)
+	t.Run("percentiles", func(t *testing.T) {
+		soak.Only(t, "the limits need many kills")
+		if all.at(0.5) > maxMedianGap || all.at(0.99) > maxP99Gap {
+			t.Errorf("median gap %s, 99th percentile %s; want at most %s and %s", all.at(0.5), all.at(0.99), maxMedianGap, maxP99Gap)
+		}
+	})
+	t.Run("dhcpd pair", func(t *testing.T) {
+		p := newPair(t, conf)
+		d := newLoad(t, p.lab, p.offerLog, "dhcpd")
+		dhcpdGaps, err := d.kill(t.Context(), p, soak.Size(2, 50), endOfKills()) // the pair needs up to 15 seconds to recover
+		must(t, err)
+		d.stop()
+		logGaps(t, "dhcpd pair", dhcpdGaps, p.offerLog)
+	})
+}
+
+// endOfKills gives each kind of server half of the length of a shortened soak. The zero time is no limit.
+func endOfKills() time.Time {
+	length := soak.Duration(0, 0)
+	if length == 0 {
+		return time.Time{}
 	}
+	return time.Now().Add(length / 2)
+}
+
+// logGaps prints the results of one kind of server.
+func logGaps(t *testing.T, name string, measured map[string]*gaps, log *offerLog) {
+	t.Helper()
+	t.Log("\n" + gapTable(map[string]map[string]*gaps{name: measured}))
+	offers, addresses := log.count()
+	t.Logf("%d offers with %d addresses, %d addresses offered to more than one machine", offers, addresses, len(log.duplicates()))
 }
 
 // importNodes adds the nodes of a CSV table.

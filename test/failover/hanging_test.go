@@ -12,6 +12,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -24,11 +25,8 @@ var pool = netip.MustParsePrefix("10.30.128.0/20")
 // pool, nor a reassigned node address.
 func TestHangingHolder(t *testing.T) {
 	t.Parallel() // in parallel with TestPartition, because both tests mostly wait
-	rounds := 8
-	full, length := soak()
-	if full {
-		rounds = 100
-	}
+	rounds := soak.Size(8, 100)
+	length := soak.Duration(0, 0) // 0 is no limit
 	m := newMesh(t, "twin", false)
 	importNodes(t, m, loadNodes())
 	d := newLoad(t, m.Lab, m.offerLog, "luna")

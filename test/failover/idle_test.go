@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/site"
 	"github.com/clustervision/luna/test/snmpsim"
@@ -31,11 +32,11 @@ const (
 	pollingMemory = 50 << 20 // bytes
 )
 
-// BenchmarkIdle measures the CPU time and the memory of three idle heads. In a soak, the benchmark then adds 256 switches.
+// BenchmarkIdle measures the CPU time and the memory of three idle heads.
 func BenchmarkIdle(b *testing.B) {
 	m := newMesh(b, "idle", false)
 	must(b, m.Settle(b.Context()))
-	idle := m.measureUsage(b, lasting(10*time.Second, time.Minute))
+	idle := m.measureUsage(b, soak.Duration(10*time.Second, time.Minute))
 	for h, u := range idle {
 		b.ReportMetric(u.cpu, h.Name+"-cpu-%")
 		b.ReportMetric(float64(u.memory)/(1<<20), h.Name+"-MiB")
@@ -51,9 +52,13 @@ func BenchmarkIdle(b *testing.B) {
 	if program.Size() > programSize {
 		b.Errorf("the program has %d MiB, want at most %d", program.Size()>>20, programSize>>20)
 	}
-	if full, _ := soak(); full {
-		testPolling(b, m, idle)
-	}
+}
+
+// BenchmarkPolling compares idle heads with heads that poll 256 switches.
+func BenchmarkPolling(b *testing.B) {
+	m := newMesh(b, "polling", false)
+	must(b, m.Settle(b.Context()))
+	testPolling(b, m, m.measureUsage(b, time.Minute))
 }
 
 // usage is the CPU time of a process in percent of a core, and the memory in bytes.

@@ -17,25 +17,6 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// soak reports whether the full test time is enabled, and returns the length from LUNA_SOAK if the
-// variable contains a duration.
-func soak() (full bool, length time.Duration) {
-	value := os.Getenv("LUNA_SOAK")
-	length, _ = time.ParseDuration(value) // "1" is no duration
-	return value != "", length
-}
-
-// lasting returns the test time: the length from LUNA_SOAK, or long in a soak, or short.
-func lasting(short, long time.Duration) time.Duration {
-	switch full, length := soak(); {
-	case length > 0:
-		return length
-	case full:
-		return long
-	}
-	return short
-}
-
 // must stops the test if err is not nil.
 func must(tb testing.TB, err error) {
 	tb.Helper()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -18,16 +19,15 @@ import (
 // answer known nodes, but must not give leases to unknown machines.
 func TestPartition(t *testing.T) {
 	t.Parallel() // in parallel with TestHangingHolder
-	full, _ := soak()
 	for _, holds := range []bool{true, false} {
 		name := "the holder is isolated"
 		if !holds {
 			name = "a different head is isolated"
-			if !full {
-				continue
-			}
 		}
 		t.Run(name, func(t *testing.T) {
+			if !holds {
+				soak.Only(t, "the isolated holder is the harder case")
+			}
 			m := newMesh(t, "parted", true)
 			isolated, err := m.holder(t.Context(), nil)
 			must(t, err)
@@ -37,7 +37,7 @@ func TestPartition(t *testing.T) {
 			p := newPartitionTest(t, m, isolated)
 			p.before(t)
 			p.cut(t)
-			p.edit(t, lasting(20*time.Second, 10*time.Minute))
+			p.edit(t, soak.Duration(20*time.Second, 10*time.Minute))
 			p.checkOffers(t)
 			p.heal(t)
 			t.Log("\n" + strings.Join(p.results, "\n"))
@@ -76,10 +76,8 @@ type edit struct {
 
 func newPartitionTest(t *testing.T, m *mesh, isolated *site.Head) *partitionTest {
 	t.Helper()
-	p := &partitionTest{mesh: m, isolated: isolated, admin: m.Other(isolated), next: 1, interval: 500 * time.Millisecond}
-	if full, _ := soak(); full {
-		p.interval = 2 * time.Second // several hundred machines on both sides
-	}
+	p := &partitionTest{mesh: m, isolated: isolated, admin: m.Other(isolated), next: 1}
+	p.interval = soak.Size(500*time.Millisecond, 2*time.Second) // the soak has several hundred machines on both sides
 	p.majority = m.newWire(t, "lan", "here")
 	p.minority = m.newWire(t, "rack"+isolated.Name[1:], "there")
 	var csv strings.Builder

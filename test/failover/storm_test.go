@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -84,9 +85,12 @@ func TestBootStorm(t *testing.T) {
 		t.Error(duplicate)
 	}
 	t.Logf("%.0f DNS queries/s, %.0f answers/s", queries, answers)
-	if full, _ := soak(); full && writes.at(0.99) > maxStormWrite {
-		t.Errorf("99 %% of the writes take up to %s, want at most %s", writes.at(0.99), maxStormWrite)
-	}
+	t.Run("99th percentile", func(t *testing.T) {
+		soak.Only(t, "the limit needs an idle machine")
+		if writes.at(0.99) > maxStormWrite {
+			t.Errorf("99 %% of the writes take up to %s, want at most %s", writes.at(0.99), maxStormWrite)
+		}
+	})
 	t.Logf("\n%s", durationTable(map[string]sample{"machine has an address": took, "write is done": writes}))
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -61,9 +62,7 @@ func treeAsInitrd(t *testing.T, root, dir string, files map[string]string) (kern
 
 // TestMachinesBoot verifies that machines with each firmware get a script by HTTP.
 func TestMachinesBoot(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("TestImage boots the same machines with Luna; run make soak")
-	}
+	soak.Only(t, "TestBoot boots the same machines with Luna")
 	l := labtest.New(t, "machines")
 	ctx := labtest.Context(t, 5*time.Minute)
 	var again sync.Map // MAC addresses of machines that were refused once

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -16,9 +17,7 @@ import (
 // TestDebianTreeBoots verifies that the tree from mkimage.sh boots to a login prompt. The tree is the initrd, so the
 // test needs no installer.
 func TestDebianTreeBoots(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("TestImage boots the same tree with Luna; run make soak")
-	}
+	soak.Only(t, "TestBoot boots the same tree with Luna")
 	root := labtest.Tree(t)
 	for _, path := range []string{"usr/bin/dracut", "usr/bin/zstd", "usr/bin/dpkg", "usr/sbin/mkfs.ext4"} {
 		if _, err := os.Stat(filepath.Join(root, path)); err != nil {

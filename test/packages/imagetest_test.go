@@ -3,14 +3,13 @@ package packages
 import (
 	"encoding/json"
 	"net/netip"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -107,7 +106,7 @@ func imageTest(t *testing.T, dist string) {
 		t.Errorf("the tests have left traces. Before:\n%s\nAfter:\n%s", before, after)
 	}
 	t.Run("FailedPack", func(t *testing.T) {
-		sitetest.RequireSoak(t, "another pack and another boot need a minute")
+		soak.Only(t, "another pack and another boot need a minute")
 		failedPack(h.in(t))
 	})
 }
@@ -179,9 +178,7 @@ func failedPack(h tester) {
 }
 
 func soakPackages(t *testing.T) (dist string) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("each case boots an emulated machine; run make soak")
-	}
+	soak.Only(t, "each case boots an emulated machine")
 	labtest.RequireRoot(t)
 	dist = t.TempDir()
 	build(t, dist, "v2.0.0", "deb")

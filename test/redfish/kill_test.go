@@ -8,13 +8,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/redfishsim"
 )
 
@@ -57,10 +57,7 @@ func (p *trap) intercept(_ http.ResponseWriter, r *http.Request, next http.Handl
 func TestKilledSetup(t *testing.T) {
 	t.Parallel()
 	const points = 80 // more than twice the requests of a setup
-	seed := uint64(1)
-	if os.Getenv("LUNA_SOAK") != "" {
-		seed = rand.Uint64()
-	}
+	seed := soak.Size(1, rand.Uint64())
 	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	r := newRack(t, "rfkill", 3, fmt.Sprintf("node[001-%03d]", points))

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/redfishsim"
 )
@@ -15,7 +15,7 @@ import (
 // TestMachine: a node without a MAC address learns the address from its BMC, and lpower boots the emulated machine up to the login.
 // luna node redeploy boots the machine again. The BMC has the login of its vendor, and drops the packets of IPMI.
 func TestMachine(t *testing.T) {
-	sitetest.RequireSoak(t, "an emulated machine needs minutes to boot")
+	soak.Only(t, "an emulated machine needs minutes to boot")
 	r := newRack(t, "rfqemu", 1, "node001")
 	// On a busy host, systemd would give up the serial port after 90 seconds.
 	_, err := r.Heads[0].Luna(t.Context(), "osimage", "set", "compute", "kernopts=console=ttyS0 quiet systemd.default_device_timeout_sec=1800")

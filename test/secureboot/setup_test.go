@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -45,7 +46,7 @@ func newCluster(t *testing.T, name string, heads int) cluster {
 
 func requireSoak(t *testing.T) {
 	t.Helper()
-	sitetest.RequireSoak(t, "an emulated machine with Secure Boot needs minutes")
+	soak.Only(t, "an emulated machine with Secure Boot needs minutes")
 	labtest.RequireRoot(t)
 }
 

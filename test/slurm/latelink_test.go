@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
@@ -20,7 +20,7 @@ const linkDelay = 20 * time.Second
 // TestLateLink boots a Debian 13 with each of its network managers, and with the files of the page. The node must have /home before
 // slurmd starts. No job runs, because the Slurm of the head is older.
 func TestLateLink(t *testing.T) {
-	sitetest.RequireSoak(t, "two distributions and an emulated machine need minutes")
+	soak.Only(t, "two distributions and an emulated machine need minutes")
 	labtest.RequireRoot(t)
 	packages := []string{"slurmd", "munge", "nfs-common", "linux-image-cloud-amd64", "udev", "openssh-server"}
 	t.Run("networkd", func(t *testing.T) { checkLateLink(t, treeOf(t, "trixie", "slurm-node13", packages)) })

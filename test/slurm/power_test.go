@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/bmcsim"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -80,7 +80,7 @@ func (s *server) runJob(ctx context.Context) {
 
 // TestPowerSaving follows docs/slurm-power.md, with shorter times.
 func TestPowerSaving(t *testing.T) {
-	sitetest.RequireSoak(t, "an emulated machine boots three times")
+	soak.Only(t, "an emulated machine boots three times")
 	labtest.RequireRoot(t)
 	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
 	onHead := section("The head", 4)

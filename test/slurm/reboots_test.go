@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -29,7 +29,7 @@ const (
 
 // TestReboots follows docs/slurm-reboot.md. The first node is the canary, the second is drained, and a further node runs a job.
 func TestReboots(t *testing.T) {
-	sitetest.RequireSoak(t, "100 nodes need minutes")
+	soak.Only(t, "100 nodes need minutes")
 	ctx := labtest.Context(t, 2*time.Hour)
 	f := newFleet(ctx, t, *size+1)
 	f.run(ctx, "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot")

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -133,7 +134,7 @@ EXPORT { Export_Id = 1; Path = /var/lib/luna/home; Pseudo = /home; Access_Type =
 
 // TestPage follows the page. The trees come from mmdebstrap, because the lab has no base images. The image has two kernels.
 func TestPage(t *testing.T) {
-	sitetest.RequireSoak(t, "two distributions and an emulated machine need minutes")
+	soak.Only(t, "two distributions and an emulated machine need minutes")
 	labtest.RequireRoot(t)
 	section := func(heading string, n int) []string { return labtest.CodeBlocks(t, page, heading, n) }
 	onHead := section("The head", 4)

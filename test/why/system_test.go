@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -20,7 +20,7 @@ import (
 
 func requireSoak(t *testing.T) {
 	t.Helper()
-	sitetest.RequireSoak(t, "waits for timeouts of several minutes")
+	soak.Only(t, "waits for timeouts of several minutes")
 }
 
 // TestWhyAfterTheInstaller lets nodes restart, boot from their disks and hang. The leader fails before the timeouts end.

@@ -6,16 +6,17 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
-var sequenceCount = flag.Int("sequences", 100, "number of sequences in TestSequences; 30 times as many with LUNA_SOAK")
+var sequenceCount = flag.Int("sequences", 100, "number of sequences in TestSequences; 30 times as many in the soak")
 
 // sequence is an administrator who acts at random.
 type sequence struct {
@@ -32,10 +33,7 @@ func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(le
 // TestSequences checks that a broken change reaches only its canaries, that a good change reaches all nodes, and that the exit
 // status 0 means healthy nodes. The name of a subtest is its seed.
 func TestSequences(t *testing.T) {
-	count := *sequenceCount
-	if os.Getenv("LUNA_SOAK") != "" {
-		count *= 30
-	}
+	count := *sequenceCount * soak.Size(1, 30)
 	for seed := range uint64(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSequence(t, seed) })

@@ -8,13 +8,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 // TestSequencesFindOldRules compiles TestSequences with one rule of release 0b8a2b7 at a time. Each rule must lead to a loss of data.
 func TestSequencesFindOldRules(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("compiles the package five times; run make soak")
-	}
+	soak.Only(t, "compiles the package five times")
 	type edit struct{ file, now, then string }
 	const orders = "../../../fsm/apply_disks.go"
 	for rule, edits := range map[string][]edit{

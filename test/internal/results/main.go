@@ -1,6 +1,6 @@
-// Command results reads the output of `go test -json`, and prints what `go test` prints without -json. The command fails if a
-// test was skipped that is not in skips.txt, because a missing program or privilege must not look like a success.
-// With -soak, the list is skips-soak.txt, and the command prints the output of all tests at once.
+// Command results reads the output of `go test -json`, and prints what `go test` prints without -json, each skipped test
+// with its reason, and the totals. A missing program or privilege must not look like a success. So the command fails if no test
+// has passed, or if a skipped test neither belongs to the soak nor is in skips.txt.
 package main
 
 import (
@@ -15,63 +15,83 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 //go:embed skips.txt
 var expectedSkips string
 
-//go:embed skips-soak.txt
-var soakSkips string
-
 const module = "github.com/clustervision/luna/"
 
 func main() {
-	soak := flag.Bool("soak", false, "print all output, and accept only the skips of skips-soak.txt")
+	all := flag.Bool("v", false, "print the output of all tests at once")
 	flag.Parse()
-	expected, brief, verbose := expectedSkips, io.Writer(os.Stdout), io.Discard
-	if *soak {
-		expected, brief, verbose = soakSkips, io.Discard, os.Stdout
+	brief, verbose := io.Writer(os.Stdout), io.Discard
+	if *all {
+		brief, verbose = io.Discard, os.Stdout
 	}
-	if err := report(os.Stdin, brief, verbose, expected); err != nil {
+	if err := report(os.Stdin, brief, verbose, expectedSkips); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-// report prints the result of each package, and the output of each test that fails, does not end, or is skipped unexpectedly.
-// expected has a line "PACKAGE TEST" for each test that may be skipped. verbose gets all output without a delay.
+// report prints the result of each package, the reason of each skip, and the output of each test that fails or does not end.
+// expected has a line "PACKAGE TEST" for each test outside the soak that may be skipped. verbose gets all output without a delay.
 func report(events io.Reader, out, verbose io.Writer, expected string) (failures error) {
 	maySkip := strings.Split(expected, "\n")
 	running := map[string][]byte{} // output by "PACKAGE TEST"
-	defer func() {
-		for _, name := range slices.Sorted(maps.Keys(running)) {
-			fmt.Fprintf(out, "%s", running[name])
-		}
-	}()
+	tests := map[string]int{}      // by action
 	for in := json.NewDecoder(events); in.More(); {
 		var e struct{ Action, Package, Test, Output string }
 		if err := in.Decode(&e); err != nil {
-			return errors.Join(failures, fmt.Errorf("read the output of go test -json: %w", err))
+			failures = errors.Join(failures, fmt.Errorf("read the output of go test -json: %w", err))
+			break
 		}
 		fmt.Fprint(verbose, e.Output)
 		name := strings.TrimPrefix(e.Package, module) + " " + e.Test
+		if e.Test != "" {
+			tests[e.Action]++
+		}
 		switch {
 		case e.Action == "fail":
+			fmt.Fprintf(out, "%s", running[name])
 			failures = errors.Join(failures, fmt.Errorf("FAIL: %s%s", name, lastMessages(running[name])))
 		case e.Test == "":
 			fmt.Fprint(out, strings.TrimPrefix(e.Output, "PASS\n"))
-		case e.Action == "skip" && !slices.Contains(maySkip, name):
-			failures = errors.Join(failures, fmt.Errorf("FAIL: %s was skipped: remove the cause, or add the test to a list in test/internal/results", name))
-		case e.Action == "skip", e.Action == "pass":
-			running[name] = nil
-		default:
+		case e.Action == "skip":
+			reason := skipReason(running[name])
+			fmt.Fprintf(out, "skip\t%s: %s\n", name, reason)
+			if !strings.HasPrefix(reason, soak.Skipped) && !slices.Contains(maySkip, name) {
+				failures = errors.Join(failures, fmt.Errorf("FAIL: %s was skipped: %s: remove the cause, or use soak.Only", name, reason))
+			}
+		case e.Action != "pass":
 			running[name] = append(running[name], e.Output...)
 			continue
 		}
-		fmt.Fprintf(out, "%s", running[name])
 		delete(running, name)
 	}
+	for _, name := range slices.Sorted(maps.Keys(running)) {
+		fmt.Fprintf(out, "%s", running[name])
+	}
+	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", tests["pass"], tests["fail"], tests["skip"])
+	if failures == nil && tests["pass"] == 0 {
+		return errors.New("FAIL: no test has run")
+	}
 	return failures
+}
+
+// message matches the first line of a message of a test.
+var message = regexp.MustCompile(`(?m)^ +\S+\.go:\d+: (.*)`)
+
+// skipReason returns the last message in the output of a skipped test.
+func skipReason(output []byte) string {
+	messages := message.FindAllSubmatch(output, -1)
+	if messages == nil {
+		return "no reason"
+	}
+	return string(messages[len(messages)-1][1])
 }
 
 // labLogs matches the logs that package labtest prints after the messages of a failed test.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/clustervision/luna/internal/soak"
 )
 
 func TestReport(t *testing.T) {
@@ -12,16 +14,23 @@ func TestReport(t *testing.T) {
 		return fmt.Sprintf(`{"Action": %q, "Package": "%sfsm", "Test": %q, "Output": %q}`+"\n", action, module, test, output)
 	}
 	test := func(name, end string) string { return event("output", name, "reason\n") + event(end, name, "") }
+	skip := func(name, reason string) string {
+		return event("output", name, "    a_test.go:5: step\n    a_test.go:7: "+reason+"\n--- SKIP: "+name+"\n") + event("skip", name, "")
+	}
+	passed := test("TestB", "pass")
+	const oneSkipped, nothing = "1 passed, 0 failed, 1 skipped\n", "0 passed, 0 failed, 0 skipped\n"
 	for name, c := range map[string]struct{ events, output, failure string }{
-		"success":         {test("TestA", "pass") + event("output", "", "PASS\n") + event("output", "", "ok\n"), "ok\n", "<nil>"},
-		"no test files":   {event("skip", "", ""), "", "<nil>"},
-		"expected skip":   {test("TestLong", "skip"), "", "<nil>"},
-		"unexpected skip": {test("TestA", "skip"), "reason\n", "fsm TestA was skipped"},
-		"skipped subtest": {test("TestLong/a", "skip"), "reason\n", "fsm TestLong/a was skipped"},
-		"failure":         {test("TestA", "fail"), "reason\n", "FAIL: fsm TestA"},
-		"timeout":         {event("output", "TestA", "panic\n") + event("fail", "", ""), "panic\n", "FAIL: fsm"},
-		"compiler error":  {event("build-output", "", "syntax\n") + event("fail", "", ""), "syntax\n", "FAIL: fsm"},
-		"no JSON":         {"ok", "", "go test -json"},
+		"success":         {passed + event("output", "", "PASS\n") + event("output", "", "ok\n"), "ok\n1 passed, 0 failed, 0 skipped\n", "<nil>"},
+		"no test files":   {passed + event("skip", "", ""), "1 passed, 0 failed, 0 skipped\n", "<nil>"},
+		"no test":         {event("pass", "", ""), nothing, "no test has run"},
+		"soak":            {passed + skip("TestA", soak.Skipped+"slow"), "skip\tfsm TestA: only in make soak: slow\n" + oneSkipped, "<nil>"},
+		"expected skip":   {passed + skip("TestLong", "no flag"), "skip\tfsm TestLong: no flag\n" + oneSkipped, "<nil>"},
+		"unexpected skip": {passed + skip("TestA", "needs root"), "skip\tfsm TestA: needs root\n" + oneSkipped, "fsm TestA was skipped: needs root"},
+		"skipped subtest": {passed + test("TestLong/a", "skip"), "skip\tfsm TestLong/a: no reason\n" + oneSkipped, "fsm TestLong/a was skipped"},
+		"failure":         {test("TestA", "fail"), "reason\n0 passed, 1 failed, 0 skipped\n", "FAIL: fsm TestA"},
+		"timeout":         {event("output", "TestA", "panic\n") + event("fail", "", ""), "panic\n" + nothing, "FAIL: fsm"},
+		"compiler error":  {event("build-output", "", "syntax\n") + event("fail", "", ""), "syntax\n" + nothing, "FAIL: fsm"},
+		"no JSON":         {"ok", nothing, "go test -json"},
 	} {
 		var out strings.Builder
 		err := report(strings.NewReader(c.events), &out, io.Discard, "# comment\nfsm TestLong\n")

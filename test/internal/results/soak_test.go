@@ -11,7 +11,7 @@ import (
 	"github.com/clustervision/luna/test/internal/release"
 )
 
-// sampleTest has a name that only `make test` may skip. The variable DO_PACKAGE selects the behaviour.
+// sampleTest is a test whose behaviour the variable DO_PACKAGE selects.
 const sampleTest = `package sample
 import ("os"; "path"; "syscall"; "testing")
 func TestSELinux(t *testing.T) {

@@ -4,7 +4,6 @@ package sitetest
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -21,14 +20,6 @@ import (
 const KernOpts = "console=ttyS0 quiet systemd.default_device_timeout_sec=1800"
 
 var must = imagetest.Must
-
-// RequireSoak skips the test outside `make soak`.
-func RequireSoak(tb testing.TB, reason string) {
-	tb.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		tb.Skip(reason + "; run make soak")
-	}
-}
 
 // Bin returns the directory with the programs of `make build`.
 func Bin(tb testing.TB) string {
