@@ -2,17 +2,21 @@ package test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -22,79 +26,139 @@ import (
 // second machine runs at the same time.
 const bootTimeout = 12 * time.Minute
 
-// bootMachines boots an emulated machine for each firmware type in parallel. Two machines boot to
-// the operating system. The machine with UEFI HTTP boot only runs until the boot script because the
-// remaining steps are identical. The UEFI machine has a tmpfs as its root. The BIOS machine has a
-// compressed root, and boots a second time by kexec, with the SSH key of addFileAndAccounts.
-func bootMachines(t *testing.T, s *site.Site, key string) {
-	for _, h := range s.Heads { // checkStages needs a download that is longer than the 2 s between two reports
-		must(t, h.Limit(t.Context(), 60))
-		t.Cleanup(func() { must(t, h.Limit(context.WithoutCancel(t.Context()), 0)) })
+// TestBoot is the main job: emulated machines boot from three heads, of which one fails.
+//
+// The first machine has a BIOS, a bond and a compressed root with a file and accounts. The head that sends its image is killed
+// during the download. The machine then boots a second time by kexec. Two machines with UEFI start after the kill. One gets a tmpfs
+// as its root. The other uses HTTP boot, and runs only until the boot script, because the remaining steps are the same.
+func TestBoot(t *testing.T) {
+	t.Parallel()
+	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
+	must(t, err)
+	s := newMesh(t, "boot", 3)
+	h1 := s.Heads[0]
+	sitetest.AddCompute(t, s, tree, "console=ttyS0")
+	luna(t, h1, "node", "add", "-g", "compute", "-n", "node[001-003]")
+	for i := range 3 {
+		luna(t, h1, "node", "change", nodeName(i+1), "--mac", nodeMAC(i+1).String())
 	}
-	for number, m := range map[int]struct {
-		firmware lab.Firmware
-		loads    string // console text after iPXE is loaded
-		toOS     bool
-	}{
-		1: {lab.BIOS, `iPXE .* -- Open Source Network Boot Firmware`, true},
-		2: {lab.UEFI, `(?s)NBP filename is \S+\.efi\s.*NBP file downloaded successfully`, true},
-		6: {lab.UEFIHTTP, `(?s)URI: http://\S+\.efi\s.*iPXE .* -- Open Source Network Boot Firmware`, false},
-	} {
-		node := nodeName(number)
-		t.Run(m.firmware.String(), func(t *testing.T) {
-			t.Parallel()
-			image := "compute"
-			if m.firmware == lab.BIOS {
-				image = "compressed"
-				addCompressedImage(t, s.Heads[0], image)
-			}
+	addBondedGroup(t, h1, nodeName(1))
+	luna(t, h1, "group", "set", "bonded", "root=compressed")
+	key := addFileAndAccounts(t, h1)
+	luna(t, h1, "osimage", "pack", "compute")
+	waitForImage(t, s)
+	for _, h := range s.Heads { // the kill and checkStages need a download of several seconds
+		must(t, h.Limit(t.Context(), 60))
+	}
+
+	first := switchOn(t, s, 1, lab.BIOS)
+	first.wait(t, `iPXE .* -- Open Source Network Boot Firmware`)
+	first.wait(t, `Luna: node001 boots compute`)
+	first.wait(t, `received the plan`)
+	killSender(t, s)
+	h := s.Other(nil)
+
+	// The subtests run at the same time without t.Parallel, which would make them wait for the other tests of the package.
+	var machines sync.WaitGroup
+	defer machines.Wait()
+	machines.Go(func() {
+		t.Run("BIOS", func(t *testing.T) {
+			defer first.Kill()
 			ctx := labtest.Context(t, bootTimeout)
-			start := time.Now()
-			machine, err := s.Lab.Machine(ctx, lab.MachineConfig{Name: node, MAC: nodeMAC(number), Firmware: m.firmware, SecondCard: m.firmware == lab.BIOS})
-			must(t, err)
-			defer machine.Kill()
-			wait := func(pattern string) string {
-				t.Helper()
-				line, err := machine.WaitFor(ctx, regexp.MustCompile(pattern))
-				must(t, err)
-				t.Logf("%6.1f s, %5.1f s of CPU: %s", time.Since(start).Seconds(), machine.CPU().Seconds(), strings.TrimSpace(line[strings.LastIndexByte(line, '\n')+1:]))
-				return line
+			first.waitForSystem(t)
+			if strings.Contains(first.Console(), "the installation begins again") {
+				t.Error("the installation has restarted instead of continuing with another head")
 			}
-			wait(m.loads)
-			wait(`Luna: ` + node + ` boots ` + image)
-			if !m.toOS {
-				return
-			}
-			stages := recordStages(ctx, t, s, node)
-			wait(`Linux version`)
-			want := fmt.Sprintf(" addr=10.30.0.%d/16", number)
-			if line := wait(`OS-READY.*\n`); !strings.Contains(line, "hostname="+node) || !strings.HasSuffix(line, want) {
-				t.Errorf("the machine reports %q, want hostname=%s and%s", line, node, want)
-			}
-			must(t, machine.Send("\n")) // request a new prompt, the first prompt may already be gone
-			wait(node + ` login: `)
-			checkStages(t, stages())
-			checkNoSecrets(ctx, t, machine, s.Heads[0].Addr, node)
-			if m.firmware == lab.BIOS {
-				checkBond(ctx, t, machine)
-				checkCompressedNode(ctx, t, machine, "first")
-				redeployByKexec(t, s.Heads[0], machine, key)
-			}
+			checkNoSecrets(ctx, t, first.Machine, h.Addr, first.Name())
+			checkBond(ctx, t, first.Machine)
+			checkCompressedNode(ctx, t, first.Machine, "first")
+			redeployByKexec(t, h, first.Machine, key)
 		})
+	})
+	t.Run("UEFI", func(t *testing.T) {
+		ctx := labtest.Context(t, bootTimeout)
+		m := switchOn(t, s, 2, lab.UEFI)
+		m.wait(t, `(?s)NBP filename is \S+\.efi\s.*NBP file downloaded successfully`)
+		m.wait(t, `Luna: node002 boots compute`)
+		stages := recordStages(ctx, t, h, m.Name())
+		m.waitForSystem(t)
+		checkStages(t, stages())
+		checkNoSecrets(ctx, t, m.Machine, h.Addr, m.Name())
+	})
+	t.Run("UEFI HTTP", func(t *testing.T) {
+		m := switchOn(t, s, 3, lab.UEFIHTTP)
+		m.wait(t, `(?s)URI: http://\S+\.efi\s.*iPXE .* -- Open Source Network Boot Firmware`)
+		m.wait(t, `Luna: node003 boots compute`)
+	})
+}
+
+// bootingMachine is the emulated machine of a node.
+type bootingMachine struct {
+	*lab.Machine
+	number int
+	start  time.Time
+}
+
+// switchOn starts the machine of a node. A machine with a BIOS has a second card for the bond.
+func switchOn(t *testing.T, s *site.Site, number int, firmware lab.Firmware) bootingMachine {
+	t.Helper()
+	config := lab.MachineConfig{Name: nodeName(number), MAC: nodeMAC(number), Firmware: firmware, SecondCard: firmware == lab.BIOS}
+	return bootingMachine{sitetest.SwitchOn(t, s.Lab, config), number, time.Now()}
+}
+
+// wait returns the next text on the console that matches a pattern, and logs its time.
+func (m bootingMachine) wait(t *testing.T, pattern string) string {
+	t.Helper()
+	text := sitetest.Wait(t, m.Machine, bootTimeout, pattern)
+	lastLine := text[strings.LastIndexByte(text, '\n')+1:]
+	t.Logf("%6.1f s, %5.1f s of CPU: %s", time.Since(m.start).Seconds(), m.CPU().Seconds(), strings.TrimSpace(lastLine))
+	return text
+}
+
+// waitForSystem waits for the login prompt. The system must have the name and the address of the node.
+func (m bootingMachine) waitForSystem(t *testing.T) {
+	t.Helper()
+	checkMatches(t, m.wait(t, `OS-READY.*\n`), fmt.Sprintf(`hostname=%s addr=10\.30\.0\.%d/16$`, m.Name(), m.number))
+	must(t, m.Send("\n")) // request a new prompt, the first prompt may already be gone
+	m.wait(t, m.Name()+` login: `)
+}
+
+// killSender kills the head from which the only running node downloads its image, before the download is complete.
+func killSender(t *testing.T, s *site.Site) {
+	t.Helper()
+	const begun = 4 << 20 // bytes; much more than the heads send to each other
+	// The two largest artifacts are the image as a tar and as a compressed root.
+	imageSize, err := strconv.Atoi(strings.TrimSpace(shell(t, s.Heads[0].Dir(), "stat -c %s artifacts/* | sort -rn | sed -n 2p")))
+	must(t, err)
+	before := map[*site.Head]int{}
+	for _, h := range s.Heads {
+		before[h] = sentBytes(t, h)
+	}
+	var sender *site.Head
+	must(t, site.Until(t.Context(), bootTimeout, "a head sends the image", func() error {
+		for _, sender = range s.Heads {
+			if sentBytes(t, sender)-before[sender] > begun {
+				return nil
+			}
+		}
+		return errors.New("the download has not begun")
+	}))
+	sender.Agent.Kill9()
+	sent := sentBytes(t, sender) - before[sender]
+	t.Logf("killed %s after %d of %d MiB", sender.Name, sent>>20, imageSize>>20)
+	if sent >= imageSize {
+		t.Error("the download was complete before the kill, so the test is not valid")
 	}
 }
 
-// addCompressedImage gives the group of addBondedGroup an osimage with sshd, kexec and a compressed root.
-func addCompressedImage(t *testing.T, h *site.Head, image string) {
+// sentBytes returns the counter of the network card of a head.
+func sentBytes(t *testing.T, h *site.Head) int {
 	t.Helper()
-	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
+	out, err := h.Command(t.Context(), "awk", `$1 == "eth0:" {print $10}`, "/proc/net/dev").Output()
 	must(t, err)
-	luna(t, h, "osimage", "add", image, "-p", labtest.CopyTree(t, tree))
-	luna(t, h, "osimage", "set", image, "kernopts=console=ttyS0")
-	luna(t, h, "group", "set", "bonded", "osimage="+image, "root=compressed")
-	start := time.Now()
-	luna(t, h, "osimage", "pack", image)
-	t.Logf("packed in %.1f s", time.Since(start).Seconds())
+	sent, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	must(t, err)
+	return sent
 }
 
 // addFileAndAccounts adds a user, a file of the user, and an SSH key for root. It returns the path of the private key.
@@ -109,15 +173,7 @@ func addFileAndAccounts(t *testing.T, h *site.Head) (key string) {
 	return key
 }
 
-// removeFileAndAccounts reverts addFileAndAccounts, so that nodes get the unchanged tree again.
-func removeFileAndAccounts(t *testing.T, h *site.Head) {
-	t.Helper()
-	luna(t, h, "file", "delete", "/etc/site.conf")
-	luna(t, h, "account", "delete", "carol")
-	luna(t, h, "account", "delete", "root")
-}
-
-// checkCompressedNode verifies the root of addCompressedImage, and the user and the file of addFileAndAccounts.
+// checkCompressedNode verifies the compressed root, and the user and the file of addFileAndAccounts.
 func checkCompressedNode(ctx context.Context, t *testing.T, m *lab.Machine, boot string) {
 	t.Helper()
 	out, err := m.Run(ctx, `findmnt -Po FSTYPE /; blkid -p /dev/loop0; stat -c %U:%a /etc/site.conf; runuser -u carol -- sh -c 'id; cat /etc/site.conf'`)
@@ -179,13 +235,13 @@ type stageRecord struct {
 
 // recordStages polls the stage of the node on a head until the node reports success. The returned
 // function waits for the end and returns the stages.
-func recordStages(ctx context.Context, t *testing.T, s *site.Site, node string) (stages func() []stageRecord) {
+func recordStages(ctx context.Context, t *testing.T, h *site.Head, node string) (stages func() []stageRecord) {
 	t.Helper()
 	var seen []stageRecord
 	polling, ctx := errgroup.WithContext(ctx)
 	polling.Go(func() error {
 		return site.Until(ctx, bootTimeout, node+" reports success", func() error {
-			stage, percent, err := s.Heads[2].Stage(ctx, node)
+			stage, percent, err := h.Stage(ctx, node)
 			if err != nil {
 				return err
 			}

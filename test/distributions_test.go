@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/test/internal/sitetest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -24,37 +24,30 @@ const (
 	cellTimeout    = 30 * time.Minute
 )
 
-// onlyInSoak skips a subtest of TestDistributions that runs only in make soak.
-func onlyInSoak(t *testing.T) {
-	t.Helper()
-	sitetest.RequireSoak(t, "an emulated machine needs minutes for a complete distribution")
+// TestSecureBootOnRAID installs the Debian 13 of the manual on a RAID 1 with Secure Boot. The test cannot share a tree with
+// TestDistributions, whose trees get an unsigned network driver.
+func TestSecureBootOnRAID(t *testing.T) {
+	t.Parallel()
+	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}
+	d := newUnchangedDistribution(t, recipe.Tree(t, recipesPage))
+	d.packWithoutWarning(t)
+	t.Run("microcode", d.checkMicrocode)
+	t.Run("UEFI-disk", func(t *testing.T) { d.onRAIDWithSecureBoot(t, 1) })
 }
 
 // TestDistributions builds trees with the recipes of the manual, and boots each tree in every way: with BIOS and UEFI;
 // diskless, diskless with a postscript, and from a disk with the scripts of the manual. Root must be able to log in. A
 // diskless node must be the same with each initrd, see checkParity.
-//
-// make test runs only Debian13-signed, which combines Secure Boot and declared disks in one machine. This subtest needs its own
-// tree, because the other trees get an unsigned network driver.
 func TestDistributions(t *testing.T) {
-	signed := labtest.Recipe{Suite: "trixie", Disk: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}.Start(t, recipesPage)
-	t.Parallel() // the tree is built during the other tests of the package
-	t.Run("Debian13-signed", func(t *testing.T) {
-		d := newUnchangedDistribution(t, signed())
-		d.packWithoutWarning(t)
-		t.Run("microcode", d.checkMicrocode)
-		t.Run("UEFI-disk", func(t *testing.T) { d.onRAIDWithSecureBoot(t, 1) })
-	})
+	soak.Only(t, "an emulated machine needs minutes for a complete distribution")
+	t.Parallel()
 	t.Run("Debian13", func(t *testing.T) {
-		onlyInSoak(t)
 		bootInEveryWay(t, labtest.Recipe{Suite: "trixie", Disk: true}.Tree(t, recipesPage))
 	})
 	t.Run("Debian12", func(t *testing.T) {
-		onlyInSoak(t)
 		bootInEveryWay(t, labtest.Recipe{Suite: "bookworm", Disk: true}.Tree(t, recipesPage))
 	})
 	t.Run("without-dracut", func(t *testing.T) {
-		onlyInSoak(t)
 		tree := labtest.Recipe{Suite: "trixie", Without: "dracut"}.Tree(t, recipesPage)
 		if _, err := os.Stat(filepath.Join(tree, "usr/bin/dracut")); err == nil {
 			t.Fatal("the tree has dracut")

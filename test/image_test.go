@@ -20,8 +20,8 @@ import (
 )
 
 // TestImage verifies the way of an image from one head to the nodes. Every head receives the image,
-// the installed tree is identical to the original, and emulated machines boot from the image. The
-// tests include a killed head and corrupt data on the disks.
+// and the installed tree is identical to the original. The tests include a killed head and corrupt
+// data on the disks.
 func TestImage(t *testing.T) {
 	s := newMesh(t, "image", 3)
 	ctx := labtest.Context(t, 30*time.Minute)
@@ -30,12 +30,10 @@ func TestImage(t *testing.T) {
 	tree := specialTree(t, s.Lab)
 	h1 := s.Heads[0]
 	addGroup(t, h1, tree)
-	luna(t, h1, "osimage", "change", "compute", "--kernopts", "console=ttyS0")
 	luna(t, h1, "node", "add", "-g", "compute", "-n", "node[001-007]")
 	for i := range 7 {
 		luna(t, h1, "node", "change", nodeName(i+1), "--mac", nodeMAC(i+1).String())
 	}
-	addBondedGroup(t, h1, nodeName(1))
 	start := time.Now()
 	version := luna(t, h1, "osimage", "pack", "compute")
 	t.Logf("packed in %.1f s", time.Since(start).Seconds())
@@ -43,9 +41,6 @@ func TestImage(t *testing.T) {
 	t.Run("VersionReplicates", func(t *testing.T) { versionReplicates(t, s, version, start) })
 	t.Run("UnpackedTreeIsEqual", func(t *testing.T) { sameListing(t, tree, install(t, s, 3)) })
 	t.Run("CorruptPieces", func(t *testing.T) { corruptPieces(t, s, tree) })
-	key := addFileAndAccounts(t, h1)
-	t.Run("Boot", func(t *testing.T) { bootMachines(t, s, key) })
-	removeFileAndAccounts(t, h1)
 	t.Run("BootableWithoutH1", func(t *testing.T) {
 		h1.Agent.Kill9()
 		must(t, site.SameTree(tree, install(t, s, 5), writtenByInstaller...))
