@@ -202,3 +202,25 @@ func TestOfferedCommandsWork(t *testing.T) {
 		}
 	}
 }
+
+// TestHeadingsNameCauses looks at three nodes that have never booted, each for a different reason.
+func TestHeadingsNameCauses(t *testing.T) {
+	s := newStory(t, agenttest.Mesh(t, 1)[0])
+	s.luna("network add storage -N 10.50.0.0/16")
+	s.luna("group add far -o compute -N storage")
+	s.luna("node add n2 -g compute")
+	s.luna("node add n3 -g far --mac 52:54:00:00:00:03")
+
+	s.show("#/", "n1: has never booted from a head", "n2: has never booted from a head", "n3: has never booted from a head",
+		"Witnesses do not count")
+	got := evaluate[[]string](t, s.tab, `[...document.querySelectorAll(".card:has(.cell) h3")].map(e => e.textContent)`)
+	slices.Sort(got)
+	want := []string{
+		"No head answers DHCP on network cluster, because the network has no DHCP range",
+		"The node has no MAC address, so the heads do not recognize the machine",
+		"The nodes of group far boot from network storage, in which no head has an address, and which has no gateway",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the headings are %q, want %q", got, want)
+	}
+}

@@ -52,14 +52,39 @@ function nodesPanel(page) {
 // worksWithoutQuorum reports whether the commands of a finding repair heads without a change of the cluster.
 const worksWithoutQuorum = f => /^(no-quorum|head-)/.test(f.rule);
 
-const findingCard = f =>
-	el("div", {class: "card" + (worksWithoutQuorum(f) ? " heads" : "")},
-		el("h3", {}, f.problem),
-		el("p", {}, f.nodes?.length > 0 && [badge(f.state), " ", ...nodeLinks(f.nodes)], (f.machines ?? []).join(", "), f.since && ` since ${time(f.since)}`),
-		f.cause !== f.problem && el("p", {}, f.cause),
-		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.problem}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
+// A heading has a whole cause of up to longHeading characters. A longer cause is cut after a clause with at least shortHeading characters.
+const shortHeading = 20, longHeading = 110;
+
+// capitalized begins a text with a capital, unless the first word may be a name, such as iPXE or sshd.
+const capitalized = text => text.replace(/^(the|an?|no|all|another|nodes?|group|osimage) /, word => word[0].toUpperCase() + word.slice(1));
+
+// splitCause returns the first clause of a long cause, and the rest.
+function splitCause(cause) {
+	const found = cause.slice(shortHeading).search(/[:.] /);
+	if (cause.length <= longHeading || found < 0) return [cause, ""];
+	const end = shortHeading + found;
+	return [cause.slice(0, end), cause.slice(end + 2)];
+}
+
+// textsOf returns the texts of a card. The problem of nodes only describes their state, which many causes share, so the cause is the heading.
+function textsOf(f) {
+	if (!f.nodes?.length) return {heading: f.problem, detail: f.cause !== f.problem && f.cause};
+	const [heading, detail] = splitCause(f.cause);
+	return {heading: capitalized(heading), symptom: f.problem, detail: capitalized(detail)};
+}
+
+function findingCard(f) {
+	const {heading, symptom, detail} = textsOf(f);
+	const nodes = symptom && [badge(f.state), " ", ...nodeLinks(f.nodes), ": " + symptom];
+	const machines = (f.machines ?? []).join(", ");
+	return el("div", {class: "card" + (worksWithoutQuorum(f) ? " heads" : "")},
+		el("h3", {}, heading),
+		el("p", {}, nodes, nodes && machines ? ` (${machines})` : machines, f.since && `${nodes ? "," : ""} since ${time(f.since)}`),
+		detail && el("p", {}, detail),
+		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.cause}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
 		(f.changes ?? []).map(c => el("p", {}, `Change ${c.id} by ${c.by} at ${time(c.time)}: ${c.objects.join(", ")}`)),
 		(f.remedies ?? []).map(r => command(r.command, r.effect)));
+}
 
 // problemsPanel counts neither a normal boot nor the wait for a redeployment as a problem.
 const problemsPanel = name => panel("Problems", "/v1/why" + (name ? "?names=" + encodeURIComponent(name) : ""), findings => {
