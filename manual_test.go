@@ -20,6 +20,9 @@ var (
 	linkTarget  = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading     = regexp.MustCompile(`(?m)^#+ +(.*)`)
 	notInAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
+
+	pictureName    = regexp.MustCompile(`(?i)\.(png|jpe?g|gif|svg|webp)$`)
+	photographCall = regexp.MustCompile(`\.photograph\("([^"]+)"`)
 )
 
 // markdownFiles returns the content of all Markdown files of the repository, by their paths.
@@ -86,6 +89,60 @@ func TestLinks(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestPicturesAreShownAndGenerated verifies that the pages show exactly the pictures in docs, and that test/browser makes each of them
+// from real heads.
+func TestPicturesAreShownAndGenerated(t *testing.T) {
+	const generator = "test/browser/pictures_test.go"
+	source, err := os.ReadFile(generator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var generated []string
+	for _, m := range photographCall.FindAllStringSubmatch(string(source), -1) {
+		generated = append(generated, filepath.Join("docs/web", m[1]))
+	}
+	slices.Sort(generated)
+	if len(generated) == 0 {
+		t.Fatalf("%s makes no picture", generator)
+	}
+	if shown := shownPictures(t); !slices.Equal(shown, generated) {
+		t.Errorf("the pages show %q, but %s makes %q", shown, generator, generated)
+	}
+	if stored := storedPictures(t); !slices.Equal(stored, generated) {
+		t.Errorf("docs has the pictures %q, but %s makes %q", stored, generator, generated)
+	}
+}
+
+// shownPictures returns the sorted paths of the pictures in all Markdown files.
+func shownPictures(t *testing.T) (paths []string) {
+	t.Helper()
+	for file, text := range markdownFiles(t) {
+		for _, link := range links(text) {
+			if pictureName.MatchString(link) {
+				paths = append(paths, filepath.Join(filepath.Dir(file), link))
+			}
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// storedPictures returns the sorted paths of the pictures below docs.
+func storedPictures(t *testing.T) (paths []string) {
+	t.Helper()
+	err := filepath.WalkDir("docs", func(path string, _ fs.DirEntry, err error) error {
+		if pictureName.MatchString(path) {
+			paths = append(paths, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 // TestTaskPagesAreShort limits the pages directly in docs. The design describes no task.

@@ -1,13 +1,8 @@
 package browser
 
 import (
-	"bytes"
 	"context"
-	"flag"
 	"fmt"
-	"image/png"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -20,10 +15,6 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-var update = flag.Bool("update", false, "write the screenshots in docs/web")
-
-const screenshots = "../../docs/web"
-
 // tab is a tab of the browser.
 type tab struct {
 	ctx    context.Context
@@ -34,9 +25,16 @@ type tab struct {
 // open starts Chromium and opens a link.
 func open(t testing.TB, link string) *tab {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	return openFor(t, 3*time.Minute, link)
+}
+
+// openFor is like open, with a limit for the life of the browser and with further options.
+func openFor(t testing.TB, limit time.Duration, link string, more ...chromedp.ExecAllocatorOption) *tab {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	t.Cleanup(cancel)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.IgnoreCertErrors, chromedp.WindowSize(1280, 800))
+	options = append(options, more...)
 	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
@@ -148,17 +146,10 @@ func TestPage(t *testing.T) {
 			if poor := evaluate[[]string](t, b, contrast); len(poor) > 0 {
 				t.Errorf("%s, %s: the contrast is below 4.5: %s", v.name, scheme, strings.Join(poor, "; "))
 			}
-			if v.name == "nodes" && scheme == "dark" {
-				b.screenshot(t, "dark")
-			}
 		}
-		b.screenshot(t, v.name)
 		b.do(t, chromedp.EmulateViewport(390, 800, chromedp.EmulateMobile))
 		if width := evaluate[int](t, b, "document.documentElement.scrollWidth"); width > 390 {
 			t.Errorf("%s: on a phone with 390 pixels, the page has %d pixels", v.name, width)
-		}
-		if v.name == "nodes" {
-			b.screenshot(t, "phone")
 		}
 		b.do(t, chromedp.EmulateViewport(1280, 800))
 		b.noErrors(t, v.name)
@@ -184,30 +175,6 @@ const contrast = `(() => {
 	}
 	return [...poor];
 })()`
-
-// screenshot verifies that docs/web has a screenshot, and writes the screenshot with -update.
-func (b *tab) screenshot(t testing.TB, name string) {
-	t.Helper()
-	file := filepath.Join(screenshots, name+".png")
-	if *update {
-		image, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, image, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	kept, err := os.ReadFile(file)
-	if err != nil {
-		t.Errorf("no screenshot: go test ./test/browser -update: %v", err)
-		return
-	}
-	c, err := png.DecodeConfig(bytes.NewReader(kept))
-	if err != nil || c.Width < 390 || c.Height < 600 || len(kept) > 400<<10 {
-		t.Errorf("%s has %d x %d pixels and %d bytes: %v", file, c.Width, c.Height, len(kept), err)
-	}
-}
 
 // BenchmarkFirstPaint measures the time until the browser has painted 10,000 nodes. Other programs on the machine only increase the time,
 // so the shortest attempt counts. Attempts after the first use the cache of the browser.

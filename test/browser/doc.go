@@ -1,2 +1,2 @@
-// Package browser tests the web page of a head in Chromium, and takes the screenshots for docs/web.md.
+// Package browser tests the web page of a head in Chromium, and makes the pictures of the README and the manual.
 package browser

@@ -32,13 +32,14 @@ const (
 
 // Messages of a failed node.
 const (
-	// noDisk is the message in the screenshots.
+	// noDisk is an ordinary message.
 	noDisk = "Could not stat device /dev/nvme0n1"
 	// markup must appear as text, and must not create an element.
 	markup = `<img src=x onerror=alert(1)> no /dev/nvme0n1`
 )
 
 // fakeHead is a head with 10,000 nodes: the real state machine, API and web page, without Raft and with invented observations.
+// It serves tests of the layout. The pictures of the manual come from real heads: see [TestPictures].
 type fakeHead struct {
 	api.Backend
 	page    *web.Page
