@@ -149,14 +149,14 @@ func (e *engine) add(c *content) (*transfer, error) {
 type transfer struct {
 	engine  *engine
 	torrent *torrent.Torrent
-	mu      sync.RWMutex // locked for reading while the torrent is used, and for writing by stop
+	mu      sync.Mutex // locked while the torrent is used or stopped
 	stopped bool
 }
 
 // use calls f if the transfer is not stopped. The engine panics if a dropped torrent is changed.
 func (t *transfer) use(f func(*torrent.Torrent)) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if !t.stopped {
 		f(t.torrent)
 	}
@@ -226,9 +226,13 @@ func (t *transfer) receiving(piece int) (receiving bool) {
 	return receiving
 }
 
-// markComplete informs the engine about a piece from an HTTP source.
+// markComplete informs the engine about a piece from the relay or from an HTTP source.
 func (t *transfer) markComplete(piece int) {
-	t.use(func(t *torrent.Torrent) { t.Piece(piece).UpdateCompletion() })
+	t.use(func(t *torrent.Torrent) {
+		// The engine (1.61) can panic if it still wants the last piece at this moment.
+		t.CancelPieces(piece, piece+1)
+		t.Piece(piece).UpdateCompletion()
+	})
 }
 
 // prioritize requests the pieces from first to end-1 before the rest.
