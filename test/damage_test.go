@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
@@ -75,36 +73,20 @@ func writeGarbage(path string) error {
 	return os.WriteFile(path, bytes.Repeat([]byte("what is this? "), 1000), 0o600)
 }
 
-// damageCases returns the test cases. The tests of package consensus damage every byte of the Raft
-// store; TestDamagedFiles checks the behaviour visible to the administrator.
-func damageCases() []damageCase {
-	all := []damageCase{
-		{"cut", "raft/raft.db", cutAt(0.5), either},
-		{"emptied", "raft/raft.db", cutAt(0), failsToStart},
-		{"missing", "raft/raft.db", os.Remove, failsToStart},
-		{"garbage", "raft/raft.db", writeGarbage, failsToStart},
-		{"flipped", "raft/applied", flipAt(0.5), either},
-		{"missing", "raft/applied", os.Remove, either},
-		{"missing", "raft", os.RemoveAll, failsToStart},
-		{"flipped", "raft/snapshots/*/state.bin", flipAt(0.5), either},
-		{"flipped", "raft/snapshots/*/meta.json", flipAt(0.5), either},
-		{"cut", "identity.json", cutAt(0.5), failsToStart},
-		{"emptied", "identity.json", cutAt(0), failsToStart},
-		{"garbage", "identity.json", writeGarbage, failsToStart},
-		{"another key", "identity.json", flipIn("\"gossip_key\": \""), failsToStart},
-		{"another certificate", "identity.json", flipIn("BEGIN CERTIFICATE-----\\n"), failsToStart},
-		{"another address", "identity.json", flipIn("\"address\": \""), either},
-		{"missing", "artifacts", os.RemoveAll, recovers},
-		{"cut", "artifacts/*", cutAt(0.5), recovers},
-		{"flipped", "artifacts/*", flipAt(0.5), recovers},
-	}
-	random := rand.New(rand.NewPCG(4, uint64(time.Now().UnixNano())))
-	samples := soak.Size(3, 60)
-	for range samples {
-		part := random.Float64()
-		all = append(all, damageCase{fmt.Sprintf("flipped at %.4f", part), "raft/raft.db", flipAt(part), either})
-	}
-	return all
+// damageCases has one damage for each way in which a head recovers or refuses to start. The tests of package consensus damage each
+// file of the Raft store in many more ways.
+var damageCases = []damageCase{
+	{"garbage", "raft/raft.db", writeGarbage, failsToStart},
+	{"missing", "raft/applied", os.Remove, either},
+	{"missing", "raft", os.RemoveAll, failsToStart},
+	{"flipped", "raft/snapshots/*/state.bin", flipAt(0.5), either},
+	{"cut", "identity.json", cutAt(0.5), failsToStart},
+	{"emptied", "identity.json", cutAt(0), failsToStart},
+	{"another key", "identity.json", flipIn("\"gossip_key\": \""), failsToStart},
+	{"another certificate", "identity.json", flipIn("BEGIN CERTIFICATE-----\\n"), failsToStart},
+	{"another address", "identity.json", flipIn("\"address\": \""), either},
+	{"missing", "artifacts", os.RemoveAll, recovers},
+	{"cut", "artifacts/*", cutAt(0.5), recovers},
 }
 
 // TestDamagedFiles damages the files of a stopped head. At the next start, the head either names
@@ -123,7 +105,7 @@ func TestDamagedFiles(t *testing.T) {
 	luna(t, first, "osimage", "pack", "compute", "--copy_boot")
 	waitForImage(t, s)
 
-	for _, h := range damageCases() {
+	for _, h := range damageCases {
 		t.Run(strings.ReplaceAll(h.file, "/", "-")+" "+h.name, func(t *testing.T) { testDamagedHead(t, s, target, h) })
 	}
 }

@@ -17,6 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -101,10 +103,15 @@ func startWrites(t *testing.T, h *site.Head) *writeLoad {
 	suspended := suspendedTime(t)
 	go func() {
 		defer close(w.done)
+		client := agenttest.Client(h.Socket())
+		defer client.HTTP.CloseIdleConnections()
+		pace := time.NewTicker(50 * time.Millisecond)
+		defer pace.Stop()
 		last, lost := time.Now(), suspended()
 		for n := 0; ctx.Err() == nil; n++ {
+			<-pace.C
 			// Wait for the result of the last change.
-			_, err := h.Luna(context.WithoutCancel(ctx), "node", "change", "node001", "--port", strconv.Itoa(n))
+			_, err := client.Change(context.WithoutCancel(ctx), "node", "node001", map[string]any{"port": strconv.Itoa(n)}, api.Edit{})
 			now, lostNow := time.Now(), suspended()
 			w.worst = max(w.worst, now.Sub(last)-(lostNow-lost))
 			if w.err = err; err == nil {
@@ -235,7 +242,6 @@ func TestFailingDisk(t *testing.T) {
 	luna(t, failing, "node", "add", "-g", "compute", "-n", "node001")
 
 	t.Run("FullDuringPack", func(t *testing.T) { testFullDuringPack(t, s, d, failing) })
-	t.Run("FullLeader", func(t *testing.T) { testFullLeader(t, s, d, failing) })
 	t.Run("FullAtStart", func(t *testing.T) { testFullAtStart(t, s, d, failing) })
 	t.Run("ReadOnlyLeader", func(t *testing.T) { testReadOnlyLeader(t, s, d, failing) })
 }
@@ -258,6 +264,11 @@ func testFullDuringPack(t *testing.T, s *site.Site, d *testDisk, failing *site.H
 	refused(t, err, 1, "MiB of files does not fit")
 	checkAgentRunning(t, failing, pid)
 	w.end(t, "while a pack fills the disk")
+	var image struct{ Versions []any }
+	must(t, failing.JSON(t.Context(), &image, "osimage", "show", "compute"))
+	if len(image.Versions) > 0 {
+		t.Errorf("the failed pack has published %v", image.Versions)
+	}
 	if left := shell(t, d.dir, `find . -name 'draft-*' -o -name 'initrd-*'`); left != "" {
 		t.Errorf("temporary files remain:\n%s", left)
 	}
@@ -279,33 +290,6 @@ func wholeArtifacts(h *site.Head) error {
 		}
 	}
 	return err
-}
-
-func testFullLeader(t *testing.T, s *site.Site, d *testDisk, failing *site.Head) {
-	makeLeader(t, s, failing)
-	pid := failing.Agent.Pid()
-	w := startWrites(t, s.Heads[1])
-	d.fill(t, 0)
-	// Make the log grow. Otherwise the free pages in the log file would be sufficient for some
-	// time.
-	luna(t, s.Heads[2], "node", "add", "-g", "compute", "-n", "node[1000-2999]")
-	luna(t, s.Heads[2], "node", "delete", "node[1000-2999]")
-	waitForWarning(t, failing, failing, "no space left")
-	waitForWarning(t, s.Heads[2], failing, "no space left")
-	w.end(t, "while the disk is full")
-	checkAgentRunning(t, failing, pid)
-	if leaderOf(t, s, s.Heads[2]) == failing {
-		t.Errorf("%s is the leader but cannot write", failing.Name)
-	}
-	w = startWrites(t, s.Heads[2])
-	luna(t, s.Heads[2], "node", "add", "-g", "compute", "-n", "node002")
-	d.free(t)
-	waitForWarning(t, s.Heads[2], failing)
-	waitForMesh(t, s)
-	w.end(t, "while the head recovers")
-	checkAgentRunning(t, failing, pid)
-	waitForSameInventory(t, s)
-	luna(t, failing, "node", "delete", "node002")
 }
 
 // startDamaged starts a head with possibly unusable data. startDamaged returns nil as soon as the

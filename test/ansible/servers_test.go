@@ -49,8 +49,8 @@ type server struct {
 	vars map[string]any // nil if the server is not in the inventory
 }
 
-// newServers boots n servers without Luna, h1 to hn. At the same time, newServers builds the packages of two releases
-// and the collection.
+// newServers boots n servers without Luna, h1 to hn. At the same time, newServers builds the packages of the first
+// release and the collection.
 func newServers(t *testing.T, labName string, n int, shares ...string) *servers {
 	t.Helper()
 	labtest.RequireRoot(t)
@@ -72,22 +72,18 @@ func newServers(t *testing.T, labName string, n int, shares ...string) *servers 
 			return err
 		})
 	}
-	work.Go(func() error {
-		for _, version := range []string{release, nextRelease} {
-			if err := s.build(ctx, version); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	work.Go(func() error { return s.build(ctx, release) })
 	must(t, work.Wait())
 	client := &player{TB: t, lab: l, env: os.Environ()}
 	s.collections = filepath.Join(client.collection(), "../../..")
 	return s
 }
 
-// build builds the packages of a version into the directory with the name of the version.
+// build builds the packages of a version into the directory with the name of the version, unless the directory exists.
 func (s *servers) build(ctx context.Context, version string) error {
+	if _, err := os.Stat(filepath.Join(s.dir, version)); err == nil {
+		return nil
+	}
 	cmd := exec.CommandContext(ctx, "make", "-s", "-C", "../..", "packages",
 		"ARCH=amd64", "FORMAT=deb", "VERSION="+version, "DIST="+filepath.Join(s.dir, version))
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -99,6 +95,7 @@ func (s *servers) build(ctx context.Context, version string) error {
 // write writes the inventory with the packages of a version, and returns the path.
 func (s *servers) write(version string) (path string) {
 	s.Helper()
+	must(s, s.build(s.Context(), version))
 	hosts := map[string]any{}
 	for _, v := range s.all {
 		if v.vars == nil {

@@ -354,21 +354,22 @@ func (h *Head) Stage(ctx context.Context, node string) (stage string, percent fl
 	return n.Status.Stage, n.Status.Percent, nil
 }
 
-// Until calls ok every 50 ms until ok returns nil. After the time within, Until returns the last error.
+// Until calls ok until ok returns nil. After the time within, Until returns the last error. During a long wait, the pause between two
+// calls grows from 50 ms to half a second, because most calls start a program, which takes the CPU from the awaited work.
 func Until(ctx context.Context, within time.Duration, what string, ok func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
+	start := time.Now()
 	for {
 		err := ok()
 		if err == nil {
 			return nil
 		}
+		pause := max(50*time.Millisecond, min(time.Since(start)/50, 500*time.Millisecond))
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("not within %s: %s: %w", within, what, err)
-		case <-tick.C:
+		case <-time.After(pause):
 		}
 	}
 }

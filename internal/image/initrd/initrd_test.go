@@ -245,7 +245,7 @@ func TestInitrdOnAFullDisk(t *testing.T) {
 	err := initrd.BuildInitrd(t.Context(), initrd.InitrdSpec{
 		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: work,
 	})
-	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left in "+work) || strings.Contains(err.Error(), "depmod") {
+	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left in "+work+", the directory for temporary files") || strings.Contains(err.Error(), "depmod") {
 		t.Errorf("got %v, want no space left in %s and nothing else", err, work)
 	}
 	if left := imagetest.List(t, work); len(left) != 0 {

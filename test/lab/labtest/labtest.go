@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -72,10 +73,22 @@ func showLogs(tb testing.TB, dir string) {
 				tb.Error(err)
 				continue
 			}
-			lines := strings.Split(strings.TrimRight(string(text), "\n"), "\n")
-			tb.Logf("end of %s:\n%s", filepath.Base(path), strings.Join(lines[max(0, len(lines)-30):], "\n"))
+			tb.Logf("end of %s:\n%s", filepath.Base(path), endOfLog(string(text)))
 		}
 	}
+}
+
+// endOfLog returns the last lines of a log. After a crash of a Go program, it returns the reason and the top of the stack instead.
+func endOfLog(text string) string {
+	const shown = 30
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	crash := slices.IndexFunc(lines, func(line string) bool {
+		return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
+	})
+	if crash >= 0 {
+		return strings.Join(lines[crash:min(crash+2*shown, len(lines))], "\n")
+	}
+	return strings.Join(lines[max(0, len(lines)-shown):], "\n")
 }
 
 // Tree returns the Debian tree, see [lab.DebianTree].
