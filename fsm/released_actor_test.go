@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -20,6 +21,8 @@ type storyActor struct {
 	t      *testing.T
 	site   *site
 	format int
+	// namesRequests gives each command an ID. The state then contains its result.
+	namesRequests bool
 
 	now     time.Time
 	run     int      // of the installer
@@ -30,9 +33,18 @@ type storyActor struct {
 	entries []uint64 // of the change log, for "undo"
 }
 
-// logOfStory returns the Raft log of a story in a cluster of the format. The log lacks the commands that the format cannot store.
+// logOfStory returns the Raft log of a story in a cluster of the format.
 func logOfStory(t *testing.T, format int, story string) [][]byte {
-	a := &storyActor{t: t, site: &site{Machine: fsm.New()}, format: format, now: epoch}
+	return newStoryActor(t, format).tell(story)
+}
+
+func newStoryActor(t *testing.T, format int) *storyActor {
+	return &storyActor{t: t, site: &site{Machine: fsm.New()}, format: format, now: epoch}
+}
+
+// tell returns the Raft log of a story in a new cluster. The log lacks the commands that the format cannot store.
+func (a *storyActor) tell(story string) [][]byte {
+	t := a.t
 	for _, data := range basicSite(t).log {
 		e, err := inventory.Decode(data)
 		if err != nil {
@@ -45,8 +57,8 @@ func logOfStory(t *testing.T, format int, story string) [][]byte {
 	for word := range strings.FieldsSeq("add pack hold " + story) {
 		a.act(word)
 	}
-	if got := a.site.View().Format(); got != format {
-		t.Fatalf("the log has format %d, want %d", got, format)
+	if got := a.site.View().Format(); got != a.format {
+		t.Fatalf("the log has format %d, want %d", got, a.format)
 	}
 	return a.site.log
 }
@@ -57,7 +69,11 @@ func (a *storyActor) send(c inventory.Command) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	data, err := inventory.Envelope{Version: a.format, At: a.now, Asker: inventory.Asker{By: "test"}, Command: c}.Encode()
+	e := inventory.Envelope{Version: a.format, At: a.now, Asker: inventory.Asker{By: "test"}, Command: c}
+	if a.namesRequests {
+		e.Request = fmt.Sprint("request", len(s.log))
+	}
+	data, err := e.Encode()
 	if err != nil && a.format == inventory.FormatVersion {
 		a.t.Fatal(err)
 	}
@@ -83,9 +99,11 @@ func (a *storyActor) act(word string) {
 		a.packs++
 	}
 	version := fmt.Sprintf("%016x", max(0, a.packs-back))
-	if document, ok := storyDocuments[word]; ok {
+	if document := cmp.Or(storyDocuments[word], objectDocuments[word]); document != "" {
 		a.send(inventory.Apply{Document: kit.Document(strings.ReplaceAll(document, "VERSION", version))})
 	} else if c := a.command(word, version, back); c != nil {
+		a.send(c)
+	} else if c := a.objectCommands(version)[word]; c != nil {
 		a.send(c)
 	} else if word == "kexec" { // the node has last reported an hour before
 		after := a.now.Add(-time.Hour)

@@ -72,15 +72,20 @@ func storyLogs(t *testing.T) (logs [][][]byte) {
 			logs = append(logs, logOfStory(t, format, story))
 		}
 	}
-	words := strings.Fields(strings.Join(ruleStories(), " "))
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
-		var mixture []string
-		for range 15 {
-			from := random.IntN(len(words) - 6)
-			mixture = append(mixture, words[from:from+6]...)
-		}
-		logs = append(logs, logOfStory(t, inventory.FormatVersion, strings.Join(mixture, " ")))
+		logs = append(logs, logOfStory(t, inventory.FormatVersion, mixture(random, ruleStories())))
 	}
 	return logs
+}
+
+// mixture returns a story of random pieces of the stories.
+func mixture(random *rand.Rand, stories []string) string {
+	words := strings.Fields(strings.Join(stories, " "))
+	var pieces []string
+	for range 15 {
+		from := random.IntN(len(words) - 6)
+		pieces = append(pieces, words[from:from+6]...)
+	}
+	return strings.Join(pieces, " ")
 }

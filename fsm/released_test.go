@@ -36,6 +36,11 @@ const firstStoryFormat = 8
 
 func storyFile(format int) string { return fmt.Sprintf("testdata/v%d.stories.zst", format) }
 
+// firstObjectFormat is the format of the first release that has recorded objectLogs.
+const firstObjectFormat = 9
+
+func objectFile(format int) string { return fmt.Sprintf("testdata/v%d.objects.zst", format) }
+
 // TestReleasedLogs replays Raft logs that the first release of each format has recorded. The snapshots
 // must have the same bytes as in that release. The logs also contain commands that the state machine refuses.
 func TestReleasedLogs(t *testing.T) {
@@ -50,11 +55,15 @@ func TestReleasedLogs(t *testing.T) {
 		if format >= firstStoryFormat {
 			replayFile(t, storyFile(format), 1) // the next report can replace a wrong status
 		}
+		if format >= firstObjectFormat {
+			replayFile(t, objectFile(format), 1)
+		}
 	}
+	replayFile(t, "testdata/v9.later.zst", 25) // the random log of release 2.0.0 that v9.log.zst lacks
 }
 
-// replayFile applies recorded logs, and compares every nth state.
-func replayFile(t *testing.T, file string, n int) {
+// readLogs returns the entries of the recorded logs in a file.
+func readLogs(t *testing.T, file string) []recordedEntry {
 	packed, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatalf("%v: make generate writes the samples of a new format", err)
@@ -65,6 +74,12 @@ func replayFile(t *testing.T, file string, n int) {
 	if err != nil || json.Unmarshal(plain, &entries) != nil || len(entries) == 0 {
 		t.Fatalf("%s is damaged: %v", file, err)
 	}
+	return entries
+}
+
+// replayFile applies recorded logs, and compares every nth state.
+func replayFile(t *testing.T, file string, n int) {
+	entries := readLogs(t, file)
 	if firstDifference(t, entries, n) != nil {
 		t.Errorf("%s: a released rule has changed: see fsm/DESIGN.md. This entry leads to another state: %s", file, firstDifference(t, entries, 1))
 	}
@@ -95,6 +110,7 @@ func recordSamples(t *testing.T) {
 	for file, content := range map[string]func() string{
 		logFile(inventory.FormatVersion):                          func() string { return packLogs(t, generatedLogs(t)) },
 		storyFile(inventory.FormatVersion):                        func() string { return packLogs(t, storyLogs(t)) },
+		objectFile(inventory.FormatVersion):                       func() string { return packLogs(t, objectLogs(t)) },
 		fmt.Sprintf("testdata/v%d.snap", inventory.FormatVersion): func() string { return dump(t, withContents(t, completeSite(t)).View()) },
 	} {
 		if _, err := os.Stat(file); err == nil {

@@ -1,0 +1,284 @@
+package fsm_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/kit"
+)
+
+// objectStories returns sequences that reach the rules about BMCs, accounts, addresses and the records of rollouts and tests.
+// They have the words of ruleStories, and those of objectDocuments and objectCommands.
+func objectStories() []string {
+	const (
+		expiry = " tick tick tick "
+		boot   = " 1m address 1s script 1s begin 1s success "
+	)
+	return []string{
+		// Shared BMCs.
+		"bmcs guest blades guest same-system no-system guest-address chain third delete undo:1 own-bmc undo delete-blades undo",
+		"bmcs bmc-address same-address blades same-address new-address undo own-bmc bmc-mac same-bmc-mac guest-bmc-mac third",
+		"bmcs blades guest bmc-step redfish accept login own-bmc undo no-bmcs undo",
+		"bmcs blades boot-address chassis full-chassis",
+		// Logins of BMCs.
+		"bmcs factory console bmc-address bmc-mac login bmc-step stale-step next-step stale-login next-login accept redfish delete add bmc-step",
+		"bmcs redfish other-keys accept other-keys login delete bmc-step accept add bmc-address bmc-step card next-step new-address delete undo",
+		"bmcs redfish login delete accept-key add accept-key redfish delete",
+		// Accounts and kernel options.
+		"accounts dates no-key add-key add-keys remove-key rename-user rename-group rename-root undo undo:2 undo:4",
+		"kernopts more-kernopts fewer-kernopts more-kernopts undo",
+		// An address of a node and of a lease.
+		"fixed delete range lease" + expiry + "applied",
+		"fixed delete range lease no-range applied" + expiry,
+		"no-card range lease no-range fixed delete applied fixed delete" + expiry + "applied",
+		"no-card range lease no-range range lease no-range fixed" + expiry + "delete applied",
+		// Answers of a system that is stopping, and an order that has lost its permissions.
+		boot + "1s restart 9s up 1s up" + boot + "1s up 1s restart 1s old-up 1s up",
+		"disk erase card undo begin write postscript installed",
+		// Records about versions and nodes.
+		"rollout rollout stale-rollout stale-attempt end-rollout pack drop:1 end-rollout:1 rollout delete rollout undo",
+		"test test pack test test:1 pack drop:2 test spare pack-spare test-spare delete-spare test",
+		"1h follow:1 follow follow:2 1h full-pack full-pack follow:1 withdraw 1h follow:1",
+		"hardware 1h hardware -2h hardware 3h full-status delete add full-status hardware",
+	}
+}
+
+var objectDocuments = map[string]string{
+	"bmcs":           `{"bmcsetups": {"base": {}}, "groups": {"compute": {"bmcsetup": "base", "interfaces": {"BMC": {"4": "ipmi"}}}}}`,
+	"no-bmcs":        `{"groups": {"compute": {"interfaces": {"BMC": null}}}}`,
+	"factory":        `{"nodes": {"n1": {"bmc_user": "ADMIN", "bmc_password": "label"}}}`,
+	"console":        `{"bmcsetups": {"base": {"console_command": "console {system}", "console_port": 2200}}}`,
+	"blades":         `{"nodes": {"n1": {"bmc_system": "1"}, "n2": {"bmc_system": "2"}}}`,
+	"same-system":    `{"nodes": {"n2": {"bmc_system": "1"}}}`,
+	"no-system":      `{"nodes": {"n1": {"bmc_system": ""}}}`,
+	"guest":          `{"nodes": {"n2": {"bmc_of": "n1"}}}`,
+	"own-bmc":        `{"nodes": {"n2": {"bmc_of": null}}}`,
+	"chain":          `{"nodes": {"n3": {"group": "compute", "bmc_system": "3", "bmc_of": "n2"}}}`,
+	"third":          `{"nodes": {"n3": {"group": "compute", "bmc_system": "3", "bmc_mac": "52:54:00:00:01:01"}}}`,
+	"bmc-address":    `{"nodes": {"n1": {"interfaces": {"BMC": {"4": "10.31.0.9"}}}}}`,
+	"same-address":   `{"nodes": {"n2": {"interfaces": {"BMC": {"4": "10.31.0.9"}}}}}`,
+	"guest-address":  `{"nodes": {"n2": {"bmc_of": "n1", "interfaces": {"BMC": {"4": "10.31.0.7"}}}}}`,
+	"new-address":    `{"nodes": {"n1": {"interfaces": {"BMC": {"4": "10.31.0.8"}}}, "n2": {"interfaces": {"BMC": {"4": "10.31.0.8"}}}}}`,
+	"bmc-mac":        `{"nodes": {"n1": {"bmc_mac": "52:54:00:00:01:01"}}}`,
+	"same-bmc-mac":   `{"nodes": {"n2": {"bmc_mac": "52:54:00:00:01:01"}}}`,
+	"guest-bmc-mac":  `{"nodes": {"n2": {"bmc_mac": "52:54:00:00:01:02"}}}`,
+	"boot-address":   `{"nodes": {"n1": {"interfaces": {"BOOTIF": {"4": "10.30.0.9"}}}, "n2": {"interfaces": {"BMC": {"4": "10.30.0.9"}}}}}`,
+	"chassis":        chassis(1, 63),
+	"full-chassis":   chassis(64, 64),
+	"no-key":         `{"accounts": {"ann": {"ssh_keys+": null}}}`,
+	"dates":          `{"accounts": {"ann": {"expires": "2030-01-31", "aging": "20000:0:90:7:"}}}`,
+	"add-key":        `{"accounts": {"ann": {"ssh_keys+": "` + firstKey + ` first"}}}`,
+	"add-keys":       `{"accounts": {"ann": {"ssh_keys+": "` + secondKey + `\n` + firstKey + ` again"}}}`,
+	"remove-key":     `{"accounts": {"ann": {"ssh_keys-": "` + firstKey + `"}}}`,
+	"kernopts":       `{"osimages": {"compute": {"kernopts": "a=1 b"}}, "groups": {"compute": {"kernopts": "a=1 b"}}, "nodes": {"n1": {"kernopts": "a=1 b"}}}`,
+	"more-kernopts":  `{"osimages": {"compute": {"kernopts+": "a=2 b c=\"x y\""}}, "groups": {"compute": {"kernopts+": "a=2 b"}}, "nodes": {"n1": {"kernopts+": "b a=1"}}}`,
+	"fewer-kernopts": `{"osimages": {"compute": {"kernopts-": "c=\"x y\""}}, "groups": {"compute": {"kernopts-": "a"}}, "nodes": {"n1": {"kernopts-": "b"}}}`,
+	"fixed":          `{"nodes": {"n1": {"group": "compute", "mac": "52:54:00:00:00:01", "interfaces": {"BOOTIF": {"4": "10.30.77.7"}}}}}`,
+	"range":          `{"networks": {"cluster": {"dhcp_range": "10.30.77.7-10.30.77.8"}}}`,
+	"no-range":       `{"networks": {"cluster": {"dhcp_range": "10.30.8.1-10.30.8.9"}}}`,
+	"accounts": `{"accounts": {"ann": {"uid": 1000, "group": "staff"}, "staff": {"gid": 2000, "members": ["ann", "bob", "root"]}, "root": {}},
+		"files": {"/a": {"owner": "ann:staff"}, "/b": {"owner": "root:ann"}, "/c": {}}}`,
+}
+
+// chassis returns a document with further nodes for the BMC of n1.
+func chassis(first, last int) string {
+	var nodes []string
+	for i := first; i <= last; i++ {
+		nodes = append(nodes, fmt.Sprintf(`"b%d": {"group": "compute", "bmc_system": "b%[1]d", "bmc_of": "n1"}`, i))
+	}
+	return `{"nodes": {` + strings.Join(nodes, ", ") + `}}`
+}
+
+const (
+	firstKey  = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g"
+	secondKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAICAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g"
+)
+
+// objectCommands returns the commands for the words of objectStories.
+func (a *storyActor) objectCommands(version string) map[string]inventory.Command {
+	inv := a.site.View()
+	n, ok := inv.Node("n1")
+	if !ok {
+		n = &inventory.Node{ID: 999}
+	}
+	revision := 0
+	if ok {
+		revision = inv.BMCChanges(n).Revision
+	}
+	hardware := filled[inventory.HardwareRecord]()
+	hardware.Node = n.ID
+	hardware.Since = a.now
+	status := filled[inventory.NodeStatus]()
+	status.Name = "n2" // the ID has priority
+	status.Node = n.ID
+	status.Time = a.now
+	oldAnswer := inventory.Status{Up: true, UpSince: a.now.Add(-time.Minute), Time: a.now, Head: "h1"}
+	return map[string]inventory.Command{
+		"delete-blades": kit.Delete("node", "n1", "n2"),
+		"bmc-step":      bmcStep(n.ID, revision+1, "first"),
+		"next-step":     bmcStep(n.ID, revision+1, "second"),
+		"stale-step":    bmcStep(n.ID, revision, "stale"),
+		"login":         bmcLogin(revision, "other"),
+		"next-login":    bmcLogin(revision, "second"),
+		"stale-login":   bmcLogin(revision-1, "stale"),
+		"redfish":       redfishContact(n.ID, "a"),
+		"other-keys":    redfishContact(n.ID, "b"),
+		"accept": inventory.AcceptCertificates{
+			Certificates: map[string]string{"n1": strings.Repeat("c", 64)},
+			HostKeys:     map[string]string{"n1": "SHA256:" + strings.Repeat("c", 43)},
+		},
+		"accept-key":    inventory.AcceptCertificates{HostKeys: map[string]string{"n1": "SHA256:" + strings.Repeat("d", 43)}},
+		"rename-user":   inventory.Rename{Object: "account", Name: "ann", NewName: "zoe"},
+		"rename-group":  inventory.Rename{Object: "account", Name: "staff", NewName: "team"},
+		"rename-root":   inventory.Rename{Object: "account", Name: "root", NewName: "admin"},
+		"lease":         inventory.LeaseAddress{Network: "cluster", MAC: "52:54:00:00:00:01", TTL: time.Minute},
+		"tick":          inventory.Advance{Elapsed: time.Minute},
+		"applied":       inventory.Advance{Applied: inv.Index},
+		"rollout":       rollout(version, inv.Proof(version).Revision, n.ID, inv.Attempt(n.ID).Revision),
+		"stale-rollout": rollout(version, 99, n.ID, inv.Attempt(n.ID).Revision),
+		"stale-attempt": rollout(version, inv.Proof(version).Revision, n.ID, 99),
+		"end-rollout":   inventory.RecordRollout{Proofs: []inventory.Proof{{Version: version, Revision: inv.Proof(version).Revision}}},
+		"test":          imageTest(inv, "compute", version),
+		"test-spare":    imageTest(inv, "spare", version),
+		"follow":        a.packAfter(version),
+		"full-pack":     a.fullPack(),
+		"hardware":      inventory.RecordStatus{Hardware: []inventory.HardwareRecord{hardware}},
+		"old-up":        inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: oldAnswer}}},
+		"full-status":   inventory.RecordStatus{Statuses: []inventory.NodeStatus{status}},
+	}
+}
+
+func bmcStep(node inventory.ID, revision int, nextPassword string) inventory.Command {
+	c := filled[inventory.RecordBMCSetup]()
+	c.Node = node
+	c.Changes.Revision = revision
+	c.Changes.Next.Password = nextPassword
+	return c
+}
+
+func bmcLogin(revision int, password string) inventory.Command {
+	login := inventory.BMCLogin{User: filledText, Password: password}
+	return inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{"n1": login}, Revisions: map[string]int{"n1": revision}}
+}
+
+func redfishContact(node inventory.ID, fingerprint string) inventory.Command {
+	s := filled[inventory.RedfishState]()
+	s.Node = node
+	s.Certificate = fingerprint
+	s.SSH.Pinned = fingerprint
+	s.SSH.Presented = fingerprint
+	return inventory.RecordRedfish{States: []inventory.RedfishState{s}}
+}
+
+func rollout(version string, proofRevision uint64, node inventory.ID, attemptRevision uint64) inventory.Command {
+	c := filled[inventory.RecordRollout]()
+	c.Proofs[0].Version = version
+	c.Proofs[0].Revision = proofRevision
+	c.Attempts[0].Node = node
+	c.Attempts[0].Revision = attemptRevision
+	return c
+}
+
+func imageTest(inv *inventory.Inventory, image, version string) inventory.Command {
+	c := filled[inventory.RecordTests]()
+	c.Results[0].Version = version
+	if o, ok := inv.OSImage(image); ok {
+		c.Image = o.ID
+	}
+	return c
+}
+
+// packAfter returns a pack that has begun when the version was the newest one. The pack has the same ID each time.
+func (a *storyActor) packAfter(version string) inventory.Command {
+	c := generator{}.publish("00000000000000f0", "compute", a.now).(inventory.PublishVersion)
+	c.Follows = new("unknown")
+	if v, ok := a.site.View().Version(version); ok {
+		c.Follows = new(v.Mark())
+	}
+	return c
+}
+
+// fullPack returns a pack with a value in each field of the version.
+func (a *storyActor) fullPack() inventory.Command {
+	v := filled[inventory.ImageVersion]()
+	v.ID = "00000000000000ff"
+	v.Created = a.now
+	return inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: v}
+}
+
+// filledText has the length of a checksum.
+var filledText = strings.Repeat("f", 64)
+
+// filled returns a value in which no field is zero. Each list and each map has one element.
+func filled[T any]() T {
+	var v T
+	fill(reflect.ValueOf(&v).Elem())
+	return v
+}
+
+func fill(v reflect.Value) {
+	switch special := v.Addr().Interface().(type) {
+	case *time.Time:
+		*special = epoch
+		return
+	case *inventory.MAC:
+		*special = "52:54:00:00:00:01"
+		return
+	case *json.RawMessage:
+		*special = json.RawMessage("{}")
+		return
+	}
+	switch v.Kind() {
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if v.Type().Field(i).IsExported() {
+				fill(v.Field(i))
+			}
+		}
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem())
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fill(v.Index(0))
+	case reflect.Map:
+		key := reflect.New(v.Type().Key()).Elem()
+		element := reflect.New(v.Type().Elem()).Elem()
+		fill(key)
+		fill(element)
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(key, element)
+	case reflect.String:
+		v.SetString(filledText)
+	case reflect.Bool:
+		v.SetBool(true)
+	default:
+		v.Set(reflect.ValueOf(1).Convert(v.Type())) // a number
+	}
+}
+
+// objectLogs is storyLogs for objectStories. The states also contain the results of the commands, with the texts of refusals.
+func objectLogs(t *testing.T) (logs [][][]byte) {
+	tell := func(format int, story string) {
+		a := newStoryActor(t, format)
+		a.namesRequests = true
+		logs = append(logs, a.tell(story))
+	}
+	// The format before firstObjectFormat has the old side of each rule.
+	for format := firstObjectFormat - 1; format <= inventory.FormatVersion; format++ {
+		for _, story := range objectStories() {
+			tell(format, story)
+		}
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 10 {
+		tell(inventory.FormatVersion, "bmcs accounts "+mixture(random, objectStories()))
+	}
+	return logs
+}
