@@ -23,8 +23,10 @@ import (
 //	5: the fields with the tag since:"5"
 //	6: files and accounts; the fields with the tag since:"6"
 //	7: root=compressed, ImageVersion.CompressedRoot
-//	8: the fields with the tag since:"8"; root=disk
-//	9: the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
+//	8: release 0b8a2b7; the fields with the tag since:"8"; root=disk
+//	9: release 2.0.0; the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
+//
+// A released format never changes. The next change of a stored field, a command or a rule needs format 10.
 const FormatVersion = 9
 
 // The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
