@@ -41,7 +41,11 @@ func TestHeadKilled(t *testing.T) {
 // TestRacks counts the real packets on the uplinks, while the nodes arrive in a random order. Each second node runs an earlier release.
 func TestRacks(t *testing.T) {
 	labtest.RequireRoot(t)
-	for _, commit := range []string{"", "033978d", "0b8a2b7"} {
+	commits := []string{""}
+	for _, r := range release.All {
+		commits = append(commits, r.Commit)
+	}
+	for _, commit := range commits {
 		t.Run(cmp.Or(commit, "this release"), func(t *testing.T) {
 			methods["mixed"] = mixedWith(t, commit)
 			defer delete(methods, "mixed")

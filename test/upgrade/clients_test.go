@@ -46,9 +46,11 @@ const nextValues = `{"luna": 1, "cluster": {"next_tag": "a"}, "networks": {"clus
 func TestOlderClients(t *testing.T) {
 	current, err := site.Bin()
 	must(t, err)
-	next := buildNext(t, current)
+	buildAll(t)
+	t.Parallel()
 	test := func(t *testing.T, bin string, format int) {
-		ctx, h := headWithExport(t, release.All[len(release.All)-1], next)
+		t.Parallel()
+		ctx, h := headWithExport(t, release.Newest(), nextPrograms(t))
 		luna(ctx, t, h, "group", "clone", "compute", "--to", "another")
 		_, err := socket(h).Apply(ctx, json.RawMessage(nextValues), inventory.ModeApply)
 		must(t, err)
@@ -62,7 +64,7 @@ func TestOlderClients(t *testing.T) {
 func TestOlderHeads(t *testing.T) {
 	current, err := site.Bin()
 	must(t, err)
-	release.Each(t, func(t *testing.T, r release.Release) {
+	release.InParallel(t, release.All, func(t *testing.T, r release.Release) {
 		ctx, h := headWithExport(t, r, release.Programs(t, r.Commit))
 		newUser(t, h, current, r.Format).work(ctx)
 	})
@@ -74,12 +76,15 @@ func headWithExport(t *testing.T, r release.Release, bin string) (context.Contex
 	h.Bin = bin
 	must(t, h.Start(ctx))
 	dir := t.TempDir()
-	release.Run(t, dir, "sh", "-c", "mkdir -p tree/boot tree/lib/modules/6.1.0 && echo kernel >tree/boot/vmlinuz-6.1.0 && touch tree/lib/modules/6.1.0/modules.dep")
+	smallTree(t, filepath.Join(dir, "tree"))
 	luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", dir)
 	export := strings.ReplaceAll(readFile(t, samplesOf(t, r), "export.yaml"), "/tmp/luna-release-sample", dir)
 	export = strings.ReplaceAll(export, "Ethernet1/1", "1/1") // the next release refuses a long port
 	_, err := h.LunaIn(ctx, export, "apply", "-f", "-")
 	must(t, err)
+	if r.Format >= 9 {
+		luna(ctx, t, h, "group", "set", "blades", "version=") // an export has no versions, and a clone needs the pinned one
+	}
 	return ctx, h
 }
 

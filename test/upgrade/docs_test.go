@@ -13,13 +13,17 @@ import (
 )
 
 // TestDocumentedSteps upgrades three heads of each release to this source, with the commands of docs/upgrade.md.
-func TestDocumentedSteps(t *testing.T) { release.Each(t, testDocumentedSteps) }
+// Unlike in the rolling upgrade, the heads are drained, and the target can have the same format as the release.
+func TestDocumentedSteps(t *testing.T) {
+	buildAll(t)
+	release.InParallel(t, release.All, testDocumentedSteps)
+}
 
 func testDocumentedSteps(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 10*time.Minute)
 	bin, err := site.Bin()
 	must(t, err)
-	s, err := site.New(ctx, labtest.New(t, "steps"), release.Programs(t, r.Commit), 3)
+	s, err := site.New(ctx, newLab(t), release.Programs(t, r.Commit), 3)
 	must(t, err)
 	must(t, s.Mesh(ctx))
 	must(t, s.Settle(ctx))
@@ -35,5 +39,5 @@ func testDocumentedSteps(t *testing.T, r release.Release) {
 			}
 		}
 	}
-	must(t, site.Until(ctx, time.Minute, "the format is raised", func() error { return wantFormat(ctx, s.Heads[0], inventory.FormatVersion) }))
+	must(t, site.Until(ctx, time.Minute, "the cluster has the format of this source", func() error { return wantFormat(ctx, s.Heads[0], inventory.FormatVersion) }))
 }

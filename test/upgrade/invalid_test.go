@@ -26,9 +26,10 @@ var invalidNow = [][2]string{
 // TestValuesThatAreInvalidNow makes a data directory, a backup and an export with release 033978d. Each of them must
 // load, list its faults, and accept other changes.
 func TestValuesThatAreInvalidNow(t *testing.T) {
+	t.Parallel()
 	ctx, h := sampleHead(t)
-	tree, files := t.TempDir(), t.TempDir()
-	release.Run(t, tree, "sh", "-c", "mkdir -p boot lib/modules/6.1.0 && echo kernel >boot/vmlinuz-6.1.0 && touch lib/modules/6.1.0/modules.dep")
+	tree := smallTree(t, t.TempDir())
+	files := t.TempDir()
 	initialize := func() {
 		luna(ctx, t, h, "cluster", "init", "--frontend_address", h.Addr.String(), "--path", t.TempDir())
 	}

@@ -7,20 +7,65 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
+	"github.com/clustervision/luna/test/lab/labtest"
+	"github.com/clustervision/luna/test/site"
 )
 
 // newFormat is the format of the next release.
 const newFormat = inventory.FormatVersion + 1
 
-// buildNext builds the next release, and returns the directory with its programs. The next release is this source with
-// the next format and with typical changes: new fields, a new choice, a stricter rule, another default and a new command.
-func buildNext(t *testing.T, current string) string {
+// next has the programs of the next release, which all tests share.
+var next struct {
+	dir   string
+	mu    sync.Mutex
+	built bool
+}
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "luna-next")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	next.dir = dir
+	m.Run()
+}
+
+// nextPrograms returns the directory with the programs of the next release. The first call builds them.
+func nextPrograms(t *testing.T) string {
 	t.Helper()
-	root, dir, files := release.Root(t), t.TempDir(), map[string]string{}
+	next.mu.Lock()
+	defer next.mu.Unlock()
+	if !next.built {
+		buildNext(t, next.dir)
+		next.built = true
+	}
+	return next.dir
+}
+
+// buildAll builds the programs of all releases and of the next release. A test calls it before it becomes parallel, so that
+// the compiler does not run beside the heads of another test.
+func buildAll(t *testing.T) {
+	t.Helper()
+	labtest.RequireRoot(t)
+	nextPrograms(t)
+	for _, r := range release.All {
+		release.Programs(t, r.Commit)
+	}
+}
+
+// buildNext builds the next release into a directory. The next release is this source with the next format and with
+// typical changes: new fields, a new choice, a stricter rule, another default and a new command.
+func buildNext(t *testing.T, dir string) {
+	t.Helper()
+	current, err := site.Bin()
+	must(t, err)
+	root, files := release.Root(t), map[string]string{}
 	field := func(name, key string) string {
 		return fmt.Sprintf("$0\n%s *string `json:%q since:\"%d\" doc:\"new field\"`", name, key, newFormat)
 	}
@@ -51,7 +96,6 @@ func buildNext(t *testing.T, current string) string {
 	}
 	release.Run(t, root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir, "./cmd/luna")
 	must(t, os.Symlink(filepath.Join(current, "luna-install"), filepath.Join(dir, "luna-install")))
-	return dir
 }
 
 // overlay returns the argument of "go build -overlay" that replaces or adds files below root.

@@ -2,12 +2,17 @@ package upgrade
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
@@ -21,7 +26,7 @@ func sampleHead(t *testing.T) (ctx context.Context, h *site.Head) {
 	ctx = labtest.Context(t, 5*time.Minute)
 	bin, err := site.Bin()
 	must(t, err)
-	m := &mesh{Site: &site.Site{Lab: labtest.New(t, "sample"), Bin: bin}}
+	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: bin}}
 	h = m.add(ctx, t)
 	must(t, os.MkdirAll(h.Dir(), 0o700))
 	return ctx, h
@@ -35,7 +40,7 @@ func samplesOf(t *testing.T, r release.Release) string {
 // checkSample verifies that a head has the inventory, the change log and the packed image of the samples.
 func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string) {
 	t.Helper()
-	must(t, site.Until(ctx, time.Minute, "the format is raised", func() error { return wantFormat(ctx, h, inventory.FormatVersion) }))
+	must(t, site.Until(ctx, time.Minute, "the cluster has the format of this source", func() error { return wantFormat(ctx, h, inventory.FormatVersion) }))
 	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
 	luna(ctx, t, h, "osimage", "sync", "compute")
 	backup, err := socket(h).Backup(ctx)
@@ -69,6 +74,9 @@ func outputFields(ctx context.Context, t *testing.T, h *site.Head, r release.Rel
 	if r.Format >= 8 {
 		commands = append(commands, "account list", "account show carol", "file list", "group show storage", "node show s1", "node show n3")
 	}
+	if r.Format >= 9 {
+		commands = append(commands, "node show b2", "node show s2", "bmcsetup show blades", "account show dave", "group show blades")
+	}
 	for _, command := range commands {
 		var v any
 		must(t, site.Until(ctx, time.Minute, command, func() error { return h.JSON(ctx, &v, strings.Fields(command)...) }))
@@ -79,7 +87,9 @@ func outputFields(ctx context.Context, t *testing.T, h *site.Head, r release.Rel
 
 // TestSampleDataDirectory starts a head on the data directory of each release. The output of commands must have
 // every field that the release prints for the same data.
-func TestSampleDataDirectory(t *testing.T) { release.Each(t, testSampleDataDirectory) }
+func TestSampleDataDirectory(t *testing.T) {
+	release.InParallel(t, release.All, testSampleDataDirectory)
+}
 
 func testSampleDataDirectory(t *testing.T, r release.Release) {
 	ctx, h := sampleHead(t)
@@ -97,7 +107,7 @@ func testSampleDataDirectory(t *testing.T, r release.Release) {
 
 // TestSampleTree verifies that a head recognizes the tree of a version also if a release has split the artifact
 // into other frames.
-func TestSampleTree(t *testing.T) { release.Each(t, testSampleTree) }
+func TestSampleTree(t *testing.T) { release.InParallel(t, release.All, testSampleTree) }
 
 func testSampleTree(t *testing.T, r release.Release) {
 	ctx, h := sampleHead(t)
@@ -115,7 +125,7 @@ func testSampleTree(t *testing.T, r release.Release) {
 	}
 }
 
-func TestSampleBackup(t *testing.T) { release.Each(t, testSampleBackup) }
+func TestSampleBackup(t *testing.T) { release.InParallel(t, release.All, testSampleBackup) }
 
 func testSampleBackup(t *testing.T, r release.Release) {
 	ctx, h := sampleHead(t)
@@ -126,7 +136,7 @@ func testSampleBackup(t *testing.T, r release.Release) {
 	checkSample(ctx, t, h, samples)
 }
 
-func TestSampleExport(t *testing.T) { release.Each(t, testSampleExport) }
+func TestSampleExport(t *testing.T) { release.InParallel(t, release.All, testSampleExport) }
 
 func testSampleExport(t *testing.T, r release.Release) {
 	ctx, h := sampleHead(t)
@@ -136,4 +146,51 @@ func testSampleExport(t *testing.T, r release.Release) {
 	luna(ctx, t, h, "apply", "-f", filepath.Join(samples, "export.yaml"))
 	lines := func(text string) []string { return strings.Split(strings.TrimSpace(text), "\n") }
 	checkKept(t, lines(readFile(t, samples, "export.yaml")), lines(luna(ctx, t, h, "export", "--secrets")))
+}
+
+// firstCompleteFormat is the format of the first release whose samples have all settings.
+const firstCompleteFormat = 9
+
+// TestSamplesHaveAllSettings verifies that each setting of a release has a value in its samples. Otherwise the other tests
+// could not notice the loss of the setting.
+func TestSamplesHaveAllSettings(t *testing.T) {
+	for _, r := range release.All {
+		if r.Format < firstCompleteFormat {
+			continue
+		}
+		for object, samples := range exportedObjects(t, r) {
+			for _, f := range inventory.FieldsOf(object) {
+				hasValue := slices.ContainsFunc(samples, func(sample any) bool { return isSet(sample.(map[string]any)[f.Name]) })
+				if f.Since <= r.Format && !hasValue {
+					t.Errorf("no %s in the export of %s has a value for %s", object, r.Commit, f.Name)
+				}
+			}
+		}
+	}
+}
+
+// exportedObjects returns the objects in the sample export of a release, by their type.
+func exportedObjects(t *testing.T, r release.Release) map[string][]any {
+	var export map[string]any
+	must(t, yaml.Unmarshal([]byte(readFile(t, samplesOf(t, r), "export.yaml")), &export))
+	values := func(section any) []any {
+		byName, _ := section.(map[string]any)
+		return slices.Collect(maps.Values(byName))
+	}
+	objects := map[string][]any{"cluster": {export["cluster"]}}
+	for _, s := range inventory.Sections {
+		section := inventory.SectionOf(s.Object)
+		if _, known := export[section]; known {
+			objects[s.Object] = values(export[section])
+		}
+	}
+	for _, group := range objects["group"] {
+		objects["interface"] = append(objects["interface"], values(group.(map[string]any)["interfaces"])...)
+	}
+	return objects
+}
+
+// isSet reports whether a value of a YAML document is neither zero nor empty.
+func isSet(value any) bool {
+	return !slices.Contains([]string{"<nil>", "", "false", "0", "[]", "map[]"}, fmt.Sprint(value))
 }

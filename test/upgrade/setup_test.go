@@ -9,11 +9,13 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -34,6 +36,14 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// labs counts the labs, because parallel tests need labs with different names.
+var labs atomic.Int32
+
+func newLab(t *testing.T) *lab.Lab {
+	t.Helper()
+	return labtest.New(t, fmt.Sprint("upgrade", labs.Add(1)))
+}
+
 // mesh is a cluster of three heads. At the beginning, every head runs the old release.
 type mesh struct {
 	*site.Site
@@ -49,13 +59,12 @@ type mesh struct {
 
 // newMesh returns a cluster with objects of several types. Two machines send DHCP requests until
 // the test ends: node001 and an unknown machine.
-func newMesh(ctx context.Context, t *testing.T, name string, from release.Release) *mesh {
+func newMesh(ctx context.Context, t *testing.T, from release.Release) *mesh {
 	t.Helper()
 	labtest.RequireRoot(t)
-	current, err := site.Bin()
-	must(t, err)
-	old, bin, tree := release.Programs(t, from.Commit), buildNext(t, current), labtest.Tree(t)
-	m := &mesh{Site: &site.Site{Lab: labtest.New(t, name), Bin: bin}, from: from, old: old, random: rand.New(rand.NewPCG(1, 2))}
+	old := release.Programs(t, from.Commit)
+	bin := nextPrograms(t)
+	m := &mesh{Site: &site.Site{Lab: newLab(t), Bin: bin}, from: from, old: old, random: rand.New(rand.NewPCG(1, 2))}
 	t.Cleanup(func() { must(t, m.NeverDiverged()) })
 	for range 3 {
 		h := m.add(ctx, t)
@@ -64,10 +73,10 @@ func newMesh(ctx context.Context, t *testing.T, name string, from release.Releas
 	}
 	must(t, m.Mesh(ctx))
 	must(t, m.Settle(ctx))
-	_, err = m.ServeDHCP(ctx)
+	_, err := m.ServeDHCP(ctx)
 	must(t, err)
 	for i, args := range []string{
-		"osimage add -n compute -o console=ttyS0 -p " + tree,
+		"osimage add -n compute -o console=ttyS0 -p " + smallTree(t, t.TempDir()),
 		"bmcsetup add -n ipmi",
 		"group add -n compute -o compute -N cluster -b ipmi",
 		"group add -n spare -o compute -N cluster",
@@ -87,6 +96,18 @@ func newMesh(ctx context.Context, t *testing.T, name string, from release.Releas
 		c.requestLeases(t)
 	}
 	return m
+}
+
+// smallTree writes a tree into a directory, and returns the directory. A pack with --copy_boot accepts the tree, but no machine
+// can boot it.
+func smallTree(t *testing.T, dir string) string {
+	t.Helper()
+	for _, name := range []string{"boot/vmlinuz-6.1.0", "boot/initrd.img-6.1.0", "lib/modules/6.1.0/modules.dep"} {
+		file := filepath.Join(dir, name)
+		must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		must(t, os.WriteFile(file, []byte(name+"\n"), 0o644))
+	}
+	return dir
 }
 
 // add creates a head without starting the agent.
@@ -213,6 +234,9 @@ func (m *mesh) waitForSameInventory(ctx context.Context, t *testing.T) string {
 
 // difference returns an error with the first line of difference between two texts, or nil.
 func difference(a, b string) error {
+	if a == b {
+		return nil
+	}
 	x, y := strings.Split(a, "\n"), strings.Split(b, "\n")
 	for i := range max(len(x), len(y)) {
 		if i >= len(x) || i >= len(y) || x[i] != y[i] {
@@ -275,6 +299,9 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 		if m.from.Format >= 8 {
 			m.writeFormat8(ctx, t, h)
 		}
+		if m.from.Format >= 9 {
+			m.writeFormat9(ctx, t, h)
+		}
 		for _, args := range []string{
 			"node add -g compute -n " + name,
 			"node change " + name + " --mac " + fmt.Sprintf("02:00:00:00:00:%02x", m.nodes) + " --switch switch01 --tag " + h.Name,
@@ -316,6 +343,19 @@ func (m *mesh) writeFormat8(ctx context.Context, t *testing.T, h *site.Head) {
 	must(t, err)
 	_, err = socket(h).Undo(ctx, deleted.Entry)
 	must(t, err)
+}
+
+// writeFormat9 makes changes that release 0b8a2b7 does not have.
+func (m *mesh) writeFormat9(ctx context.Context, t *testing.T, h *site.Head) {
+	t.Helper()
+	name := fmt.Sprint("blade", m.nodes)
+	document := fmt.Appendf(nil, `{"luna": 1, "bmcsetups": {"ipmi": {"console_command": "console %[1]s", "console_port": 2200}},
+		"nodes": {"%[1]sa": {"group": "compute", "bmc_system": "1", "bmc_user": "ADMIN", "bmc_password": "factory"},
+			"%[1]sb": {"group": "compute", "bmc_system": "2", "bmc_of": "%[1]sa"}},
+		"accounts": {"%[1]s": {"uid": 40%[2]d, "expires": "2099-01-31"}, "of%[1]s": {"gid": 50%[2]d, "members": ["%[1]s"]}}}`, name, m.nodes)
+	_, err := socket(h).Apply(ctx, document, inventory.ModeApply)
+	must(t, err)
+	luna(ctx, t, h, "account", "rename", name, "renamed"+name)
 }
 
 // leader returns the current leader, according to the head asked.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -32,15 +33,13 @@ const (
 // TestSnapshotBetweenReleases verifies that heads of both releases can read the snapshot of a
 // leader of the opposite release. A leader sends a snapshot to a head after a long absence.
 func TestSnapshotBetweenReleases(t *testing.T) {
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("takes ten minutes for each release because heads write snapshots every two to four minutes; run make soak")
-	}
+	soak.Only(t, "takes ten minutes for each release, because heads write snapshots every two to four minutes")
 	release.Each(t, testSnapshotBetweenReleases)
 }
 
 func testSnapshotBetweenReleases(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 40*time.Minute)
-	m := newMesh(ctx, t, "snapshots", r)
+	m := newMesh(ctx, t, r)
 	h1, h2, h3 := m.Heads[0], m.Heads[1], m.Heads[2]
 
 	must(t, h1.Agent.Stop(syscall.SIGTERM, 20*time.Second))

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path"
@@ -19,18 +20,26 @@ import (
 func TestNothingDisappears(t *testing.T) {
 	for name, surface := range map[string]struct {
 		list    func(t *testing.T, source string) []string
+		tool    []string // prints the version of the tool that list uses, or the tool itself
 		example string
 	}{
-		"commands, flags and keys of agent.yaml": {commands, "luna agent --data-dir, needs a value: true"},
-		"routes and their fields":                {routes, "./v1/nodes.get.responses.200.content.application/json.schema.items.properties.localboot.type=boolean"},
-		"output fields of the CLI":               {outputTags, `json:"behind`},
-		"Ansible options":                        {ansibleOptions, "module.clustervision.luna.luna_node.doc.options.localboot"},
-		"metrics and alerts":                     {metrics, "luna_raft_term"},
+		"commands, flags and keys of agent.yaml": {commands, []string{"cat", "testdata/commands.go"}, "luna agent --data-dir, needs a value: true"},
+		"routes and their fields":                {routes, []string{"go", "list", "-m", "go.yaml.in/yaml/v3"}, "./v1/nodes.get.responses.200.content.application/json.schema.items.properties.localboot.type=boolean"},
+		"output fields of the CLI":               {outputTags, []string{"grep", "--version"}, `json:"behind`},
+		"Ansible options":                        {ansibleOptions, []string{"env", "LC_ALL=C.UTF-8", "ansible-doc", "--version"}, "module.clustervision.luna.luna_node.doc.options.localboot"},
+		"metrics and alerts":                     {metrics, []string{"go", "version"}, "luna_raft_term"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			is := surface.list(t, release.Root(t))
+			key := cacheKey(t, surface.tool...)
 			release.Each(t, func(t *testing.T, r release.Release) {
-				was := surface.list(t, release.Source(t, r.Commit))
+				file := release.Result(t, r.Commit, key, func(file string) {
+					names, err := json.Marshal(surface.list(t, release.Source(t, r.Commit)))
+					must(t, err)
+					must(t, os.WriteFile(file, names, 0o644))
+				})
+				var was []string
+				must(t, json.Unmarshal([]byte(readFile(t, file)), &was))
 				if !slices.Contains(was, surface.example) {
 					t.Fatalf("the %d names of the release lack %q", len(was), surface.example)
 				}
@@ -40,23 +49,34 @@ func TestNothingDisappears(t *testing.T) {
 	}
 }
 
+// cacheKey returns the key for the results of a test about releases. The key changes with this file, and with the output of a
+// command that identifies the tool.
+func cacheKey(t *testing.T, tool ...string) string {
+	t.Helper()
+	return t.Name() + readFile(t, "surface_test.go") + release.Run(t, ".", tool...)
+}
+
 // growing matches the constants that describe the present release. boot.TestEachFieldOfThePlanHasAFeature checks that the list of
 // features only grows.
 var growing = regexp.MustCompile(`/(inventory\.FormatVersion|boot\.InstallerMark|installer\.Features): value changed`)
 
 // TestExportedNames compares the exported Go names with each release.
-func TestExportedNames(t *testing.T) { release.Each(t, testExportedNames) }
-
-func testExportedNames(t *testing.T, r release.Release) {
+func TestExportedNames(t *testing.T) {
 	const module = "github.com/clustervision/luna"
 	apidiff := release.Run(t, ".", "go", "tool", "-n", "apidiff")
-	was := filepath.Join(t.TempDir(), "was")
-	release.Run(t, withMovedPackages(t, r), apidiff, "-m", "-w", was, module)
-	for change := range strings.Lines(release.Run(t, release.Root(t), apidiff, "-m", "-incompatible", was, module)) {
-		if !growing.MatchString(change) {
-			t.Error(strings.TrimSpace(change))
+	key := cacheKey(t, "go", "version", "-m", apidiff) // the versions of Go and of all modules in the tool
+	is := filepath.Join(t.TempDir(), "is")
+	release.Run(t, release.Root(t), apidiff, "-m", "-w", is, module)
+	release.Each(t, func(t *testing.T, r release.Release) {
+		was := release.Result(t, r.Commit, key, func(file string) {
+			release.Run(t, withMovedPackages(t, r), apidiff, "-m", "-w", file, module)
+		})
+		for change := range strings.Lines(release.Run(t, ".", apidiff, "-m", "-incompatible", was, is)) {
+			if !growing.MatchString(change) {
+				t.Error(strings.TrimSpace(change))
+			}
 		}
-	}
+	})
 }
 
 // movedPackages has the present paths of internal packages whose types appear in exported names.

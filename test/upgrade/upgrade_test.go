@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -22,12 +22,18 @@ import (
 // without an interruption of service. Until the last head is upgraded, the log keeps the old
 // format, heads of both releases can lead, and commands of the new format are refused. After the
 // last upgrade, the cluster switches to the new format automatically, and heads of the old release
-// are rejected.
-func TestRollingUpgrade(t *testing.T) { release.Each(t, testRollingUpgrade) }
+// are rejected. The old release is the newest one.
+func TestRollingUpgrade(t *testing.T) { testRollingUpgrade(t, release.Newest()) }
+
+// TestUpgradeOfOlderReleases is TestRollingUpgrade for the other releases. Their slow steps run only in the soak.
+func TestUpgradeOfOlderReleases(t *testing.T) {
+	buildAll(t)
+	release.InParallel(t, release.Older(), testRollingUpgrade)
+}
 
 func testRollingUpgrade(t *testing.T, r release.Release) {
 	ctx := labtest.Context(t, 25*time.Minute)
-	m := newMesh(ctx, t, "upgrade", r)
+	m := newMesh(ctx, t, r)
 	h1, h2, h3 := m.Heads[0], m.Heads[1], m.Heads[2]
 	step := func(what string, do func(t *testing.T)) {
 		t.Helper()
@@ -37,14 +43,21 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 		}
 		t.Logf("%s: %.1f s", what, time.Since(began).Seconds())
 	}
-	// To save time, only the oldest release gets the slow steps outside of make soak.
 	slowStep := func(what string, do func(t *testing.T)) {
 		t.Helper()
-		if r == release.All[0] || os.Getenv("LUNA_SOAK") != "" {
-			step(what, do)
-		}
+		step(what, func(t *testing.T) {
+			if r != release.Newest() {
+				soak.Only(t, "a slow step, which TestRollingUpgrade runs for the newest release")
+			}
+			do(t)
+		})
 	}
-	step("the old release packs an image", func(t *testing.T) { luna(ctx, t, h1, "osimage", "pack", "compute") })
+	step("the old release packs an image", func(t *testing.T) { luna(ctx, t, h1, "osimage", "pack", "compute", "--copy_boot") })
+	slowStep("the old release packs a bootable image", func(t *testing.T) {
+		luna(ctx, t, h1, "osimage", "add", "-n", "debian", "-o", "console=ttyS0", "-p", labtest.Tree(t))
+		luna(ctx, t, h1, "osimage", "pack", "debian")
+		luna(ctx, t, h1, "group", "set", "compute", "osimage=debian")
+	})
 	slowStep("the change log is full", func(t *testing.T) { m.fillLog(ctx, t) })
 	step("every head runs the old release", func(t *testing.T) {
 		m.waitForDHCP(ctx, t)
@@ -89,7 +102,7 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 		m.waitForDHCP(ctx, t)
 	})
 	slowStep("heads of the old release are rejected", func(t *testing.T) { m.checkDowngrade(ctx, t, h3) })
-	step("a machine boots the image of the old release", func(t *testing.T) {
+	slowStep("a machine boots the image of the old release", func(t *testing.T) {
 		mac := net.HardwareAddr{0x52, 0x54, 0, 0, 0, 2}
 		luna(ctx, t, h2, "node", "set", "node002", "setupbmc=no", "mac="+mac.String())
 		machine, err := m.Lab.Machine(ctx, lab.MachineConfig{Name: "node002", MAC: mac, Firmware: lab.BIOS})

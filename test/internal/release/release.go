@@ -3,6 +3,8 @@ package release
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,13 +19,31 @@ type Release struct {
 }
 
 // All has the releases whose clusters can be upgraded head by head, the oldest first.
-var All = []Release{{"033978d", 1}, {"0b8a2b7", 8}}
+var All = []Release{{"033978d", 1}, {"0b8a2b7", 8}, {"6c9c6288", 9}}
+
+// Newest returns the last release. Its format is that of the present source until a stored field changes.
+func Newest() Release { return All[len(All)-1] }
+
+// Older returns the releases before the newest one.
+func Older() []Release { return All[:len(All)-1] }
 
 // Each runs a subtest for each release.
 func Each(t *testing.T, test func(t *testing.T, r Release)) {
 	t.Helper()
 	for _, r := range All {
 		t.Run(r.Commit, func(t *testing.T) { test(t, r) })
+	}
+}
+
+// InParallel runs a parallel subtest for each of the releases, and makes t parallel too. It is for tests that mostly wait.
+func InParallel(t *testing.T, releases []Release, test func(t *testing.T, r Release)) {
+	t.Helper()
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.Commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
 	}
 }
 
@@ -52,6 +72,15 @@ func Programs(tb testing.TB, commit string) string {
 	return cached(tb, commit+"-bin", func(dir string) {
 		Run(tb, Source(tb, commit), "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+commit, "-o", dir, "./cmd/...")
 	})
+}
+
+// Result returns the path of a file with the result of an analysis of a commit. If the cache lacks the file, write creates it.
+// The key must contain everything else that the result depends on, such as the version of a tool.
+func Result(tb testing.TB, commit, key string, write func(file string)) string {
+	tb.Helper()
+	name := fmt.Sprintf("%s-%.8x", commit, sha256.Sum256([]byte(key)))
+	dir := cached(tb, name, func(dir string) { write(filepath.Join(dir, "result")) })
+	return filepath.Join(dir, "result")
 }
 
 // cached returns a directory in the cache of the user. If the directory is missing, fill writes the content.
