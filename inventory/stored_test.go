@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -36,6 +37,43 @@ func TestStoredFields(t *testing.T) {
 		if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")); diff != "" {
 			t.Errorf("format %d has changed. A new field needs the next FormatVersion and the tag since: see CONTRIBUTING.md\n%s", format, diff)
 		}
+	}
+}
+
+// TestNoFieldOfALaterFormat finds a tag since with a number that FormatVersion has not reached. No list would have the field.
+func TestNoFieldOfALaterFormat(t *testing.T) {
+	for name, table := range tables {
+		if format := max(tableSince[name], newestField(table)); format > FormatVersion {
+			t.Errorf("the table %s needs format %d: raise FormatVersion", name, format)
+		}
+	}
+	for verb, command := range verbs {
+		if format := max(since[verb], newestField(command)); format > FormatVersion {
+			t.Errorf("the command %s needs format %d: raise FormatVersion", verb, format)
+		}
+	}
+}
+
+// TestChoices is TestStoredFields for the choices of settings. A head of an earlier release does not know a new choice.
+func TestChoices(t *testing.T) {
+	want := map[string]string{ // in format 9
+		"group root":            "tmpfs compressed disk script",
+		"group secureboot":      "grub ipxe",
+		"switch snmp_auth_type": "md5 sha sha224 sha256 sha384 sha512",
+		"switch snmp_priv_type": "des aes aes192 aes256 aes192c aes256c",
+	}
+	const format = 9
+	got := map[string]string{}
+	for _, object := range append(slices.Collect(maps.Keys(specs)), "interface") {
+		for _, f := range FieldsOf(object) {
+			choices := slices.DeleteFunc(slices.Clone(f.Choices), func(choice string) bool { return f.choiceSince[choice] > format })
+			if f.Since <= format && len(choices) > 0 {
+				got[object+" "+f.Name] = strings.Join(choices, " ")
+			}
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the choices of format %d have changed. A new choice needs VALUE@FORMAT with the next FormatVersion\n%s", format, diff)
 	}
 }
 

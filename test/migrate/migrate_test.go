@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -37,9 +38,7 @@ type cluster struct {
 
 func newCluster(t *testing.T, name string) (context.Context, cluster) {
 	t.Helper()
-	if os.Getenv("LUNA_SOAK") == "" {
-		t.Skip("needs LUNA_SOAK: builds release " + commit)
-	}
+	soak.Only(t, "builds release "+commit)
 	labtest.RequireRoot(t)
 	bin, err := site.Bin()
 	must(t, err)
