@@ -43,10 +43,11 @@ func checkSample(ctx context.Context, t *testing.T, h *site.Head, samples string
 	must(t, site.Until(ctx, time.Minute, "the cluster has the format of this source", func() error { return wantFormat(ctx, h, inventory.FormatVersion) }))
 	luna(ctx, t, h, "diff", "--exit-code", "--prune", "-f", filepath.Join(samples, "export.yaml"))
 	luna(ctx, t, h, "osimage", "sync", "compute")
-	backup, err := socket(h).Backup(ctx)
+	now, err := snapshotOf(ctx, h)
 	must(t, err)
-	now := snapshotIn(t, backup)
-	kept := regexp.MustCompile(`"changes":.*"size":\d+|"(ca_key|identity_key|bmc_key|sha256)":"[^"]+"`).FindAllString(snapshotIn(t, []byte(readFile(t, samples, "backup"))), -1)
+	released, err := snapshotIn([]byte(readFile(t, samples, "backup")))
+	must(t, err)
+	kept := regexp.MustCompile(`"changes":.*"size":\d+|"(ca_key|identity_key|bmc_key|sha256)":"[^"]+"`).FindAllString(released, -1)
 	if len(kept) < 15 {
 		t.Fatalf("the sample has only %d changes, keys and artifacts", len(kept))
 	}

@@ -209,27 +209,12 @@ func socket(h *site.Head) *api.Client {
 // waitForSameInventory waits until every running head has the same inventory, and returns the inventory.
 func (m *mesh) waitForSameInventory(ctx context.Context, t *testing.T) string {
 	t.Helper()
-	var first string
-	must(t, site.Until(ctx, 20*time.Second, "every head has the same inventory", func() error {
-		first = ""
-		for _, h := range m.Heads {
-			if !h.Agent.Running() {
-				continue
-			}
-			all, err := m.everything(ctx, h)
-			if err != nil {
-				return err
-			}
-			if first == "" {
-				first = all
-			}
-			if err := difference(first, all); err != nil {
-				return fmt.Errorf("%s: %w", h.Name, err)
-			}
-		}
-		return nil
+	var all string
+	must(t, site.Until(ctx, 20*time.Second, "every head has the same inventory", func() (err error) {
+		all, err = m.sameOnAllHeads(ctx, m.everything)
+		return err
 	}))
-	return first
+	return all
 }
 
 // difference returns an error with the first line of difference between two texts, or nil.

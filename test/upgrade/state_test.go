@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/inventory"
@@ -17,34 +18,55 @@ import (
 )
 
 // snapshotIn returns the snapshot in a backup.
-func snapshotIn(t *testing.T, backup []byte) string {
-	t.Helper()
+func snapshotIn(backup []byte) (string, error) {
 	_, packed, _ := bytes.Cut(backup, []byte("\n"))
 	z, err := zstd.NewReader(nil)
-	must(t, err)
+	if err != nil {
+		return "", err
+	}
 	defer z.Close()
 	snapshot, err := z.DecodeAll(packed, nil)
-	must(t, err)
-	return string(snapshot)
+	return string(snapshot), err
+}
+
+// snapshotOf returns the snapshot of the present state of a head.
+func snapshotOf(ctx context.Context, h *site.Head) (string, error) {
+	backup, err := socket(h).Backup(ctx)
+	if err != nil {
+		return "", err
+	}
+	return snapshotIn(backup)
+}
+
+// sameOnAllHeads returns the text that each running head has, or an error if the texts differ. It asks the heads at the same
+// time, because the heads also make changes by themselves, and a change between two answers would cause another attempt.
+func (m *mesh) sameOnAllHeads(ctx context.Context, read func(context.Context, *site.Head) (string, error)) (string, error) {
+	heads := m.running()
+	texts := make([]string, len(heads))
+	var readers errgroup.Group
+	for i, h := range heads {
+		readers.Go(func() (err error) {
+			texts[i], err = read(ctx, h)
+			return err
+		})
+	}
+	if err := readers.Wait(); err != nil {
+		return "", err
+	}
+	for i, h := range heads {
+		if err := difference(texts[0], texts[i]); err != nil {
+			return "", fmt.Errorf("%s: %w", h.Name, err)
+		}
+	}
+	return texts[0], nil
 }
 
 // waitForSameState waits until the snapshots of all running heads have the same bytes.
 func (m *mesh) waitForSameState(ctx context.Context, t *testing.T) {
 	t.Helper()
 	must(t, site.Until(ctx, time.Minute, "every head has the same state", func() error {
-		first := ""
-		for _, h := range m.running() {
-			backup, err := socket(h).Backup(ctx)
-			if err != nil {
-				return err
-			}
-			if snapshot := snapshotIn(t, backup); first == "" {
-				first = snapshot
-			} else if err := difference(first, snapshot); err != nil {
-				return fmt.Errorf("%s: %w", h.Name, err)
-			}
-		}
-		return nil
+		_, err := m.sameOnAllHeads(ctx, snapshotOf)
+		return err
 	}))
 }
 
