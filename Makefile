@@ -13,12 +13,12 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages release generate check test test-suites race lint bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
+.PHONY: help deps build build-native install install-client install-head packages release generate check test race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-deps: ## install the missing packages for the tests and the lab with apt (root)
+deps: ## install the missing packages for all suites with apt (root)
 	@test/lab/deps.sh
 
 # A head also has the installer for the other architecture.
@@ -111,11 +111,9 @@ docs: ## build the manual as a searchable site that needs no server; installs Mk
 	@echo 'Open $(SITE)/index.html in a browser.'
 
 # The packages without the lab.
-UNIT = $(shell $(GO) list ./... | grep -v /test)
-# The packages that `make test` tests with the race detector.
-RACE = $(shell $(GO) list ./consensus/... ./fsm/... ./swarm/...)
-# These long tests of RACE use one goroutine, so the race detector would only make them slower.
-SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|RandomCommands|ReleasedLogs)$$'
+UNIT = $(shell $(GO) list ./... | grep -v /luna/test) $(shell $(GO) list ./test/internal/{release,results})
+# The tests of the lab that `make test` runs. The suites have all others.
+MAIN_JOB = '^Test(BootWhileAHeadFails|SecureBootOnRAID|RollingUpgrade)$$'
 # golangci-lint includes go vet.
 TEST = $(GO) test -vet=off -timeout 35m
 # The race detector needs cgo. The tags leave out C libraries that Luna does not use.
@@ -123,7 +121,7 @@ RACETEST = CGO_ENABLED=1 $(TEST) -race -tags nosqlite,disable_libutp
 # Prints the results of -json, and fails after an unexpected skip.
 RESULTS = $(GO) run ./test/internal/results
 
-check: lint ## lint, the unit tests and three agents in one process, without root, in less than three minutes
+check: lint ## lint, the unit tests and three agents in one process, without root
 	$(TEST) -p 6 $(filter-out %/luna/agent,$(UNIT)) # most tests wait more than they compute
 	$(TEST) ./agent -run 'TestAnyHeadMayDie$$'
 
@@ -131,25 +129,72 @@ check: lint ## lint, the unit tests and three agents in one process, without roo
 # Without the subshell, wait can return the status of only the last command of a pipeline.
 both = ($(1)) & $(2); status=$$?; wait $$! && exit $$status
 
-test: ## install the missing packages, then run the linters and all tests, with the lab (root)
+test: ## install the missing packages, run the unit tests, and boot and upgrade clusters in the lab (root)
 	@test/lab/deps.sh --build
-	@$(call both,$(MAKE) -s deps,$(MAKE) -s build)
-	@# The linters use the CPU time in which the tests wait.
-	@$(call both,nice -n 19 $(MAKE) -s lint,$(MAKE) -s test-suites)
+	@$(call both,test/lab/deps.sh --test,$(MAKE) -s build-native)
+	$(TEST) -json -p 4 $(UNIT) | $(RESULTS)
+	$(TEST) -json -p 2 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
 
-test-suites:
-	$(TEST) -json -p 4 $(filter-out $(RACE),$(UNIT)) | $(RESULTS)
-	$(call both,$(TEST) -json -run $(SEQUENTIAL) $(RACE) | $(RESULTS),$(RACETEST) -json -p 3 -skip $(SEQUENTIAL) $(RACE) | $(RESULTS))
-	@# The longest packages start first, so that both CPUs have work until the end.
-	$(TEST) -json -p 2 ./test ./test/{ansible,upgrade,sync,conformance,packages,bootkill} ./test/... | $(RESULTS) # emulated machines need the CPUs
+# The suites that can share the cores, the longest first.
+SHARING = test-lab test-ansible test-packages test-race lint test-releases test-browser
+.PHONY: suites suite-jobs $(SHARING) test-timing
+
+suites: ## run the checks that make test leaves out: lint and all targets test-NAME (root)
+	@$(MAKE) -s deps
+	@$(MAKE) --no-print-directory --jobs 2 --output-sync=target $(SHARING)
+	@$(MAKE) --no-print-directory test-timing
+
+# The jobs of the workflow for each change, as JSON.
+suite-jobs:
+	@jq -nc '$$ARGS.positional' --args test $(SHARING) test-timing
+
+# The packages of the suites. test-lab has the rest, so a new package is never left out.
+ANSIBLE_TESTS  = ./test/ansible ./test/vagrant
+BROWSER_TESTS  = ./test/browser
+PACKAGE_TESTS  = ./test/packages
+RELEASE_TESTS  = ./test/upgrade ./test/migrate
+TIMING_TESTS   = ./test/failover ./test/chaos ./test/bootkill ./test/bootstorm ./test/swarmbench
+OTHER_TESTS    = $(UNIT) $(shell $(GO) list $(ANSIBLE_TESTS) $(BROWSER_TESTS) $(PACKAGE_TESTS) $(RELEASE_TESTS) $(TIMING_TESTS))
+LAB_TESTS      = $(filter-out $(OTHER_TESTS),$(shell $(GO) list ./test/...))
+
+# $(call suite,ARGUMENTS) runs the tests of a suite.
+suite = @echo 'make $@' && $(TEST) -json -skip $(MAIN_JOB) $(1) | $(RESULTS)
+
+test-lab: deps build ## test heads with simulated nodes, BMCs and switches, and the commands of the manual (root)
+	$(call suite,-p 2 $(LAB_TESTS))
+
+test-ansible: deps build ## test the Ansible collection, and check the Vagrant site (root)
+	$(call suite,$(ANSIBLE_TESTS))
+
+test-browser: deps build ## test the web page and the site of the manual in Chromium (root)
+	$(call suite,$(BROWSER_TESTS))
+
+test-packages: deps build ## test the deb and rpm packages, make install and luna osimage test (root)
+	$(call suite,$(PACKAGE_TESTS))
+
+test-releases: deps build ## test the data, the clients and the public names of all releases, and upgrades from older ones (root)
+	$(call suite,$(RELEASE_TESTS))
+
+test-timing: deps build ## test failovers, floods and partitions, one package at a time; needs an idle machine (root)
+	$(call suite,-p 1 $(TIMING_TESTS))
+
+# These long tests use one goroutine, so the race detector would only make them slower.
+SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|RandomCommands|ReleasedLogs|RecordedLogsAreComplete)$$'
+
+test-race: deps ## run the tests of consensus, fsm and swarm with the race detector (root)
+	@echo 'make $@' && $(RACETEST) -json -p 3 -skip $(SEQUENTIAL) ./consensus/... ./fsm/... ./swarm/... | $(RESULTS)
 
 race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)
 	$(RACETEST) -json -count 1 -timeout 2h $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS)
 
 lint: ## run golangci-lint and actionlint (installs them), and flake8, mypy and shellcheck on new files
+	@test/lab/deps.sh --lint
 	test/lint-scripts.sh
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
+
+pictures: deps build-native ## make the pictures of the README and the manual from real heads (root)
+	$(TEST) -count 1 ./test/browser -run TestPictures -update
 
 bench-limits: deps build ## check the limits of time and memory in the lab; needs an idle machine (root)
 	LUNA_LIMITS=1 $(TEST) -count 1 -p 1 -bench 'Idle$$|FirstPaint$$' -benchtime 1x ./test ./test/{ansible,bootkill,bootstorm,browser,failover,swarmbench}
@@ -211,7 +256,7 @@ bench-boot: deps build ## compare the stages of the boot of one node with the pr
 # $(call given,FLAG,VARIABLE) is the flag if the user has set the variable. The defaults in this file are for other benchmarks.
 given = $(if $(filter command environment,$(origin $(2))),-$(1)=$($(2)))
 
-bench-cluster: deps build-native ## compare the whole boot of nodes in racks with nginx; NODES=24 RACKS=3 HEADS=3 RATE=10 UPLINK=30 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 (root)
+bench-cluster: deps build-native ## compare the time from DHCP to the unpacked image on simulated nodes with nginx; NODES=24 RACKS=3 HEADS=3 RATE=10 UPLINK=30 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 (root)
 	$(GO) build -o bin/bootbench ./test/internal/bootbench
 	nice -n -10 bin/bootbench -runs $(RUNS) $(call given,nodes,NODES) $(call given,racks,RACKS) $(call given,heads,HEADS) \
 		$(call given,rate,RATE) $(call given,uplink,UPLINK) $(call given,spread,SPREAD) $(call given,scale,SCALE) $(call given,nginx,NGINX)

@@ -26,12 +26,12 @@ import (
 // second machine runs at the same time.
 const bootTimeout = 12 * time.Minute
 
-// TestBoot is the main job: emulated machines boot from three heads, of which one fails.
+// TestBootWhileAHeadFails is the main job: emulated machines boot from three heads, of which one fails.
 //
 // The first machine has a BIOS, a bond and a compressed root with a file and accounts. The head that sends its image is killed
 // during the download. The machine then boots a second time by kexec. Two machines with UEFI start after the kill. One gets a tmpfs
 // as its root. The other uses HTTP boot, and runs only until the boot script, because the remaining steps are the same.
-func TestBoot(t *testing.T) {
+func TestBootWhileAHeadFails(t *testing.T) {
 	t.Parallel()
 	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
 	must(t, err)
@@ -118,7 +118,7 @@ func (m bootingMachine) wait(t *testing.T, pattern string) string {
 // waitForSystem waits for the login prompt. The system must have the name and the address of the node.
 func (m bootingMachine) waitForSystem(t *testing.T) {
 	t.Helper()
-	checkMatches(t, m.wait(t, `OS-READY.*\n`), fmt.Sprintf(`hostname=%s addr=10\.30\.0\.%d/16$`, m.Name(), m.number))
+	checkMatches(t, m.wait(t, `OS-READY.*\n`), fmt.Sprintf(`hostname=%s\.cluster addr=10\.30\.0\.%d/16$`, m.Name(), m.number))
 	must(t, m.Send("\n")) // request a new prompt, the first prompt may already be gone
 	m.wait(t, m.Name()+` login: `)
 }

@@ -24,15 +24,20 @@ const (
 	cellTimeout    = 30 * time.Minute
 )
 
-// TestSecureBootOnRAID installs the Debian 13 of the manual on a RAID 1 with Secure Boot. The test cannot share a tree with
-// TestDistributions, whose trees get an unsigned network driver.
+// TestSecureBootOnRAID installs a reduced Debian 13 on a RAID 1 with Secure Boot. TestDisks in package secureboot has the whole recipe.
 func TestSecureBootOnRAID(t *testing.T) {
 	t.Parallel()
-	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}
+	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}
 	d := newUnchangedDistribution(t, recipe.Tree(t, recipesPage))
+	t.Log(d.pack(t))
+	d.onRAIDWithSecureBoot(t, 1)
+}
+
+// TestFirstImage packs the Debian 13 of the manual, and checks the microcode in its initrds.
+func TestFirstImage(t *testing.T) {
+	d := newUnchangedDistribution(t, labtest.FirstImageOf(t, recipesPage, "trixie"))
 	d.packWithoutWarning(t)
-	t.Run("microcode", d.checkMicrocode)
-	t.Run("UEFI-disk", func(t *testing.T) { d.onRAIDWithSecureBoot(t, 1) })
+	d.checkMicrocode(t)
 }
 
 // TestDistributions builds trees with the recipes of the manual, and boots each tree in every way: with BIOS and UEFI;

@@ -40,6 +40,11 @@ jobs:
     with:
       arguments: race
 
+  limits:
+    uses: ./.github/workflows/make.yml
+    with:
+      arguments: bench-limits
+
   rocky:
     uses: ./.github/workflows/make.yml
     with:

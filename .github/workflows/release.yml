@@ -9,9 +9,7 @@ permissions:
 
 jobs:
   test:
-    uses: ./.github/workflows/make.yml
-    with:
-      arguments: test
+    uses: ./.github/workflows/test.yml
 
   build:
     uses: ./.github/workflows/make.yml

@@ -6,6 +6,5 @@
 // packet of a boot step. Emulated machines run the steps of the firmware. The steps of the
 // installer run in luna-install on a simulated node, without firmware and kernel.
 //
-// make test covers only the last step of the installer and the reboots; LUNA_SOAK=1 runs every
-// step.
+// Outside the soak, only the last step of the installer and the reboots run.
 package bootkill

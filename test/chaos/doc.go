@@ -8,7 +8,7 @@
 // the model. The clients use only the HTTP API from docs/openapi.yaml, over Unix sockets and over
 // TLS.
 //
-// LUNA_SOAK=1 (make soak) runs the full test time instead of the short time of make test.
+// LUNA_SOAK=1 (make soak) runs the full test time instead of the short time of make test-timing.
 // LUNA_SOAK=5m does the same, but limits TestLinearizable to five minutes. LUNA_PROGRAMS names a
 // directory with programs to test instead of bin. Each run injects the faults in a new random order
 // and logs the order.

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	shortKills = 15  // number of killed heads in make test
+	shortKills = 15  // number of killed heads in make test-timing
 	longKills  = 200 // number of killed heads in make soak
 	writers    = 8
 )

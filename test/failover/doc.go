@@ -9,7 +9,7 @@
 // simulated clients. For comparison, the tests run the same failures and the same load with a
 // failover pair of ISC dhcpd. The pair uses the configuration exported by Luna.
 //
-// make test runs each test for some seconds. LUNA_SOAK=1 (make soak) runs the full test time, and
+// make test-timing runs each test for some seconds. LUNA_SOAK=1 (make soak) runs the full test time, and
 // LUNA_SOAK=2m sets the approximate test time. Only soak tests verify the limits for the median and
 // the 99th percentile, because a machine with additional load exceeds the limits too often.
 package failover

@@ -2,9 +2,9 @@
 # Install the packages that the lab and the tests need. This is the only list of these packages.
 #
 # If no package is missing, the script prints nothing and ends in about 10 ms. The Makefile runs the script before tests
-# and demos. `deps.sh --list` prints the list. `deps.sh --bench` installs the competitors of `make bench-swarm` as well.
-# `deps.sh --soak` adds the packages that only `make soak` needs.
-# `deps.sh --build` and `deps.sh --demo` install only the packages for `make build` and `make demo`.
+# and demos. Without an argument, the script installs the packages of all suites, and `deps.sh --list` prints them.
+# --build, --demo, --docs, --lint and --test install only the packages for the target of this name.
+# --soak adds the packages that only `make soak` needs, and --bench the competitors of `make bench-swarm`.
 set -eu
 
 # make, git, ca-certificates    build Luna, and download the Go modules
@@ -32,8 +32,8 @@ set -eu
 # rsync, openssh-server         for luna osimage grab
 # docker-registry, skopeo,
 # umoci, buildah                serve, copy, unpack and build container images, for luna osimage import
-# xfsprogs                      file system with shared blocks, for clones
-# lz4, xz-utils, bzip2          compression formats of initrds
+# e2fsprogs, xfsprogs           small disks that become full; a file system with shared blocks, for clones
+# lz4, xz-utils, bzip2          compression formats of initrds and layers
 # squashfs-tools                reads the compressed roots that Luna writes
 # busybox                       a tree with a single file, to run commands in
 # curl, wget, bsdutils          programs in test/conformance; bsdutils has script(1)
@@ -52,18 +52,17 @@ set -eu
 # chromium                      shows the web page (test/browser)
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 # sbsigntool, openssl           sign UEFI programs with test keys
-# mkdocs, python3-markdown-it   build the site of the manual; `deps.sh --docs` installs only these packages
+# mkdocs, python3-markdown-it   build the site of the manual
 docs="mkdocs python3-markdown-it"
 build="make git ca-certificates"
 demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
-packages="$demo $docs gcc libc6-dev flake8 mypy procps ovmf dnsmasq-base
-zstd acl attr fdisk libcap2-bin cpio aria2 openipmi ipmitool python3-sushy redfishtool bash-completion zsh fish groff-base
-bind9 bind9-utils bind9-dnsutils isc-dhcp-server snmpd dropbear-bin
-rsync openssh-server docker-registry skopeo umoci buildah xfsprogs lz4 xz-utils bzip2 squashfs-tools busybox
-curl wget bsdutils sqlite3 jq vagrant vagrant-libvirt shellcheck
-ifupdown network-manager netplan.io
-systemd-container openssh-client rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium
-prometheus nginx-light sbsigntool openssl"
+lint="$build flake8 mypy shellcheck"
+test="$demo ovmf zstd acl fdisk libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base bsdutils
+bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server docker-registry skopeo umoci
+e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox ifupdown network-manager netplan.io sbsigntool openssl"
+packages="$test $docs flake8 mypy shellcheck gcc libc6-dev procps dnsmasq-base attr lz4 bind9-dnsutils
+python3-sushy redfishtool dropbear-bin buildah curl wget sqlite3 jq vagrant vagrant-libvirt
+systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware
@@ -75,6 +74,8 @@ case ${1:-} in
 --build) packages=$build ;;
 --docs) packages=$docs ;;
 --demo) packages=$demo ;;
+--lint) packages=$lint ;;
+--test) packages=$test ;;
 --bench) packages="$packages python3-libtorrent iptables" ;;
 esac
 if [ "${1:-}" = --list ]; then

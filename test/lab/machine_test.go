@@ -62,7 +62,7 @@ func treeAsInitrd(t *testing.T, root, dir string, files map[string]string) (kern
 
 // TestMachinesBoot verifies that machines with each firmware get a script by HTTP.
 func TestMachinesBoot(t *testing.T) {
-	soak.Only(t, "TestBoot boots the same machines with Luna")
+	soak.Only(t, "TestBootWhileAHeadFails boots the same machines with Luna")
 	l := labtest.New(t, "machines")
 	ctx := labtest.Context(t, 5*time.Minute)
 	var again sync.Map // MAC addresses of machines that were refused once

@@ -17,7 +17,7 @@ import (
 // TestDebianTreeBoots verifies that the tree from mkimage.sh boots to a login prompt. The tree is the initrd, so the
 // test needs no installer.
 func TestDebianTreeBoots(t *testing.T) {
-	soak.Only(t, "TestBoot boots the same tree with Luna")
+	soak.Only(t, "TestBootWhileAHeadFails boots the same tree with Luna")
 	root := labtest.Tree(t)
 	for _, path := range []string{"usr/bin/dracut", "usr/bin/zstd", "usr/bin/dpkg", "usr/sbin/mkfs.ext4"} {
 		if _, err := os.Stat(filepath.Join(root, path)); err != nil {

@@ -69,7 +69,7 @@ func megabytes(size int64) float64 { return float64(size) / 1e6 }
 func printHeader(o options, s sizes) {
 	fmt.Printf("kernel %.1f MB, initrd %.1f MB, image %.1f MB, unpacked %.0f MB\n", megabytes(s.kernel), megabytes(s.initrd), megabytes(s.image), megabytes(s.unpacked))
 	fmt.Printf("ideal: %.1f s = kernels and initrds %.1f s + L %.1f s\n\n", o.ideal(s), o.idealKernels(s), o.idealImage(s))
-	fmt.Printf("%-13s %10s %12s %14s %16s %12s\n", "", "kernels", "whole boot", "time / ideal", "busiest uplink", "busy cores")
+	fmt.Printf("%-13s %10s %12s %14s %16s %12s\n", "", "kernels", "unpacked", "time / ideal", "busiest uplink", "busy cores")
 }
 
 func (c comparison) print(o options, title string) {

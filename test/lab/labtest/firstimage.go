@@ -2,8 +2,10 @@ package labtest
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,6 +25,17 @@ type Recipe struct {
 	Disk     bool     // adds the packages of docs/disks.md, and an initrd in /boot
 	Packages []string // additional packages
 	Without  string   // a package to leave out
+	Reduced  bool     // leaves out notInVirtualMachines
+}
+
+// notInVirtualMachines has large directories of Debian 13 that a machine of the lab does not need. An emulated machine needs
+// about half a second for each MB of its image and its initrd.
+var notInVirtualMachines = map[string]string{
+	"/usr/share":                        "doc locale man",
+	"/usr/lib":                          "udev/hwdb.d x86_64-linux-gnu/gconv",
+	"/usr/lib/firmware":                 "bnx2x intel intel-ucode qed",
+	"/usr/lib/modules/*/kernel":         "sound net/netfilter fs/btrfs fs/nfs fs/smb fs/xfs",
+	"/usr/lib/modules/*/kernel/drivers": "comedi gpu hid hwmon iio infiniband media net/ethernet net/usb net/wireless platform staging usb",
 }
 
 // FirstImage returns the tree from the recipe for Debian 12. The page is the path of docs/first-image.md.
@@ -61,6 +74,13 @@ func (r Recipe) script(tb testing.TB, page string) string {
 	}
 	for _, p := range r.Packages {
 		options += "--include=" + p + " "
+	}
+	if r.Reduced {
+		for _, parent := range slices.Sorted(maps.Keys(notInVirtualMachines)) {
+			for dir := range strings.FieldsSeq(notInVirtualMachines[parent]) {
+				options += fmt.Sprintf("--dpkgopt='path-exclude=%s/%s/*' ", parent, dir)
+			}
+		}
 	}
 	replace := func(old, replacement string) {
 		if !strings.Contains(recipe, old) {
