@@ -27,7 +27,8 @@ const (
 // TestSecureBootOnRAID installs a reduced Debian 13 on a RAID 1 with Secure Boot. TestDisks in package secureboot has the whole recipe.
 func TestSecureBootOnRAID(t *testing.T) {
 	t.Parallel()
-	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed"}}
+	// With zstd, dracut compresses the initrds in a format that an emulated machine reads faster.
+	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed", "zstd"}}
 	d := newUnchangedDistribution(t, recipe.Tree(t, recipesPage))
 	t.Log(d.pack(t))
 	d.onRAIDWithSecureBoot(t, 1)

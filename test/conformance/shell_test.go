@@ -20,42 +20,32 @@ import (
 // programs is the directory of the programs under test. TestMain creates the directory.
 var programs string
 
-// TestMain builds the programs. The environment variable LUNA_PROGRAMS is a directory with programs to test instead,
-// for example from a package.
-func TestMain(m *testing.M) { os.Exit(buildAndRun(m)) }
+// TestMain copies the programs of make build. The environment variable LUNA_PROGRAMS is a directory with programs to test
+// instead, for example from a package.
+func TestMain(m *testing.M) { os.Exit(copyAndRun(m)) }
 
-func buildAndRun(m *testing.M) int {
+func copyAndRun(m *testing.M) int {
 	var err error
 	if programs, err = os.MkdirTemp("", "luna-conformance-"); err == nil {
 		defer os.RemoveAll(programs)
-		err = linkPrograms(os.Getenv("LUNA_PROGRAMS"))
+		err = copyPrograms(os.Getenv("LUNA_PROGRAMS"))
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "build the programs:", err)
+		fmt.Fprintln(os.Stderr, "copy the programs:", err)
 		return 1
 	}
 	return m.Run()
 }
 
-// linkPrograms fills the directory programs with links to the given directory, or with new builds.
-func linkPrograms(given string) error {
-	for name, of := range map[string]string{"lpower": "luna", "lchroot": "luna"} {
-		if err := os.Symlink(of, filepath.Join(programs, name)); err != nil {
+// copyPrograms fills the directory programs from the given directory, or from bin.
+func copyPrograms(from string) (err error) {
+	if from == "" {
+		if from, err = site.Bin(); err != nil {
 			return err
 		}
 	}
-	if given != "" {
-		for _, name := range []string{"luna", "luna-install"} {
-			if err := os.Symlink(filepath.Join(given, name), filepath.Join(programs, name)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", programs+"/", "./cmd/luna", "./cmd/luna-install")
-	build.Dir = filepath.Join("..", "..")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
+	const script = `cp "$1/luna" "$1/luna-install" "$2" && cd "$2" && ln -s luna lpower && ln -s luna lchroot`
+	if out, err := exec.Command("sh", "-c", script, "sh", from, programs).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -78,8 +77,9 @@ func mixedWith(t *testing.T, commit string) method {
 	if commit == "" {
 		return m
 	}
-	released := filepath.Join(t.TempDir(), "swarmbench")
-	release.Run(t, release.Source(t, commit), "go", "build", "-o", released, "./test/swarmbench")
+	released := release.Result(t, commit, "swarmbench", func(file string) {
+		release.Run(t, release.Source(t, commit), "go", "build", "-trimpath", "-o", file, "./test/swarmbench")
+	})
 	nodes := 0
 	m.node = func(p *peer) []string {
 		argv := methods["luna"].node(p)

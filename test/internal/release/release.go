@@ -74,7 +74,7 @@ func Programs(tb testing.TB, commit string) string {
 	})
 }
 
-// Result returns the path of a file with the result of an analysis of a commit. If the cache lacks the file, write creates it.
+// Result returns the path of a file that is made from a commit, such as an analysis. If the cache lacks the file, write creates it.
 // The key must contain everything else that the result depends on, such as the version of a tool.
 func Result(tb testing.TB, commit, key string, write func(file string)) string {
 	tb.Helper()
