@@ -197,10 +197,11 @@ func imageTest(inv *inventory.Inventory, image, version string) inventory.Comman
 // packAfter returns a pack that has begun when the version was the newest one. The pack has the same ID each time.
 func (a *storyActor) packAfter(version string) inventory.Command {
 	c := generator{}.publish("00000000000000f0", "compute", a.now).(inventory.PublishVersion)
-	c.Follows = new("unknown")
+	follows := "unknown"
 	if v, ok := a.site.View().Version(version); ok {
-		c.Follows = new(v.Mark())
+		follows = v.Mark()
 	}
+	c.Follows = &follows
 	return c
 }
 

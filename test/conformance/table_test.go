@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"encoding/json"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -108,9 +107,6 @@ func decode[T any](d *shell, line string) T {
 	}
 	return v
 }
-
-// nodeName matches an automatic name of a node.
-var nodeName = regexp.MustCompile(`node[0-9]+`)
 
 // node has the fields of a node in JSON that the checks need.
 type node struct {
