@@ -132,17 +132,18 @@ both = ($(1)) & $(2); status=$$?; wait $$! && exit $$status
 test: ## install the missing packages, run the unit tests, and boot and upgrade clusters in the lab (root)
 	@test/lab/deps.sh --build
 	@$(call both,test/lab/deps.sh --test,$(MAKE) -s build-native)
-	$(TEST) -json -p 4 $(UNIT) | $(RESULTS)
-	$(TEST) -json -p 2 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
+	@# The packages that wait longest start first, so that both cores have work until the end.
+	@echo 'unit tests' && $(TEST) -json -p 5 ./agent ./consensus ./swarm ./installer ./bmc $(UNIT) | $(RESULTS)
+	@echo 'boots and an upgrade in QEMU' && $(TEST) -json -p 2 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
 
 # The suites that can share the cores, the longest first.
 SHARING = test-lab test-ansible test-packages test-race lint test-releases test-browser
 .PHONY: suites suite-jobs $(SHARING) test-timing
 
 suites: ## run the checks that make test leaves out: lint and all targets test-NAME (root)
-	@$(MAKE) -s deps
-	@$(MAKE) --no-print-directory --jobs 2 --output-sync=target $(SHARING)
-	@$(MAKE) --no-print-directory test-timing
+	@$(MAKE) -s deps build
+	@$(MAKE) -s --assume-old deps --assume-old build --jobs 2 --output-sync=target $(SHARING)
+	@$(MAKE) -s --assume-old deps --assume-old build test-timing
 
 # The jobs of the workflow for each change, as JSON.
 suite-jobs:

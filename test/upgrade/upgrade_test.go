@@ -58,7 +58,6 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 		luna(ctx, t, h1, "osimage", "pack", "debian")
 		luna(ctx, t, h1, "group", "set", "compute", "osimage=debian")
 	})
-	slowStep("the change log is full", func(t *testing.T) { m.fillLog(ctx, t) })
 	step("every head runs the old release", func(t *testing.T) {
 		m.waitForDHCP(ctx, t)
 		m.write(ctx, t)
@@ -82,6 +81,8 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 		m.restart(ctx, t, h1, "")
 	})
 	step("two of three heads are upgraded", func(t *testing.T) { m.upgrade(ctx, t, h2) })
+	// A full log makes each later comparison of the heads slow. Both releases still apply it, and h3 is upgraded with it.
+	slowStep("the change log is full", func(t *testing.T) { m.fillLog(ctx, t) })
 	slowStep("both releases lead two upgraded heads", func(t *testing.T) { m.testMixedReleases(ctx, t) })
 	step("every head is upgraded", func(t *testing.T) {
 		m.upgrade(ctx, t, h3)

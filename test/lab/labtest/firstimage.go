@@ -1,6 +1,7 @@
 package labtest
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -54,12 +55,30 @@ func FirstImageOf(tb testing.TB, page, suite string) string {
 // tree is shared: use [CopyTree] before a change.
 func (r Recipe) Tree(tb testing.TB, page string) string {
 	tb.Helper()
+	return r.Start(tb, page)()
+}
+
+// Start is like [Recipe.Tree], but builds the tree in the background. The returned function waits for the tree.
+func (r Recipe) Start(tb testing.TB, page string) (tree func() string) {
+	tb.Helper()
 	RequireRoot(tb)
-	root, err := lab.ScriptTree(tb.Context(), "firstimage-"+r.Suite, r.script(tb, page), Log(tb))
-	if err != nil {
-		tb.Fatal(err)
+	script, log := r.script(tb, page), Log(tb)
+	ctx, cancel := context.WithCancel(tb.Context())
+	var root string
+	var err error
+	built := make(chan struct{})
+	go func() {
+		defer close(built)
+		root, err = lab.ScriptTree(ctx, "firstimage-"+r.Suite, script, log)
+	}()
+	tb.Cleanup(func() { cancel(); <-built })
+	return func() string {
+		tb.Helper()
+		if <-built; err != nil {
+			tb.Fatal(err)
+		}
+		return root
 	}
-	return root
 }
 
 // script returns the commands that build the tree in the directory $1.
