@@ -113,7 +113,7 @@ docs: ## build the manual as a searchable site that needs no server; installs Mk
 # The packages without the lab.
 UNIT = $(shell $(GO) list ./... | grep -v /luna/test) $(shell $(GO) list ./test/internal/{release,results})
 # The tests of the lab that `make test` runs. The suites have all others.
-MAIN_JOB = '^Test(BootWhileAHeadFails|SecureBootOnRAID|RollingUpgrade)$$'
+MAIN_JOB = '^Test(BootWhileAHeadFails|SecureBootOnRAID|UpgradeToThisSource|RollingUpgrade)$$'
 # golangci-lint includes go vet.
 TEST = $(GO) test -vet=off -timeout 35m
 # The race detector needs cgo. The tags leave out C libraries that Luna does not use.
@@ -140,10 +140,11 @@ test: ## install the missing packages, run the unit tests, and boot and upgrade 
 SHARING = test-lab test-ansible test-packages test-race lint test-releases test-browser
 .PHONY: suites suite-jobs $(SHARING) test-timing
 
+PREPARED = -s --assume-old deps --assume-old build
+
 suites: ## run the checks that make test leaves out: lint and all targets test-NAME (root)
 	@$(MAKE) -s deps build
-	@$(MAKE) -s --assume-old deps --assume-old build --jobs 2 --output-sync=target $(SHARING)
-	@$(MAKE) -s --assume-old deps --assume-old build test-timing
+	@$(MAKE) $(PREPARED) --jobs 2 --output-sync=target $(SHARING); status=$$?; $(MAKE) $(PREPARED) test-timing && exit $$status
 
 # The jobs of the workflow for each change, as JSON.
 suite-jobs:
@@ -176,7 +177,7 @@ test-packages: deps build ## test the deb and rpm packages, make install and lun
 test-releases: deps build ## test the data, the clients and the public names of all releases, and upgrades from older ones (root)
 	$(call suite,$(RELEASE_TESTS))
 
-test-timing: deps build ## test failovers, floods and partitions, one package at a time; needs an idle machine (root)
+test-timing: deps build ## test failovers, floods, partitions and downloads, one package at a time; needs an idle machine (root)
 	$(call suite,-p 1 $(TIMING_TESTS))
 
 # These long tests use one goroutine, so the race detector would only make them slower.
@@ -245,7 +246,7 @@ bench-redfish: deps build ## ask 1,000 simulated BMCs for the power state, and c
 bench-root: deps build ## compare memory and boot time of root=compressed and root=tmpfs, with a tree of 2 GB; RUNS=1 is shorter (root)
 	$(TEST) -timeout 3h -run '^$$' -bench Root -benchtime 1x ./test/compressed -runs $(RUNS)
 
-RELEASE ?= 033978d
+RELEASE ?= 6c9c6288
 
 bench-boot: deps build ## compare the stages of the boot of one node with the previous release (root)
 	rm -rf .cache/release && mkdir -p .cache/release && git archive $(RELEASE) | tar -x -C .cache/release

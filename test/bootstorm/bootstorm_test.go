@@ -37,7 +37,7 @@ const (
 // TestBootStorm boots 500 nodes at the same time. 20 nodes have faults of six kinds.
 func TestBootStorm(t *testing.T) {
 	if os.Getenv("LUNA_LIMITS") == "" {
-		soak.Only(t, "500 nodes and their timeouts need two minutes")
+		soak.Only(t, "500 nodes and their timeouts need two minutes; make bench-limits runs the test, too")
 	}
 	ctx, stop := context.WithCancel(labtest.Context(t, 4*time.Minute))
 	defer stop()

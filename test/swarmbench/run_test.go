@@ -63,9 +63,7 @@ func TestRacks(t *testing.T) {
 				t.Error("the image has not arrived")
 			}
 			// On a busy machine, nodes count as slow and leave their racks.
-			if os.Getenv("LUNA_LIMITS") != "" && r.uplink > 1.5 {
-				t.Error("the image has crossed an uplink several times")
-			}
+			labtest.Limit(t, "copies of the image on an uplink", r.uplink, 1.5)
 		})
 	}
 }

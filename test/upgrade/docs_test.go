@@ -12,11 +12,17 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestDocumentedSteps upgrades three heads of each release to this source, with the commands of docs/upgrade.md.
+// TestUpgradeToThisSource upgrades three heads of the newest release to this source, with the commands of docs/upgrade.md.
 // Unlike in the rolling upgrade, the heads are drained, and the target can have the same format as the release.
+func TestUpgradeToThisSource(t *testing.T) {
+	t.Parallel()
+	testDocumentedSteps(t, release.Newest())
+}
+
+// TestDocumentedSteps is TestUpgradeToThisSource for the other releases.
 func TestDocumentedSteps(t *testing.T) {
 	buildAll(t)
-	release.InParallel(t, release.All, testDocumentedSteps)
+	release.InParallel(t, release.Older(), testDocumentedSteps)
 }
 
 func testDocumentedSteps(t *testing.T, r release.Release) {
