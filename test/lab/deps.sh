@@ -36,7 +36,7 @@ set -eu
 # lz4, xz-utils, bzip2          compression formats of initrds and layers
 # squashfs-tools                reads the compressed roots that Luna writes
 # busybox                       a tree with a single file, to run commands in
-# curl, wget, bsdutils          programs in test/conformance; bsdutils has script(1)
+# curl, wget, bsdutils          programs in scripts and in test/conformance; bsdutils has script(1)
 # sqlite3, jq, nginx-light      programs that benchmarks compare with luna
 # bash-completion, zsh, fish    shells for the tests of completion
 # systemd-container             systemd-nspawn, for containers
@@ -59,9 +59,9 @@ demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 lint="$build flake8 mypy shellcheck"
 test="$demo ovmf zstd acl fdisk libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base bsdutils
 bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server docker-registry skopeo umoci
-e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox ifupdown network-manager netplan.io sbsigntool openssl"
+e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl"
 packages="$test $docs flake8 mypy shellcheck gcc libc6-dev procps dnsmasq-base attr lz4 bind9-dnsutils
-python3-sushy redfishtool dropbear-bin buildah curl wget sqlite3 jq vagrant vagrant-libvirt
+python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
 systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light"
 
 # qemu-system-arm,
