@@ -89,9 +89,21 @@ func (t *turn) lacks(ctx context.Context) (reason string) {
 	health.SSH = health.SSH || t.Check != ""
 	t.record.SSH = t.cluster.Answers(ctx, t.node)
 	reason, t.isFinal = health.Lack(t.node.State, t.record.SSH)
-	if reason != "" || t.Check == "" {
+	if reason == "" && t.Check != "" {
+		reason = t.check(ctx)
+	}
+	if reason != "" || t.Accepted == nil {
 		return reason
 	}
+	err := t.Accepted(ctx, t.Node)
+	if err == nil {
+		return ""
+	}
+	_, t.isFinal = errors.AsType[Rejection](err)
+	return err.Error()
+}
+
+func (t *turn) check(ctx context.Context) string {
 	if t.Timeout > 0 {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, t.Timeout)

@@ -37,9 +37,17 @@ type Options struct {
 	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
 	// Guard, a node gets no second boot after the end of its installation.
 	Guard func(ctx context.Context, node string) error
+	// Accepted asks the workload manager about a node that has passed all other tests. The rollout repeats the question until the
+	// timeout, unless the error is a [Rejection]. Calls are concurrent, and can name any node.
+	Accepted func(ctx context.Context, node string) error
 	// Done receives the result of each restarted node, before the end of its batch. Calls are concurrent.
 	Done func(Result)
 }
+
+// Rejection is an error of Options.Accepted that no wait can correct.
+type Rejection string
+
+func (r Rejection) Error() string { return string(r) }
 
 // Cluster is the heads and the nodes. [Remote] is the implementation outside of tests.
 type Cluster interface {
