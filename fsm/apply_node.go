@@ -271,8 +271,13 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			status.Boots = status.AddBoot(earlier)
 		}
 		status.Disks = disksAfter(tx, n, earlier, s.Status)
+		status.Sent = earlier.Sent
+		status.Restored = earlier.Restored && s.Version == "" // only a boot reports a version
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
+	}
+	for _, r := range c.Sent {
+		recordSent(tx, r)
 	}
 	for _, r := range c.Hardware {
 		known, ok := tx.Hardware(r.Node)

@@ -66,11 +66,13 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 	}
 	v := c.Version
 	v.Image, v.Holders, v.Ready = o.ID, []inventory.ID{head.ID}, false
+	v.HasRun = false
 	if old, ok := tx.Version(v.ID); ok {
 		if old.Image != o.ID {
 			return inventory.Errorf(inventory.KindRefused, "osimage", c.OSImage, "version %s is already that of another osimage", v.ID)
 		}
 		v.Holders, v.Ready = union(old.Holders, head.ID), old.Ready
+		v.HasRun = old.HasRun
 	}
 	if tx.Format() >= inventory.FormatVersionSerials {
 		if err := c.CheckFollows(&tx.Inventory); err != nil {
@@ -80,6 +82,7 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		v.PackedBy = head.Name
 	}
 	putVersion(tx, &v)
+	noteVersionsThatRan(tx)
 	deleteOldVersions(tx, o)
 	return nil
 }
@@ -138,7 +141,7 @@ func recordHolder(tx *inventory.Tx, c inventory.RecordHolder) error {
 }
 
 // deleteOldVersions deletes the versions older than the boot version. The newest versionsKept that nodes can boot stay, and so do
-// the versions that are pinned or running.
+// the last good version and the versions that are pinned or running.
 func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 	boot, ok := tx.BootVersion(o.ID)
 	if !ok {
@@ -158,7 +161,7 @@ func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
 			if v.Ready || tx.Format() < inventory.FormatPins {
 				kept++
 			}
-		} else if !uses()[v.ID].IsUsed() {
+		} else if !isLastGood(tx, v) && !uses()[v.ID].IsUsed() {
 			tx.Delete(v)
 		}
 	}
@@ -184,7 +187,9 @@ func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
 	case use.Pins() != "":
 		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is pinned by %.200s: unset their field version first", v.ID, use.Pins())
 	case use.IsUsed():
-		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, inventory.CompressHostlist(use.Running))
+		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, inventory.CompressHostlist(slices.Concat(use.Running, use.Restored)))
+	case isLastGood(tx, v):
+		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is the last good version, which nodes boot if a newer one fails: redeploy a node with a newer version first", v.ID)
 	}
 	tx.Delete(v)
 	return nil

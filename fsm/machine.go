@@ -92,7 +92,11 @@ func (m *Machine) Apply(entry *raft.Log) any {
 
 // execute applies a command to an open Tx, by the rules of the version in the envelope.
 func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Result {
+	before := tx.Format()
 	tx.Enter(e.Version, e.At)
+	if before < inventory.FormatFailedVersions && tx.Format() >= inventory.FormatFailedVersions {
+		judgeEarlierFailures(tx)
+	}
 	value, err := dispatch(tx, e)
 	if err != nil {
 		return inventory.Result{Error: inventory.AsError(err)}

@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -105,6 +106,11 @@ func (a *storyActor) act(word string) {
 		a.send(c)
 	} else if c := a.objectCommands(version)[word]; c != nil {
 		a.send(c)
+	} else if c := a.recordCommands(version)[word]; c != nil {
+		a.send(c)
+	} else if word == "upgrade" {
+		a.format = inventory.FormatVersion
+		a.send(inventory.Advance{})
 	} else if word == "kexec" { // the node has last reported an hour before
 		after := a.now.Add(-time.Hour)
 		a.send(inventory.RecordStatus{Statuses: []inventory.NodeStatus{
@@ -161,6 +167,40 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"lose":         inventory.RecordHolder{Version: version, Head: "h2"},
 		"drop":         inventory.DeleteVersion{Version: version},
 	}[word]
+}
+
+// recordCommands returns the commands that record the results of canaries and the settings of boots, by word.
+func (a *storyActor) recordCommands(version string) map[string]inventory.Command {
+	inv := a.site.View()
+	n, ok := inv.Node("n1")
+	if !ok {
+		n = &inventory.Node{}
+	}
+	trial := func(t inventory.Trial) inventory.Command {
+		p := inv.Proof(version)
+		p.Trials = append(slices.Clone(p.Trials), t)
+		return inventory.RecordRollout{Proofs: []inventory.Proof{p}}
+	}
+	failure := func(f inventory.Failure) inventory.Command {
+		f.Reason = "no SSH"
+		return trial(inventory.Trial{Canaries: []inventory.Canary{{Node: n.ID, Failure: f}}})
+	}
+	sent := func(part string, boot uint64, digest string) inventory.Command {
+		d := inventory.Digests{Shared: digest, Own: digest, Options: digest, Plan: digest, Files: part}
+		return inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: part, Boot: boot, At: a.now, Digests: d}}}
+	}
+	boot := inv.FinishedBoots(n.ID)
+	return map[string]inventory.Command{
+		"proven":          trial(inventory.Trial{Returned: true}),
+		"unjudged":        failure(inventory.Failure{}),
+		"failed":          failure(inventory.Failure{Suspect: inventory.SuspectVersion}),
+		"failed-in-group": failure(inventory.Failure{Suspect: inventory.SuspectVersionInGroup, Group: n.Group}),
+		"sent-script":     sent(inventory.SentScript, boot, "a"),
+		"other-script":    sent(inventory.SentScript, boot, "b"),
+		"sent-plan":       sent(inventory.SentPlan, boot, "a"),
+		"other-plan":      sent(inventory.SentPlan, boot, "b"),
+		"sent-sync":       sent(inventory.SentSync, max(boot, 1)-1, ""),
+	}
 }
 
 // status returns the report for a word.
@@ -226,6 +266,9 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 		s.Stage = plan.StagePartScript
 		s.Run = "old"
 	case "success":
+		if a.format >= inventory.FormatSentSettings {
+			s.FinishedBoots = a.site.View().FinishedBoots(n.ID) + 1
+		}
 	case "installed":
 		s.Disks = disks
 	case "scratch":

@@ -58,6 +58,13 @@ func ruleStories() []string {
 		"restart" + pack + "drop:1",
 		"disk" + install + packs + "address drop:4 off drop:4 service drop:4",
 		"pack-spare spare pack-spare pack-spare:1 hold:1 delete-spare undo delete-spare lose:1 repack:1 undo:1",
+		// Failed and good versions.
+		diskless + "1s up" + pack + "off" + packs + "drop:5 failed" + pack + "failed-in-group" + packs + "proven" + packs,
+		diskless + "1s up 9m59s down" + pack + diskless + "1s up 10m down" + pack + "localboot" + local + "1m up" + packs + "repack:5 drop",
+		diskless + "1s up" + pack + "unjudged" + pack + "unjudged" + pack + "proven unjudged upgrade" + packs,
+		// Settings that nodes have received, with records in any order.
+		"sent-script 1s sent-plan sent-sync" + diskless + "sent-sync 1s sent-script 1s other-plan" + diskless + "sent-plan -2s other-script sent-plan",
+		"sent-plan" + diskless + diskless + "sent-sync restore 1s up address script sent-script begin delete sent-plan",
 	}
 }
 

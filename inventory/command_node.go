@@ -10,6 +10,8 @@ type RecordStatus struct {
 	Statuses []NodeStatus `json:"statuses"`
 	// Hardware has the nodes whose hardware has changed.
 	Hardware []HardwareRecord `json:"hardware,omitempty" since:"8"`
+	// Sent has the settings that nodes have received.
+	Sent []SentRecord `json:"sent,omitempty" since:"10"`
 }
 
 func (c RecordStatus) Validate() error { return nil }

@@ -25,9 +25,10 @@ import (
 //	7: root=compressed, ImageVersion.CompressedRoot
 //	8: release 0b8a2b7; the fields with the tag since:"8"; root=disk
 //	9: release 2.0.0; the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
+//	10: the fields with the tag since:"10"; the settings that nodes have booted with; failed and good image versions
 //
-// A released format never changes. The next change of a stored field, a command or a rule needs format 10.
-const FormatVersion = 9
+// A released format never changes. After the release of format 10, a change of a stored field, a command or a rule needs format 11.
+const FormatVersion = 10
 
 // The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
 const (
@@ -55,6 +56,9 @@ const (
 	FormatOrderedKernopts  = 9 // kernopts+ and kernopts- keep repeated and quoted options
 	FormatRetiredLeases    = 9 // an address can be retired for a node and for a lease of the same machine
 	FormatAccountRenames   = 9 // members, primary groups and the owners of files follow the rename of an account
+
+	FormatSentSettings   = 10 // the status of a node has the settings of its boot, and a restore marks the status
+	FormatFailedVersions = 10 // the heads record which versions have failed and which have run, and keep the last good version
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

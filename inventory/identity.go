@@ -48,22 +48,25 @@ func derive(secret []byte, purpose string, size int) []byte {
 	return key
 }
 
+// HasIdentity reports whether the heads give a node an identity. It is much cheaper than [Inventory.Identity].
+func (inv *Inventory) HasIdentity(n *Node) bool {
+	if g, ok := inv.GroupByID(n.Group); ok {
+		if image, ok := inv.OSImageByID(g.OSImage); ok && image.KeepIdentity {
+			return false
+		}
+	}
+	c, ok := inv.Cluster()
+	return ok && len(c.Secrets.IdentityKey)+len(c.Secrets.BootKey) > 0
+}
+
 // Identity returns the identity of a node, including private keys. The result is false if the osimage has
 // KeepIdentity.
 func (inv *Inventory) Identity(n *Node) (Identity, bool) {
-	c, ok := inv.Cluster()
-	if !ok {
+	if !inv.HasIdentity(n) {
 		return Identity{}, false
 	}
+	c, _ := inv.Cluster()
 	secret := c.Secrets.NodeKey()
-	if len(secret) == 0 {
-		return Identity{}, false
-	}
-	if g, ok := inv.GroupByID(n.Group); ok {
-		if image, ok := inv.OSImageByID(g.OSImage); ok && image.KeepIdentity {
-			return Identity{}, false
-		}
-	}
 	part := func(name string, size int) []byte {
 		return derive(secret, fmt.Sprintf("luna node %d %s", n.ID, name), size)
 	}

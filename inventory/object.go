@@ -177,6 +177,8 @@ type ImageVersion struct {
 	Holders []ID `json:"holders"`
 	// Ready is set when enough heads hold the version, and remains set.
 	Ready bool `json:"ready"`
+	// HasRun is set when the state machine has seen a node that ran the version, and remains set.
+	HasRun bool `json:"has_run,omitempty" since:"10"`
 }
 
 // ImageLineage relates a version to the other versions of its osimage. It is empty for versions from before FormatVersionSerials.
@@ -347,6 +349,10 @@ type Status struct {
 	Installed string `json:"installed,omitempty" since:"5"`
 	// Disks describes the declared disks. Of the reports, only a success has this field.
 	Disks DiskStatus `json:"disks,omitzero" since:"8"`
+	// Sent has the settings of the last finished installation and of the next one, as far as they are known.
+	Sent []Sent `json:"sent,omitempty" since:"10"`
+	// Restored marks a status from a backup, until the next installation. The node may run another version by now.
+	Restored bool `json:"restored,omitempty" since:"10"`
 }
 
 // Before reports whether s is an earlier report than t of the same boot. Reports through different heads can arrive in the wrong

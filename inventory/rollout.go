@@ -10,7 +10,7 @@ import (
 // System identifies what a node gets from a boot.
 type System struct {
 	Version  string `json:"version,omitempty" doc:"image version"`
-	Settings string `json:"settings,omitempty" doc:"digest of the files, accounts, variables, kernel options, scripts and networks"`
+	Settings string `json:"settings,omitempty" doc:"digest of the boot script, the plan and the files, without the own values of the node"`
 }
 
 // Proof has the results of the canaries of an image version.
@@ -30,6 +30,11 @@ type Trial struct {
 	SSH      bool     `json:"ssh,omitempty"`      // such a node had an SSH server
 	Checks   []string `json:"checks,omitempty"`   // digests of the commands that such nodes have passed
 	Problems []string `json:"problems,omitempty"` // old problems that all such nodes still had
+
+	// Groups has digests of what all nodes of a group would get, from the times at which a node of the group returned with a change.
+	// LogEntry is the newest entry of the log at the last of these times.
+	Groups   []string `json:"groups,omitempty" since:"10"`
+	LogEntry uint64   `json:"log_entry,omitempty" since:"10"`
 
 	Kexec       bool   `json:"kexec,omitempty"`         // a node has returned from a kexec
 	NoKexec     string `json:"no_kexec,omitempty"`      // why the kexec of a canary has failed
@@ -56,7 +61,22 @@ type Failure struct {
 	Since    time.Time `json:"since,omitzero"`    // first failure after the node was healthy
 	Reported time.Time `json:"reported,omitzero"` // Status.Time at the failure
 	NoBoot   bool      `json:"no_boot,omitempty"` // no head has seen a boot after the restart
+
+	Suspect Suspect `json:"suspect,omitempty" since:"10"`
+	Group   ID      `json:"group,omitempty" since:"10"` // of the node
+	Own     string  `json:"own,omitempty" since:"10"`   // Digests.Own of the failed boot
 }
+
+// Suspect is the probable cause of a Failure. It is empty if Luna cannot tell.
+type Suspect string
+
+// The causes of failures.
+const (
+	SuspectVersion        Suspect = "version"          // no node is known to run the version well
+	SuspectVersionInGroup Suspect = "version-in-group" // only nodes of other groups run the version well
+	SuspectSettings       Suspect = "settings"         // the version works, and the settings were new
+	SuspectMachine        Suspect = "machine"          // other nodes run the same system well, or the machine has not begun a boot
+)
 
 // Attempt is the last turn of a node in a rollout.
 type Attempt struct {
@@ -72,8 +92,13 @@ type Attempt struct {
 	Restart  bool      `json:"restart,omitempty"` // the turn begins with a restart, and not with a wait
 	Kexec    bool      `json:"kexec,omitempty"`   // the restart may use kexec
 
-	// SSH and Problems describe the node before its first turn, or after its last good turn.
+	Began   time.Time `json:"began,omitzero" since:"10"`     // start of the turn
+	Change  string    `json:"change,omitempty" since:"10"`   // what the turn changes besides the version
+	WasWell bool      `json:"was_well,omitempty" since:"10"` // the node was running and healthy before the turn
+
+	// SSH, Login and Problems describe the node before its first turn, or after its last good turn.
 	SSH      bool     `json:"ssh,omitempty"`
+	Login    bool     `json:"login,omitempty" since:"10"`
 	Problems []string `json:"problems,omitempty"`
 	// Healthy is the time of the last good result.
 	Healthy time.Time `json:"healthy,omitzero"`

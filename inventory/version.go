@@ -27,19 +27,6 @@ func (inv *Inventory) SortedVersions(image ID) []*ImageVersion {
 	return slices.SortedFunc(inv.VersionsOf(image), newestFirst)
 }
 
-// BootVersion returns the version for the nodes of the osimage that have no pin: the newest version that enough heads hold, and
-// that is not withdrawn.
-func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
-	o, exists := inv.OSImageByID(image)
-	var newest *ImageVersion
-	for v := range inv.VersionsOf(image) {
-		if v.Ready && !(exists && o.IsWithdrawn(v.ID)) && (newest == nil || newestFirst(v, newest) < 0) {
-			newest = v
-		}
-	}
-	return newest, newest != nil
-}
-
 // Pin is the field version of a group or a node.
 type Pin struct {
 	Object, Name string // of the group or the node
@@ -73,10 +60,23 @@ func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
 		p.Object, p.Name, p.Version, name, why)
 }
 
-// WantedVersion returns the version for the next installation of a node in the group: the pin of the node, the pin of the group, or
-// the boot version of the osimage. Without a node, the result is that of nodes without a pin. The error says why no version can boot.
-// A pin never falls back to a different version.
+// WantedVersion returns the version for the next installation of a node in the group. This is the [Inventory.TargetVersion], unless
+// that version has failed: then only its canaries and the nodes with a pin get it, and the others get the last good version.
 func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
+	v, err := inv.TargetVersion(g, n)
+	if _, isPinned := PinOf(g, n); isPinned || err != nil {
+		return v, err
+	}
+	if n != nil && inv.Proof(v.ID).HasCanary(n.ID) {
+		return v, nil
+	}
+	return inv.inPlaceOf(v, g.ID), nil
+}
+
+// TargetVersion returns the version that a node in the group is to run: the pin of the node, the pin of the group, or the newest
+// version of the osimage. Without a node, the result is that of nodes without a pin. The error says why no version can boot.
+// A pin never falls back to a different version.
+func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	image, ok := inv.OSImageByID(g.OSImage)
 	if !ok {
 		return nil, Errorf(KindRefused, tGroup, g.Name, "group '%[1]s' has no osimage: luna group change %[1]s --osimage IMAGE", g.Name)
@@ -91,7 +91,7 @@ func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
 		}
 		return v, err
 	}
-	if v, ok := inv.BootVersion(image.ID); ok {
+	if v, ok := inv.NewestVersion(image.ID); ok {
 		return v, nil
 	}
 	held, withdrawn := 0, ""

@@ -13,8 +13,8 @@ type Rollback struct {
 	Withdrawn []string      // IDs of the newer versions that are not withdrawn yet
 }
 
-// RollbackOf returns the rollback of an osimage to a version. to is an ID or its beginning. An empty text selects the version before
-// the boot version.
+// RollbackOf returns the rollback of an osimage to a version. to is an ID or its beginning. An empty text selects the newest earlier
+// version that has not failed.
 func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 	image, ok := inv.OSImage(osimage)
 	if !ok {
@@ -44,7 +44,7 @@ func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 	return r, nil
 }
 
-// previousVersion returns the ID of the version that nodes boot if the boot version is withdrawn.
+// previousVersion returns the ID of the version that is to replace the newest version. It skips failed versions.
 func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 	versions := slices.DeleteFunc(inv.SortedVersions(image.ID), func(v *ImageVersion) bool { return image.IsWithdrawn(v.ID) })
 	ready := slices.DeleteFunc(slices.Clone(versions), func(v *ImageVersion) bool { return !v.Ready })
@@ -54,7 +54,15 @@ func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 	case len(ready) < 2:
 		return "", Errorf(KindRefused, tOSImage, image.Name, "osimage '%[1]s' has no earlier version that nodes can boot: `luna osimage show %[1]s --all` lists the versions", image.Name)
 	}
-	return ready[1].ID, nil
+	if good := inv.inPlaceOf(ready[0], 0); good != ready[0] { // nodes already boot this version
+		return good.ID, nil
+	}
+	for _, v := range ready[1:] {
+		if !inv.Proof(v.ID).HasFailed(0) {
+			return v.ID, nil
+		}
+	}
+	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: pack a corrected tree, or name a version with --to", image.Name)
 }
 
 // Command returns the change of the osimage.

@@ -3,7 +3,9 @@ package boothistory
 import (
 	"encoding/json"
 	"iter"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -13,6 +15,7 @@ type Use struct {
 	Groups, Nodes []string // with a pin
 	Running       []string // nodes that install or run the version, or have it on their disk
 	Outdated      []string // the running nodes whose wanted version is a different one
+	Restored      []string // nodes that ran the version at the time of a restored backup
 }
 
 // Uses returns the uses by all groups and by the given nodes, by the ID of the version. Unused versions have the zero Use.
@@ -36,14 +39,20 @@ func Uses(inv *inventory.Inventory, nodes iter.Seq[*inventory.Node]) map[string]
 		if !ok || s.Off && !inv.BootsLocally(n) {
 			continue
 		}
-		if id := Version(n, s); id != "" {
-			u := uses[id]
+		id := Version(n, s)
+		if id == "" {
+			continue
+		}
+		u := uses[id]
+		if s.Restored {
+			u.Restored = append(u.Restored, n.Name)
+		} else {
 			u.Running = append(u.Running, n.Name)
 			if want := wanted.Of(n); want != "" && want != id {
 				u.Outdated = append(u.Outdated, n.Name)
 			}
-			uses[id] = u
 		}
+		uses[id] = u
 	}
 	return uses
 }
@@ -60,32 +69,72 @@ func (u Use) Pins() string {
 	return strings.Join(parts, ", ")
 }
 
-// IsUsed reports whether an object has a pin of the version, or a node runs the version.
-func (u Use) IsUsed() bool { return len(u.Groups)+len(u.Nodes)+len(u.Running) > 0 }
+// IsUsed reports whether an object has a pin of the version, or a node may run the version.
+func (u Use) IsUsed() bool { return len(u.Groups)+len(u.Nodes)+len(u.Running)+len(u.Restored) > 0 }
 
 // Wanted keeps the results of Inventory.WantedVersion for loops over many nodes. A Wanted is not safe for concurrent use.
 type Wanted struct {
 	inv     *inventory.Inventory
-	byGroup map[inventory.ID]string // for nodes without a pin
+	byGroup map[inventory.ID]groupVersions
 }
 
+// groupVersions are the versions for the nodes of a group that have no pin. They differ if the target has failed.
+type groupVersions struct{ wanted, target string }
+
 // NewWanted returns a Wanted for a state of the inventory.
-func NewWanted(inv *inventory.Inventory) Wanted { return Wanted{inv, map[inventory.ID]string{}} }
+func NewWanted(inv *inventory.Inventory) Wanted { return Wanted{inv, map[inventory.ID]groupVersions{}} }
 
 // Of returns the ID of the wanted version of a node, or "" if the node cannot boot a version.
-func (w Wanted) Of(n *inventory.Node) (id string) {
-	if id, known := w.byGroup[n.Group]; known && n.Version == nil {
-		return id
+func (w Wanted) Of(n *inventory.Node) string {
+	versions, known := w.byGroup[n.Group]
+	isUsual := n.Version == nil && versions.wanted == versions.target
+	if known && isUsual {
+		return versions.wanted
 	}
-	if g, ok := w.inv.GroupByID(n.Group); ok {
-		if v, err := w.inv.WantedVersion(g, n); err == nil {
-			id = v.ID
+	g, ok := w.inv.GroupByID(n.Group)
+	if !ok {
+		return ""
+	}
+	if !known {
+		w.byGroup[n.Group] = groupVersions{idOf(w.inv.WantedVersion(g, nil)), idOf(w.inv.TargetVersion(g, nil))}
+	}
+	return idOf(w.inv.WantedVersion(g, n))
+}
+
+func idOf(v *inventory.ImageVersion, err error) string {
+	if err != nil {
+		return ""
+	}
+	return v.ID
+}
+
+// crashTime is the time after the first answer to a ping in which a silent node counts as crashed. The kernel of a system whose
+// init fails can answer for a moment.
+const crashTime = 10 * time.Minute
+
+// RanWell returns the version with which a node last came up and stayed up, or "". A node that a rollout has failed or has not
+// judged yet says nothing about a version.
+func RanWell(inv *inventory.Inventory, n *inventory.Node) string {
+	s, ok := inv.Status(n.ID)
+	if a := inv.Attempt(n.ID); !ok || a.Open || a.Failure.Reason != "" {
+		return ""
+	}
+	for i, b := range slices.Backward(s.Boots) {
+		up, cameUp := b.At(inventory.StageUp)
+		if !cameUp {
+			continue
 		}
+		wasSwitchedOff := s.Off && i == len(s.Boots)-1
+		hasCrashed := b.Last() == inventory.StageDown && End(b).Sub(up) < crashTime && !wasSwitchedOff
+		switch {
+		case hasCrashed:
+			return ""
+		case IsLocal(b):
+			return Installed(s)
+		}
+		return b.Version
 	}
-	if n.Version == nil {
-		w.byGroup[n.Group] = id
-	}
-	return id
+	return ""
 }
 
 // PackedImage returns the osimage to which a change adds a version, or 0.

@@ -1,0 +1,60 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file keeps the facts from which the heads select the last good version of an osimage.
+
+// noteVersionsThatRan sets HasRun for the versions that nodes run well. The function reads all nodes.
+func noteVersionsThatRan(tx *inventory.Tx) {
+	if tx.Format() < inventory.FormatFailedVersions {
+		return
+	}
+	for n := range tx.Nodes() {
+		old, exists := tx.Version(boothistory.RanWell(&tx.Inventory, n))
+		if exists && !old.HasRun {
+			v := *old
+			v.HasRun = true
+			tx.Put(&v)
+		}
+	}
+}
+
+func isLastGood(tx *inventory.Tx, v *inventory.ImageVersion) bool {
+	good, exists := tx.LastGoodVersion(v.Image)
+	return exists && good.ID == v.ID && tx.Format() >= inventory.FormatFailedVersions
+}
+
+// judgeEarlierFailures names the suspect of the failures from before FormatFailedVersions. Such a failure counts against its version
+// if no other node has run the version.
+func judgeEarlierFailures(tx *inventory.Tx) {
+	noteVersionsThatRan(tx)
+	hasReturned := func(t inventory.Trial) bool { return t.Returned }
+	for _, old := range slices.Collect(tx.Proofs()) {
+		v, exists := tx.Version(old.Version)
+		if (exists && v.HasRun) || slices.ContainsFunc(old.Trials, hasReturned) {
+			continue
+		}
+		p := *old
+		p.Revision++
+		p.Trials = slices.Clone(p.Trials)
+		for i := range p.Trials {
+			p.Trials[i].Canaries = blameVersion(p.Trials[i].Canaries)
+		}
+		tx.Put(&p)
+	}
+}
+
+func blameVersion(canaries []inventory.Canary) []inventory.Canary {
+	canaries = slices.Clone(canaries)
+	for i, c := range canaries {
+		if c.Failure.Reason != "" && !c.Failure.NoBoot {
+			canaries[i].Failure.Suspect = inventory.SuspectVersion
+		}
+	}
+	return canaries
+}

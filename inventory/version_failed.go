@@ -1,0 +1,81 @@
+package inventory
+
+import "slices"
+
+// This file selects the version that nodes boot in place of a failed version. The state machine uses these functions, so a different
+// result needs a new format. Package internal/node/canary decides which failures count against a version.
+
+// NewestVersion returns the newest version of an osimage that enough heads hold, and that is not withdrawn.
+func (inv *Inventory) NewestVersion(image ID) (*ImageVersion, bool) {
+	return inv.newest(image, func(*ImageVersion) bool { return true })
+}
+
+// BootVersion returns the version for the nodes of the osimage that have no pin: the [Inventory.NewestVersion], or the last good
+// version if the newest one has failed.
+func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
+	v, ok := inv.NewestVersion(image)
+	if !ok {
+		return nil, false
+	}
+	return inv.inPlaceOf(v, 0), true
+}
+
+// LastGoodVersion returns the newest version that a node has run well, and that has failed in no group.
+func (inv *Inventory) LastGoodVersion(image ID) (*ImageVersion, bool) {
+	return inv.newest(image, func(v *ImageVersion) bool {
+		p := inv.Proof(v.ID)
+		blamesVersion := func(c Canary) bool { return c.Failure.BlamesVersion(c.Failure.Group) }
+		return hasRun(v, p) && !p.hasCanary(blamesVersion)
+	})
+}
+
+// inPlaceOf returns the newest version v of an osimage, unless v has failed for a group and a good version exists.
+func (inv *Inventory) inPlaceOf(v *ImageVersion, group ID) *ImageVersion {
+	if !inv.Proof(v.ID).HasFailed(group) {
+		return v
+	}
+	good, exists := inv.newest(v.Image, func(earlier *ImageVersion) bool {
+		p := inv.Proof(earlier.ID)
+		return hasRun(earlier, p) && !p.HasFailed(group)
+	})
+	if !exists {
+		return v
+	}
+	return good
+}
+
+// newest returns the newest version that nodes can boot, and that fulfills a condition.
+func (inv *Inventory) newest(image ID, condition func(*ImageVersion) bool) (newest *ImageVersion, ok bool) {
+	o, exists := inv.OSImageByID(image)
+	for v := range inv.VersionsOf(image) {
+		isWithdrawn := exists && o.IsWithdrawn(v.ID)
+		isNewer := newest == nil || newestFirst(v, newest) < 0
+		if v.Ready && !isWithdrawn && isNewer && condition(v) {
+			newest = v
+		}
+	}
+	return newest, newest != nil
+}
+
+func hasRun(v *ImageVersion, p Proof) bool {
+	return v.HasRun || slices.ContainsFunc(p.Trials, func(t Trial) bool { return t.Returned })
+}
+
+// HasFailed reports whether a failure counts against the version in a group. With the group 0, the failure must count in all groups.
+func (p Proof) HasFailed(group ID) bool {
+	return p.hasCanary(func(c Canary) bool { return c.Failure.BlamesVersion(group) })
+}
+
+// HasCanary reports whether a node tries the version, or has failed with it.
+func (p Proof) HasCanary(node ID) bool {
+	return p.hasCanary(func(c Canary) bool { return c.Node == node })
+}
+
+func (p Proof) hasCanary(condition func(Canary) bool) bool {
+	return slices.ContainsFunc(p.Trials, func(t Trial) bool { return slices.ContainsFunc(t.Canaries, condition) })
+}
+
+// BlamesVersion reports whether the failure keeps the nodes of a group from its version.
+func (f Failure) BlamesVersion(group ID) bool {
+	return f.Suspect == SuspectVersion || (f.Suspect == SuspectVersionInGroup && f.Group == group)
+}
