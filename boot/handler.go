@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// HandlerConfig connects a Handler to its head. Only Live, Parts, RenewLease and Now are optional.
+// HandlerConfig connects a Handler to its head. Only Live, Parts, RenewLease, Sent and Now are optional.
 type HandlerConfig struct {
 	// View returns the current state of this head.
 	View func() *inventory.Inventory
@@ -52,6 +52,8 @@ type HandlerConfig struct {
 	// Report receives the reports of nodes. It may block for some seconds, until the end of an installation is
 	// stored.
 	Report func(node *inventory.Node, r Report)
+	// Sent is called when a node gets a boot script or a plan from the inventory. part is inventory.SentScript or inventory.SentPlan.
+	Sent   func(inv *inventory.Inventory, node *inventory.Node, part string)
 	Logger *slog.Logger
 	// Now returns the time, for tests. Nil: time.Now.
 	Now func() time.Time
@@ -91,6 +93,9 @@ type Handler struct {
 func NewHandler(c HandlerConfig) *Handler {
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Sent == nil {
+		c.Sent = func(*inventory.Inventory, *inventory.Node, string) {}
 	}
 	h := &Handler{HandlerConfig: c, mux: http.NewServeMux()}
 	h.mux.HandleFunc("/luna", h.luna)
@@ -284,6 +289,7 @@ func (h *Handler) plan(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
+	h.Sent(s.Inventory, n, inventory.SentPlan)
 	send(w, "application/json", append(body, '\n'))
 }
 

@@ -201,7 +201,7 @@ func (h *Handler) OpenTFTP(name string, from netip.Addr) (io.ReadSeekCloser, err
 	if !ok {
 		return nil, fmt.Errorf("%s: no node has the MAC address %s: %w", name, mac, fs.ErrNotExist)
 	}
-	h.Report(n, s.bootRequest(n))
+	h.reportScript(s, n, s.bootRequest(n))
 	config, err := s.Syslinux(n, ticket)
 	if err != nil {
 		return nil, err

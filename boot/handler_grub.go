@@ -81,7 +81,7 @@ func (h signedFiles) bootScript(q signedRequest) string {
 		report = Report{Stage: StageBootRequest, Failed: true, Message: err.Error()}
 	}
 	if q.Method != http.MethodHead {
-		h.Report(n, report)
+		h.reportScript(s, n, report)
 	}
 	if report.Failed {
 		wait.Node, wait.Reason = n.Name, report.Message

@@ -114,7 +114,7 @@ func (h *Handler) discovery(w http.ResponseWriter, r *http.Request) {
 	}
 	s.processor = processors[q.Get("arch")]
 	if r.Method != http.MethodHead {
-		h.Report(n, s.bootRequest(n))
+		h.reportScript(s, n, s.bootRequest(n))
 	}
 	if kind != "syslinux" {
 		send(w, plain, []byte(s.BootScript(n, ticket)))
@@ -154,6 +154,14 @@ func (s Site) bootRequest(n *inventory.Node) Report {
 		r.CompleteInitrd = data.Version
 	}
 	return r
+}
+
+// reportScript reports the request for a boot script, and the settings in the script.
+func (h *Handler) reportScript(s Site, n *inventory.Node, r Report) {
+	h.Report(n, r)
+	if !r.Failed && !r.isLocal() {
+		h.Sent(s.Inventory, n, inventory.SentScript)
+	}
 }
 
 // bind assigns the MAC address from a boot ticket to the node with the name in node=, or refuses the request.

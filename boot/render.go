@@ -91,10 +91,20 @@ func (in installation) plan() Plan {
 	if version.SmallInitrd.SHA256 != "" && !version.NoShell {
 		plan.Initrd = &PlanArtifact{SHA256: version.Initrd.SHA256, Size: version.Initrd.Size, Descriptor: version.Initrd.Descriptor}
 	}
-	if identity, ok := s.Inventory.Identity(n); ok {
-		plan.Identity = &identity
-	}
+	plan.Identity = s.identity(n)
 	return plan
+}
+
+// identity returns the identity of a node, or nil. An outline lacks the keys, which never change and take long to derive.
+func (s Site) identity(n *inventory.Node) *inventory.Identity {
+	var identity inventory.Identity
+	if !s.Inventory.HasIdentity(n) {
+		return nil
+	}
+	if !s.isOutline {
+		identity, _ = s.Inventory.Identity(n)
+	}
+	return &identity
 }
 
 // planBMC returns the configuration of the node's BMC, or nil if the group or the node does not want one.

@@ -171,17 +171,25 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	if err != nil {
 		return data, err
 	}
-	data.Heads, _ = s.heads(n.MAC, at, version)
-	data.Image, data.Version = image.Name, version.ID
 	path := installation{s, n, image, version}.path()
 	if path.Refusal != nil {
+		data.Heads, _ = s.heads(n.MAC, at, version)
+		data.Image, data.Version = image.Name, version.ID
 		return data, path.Refusal
 	}
 	data.SmallInitrd = path.StartsSmall()
+	return installation{s, n, image, version}.completeScript(data)
+}
+
+// completeScript adds the files and the kernel command line to the data of a boot script.
+func (in installation) completeScript(data script) (_ script, err error) {
+	s, n, image, version := in.site, in.node, in.image, in.version
+	data.Heads, _ = s.heads(n.MAC, s.networkOf(n), version)
+	data.Image, data.Version = image.Name, version.ID
 	if g, ok := s.Inventory.GroupByID(n.Group); ok && g.Chain() != "" && version.SecureBoot.Shim.SHA256 != "" {
 		data.Shim = "/boot/" + version.ID + "/shim.efi"
 	}
-	data.Args, err = s.kernelArgs(n, image, version, ticket)
+	data.Args, err = s.kernelArgs(n, image, version, data.Ticket)
 	if err == nil {
 		data.selectMicrocode(microcodeOf(s.Inventory, n, version.ID))
 	}

@@ -22,6 +22,7 @@ type Site struct {
 
 	unprivileged bool   // an installer has sent the request from a port that every user can use
 	processor    string // the architecture of the machine, or "": see processors
+	isOutline    bool   // the result is for [OutlineOf]
 
 	topology *topology.Map // nil: the order of the heads in a plan ignores racks and images
 }
@@ -56,7 +57,10 @@ func (s Site) heads(mac inventory.MAC, at netip.Prefix, version *inventory.Image
 // ranked returns the heads in the order of heads, and the number of live heads.
 func (s Site) ranked(mac inventory.MAC, at netip.Prefix, version *inventory.ImageVersion) (heads []*inventory.Head, up int) {
 	heads, best, up := s.hashed(mac, at, version)
-	if n, ok := s.Inventory.NodeByMAC(mac); ok && mac != "" && best > 1 {
+	if s.isOutline || mac == "" || best <= 1 {
+		return heads, up
+	}
+	if n, ok := s.Inventory.NodeByMAC(mac); ok {
 		balance(n.ID, heads[:best])
 	}
 	return heads, up
@@ -84,7 +88,9 @@ func (s Site) hashed(mac inventory.MAC, at netip.Prefix, version *inventory.Imag
 		}
 		heads = append(heads, h)
 	}
-	heads = spread(mac, heads)
+	if !s.isOutline {
+		heads = spread(mac, heads)
+	}
 	slices.SortStableFunc(heads, func(a, b *inventory.Head) int { return cmp.Compare(rank[a.ID], rank[b.ID]) })
 	for best < len(heads) && rank[heads[best].ID] == rank[heads[0].ID] {
 		best++

@@ -39,6 +39,7 @@ type Server struct {
 	ports   SwitchPorts
 	loaders loaders
 	reports *reports
+	sent    sentRecords
 	leases  leases
 	foreign *foreignServers
 	events  *observe.Observer
@@ -66,7 +67,7 @@ type SwitchPorts interface {
 func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts, events *observe.Observer, counters *metrics.Registry, serve ServeFunc) *Server {
 	s := &Server{
 		mesh: m, images: i, http: serve, ports: ports, loaders: loaders{log: m.Log}, reports: newReports(m, logins, counters), metrics: counters,
-		leases: leases{mesh: m, pending: map[inventory.ID]int{}}, dns: newDNS(m), foreign: newForeignServers(), events: events,
+		leases: leases{mesh: m, pending: map[inventory.ID]int{}}, dns: newDNS(m), foreign: newForeignServers(), events: events, sent: newSentRecords(m),
 	}
 	isHead := mesh.IsHead(m.View)
 	i.Tracker().SetBusy(func(peer netip.Addr) bool { return !isHead(peer) && s.queue.Busy() }) // kernels before images
@@ -94,13 +95,14 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 		View: s.mesh.View, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
 		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
-		Report: s.reports.handle, Logger: s.mesh.Log,
+		Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
 	})
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
 	all.Go(func() error { return observe.Ping(ctx, s.mesh, s.reports.up) })
 	all.Go(func() error { return s.reports.stages.Run(ctx, s.mesh.Log, s.reports.store) })
 	all.Go(func() error { return s.reports.hardware.run(ctx) })
+	all.Go(func() error { return s.sent.run(ctx) })
 	all.Go(func() error { return s.followNetworks(ctx, h) })
 	all.Go(func() error { return s.foreign.run(ctx, s.mesh, s.ports) })
 	if s.mesh.Config.DNSPort >= 0 {

@@ -13,6 +13,7 @@ import (
 // its init may still fail.
 type Health struct {
 	SSH      bool     `json:"ssh,omitempty" doc:"the SSH server must answer; otherwise an answer to pings is enough"`
+	Login    bool     `json:"login,omitempty" doc:"root must be able to log in"`
 	Problems []string `json:"problems,omitempty" doc:"old problems with files and accounts, which the node may still have"`
 }
 

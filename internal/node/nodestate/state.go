@@ -80,7 +80,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	s := StatusOf(r.inv, n)
 	progress := r.progress[n.Name]
 	wanted := r.wanted.Of(n)
-	version := boothistory.Version(n, s)
+	version := Version(n, s)
 	state := NodeState{
 		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
 		Version: version, Outdated: version != "" && wanted != "" && version != wanted, Incomplete: incomplete(s.Problems),

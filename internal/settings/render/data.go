@@ -79,6 +79,7 @@ type site struct {
 	devices    func() []*Machine
 	networks   func() map[string]Network
 	selections sync.Map // text to []*Node
+	hidesNodes bool     // all lists of nodes are empty
 }
 
 func newSite(inv *inventory.Inventory) *site {
@@ -146,6 +147,9 @@ func (s *site) node(n *inventory.Node) *Node {
 }
 
 func (s *site) listNodes() []*Node {
+	if s.hidesNodes {
+		return nil
+	}
 	var all []*Node
 	for n := range s.inv.Nodes() {
 		all = append(all, s.node(n))

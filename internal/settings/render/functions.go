@@ -29,6 +29,9 @@ func (s *site) functions() template.FuncMap {
 
 // selected returns the nodes of a selection in natural order. The result can be empty.
 func (s *site) selected(selection string) ([]*Node, error) {
+	if s.hidesNodes {
+		return nil, nil
+	}
 	if known, ok := s.selections.Load(selection); ok {
 		return known.([]*Node), nil
 	}

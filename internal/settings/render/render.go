@@ -35,11 +35,17 @@ type Renderer struct {
 	limit    time.Duration
 	accounts func() []plan.Account
 	sources  sync.Map // *inventory.File to func() *source
+
+	missingKey  string // the option of text/template
+	accountsSum func() sum
 }
 
 // New returns a Renderer. Use one Renderer for many nodes.
 func New(inv *inventory.Inventory) *Renderer {
-	return &Renderer{inv: inv, site: newSite(inv), limit: maxSeconds * time.Second, accounts: sync.OnceValue(func() []plan.Account { return accountsOf(inv) })}
+	r := &Renderer{inv: inv, site: newSite(inv), limit: maxSeconds * time.Second, missingKey: "error"}
+	r.accounts = sync.OnceValue(func() []plan.Account { return accountsOf(inv) })
+	r.accountsSum = sync.OnceValue(r.sumAccounts)
+	return r
 }
 
 // Sources lists the types of objects on which setups depend.
@@ -74,23 +80,28 @@ func (r *Renderer) Setup(n *inventory.Node) (setup plan.Setup, problems []string
 	node := r.site.node(n)
 	size := 0
 	for _, f := range FilesOf(r.inv, n) {
-		_, path := inventory.SplitFileName(f.Name)
+		file := planFile(f)
 		parts, err := r.parts(f, node)
 		if err == nil && size+sizeOf(parts) > maxSetup {
 			err = tooMuch(f, node)
 		}
 		if err != nil {
-			setup.Unrendered = append(setup.Unrendered, path)
+			setup.Unrendered = append(setup.Unrendered, file.Path)
 			problems = append(problems, err.Error())
 			continue
 		}
 		size += sizeOf(parts)
-		owner, group, _ := strings.Cut(cmp.Or(text(f.Owner), "root"), ":")
-		setup.Files = append(setup.Files, plan.File{
-			Path: path, Content: joined(parts), Link: text(f.Link), Owner: owner, Group: group, Mode: f.Permissions(), Secret: f.Secret, Reload: text(f.Reload),
-		})
+		file.Content = joined(parts)
+		setup.Files = append(setup.Files, file)
 	}
 	return setup, problems
+}
+
+// planFile returns a file as a node gets it, without the content.
+func planFile(f *inventory.File) plan.File {
+	_, path := inventory.SplitFileName(f.Name)
+	owner, group, _ := strings.Cut(cmp.Or(text(f.Owner), "root"), ":")
+	return plan.File{Path: path, Link: text(f.Link), Owner: owner, Group: group, Mode: f.Permissions(), Secret: f.Secret, Reload: text(f.Reload)}
 }
 
 // ErrTooMuch is the end of the error for files that are too large together.
@@ -110,7 +121,7 @@ func (r *Renderer) Content(f *inventory.File, n *inventory.Node) ([]byte, error)
 func (r *Renderer) source(f *inventory.File) *source {
 	known, ok := r.sources.Load(f)
 	if !ok {
-		known, _ = r.sources.LoadOrStore(f, sync.OnceValue(func() *source { return compile(f, r.site, "error") }))
+		known, _ = r.sources.LoadOrStore(f, sync.OnceValue(func() *source { return compile(f, r.site, r.missingKey) }))
 	}
 	return known.(func() *source)()
 }

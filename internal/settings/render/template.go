@@ -26,6 +26,8 @@ type source struct {
 	file     *inventory.File
 	site     *site
 	plain    []byte
+	sum      func() sum // of the stored content
+	fileSum  func() sum // of the path and the attributes
 	segments []*segment
 	err      error
 }
@@ -40,6 +42,7 @@ type segment struct {
 
 type result struct {
 	text []byte
+	sum  func() sum
 	err  error
 }
 
@@ -50,6 +53,8 @@ const mainName = "file"
 func compile(f *inventory.File, site *site, missingKey string) *source {
 	s := &source{file: f, site: site}
 	s.plain, s.err = f.Bytes()
+	s.sum = sumOf(s.plain)
+	s.fileSum = sync.OnceValue(func() sum { return sumJSON(planFile(f)) })
 	if s.err != nil || !f.Template {
 		return s
 	}
@@ -218,15 +223,27 @@ func withDeclarations(nodes, declarations []parse.Node) []parse.Node {
 
 // render returns the parts of the content for a node.
 func (s *source) render(n *Node, limit time.Duration) ([][]byte, error) {
-	if s.err != nil || s.segments == nil {
-		return [][]byte{s.plain}, s.err
+	results, err := s.results(n, limit)
+	var parts [][]byte
+	for _, r := range results {
+		parts = append(parts, r.text)
 	}
-	parts := make([][]byte, len(s.segments))
+	return parts, err
+}
+
+// results returns the results of the segments for a node.
+func (s *source) results(n *Node, limit time.Duration) ([]result, error) {
+	if s.err != nil || s.segments == nil {
+		return []result{{text: s.plain, sum: s.sum}}, s.err
+	}
+	results := make([]result, len(s.segments))
 	deadline := time.Now().Add(limit)
+	size := 0
 	for i, g := range s.segments {
 		r := g.render(&Data{site: s.site, node: n}, deadline)
-		parts[i] = r.text
-		if r.err == nil && sizeOf(parts) > maxOutput {
+		results[i] = r
+		size += len(r.text)
+		if r.err == nil && size > maxOutput {
 			r.err = errTooLarge
 		}
 		if errors.Is(r.err, errTooSlow) {
@@ -236,7 +253,7 @@ func (s *source) render(n *Node, limit time.Duration) ([][]byte, error) {
 			return nil, s.explain(r.err, n.Name)
 		}
 	}
-	return parts, nil
+	return results, nil
 }
 
 func (g *segment) render(d *Data, deadline time.Time) result {
@@ -270,7 +287,7 @@ const maxKept = 100
 func (g *segment) execute(d *Data, deadline time.Time) result {
 	w := output{deadline: deadline}
 	err := g.template.Execute(&w, d)
-	return result{slices.Clip(w.text), err}
+	return result{slices.Clip(w.text), sumOf(w.text), err}
 }
 
 var errTooSlow = errors.New("the rendering takes longer")

@@ -1,0 +1,50 @@
+package nodes
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/inventory"
+)
+
+// sentRecords records the settings that the local head sends to nodes.
+type sentRecords struct {
+	mesh  *mesh.Mesh
+	batch *mesh.Batch[[]inventory.SentRecord]
+}
+
+func newSentRecords(m *mesh.Mesh) sentRecords {
+	return sentRecords{m, mesh.NewBatch("settings", mergeSent)}
+}
+
+// mergeSent keeps the last record of each part, because an installer can ask for its plan every few seconds.
+func mergeSent(older, newer []inventory.SentRecord) []inventory.SentRecord {
+	all := slices.Clone(older)
+	for _, r := range newer {
+		all = slices.DeleteFunc(all, func(old inventory.SentRecord) bool { return old.Part == r.Part })
+		all = append(all, r)
+	}
+	return all
+}
+
+func (r sentRecords) add(inv *inventory.Inventory, n *inventory.Node, part string) {
+	if inv.Format() < inventory.FormatSentSettings {
+		return
+	}
+	record := nodeconfig.Record(inv, n, part, r.mesh.Clocks.Now())
+	r.batch.Add(n.Name, []inventory.SentRecord{record}, mesh.Urgent) // a fast node ends its installation within a second
+}
+
+// run stores the records until ctx ends.
+func (r sentRecords) run(ctx context.Context) error {
+	return r.batch.Run(ctx, r.mesh.Log, func(ctx context.Context, byNode map[string][]inventory.SentRecord) error {
+		var c inventory.RecordStatus
+		for _, records := range byNode {
+			c.Sent = append(c.Sent, records...)
+		}
+		_, err := r.mesh.Propose(ctx, r.mesh.Self(), c)
+		return err
+	})
+}

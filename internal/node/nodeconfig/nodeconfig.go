@@ -1,0 +1,169 @@
+// Package nodeconfig computes digests of what the heads would send to a node: boot script, plan, files and accounts. It knows no list
+// of settings. A field counts if it changes one of these results.
+//
+// The heads store the digests of each boot (inventory.Sent), so Options, Plan and Files must have the same values in later releases.
+// Otherwise an upgrade would make all nodes look out of date.
+package nodeconfig
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Settings has the digests for one state of the settings. All methods are safe for concurrent use.
+type Settings struct {
+	inv       *inventory.Inventory
+	revisions []inventory.Revision
+	key       []byte
+	files     *render.Renderer
+	ownFiles  *render.Renderer // without lists of nodes
+
+	standIns standIns
+	system   sync.Map // ID of a node to the Digests with Options and Plan
+	fileSums sync.Map // ID of a node to Digests.Files
+	own      sync.Map // ID of a node to Digests.Own
+	groups   sync.Map // ID of a group to the result of Group
+}
+
+// sources are the types of objects on which the digests depend.
+var sources = append(render.Sources[:], "bmcsetup")
+
+// last keeps the Settings until one of the sources changes. Boots, lists, status and rollouts share it, because the digests for ten
+// thousand nodes take most of a second.
+var last struct {
+	sync.Mutex
+	*Settings
+}
+
+// Of returns the Settings of an inventory.
+func Of(inv *inventory.Inventory) *Settings {
+	last.Lock()
+	defer last.Unlock()
+	if last.Settings == nil || !slices.Equal(last.revisions, revisionsOf(inv)) {
+		last.Settings = New(inv)
+	}
+	return last.Settings
+}
+
+// New is like Of, for an inventory that other callers do not use.
+func New(inv *inventory.Inventory) *Settings {
+	s := &Settings{inv: inv, revisions: revisionsOf(inv), files: render.New(inv), ownFiles: render.WithoutNodes(inv)}
+	if c, ok := inv.Cluster(); ok {
+		s.key = c.Secrets.NodeKey()
+	}
+	return s
+}
+
+func revisionsOf(inv *inventory.Inventory) (all []inventory.Revision) {
+	for _, object := range sources {
+		all = append(all, inv.Revision(object))
+	}
+	return all
+}
+
+// Record returns the record that a node receives its boot script or its plan now. A boot script does not wait for the files.
+func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.Time) inventory.SentRecord {
+	s := Of(inv)
+	d := s.System(n)
+	d.Shared = s.Shared(n)
+	d.Own = s.Own(n)
+	if part == inventory.SentPlan {
+		d.Files = s.Files(n)
+	}
+	return inventory.SentRecord{Node: n.ID, Part: part, Boot: inv.FinishedBoots(n.ID), At: now.UTC(), Digests: d}
+}
+
+// System returns Options and Plan, the digests of the settings that only an installation can change. They leave out how the node
+// fetches its image, and the settings of its BMC: the running system does not depend on them.
+func (s *Settings) System(n *inventory.Node) inventory.Digests {
+	return remember(&s.system, n.ID, func() inventory.Digests {
+		o := boot.OutlineOf(s.inv, n)
+		namesHeads := func(option string) bool {
+			return strings.HasPrefix(option, "luna.url=") || strings.HasPrefix(option, "luna.heads=")
+		}
+		p := o.Plan
+		p.Group = ""
+		p.OSImage = ""
+		p.Heads = nil
+		p.HTTPS = false
+		p.TorrentIF = ""
+		p.TorrentHeads = nil
+		p.BMC = nil
+		return inventory.Digests{Options: s.sum(slices.DeleteFunc(kernopts.Split(o.Args), namesHeads)), Plan: s.sum(p)}
+	})
+}
+
+// Files returns the digest of the files and accounts.
+func (s *Settings) Files(n *inventory.Node) string {
+	return remember(&s.fileSums, n.ID, func() string { return s.sum(s.files.Digest(n)) })
+}
+
+// Own returns the digest of everything that a node gets, apart from the lists of nodes in its files.
+func (s *Settings) Own(n *inventory.Node) string {
+	return remember(&s.own, n.ID, func() string {
+		o := boot.OutlineOf(s.inv, n)
+		return s.sum(o.Script(), o.Plan, s.ownFiles.Digest(n))
+	})
+}
+
+// patience limits the time for the files of many nodes. A template can need seconds for each node.
+const patience = 5 * time.Second
+
+// Group returns the digest of everything that the nodes of a group get, or "" if their templates are too slow.
+func (s *Settings) Group(group inventory.ID) string {
+	return remember(&s.groups, group, func() string {
+		var all []string
+		deadline := time.Now().Add(patience)
+		for n := range s.inv.NodesOf(group) {
+			if time.Now().After(deadline) {
+				return ""
+			}
+			all = append(all, s.Own(n), s.Files(n))
+		}
+		return s.sum(all)
+	})
+}
+
+// OnlyListChanged reports whether the log shows no other change of the settings after an entry than added and deleted nodes.
+func OnlyListChanged(inv *inventory.Inventory, after uint64) bool {
+	changesSetting := func(c inventory.Change) bool {
+		addsOrDeletesNode := c.Object == "node" && (c.Before == nil || c.After == nil)
+		return slices.Contains(sources, c.Object) && !addsOrDeletesNode
+	}
+	for e := range inv.Entries() {
+		if e.ID <= after {
+			return true
+		}
+		if e.Forgotten || slices.ContainsFunc(e.Changes, changesSetting) {
+			return false
+		}
+	}
+	return false // the log no longer has the entry
+}
+
+// sum has a secret key, so that an operator cannot guess a secret file from a digest.
+func (s *Settings) sum(parts ...any) string {
+	h := hmac.New(sha256.New, s.key)
+	_ = json.NewEncoder(h).Encode(parts) // plans have a JSON form
+	return hex.EncodeToString(h.Sum(nil)[:8])
+}
+
+func remember[K comparable, V any](known *sync.Map, key K, compute func() V) V {
+	if v, ok := known.Load(key); ok {
+		return v.(V)
+	}
+	v := compute()
+	known.Store(key, v)
+	return v
+}
