@@ -144,15 +144,17 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	})
 	reporter := status.New(m.mesh)
 	registry := metrics.New(m.mesh, reporter, m.events, m.images.Sent)
+	redeployments := redeploy.New(m.mesh, m.images.Path)
 	if !cfg.Witness {
 		m.nodes = nodes.New(m.mesh, m.images, m.logins, m.switches, m.events, registry, m.serveNodes)
+		redeployments.Sent = m.nodes.RecordSent
 	}
 	leader.Register(m.mesh, reporter)
 	authority := membership.NewAuthority(m.mesh, reporter)
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),
 		m.images, images.NewTrees(m.images), m.power, exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
-		redeploy.New(m.mesh, m.images.Path),
+		redeployments,
 		logs{m.mesh, &a.log},
 	}
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)

@@ -175,6 +175,14 @@ type ClusterStatus struct {
 	Problems []NodeProblem `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
 	Service  []string      `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
 	Armed    []ArmedNodes  `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a kept file system or foreign data"`
+
+	Settings []SettingsStatus `json:"settings,omitempty" doc:"nodes that are not known to have their present settings"`
+}
+
+// SettingsStatus has the nodes with the same value in their field settings.
+type SettingsStatus struct {
+	Settings string   `json:"settings" enum:"restart,reinstall,sync,unknown,unchecked"`
+	Nodes    []string `json:"nodes"`
 }
 
 // NodeProblem is a problem of one or more nodes.

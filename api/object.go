@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
@@ -86,7 +89,16 @@ type Version struct {
 	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose wanted version is a different one"`
 	Serial       uint64    `json:"serial,omitempty" doc:"place in the order of packs; missing for a version of an earlier release"`
 	PackedBy     string    `json:"packed_by,omitempty" doc:"head that has packed the version; missing for a version of an earlier release"`
+	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary has returned with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
+	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the nodes whose failures count against the version"`
+	LastGood     bool      `json:"last_good,omitempty" doc:"nodes boot this version in place of a newer one that has failed, so the heads keep it"`
 }
+
+// Results of a Version.
+const (
+	VersionProven = "proven"
+	VersionFailed = "failed"
+)
 
 // States of a Version.
 const (
@@ -160,8 +172,9 @@ type Node struct {
 	BMCOf      string                         `json:"bmc_of" doc:"node whose BMC also controls this node; the interface BMC has the address of that BMC"`
 	inventory.NodeSettings
 	OSImage        string     `json:"osimage"`
-	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown"`
+	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown, as after the restore of a backup"`
 	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
+	Settings       string     `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"`
 	Status         *Status    `json:"status"`
 	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or declared disks"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
@@ -170,6 +183,21 @@ type Node struct {
 	BMC      *inventory.BMCFacts `json:"bmc,omitempty" doc:"last description of the machine by its BMC; only with Redfish"`
 	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.
 	Boots []inventory.Boot `json:"boots,omitempty" doc:"last ten boots, the newest last; only in the answer for a single node"`
+}
+
+// The values of the field Settings of a Node and a NodeState.
+const (
+	SettingsCurrent   = string(nodeconfig.Current)
+	SettingsSync      = string(nodeconfig.Sync)
+	SettingsRestart   = string(nodeconfig.Restart)
+	SettingsReinstall = string(nodeconfig.Reinstall)
+	SettingsUnknown   = string(nodeconfig.Unknown)
+	SettingsUnchecked = string(nodeconfig.Unchecked)
+)
+
+// IsOutdated reports whether a node is known to lack its wanted version or a setting.
+func IsOutdated(s NodeState) bool {
+	return s.Outdated || slices.Contains([]string{SettingsSync, SettingsRestart, SettingsReinstall}, s.Settings)
 }
 
 // Initrd is the initrd for the next boot of a node.
@@ -266,6 +294,7 @@ func networkOf(inv *inventory.Inventory, n *inventory.Network) Network {
 func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 	r := OSImage{Name: o.Name, OSImageSettings: o.OSImageSettings, Versions: []Version{}, Tests: inventory.TestResults(inv, o.ID)}
 	boots, _ := inv.BootVersion(o.ID)
+	good, _ := inv.LastGoodVersion(o.ID)
 	uses := usesOf(inv, o.ID)
 	for _, v := range inv.SortedVersions(o.ID) {
 		use := uses[v.ID]
@@ -277,6 +306,13 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 		}
 		for _, a := range v.Artifacts() {
 			w.Size += a.Size
+		}
+		w.LastGood = good != nil && good.ID == v.ID
+		w.FailedOn = canary.FailedOn(inv, v.ID)
+		if w.FailedOn != "" {
+			w.Result = VersionFailed
+		} else if canary.IsProven(inv.Proof(v.ID)) {
+			w.Result = VersionProven
 		}
 		switch {
 		case boots != nil && boots.ID == v.ID:
@@ -354,6 +390,8 @@ type nodeRenderer struct {
 	inv    *inventory.Inventory
 	groups map[inventory.ID]*groupOfNodes
 	wanted boothistory.Wanted
+
+	settings *nodeconfig.Comparison
 }
 
 // groupOfNodes has the common data of a group's nodes.
@@ -364,7 +402,7 @@ type groupOfNodes struct {
 }
 
 func newNodeRenderer(inv *inventory.Inventory) *nodeRenderer {
-	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, boothistory.NewWanted(inv)}
+	return &nodeRenderer{inv, map[inventory.ID]*groupOfNodes{}, boothistory.NewWanted(inv), nodeconfig.Compare(inv)}
 }
 
 func (r *nodeRenderer) group(id inventory.ID) *groupOfNodes {
@@ -403,7 +441,9 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	}
 	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
-		if version := boothistory.Version(n, s); version != "" || r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s) {
+		out.Settings = string(r.settings.Need(n))
+		mayBeUnknown := s.Restored || r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s)
+		if version := nodestate.Version(n, s); version != "" || mayBeUnknown {
 			out.OSImageVersion = version
 		}
 	}

@@ -15,9 +15,9 @@ type GroupProgress struct {
 	Group    string   `json:"group"`
 	Wanted   []string `json:"wanted" doc:"wanted image versions; several if nodes are pinned"`
 	Nodes    int      `json:"nodes" doc:"all nodes of the group"`
-	Current  int      `json:"current" doc:"nodes that have booted their wanted version"`
+	Current  int      `json:"current" doc:"nodes that have booted their wanted version, and are not known to lack a setting"`
 	Booting  int      `json:"booting" doc:"nodes that boot, or start their system"`
-	Outdated int      `json:"outdated" doc:"nodes that have booted another version"`
+	Outdated int      `json:"outdated" doc:"nodes that have booted another version, or lack a setting"`
 	Problems int      `json:"problems" doc:"failed, looping, stalled and down nodes"`
 }
 
@@ -61,7 +61,7 @@ func (g *GroupProgress) count(s NodeState, wanted string, now time.Time) {
 	case s.State == NodeBooting || isStarting(s, now):
 		g.Booting++
 	case s.State != NodeUp && s.State != NodeBooted:
-	case s.Outdated:
+	case IsOutdated(s):
 		g.Outdated++
 	case wanted != "" && s.Version == wanted:
 		g.Current++

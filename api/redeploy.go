@@ -10,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -28,7 +29,7 @@ type RedeployBackend interface {
 // Deployment has the present and the wanted version of a node, and the ways to restart the node.
 type Deployment struct {
 	State     NodeState  `json:"state"`
-	Wanted    string     `json:"wanted,omitempty" doc:"image version for the next installation"`
+	Wanted    string     `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
 	Refusal   string     `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
 	Rollback  string     `json:"rollback,omitempty" doc:"command that replaces the wanted version with an earlier version"`
 	LocalBoot bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
@@ -89,7 +90,11 @@ func redeployRoutes(s *server) {
 		if b, ok := b.(TurnBackend); ok {
 			b.AddStandings(inv, all, in.Turns)
 		}
-		return &body[[]Deployment]{withStates(ctx, s.b, all)}, nil
+		all = withStates(ctx, s.b, all)
+		if oldclient.Predates(ctx, inventory.FormatFailedVersions) {
+			refuseWithheld(all)
+		}
+		return &body[[]Deployment]{all}, nil
 	})
 	redeployRoute(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, b RedeployBackend, in *named) (*body[Kexec], error) {
 		n, ok := s.b.View().Node(in.Name)
@@ -128,6 +133,15 @@ func redeployRoutes(s *server) {
 			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
 		}}, nil
 	})
+}
+
+// refuseWithheld keeps an older client from calling a node with a failed version current.
+func refuseWithheld(all []Deployment) {
+	for i, d := range all {
+		if d.Standing != nil && d.Standing.Withheld != "" && d.State.Version == d.Wanted {
+			all[i].Refusal = "version " + d.Standing.Withheld + " has failed: luna cluster status names its canaries"
+		}
+	}
 }
 
 // withStates completes the field State, which has only the name of the node.

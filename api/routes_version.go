@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -18,7 +19,7 @@ func versionRoutes(s *server) {
 	})
 	on(s, RoleAdmin, "POST", "/v1/osimages/{name}/rollback", "Let the nodes of an osimage boot an earlier version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
-		To   string `query:"to" doc:"ID of the version, or its beginning; by default the version before the boot version"`
+		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has not failed"`
 	},
 	) (*body[Written], error) {
 		r, err := inventory.RollbackOf(s.b.View(), in.Name, in.To)
@@ -44,13 +45,17 @@ func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback
 		}
 		lines = append(lines, line)
 	}
+	if failedOn := canary.FailedOn(inv, r.To.ID); failedOn != "" {
+		lines[0] = fmt.Sprintf("version %s is the newest version of osimage '%s', but has failed on %s. While a good version exists, other nodes boot that one: see luna cluster status", r.To.ID, r.Image.Name, failedOn)
+	}
 	if w.Entry == 0 {
 		lines[0] = "after this change, " + lines[0]
 	}
 	w.Notice = strings.TrimSpace(strings.Join(append(lines, w.Notice), "\n"))
 }
 
-// Rollback lets the nodes of an osimage boot the version with the ID to. An empty ID selects the version before the boot version.
+// Rollback lets the nodes of an osimage boot the version with the ID to. An empty ID selects the newest earlier version that
+// has not failed.
 func (c *Client) Rollback(ctx context.Context, image, to string) (Written, error) {
 	return fetch[Written](ctx, c, "POST", "/v1/osimages/"+url.PathEscape(image)+"/rollback?"+url.Values{"to": {to}}.Encode(), nil)
 }

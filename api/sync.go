@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
@@ -19,9 +21,27 @@ type (
 	SyncResult = nodesync.SyncResult
 	// SyncChange is a change of a node.
 	SyncChange = nodesync.SyncChange
+	// SyncReceipt tells the heads which files and accounts a sync has given to a node.
+	SyncReceipt = nodesync.Receipt
 )
 
-// syncRoutes registers the operations for the sync of running nodes. Both only read the inventory, so they need no quorum.
+// SyncBackend records the results of syncs. It is an optional part of a [Backend].
+type SyncBackend interface {
+	RecordSyncs(ctx context.Context, receipts []SyncReceipt) error
+}
+
+// addReceipts gives a receipt to each node whose recorded files differ from those in its setup.
+func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups Setups) {
+	settings := nodeconfig.Of(inv)
+	for i, n := range nodes {
+		sent, isKnown := nodestate.SentTo(n, nodestate.StatusOf(inv, n))
+		if isKnown && sent.Files != settings.Files(n) {
+			setups.Nodes[i].Receipt = &SyncReceipt{Node: n.Name, Boot: sent.Boot, Files: settings.Files(n)}
+		}
+	}
+}
+
+// syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
 func syncRoutes(s *server) {
 	collect := func(selection string) (Setups, error) {
 		inv := s.b.View()
@@ -29,8 +49,22 @@ func syncRoutes(s *server) {
 		if err != nil {
 			return Setups{}, err
 		}
-		return nodesync.Collect(inv, nodes)
+		setups, err := nodesync.Collect(inv, nodes)
+		if err == nil {
+			addReceipts(inv, nodes, setups)
+		}
+		return setups, err
 	}
+	record := func(ctx context.Context, receipts []SyncReceipt) error {
+		b, ok := s.b.(SyncBackend)
+		if !ok {
+			return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record syncs")
+		}
+		return b.RecordSyncs(ctx, receipts)
+	}
+	on(s, RoleAdmin, "POST", "/v1/syncs", "Record which files and accounts a sync has given to nodes", func(ctx context.Context, in *body[[]SyncReceipt]) (*none, error) {
+		return &none{}, record(ctx, in.Body)
+	})
 	on(s, RoleAdmin, "GET", "/v1/nodes/{name}/setup", "Show the files and accounts of nodes, with their secrets", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 	},
@@ -61,13 +95,24 @@ func syncRoutes(s *server) {
 				first.Nodes = append(first.Nodes, n.Name)
 			}
 			progress(first)
-			nodesync.Run(ctx, setups, login, r, func(result SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) })
+			done := func(result SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
+			if err := nodesync.RunRecorded(ctx, setups, login, r, record, done); err != nil {
+				progress(JobEvent{Phase: phaseSync, Message: SyncNotRecorded + err.Error()})
+			}
 			progress(JobEvent{Phase: JobDone})
 			return nil
 		})
 }
 
 const phaseSync = "sync"
+
+// SyncNotRecorded begins the warning after a sync whose receipts no head has stored.
+const SyncNotRecorded = "the heads have not recorded the sync, so they still list the nodes as outdated: "
+
+// RecordSyncs tells the heads which files and accounts a sync has given to nodes.
+func (c *Client) RecordSyncs(ctx context.Context, receipts []SyncReceipt) error {
+	return c.do(ctx, "POST", "/v1/syncs", receipts, nil)
+}
 
 // Setups returns the files and accounts of the selected nodes.
 func (c *Client) Setups(ctx context.Context, nodes string) (Setups, error) {

@@ -101,6 +101,9 @@ old head stops its services when it detects the restored cluster.`,
 				return err
 			}
 			s.note("head '%s' is now the only one of cluster %s, as it was at %s: %d nodes", r.Head, r.UUID, view.LocalTime(r.Taken), r.Nodes)
+			if r.Nodes > 0 {
+				s.note("Luna does not know which versions and settings the nodes run, until each node boots again")
+			}
 			if len(r.Missing) > 0 {
 				s.note("nodes can boot %s once it is packed here: luna osimage pack", strings.Join(r.Missing, ", "))
 			}

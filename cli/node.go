@@ -96,7 +96,7 @@ are no nodes. ` + "`luna node assign`" + ` makes them nodes.
 	f.BoolVarP(&l.long, "long", "l", false, "print one line for each node, with its state")
 	f.BoolVar(&l.knownHosts, "known-hosts", false, "print the SSH host keys of the nodes in the format of known_hosts")
 	f.BoolVar(&unknown, "unknown", false, "list the unknown machines instead of the nodes")
-	f.BoolVar(&l.outdated, "outdated", false, "only the nodes whose image version is not the wanted one")
+	f.BoolVar(&l.outdated, "outdated", false, "only the nodes whose image version or settings are out of date")
 	syntax12.Modern(c, "known-hosts", "unknown", "long", "outdated")
 	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "outdated")
 	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "one-line", "long")
@@ -137,7 +137,8 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 			states[state.Name] = state
 		}
 		all = slices.DeleteFunc(all, func(n api.Node) bool {
-			return filter != nil && !slices.Contains(filter, states[n.Name].State) || l.outdated && !states[n.Name].Outdated
+			hasOtherState := filter != nil && !slices.Contains(filter, states[n.Name].State)
+			return hasOtherState || (l.outdated && !api.IsOutdated(states[n.Name]))
 		})
 	}
 	if grouped {

@@ -16,9 +16,10 @@ import (
 )
 
 const aboutRedeploy = `Restart the nodes in NAME that do not run their wanted version, and wait until they have
-returned. A canary tries each new version or new setting first, then the other nodes follow
-in batches. The heads keep the result for all commands: a proven change needs no further
-canary, and a failed change reaches no further node without --overrule.
+returned. With --settings, also restart the nodes whose settings need a restart. A canary
+tries each new version or new setting first, then the other nodes follow in batches. The
+heads keep the result for all commands: a proven change needs no further canary, and a
+failed change reaches no further node without --overrule.
 Current nodes do not restart, so repeat the command after an interruption. They must be
 healthy, too. The command does not wait for jobs: with Slurm, see luna node slurm-reboot.
 
@@ -28,10 +29,10 @@ does not return, the node restarts through its firmware. The SSH login is that o
 node sync.
 
 A node has returned when it is installed, and its new system answers pings or SSH. If
-the old system answered SSH, the new system must do so, too. The node must have no new
-problem with files or accounts, and must pass --check. A failed canary, a failed
-current node, or more failed nodes than --max-failures, stop the command. If a failed
-node was to get another version, the command prints the commands for the rollback.
+the old system answered SSH or admitted root, the new system must do so, too. The
+installer must report no new problem, and the node must pass --check. A failed canary, a
+failed current node, or more failed nodes than --max-failures, stop the command. If the
+version is the probable cause, the command prints the commands for the rollback.
 
 Exit status: 0 success, 1 a node or its canary has failed or could not be restarted, 2 wrong
 usage or no answer of a head, 130 interrupted, 255 a node does not exist.
@@ -45,6 +46,7 @@ func nodeRedeploy(a *app) *cobra.Command {
 		Long:  aboutRedeploy + aboutSelections,
 		Example: `  luna node redeploy %compute --dry-run
   luna node redeploy %compute --kexec --batch 100 --max-failures 3
+  luna node redeploy %compute --settings
   luna node redeploy node[001-100] --check 'systemctl is-active slurmd' -o json`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if err := o.complete(a, s); err != nil {
@@ -58,6 +60,7 @@ func nodeRedeploy(a *app) *cobra.Command {
 	f := c.Flags()
 	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
 	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
+	f.BoolVar(&o.Settings, "settings", false, "also restart running nodes whose settings need a restart, or are unknown")
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
 	f.BoolVar(&o.Overrule, "overrule", false, "forget the failures of the nodes and of their canaries first; needs the role admin")
 	return c

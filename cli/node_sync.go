@@ -84,6 +84,9 @@ func (o *syncing) run(ctx context.Context, s *session) error {
 	var nodes []string
 	done, counting := map[string]api.SyncResult{}, terminal.Is(s.cmd.ErrOrStderr())
 	err := o.sync(ctx, s, func(e api.JobEvent) {
+		if e.Message != "" {
+			s.warn("%s", e.Message)
+		}
 		if nodes = append(nodes, e.Nodes...); e.Sync != nil {
 			if done[e.Sync.Node] = *e.Sync; counting {
 				fmt.Fprintf(s.cmd.ErrOrStderr(), "\r%d of %d nodes done\x1b[K", len(done), len(nodes))
@@ -138,6 +141,9 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 	for _, n := range setups.Nodes {
 		progress(api.JobEvent{Nodes: []string{n.Name}})
 	}
-	nodesync.Run(ctx, setups, login, o.SyncRequest, func(r api.SyncResult) { progress(api.JobEvent{Sync: &r}) })
+	done := func(r api.SyncResult) { progress(api.JobEvent{Sync: &r}) }
+	if err := nodesync.RunRecorded(ctx, setups, login, o.SyncRequest, s.RecordSyncs, done); err != nil {
+		progress(api.JobEvent{Message: api.SyncNotRecorded + err.Error()})
+	}
 	return nil
 }

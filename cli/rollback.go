@@ -13,9 +13,10 @@ func osimageRollback(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:   "rollback NAME",
 		Short: "Let the nodes boot the previous version of an osimage",
-		Long: `Withdraw the version that nodes boot. Each node gets the previous version at its next
-installation. Groups and nodes with the field version keep their version. The tree does
-not change, and the next pack of a changed tree takes effect as usual.
+		Long: `Withdraw the newest version. Each node gets the previous version at its next installation.
+The command skips versions that have failed on their canaries. Groups and nodes with the
+field version keep their version. The tree does not change, and the next pack of a changed
+tree takes effect as usual.
 
 With --to, withdraw all versions that are newer than VERSION. VERSION can be a withdrawn
 version, and the first digits of its ID are enough. luna undo reverts a rollback.`,

@@ -271,8 +271,9 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			status.Boots = status.AddBoot(earlier)
 		}
 		status.Disks = disksAfter(tx, n, earlier, s.Status)
-		status.Sent = earlier.Sent
-		status.Restored = earlier.Restored && s.Version == "" // only a boot reports a version
+		stored := tx.StoredStatus(n.ID) // can precede the first report
+		status.Sent = stored.Sent
+		status.Restored = stored.Restored && s.Version == "" // only a boot reports a version
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 	}

@@ -16,7 +16,7 @@ func recordSent(tx *inventory.Tx, r inventory.SentRecord) {
 		return
 	}
 	known, isKnown := s.SentFor(r.Boot)
-	next := inventory.Sent{Boot: r.Boot, At: r.At, Digests: r.Digests}
+	next := inventory.Sent{Boot: r.Boot, At: r.At, Version: r.Version, Digests: r.Digests}
 	isLate := isKnown && r.At.Before(known.At)
 	switch {
 	case r.Part == inventory.SentSync && isKnown:
@@ -26,10 +26,12 @@ func recordSent(tx *inventory.Tx, r inventory.SentRecord) {
 		return
 	case r.Part == inventory.SentScript && isLate:
 		next = withOptions(known, r.Options)
+		next.Version = r.Version
 	case isLate:
 		return
 	case r.Part == inventory.SentPlan && isKnown:
 		next = withOptions(next, known.Options)
+		next.Version = known.Version
 	}
 	if next.Since.IsZero() {
 		next.Since = firstSent(s.Sent, next)
@@ -56,7 +58,8 @@ func firstSent(earlier []inventory.Sent, next inventory.Sent) time.Time {
 		return next.At
 	}
 	last := earlier[len(earlier)-1]
-	if last.Own != next.Own {
+	hasVersions := last.Version != "" && next.Version != ""
+	if last.Own != next.Own || (hasVersions && last.Version != next.Version) {
 		return next.At
 	}
 	return last.Since

@@ -187,7 +187,7 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 	}
 	sent := func(part string, boot uint64, digest string) inventory.Command {
 		d := inventory.Digests{Shared: digest, Own: digest, Options: digest, Plan: digest, Files: part}
-		return inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: part, Boot: boot, At: a.now, Digests: d}}}
+		return inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: part, Boot: boot, At: a.now, Version: version, Digests: d}}}
 	}
 	boot := inv.FinishedBoots(n.ID)
 	return map[string]inventory.Command{

@@ -16,7 +16,9 @@ type Digests struct {
 type Sent struct {
 	Boot  uint64    `json:"boot"`           // Status.FinishedBoots before the installation
 	At    time.Time `json:"at"`             // of the last boot script or plan
-	Since time.Time `json:"since,omitzero"` // first time at which the node received these settings, also in earlier boots
+	Since time.Time `json:"since,omitzero"` // first time at which the node received this version and these settings, also in earlier boots
+	// Version is the image version in the boot script. The status has a version only after the start of the installer.
+	Version string `json:"version,omitempty"`
 	Digests
 }
 
@@ -33,6 +35,8 @@ type SentRecord struct {
 	Part string    `json:"part"`
 	Boot uint64    `json:"boot"` // see Sent
 	At   time.Time `json:"at"`
+
+	Version string `json:"version,omitempty"` // only for a boot script
 	Digests
 }
 

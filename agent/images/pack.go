@@ -27,6 +27,7 @@ import (
 	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/settings/lineage"
@@ -243,6 +244,8 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	v.ID = hex.EncodeToString(id[:8])
 	if p.osimage.IsWithdrawn(v.ID) {
 		p.warn(fmt.Sprintf("the result is the withdrawn version %[2]s again, so nodes do not boot it. Change the tree, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
+	} else if failedOn := canary.FailedOn(p.start, v.ID); failedOn != "" {
+		p.warn(fmt.Sprintf("the result is version %s again, which has failed on %s. While a good version exists, other nodes boot that one", v.ID, failedOn))
 	}
 	return v, nil
 }

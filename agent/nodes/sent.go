@@ -48,3 +48,8 @@ func (r sentRecords) run(ctx context.Context) error {
 		return err
 	})
 }
+
+// RecordSent records that a node gets a part of its settings from an inventory. It does not wait for the other heads.
+func (s *Server) RecordSent(inv *inventory.Inventory, n *inventory.Node, part string) {
+	s.sent.add(inv, n, part)
+}

@@ -21,6 +21,9 @@ import (
 
 // Steps implements [api.RedeployBackend].
 type Steps struct {
+	// Sent, if not nil, records that a node gets a part of its settings from an inventory.
+	Sent func(inv *inventory.Inventory, n *inventory.Node, part string)
+
 	mesh  *mesh.Mesh
 	files func(sha256 string) (path string, ok bool)
 	turns *canary.Head
@@ -28,7 +31,7 @@ type Steps struct {
 
 // New returns the Steps of a head. files finds the artifacts on the local head.
 func New(m *mesh.Mesh, files func(sha256 string) (path string, ok bool)) *Steps {
-	return &Steps{m, files, newTurns(m)}
+	return &Steps{mesh: m, files: files, turns: newTurns(m)}
 }
 
 // Deployments describes the nodes. A state has only the name of its node.
@@ -48,9 +51,9 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 			d.Refusal = err.Error()
 		}
 		if g, ok := inv.GroupByID(n.Group); ok {
-			if v, err := inv.WantedVersion(g, n); err == nil {
+			if v, err := inv.TargetVersion(g, n); err == nil {
 				d.Wanted = v.ID
-				d.Rollback = rollback(inv, g, n, v)
+				d.Rollback = canary.Rollback(inv, g, n)
 			}
 		}
 		all[i] = d
@@ -60,9 +63,13 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 
 // Kexec returns what a node needs to start its wanted version by kexec.
 func (s *Steps) Kexec(n *inventory.Node) (api.Kexec, error) {
-	k, err := boot.KexecOf(boot.Site{Inventory: s.mesh.View(), Live: s.mesh.Serves}, n)
+	inv := s.mesh.View()
+	k, err := boot.KexecOf(boot.Site{Inventory: inv, Live: s.mesh.Serves}, n)
 	if err != nil {
 		return api.Kexec{}, inventory.Errorf(inventory.KindRefused, "node", n.Name, "%v", err)
+	}
+	if s.Sent != nil {
+		s.Sent(inv, n, inventory.SentScript)
 	}
 	return api.Kexec(k), nil
 }
@@ -110,4 +117,16 @@ func (s *Steps) RecordRestart(ctx context.Context, n *inventory.Node, r api.Rest
 		return nil
 	}
 	return s.mesh.Do(ctx, s.mesh.Self(), inventory.RecordStatus{Statuses: records})
+}
+
+// RecordSyncs implements [api.SyncBackend].
+func (s *Steps) RecordSyncs(ctx context.Context, receipts []api.SyncReceipt) error {
+	inv := s.mesh.View()
+	var c inventory.RecordStatus
+	for _, r := range receipts {
+		if n, exists := inv.Node(r.Node); exists {
+			c.Sent = append(c.Sent, inventory.SentRecord{Node: n.ID, Part: inventory.SentSync, Boot: r.Boot, Digests: inventory.Digests{Files: r.Files}})
+		}
+	}
+	return s.mesh.Do(ctx, s.mesh.Self(), c)
 }

@@ -27,11 +27,12 @@ func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, ask
 	if inv.Format() < inventory.FormatRollouts {
 		return
 	}
-	view := s.turns.View(inv, s.mesh.Clocks.Now())
+	view := canary.NewView(inv, s.mesh.Clocks.Now())
 	for i := range all {
 		d := &all[i]
 		n, _ := inv.Node(d.State.Name)
 		d.Standing = view.Standing(n)
+		d.Wanted = d.Standing.System.Version
 		if !asksForTurns && d.Refusal == "" {
 			d.Refusal = view.Refusal(n)
 		}

@@ -21,7 +21,7 @@ func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
 	now := r.mesh.Clocks.Now()
 	progress := r.Progress(ctx, nil)
 	if names == nil {
-		return reviewNodes(inv, now, progress).states
+		return withSettings(inv, reviewNodes(inv, now, progress).states)
 	}
 	var nodes []*inventory.Node
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
@@ -33,13 +33,13 @@ func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
 	if len(nodes) > 0 && len(nodes) < speedSample {
 		compared = inv.NodesAround(nodes[0].Name, speedSample)
 	}
-	return reviewSome(inv, now, progress, slices.Values(nodes), slices.Values(compared)).states
+	return withSettings(inv, reviewSome(inv, now, progress, slices.Values(nodes), slices.Values(compared)).states)
 }
 
 // Booting returns the names of the booting nodes.
 func (r *Reporter) Booting(ctx context.Context) []string {
 	names := []string{}
-	for _, s := range r.States(ctx, nil) {
+	for _, s := range reviewNodes(r.mesh.View(), r.mesh.Clocks.Now(), r.Progress(ctx, nil)).states {
 		if nodestate.NeedsHead(s) {
 			names = append(names, s.Name)
 		}

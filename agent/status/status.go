@@ -150,7 +150,9 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		}
 	}
 	s.Warnings = append(s.Warnings, fullPools(inv)...)
+	s.Warnings = append(s.Warnings, failedChanges(inv, now)...)
 	s.Warnings = append(s.Warnings, failedRedeployments(inv)...)
+	s.Settings = settingsOf(inv, nodes.states)
 	problems, advice := r.faults.Status(inv)
 	s.Warnings = append(s.Warnings, problems...)
 	s.Warnings = append(s.Warnings, expiringCredentials(inv, now)...)

@@ -218,7 +218,8 @@ const imagesPanel = () => panel("Images", "/v1/osimages", images =>
 		i.versions.length === 0 ? command("luna osimage pack " + i.name, `packs the first version, on the head with ${i.path}`) :
 			table(["Version", "Packed", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
 				v.id.slice(0, 12), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
-				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "withdrawn"}[v.state], v.heads.join(", "),
+				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "withdrawn"}[v.state] +
+					(v.failed_on ? "; failed on " + v.failed_on : v.result ? "; " + v.result : ""), v.heads.join(", "),
 				[v.pinned_groups && "group " + v.pinned_groups, v.pinned_nodes].filter(Boolean).join(", "),
 				[v.running, v.outdated && "outdated: " + v.outdated].filter(Boolean).join("; "),
 			])))), "full");

@@ -23,6 +23,7 @@ func (r *rollout) ask(ctx context.Context, request api.TurnRequest) (api.Turns, 
 	request.Batch = r.Batch
 	request.Kexec = r.Kexec
 	request.Check = r.checkDigest()
+	request.Tests = r.tests()
 	return patiently(ctx, r.noHead, func() (api.Turns, error) {
 		request.Patient = r.isPatient
 		return r.cluster.Turns(ctx, request)
@@ -38,14 +39,34 @@ func (o Options) checkDigest() string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// tests returns the names of the tests that the rollout can make besides the check.
+func (o Options) tests() []string {
+	if o.Accepted != nil {
+		return []string{canary.TestLogin, canary.TestScheduler}
+	}
+	return []string{canary.TestLogin}
+}
+
+// hasTest reports whether the rollout can make a test that the heads have recorded.
+func (o Options) hasTest(test string) bool {
+	return test == o.checkDigest() || slices.Contains(o.tests(), test)
+}
+
 func (r *rollout) wishes(ctx context.Context, open []*node) []api.TurnWish {
 	peers := r.newPeers()
 	all := make([]api.TurnWish, len(open))
 	for i, n := range open {
-		all[i] = api.TurnWish{
-			Node: n.Node, System: n.api.Standing.System, Reported: n.api.State.Reported, Restart: r.restarts(n),
-			SSH: n.ssh.answers, PeerSSH: !n.ssh.answers && peers.answer(ctx, n.api.Standing.Peers),
+		s := n.api.Standing
+		w := api.TurnWish{Node: n.Node, System: s.System, Reported: n.api.State.Reported, Restart: n.action == restart}
+		w.SSH = n.access.hasSSH()
+		w.Login = n.access.hasLogin
+		if !w.SSH {
+			w.PeerSSH = n.hasLostSSH() || peers.answer(ctx, s.Peers)
 		}
+		if !w.Login {
+			w.PeerLogin = peers.admit(ctx, s.Peers)
+		}
+		all[i] = w
 	}
 	return all
 }
@@ -87,7 +108,11 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
 	for _, o := range obstacles {
 		n := r.byName[o.Node]
-		if n != nil && o.Retry && !o.ByCheck && !n.isRetried && (n.State == Current || n.State == Redeployed && n.Method == "") {
+		if n == nil || n.isRetried || !o.Retry || o.ByCheck {
+			continue
+		}
+		hasOnlyWaited := n.State == Redeployed && n.Method == ""
+		if n.State == Current || hasOnlyWaited {
 			n.State = Pending
 			n.mustRestart = true
 			n.isRetried = true
@@ -152,7 +177,7 @@ func (r *rollout) plan(ctx context.Context, open []*node) (stopped string, _ err
 func (r *rollout) describePlan(n *node) {
 	n.State = Planned
 	switch {
-	case !r.restarts(n):
+	case n.action == wait:
 		n.Reason = "the node has begun a boot, and restarts only if it does not return"
 	case n.turn.Kexec:
 		n.Method = ByKexec
@@ -161,7 +186,7 @@ func (r *rollout) describePlan(n *node) {
 	default:
 		n.Method = ByReboot
 	}
-	if n.api.Reinstall && !n.api.LocalBoot {
+	if isReinstalled(n.api) {
 		n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has ordered: see luna status")
 	}
 }

@@ -1,33 +1,103 @@
 package rollout
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/inventory"
 )
 
-// rollback returns the commands that take back the versions of the failed nodes, and redeploy the nodes that have got these versions.
-func (r *rollout) rollback() (commands []string) {
-	bad := map[string]bool{}
-	for _, n := range r.in(Failed) {
-		if !r.mayBlameVersion(n) {
-			continue
+// advise adds the probable causes to the results of the failed nodes, and returns the commands for a rollback.
+func (r *rollout) advise(ctx context.Context) []string {
+	failed := r.in(Failed)
+	if failed != nil {
+		all, _ := r.cluster.Deployments(ctx, hostlist(failed), false) // without an answer, the advice uses what the rollout knew before
+		for _, d := range all {
+			if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
+				n.verdict = *d.Standing
+				n.rollback = d.Rollback
+			}
 		}
+	}
+	var blamed []*node
+	for _, n := range r.nodes {
+		isHeldBack := n.State == Pending && n.api.Standing != nil && n.api.Standing.Withheld != ""
+		if isHeldBack || (n.State == Failed && r.blamesVersion(n)) {
+			blamed = append(blamed, n)
+		} else if note := causeOf(n); n.State == Failed && note != "" {
+			n.Notes = append(n.Notes, note)
+		}
+	}
+	return r.rollback(blamed)
+}
+
+// blamesVersion reports whether the wanted version is the probable cause of a failure.
+func (r *rollout) blamesVersion(n *node) bool {
+	switch inventory.Suspect(n.verdict.Suspect) {
+	case inventory.SuspectVersion, inventory.SuspectVersionInGroup:
+		return true
+	case inventory.SuspectSettings, inventory.SuspectMachine:
+		return false
+	}
+	// The heads cannot tell, or are too old.
+	s := n.api.Standing
+	runsElsewhere := slices.ContainsFunc(s.Peers, func(p canary.GroupPeer) bool { return p.Version == n.To })
+	switch {
+	case n.failure == noBoot, s.Proven:
+		return false
+	case n.From != n.To && n.From != "":
+		return true
+	case s.State().MayBeBroken(): // an earlier command has brought the version
+		return !runsElsewhere
+	}
+	return !r.Force && !r.Settings && n.action != test // the node has never ended its boot
+}
+
+// causeOf returns a note about a failure that a rollback would not correct, or "".
+func causeOf(n *node) string {
+	others := "other nodes run this version"
+	if n.verdict.Others == 1 {
+		others = "1 other node runs this version"
+	} else if n.verdict.Others > 1 {
+		others = fmt.Sprint(n.verdict.Others, " ", others)
+	}
+	goOn := "--max-failures lets the command continue"
+	if n.Canary || n.action == test {
+		goOn = "To continue, leave the node out of the selection"
+	}
+	if n.Canary {
+		goOn += ", and add --overrule"
+	}
+	switch suspect := inventory.Suspect(n.verdict.Suspect); {
+	case suspect == inventory.SuspectSettings:
+		return "the version has worked before, so suspect the changed settings. Every node that boots gets them until you correct them"
+	case suspect == inventory.SuspectMachine && n.failure != noBoot && n.verdict.Others > 0:
+		return others + ", so suspect the machine. " + goOn
+	}
+	return ""
+}
+
+// rollback returns the commands that take back the versions of some nodes, and redeploy the nodes that have got these versions.
+func (r *rollout) rollback(blamed []*node) (commands []string) {
+	bad := map[string]bool{}
+	for _, n := range blamed {
+		c := n.rollbackCommand()
 		// One rollback serves a whole osimage, but each pin needs its own command.
-		isDone := bad[n.To] && slices.ContainsFunc(commands, isImageRollback) && isImageRollback(n.api.Rollback)
-		if c := n.api.Rollback; c != "" && !n.api.LocalBoot && !isDone && !slices.Contains(commands, c) {
+		isDone := bad[n.To] && slices.ContainsFunc(commands, isImageRollback) && isImageRollback(c)
+		if c != "" && !n.api.LocalBoot && !isDone && !slices.Contains(commands, c) {
 			commands = append(commands, c)
 			bad[n.To] = true
 		}
 	}
-	if commands == nil {
-		return nil
-	}
-	touched := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool {
-		return !bad[n.To] || n.State != Failed && n.State != Redeployed && n.State != Current
+	touched := only(r.nodes, func(n *node) bool {
+		return bad[n.To] && slices.Contains([]string{Failed, Redeployed, Current}, n.State)
 	})
+	if touched == nil {
+		return commands
+	}
 	again := "luna node redeploy " + hostlist(touched)
 	if r.Kexec {
 		again += " --kexec"
@@ -35,36 +105,50 @@ func (r *rollout) rollback() (commands []string) {
 	return append(commands, again)
 }
 
-// mayBlameVersion reports whether the wanted version can be the cause of a failure.
-func (r *rollout) mayBlameVersion(n *node) bool {
-	s := n.api.Standing
-	runsElsewhere := slices.ContainsFunc(s.Peers, func(p canary.GroupPeer) bool { return p.Version == n.To })
-	switch {
-	case n.isUntried:
-		return false
-	case n.From != n.To && n.From != "":
-		return true
-	case s.Proven:
-		return false
-	case s.Failure != "" || s.Open: // an earlier command has brought the version
-		return !runsElsewhere
+// rollbackCommand prefers the command from after the failure, unless a pack has replaced the version since then.
+func (n *node) rollbackCommand() string {
+	if n.verdict.System.Version == n.To {
+		return n.rollback
 	}
-	return !r.Force && !n.isTested // the node has never ended its boot
+	return n.api.Rollback
 }
 
 func isImageRollback(command string) bool { return strings.HasPrefix(command, "luna osimage ") }
 
 // explain returns why a canary stops the rollout, and the ways out.
 func explain(o canary.TurnObstacle) string {
-	text := fmt.Sprintf("the canary %s has failed with version %s and its settings (%s). ", o.Node, o.Version, o.Failure)
-	if o.Failure == "" {
+	var text string
+	switch {
+	case o.Failure != "":
+		text = fmt.Sprintf("the canary %s has failed with version %s and its settings (%s). ", o.Node, o.Version, o.Failure)
+	case o.ByCheck:
+		text = fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. ", o.Node, o.Version)
+	default:
 		text = fmt.Sprintf("the canary %s has no result for version %s, because its command has ended. ", o.Node, o.Version)
 	}
 	switch {
+	case o.Retry && o.Test == canary.TestScheduler:
+		text += "Correct the cause and run `luna node redeploy " + o.Node + "`, or take the change back. Then reboot the node through Slurm. "
 	case o.Retry && o.ByCheck:
 		text += "Run `luna node redeploy " + o.Node + " --force` with the same --check, or take the change back. "
 	case o.Retry:
 		text += "Run `luna node redeploy " + o.Node + " --force` to try again, or take the change back. "
 	}
 	return text + "With --overrule, another node becomes the canary"
+}
+
+// otherTest describes a failed test that the rollout cannot make.
+func otherTest(test string) string {
+	if test == canary.TestScheduler {
+		return "Slurm has not accepted the node"
+	}
+	return "another --check has failed"
+}
+
+// sameTest says how to repeat such a test.
+func sameTest(test string) string {
+	if test == canary.TestScheduler {
+		return "reboot it through Slurm"
+	}
+	return "repeat that check"
 }

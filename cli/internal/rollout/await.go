@@ -2,18 +2,22 @@ package rollout
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
 const (
 	// troubleTime is how long a boot may show a problem, because the installer repeats a failed step.
 	troubleTime = 30 * time.Second
-	// probeInterval is the time between two connections to an installed node.
+	// probeInterval is the time between two tests of an installed node. After a refused login it is loginInterval, because sshd
+	// locks out an address whose logins fail more often than every five seconds.
 	probeInterval = 3 * time.Second
+	loginInterval = 10 * time.Second
+	// quietTime is how long an installed canary may lack something before the progress says so.
+	quietTime = 10 * time.Second
 )
 
 // observe waits for the next state of the node, and returns its time.
@@ -29,89 +33,94 @@ func (t *turn) observe(ctx context.Context) (time.Duration, error) {
 
 // await waits until the node has returned from a boot after its report at the time before. The error says where the boot has ended.
 func (t *turn) await(ctx context.Context, before time.Time) error {
-	t.isUntried = false
 	select {
 	case <-t.seen: // from before the restart
 	default:
 	}
+	t.lack = nil
 	var trouble time.Duration
-	var lack string
-	probed := -probeInterval
+	w := watch{probed: -loginInterval}
 	begin, err := t.observe(ctx)
 	last := begin
 	for now := begin; err == nil; now, err = t.observe(ctx) {
 		isLate := t.Timeout > 0 && now-begin >= t.Timeout
 		phase, reason := nodestate.PhaseOf(t.node.State, before, t.node.LocalBoot)
 		// A kernel that starts no installer gets a third of the timeout. Other stalled stages may only be slow.
-		if phase == nodestate.Troubled || phase == nodestate.NoInstaller && t.Timeout > 0 && now-begin >= t.Timeout/3 {
+		lacksInstaller := phase == nodestate.NoInstaller && t.Timeout > 0 && now-begin >= t.Timeout/3
+		if phase == nodestate.Troubled || lacksInstaller {
 			trouble += now - last
 		}
 		last = now
+		f := &failure{kind: unhealthy, reason: reason}
+		if phase == nodestate.NoBoot && t.Method != ByKexec {
+			f.kind = noBoot
+		}
 		if phase == nodestate.Installed {
-			if now-probed >= probeInterval || isLate {
-				probed = now
-				lack = t.lacks(ctx)
-			}
-			reason = lack
+			f = t.watch(ctx, &w, now, isLate)
 		}
 		switch {
-		case reason == "":
+		case f == nil:
 			return nil
-		case t.isFinal, trouble >= troubleTime:
-			return errors.New(reason)
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case f.kind == final, trouble >= troubleTime:
+			return f
 		case isLate:
-			t.isUntried = phase == nodestate.NoBoot && t.Method != ByKexec
-			return fmt.Errorf("not back within %v: %s", t.Timeout, reason)
+			return &failure{kind: f.kind, test: f.test, reason: fmt.Sprintf("not back within %v: %s", t.Timeout, f.reason)}
 		}
 	}
 	return err
 }
 
-// repeatTest returns what a current node still lacks at the timeout, or "". It ends early if the wanted version changes.
-func (t *turn) repeatTest(ctx context.Context, reason string) string {
-	var probed time.Duration
-	for reason != "" {
+// watch has the times of the repeated tests of a node.
+type watch struct {
+	probed time.Duration
+	since  time.Duration // of the first test
+	count  int
+	told   string // the last lack in the progress
+}
+
+// watch returns what an installed node lacks, or nil. It repeats the tests at intervals, and always if isLast is set.
+func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bool) *failure {
+	interval := probeInterval
+	if t.lack != nil && t.lack.test == canary.TestLogin {
+		interval = loginInterval
+	}
+	if t.lack != nil && now-w.probed < interval && !isLast {
+		return t.lack
+	}
+	if w.count == 0 {
+		w.since = now
+	}
+	w.count++
+	w.probed = now
+	earlier := t.failedTest()
+	lack := t.lacks(ctx)
+	if lack == nil || !t.Canary || ctx.Err() != nil {
+		return lack
+	}
+	if lack.test != earlier { // the command may be killed at any time
+		t.report(t.result(canary.OutcomeRunning))
+	}
+	if kind := lack.summary(); kind != w.told && now-w.since >= quietTime {
+		w.told = kind
+		t.tell("not back yet: " + lack.reason)
+	}
+	return lack
+}
+
+// repeatTest returns what a current node still lacks at the timeout, or nil. It ends early if the wanted version changes.
+func (t *turn) repeatTest(ctx context.Context) *failure {
+	var w watch
+	for t.lack != nil {
 		now, err := t.observe(ctx)
-		if err != nil || t.node.State.Outdated || t.Timeout > 0 && now >= t.Timeout {
+		isLate := t.Timeout > 0 && now >= t.Timeout
+		if err != nil || t.node.State.Outdated || isLate {
 			break
 		}
-		if now-probed >= probeInterval && nodestate.MayRun(t.node.State) {
-			probed = now
-			reason = t.lacks(ctx)
+		if nodestate.MayRun(t.node.State) {
+			t.watch(ctx, &w, now, false)
 		}
 	}
-	return reason
-}
-
-// lacks returns why an installed node has not returned yet, or "".
-func (t *turn) lacks(ctx context.Context) (reason string) {
-	health := t.granted.Health
-	health.SSH = health.SSH || t.Check != ""
-	t.record.SSH = t.cluster.Answers(ctx, t.node)
-	reason, t.isFinal = health.Lack(t.node.State, t.record.SSH)
-	if reason == "" && t.Check != "" {
-		reason = t.check(ctx)
-	}
-	if reason != "" || t.Accepted == nil {
-		return reason
-	}
-	err := t.Accepted(ctx, t.Node)
-	if err == nil {
-		return ""
-	}
-	_, t.isFinal = errors.AsType[Rejection](err)
-	return err.Error()
-}
-
-func (t *turn) check(ctx context.Context) string {
-	if t.Timeout > 0 {
-		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, t.Timeout)
-		defer cancel()
-	}
-	if err := t.cluster.Check(ctx, t.node, t.Check); err != nil {
-		t.record.ByCheck = true
-		return "the check has failed: " + err.Error()
-	}
-	return ""
+	return t.lack
 }

@@ -31,11 +31,12 @@ type observation struct {
 	at time.Duration
 }
 
-// event is a note about a node, or the end of its turn.
+// event is a note about a node, an interim result for the heads, or the end of its turn.
 type event struct {
-	node  *node
-	note  string
-	ended *turn
+	node   *node
+	note   string
+	result *api.TurnResult
+	ended  *turn
 }
 
 // batch has the turns that run at the same time.
@@ -61,7 +62,7 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	events := make(chan event)
 	for _, n := range nodes {
 		b.open[n] = make(chan observation, 1)
-		t := r.newTurn(n, b.open[n], func(note string) { events <- event{node: n, note: note} })
+		t := r.newTurn(n, b.open[n], events)
 		go func() {
 			t.run(ctx)
 			events <- event{node: n, ended: t}
@@ -94,7 +95,7 @@ func (r *rollout) run(ctx context.Context, nodes []*node) error {
 
 func titleOf(first *node) string {
 	switch {
-	case first.isTested:
+	case first.action == test:
 		return "test of the current nodes"
 	case first.Canary:
 		return "canary"
@@ -104,6 +105,10 @@ func titleOf(first *node) string {
 
 func (b *batch) handle(e event) {
 	n := e.node
+	if e.result != nil {
+		b.results = append(b.results, *e.result)
+		return
+	}
 	if e.ended == nil {
 		b.progress(n.Node + ": " + e.note)
 		return
@@ -111,6 +116,9 @@ func (b *batch) handle(e event) {
 	delete(b.open, n)
 	n.Result = e.ended.Result
 	n.mustRestart = e.ended.mustRestart
+	if e.ended.lack != nil {
+		n.failure = e.ended.lack.kind
+	}
 	if e.ended.record.Outcome != "" {
 		b.results = append(b.results, e.ended.record)
 	}
@@ -140,7 +148,9 @@ func (b *batch) poll(ctx context.Context) error {
 		replace(b.open[b.byName[s.Name]], observation{s, b.clock})
 	}
 	line := fmt.Sprintf("%s: %s; %d of %d nodes done", b.title, stages(states), len(b.nodes)-len(b.in(Pending)), len(b.nodes))
-	if b.clock-b.logged >= logInterval && line != b.lastLine || b.clock-b.logged >= repeatInterval {
+	silence := b.clock - b.logged
+	isNews := silence >= logInterval && line != b.lastLine
+	if isNews || silence >= repeatInterval {
 		b.logged = b.clock
 		b.lastLine = line
 		b.progress(line)
@@ -148,7 +158,7 @@ func (b *batch) poll(ctx context.Context) error {
 	if time.Since(b.renewed) >= canary.RenewInterval {
 		b.renewed = time.Now()
 		for _, n := range only(open, func(n *node) bool { return n.Canary }) {
-			b.results = append(b.results, api.TurnResult{Node: n.Node, Outcome: canary.Running})
+			b.results = append(b.results, api.TurnResult{Node: n.Node, Outcome: canary.OutcomeRunning})
 		}
 	}
 	return b.record(ctx)

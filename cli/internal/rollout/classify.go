@@ -7,7 +7,17 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
+)
+
+// action is what a pending node needs next.
+type action int
+
+const (
+	restart action = iota // with a turn
+	wait                  // for a boot that has begun, with a turn
+	test                  // of a current node, without a turn
 )
 
 // classify decides about the pending nodes. The results are the nodes that need a turn, in their order, and the current nodes
@@ -19,17 +29,17 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 		n.api = d
 		n.To = d.Wanted
 		n.Canary = false
-		n.isTested = false
 		nodes = append(nodes, n)
 	}
 	r.probe(ctx, nodes)
 	peers := r.newPeers()
 	for _, n := range nodes {
 		n.State, n.Reason = r.decide(n)
+		n.action = r.actionOf(n)
 		if n.State == Current {
 			r.examine(ctx, n, peers)
 		}
-		if n.State == Pending && n.isTested {
+		if n.State == Pending && n.action == test {
 			tested = append(tested, n)
 		} else if n.State == Pending {
 			open = append(open, n)
@@ -39,16 +49,11 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 	return open, tested
 }
 
-// isCurrent reports whether a node runs its wanted version. An answer of the SSH server replaces the answer to pings.
-func (n *node) isCurrent() bool {
-	d := n.api
-	return nodestate.IsCurrent(d.State, d.Wanted, n.ssh.answers) && (!d.Reinstall || d.LocalBoot)
-}
-
-// decide returns Pending for a node that needs a restart or a wait.
+// decide returns Pending for a node that needs a turn. The first rule that applies decides.
 func (r *rollout) decide(n *node) (state, reason string) {
 	d := n.api
-	isWanted := d.State.Version == d.Wanted && d.Wanted != ""
+	history := d.Standing.State()
+	hasWanted := d.Wanted != "" && d.Wanted == cmp.Or(d.State.Version, d.Standing.Restored)
 	switch {
 	case d.Service && !d.LocalBoot:
 		return Skipped, "the node is in service mode"
@@ -60,74 +65,155 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Skipped, "the node is off"
 	case d.State.State == api.NodeNew:
 		return Skipped, "the node has never booted"
-	case n.mustRestart, d.Standing.Busy, d.Standing.Resumable, d.Reinstall && !d.LocalBoot:
+	case n.mustRestart, history == canary.Restarting, history == canary.Unverified, isReinstalled(d):
 		return Pending, ""
-	case n.isCurrent(), isWanted && d.LocalBoot && d.Standing.Failure != "":
+	case d.LocalBoot:
+		return n.decideLocal()
+	case hasWanted && d.State.State == api.NodeDown && !history.MayBeBroken():
+		return Skipped, "the node has its wanted version, but is down"
+	case d.Standing.Withheld != "": // the heads name the failed canary
+		return Pending, ""
+	case r.needsSettings(d):
+		return Pending, ""
+	case hasWanted && d.Standing.Restored != "" && d.State.State != api.NodeBooting:
+		return Missed, "Luna does not know what the node runs since the restore of a backup: --settings restarts it"
+	case n.isCurrent():
 		return Current, ""
-	case isWanted && d.LocalBoot:
+	}
+	return Pending, ""
+}
+
+// decideLocal decides about a node that boots from its disk, so that a restart would install nothing.
+func (n *node) decideLocal() (state, reason string) {
+	d := n.api
+	hasWanted := d.Wanted != "" && d.Wanted == d.State.Version
+	switch {
+	case n.isCurrent(), hasWanted && d.Standing.Failure != "":
+		return Current, ""
+	case hasWanted:
 		return Skipped, "the node has its wanted version on its disk, but does not answer"
 	case d.Installed:
 		return Skipped, "the node boots from its disk: an installation needs luna node reinstall"
-	case d.LocalBoot:
-		return Skipped, "the node boots from its disk: an installation needs localboot=false"
-	case isWanted && d.State.State == api.NodeDown && d.Standing.Failure == "" && !d.Standing.Open:
-		return Skipped, "the node has its wanted version, but is down"
 	}
-	return Pending, ""
+	return Skipped, "the node boots from its disk: an installation needs localboot=false"
+}
+
+// isReinstalled reports whether the next boot of a node replaces the system on its disks.
+func isReinstalled(d api.Deployment) bool { return d.Reinstall && !d.LocalBoot }
+
+// isCurrent reports whether a node runs its wanted version. An answer of the SSH server replaces the answer to pings.
+func (n *node) isCurrent() bool {
+	return nodestate.IsCurrent(n.api.State, n.api.Wanted, n.access.hasSSH()) && !isReinstalled(n.api)
+}
+
+// needsSettings reports whether --settings restarts a node. A sync is enough for other files, unless the node has failed with them.
+func (o Options) needsSettings(d api.Deployment) bool {
+	switch nodeconfig.Need(d.Standing.Settings) {
+	case nodeconfig.Restart, nodeconfig.Unknown:
+		return o.Settings && !d.LocalBoot
+	case nodeconfig.Sync:
+		return o.Settings && !d.LocalBoot && d.Standing.Failure != ""
+	default:
+		return false
+	}
+}
+
+// actionOf returns how the turn of a node begins. A restart must not interrupt an installation, or the start of the wanted version.
+func (r *rollout) actionOf(n *node) action {
+	d := n.api
+	isStarting := d.State.State == api.NodeBooted && d.State.Version == d.Wanted && d.Standing.Failure == ""
+	switch {
+	case n.mustRestart:
+		return restart
+	case d.State.State == api.NodeBooting:
+		return wait
+	case r.Force, isReinstalled(d), r.needsSettings(d):
+		return restart
+	case n.isCurrent(), isStarting, d.LocalBoot:
+		return wait
+	}
+	return restart
 }
 
 // examine gives a current node a test, unless the node is clearly healthy. A dry run only shows a recorded failure.
 func (r *rollout) examine(ctx context.Context, n *node, peers *peers) {
 	s := n.api.Standing
-	health := s.Health
-	if !n.ssh.answers && !s.Open && s.Failure == "" && len(s.Peers) > 0 {
-		// If no peer answers, this machine may have no route to the nodes.
-		health.SSH = (health.SSH || !s.Known) && peers.answer(ctx, s.Peers)
+	health := n.neededHealth(ctx, peers)
+	lack, _ := health.Lack(n.api.State, n.access.hasSSH())
+	looksWell := lack == "" && (n.access.hasLogin || !health.Login)
+	if !r.DryRun {
+		if !looksWell || r.Check != "" || s.Failure != "" {
+			n.State = Pending
+			n.action = test
+			n.turn = canary.Turn{Health: health}
+		}
+		return
 	}
-	lack, _ := health.Lack(n.api.State, n.ssh.answers)
 	switch {
-	case r.DryRun && (r.Overrule || s.Failure == "" || lack == "" && s.Check == ""):
-	case r.DryRun && s.Curable:
+	case r.Overrule, s.Failure == "", looksWell && s.Check == "":
+	case mayRetry(n.api):
 		n.State = Pending
-		n.mustRestart = true
-	case r.DryRun:
+		n.action = restart
+	default:
 		n.State = Failed
 		n.Reason = notRestarted + s.Failure
-		n.isTested = true
-	case lack != "" || r.Check != "" || s.Failure != "":
-		n.State = Pending
-		n.isTested = true
-		n.turn = canary.Turn{Health: health}
+		n.action = test
 	}
 }
 
-// restarts reports whether the turn of a node begins with a restart. A restart must not interrupt an installation, or the start
-// of the wanted version.
-func (r *rollout) restarts(n *node) bool {
-	d := n.api
-	switch {
-	case n.mustRestart:
-		return true
-	case d.State.State == api.NodeBooting:
-		return false
-	case r.Force, d.Reinstall && !d.LocalBoot:
-		return true
+// neededHealth returns what a current node must have. If the node and its peers are all silent, or all refuse the login, then this
+// machine probably lacks a route or a key.
+func (n *node) neededHealth(ctx context.Context, peers *peers) nodestate.Health {
+	s := n.api.Standing
+	health := s.Health
+	if !n.access.hasLogin {
+		health.Login = s.Check == canary.TestLogin || (health.Login && peers.admit(ctx, s.Peers))
 	}
-	isStarting := d.State.State == api.NodeBooted && d.State.Version == d.Wanted && d.Standing.Failure == ""
-	return !n.isCurrent() && !isStarting && !d.LocalBoot
+	if n.access.hasSSH() || s.State().MayBeBroken() || len(s.Peers) == 0 {
+		return health
+	}
+	mayHaveHadSSH := health.SSH || s.State() == canary.Fresh
+	health.SSH = n.hasLostSSH() || (mayHaveHadSSH && peers.answer(ctx, s.Peers))
+	return health
+}
+
+// mayRetry reports whether the last turn of a node has no good result, and a restart may have another result.
+func mayRetry(d api.Deployment) bool {
+	history := d.Standing.State()
+	return history == canary.Retryable || (history.IsOpen() && !d.LocalBoot)
 }
 
 // rank sorts the nodes for their turns. A node that has begun its wanted version, or that an earlier rollout has damaged, is the
 // best canary: the node has nothing to lose. Nodes with other problems are the worst canaries.
 func rank(d api.Deployment) int {
 	s := d.State
+	isStuck := nodestate.IsTrying(s, d.Wanted) && !nodestate.MayRun(s)
 	switch {
-	case s.State == api.NodeBooting, nodestate.IsTrying(s, d.Wanted) && !nodestate.MayRun(s), d.Standing.Damaged:
+	case s.State == api.NodeBooting, isStuck, d.Standing.Damaged:
 		return 0
-	case !nodestate.MayRun(s) || s.Incomplete != "" || d.Standing.Failure != "":
+	case !nodestate.MayRun(s), s.Incomplete != "", d.Standing.Failure != "":
 		return 3
 	case s.Version == d.Wanted:
 		return 1
 	}
 	return 2
+}
+
+// qualify corrects the result of a healthy node that has its wanted version, but not its wanted settings.
+func (n *node) qualify() {
+	if n.State != Current {
+		return
+	}
+	const lacks = "the node has its wanted version, but older "
+	switch nodeconfig.Need(n.api.Standing.Settings) {
+	case nodeconfig.Restart:
+		n.State, n.Reason = Skipped, lacks+"settings: --settings restarts it"
+	case nodeconfig.Reinstall:
+		n.State, n.Reason = Skipped, lacks+"settings on its disk: luna node reinstall replaces them"
+	case nodeconfig.Sync:
+		n.State, n.Reason = Skipped, lacks+"files or accounts: luna node sync is enough"
+	case nodeconfig.Unknown, nodeconfig.Unchecked:
+		n.Notes = append(n.Notes, "Luna does not know whether the node has its present settings")
+	default:
+	}
 }

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,6 +11,42 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
+
+// adaptToHeads replaces the cluster of the rollout if the heads are not all upgraded.
+func (r *rollout) adaptToHeads(selected []api.Deployment) error {
+	s := selected[0].Standing
+	switch {
+	case s != nil && s.Format >= inventory.FormatSentSettings:
+	case r.Settings:
+		return inventory.Errorf(inventory.KindRefused, "node", "", "the heads record the settings of nodes only after all heads are upgraded: until then, use --force instead of --settings")
+	case s != nil:
+		r.cluster = formatNine{r.cluster}
+	default:
+		r.progress("warning: other commands do not learn the results of the canaries until all heads are upgraded")
+		r.cluster = withOwnRecords(r.cluster, selected)
+	}
+	return nil
+}
+
+// formatNine is a Cluster whose heads may refuse the fields of later formats.
+type formatNine struct{ Cluster }
+
+// Turns implements Cluster.
+func (c formatNine) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
+	r.Tests = nil
+	r.Wishes = slices.Clone(r.Wishes)
+	for i := range r.Wishes {
+		r.Wishes[i].Login = false
+		r.Wishes[i].PeerLogin = false
+	}
+	r.Results = slices.Clone(r.Results)
+	for i := range r.Results {
+		r.Results[i].Login = false
+		r.Results[i].Test = ""
+		r.Results[i].GoodPeer = ""
+	}
+	return c.Cluster.Turns(ctx, r)
+}
 
 // ownRecords is a Cluster whose heads cannot store the results of canaries. The same rules then run in the memory of the command.
 type ownRecords struct {
@@ -60,7 +97,7 @@ func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool) 
 func (o *ownRecords) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
 	var ended []string
 	for _, result := range r.Results {
-		if result.Outcome != canary.Running {
+		if result.Outcome != canary.OutcomeRunning {
 			ended = append(ended, result.Node)
 		}
 	}

@@ -9,13 +9,23 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 )
 
-// probe is the result of a connection to the SSH server of a node. It is valid until the state of the node changes.
-type probe struct {
-	answers bool
-	state   string
-	at      time.Time // of the last report
+// access is the result of a connection to the SSH server of a node. It is valid until the state of the node changes.
+type access struct {
+	reach    nodesync.Reach
+	hasLogin bool
+
+	state    string
+	reported time.Time
+}
+
+func (a access) hasSSH() bool { return a.reach == nodesync.Answers }
+
+// hasLostSSH reports whether a node refuses the connection, although it had an SSH server. A refusal shows that the route works.
+func (n *node) hasLostSSH() bool {
+	return n.access.reach == nodesync.Refuses && n.api.Standing.Health.SSH
 }
 
 // probe asks the SSH servers of the nodes at the same time.
@@ -23,31 +33,54 @@ func (r *rollout) probe(ctx context.Context, nodes []*node) {
 	var all sync.WaitGroup
 	for _, n := range nodes {
 		s := n.api.State
-		if n.ssh.state == s.State && n.ssh.at.Equal(s.Reported) {
+		if n.access.state == s.State && n.access.reported.Equal(s.Reported) {
 			continue
 		}
-		n.ssh = probe{state: s.State, at: s.Reported}
-		if s.State != api.NodeOff && s.State != api.NodeNew && !nodestate.NeedsHead(s) {
-			all.Go(func() { n.ssh.answers = r.cluster.Answers(ctx, n.api) })
+		n.access = access{state: s.State, reported: s.Reported}
+		if s.State == api.NodeOff || s.State == api.NodeNew || nodestate.NeedsHead(s) {
+			continue
 		}
+		all.Go(func() {
+			n.access.reach = r.cluster.Reach(ctx, n.api)
+			n.access.hasLogin = n.access.hasSSH() && r.cluster.LogIn(ctx, n.api) == nil
+		})
 	}
 	all.Wait()
 }
 
-// peers remembers which peers have an SSH server.
+// peers remembers which peers have an SSH server, and which admit the rollout.
 type peers struct {
 	cluster Cluster
 	answers map[string]bool
+	admits  map[string]bool
 }
 
-func (r *rollout) newPeers() *peers { return &peers{r.cluster, map[string]bool{}} }
+func (r *rollout) newPeers() *peers { return &peers{r.cluster, map[string]bool{}, map[string]bool{}} }
 
 // answer reports whether the SSH server of one of the peers answers.
 func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
-	return slices.ContainsFunc(list, func(peer canary.GroupPeer) bool {
-		if _, ok := p.answers[peer.Name]; !ok {
-			p.answers[peer.Name] = p.cluster.Answers(ctx, api.Deployment{State: api.NodeState{Name: peer.Name}, Address: peer.Address})
+	return anyPeer(list, p.answers, func(peer canary.GroupPeer) bool {
+		d := api.Deployment{State: api.NodeState{Name: peer.Name}, Address: peer.Address}
+		return p.cluster.Reach(ctx, d) == nodesync.Answers
+	})
+}
+
+// admit reports whether the rollout can log in to one of the peers.
+func (p *peers) admit(ctx context.Context, list []canary.GroupPeer) bool {
+	return anyPeer(list, p.admits, func(peer canary.GroupPeer) bool {
+		if !p.answer(ctx, []canary.GroupPeer{peer}) {
+			return false
 		}
-		return p.answers[peer.Name]
+		all, err := p.cluster.Deployments(ctx, peer.Name, false) // has the host keys
+		return err == nil && len(all) == 1 && p.cluster.LogIn(ctx, all[0]) == nil
+	})
+}
+
+func anyPeer(list []canary.GroupPeer, known map[string]bool, ask func(canary.GroupPeer) bool) bool {
+	return slices.ContainsFunc(list, func(peer canary.GroupPeer) bool {
+		if _, ok := known[peer.Name]; !ok {
+			known[peer.Name] = ask(peer)
+		}
+		return known[peer.Name]
 	})
 }

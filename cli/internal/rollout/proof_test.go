@@ -66,6 +66,7 @@ const (
 
 var stories = map[string]func(w *world){
 	"a proven system needs no canary": func(w *world) {
+		w.apply(`{"files": {"/etc/nodes": null}}`)
 		w.pack("")
 		w.expectCanaries("n2", with(""), "n2")
 		w.expectCanaries("*", with(""))
@@ -75,7 +76,7 @@ var stories = map[string]func(w *world){
 	"new settings, kexec and a new check need a canary": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
 		for _, change := range []string{
-			`{"cluster": {"vars": {"a": "1"}}}`, `{"accounts": {"bob": {"uid": 2000}}}`, `{"groups": {"cpu": {"postscript": "true"}}}`,
+			`{"cluster": {"vars": {"unused": "1"}}}`, `{"accounts": {"bob": {"uid": 2000}}}`, `{"groups": {"cpu": {"postscript": "true"}}}`,
 			`{"osimages": {"compute": {"kernopts": "quiet"}}}`, `{"nodes": {"n1": {"vars": {"rank": "9"}}}}`,
 		} {
 			w.apply(change)
@@ -85,7 +86,7 @@ var stories = map[string]func(w *world){
 		w.expectCanaries("*", with("force check"), "n1")
 		w.expectCanaries("*", with("force kexec check"))
 		w.apply(`{"nodes": {"n2": {"kernopts": "mem=1G"}, "n3": {"kernopts": "mem=2G"}}}`)
-		w.expectCanaries("*", with("force"), "n1", "n2")
+		w.expectCanaries("*", with("force"), "n2")
 	},
 	"no option but overrule passes a failure": func(w *world) {
 		w.pack("sshd")
@@ -98,7 +99,7 @@ var stories = map[string]func(w *world){
 		}
 		w.expect("n2", with("overrule dry-run"), "", "planned")
 		w.expect("n2", with(""), "", n1Stops)
-		w.expect("*", with("overrule"), "n2 reset", "current failed .* pending; the canary n2 has failed")
+		w.expect("*", with("overrule"), "n2 reset", "skipped failed .* pending; the canary n2 has failed") // n1 has the older file
 		w.expect("n3", with("overrule no-canary"), "n3 reset", "failed .*")
 	},
 	"a command without canaries waits for a running canary": func(w *world) {
@@ -228,7 +229,7 @@ var stories = map[string]func(w *world){
 		w.changeUnused()
 		w.expect("n2", with("force no-canary"), "", n1Stops)
 		w.expect("n1", with("force"), "", n1Stops)
-		w.expect("*", with("check"), "n1 reset", "failed .* current current; the canary n1 has failed")
+		w.expect("*", with("check"), "n1 reset", "failed .* skipped skipped; the canary n1 has failed")
 		w.setFile("good again")
 		w.expectCanaries("*", with("force check"), "n1", "n2", "n3")
 	},

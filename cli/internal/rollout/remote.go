@@ -24,7 +24,7 @@ type Remote struct {
 	Head *api.Client
 	// Patient is a client for the requests that take long: BMCs and downloads.
 	Patient *api.Client
-	// Login returns the SSH keys. A rollout through BMCs needs none.
+	// Login returns the SSH keys. A rollout through BMCs needs none, but then cannot notice that a change locks root out.
 	Login func() (*nodesync.Login, error)
 	Port  int
 	// Warn receives problems that do not change the result of a node. Calls are concurrent.
@@ -98,10 +98,27 @@ func (r *Remote) Power(ctx context.Context, node, do string) (state string, err 
 	return state, errors.Join(err, failed)
 }
 
-// Answers implements Cluster.
-func (r *Remote) Answers(ctx context.Context, d api.Deployment) bool {
+// Reach implements Cluster.
+func (r *Remote) Reach(ctx context.Context, d api.Deployment) nodesync.Reach {
+	if !d.Address.IsValid() {
+		return nodesync.Silent
+	}
 	defer r.slot()()
-	return d.Address.IsValid() && nodesync.Answers(ctx, netip.AddrPortFrom(d.Address, uint16(r.Port)))
+	return nodesync.Knock(ctx, netip.AddrPortFrom(d.Address, uint16(r.Port)))
+}
+
+// LogIn implements Cluster.
+func (r *Remote) LogIn(ctx context.Context, d api.Deployment) error {
+	defer r.slot()()
+	login, err := r.Login()
+	if err != nil {
+		return err
+	}
+	return login.Try(ctx, setupOf(d), r.Port)
+}
+
+func setupOf(d api.Deployment) nodesync.NodeSetup {
+	return nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: d.Address, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
 }
 
 // on calls do with a login on the node.
@@ -111,7 +128,7 @@ func (r *Remote) on(ctx context.Context, d api.Deployment, do func(*nodesync.Ses
 	if err != nil {
 		return err
 	}
-	s, err := login.Open(ctx, nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: d.Address, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}, r.Port)
+	s, err := login.Open(ctx, setupOf(d), r.Port)
 	if err != nil {
 		return err
 	}

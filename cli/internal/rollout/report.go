@@ -4,9 +4,9 @@ import "slices"
 
 // The states of a Result.
 const (
-	Current    = "current"    // the node runs its wanted version
+	Current    = "current"    // the node runs its wanted version, and is not known to lack a setting
 	Redeployed = "redeployed" // the node has returned
-	Skipped    = "skipped"    // the node does not run, or takes no installation
+	Skipped    = "skipped"    // the node does not run, takes no installation, or lacks only settings
 	Planned    = "planned"    // a dry run would restart the node
 	Missed     = "missed"     // the node could not be restarted
 	Failed     = "failed"     // the node has not returned, or is current and has failed its test
@@ -32,9 +32,7 @@ type Result struct {
 	Method  string   `json:"method,omitempty"` // of the last restart
 	Seconds float64  `json:"seconds,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
-	Notes   []string `json:"notes,omitempty"` // why a method was given up, and what a planned restart erases
-
-	isUntried bool // the node has failed before it has loaded its version
+	Notes   []string `json:"notes,omitempty"` // such as why a method was given up, and what a planned restart erases
 }
 
 // Report is the result of a rollout.

@@ -11,17 +11,11 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
-// missed is the error of a restart that has not begun.
-type missed struct{ error }
-
-// spared is the reason not to restart a node.
-type spared struct{ error }
-
-var errOff error = spared{errors.New("the node is off")}
+var errOff = &failure{kind: declined, reason: "the node is off"}
 
 // redeploy returns nil if the node has returned.
 func (t *turn) redeploy(ctx context.Context) error {
-	if !t.restarts {
+	if t.action == wait {
 		return t.follow(ctx)
 	}
 	before := t.node.State.Reported
@@ -42,7 +36,7 @@ func (t *turn) redeploy(ctx context.Context) error {
 	}
 	t.note("no kexec: %v", noKexec)
 	err := t.firmware(ctx, before)
-	if t.Method != "" && t.hadSSH && !lacksHead(noKexec) {
+	if t.Method != "" && t.before.hasSSH() && !lacksHead(noKexec) {
 		t.record.NoKexec = noKexec.Error()
 	}
 	return err
@@ -54,7 +48,7 @@ func (t *turn) mayRestart(ctx context.Context) error {
 		return err
 	}
 	if err := t.Guard(ctx, t.Node); err != nil {
-		return spared{err}
+		return &failure{kind: declined, reason: err.Error()}
 	}
 	return nil
 }
@@ -67,13 +61,14 @@ func (t *turn) follow(ctx context.Context) error {
 		}
 	}
 	err := t.await(ctx, time.Time{})
+	hasNotLoaded := failureOf(err).kind == noBoot && !t.granted.Resumed
 	switch {
 	case err == nil, ctx.Err() != nil, t.node.LocalBoot && !t.Force:
 		return err
 	case t.granted.Kexec:
 		t.record.Kexec = true
 		return t.afterKexec(ctx, err)
-	case t.isUntried && !t.granted.Resumed, !t.node.Standing.Exact: // the node has not tried the wanted system
+	case hasNotLoaded, !t.node.Standing.Exact: // the node has not tried the wanted system
 		t.mustRestart = true
 		t.note("restarting: %v", err)
 		return err
@@ -82,44 +77,49 @@ func (t *turn) follow(ctx context.Context) error {
 }
 
 // afterKexec handles the result of a kexec. Devices may fail after kexec, and work after a reset.
-func (t *turn) afterKexec(ctx context.Context, failure error) error {
-	if failure == nil || ctx.Err() != nil || t.isFinal {
-		return failure
+func (t *turn) afterKexec(ctx context.Context, failed error) error {
+	if failed == nil || ctx.Err() != nil || failureOf(failed).kind == final {
+		return failed
 	}
-	t.record.NoKexec = failure.Error()
+	t.record.NoKexec = failed.Error()
 	if t.Canary { // the command may be killed during the second boot
-		result := t.record
-		result.Outcome = canary.Running
-		request := api.TurnRequest{Rollout: t.rollout, Results: []api.TurnResult{result}}
+		request := api.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Results: []api.TurnResult{t.result(canary.OutcomeRunning)}}
 		if _, err := patiently(ctx, func(string) {}, func() (api.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
-			return failure
+			return failed
 		}
 	}
-	return t.secondBoot(ctx, failure)
+	return t.secondBoot(ctx, failed)
 }
 
 // secondBoot resets a node that has not returned, if this is safe.
-func (t *turn) secondBoot(ctx context.Context, failure error) error {
-	if !t.node.BMC || t.isFinal {
-		return failure
+func (t *turn) secondBoot(ctx context.Context, failed error) error {
+	if !t.node.BMC || failureOf(failed).kind == final {
+		return failed
 	}
 	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false) })
-	if err != nil || all[0].Standing == nil || all[0].Standing.System != t.node.Standing.System { // a new system needs its own turn
-		return failure
+	if err != nil || all[0].Standing == nil {
+		return failed
 	}
 	now := all[0]
+	if now.Standing.System != t.node.Standing.System { // a new system needs its own turn
+		return failed
+	}
 	// A node that answers may run jobs again. Only a failed check asks for a reset of its devices.
 	answers := now.State.Up || t.record.SSH
-	if answers && !(t.record.ByCheck && t.record.Kexec) || t.Guard != nil && nodestate.MayRun(now.State) {
-		return failure
+	needsReset := failureOf(failed).test == testCheck && t.record.Kexec
+	if answers && !needsReset {
+		return failed
 	}
-	t.note("reset through the BMC: %v", failure)
+	if t.Guard != nil && nodestate.MayRun(now.State) {
+		return failed
+	}
+	t.note("reset through the BMC: %v", failed)
 	isSent, err := t.power(ctx, t.Method != "")
 	switch {
 	case errors.Is(err, errOff):
 		return err
 	case !isSent:
-		return fmt.Errorf("%w; BMC: %s", failure, err.Error())
+		return fmt.Errorf("%w; BMC: %s", failed, err.Error())
 	case err != nil:
 		t.note("the node may have restarted: BMC: %v", err)
 	}
@@ -135,7 +135,7 @@ func (t *turn) firmware(ctx context.Context, before time.Time) error {
 		if err == nil {
 			return t.await(ctx, before)
 		}
-		if _, isSpared := errors.AsType[spared](err); isSpared || ctx.Err() != nil {
+		if failureOf(err).kind == declined || ctx.Err() != nil {
 			return err
 		}
 		noBMC = fmt.Errorf("BMC: %w", err)
@@ -154,7 +154,7 @@ func (t *turn) firmware(ctx context.Context, before time.Time) error {
 		}
 		return t.await(ctx, before)
 	}
-	neither := missed{fmt.Errorf("%w; SSH: %w", noBMC, noSSH)}
+	neither := &failure{kind: unreachable, reason: fmt.Sprintf("%v; SSH: %v", noBMC, noSSH)}
 	if t.Method == "" {
 		return neither
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -31,6 +32,7 @@ type Options struct {
 	Timeout     time.Duration // for each boot of a node; 0: no timeout
 	Kexec       bool
 	Force       bool   // also restart nodes that are current, are off, have never booted, or boot from their disk
+	Settings    bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
 	Check       string // command that must succeed on a current node, and on a node before the node has returned
 	Overrule    bool   // forget the failures of the nodes and of their wanted systems first
 	DryRun      bool
@@ -62,8 +64,10 @@ type Cluster interface {
 	Power(ctx context.Context, node, do string) (string, error)
 	Kexec(ctx context.Context, d api.Deployment) error
 	Reboot(ctx context.Context, d api.Deployment) error
-	// Answers reports whether the SSH server of the node answers.
-	Answers(ctx context.Context, d api.Deployment) bool
+	// Reach connects to the SSH server of the node.
+	Reach(ctx context.Context, d api.Deployment) nodesync.Reach
+	// LogIn logs in as root, and logs out again.
+	LogIn(ctx context.Context, d api.Deployment) error
 	Check(ctx context.Context, d api.Deployment, command string) error
 }
 
@@ -84,14 +88,18 @@ type rollout struct {
 // node is a selected node.
 type node struct {
 	Result
-	api  api.Deployment // as before its batch
-	turn canary.Turn
-	ssh  probe
-	// isTested is set for a current node whose turn is a test without a restart.
-	isTested bool
-	// mustRestart is set for a node that needs a restart, although it is current or booting.
-	mustRestart bool
-	isRetried   bool // as a canary
+	api    api.Deployment // as before its batch
+	access access
+	action action
+	turn   canary.Turn
+
+	mustRestart bool // although the node is current or booting
+	isRetried   bool // the node is a canary that has had its second turn
+
+	// After a failure:
+	failure  failureKind
+	verdict  canary.Standing // of the heads
+	rollback string
 }
 
 // Run redeploys the selected nodes, and calls progress with lines for people, one call at a time. After an error, the report has the
@@ -104,15 +112,19 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 		stopped, err = r.step(ctx)
 	}
 	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped}
-	for i, n := range r.nodes {
-		report.Nodes[i] = n.Result
-	}
-	if stopped != "" {
-		report.Rollback = r.rollback()
-	} else if ctx.Err() != nil && err != nil {
+	switch {
+	case stopped != "":
+		report.Rollback = r.advise(ctx)
+	case ctx.Err() != nil && err != nil:
 		report.Stopped = "interrupted"
-	} else if err != nil {
+	case err != nil:
 		report.Stopped = err.Error()
+	default:
+		r.advise(ctx) // for the nodes within --max-failures
+	}
+	for i, n := range r.nodes {
+		n.qualify()
+		report.Nodes[i] = n.Result
 	}
 	return report, err
 }
@@ -128,14 +140,30 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 		r.nodes = append(r.nodes, n)
 		r.byName[n.Node] = n
 	}
-	if all[0].Standing == nil {
-		r.progress("warning: other commands do not learn the results of the canaries until all heads are upgraded")
-		r.cluster = withOwnRecords(r.cluster, all)
+	if err := r.adaptToHeads(all); err != nil {
+		return err
 	}
+	r.warn(all)
 	if r.Overrule && !r.DryRun {
 		_, err = r.ask(ctx, api.TurnRequest{Overrule: names(r.nodes)})
 	}
 	return err
+}
+
+// warn prints what the heads know about failed versions and settings of the nodes.
+func (r *rollout) warn(all []api.Deployment) {
+	var told []string
+	for _, d := range all {
+		if d.Standing == nil || r.Overrule {
+			continue
+		}
+		for _, text := range d.Standing.Warnings {
+			if !slices.Contains(told, text) {
+				told = append(told, text)
+				r.progress("warning: " + text)
+			}
+		}
+	}
 }
 
 // step runs the next batch, or waits for another rollout. It returns the reason to stop, or "".
@@ -214,7 +242,7 @@ const maxMissed = 10
 // review returns the reason to stop after a batch, or "".
 func (r *rollout) review(batch []*node) string {
 	failed := r.in(Failed)
-	if tested := only(failed, func(n *node) bool { return n.isTested }); tested != nil {
+	if tested := only(failed, func(n *node) bool { return n.action == test }); tested != nil {
 		return "the current node " + hostlist(tested) + " has failed"
 	}
 	if canaries := only(failed, func(n *node) bool { return n.Canary }); canaries != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -25,7 +26,7 @@ type machine struct {
 	version string    // of this boot
 	fault   string    // of this boot
 
-	noPings, noSSH, noLogin, hangsAfterKexec, dead, off, noNetboot bool
+	noPings, noSSH, noLogin, noKexecTools, hangsAfterKexec, dead, off, noNetboot bool
 }
 
 // site is a simulated Cluster with heads that store no results. See world for the other heads.
@@ -145,6 +146,9 @@ func (s *site) login(d api.Deployment, method string) error {
 		if !m.hasSSH() || m.noLogin {
 			return errors.New("no login")
 		}
+		if m.noKexecTools && method == ByKexec {
+			return errors.New("no kexec")
+		}
 		s.boot(m, method)
 		return nil
 	})
@@ -153,9 +157,23 @@ func (s *site) login(d api.Deployment, method string) error {
 func (s *site) Kexec(_ context.Context, d api.Deployment) error  { return s.login(d, ByKexec) }
 func (s *site) Reboot(_ context.Context, d api.Deployment) error { return s.login(d, ByReboot) }
 
-func (s *site) Answers(_ context.Context, d api.Deployment) (yes bool) {
-	_ = s.on(d.State.Name, func(m *machine) error { yes = m.hasSSH(); return nil })
-	return yes
+func (s *site) Reach(_ context.Context, d api.Deployment) (reach nodesync.Reach) {
+	_ = s.on(d.State.Name, func(m *machine) error {
+		if m.hasSSH() {
+			reach = nodesync.Answers
+		}
+		return nil
+	})
+	return reach
+}
+
+func (s *site) LogIn(_ context.Context, d api.Deployment) error {
+	return s.on(d.State.Name, func(m *machine) error {
+		if !m.hasSSH() || m.noLogin {
+			return errors.New("no login")
+		}
+		return nil
+	})
 }
 
 func (s *site) Check(_ context.Context, d api.Deployment, _ string) error {
@@ -228,7 +246,7 @@ var scenarios = []scenario{
 	{"limit of failures", func(s *site, o *Options) {
 		o.Batch, o.MaxFailures, o.Timeout, s.machines[1].dead, s.machines[2].dead = 1, 1, 2*time.Minute, true, true
 	}, "0 n1 reset, 1 n2 reset, 3 n3 reset", "redeployed" + strings.Repeat(" failed (not back within 2m0s: the last stage is boot.request)", 2) +
-		" pending; n[2-3] failed, and the limit of failures is 1" + rolledBack + "n[1-3]"},
+		" pending; n[2-3] failed, and the limit of failures is 1"}, // the version runs on n1
 	{"a canary for each version", func(s *site, _ *Options) {
 		s.machines[2].Wanted, s.machines[3].Wanted = "gpu", "gpu"
 	}, "0 n1 reset, 0 n3 reset, 1 n2 reset, 1 n4 reset", allDone},
@@ -254,7 +272,7 @@ var scenarios = []scenario{
 	}, "0 n1 reset", "redeployed current current current"},
 	{"no kexec after a canary could not begin it", func(s *site, o *Options) {
 		o.Kexec = true
-		s.machines[0].noLogin = true
+		s.machines[0].noKexecTools = true
 	}, "0 n1 reset, 1 n2 reset, 1 n3 reset, 2 n4 reset", allDone},
 	{"no kexec after canaries of two old versions could not begin it", func(s *site, o *Options) {
 		o.Kexec = true

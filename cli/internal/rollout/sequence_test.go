@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/soak"
 )
 
@@ -26,12 +27,18 @@ type sequence struct {
 	commands sync.WaitGroup
 	last     func() // starts the last command again
 	files    []string
+	options  []string
+	backups  []int // lengths of the log
 }
+
+// all selects the nodes that have a machine.
+const all = "n[1-7]"
 
 func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(len(choices))] }
 
-// TestSequences checks that a broken change reaches only its canaries, that a good change reaches all nodes, and that the exit
-// status 0 means healthy nodes. The name of a subtest is its seed.
+// TestSequences checks that a rollout takes a broken change only to its canaries, that no boot takes a failed version further, that a
+// good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its settings. The name
+// of a subtest is its seed.
 func TestSequences(t *testing.T) {
 	count := *sequenceCount * soak.Size(1, 30)
 	for seed := range uint64(count) {
@@ -42,7 +49,7 @@ func TestSequences(t *testing.T) {
 }
 
 func playSequence(t *testing.T, seed uint64) {
-	s := &sequence{choices: rand.New(rand.NewPCG(seed, 1)), files: []string{"good"}, last: func() {}}
+	s := &sequence{choices: rand.New(rand.NewPCG(seed, 1)), files: []string{"good"}, options: []string{""}, last: func() {}}
 	s.world = newWorld(t, seed, 7, pick(s, 0, 0, 3))
 	s.usual = Options{Canaries: pick(s, 1, 1, 2), Check: pick(s, "", "", "gpu"), Timeout: time.Minute}
 	s.locked(func() {
@@ -51,10 +58,21 @@ func playSequence(t *testing.T, seed uint64) {
 	})
 	special := pick(s, s.hosts...)
 	special.own = "rack"
-	s.apply(fmt.Sprintf(`{"nodes": {%q: {"vars": {"rack": "1"}}}}`, special.name))
-	for range 14 {
-		pick(s, s.packVersion, s.packVersion, s.changeFile, s.changeFile, s.changeUnused, s.takeBack, s.command, s.command, s.command, s.last, s.last, s.callForEachNode, s.loseHeads)()
+	s.apply(fmt.Sprintf(`{"nodes": {%q: {"vars": {"rank": "%d", "rack": "1"}}}}`, special.name, slices.Index(s.hosts, special)))
+	s.backUp()
+	steps := []func(){
+		s.packVersion, s.packVersion, s.changeFile, s.changeFile, s.changeOptions, s.changeUnused, s.addSpare, s.takeBack,
+		s.command, s.command, s.command, s.command, s.repeat, s.repeat, s.callForEachNode, s.loseHeads,
+		s.losePower, s.usePower, s.usePower, s.syncSome, s.breakMachine, s.backUp, s.restoreBackup,
+	}
+	for range 16 {
+		pick(s, steps...)()
 		time.Sleep(time.Duration(pick(s, 0, 2, 10, 30, 100, 700))*time.Second + 517*time.Millisecond)
+		s.locked(func() {
+			for _, h := range s.hosts {
+				s.checkCurrent(h)
+			}
+		})
 	}
 	s.commands.Wait()
 	time.Sleep(5 * time.Minute)
@@ -63,7 +81,7 @@ func playSequence(t *testing.T, seed uint64) {
 }
 
 func (s *sequence) packVersion() {
-	fault := pick(s, "", "", "kernel", "script", "init", "sshd", "sshd", "kexec", "check")
+	fault := pick(s, "", "", "kernel", "script", "init", "sshd", "login", "command", "kexec", "check")
 	if fault == "check" && s.usual.Check == "" {
 		fault = "sshd"
 	}
@@ -76,13 +94,69 @@ func (s *sequence) changeFile() {
 	s.setFile(content)
 }
 
-// takeBack brings an earlier version or file back, which may be broken, too.
+func (s *sequence) changeOptions() {
+	option := fmt.Sprint(pick(s, "good=", "good=", "init=", "login="), len(s.options))
+	s.options = append(s.options, option)
+	s.setOptions(option)
+}
+
+// takeBack brings an earlier version, file or option back, which may be broken, too.
 func (s *sequence) takeBack() {
-	if len(s.versions) > 1 && pick(s, false, true) {
+	switch what := pick(s, "version", "file", "option"); {
+	case what == "version" && s.hasVersions():
 		s.withdraw(pick(s, "", s.versions[len(s.versions)-1]))
-	} else {
+	case what == "option":
+		s.setOptions(pick(s, s.options...))
+	default:
 		s.setFile(pick(s, s.files...))
 	}
+}
+
+func (s *sequence) hasVersions() bool { return s.machine.View().Count("version") > 1 }
+
+func (s *sequence) repeat() { s.last() }
+
+// losePower restarts all machines, also those that were off.
+func (s *sequence) losePower() {
+	s.logf("power failure")
+	s.reset(false, s.hosts...)
+}
+
+func (s *sequence) usePower() {
+	if h := pick(s, s.hosts...); pick(s, false, false, true) {
+		s.powerOff(h)
+	} else {
+		s.reset(true, h)
+	}
+}
+
+// syncSome syncs nodes. A sync has no canary, so the administrator tries a file first.
+func (s *sequence) syncSome() {
+	if strings.HasPrefix(s.wanted(s.hosts[0]).file, "good") {
+		s.sync(s.hosts[:pick(s, 1, len(s.hosts))]...)
+	}
+}
+
+func (s *sequence) breakMachine() {
+	h := pick(s, s.hosts...)
+	isDead := pick(s, false, true)
+	s.logf("%s is defective; dead: %t", h.name, isDead)
+	s.locked(func() {
+		h.isDead = isDead
+		h.isDefective = true
+	})
+}
+
+func (s *sequence) backUp() {
+	s.locked(func() { s.backups = append(s.backups, len(s.log)) })
+}
+
+func (s *sequence) restoreBackup() {
+	s.commands.Wait()
+	s.checkVictims()
+	at := s.choices.IntN(len(s.backups))
+	s.restore(s.backups[at])
+	s.backups = s.backups[:at+1]
 }
 
 func (s *sequence) loseHeads() {
@@ -93,12 +167,13 @@ func (s *sequence) loseHeads() {
 
 func (s *sequence) command() {
 	o := s.usual
-	o.Force = pick(s, false, true)
+	o.Force = pick(s, false, false, true)
+	o.Settings = pick(s, false, true)
 	o.Kexec = pick(s, false, true)
 	o.Batch = pick(s, 0, 2)
 	o.MaxFailures = pick(s, 0, 9)
 	o.Timeout = pick(s, time.Minute, time.Minute, time.Minute, 3*time.Second)
-	selection := pick(s, "*", "*", "n[1-3]", "n[4-7]", pick(s, s.hosts...).name)
+	selection := pick(s, all, all, "n[1-3]", "n[4-7]", pick(s, s.hosts...).name)
 	s.last = func() { s.start(selection, o) }
 	s.last()
 }
@@ -150,25 +225,39 @@ func (s *sequence) checkRepair() {
 	o := s.usual
 	o.Force = true
 	o.Kexec = pick(s, false, true)
-	version, file := s.wanted(s.hosts[0])
-	if !strings.HasPrefix(file, "good") {
+	s.locked(func() {
+		for _, h := range s.hosts {
+			h.isDead = false
+			h.isDefective = false
+		}
+	})
+	wanted := s.wanted(s.hosts[0])
+	if !strings.HasPrefix(wanted.file, "good") {
 		s.setFile(pick(s, "good", "good again"))
 	}
-	if fault := s.faults[version]; fault != "" && fault != "kexec" {
+	if wanted.options != "" && !strings.HasPrefix(wanted.options, "good") {
+		s.setOptions(pick(s, "", "good"))
+	}
+	image, _ := s.machine.View().OSImage("compute")
+	newest, _ := s.machine.View().NewestVersion(image.ID)
+	if fault := s.faults[newest.ID]; fault != "" && fault != "kexec" {
 		s.pack("")
-		o.Force = pick(s, false, true)
+		o.Force = pick(s, false, true) || slices.ContainsFunc(s.hosts, func(h *host) bool { return h.isOff })
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 9*time.Hour)
 	defer cancel()
-	if report, ok := s.newProcess().redeploy(ctx, "*", o); !ok {
+	if report, ok := s.newProcess().redeploy(ctx, all, o); !ok {
 		s.t.Errorf("the good change has not passed: %s", summary(report))
 		return
 	}
 	s.locked(func() {
 		for _, h := range s.hosts {
-			if version, file := s.wanted(h); h.version != version || h.file != file || !h.isHealthy() {
+			if h.system != s.wanted(h) || !h.isHealthy() {
 				s.t.Errorf("the good change has not reached %+v", *h)
 			}
+		}
+		if warnings := canary.NewView(s.machine.View(), time.Now()).Warnings(); warnings != nil {
+			s.t.Errorf("the status still warns: %v", warnings)
 		}
 	})
 }

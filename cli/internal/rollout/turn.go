@@ -1,9 +1,11 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
@@ -13,36 +15,76 @@ import (
 
 const notRestarted = "not restarted, because it has its wanted version: "
 
+// failureKind says why a turn has not ended with a healthy node.
+type failureKind int
+
+const (
+	unhealthy   failureKind = iota // the node has booted, and a wait or a second boot may still help
+	final                          // the node has booted, and neither helps
+	noBoot                         // no head has seen a boot, so the node has not loaded its system
+	unreachable                    // neither the BMC nor SSH could restart the node
+	declined                       // the node is off, or Options.Guard forbids its restart
+)
+
+// failure is the error of a turn.
+type failure struct {
+	kind   failureKind
+	test   string // that the node has not passed, or ""
+	reason string
+}
+
+func (f *failure) Error() string { return f.reason }
+
+// summary is the same for failures that differ only in the output of a command.
+func (f *failure) summary() string { return cmp.Or(f.test, f.reason) }
+
+// failureOf returns the failure in an error.
+func failureOf(err error) failure {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return *f
+	}
+	return failure{kind: unhealthy}
+}
+
 // turn is the redeployment or the test of one node.
 type turn struct {
 	Options
 	Result
-	rollout string
-	cluster Cluster
+	rollout    string
+	cluster    Cluster
+	isSelected func(node string) bool
+	seen       <-chan observation
+	tell       func(note string)
+	report     func(api.TurnResult) // sends a result before the end of the turn
+
 	node    api.Deployment // State is the last observation
+	action  action
 	granted canary.Turn
-	seen    <-chan observation
-	tell    func(note string)
+	health  nodestate.Health // what the node needs for its return
+	before  access
 
-	isTest   bool
-	restarts bool // the turn begins with a restart
-	hadSSH   bool
-
-	record      api.TurnResult // for the heads
-	isFinal     bool           // a further wait or a second boot cannot cure the failure
+	record      api.TurnResult // for the heads; without an Outcome, they get nothing
+	lack        *failure       // from the last test
 	mustRestart bool           // in a further turn
 }
 
-func (r *rollout) newTurn(n *node, seen <-chan observation, tell func(string)) *turn {
-	return &turn{
-		Options: r.Options, Result: n.Result, rollout: r.id, cluster: r.cluster, node: n.api, granted: n.turn, seen: seen, tell: tell,
-		isTest: n.isTested, restarts: r.restarts(n), hadSSH: n.ssh.answers, record: api.TurnResult{Node: n.Node},
+func (r *rollout) newTurn(n *node, seen <-chan observation, events chan<- event) *turn {
+	t := &turn{
+		Options: r.Options, Result: n.Result, rollout: r.id, cluster: r.cluster, seen: seen,
+		node: n.api, action: n.action, granted: n.turn, health: n.turn.Health, before: n.access, record: api.TurnResult{Node: n.Node},
 	}
+	t.isSelected = func(name string) bool { return r.byName[name] != nil }
+	t.tell = func(note string) { events <- event{node: n, note: note} }
+	t.report = func(result api.TurnResult) { events <- event{node: n, result: &result} }
+	if n.action != test {
+		t.health.Login = t.health.Login || n.access.hasLogin // older heads do not know logins
+	}
+	return t
 }
 
 // run sets the result of the node. The state is Pending if the node needs a further turn.
 func (t *turn) run(ctx context.Context) {
-	if t.isTest {
+	if t.action == test {
 		t.test(ctx)
 		return
 	}
@@ -63,58 +105,105 @@ func (t *turn) run(ctx context.Context) {
 	}
 }
 
+// failedTest returns the test that the node has failed last, or "".
+func (t *turn) failedTest() string {
+	if t.lack == nil {
+		return ""
+	}
+	return t.lack.test
+}
+
+// result returns the record for the heads with an outcome, and with the test that the node has not passed.
+func (t *turn) result(outcome string) api.TurnResult {
+	r := t.record
+	r.Outcome = outcome
+	r.ByCheck = t.failedTest() == testCheck
+	if !r.ByCheck {
+		r.Test = t.failedTest()
+	}
+	return r
+}
+
 // succeed sets the result of a node that has returned.
 func (t *turn) succeed(first api.NodeState) {
 	now := t.node.State
-	hasWaited := t.Method == ""
-	t.record.Outcome = canary.Healthy
+	t.record.Outcome = canary.OutcomeHealthy
+	if t.Method == "" {
+		t.State = t.afterWait(first)
+	} else {
+		t.State = t.afterRestart()
+	}
+	if t.State != Redeployed {
+		return
+	}
+	t.To = now.Version
+	if failed := t.node.Standing.Withheld; failed != "" {
+		t.Notes = append(t.Notes, "this is the last good version, because version "+failed+" has failed")
+	}
+	for problem := range strings.Lines(now.Incomplete) {
+		t.Notes = append(t.Notes, "an old problem remains: "+strings.TrimSpace(problem))
+	}
+}
+
+// afterRestart returns the state of a healthy node that the turn has restarted.
+func (t *turn) afterRestart() string {
+	now := t.node.State
 	switch {
-	case t.node.LocalBoot && (!hasWaited || first.State == api.NodeBooting):
-		t.State = Redeployed
-		t.To = now.Version
-	case now.Outdated && !hasWaited && now.Wanted == t.To:
-		t.setFailed("the node has installed version " + now.Version)
-	case now.Outdated, hasWaited && t.node.Reinstall && !t.granted.Resumed:
-		t.State = Pending
-	case hasWaited && t.Force && (!t.node.Standing.Exact || now.Reported.Equal(first.Reported)):
-		t.State = Pending
+	case t.node.LocalBoot, !now.Outdated:
+		return Redeployed
+	case now.Wanted != t.To: // the wanted version has changed since the restart
+		return Pending
+	}
+	t.setFailed("the node has installed version " + now.Version)
+	return Failed
+}
+
+// afterWait returns the state of a healthy node whose boot began before the turn.
+func (t *turn) afterWait(first api.NodeState) string {
+	now := t.node.State
+	wasBooting := first.State == api.NodeBooting
+	replacesRestart := t.node.Standing.Exact && !now.Reported.Equal(first.Reported)
+	switch {
+	case t.node.LocalBoot && wasBooting:
+		return Redeployed
+	case now.Outdated, t.node.Reinstall && !t.granted.Resumed, t.needsSettings(t.node):
+		return Pending
+	case t.Force && !replacesRestart:
 		t.mustRestart = true
-	case hasWaited && first.State != api.NodeBooting:
-		t.State = Current
-	default:
-		t.State = Redeployed
-		t.To = now.Version
+		return Pending
+	case wasBooting:
+		return Redeployed
 	}
-	if t.State == Redeployed {
-		for _, p := range nodestate.SetupProblems(now) {
-			t.Notes = append(t.Notes, "an old problem remains: "+p)
-		}
-	}
+	return Current
 }
 
 // fail sets the result of a node that has not returned.
 func (t *turn) fail(ctx context.Context, err error, first api.NodeState) {
-	t.record.Outcome = canary.Untouched
-	if t.Method != "" || t.node.Standing.Open {
-		t.record.Outcome = canary.Interrupted
+	t.record.Outcome = canary.OutcomeUntouched
+	if t.Method != "" || t.node.Standing.State().IsOpen() {
+		t.record = t.result(canary.OutcomeInterrupted)
 	}
-	_, isMissed := errors.AsType[missed](err)
-	_, isSpared := errors.AsType[spared](err)
+	f := failureOf(err)
 	// The wanted system may be the reason why a node cannot be restarted.
-	mayBeBroken := t.node.Standing.Exact && first.Version == t.To && nodestate.IsTrying(first, t.To) && !t.hadSSH
+	hasWanted := t.node.Standing.Exact && first.Version == t.To
+	mayBeBroken := hasWanted && nodestate.IsTrying(first, t.To) && !t.before.hasSSH()
 	switch {
 	case ctx.Err() != nil && t.Method == "":
 		t.State = Pending
 	case ctx.Err() != nil:
 		t.State = Restarted
-	case isSpared:
+	case f.kind == declined:
 		t.State = Skipped
 		t.Reason = err.Error()
-	case isMissed && !mayBeBroken:
+	case f.kind == unreachable && !mayBeBroken:
 		t.State = Missed
 		t.Reason = err.Error()
 	default:
+		t.lack = &f
 		t.setFailed(err.Error())
+		if t.Canary && f.kind != noBoot {
+			t.record.GoodPeer = t.goodPeer(ctx, f.test)
+		}
 		if t.mustRestart {
 			t.State = Pending
 		}
@@ -124,7 +213,8 @@ func (t *turn) fail(ctx context.Context, err error, first api.NodeState) {
 func (t *turn) setFailed(reason string) {
 	t.State = Failed
 	t.Reason = reason
-	t.record.Outcome = canary.Failed
+	t.record.Test = ""
+	t.record = t.result(canary.OutcomeFailed)
 	t.record.Reason = reason
 }
 
@@ -132,27 +222,29 @@ func (t *turn) setFailed(reason string) {
 // still be starting. A node with a recorded failure has had this time.
 func (t *turn) test(ctx context.Context) {
 	standing := t.node.Standing
-	reason := t.lacks(ctx)
-	if reason == "" && standing.Check != "" && standing.Check != t.checkDigest() {
-		reason = "another --check has failed (" + standing.Failure + "): repeat that check, or add --overrule"
+	lack := t.lacks(ctx)
+	if lack == nil && standing.Check != "" && !t.hasTest(standing.Check) {
+		lack = &failure{reason: otherTest(standing.Check) + " (" + standing.Failure + "): " + sameTest(standing.Check) + ", or add --overrule"}
 	}
-	if reason != "" && standing.Failure == "" && !standing.Curable && !t.isFinal && ctx.Err() == nil {
-		t.tell("repeating the test until the timeout: " + reason)
-		reason = t.repeatTest(ctx, reason)
+	mayBeStarting := standing.Failure == "" && !mayRetry(t.node)
+	if lack != nil && lack.kind != final && mayBeStarting && ctx.Err() == nil {
+		t.tell("repeating the test until the timeout: " + lack.reason)
+		lack = t.repeatTest(ctx)
 	}
+	isOutdated := t.node.State.Outdated && !t.node.LocalBoot
 	switch {
-	case ctx.Err() != nil, t.node.State.Outdated:
-	case reason == "":
+	case ctx.Err() != nil, isOutdated:
+	case lack == nil:
 		t.State = Current
 		if standing.Failure != "" {
-			t.record.Outcome = canary.Healthy
+			t.record.Outcome = canary.OutcomeHealthy
 		}
-	case standing.Curable:
+	case mayRetry(t.node):
 		t.mustRestart = true
 	default:
 		t.State = Failed
-		t.Reason = notRestarted + reason
-		if t.isFinal && !standing.Exact {
+		t.Reason = notRestarted + lack.reason
+		if lack.kind == final && !standing.Exact {
 			t.Notes = append(t.Notes, "the settings have changed since this boot: --force restarts the node, and --overrule accepts it after a sync")
 		}
 	}

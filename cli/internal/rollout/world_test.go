@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,7 +22,9 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -34,13 +37,14 @@ type world struct {
 
 	mu       sync.Mutex
 	machine  *fsm.Machine
-	index    uint64
+	log      [][]byte // of the state machine
 	random   *rand.Rand
 	hosts    []*host
 	faults   map[string]string // by version
 	versions []string
 	epoch    int // counts the changes of versions and files
-	unused   int // a variable without an effect
+	unused   int // a variable that changes only a harmless file
+	spares   int // counts the changes of the list of nodes
 	changes  int
 	outage   time.Time // end of the time without heads
 	advice   string    // command for a rollback
@@ -48,6 +52,14 @@ type world struct {
 	restarts []string  // "NODE METHOD"
 	// victims has the nodes that a rollout has sent into a fault, by the change with the fault.
 	victims map[string]map[string]bool
+	// condemned has the broken versions whose failure the heads have learned.
+	condemned map[string]bool
+}
+
+// system is what a host gets from a boot.
+type system struct {
+	version, file, options string
+	unused, spares         int
 }
 
 // host is a model machine.
@@ -55,24 +67,33 @@ type host struct {
 	name, group            string
 	own                    string // name of a further variable
 	noPings, noBMC, isDead bool
+	isDefective            bool // the machine hangs at the start of each system
+	isOff                  bool
 
 	boots   int
 	granted int      // world.changes at the last turn
 	raced   []string // versions that the host has loaded after a change during its turn
-	version string
-	file    string
+	system
 	faults  []string // of this boot
+	foreign []string // the faults that the host has had since a boot outside of a rollout
+	loaded  []string // all its versions since the last restore
+	isTried bool     // the host has loaded a system in its last turn
 	runs    bool
 	left    time.Time // when the host last stopped being healthy
 }
 
 func (h *host) has(fault string) bool { return slices.Contains(h.faults, fault) }
 func (h *host) hasSSH() bool          { return h.runs && !h.has("sshd") }
-func (h *host) isHealthy() bool       { return h.hasSSH() && !h.has("check") && !h.has("template") }
+func (h *host) isHealthy() bool       { return h.runs && len(h.faults) == 0 }
+
+// isAsBefore reports whether a host has only faults that no rollout has seen it without.
+func (h *host) isAsBefore() bool {
+	return h.runs && !slices.ContainsFunc(h.faults, func(fault string) bool { return !slices.Contains(h.foreign, fault) })
+}
 
 // newWorld returns running nodes n1, n2, … The last nodes are in a second group with the same osimage.
 func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
-	w := &world{t: t, begin: time.Now(), machine: fsm.New(), random: rand.New(rand.NewPCG(seed, 0)), faults: map[string]string{}, victims: map[string]map[string]bool{}}
+	w := &world{t: t, begin: time.Now(), machine: fsm.New(), random: rand.New(rand.NewPCG(seed, 0)), faults: map[string]string{}, victims: map[string]map[string]bool{}, condemned: map[string]bool{}}
 	w.head.Read = func(context.Context) (*inventory.Inventory, time.Time, error) {
 		return w.machine.View(), time.Now(), nil
 	}
@@ -94,6 +115,9 @@ func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
 	w.mu.Unlock()
 	w.apply(`{"osimages": {"compute": {"path": "/images/compute", "kernver": "6.1"}},
 		"groups": {"cpu": {"osimage": "compute"}, "gpu": {"osimage": "compute", "kernopts": "iommu=pt"}}}`)
+	w.apply(`{"files": {
+		"/etc/motd": {"template": true, "content": "{{index .Vars \"rank\"}} {{index .Vars \"unused\"}}"},
+		"/etc/nodes": {"template": true, "content": "{{hostlist .Nodes}}"}}}`)
 	w.pack("")
 	w.setFile("good")
 	for i := range nodes {
@@ -117,8 +141,8 @@ func (w *world) try(c inventory.Command) error {
 	if err != nil {
 		return err
 	}
-	w.index++
-	return w.machine.Apply(&raft.Log{Index: w.index, Data: data}).(inventory.Result).Into(nil)
+	w.log = append(w.log, data)
+	return w.machine.Apply(&raft.Log{Index: uint64(len(w.log)), Data: data}).(inventory.Result).Into(nil)
 }
 
 func (w *world) do(c inventory.Command) {
@@ -149,8 +173,67 @@ func (w *world) setFile(content string) {
 
 func (w *world) changeUnused() {
 	w.logf("unrelated change")
-	w.locked(func() { w.unused++ })
+	w.unused++
 	w.apply(fmt.Sprintf(`{"cluster": {"vars": {"unused": "%d"}}}`, w.unused))
+}
+
+// setOptions changes the kernel options of all nodes. The name of an option with a value is the fault that it causes.
+func (w *world) setOptions(option string) {
+	w.logf("kernel option %q", option)
+	w.locked(func() { w.epoch++ })
+	w.apply(fmt.Sprintf(`{"osimages": {"compute": {"kernopts": %q}}}`, option))
+}
+
+// addSpare adds a node that has no machine.
+func (w *world) addSpare() {
+	w.logf("further node")
+	w.spares++
+	w.apply(fmt.Sprintf(`{"nodes": {"spare%d": {"group": "cpu"}}}`, w.spares))
+}
+
+// restore replaces the state of the heads by a backup with a number of commands. No rollout may run.
+func (w *world) restore(commands int) {
+	w.logf("restore")
+	w.locked(func() {
+		w.machine = fsm.New()
+		w.log = w.log[:commands:commands]
+		for i, data := range w.log {
+			w.machine.Apply(&raft.Log{Index: uint64(i + 1), Data: data})
+		}
+		h, _ := w.machine.View().Head("h1")
+		w.do(inventory.AdoptCluster{Head: *h, Forget: true})
+		for _, v := range slices.Collect(w.machine.View().Versions()) {
+			_ = w.try(inventory.RecordHolder{Version: v.ID, Head: "h1", Held: true}) // the copy of a newer version can delete this one
+		}
+		w.changes++
+		w.epoch++
+		clear(w.victims)
+		clear(w.condemned)
+		for _, h := range w.hosts {
+			h.foreign = h.faults
+			h.loaded = nil
+		}
+	})
+}
+
+// sync gives the running hosts their files.
+func (w *world) sync(hosts ...*host) {
+	w.locked(func() {
+		inv := w.machine.View()
+		for _, h := range hosts {
+			if !h.isHealthy() {
+				continue
+			}
+			w.logf("%s gets a sync", h.name)
+			wanted := w.wanted(h)
+			h.file, h.unused, h.spares = wanted.file, wanted.unused, wanted.spares
+			n, _ := inv.Node(h.name)
+			if sent, ok := nodestate.SentTo(n, nodestate.StatusOf(inv, n)); ok {
+				files := inventory.Digests{Files: nodeconfig.Of(inv).Files(n)}
+				w.do(inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentSync, Boot: sent.Boot, Digests: files}}})
+			}
+		}
+	})
 }
 
 func (w *world) pack(fault string) {
@@ -177,24 +260,62 @@ func (w *world) host(name string) *host {
 	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.name == name })]
 }
 
-// wanted returns the version and the file for the next boot.
-func (w *world) wanted(h *host) (version, file string) {
+// wanted returns the system for the next boot.
+func (w *world) wanted(h *host) system {
 	inv := w.machine.View()
 	n, _ := inv.Node(h.name)
 	f, _ := inv.File("/etc/site")
-	return boothistory.NewWanted(inv).Of(n), f.Content
+	image, _ := inv.OSImage("compute")
+	cluster, _ := inv.Cluster()
+	s := system{version: boothistory.NewWanted(inv).Of(n), file: f.Content, options: image.KernOpts}
+	s.unused, _ = strconv.Atoi(cluster.Vars["unused"])
+	for n := range inv.Nodes() {
+		if number, isSpare := strings.CutPrefix(n.Name, "spare"); isSpare {
+			last, _ := strconv.Atoi(number)
+			s.spares = max(s.spares, last)
+		}
+	}
+	return s
 }
 
-// powerOn boots hosts without a rollout.
+// powerOn boots hosts without a rollout, and waits for them.
 func (w *world) powerOn(hosts ...*host) {
+	w.reset(true, hosts...)
+	time.Sleep(time.Minute)
+}
+
+// reset begins boots without a rollout: by lpower, or after a power failure.
+func (w *world) reset(isOrdered bool, hosts ...*host) {
 	w.locked(func() {
 		for _, h := range hosts {
 			h.granted = -1
-			w.recordRestart(h, nodestate.Restart{At: time.Now()})
-			w.boot(h, "lpower")
+			if isOrdered {
+				w.recordRestart(h, nodestate.Restart{At: time.Now()})
+			}
+			w.boot(h, outside)
 		}
 	})
-	time.Sleep(time.Minute)
+}
+
+// outside is the method of a boot without a rollout.
+const outside = "lpower"
+
+func (w *world) powerOff(h *host) {
+	w.locked(func() {
+		w.logf("%s is switched off", h.name)
+		w.stop(h)
+		h.isOff = true
+		n, _ := w.machine.View().Node(h.name)
+		w.do(inventory.RecordStatus{Statuses: nodestate.SwitchOff(n, time.Now())})
+	})
+}
+
+func (w *world) stop(h *host) {
+	if h.isHealthy() || h.isAsBefore() {
+		h.left = time.Now()
+	}
+	h.runs = false
+	h.boots++
 }
 
 func (w *world) recordRestart(h *host, r nodestate.Restart) {
@@ -203,12 +324,25 @@ func (w *world) recordRestart(h *host, r nodestate.Restart) {
 	w.do(inventory.RecordStatus{Statuses: r.Records(inv, n)})
 }
 
+func (w *world) recordSent(h *host, part string) {
+	inv := w.machine.View()
+	n, _ := inv.Node(h.name)
+	w.do(inventory.RecordStatus{Sent: []inventory.SentRecord{nodeconfig.Record(inv, n, part, time.Now())}})
+}
+
 // load gives a host its wanted system. A change between the turn and this moment is beyond the control of a rollout.
 // If this change is broken, the host becomes a further canary of its version.
 func (w *world) load(h *host, method string, granted int) {
-	h.version, h.file = w.wanted(h)
-	system := fmt.Sprintf("version %s with file %q and variable %d in group %s", h.version, h.file, w.unused, h.group)
-	causes := map[string]string{strings.Fields(h.file)[0]: system}
+	h.system = w.wanted(h)
+	w.checkVersion(h)
+	h.loaded = append(h.loaded, h.version)
+	h.isTried = true
+	system := fmt.Sprintf("version %s with file %q, option %q and variable %d in group %s", h.version, h.file, h.options, h.unused, h.group)
+	option, _, hasValue := strings.Cut(h.options, "=")
+	if !hasValue {
+		option = ""
+	}
+	causes := map[string]string{strings.Fields(h.file)[0]: system, option: system}
 	if fault := w.faults[h.version]; fault != "kexec" {
 		causes[fault] = "version " + h.version
 	} else if method == ByKexec {
@@ -217,7 +351,11 @@ func (w *world) load(h *host, method string, granted int) {
 	delete(causes, "")
 	delete(causes, "good")
 	h.faults = slices.Collect(maps.Keys(causes))
-	if len(causes) > 0 && granted != w.changes {
+	if method == outside {
+		h.foreign = h.faults
+	}
+	h.foreign = slices.DeleteFunc(slices.Clone(h.foreign), func(fault string) bool { return !h.has(fault) })
+	if len(causes) > 0 && (granted != w.changes || len(h.foreign) > 0) {
 		h.raced = append(h.raced, h.version)
 	}
 	if !strings.HasPrefix(h.file, "good") {
@@ -233,14 +371,49 @@ func (w *world) load(h *host, method string, granted int) {
 	}
 }
 
+// checkVersion fails if a host has loaded a failed version for the first time, although the heads have a good version.
+func (w *world) checkVersion(h *host) {
+	if !w.condemned[h.version] || slices.Contains(h.loaded, h.version) {
+		return
+	}
+	inv := w.machine.View()
+	n, _ := inv.Node(h.name)
+	image, _ := inv.OSImage("compute")
+	good, exists := inv.LastGoodVersion(image.ID)
+	if exists && !inv.Proof(h.version).HasCanary(n.ID) {
+		w.t.Errorf("%s has loaded the failed version %s instead of %s", h.name, h.version, good.ID)
+	}
+}
+
+// checkCurrent fails if the heads say something about a running host that is not true.
+func (w *world) checkCurrent(h *host) {
+	inv := w.machine.View()
+	n, _ := inv.Node(h.name)
+	state := nodestate.NewReview(inv, time.Now(), nil).State(n)
+	if !h.runs || state.State == nodestate.Booting {
+		return
+	}
+	wanted := w.wanted(h)
+	need := nodeconfig.Compare(inv).Need(n)
+	truth := nodeconfig.Current
+	if wanted.version = h.version; h.options != wanted.options {
+		truth = nodeconfig.Restart
+	} else if h.system != wanted {
+		truth = nodeconfig.Sync
+	}
+	if need != truth && need != nodeconfig.Unknown && need != "" {
+		w.t.Errorf("the settings of %s are called %q instead of %q", h.name, need, truth)
+	}
+	if state.Version != "" && state.Version != h.version {
+		w.t.Errorf("%s runs version %s, and not %s", h.name, h.version, state.Version)
+	}
+}
+
 // boot plays a boot of 20 seconds. The caller has the lock.
 func (w *world) boot(h *host, method string) {
 	w.logf("%s restarts: %s", h.name, method)
-	if h.isHealthy() {
-		h.left = time.Now()
-	}
-	h.runs = false
-	h.boots++
+	w.stop(h)
+	h.isOff = false
 	boot := h.boots
 	granted := h.granted // a later turn only follows this boot
 	isStuck := h.isDead
@@ -264,6 +437,10 @@ func (w *world) boot(h *host, method string) {
 	}
 	at(5, func() {
 		w.load(h, method, granted)
+		if !w.isLossy || w.random.IntN(10) > 0 {
+			w.recordSent(h, inventory.SentScript)
+			w.recordSent(h, inventory.SentPlan)
+		}
 		if method != ByKexec {
 			record(inventory.Status{Stage: inventory.StageRequest, Time: time.Now(), Head: "h1"})
 		}
@@ -276,11 +453,18 @@ func (w *world) boot(h *host, method string) {
 			s.Stage = "install.postscript"
 			s.Failed = true
 		}
+		if !s.Failed {
+			n, _ := w.machine.View().Node(h.name)
+			s.FinishedBoots = w.machine.View().FinishedBoots(n.ID) + 1
+		}
 		if h.has("template") {
 			s.Problems = []string{"file /etc/site: the head cannot render the file"}
 		}
+		if h.has("command") {
+			s.Problems = append(s.Problems, "postscript: line 1: nonsense: exit 127")
+		}
 		record(s)
-		isStuck = s.Failed || h.has("init")
+		isStuck = s.Failed || h.has("init") || h.isDefective
 	})
 	at(18, func() {
 		if !h.noPings {
@@ -340,11 +524,12 @@ func (p *process) States(_ context.Context, nodes string) (all []api.NodeState, 
 func (p *process) Deployments(ctx context.Context, nodes string, _ bool) (all []api.Deployment, _ error) {
 	states, err := p.States(ctx, nodes)
 	inv := p.machine.View()
-	view := p.head.View(inv, time.Now())
+	view := canary.NewView(inv, time.Now())
 	for _, s := range states {
 		n, _ := inv.Node(s.Name)
 		standing := view.Standing(n)
-		all = append(all, api.Deployment{State: s, Wanted: standing.System.Version, BMC: !p.host(s.Name).noBMC, Standing: standing, Rollback: p.advice})
+		hasBMC := !strings.HasPrefix(s.Name, "spare") && !p.host(s.Name).noBMC
+		all = append(all, api.Deployment{State: s, Wanted: standing.System.Version, BMC: hasBMC, Standing: standing, Rollback: p.advice})
 	}
 	return all, err
 }
@@ -353,11 +538,25 @@ func (p *process) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, erro
 	if err := p.reach(); err != nil {
 		return api.Turns{}, err
 	}
+	owners := map[string]string{}
+	for _, result := range r.Results {
+		n, _ := p.machine.View().Node(result.Node)
+		owners[result.Node] = p.machine.View().Attempt(n.ID).Rollout
+	}
 	answer, err := p.head.Turns(ctx, r)
 	p.locked(func() {
-		view := p.head.View(p.machine.View(), time.Now())
+		if r.Overrule != nil && !r.Plan {
+			clear(p.condemned)
+		}
+		for _, result := range r.Results {
+			if result.Outcome == canary.OutcomeFailed && owners[result.Node] == r.Rollout && err == nil {
+				p.condemn(p.host(result.Node))
+			}
+		}
+		view := canary.NewView(p.machine.View(), time.Now())
 		for _, turn := range answer.Turns {
 			n, _ := p.machine.View().Node(turn.Node)
+			p.host(turn.Node).isTried = false
 			if p.machine.View().Attempt(n.ID).System == view.Standing(n).System {
 				p.host(turn.Node).granted = p.changes
 			}
@@ -367,6 +566,18 @@ func (p *process) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, erro
 		return api.Turns{}, err
 	}
 	return answer, nil
+}
+
+// condemn notes that a host has failed. A broken version counts as failed if the host has got it from the rollout, and if no other
+// host has come up with it.
+func (w *world) condemn(h *host) {
+	fault := w.faults[h.version]
+	isElsewhere := slices.ContainsFunc(w.hosts, func(other *host) bool { return other != h && slices.Contains(other.loaded, h.version) })
+	mayRunElsewhere := isElsewhere && !slices.Contains([]string{"kernel", "script", "init"}, fault)
+	isFirstBoot := slices.Index(h.loaded, h.version) == len(h.loaded)-1
+	if h.isTried && fault != "" && fault != "kexec" && isFirstBoot && h.granted == w.changes && len(h.foreign) == 0 && !mayRunElsewhere {
+		w.condemned[h.version] = true
+	}
 }
 
 func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
@@ -385,8 +596,14 @@ func (p *process) restart(h *host, method string) {
 }
 
 func (p *process) Power(_ context.Context, node, do string) (string, error) {
+	state := "on"
+	p.locked(func() {
+		if p.host(node).isOff {
+			state = "off"
+		}
+	})
 	if err := p.reach(); err != nil || do == "status" {
-		return "on", err
+		return state, err
 	}
 	err := p.answer()
 	p.locked(func() {
@@ -399,8 +616,8 @@ func (p *process) Power(_ context.Context, node, do string) (string, error) {
 }
 
 func (p *process) overSSH(ctx context.Context, d api.Deployment, method, kexec string) error {
-	if !p.Answers(ctx, d) {
-		return errors.New("connection refused")
+	if err := p.LogIn(ctx, d); err != nil {
+		return err
 	}
 	h := p.host(d.State.Name)
 	p.locked(func() { p.restart(h, method) })
@@ -423,9 +640,29 @@ func (p *process) Reboot(ctx context.Context, d api.Deployment) error {
 	return p.overSSH(ctx, d, ByReboot, "")
 }
 
-func (p *process) Answers(ctx context.Context, d api.Deployment) (yes bool) {
-	p.locked(func() { yes = ctx.Err() == nil && p.host(d.State.Name).hasSSH() })
-	return yes
+func (p *process) Reach(ctx context.Context, d api.Deployment) (reach nodesync.Reach) {
+	p.locked(func() {
+		switch h := p.host(d.State.Name); {
+		case ctx.Err() != nil, !h.runs:
+		case h.hasSSH():
+			reach = nodesync.Answers
+		default:
+			reach = nodesync.Refuses
+		}
+	})
+	return reach
+}
+
+func (p *process) LogIn(ctx context.Context, d api.Deployment) (err error) {
+	p.locked(func() {
+		switch h := p.host(d.State.Name); {
+		case ctx.Err() != nil, !h.hasSSH():
+			err = errors.New("connection refused")
+		case h.has("login"):
+			err = errors.New("permission denied")
+		}
+	})
+	return err
 }
 
 func (p *process) Check(_ context.Context, d api.Deployment, command string) (err error) {
@@ -440,13 +677,25 @@ func (p *process) Check(_ context.Context, d api.Deployment, command string) (er
 // redeploy runs a command, and checks the meaning of the exit status 0.
 func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ Report, isSuccess bool) {
 	begin := time.Now()
-	p.logf("redeploy %s: force %t, kexec %t, batch %d, timeout %v", selection, o.Force, o.Kexec, o.Batch, o.Timeout)
+	var changes int
+	p.locked(func() { changes = p.changes })
+	p.logf("redeploy %s: force %t, settings %t, kexec %t, batch %d, timeout %v", selection, o.Force, o.Settings, o.Kexec, o.Batch, o.Timeout)
 	report, err := Run(ctx, p, selection, o, func(line string) {
 		if !strings.HasSuffix(line, "nodes done") {
 			p.logf("  [%s] %s", selection, line)
 		}
 	})
 	p.logf("  [%s] => %s", selection, summary(report))
+	p.locked(func() {
+		for _, r := range report.Nodes {
+			if r.State != Current || r.Notes != nil || changes != p.changes {
+				continue
+			}
+			if h := p.host(r.Node); h.runs && h.left.Before(begin) && h.system != p.wanted(h) {
+				p.t.Errorf("%s is called current, but has %+v instead of %+v", h.name, h.system, p.wanted(h))
+			}
+		}
+	})
 	if err != nil || report.Stopped != "" || report.In(Failed, Missed) != nil {
 		return report, false
 	}
@@ -454,7 +703,7 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 		for _, name := range report.In(Redeployed, Current) {
 			h := p.host(name)
 			wasHealthy := !h.left.Before(begin) && h.left.After(p.restarted[name]) // before the restart by another command
-			if !h.isHealthy() && !wasHealthy && !o.Overrule && !o.DryRun {
+			if !h.isAsBefore() && !wasHealthy && !o.Overrule && !o.DryRun {
 				p.t.Errorf("status 0 for %s, but %s has the faults %v", selection, name, h.faults)
 			}
 		}

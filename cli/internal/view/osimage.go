@@ -47,8 +47,17 @@ func OSImageSummary(o api.OSImage) *Table {
 func versionsCell(versions []api.Version) string {
 	var lines []string
 	for _, v := range versions {
+		if v.Result == api.VersionFailed && v.State == api.VersionReady {
+			v.State = v.Result
+		}
 		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), v.State, inventory.CompressHostlist(v.Heads), v.Arch), "  "))
-		for _, use := range [][2]string{{"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
+		if v.Result == api.VersionProven {
+			lines = append(lines, "  proven by a canary")
+		}
+		if v.LastGood && v.ID != versions[0].ID {
+			lines = append(lines, "  the last good version")
+		}
+		for _, use := range [][2]string{{"failed on", v.FailedOn}, {"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
 			if use[1] != "" {
 				lines = append(lines, "  "+use[0]+" "+shorten(use[1], maxHostlist))
 			}

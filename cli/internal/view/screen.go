@@ -121,7 +121,7 @@ func groupStates(states []api.NodeState) []*stateGroup {
 		key := [4]string{s.State, api.Pattern(s.Reason)}
 		switch s.State {
 		case api.NodeUp, api.NodeBooted:
-			key[2] = s.Version + s.Wanted
+			key[2] = s.Version + s.Wanted + s.Settings
 		case api.NodeFailed, api.NodeStalled, api.NodeBooting:
 			key[3] = s.Stage
 		}
@@ -151,8 +151,8 @@ func (g *stateGroup) text() string {
 	var list []string
 	switch g.State {
 	case api.NodeUp, api.NodeBooted:
-		if g.Version != "" {
-			list = append(list, "image version "+versionText(g.Version, g.NodeState))
+		if text := versionText(g.Version, g.NodeState); text != "" {
+			list = append(list, "image version "+text)
 		}
 	case api.NodeFailed, api.NodeStalled, api.NodeBooting:
 		stage := g.Stage
@@ -175,14 +175,26 @@ func (g *stateGroup) text() string {
 }
 
 // versionText returns the first characters of the ID of an image version, and of the wanted version of an outdated node.
+// For a node with its wanted version, it adds what the settings need.
 func versionText(id string, state api.NodeState) string {
 	switch {
-	case id == "" || !state.Outdated:
-		return fmt.Sprintf("%.8s", id)
+	case id == "" && state.Settings == api.SettingsUnknown:
+		return "unknown"
+	case id == "":
+		return ""
+	case !state.Outdated:
+		return fmt.Sprintf("%.8s%s", id, settingsTexts[state.Settings])
 	case state.Wanted == "": // a head of an earlier release
 		return fmt.Sprintf("%.8s, not the newest", id)
 	}
 	return fmt.Sprintf("%.8s, wanted %.8s", id, state.Wanted)
+}
+
+var settingsTexts = map[string]string{
+	api.SettingsSync:      ", needs a sync",
+	api.SettingsRestart:   ", settings need a restart",
+	api.SettingsReinstall: ", settings need a reinstallation",
+	api.SettingsUnknown:   ", settings unknown",
 }
 
 var groupWidths = []int{9, 6, 22, 9}

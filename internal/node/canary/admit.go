@@ -4,106 +4,154 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
-// The classes of turns. An answer has only turns of one class, and an earlier class goes first.
+// verdict is the answer for one node. An answer of the heads has only turns with one verdict, and an earlier verdict goes first.
+type verdict int
+
 const (
-	repeated = iota // the rollout has missed the answer with this turn
-	resumed
-	canary
-	batch
-	blocked
+	repeatAnswer verdict = iota // the rollout has the turn, but has missed the answer
+	takeOver                    // the rollout gets the open turn of another rollout, and only waits for the node
+	asCanary
+	inBatch
+	refuse // with obstacles, or because the rollout has to read the node again
 )
 
-// decision is the result of the rules for a wish.
+// decision is a verdict with its details.
 type decision struct {
-	class     int
-	minor     bool // see inventory.Canary
-	noKexec   string
+	verdict   verdict
+	onlyKexec bool   // the canary tries only kexec: see inventory.Canary.Minor
+	noKexec   string // why the restart may not use kexec
 	obstacles []TurnObstacle
 }
 
 // admit answers the wishes of a request.
-func (l *Ledger) admit(r TurnRequest) (answer Turns) {
-	for class := repeated; class <= blocked && len(answer.Turns) == 0; class++ {
-		limit := len(r.Wishes)
-		if r.Batch > 0 && class == canary {
-			limit = max(r.Batch, r.Canaries)
-		} else if r.Batch > 0 && class == batch {
-			limit = r.Batch
+func (l *Ledger) admit(r TurnRequest) Turns {
+	for v := repeatAnswer; v < refuse; v++ {
+		if turns := l.grantAll(r, v); turns != nil {
+			return Turns{Turns: turns}
 		}
-		isListed := map[TurnObstacle]bool{}
-		for _, w := range r.Wishes {
-			f, ok := l.facts(w.Node)
-			if !ok {
-				continue
-			}
-			d := l.decide(r, w, f)
-			if d.class != class {
-				continue
-			}
-			if class != blocked {
-				answer.Turns = append(answer.Turns, l.grant(r, w, f, d))
-			}
-			for _, o := range d.obstacles {
-				if !isListed[o] {
-					isListed[o] = true
-					answer.Obstacles = append(answer.Obstacles, o)
-				}
-			}
-			if len(answer.Turns) == limit {
-				break
+	}
+	var answer Turns
+	isListed := map[TurnObstacle]bool{}
+	for _, w := range r.Wishes {
+		f, exists := l.facts(w.Node)
+		if !exists {
+			continue
+		}
+		for _, o := range l.decide(r, w, f).obstacles {
+			if !isListed[o] {
+				isListed[o] = true
+				answer.Obstacles = append(answer.Obstacles, o)
 			}
 		}
 	}
 	return answer
 }
 
-// decide has the rules for one wish.
-func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
-	a := l.attempt(f.ID)
-	switch {
-	case a.Rollout == r.Rollout:
-		return decision{class: repeated, noKexec: noKexec(l.trial(a.System), a.From)}
-	case IsBusy(a, l.Now):
-		return decision{class: blocked, obstacles: []TurnObstacle{{Node: w.Node, Wait: true}}}
-	case w.System != f.Wanted, w.Restart && !w.Reported.Equal(f.State.Reported):
-		return decision{class: blocked} // the wish is out of date
-	case !w.Restart && isResumable(a, f):
-		return decision{class: resumed}
-	case f.Local:
-		return decision{class: batch}
+// grantAll grants the turns with a verdict, up to the size of a batch. Each turn can change the verdicts of later nodes.
+func (l *Ledger) grantAll(r TurnRequest, v verdict) (turns []Turn) {
+	limit := len(r.Wishes)
+	if r.Batch > 0 && v == asCanary {
+		limit = max(r.Batch, r.Canaries)
+	} else if r.Batch > 0 && v == inBatch {
+		limit = r.Batch
 	}
-	t := l.trial(f.Wanted)
-	d := decision{class: batch, noKexec: noKexec(t, f.State.Version)}
-	doubts := l.doubts(f)
-	isCovered := covers(t, healthBefore(a, w, f), r.Check)
-	if len(doubts) == 0 && isCovered {
-		if r.Kexec && r.Canaries > 0 && w.Restart && !t.Kexec && d.noKexec == "" {
-			return l.decideKexec(t, w)
+	for _, w := range r.Wishes {
+		if len(turns) == limit {
+			break
 		}
-		return d
+		f, exists := l.facts(w.Node)
+		if !exists {
+			continue
+		}
+		if d := l.decide(r, w, f); d.verdict == v {
+			turns = append(turns, l.grant(r, w, f, d))
+		}
 	}
-	obstacles := l.obstacles(doubts, r)
-	isOwn := func(o TurnObstacle) bool { return o.Node == w.Node }
-	switch {
-	case slices.ContainsFunc(obstacles, func(o TurnObstacle) bool { return isOwn(o) && o.ByCheck }):
-	case slices.ContainsFunc(obstacles, isOwn) && l.hasRoom(t, f.ID, r.Canaries):
-		d.class = canary
-		return d
-	case slices.ContainsFunc(obstacles, func(o TurnObstacle) bool { return o.Failure != "" }):
-	case r.Canaries == 0 && len(obstacles) == 0:
-		return d
-	case len(obstacles) < r.Canaries && !isCovered:
-		d.class = canary
-		return d
-	}
-	return decision{class: blocked, obstacles: obstacles}
+	return turns
 }
 
-// hasRoom reports whether a node with a doubt can try again. A batch can leave more such nodes than a system has canaries.
+// decide answers whether a node may restart. The state of the node comes first, and then the canaries of its wanted system.
+func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
+	a := l.attempt(f.ID)
+	state := l.state(f)
+	hasMovedOn := w.Restart && !w.Reported.Equal(f.State.Reported)
+	switch {
+	case a.Rollout == r.Rollout:
+		return decision{verdict: repeatAnswer, noKexec: noKexec(l.trial(a.System), a.From)}
+	case state == Restarting:
+		return decision{verdict: refuse, obstacles: []TurnObstacle{{Node: w.Node, Wait: true}}}
+	case w.System != f.Wanted, hasMovedOn:
+		return decision{verdict: refuse}
+	case f.Local && state == Unverified && !w.Restart:
+		return decision{verdict: takeOver}
+	case f.Local: // a boot from the disk tries nothing
+		return decision{verdict: inBatch}
+	}
+	obstacles := l.obstacles(l.blockers(f), r)
+	isOwn := func(o TurnObstacle) bool { return o.Node == w.Node }
+	own := slices.IndexFunc(obstacles, isOwn)
+	trial := l.trial(f.Wanted)
+	isProven := l.isProvenFor(trial, f, healthBefore(a, w, f), r)
+	d := decision{noKexec: noKexec(trial, f.State.Version)}
+	switch {
+	case own >= 0 && lacksTest(obstacles[own], state):
+		d.verdict = refuse
+	case state == Unverified && !w.Restart:
+		return decision{verdict: takeOver}
+	case obstacles == nil && isProven:
+		return l.decideKexec(r, w, trial, d.noKexec)
+	case own >= 0 && l.hasRoom(trial, f.ID, r.Canaries): // a canary tries again
+		d.verdict = asCanary
+	case slices.ContainsFunc(obstacles, TurnObstacle.hasFailed):
+		d.verdict = refuse
+	case obstacles == nil && r.Canaries == 0:
+		d.verdict = inBatch
+	case len(obstacles) < r.Canaries && !isProven:
+		d.verdict = asCanary
+	default: // the canaries have no result yet
+		d.verdict = refuse
+	}
+	if d.verdict == refuse {
+		d.obstacles = obstacles
+	}
+	return d
+}
+
+// lacksTest reports whether a canary has to pass a test that the rollout cannot make. Slurm does not reboot a node that it has
+// rejected, so any rollout may bring the correction to such a node.
+func lacksTest(own TurnObstacle, state State) bool {
+	bringsCorrection := own.Test == TestScheduler && state == Retryable
+	return own.ByCheck && !bringsCorrection
+}
+
+func (o TurnObstacle) hasFailed() bool { return o.Failure != "" }
+
+// isProvenFor reports whether canaries have returned with everything that a node would get, and with everything that it can lose.
+func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h nodestate.Health, r TurnRequest) bool {
+	if !covers(t, h, r) {
+		return false
+	}
+	if f.Change == "" {
+		return true
+	}
+	// The digest of a system leaves out the values of single nodes. A change of these values needs a canary, too.
+	return l.onlyListChanged(t.LogEntry) || slices.Contains(t.Groups, nodeconfig.Of(l.inv).Group(f.Group))
+}
+
+// covers reports whether canaries have passed all tests that a node has to pass.
+func covers(t inventory.Trial, h nodestate.Health, r TurnRequest) bool {
+	isUntried := func(test string) bool { return !slices.Contains(t.Checks, test) }
+	hasSSH := t.SSH || !h.SSH
+	hasNoNewProblem := h.NewProblem(t.Problems) == ""
+	return t.Returned && hasSSH && hasNoNewProblem && !slices.ContainsFunc(r.tests(h.Login), isUntried)
+}
+
+// hasRoom reports whether a canary can try again. A batch can leave more failed nodes than a system has canaries.
 func (l *Ledger) hasRoom(t inventory.Trial, node inventory.ID, canaries int) bool {
 	others := 0
 	for _, c := range t.Canaries {
@@ -118,20 +166,24 @@ func (l *Ledger) hasRoom(t inventory.Trial, node inventory.ID, canaries int) boo
 	return others < max(1, canaries)
 }
 
-// decideKexec decides about a proven system that no node has started by kexec yet.
-func (l *Ledger) decideKexec(t inventory.Trial, w TurnWish) decision {
+// decideKexec decides about a proven system. Its first start by kexec needs a canary, too.
+func (l *Ledger) decideKexec(r TurnRequest, w TurnWish, t inventory.Trial, noKexec string) decision {
+	wantsKexec := r.Kexec && w.Restart && noKexec == ""
+	if !wantsKexec || t.Kexec || r.Canaries == 0 {
+		return decision{verdict: inBatch, noKexec: noKexec}
+	}
 	if !w.SSH { // if the SSH server starts late, the node must not use kexec without a canary
-		return decision{class: batch, noKexec: "the SSH server has not answered"}
+		return decision{verdict: inBatch, noKexec: "the SSH server has not answered"}
 	}
 	for _, c := range t.Canaries {
 		if IsBusy(l.attempt(c.Node), l.Now) {
-			return decision{class: blocked, obstacles: []TurnObstacle{{Node: l.nameOf(c), Wait: true}}}
+			return decision{verdict: refuse, obstacles: []TurnObstacle{{Node: nameOf(l.inv, c), Wait: true}}}
 		}
 		if c.Failure.Reason == "" {
-			return decision{class: batch, noKexec: "the kexec of the canary " + l.nameOf(c) + " has no result"}
+			return decision{verdict: inBatch, noKexec: "the kexec of the canary " + nameOf(l.inv, c) + " has no result"}
 		}
 	}
-	return decision{class: canary, minor: true}
+	return decision{verdict: asCanary, onlyKexec: true}
 }
 
 // noKexec returns why a node with a running version may not use kexec, or "".
@@ -142,25 +194,17 @@ func noKexec(t inventory.Trial, running string) string {
 	return t.NoKexec
 }
 
-// covers reports whether canaries have returned with everything that a node can lose.
-func covers(t inventory.Trial, h nodestate.Health, check string) bool {
-	isChecked := check == "" || slices.Contains(t.Checks, check)
-	return t.Returned && isChecked && (t.SSH || !h.SSH) && h.NewProblem(t.Problems) == ""
-}
-
-// isResumable reports whether a node has begun the boot of a turn without a result, and the system of the turn is still wanted.
-func isResumable(a inventory.Attempt, f Facts) bool {
-	hasBegun := !f.State.Reported.Equal(a.Reported) || f.State.State == nodestate.Booting
-	return a.Open && hasBegun && (a.System == f.Wanted || a.System == inventory.System{} && f.Local)
-}
-
-// healthBefore returns what a node must not lose in its turn. The present system counts only if no earlier turn may have damaged it.
+// healthBefore returns what a node must not lose in its turn. What it had earlier counts only if a peer shows that the machine of the
+// administrator has a route and a key.
 func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
-	if isUnsettled(a) {
-		return nodestate.Health{SSH: a.SSH || w.SSH, Problems: a.Problems}
+	h := nodestate.Health{Problems: a.Problems}
+	wasLockedOut := a.Failure.Check == TestLogin
+	h.Login = w.Login || (a.Login && w.PeerLogin) || wasLockedOut
+	if storedState(a).MayBeBroken() {
+		h.SSH = w.SSH || a.SSH
+		return h
 	}
-	// If no peer answers, the machine of the administrator may have no route to the nodes.
-	h := nodestate.Health{SSH: w.SSH || a.SSH && w.PeerSSH, Problems: a.Problems}
+	h.SSH = w.SSH || (a.SSH && w.PeerSSH)
 	if w.Restart && !nodestate.NeedsHead(f.State) {
 		h.Problems = nodestate.SetupProblems(f.State)
 	}
@@ -170,40 +214,74 @@ func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
 // grant records a turn.
 func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 	a := l.attempt(f.ID)
-	if d.class == canary || d.class == batch {
-		if a.Open && a.Kexec && a.SSH && !w.SSH && canaryIn(l.trial(a.System), f.ID) != nil {
-			l.refuseKexec(a, TurnResult{Node: w.Node, Kexec: true, NoKexec: "the node had not returned at its next turn"})
-		}
-		h := healthBefore(a, w, f)
-		a = inventory.Attempt{
-			Node: f.ID, Revision: a.Revision, Healthy: a.Healthy, Failure: a.Failure,
-			Open: true, Reported: f.State.Reported, From: f.State.Version, Restart: w.Restart,
-			Kexec: r.Kexec && w.Restart && !f.Local && d.noKexec == "", SSH: h.SSH || d.class == canary && w.PeerSSH && a.Seen.IsZero(), Problems: h.Problems,
-		}
-		if !f.Local {
-			a.System = f.Wanted
-		}
+	if d.verdict == asCanary || d.verdict == inBatch {
+		l.noticeLostKexec(a, w)
+		a = l.newAttempt(r, w, f, d)
 	}
-	if d.class == canary {
-		t := l.editTrial(a.System)
-		if c := canaryIn(*t, f.ID); c != nil {
-			c.Minor = d.minor
-			c.Since = l.Now
-		} else {
-			t.Canaries = append(t.Canaries, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.minor})
-		}
+	if d.verdict == asCanary {
+		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec})
 	}
 	a.Rollout = r.Rollout
-	a.Seen = l.Now
-	l.attempts[f.ID] = a
-	turn := Turn{
-		Node: w.Node, Canary: d.class != batch && canaryIn(l.trial(a.System), f.ID) != nil, Resumed: a.Restart && !w.Restart,
-		Kexec: a.Kexec, Health: nodestate.Health{SSH: a.SSH, Problems: a.Problems},
+	if d.verdict == repeatAnswer {
+		l.move(f, renew, a)
+	} else {
+		l.move(f, grant, a)
 	}
+	turn := Turn{Node: w.Node, Kexec: a.Kexec, Health: healthOf(a)}
+	turn.Canary = d.verdict != inBatch && canaryIn(l.trial(a.System), f.ID) != nil
+	turn.Resumed = a.Restart && !w.Restart
 	if r.Kexec {
 		turn.NoKexec = d.noKexec
 	}
 	return turn
+}
+
+func healthOf(a inventory.Attempt) nodestate.Health {
+	return nodestate.Health{SSH: a.SSH, Login: a.Login, Problems: a.Problems}
+}
+
+// newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
+func (l *Ledger) newAttempt(r TurnRequest, w TurnWish, f Facts, d decision) inventory.Attempt {
+	last := l.attempt(f.ID)
+	h := healthBefore(last, w, f)
+	if d.verdict == asCanary && storedState(last) == Fresh { // the node may have lost them in a boot outside of a rollout
+		h.SSH = h.SSH || w.PeerSSH
+		h.Login = h.Login || (w.PeerLogin && !w.SSH)
+	}
+	a := inventory.Attempt{
+		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Failure: last.Failure,
+		Began: l.Now, Reported: f.State.Reported, From: f.State.Version, Restart: w.Restart, Change: f.Change,
+		SSH: h.SSH, Login: h.Login, Problems: h.Problems,
+	}
+	runs := w.SSH || nodestate.MayRun(f.State)
+	lacksAccess := (h.SSH && !w.SSH) || (h.Login && !w.Login)
+	a.WasWell = runs && !lacksAccess && !storedState(last).MayBeBroken()
+	if !f.Local {
+		a.System = f.Wanted
+		a.Kexec = r.Kexec && w.Restart && d.noKexec == ""
+	}
+	return a
+}
+
+// noticeLostKexec records the failed kexec of a canary whose rollout has ended before it could do so.
+func (l *Ledger) noticeLostKexec(last inventory.Attempt, w TurnWish) {
+	hasLostSSH := last.SSH && !w.SSH
+	wasCanary := canaryIn(l.trial(last.System), last.Node) != nil
+	if last.Open && last.Kexec && hasLostSSH && wasCanary {
+		l.refuseKexec(last, TurnResult{Node: w.Node, Kexec: true, NoKexec: "the node had not returned at its next turn"})
+	}
+}
+
+// enter adds a canary to the trial of a system. A canary that tries again keeps its failure.
+func (l *Ledger) enter(s inventory.System, c inventory.Canary) {
+	t := l.editTrial(s)
+	known := canaryIn(*t, c.Node)
+	if known == nil {
+		t.Canaries = append(t.Canaries, c)
+		return
+	}
+	known.Minor = c.Minor
+	known.Since = c.Since
 }
 
 // plan returns the turns of a rollout in which every node returns.
@@ -211,7 +289,7 @@ func (l *Ledger) plan(r TurnRequest) (all Turns) {
 	size := cmp.Or(r.Batch, len(r.Wishes))
 	r.Batch = 0
 	r.Wishes = slices.Clone(r.Wishes)
-	for round := 0; ; {
+	for round := 0; ; round++ {
 		answer := l.admit(r)
 		if len(answer.Turns) == 0 {
 			all.Obstacles = answer.Obstacles
@@ -225,11 +303,17 @@ func (l *Ledger) plan(r TurnRequest) (all Turns) {
 			turn.Round = round
 			all.Turns = append(all.Turns, turn)
 			isDone[turn.Node] = true
-			f, _ := l.facts(turn.Node)
-			l.prove(l.attempt(f.ID), r.Check, TurnResult{SSH: true, Kexec: turn.Kexec}, nil)
-			l.attempts[f.ID] = inventory.Attempt{Node: f.ID}
+			l.assumeReturn(r, turn)
 		}
-		round++
 		r.Wishes = slices.DeleteFunc(r.Wishes, func(w TurnWish) bool { return isDone[w.Node] })
 	}
+}
+
+func (l *Ledger) assumeReturn(r TurnRequest, turn Turn) {
+	f, _ := l.facts(turn.Node)
+	a := l.attempt(f.ID)
+	a.Problems = nil
+	f.Need = nodeconfig.Current
+	l.prove(a.System, a, f, r, TurnResult{SSH: true, Login: true, Kexec: turn.Kexec})
+	l.attempts[f.ID] = inventory.Attempt{Node: f.ID}
 }

@@ -1,3 +1,12 @@
-// Package canary decides which nodes a rollout may restart. A system is an image version with settings. Only canaries get a system
-// until one of them has returned healthy with it. DESIGN.md has the rules.
+// Package canary decides which nodes a rollout may restart, and what their results prove.
+//
+// A system is an image version with settings. A turn is the permission of one rollout to restart one node. Only canaries get a turn
+// for a system until one of them has returned healthy with it.
+//
+//	state.go     the states of a node, and the table of their transitions
+//	admit.go     whether a node gets a turn
+//	blockers.go  the canaries that keep other nodes from a system
+//	finish.go    the results of turns
+//	blame.go     the probable cause of a failure, which decides whether other nodes boot the version
+//	warnings.go  the failed versions and settings, for the status
 package canary

@@ -3,96 +3,141 @@ package canary
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
-const (
-	// maxChecks limits the passed checks of a trial. A forgotten check needs a canary again.
-	maxChecks = 10
-	// maxMinor limits the failed nodes that a trial records from batches without a canary.
-	maxMinor = 10
-)
+// maxRemembered limits the passed tests and the digests of groups in a trial. What the heads forget needs a canary again.
+const maxRemembered = 10
 
 // finish records the result of a turn.
 func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 	a := l.attempt(f.ID)
-	if a.Rollout != r.Rollout {
-		if result.Outcome == Healthy && !result.Restarted && !a.Open && a.Failure.Reason != "" { // a current node has recovered
-			a.Failure = inventory.Failure{}
-			l.attempts[f.ID] = a
+	if a.Rollout != r.Rollout { // the test of a current node needs no turn
+		if result.Outcome == OutcomeHealthy && !result.Restarted && l.move(f, passTest, a) {
+			l.forgetBatchFailure(a.Failure.System, f.ID)
 		}
 		return
 	}
-	isCanary := canaryIn(l.trial(a.System), f.ID) != nil
-	if isCanary && result.NoKexec != "" {
+	if result.NoKexec != "" && canaryIn(l.trial(a.System), f.ID) != nil {
 		l.refuseKexec(a, result)
 	}
-	// A boot that began before the turn may have older settings.
-	isOwnBoot := a.Restart || result.Restarted
-	hasBooted := !f.State.Reported.Equal(a.Reported)
 	switch result.Outcome {
-	case Running:
-		a.Seen = l.Now
-		l.attempts[f.ID] = a
-		return
-	case Untouched:
+	case OutcomeRunning:
+		l.noteFailingTest(a, r.failedTest(result))
+		l.move(f, renew, a)
+	case OutcomeInterrupted:
+		l.noteFailingTest(a, r.failedTest(result))
+		l.move(f, interrupt, a)
+	case OutcomeUntouched:
 		l.release(a)
-	case Healthy:
-		a.Healthy = l.Now
-		a.SSH = result.SSH
-		a.Problems = nodestate.SetupProblems(f.State)
-		a.Failure = inventory.Failure{}
-		if isOwnBoot && hasBooted && f.Exact && f.Wanted == a.System {
-			l.prove(a, r.Check, result, a.Problems)
-		} else {
-			l.release(a)
-		}
-	case Failed:
-		a.Failure = inventory.Failure{
-			System: blamed(a, f, isOwnBoot), Reason: cmp.Or(nodestate.OneLine(result.Reason), "no reason was given"),
-			At: l.Now, Since: cmp.Or(a.Failure.Since, l.Now), Reported: f.State.Reported, NoBoot: isOwnBoot && !hasBooted && !result.Kexec,
-		}
-		if result.ByCheck {
-			a.Failure.Check = r.Check
-		}
-		l.fail(a, result.Node, isCanary)
+		l.move(f, cancel, a)
+	case OutcomeHealthy:
+		l.move(f, succeed, l.recordReturn(a, f, r, result))
+	case OutcomeFailed:
+		l.move(f, fail, l.recordFailure(a, f, r, result))
 	}
-	a.Open = result.Outcome == Interrupted
-	a.Rollout = ""
-	l.attempts[f.ID] = a
 }
 
-// blamed returns the system with which a node has failed, or the zero System if it is unknown.
-func blamed(a inventory.Attempt, f Facts, isOwnBoot bool) inventory.System {
-	hasLoaded := f.State.Version == f.Wanted.Version && !nodestate.IsInFirmware(f.State) && (!isOwnBoot || !f.State.Reported.Equal(a.Reported))
-	switch {
-	case a.System == inventory.System{}:
-	case hasLoaded && (f.Exact || f.Wanted.Version != a.System.Version):
-		return f.Wanted // the wanted system can change while a node is in its firmware
-	case isOwnBoot:
-		return a.System
-	case hasLoaded, f.Exact && f.State.Stage == inventory.StageRequest: // the boot script records no version
-		return f.Wanted // the node keeps its place, and tries again
+// noteFailingTest remembers the test that a canary has not passed so far. A rollout that takes the turn over needs the same test.
+func (l *Ledger) noteFailingTest(a inventory.Attempt, test string) {
+	c := canaryIn(l.trial(a.System), a.Node) // belongs to the copy of the ledger
+	if c != nil && c.Failure.Reason == "" && test != "" {
+		c.Failure.Check = test
 	}
-	return inventory.System{}
 }
 
-// prove records that a node has returned healthy with the system of its turn.
-func (l *Ledger) prove(a inventory.Attempt, check string, result TurnResult, problems []string) {
-	t := l.editTrial(a.System)
-	t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool { return c.Node == a.Node || l.isDead(c) && c.Rollout != a.Rollout })
+// isOwnBoot reports whether the rollout, or the one before it, has restarted the node. Otherwise the boot began before the turn.
+func isOwnBoot(a inventory.Attempt, result TurnResult) bool { return a.Restart || result.Restarted }
+
+// loadedSystem returns the system that a node has loaded in its turn. It differs from the system of the turn if something has changed
+// while the node was in its firmware. ok is false if the system is unknown.
+func loadedSystem(a inventory.Attempt, f Facts) (_ inventory.System, ok bool) {
+	if f.Local || !hasReported(a, f) {
+		return inventory.System{}, false
+	}
+	if f.Sent.At.After(a.Began) {
+		s := inventory.System{Version: cmp.Or(f.State.Version, f.Sent.Version), Settings: f.Sent.Shared}
+		return s, s.Version != "" && s.Settings != ""
+	}
+	// The record is lost, or the cluster has an old format.
+	return a.System, a.System == f.Wanted && a.System.Version == f.State.Version
+}
+
+// recordReturn changes the trials for a healthy node, and returns its new record.
+func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Attempt {
+	a.Healthy = l.Now
+	a.SSH = result.SSH
+	a.Login = result.Login
+	a.Problems = nodestate.SetupProblems(f.State)
+	l.release(a)
+	if loaded, ok := loadedSystem(a, f); ok && isOwnBoot(a, result) {
+		l.prove(loaded, a, f, r, result)
+		a.System = loaded
+	}
+	return a
+}
+
+// prove records that a node has returned healthy with a system.
+func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) {
+	t := l.editTrial(s)
+	t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool {
+		return c.Node == a.Node || (l.isDead(c) && c.Rollout != a.Rollout)
+	})
+	if !t.Returned || a.Change != "" {
+		l.proveValues(t, a.Began, f)
+	}
 	if t.Returned {
-		problems = common(t.Problems, problems)
+		t.Problems = common(t.Problems, a.Problems)
+	} else {
+		t.Problems = a.Problems
 	}
-	t.Problems = problems
 	t.Returned = true
 	t.SSH = t.SSH || result.SSH
-	t.Kexec = t.Kexec || result.Kexec && result.NoKexec == ""
-	if check != "" && !slices.Contains(t.Checks, check) {
-		t.Checks = append(t.Checks[max(0, len(t.Checks)+1-maxChecks):], check)
+	t.Kexec = t.Kexec || (result.Kexec && result.NoKexec == "")
+	passed := r.tests(result.Login)
+	for _, test := range passed {
+		t.Checks = remember(t.Checks, test)
 	}
+	l.acquitVersion(s, f.Group, result.SSH, passed)
+}
+
+// proveValues records that the values of all nodes in a group count as tried: see isProvenFor.
+func (l *Ledger) proveValues(t *inventory.Trial, began time.Time, f Facts) {
+	if l.inv.Format() < inventory.FormatSentSettings {
+		return
+	}
+	if !l.onlyListChanged(t.LogEntry) { // otherwise each node of a batch would change the record
+		t.LogEntry = max(t.LogEntry, lastEntry(l.inv, began))
+	}
+	if f.Need != nodeconfig.Current {
+		return
+	}
+	if digest := nodeconfig.Of(l.inv).Group(f.Group); digest != "" {
+		t.Groups = remember(t.Groups, digest)
+	}
+}
+
+// lastEntry returns the ID of the newest entry of the log at a time.
+func lastEntry(inv *inventory.Inventory, at time.Time) uint64 {
+	for e := range inv.Entries() {
+		if !e.At.After(at) {
+			return e.ID
+		}
+	}
+	return 0
+}
+
+// remember adds a text to a list, and forgets the oldest texts.
+func remember(list []string, text string) []string {
+	if slices.Contains(list, text) {
+		return list
+	}
+	kept := list[max(0, len(list)+1-maxRemembered):]
+	return append(slices.Clone(kept), text)
 }
 
 // common returns the texts that are in both lists.
@@ -100,33 +145,24 @@ func common(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(text string) bool { return !slices.Contains(b, text) })
 }
 
-// release gives up the place of a canary whose turn says nothing about the system. The doubt from an earlier rollout stays.
+// release gives up the place of a canary whose turn says nothing against its system. A place from an earlier rollout stays.
 func (l *Ledger) release(a inventory.Attempt) {
-	isOwn := func(c inventory.Canary) bool {
+	l.deleteCanaries(a.System, func(c inventory.Canary) bool {
 		return c.Node == a.Node && c.Rollout == a.Rollout && c.Failure.Reason == ""
-	}
-	if slices.ContainsFunc(l.trial(a.System).Canaries, isOwn) {
-		t := l.editTrial(a.System)
-		t.Canaries = slices.DeleteFunc(t.Canaries, isOwn)
+	})
+}
+
+// forgetBatchFailure no longer counts a node against a proven system.
+func (l *Ledger) forgetBatchFailure(s inventory.System, node inventory.ID) {
+	if l.trial(s).Returned {
+		l.deleteCanaries(s, func(c inventory.Canary) bool { return c.Node == node && c.Minor })
 	}
 }
 
-// fail adds the failure of a node to the trial of the blamed system.
-func (l *Ledger) fail(a inventory.Attempt, name string, isCanary bool) {
-	if a.Failure.System != a.System {
-		l.release(a)
-	}
-	if a.Failure.System == (inventory.System{}) {
-		return
-	}
-	t := l.editTrial(a.Failure.System)
-	if c := canaryIn(*t, a.Node); c != nil {
-		failure := a.Failure
-		failure.Check = cmp.Or(failure.Check, c.Failure.Check)
-		failure.NoBoot = failure.NoBoot && (c.Rollout == a.Rollout || c.Failure.NoBoot) // the system may have killed the node earlier
-		c.Failure = failure
-	} else if !t.Returned && len(t.Canaries) < maxMinor {
-		t.Canaries = append(t.Canaries, inventory.Canary{Node: a.Node, Name: name, Rollout: a.Rollout, Since: l.Now, Minor: !isCanary, Failure: a.Failure})
+func (l *Ledger) deleteCanaries(s inventory.System, condition func(inventory.Canary) bool) {
+	if slices.ContainsFunc(l.trial(s).Canaries, condition) {
+		t := l.editTrial(s)
+		t.Canaries = slices.DeleteFunc(t.Canaries, condition)
 	}
 }
 
@@ -141,19 +177,21 @@ func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 	}
 }
 
-// overrule forgets the failures of a node and of its wanted system. The turns of running rollouts stay.
+// overrule forgets the failures of a node and of its target system. The turns of running rollouts stay.
 func (l *Ledger) overrule(f Facts) {
+	target := f
+	target.Wanted.Version = cmp.Or(f.Withheld, f.Wanted.Version)
 	isIdle := func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) }
-	for _, d := range append(l.doubts(f), doubt{system: f.Wanted}) {
-		if known := l.trial(d.system); len(known.Canaries) == 0 && known.NoKexec == "" {
-			continue
+	for _, b := range append(l.blockers(target), blocker{system: target.Wanted}) {
+		l.deleteCanaries(b.system, isIdle)
+		if l.trial(b.system).NoKexec != "" {
+			t := l.editTrial(b.system)
+			t.NoKexec = ""
+			t.NoKexecFrom = ""
 		}
-		t := l.editTrial(d.system)
-		t.Canaries = slices.DeleteFunc(t.Canaries, isIdle)
-		t.NoKexec = ""
-		t.NoKexecFrom = ""
 	}
-	if a := l.attempt(f.ID); !IsBusy(a, l.Now) {
-		l.attempts[f.ID] = inventory.Attempt{Node: f.ID, Revision: a.Revision, Seen: l.Now, Healthy: a.Healthy, Problems: nodestate.SetupProblems(f.State)}
-	}
+	last := l.attempt(f.ID)
+	accepted := inventory.Attempt{Node: f.ID, Revision: last.Revision, Seen: l.Now, Healthy: last.Healthy}
+	accepted.Problems = nodestate.SetupProblems(f.State)
+	l.move(f, overrule, accepted)
 }

@@ -2,10 +2,14 @@ package canary
 
 import (
 	"bytes"
+	"encoding/json"
+	"iter"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -25,13 +29,29 @@ const (
 
 // Facts describe a node.
 type Facts struct {
-	ID     inventory.ID
-	Group  inventory.ID
-	State  nodestate.NodeState
-	Wanted inventory.System
-	Local  bool // the next boot is from the disk, and installs nothing
-	Exact  bool // the present boot has the wanted system, or will get it
+	ID    inventory.ID
+	Group inventory.ID
+	State nodestate.NodeState
+	Local bool // the next boot is from the disk, and installs nothing
+
+	// Wanted is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
+	Wanted   inventory.System
+	Own      string // the wanted inventory.Digests.Own
+	Withheld string // the target version, if it has failed and a boot would give the node the last good version
+
+	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
+	Need     nodeconfig.Need
+	Change   string // what a restart would change besides the version: see the constants
+	Exact    bool   // the present boot has the wanted system, or will get it
+	Restored string // the version that the node ran at the time of a restored backup
 }
+
+// The values of Facts.Change and inventory.Attempt.Change. The value is empty if nothing changes.
+const (
+	changesSettings = "settings"
+	changesLists    = "lists" // only what the files say about other nodes
+	changesUnknown  = "unknown"
+)
 
 // Ledger applies requests to the records of an inventory, and keeps the changed records. It is not safe for concurrent use.
 type Ledger struct {
@@ -41,11 +61,17 @@ type Ledger struct {
 	facts    func(node string) (Facts, bool)
 	proofs   map[string]*inventory.Proof
 	attempts map[inventory.ID]inventory.Attempt
+
+	runners   func() map[groupVersion]int
+	listsOnly map[uint64]bool // results of onlyListChanged
 }
 
 // NewLedger returns a Ledger without changes.
 func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) (Facts, bool)) *Ledger {
-	return &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
+	l := &Ledger{Now: now, inv: inv, facts: facts, proofs: map[string]*inventory.Proof{}, attempts: map[inventory.ID]inventory.Attempt{}}
+	l.listsOnly = map[uint64]bool{}
+	l.runners = sync.OnceValue(func() map[groupVersion]int { return countRunners(inv) })
+	return l
 }
 
 // Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
@@ -66,8 +92,9 @@ func (l *Ledger) Handle(r TurnRequest) Turns {
 	return l.admit(r)
 }
 
-// changes returns the command that stores the changed records.
-func (l *Ledger) changes() (c inventory.RecordRollout) {
+// changes returns the command that stores the changed records. During an upgrade, the records lack the fields of later formats.
+func (l *Ledger) changes() (inventory.RecordRollout, error) {
+	var c, storable inventory.RecordRollout
 	for _, version := range slices.Sorted(maps.Keys(l.proofs)) {
 		p := *l.proofs[version]
 		if !bytes.Equal(l.inv.Marshal(p), l.inv.Marshal(l.inv.Proof(version))) {
@@ -77,7 +104,25 @@ func (l *Ledger) changes() (c inventory.RecordRollout) {
 	for _, node := range slices.Sorted(maps.Keys(l.attempts)) {
 		c.Attempts = append(c.Attempts, l.attempts[node])
 	}
-	return c
+	err := json.Unmarshal(l.inv.Marshal(c), &storable)
+	return storable, err
+}
+
+// onlyListChanged is nodeconfig.OnlyListChanged, which reads the log.
+func (l *Ledger) onlyListChanged(after uint64) bool {
+	if _, ok := l.listsOnly[after]; !ok {
+		l.listsOnly[after] = nodeconfig.OnlyListChanged(l.inv, after)
+	}
+	return l.listsOnly[after]
+}
+
+// allAttempts returns the last turns of all nodes.
+func (l *Ledger) allAttempts() iter.Seq[inventory.Attempt] {
+	all := maps.Clone(l.attempts)
+	for n := range l.inv.Nodes() {
+		all[n.ID] = l.attempt(n.ID)
+	}
+	return maps.Values(all)
 }
 
 func (l *Ledger) attempt(node inventory.ID) inventory.Attempt {
@@ -95,9 +140,7 @@ func (l *Ledger) proof(version string) *inventory.Proof {
 	p := l.inv.Proof(version)
 	p.Trials = slices.Clone(p.Trials)
 	for i := range p.Trials {
-		t := &p.Trials[i]
-		t.Canaries = slices.Clone(t.Canaries)
-		t.Checks = slices.Clone(t.Checks)
+		p.Trials[i].Canaries = slices.Clone(p.Trials[i].Canaries)
 	}
 	l.proofs[version] = &p
 	return &p
@@ -129,14 +172,6 @@ func (l *Ledger) editTrial(s inventory.System) *inventory.Trial {
 	return &p.Trials[len(p.Trials)-1]
 }
 
-// IsBusy reports whether the turn of a node belongs to a running rollout.
-func IsBusy(a inventory.Attempt, now time.Time) bool { return wasSeen(a, now, busyTime) }
-
-// wasSeen reports whether a rollout has asked about an open turn within a time.
-func wasSeen(a inventory.Attempt, now time.Time, within time.Duration) bool {
-	return a.Rollout != "" && now.Sub(a.Seen).Abs() < within
-}
-
 // canaryIn returns the entry of a node in a trial, or nil.
 func canaryIn(t inventory.Trial, node inventory.ID) *inventory.Canary {
 	for i := range t.Canaries {
@@ -154,10 +189,8 @@ func hasPassed(t inventory.Trial) bool {
 	return t.Returned && !slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return !c.Minor })
 }
 
-// IsSuspect reports whether a version is not proven, although nodes have tried it.
-func IsSuspect(p inventory.Proof) bool {
-	return !IsProven(p) && slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
+// IsDoubtful reports whether a version has failed, or is not proven although nodes have tried it.
+func IsDoubtful(p inventory.Proof) bool {
+	hasCanaries := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
+	return p.HasFailed(0) || (hasCanaries && !IsProven(p))
 }
-
-// isUnsettled reports whether the last turn may have damaged the node.
-func isUnsettled(a inventory.Attempt) bool { return a.Open || a.Failure.Reason != "" }

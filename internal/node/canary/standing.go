@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Standing is what the records say about a node.
+// Standing is what the records say about a node. It is part of the API, so its flags stay. [Standing.State] turns them into the state.
 type Standing struct {
 	System    inventory.System `json:"system,omitzero" doc:"wanted system"`
 	Exact     bool             `json:"exact,omitempty" doc:"the present boot has the wanted system, or will get it"`
@@ -23,6 +23,34 @@ type Standing struct {
 	Known     bool             `json:"known,omitempty" doc:"the node has had a turn, so the field health comes from the node itself"`
 	Health    nodestate.Health `json:"health" doc:"what the node needs to be healthy"`
 	Peers     []GroupPeer      `json:"peers,omitempty" doc:"some other running nodes of the group"`
+
+	Format   int    `json:"format,omitempty" doc:"format of the cluster; the following fields need format 10"`
+	Settings string `json:"settings,omitempty" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
+	Withheld string `json:"withheld,omitempty" doc:"failed version that the node would get otherwise"`
+	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next boot"`
+	Suspect  string `json:"suspect,omitempty" doc:"probable cause of the failure: version, version-in-group, settings or machine"`
+	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
+
+	Warnings []string `json:"warnings,omitempty" doc:"failed versions and settings that concern the node"`
+}
+
+// State returns the state of the node.
+func (s *Standing) State() State {
+	switch {
+	case s.Busy:
+		return Restarting
+	case s.Resumable:
+		return Unverified
+	case s.Open:
+		return Interrupted
+	case s.Failure != "" && s.Curable:
+		return Retryable
+	case s.Failure != "":
+		return Failed
+	case s.Known:
+		return Healthy
+	}
+	return Fresh
 }
 
 // GroupPeer is a running node that shows what is normal in its group.
@@ -57,23 +85,40 @@ func (s Sample) Needs(version string) bool {
 // Standing describes a node.
 func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	a := l.attempt(f.ID)
+	state := l.state(f)
 	s := &Standing{
-		System: f.Wanted, Exact: f.Exact, Busy: IsBusy(a, l.Now), Open: a.Open, Resumable: isResumable(a, f), Failure: a.Failure.Reason,
-		Known: !a.Seen.IsZero(), Health: nodestate.Health{SSH: a.SSH, Problems: a.Problems},
-		Peers: slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
+		System: f.Wanted, Exact: f.Exact, Proven: IsProven(*l.proof(f.Wanted.Version)), Failure: a.Failure.Reason, Health: healthOf(a),
+		Peers:  slices.DeleteFunc(slices.Clone(group), func(p GroupPeer) bool { return p.Name == f.State.Name }),
+		Format: l.inv.Format(), Settings: string(f.Need), Withheld: f.Withheld, Restored: f.Restored,
 	}
-	s.Proven = IsProven(*l.proof(f.Wanted.Version))
-	s.Curable = !f.Local && (a.Open || s.Failure != "" && (a.Failure.System != f.Wanted || a.Failure.NoBoot))
-	s.Damaged = s.Failure != "" && !a.Failure.NoBoot && canaryIn(l.trial(a.Failure.System), f.ID) != nil
-	if a.Failure.Reported.Equal(f.State.Reported) {
-		s.Check = a.Failure.Check
+	s.Known = state != Fresh
+	s.Busy = state == Restarting
+	s.Resumable = state == Unverified
+	s.Open = state.IsOpen()
+	s.Curable = state == Retryable || (state.IsOpen() && !f.Local)
+	if a.Failure.Reason != "" {
+		l.describeFailure(s, a.Failure, f)
 	}
-	if !isUnsettled(a) { // a problem of the whole group is not new
+	if !state.MayBeBroken() { // a problem of the whole group is not new
 		usual := nodestate.SetupProblems(f.State)
 		for _, p := range s.Peers {
 			usual = common(usual, p.Problems)
 		}
-		s.Health.Problems = append(usual, a.Problems...)
+		s.Health.Problems = slices.Concat(usual, a.Problems)
 	}
 	return s
+}
+
+func (l *Ledger) describeFailure(s *Standing, failure inventory.Failure, f Facts) {
+	s.Suspect = string(failure.Suspect)
+	trial := l.trial(failure.System)
+	if c := canaryIn(trial, f.ID); c != nil {
+		s.Suspect = string(c.Failure.Suspect) // the results of other nodes can change it
+		s.Damaged = !failure.NoBoot && !(c.Minor && trial.Returned)
+	}
+	if failure.Reported.Equal(f.State.Reported) {
+		s.Check = failure.Check
+	}
+	count := l.survey(failure.System.Version, f.Group)
+	s.Others = count.inGroup + count.elsewhere
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Need says what brings the settings of a node up to date. It is empty for a node that runs no system of Luna.
+// Need says what brings the settings of a node up to date. It is empty for a node that runs no system of Luna, and until all
+// heads can record settings.
 type Need string
 
 // The needs of a node.
@@ -19,9 +20,6 @@ const (
 	Unknown   Need = "unknown"   // the heads have no record of the boot
 	Unchecked Need = "unchecked" // no restart is needed, and the templates were too slow for a comparison of the files
 )
-
-// IsOutdated reports whether the settings of the node are known to differ.
-func (n Need) IsOutdated() bool { return n == Sync || n == Restart || n == Reinstall }
 
 // Comparison compares the recorded settings of nodes with the settings that they would get now.
 type Comparison struct {
@@ -39,7 +37,8 @@ func Compare(inv *inventory.Inventory) *Comparison {
 func (c *Comparison) Need(n *inventory.Node) Need {
 	status := nodestate.StatusOf(c.inv, n)
 	isLocal := c.inv.BootsLocally(n)
-	if !nodestate.HasSystem(n, status) || (status.Off && !isLocal) {
+	hasSystem := nodestate.HasSystem(n, status) && (isLocal || !status.Off)
+	if !hasSystem || c.inv.Format() < inventory.FormatSentSettings {
 		return ""
 	}
 	sent, isKnown := nodestate.SentTo(n, status)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/inventory"
@@ -75,13 +76,15 @@ func revisionsOf(inv *inventory.Inventory) (all []inventory.Revision) {
 // Record returns the record that a node receives its boot script or its plan now. A boot script does not wait for the files.
 func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.Time) inventory.SentRecord {
 	s := Of(inv)
-	d := s.System(n)
-	d.Shared = s.Shared(n)
-	d.Own = s.Own(n)
+	r := inventory.SentRecord{Node: n.ID, Part: part, Boot: inv.FinishedBoots(n.ID), At: now.UTC(), Digests: s.System(n)}
+	r.Shared = s.Shared(n)
+	r.Own = s.Own(n)
 	if part == inventory.SentPlan {
-		d.Files = s.Files(n)
+		r.Files = s.Files(n)
+	} else {
+		r.Version = boothistory.NewWanted(inv).Of(n)
 	}
-	return inventory.SentRecord{Node: n.ID, Part: part, Boot: inv.FinishedBoots(n.ID), At: now.UTC(), Digests: d}
+	return r
 }
 
 // System returns Options and Plan, the digests of the settings that only an installation can change. They leave out how the node

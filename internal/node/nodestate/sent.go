@@ -2,6 +2,7 @@ package nodestate
 
 import (
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
@@ -30,24 +31,31 @@ func isInstalling(s *inventory.Status) bool {
 
 // SentTo returns the settings of the system that a node boots or runs.
 func SentTo(n *inventory.Node, s *inventory.Status) (inventory.Sent, bool) {
-	switch {
-	case isInstalling(s):
-		return s.SentFor(s.FinishedBoots)
-	case !HasSystem(n, s), s.FinishedBoots == 0, hasFoundSystem(s):
+	if isInstalling(s) && len(s.Boots) > 0 {
+		return sentIn(s.Boots[len(s.Boots)-1], s, s.FinishedBoots)
+	}
+	if !HasSystem(n, s) || s.FinishedBoots == 0 {
 		return inventory.Sent{}, false
 	}
-	return s.SentFor(s.FinishedBoots - 1)
-}
-
-// hasFoundSystem reports whether the disks of a node have a system whose installation no head has recorded.
-func hasFoundSystem(s *inventory.Status) bool {
 	for _, b := range slices.Backward(s.Boots) {
 		if boothistory.Reached(b, inventory.StageSuccess) {
-			return false
+			return sentIn(b, s, s.FinishedBoots-1)
 		}
-		if boothistory.Reached(b, plan.StageFound) {
-			return true
+		if boothistory.Reached(b, plan.StageFound) { // the disks have a system whose installation no head has recorded
+			return inventory.Sent{}, false
 		}
 	}
-	return false
+	return s.SentFor(s.FinishedBoots - 1) // the history has only boots from the disk
+}
+
+// reportDelay is the time by which the first report of a boot can follow the request for its plan.
+const reportDelay = 10 * time.Second
+
+// sentIn returns the record of a boot. If a head has lost this record, the stored one belongs to an earlier boot that has failed.
+func sentIn(b inventory.Boot, s *inventory.Status, finishedBefore uint64) (inventory.Sent, bool) {
+	sent, ok := s.SentFor(finishedBefore)
+	if !ok || b.Start.Sub(sent.At) > reportDelay {
+		return inventory.Sent{}, false
+	}
+	return sent, true
 }

@@ -43,6 +43,7 @@ type NodeState = struct {
 	Version  string    `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
 	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not the wanted one"`
 	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
+	Settings string    `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
 
 	Incomplete string `json:"incomplete,omitempty" doc:"problems of the last boot with files and accounts, one on each line"`
 }

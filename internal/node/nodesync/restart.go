@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/clustervision/luna/internal/install/nodefiles"
@@ -95,16 +96,41 @@ func (s *Session) Run(text string) error {
 	return err
 }
 
-// Answers reports whether an SSH server answers at the address. The installer has no SSH server.
-func Answers(ctx context.Context, to netip.AddrPort) bool {
+// tryTimeout limits a login that only tests the access.
+const tryTimeout = 30 * time.Second
+
+// Try logs in, starts a shell, and logs out.
+func (l *Login) Try(ctx context.Context, n NodeSetup, port int) error {
+	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
+	defer cancel() // closes the connection
+	_, err := l.open(ctx, n, SyncRequest{Port: port, Timeout: tryTimeout})
+	return err
+}
+
+// Reach is the result of a connection to the SSH port of a machine.
+type Reach int
+
+// The results of a connection.
+const (
+	Silent  Reach = iota // the machine is off, or has no route
+	Refuses              // the machine runs, but its SSH server does not
+	Answers
+)
+
+// Knock connects to the SSH server at an address. The installer has no SSH server.
+func Knock(ctx context.Context, to netip.AddrPort) Reach {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	conn, err := new(net.Dialer).DialTCP(ctx, "tcp", netip.AddrPort{}, to)
-	if err != nil {
-		return false
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return Refuses
+	} else if err != nil {
+		return Silent
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	greeting := make([]byte, 4)
-	_, err = io.ReadFull(conn, greeting)
-	return err == nil && string(greeting) == "SSH-"
+	if _, err := io.ReadFull(conn, greeting); err != nil || string(greeting) != "SSH-" {
+		return Refuses
+	}
+	return Answers
 }

@@ -39,6 +39,8 @@ type NodeSetup struct {
 	Problems   []string   `json:"problems,omitempty" doc:"errors of these templates"`
 
 	Held map[string]string `json:"held,omitempty" doc:"reload commands of these templates, each with a path; the commands must not run"`
+
+	Receipt *Receipt `json:"receipt,omitempty" doc:"what to send to /v1/syncs after a complete sync; missing if the heads need no record"`
 }
 
 // maxSetups limits the different contents in one Setups, in bytes.

@@ -1,0 +1,44 @@
+package status
+
+import (
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/inventory"
+)
+
+// withSettings completes the field Settings of states.
+func withSettings(inv *inventory.Inventory, states []api.NodeState) []api.NodeState {
+	settings := nodeconfig.Compare(inv)
+	for i, s := range states {
+		if n, ok := inv.Node(s.Name); ok {
+			states[i].Settings = string(settings.Need(n))
+		}
+	}
+	return states
+}
+
+// settingsOf lists the nodes that are not known to have their present settings.
+func settingsOf(inv *inventory.Inventory, states []api.NodeState) (all []api.SettingsStatus) {
+	nodes := map[string][]string{}
+	for _, s := range withSettings(inv, states) {
+		nodes[s.Settings] = append(nodes[s.Settings], s.Name)
+	}
+	for _, need := range []string{api.SettingsRestart, api.SettingsReinstall, api.SettingsSync, api.SettingsUnknown, api.SettingsUnchecked} {
+		if nodes[need] != nil {
+			inventory.SortNames(nodes[need])
+			all = append(all, api.SettingsStatus{Settings: need, Nodes: nodes[need]})
+		}
+	}
+	return all
+}
+
+// failedChanges describes the failed versions and settings that nobody has corrected.
+func failedChanges(inv *inventory.Inventory, now time.Time) (texts []string) {
+	for _, w := range canary.NewView(inv, now).Warnings() {
+		texts = append(texts, w.Text)
+	}
+	return texts
+}

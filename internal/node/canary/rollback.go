@@ -1,0 +1,62 @@
+package canary
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Rollback returns the command that takes the target version away from a node, or "" if the osimage has no earlier version that may
+// be good. Without a node, the command is for the group.
+func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) string {
+	target, err := inv.TargetVersion(g, n)
+	if err != nil {
+		return ""
+	}
+	image, _ := inv.OSImageByID(target.Image)
+	isUsable := func(id string) bool {
+		v, exists := inv.Version(id)
+		canBoot := exists && v.Image == image.ID && v.Ready && !image.IsWithdrawn(id)
+		p := inv.Proof(id)
+		return canBoot && id != target.ID && !IsDoubtful(p) && !p.HasFailed(g.ID)
+	}
+	candidates := earlierVersions(inv, target, n)
+	found := slices.IndexFunc(candidates, isUsable)
+	if found < 0 {
+		return ""
+	}
+	pin, isPinned := inventory.PinOf(g, n)
+	p := inv.Proof(target.ID)
+	switch {
+	case isPinned:
+		return fmt.Sprintf("luna %s set %s version=%s", pin.Object, pin.Name, candidates[found])
+	case p.HasFailed(g.ID) && !p.HasFailed(0): // other groups keep the version
+		return fmt.Sprintf("luna group set %s version=%s", g.Name, candidates[found])
+	}
+	return fmt.Sprintf("luna osimage rollback %s --to %s", image.Name, candidates[found])
+}
+
+// earlierVersions returns the versions to which a node could return, the best first. The versions that it has run come first, because
+// the versions in between may be broken, too.
+func earlierVersions(inv *inventory.Inventory, target *inventory.ImageVersion, n *inventory.Node) (ids []string) {
+	if n != nil {
+		s := inv.StoredStatus(n.ID)
+		for _, b := range slices.Backward(s.Boots) {
+			if boothistory.Reached(b, inventory.StageUp) || IsProven(inv.Proof(b.Version)) {
+				ids = append(ids, b.Version)
+			}
+		}
+		ids = append(ids, boothistory.Installed(&s))
+	}
+	if good, ok := inv.LastGoodVersion(target.Image); ok {
+		ids = append(ids, good.ID)
+	}
+	for _, v := range inv.SortedVersions(target.Image) {
+		if v.Compare(target) < 0 {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}

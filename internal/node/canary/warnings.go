@@ -1,0 +1,190 @@
+package canary
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
+)
+
+// Warning describes a failed change that nobody has corrected. It lasts longer than the failed boot of its canary.
+type Warning struct {
+	Text   string
+	groups []inventory.ID // whose nodes the change concerns
+}
+
+// Warnings returns the warnings about all nodes.
+func (v *View) Warnings() []Warning { return v.warnings() }
+
+// WarningsOf returns the warnings about the group of a node.
+func (v *View) WarningsOf(n *inventory.Node) []Warning {
+	return slices.DeleteFunc(slices.Clone(v.warnings()), func(w Warning) bool { return !slices.Contains(w.groups, n.Group) })
+}
+
+func (v *View) findWarnings() (all []Warning) {
+	add := func(text string, group inventory.ID) {
+		if i := slices.IndexFunc(all, func(w Warning) bool { return w.Text == text }); i >= 0 {
+			all[i].groups = append(all[i].groups, group)
+		} else if text != "" {
+			all = append(all, Warning{text, []inventory.ID{group}})
+		}
+	}
+	for p := range v.inv.Proofs() {
+		version, exists := v.inv.Version(p.Version)
+		hasCanaries := slices.ContainsFunc(p.Trials, func(t inventory.Trial) bool { return len(t.Canaries) > 0 })
+		if !exists || !hasCanaries {
+			continue
+		}
+		for g := range v.inv.Groups() {
+			if g.OSImage != version.Image {
+				continue
+			}
+			add(v.failedVersion(*p, g), g.ID)
+			add(v.failedSettings(*p, g), g.ID)
+			add(v.unfinishedTest(*p, g), g.ID)
+		}
+	}
+	return all
+}
+
+// canaries returns the names of the canaries of a version that fulfill a condition, as a host list.
+func canaries(inv *inventory.Inventory, p inventory.Proof, condition func(inventory.Trial, inventory.Canary) bool) string {
+	names := map[string]bool{}
+	for _, t := range p.Trials {
+		for _, c := range t.Canaries {
+			if condition(t, c) {
+				names[nameOf(inv, c)] = true
+			}
+		}
+	}
+	return inventory.CompressHostlist(slices.Sorted(maps.Keys(names)))
+}
+
+// FailedOn returns the host list of the nodes whose failures count against a version, in any group.
+func FailedOn(inv *inventory.Inventory, version string) string {
+	return canaries(inv, inv.Proof(version), func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(c.Failure.Group) })
+}
+
+// failedVersion returns the warning about a failed version that nodes of a group are still to run, or "".
+func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) string {
+	names := canaries(v.inv, p, func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(g.ID) })
+	if names == "" {
+		return ""
+	}
+	image, _ := v.inv.OSImageByID(g.OSImage)
+	text := fmt.Sprintf("version %s of osimage '%s' has failed on %s, ", p.Version, image.Name, names)
+	target, err := v.inv.TargetVersion(g, nil)
+	if err != nil || target.ID != p.Version {
+		return v.pinnedNodes(text, p, g)
+	}
+	wanted, _ := v.inv.WantedVersion(g, nil)
+	switch {
+	case g.Version != nil:
+		text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
+	case wanted == target:
+		text += "but no other version is known to be good, so every node that boots gets it"
+	case p.HasFailed(0):
+		text += "so other nodes boot version " + wanted.ID
+	default:
+		text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
+	}
+	if command := Rollback(v.inv, g, nil); command != "" {
+		return text + ". Pack a corrected tree, or run: " + command
+	}
+	return text + ". Pack a corrected tree"
+}
+
+// pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, or returns "".
+func (v *View) pinnedNodes(text string, p inventory.Proof, g *inventory.Group) string {
+	var names []string
+	for n := range v.inv.NodesOf(g.ID) {
+		if n.Version != nil && *n.Version == p.Version {
+			names = append(names, n.Name)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return fmt.Sprintf("%[1]sbut a pin gives it to %[2]s. To remove the pin: luna node set %[2]s version=", text, inventory.CompressHostlist(names))
+}
+
+// failedSettings returns the warning about the settings of a group that have failed with a version, or "".
+func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
+	concerns := func(t inventory.Trial, c inventory.Canary) bool {
+		f := c.Failure
+		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
+		return f.Reason != "" && f.Group == g.ID && mayBeSettings && !(c.Minor && t.Returned) && !v.hasPassedLater(p.Version, t, c)
+	}
+	same := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool { return concerns(t, c) && v.areUnchanged(t, c, g) })
+	if same != "" {
+		return fmt.Sprintf("the settings of group '%s' have failed on %s, and every node that boots gets them. To find the change: luna why %[2]s", g.Name, same)
+	}
+	changed := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
+		return concerns(t, c) && v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
+	})
+	if changed != "" {
+		return fmt.Sprintf("earlier settings of group '%s' have failed on %s, and every node that boots gets the present ones, which are untried. To try them: luna node redeploy %[2]s", g.Name, changed)
+	}
+	return ""
+}
+
+// hasPassedLater reports whether the settings of a failure have worked with a newer version.
+func (v *View) hasPassedLater(version string, t inventory.Trial, c inventory.Canary) bool {
+	failed, _ := v.inv.Version(version)
+	for newer := range v.inv.VersionsOf(failed.Image) {
+		later := v.ledger.trial(inventory.System{Version: newer.ID, Settings: t.Settings})
+		hasPassedTest := c.Failure.Check == "" || slices.Contains(later.Checks, c.Failure.Check)
+		if newer.Compare(failed) > 0 && hasPassed(later) && hasPassedTest {
+			return true
+		}
+	}
+	return false
+}
+
+// areUnchanged reports whether a canary would get its failed settings again. Another node stands in for a canary that has left the group.
+func (v *View) areUnchanged(t inventory.Trial, c inventory.Canary, g *inventory.Group) bool {
+	if n, exists := v.inv.NodeByID(c.Node); exists && n.Group == g.ID {
+		own := v.settings.Own(n)
+		return v.settings.Shared(n) == t.Settings && cmp.Or(c.Failure.Own, own) == own
+	}
+	return strings.HasPrefix(t.Settings, nodeconfig.GroupPart(v.settings.Shared(&inventory.Node{Group: g.ID})))
+}
+
+// areKnownToWork reports whether the present settings of a failed node are those with which other nodes have come up.
+func (v *View) areKnownToWork(node inventory.ID) bool {
+	n, _ := v.inv.NodeByID(node)
+	wanted := v.settings.Shared(n)
+	for p := range v.inv.Proofs() {
+		if hasPassed(v.ledger.trial(inventory.System{Version: p.Version, Settings: wanted})) {
+			return true
+		}
+	}
+	failure := v.inv.Attempt(node).Failure
+	for peer := range v.inv.NodesOf(n.Group) {
+		sent, _ := nodestate.SentTo(peer, nodestate.StatusOf(v.inv, peer))
+		if peer.ID != node && sent.Shared == wanted && sent.At.Before(failure.Since) {
+			return true
+		}
+	}
+	return false
+}
+
+// unfinishedTest returns the warning about canaries whose commands have ended before they had passed their tests, or "".
+func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) string {
+	names := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
+		if c.Failure.Reason != "" || c.Failure.Check == "" || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
+			return false
+		}
+		f, exists := v.facts(nameOf(v.inv, c))
+		return exists && f.Group == g.ID && f.Wanted == inventory.System{Version: p.Version, Settings: t.Settings}
+	})
+	if names == "" {
+		return ""
+	}
+	return fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command", names, p.Version)
+}

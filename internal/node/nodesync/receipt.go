@@ -1,0 +1,49 @@
+package nodesync
+
+import (
+	"context"
+	"time"
+)
+
+// Receipt tells the heads which files and accounts a sync has given to a node.
+type Receipt struct {
+	Node  string `json:"node"`
+	Boot  uint64 `json:"boot" doc:"number of the installation that the node runs"`
+	Files string `json:"files" maxLength:"64" doc:"digest of the files and accounts; 'partial' while the sync is not complete"`
+}
+
+// partial is Receipt.Files for a node that may have old and new files.
+const partial = "partial"
+
+// recordTimeout limits the record of receipts, because a sync also works without a quorum.
+const recordTimeout = 5 * time.Second
+
+// RunRecorded is [Run], and passes the receipts of the nodes to record. The nodes count as partly synced from the start, because
+// the command may be killed. The error is that of record, and does not change the results.
+func RunRecorded(ctx context.Context, setups Setups, login *Login, r SyncRequest, record func(context.Context, []Receipt) error, done func(SyncResult)) error {
+	store := func(receipts []Receipt) error {
+		if len(receipts) == 0 || r.DryRun {
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+		defer cancel()
+		return record(ctx, receipts)
+	}
+	pending := map[string]Receipt{}
+	var begun, complete []Receipt
+	for _, n := range setups.Nodes {
+		if n.Receipt != nil {
+			pending[n.Name] = *n.Receipt
+			begun = append(begun, Receipt{Node: n.Name, Boot: n.Receipt.Boot, Files: partial})
+		}
+	}
+	_ = store(begun) // the second record reports a lasting error
+	Run(ctx, setups, login, r, func(result SyncResult) {
+		receipt, isPending := pending[result.Node]
+		if isPending && (result.State == Changed || result.State == Unchanged) {
+			complete = append(complete, receipt)
+		}
+		done(result)
+	})
+	return store(complete)
+}
