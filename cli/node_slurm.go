@@ -93,5 +93,5 @@ func (o *redeploying) serveSlurm(ctx context.Context, a *app, s *session, pipe s
 		say(strings.TrimSpace(view.RedeployText(report)))
 		return report, err
 	}
-	return slurm.Serve(ctx, pipe, r.Reboot)
+	return slurm.Serve(ctx, pipe, say, r.Reboot)
 }
