@@ -27,16 +27,16 @@ type hold struct {
 func newHold(control Control, names []string, nodes map[string]node) *hold {
 	h := &hold{control: control, mark: "restart " + rand.Text()[:6] + " is in progress", before: map[string]node{}}
 	for _, name := range names {
-		if nodes[name].is("REBOOT_ISSUED", "POWERING_UP") {
+		if n := nodes[name]; n.bootsOnRequest() || n.bootsForJob() {
 			h.names = append(h.names, name)
-			h.before[name] = nodes[name]
+			h.before[name] = n
 		}
 	}
 	return h
 }
 
 // isForJob reports whether a job has asked for the reboot. Such a node gets no flag, because the flag would requeue the job.
-func (h *hold) isForJob(name string) bool { return !h.before[name].is("REBOOT_ISSUED") }
+func (h *hold) isForJob(name string) bool { return h.before[name].bootsForJob() }
 
 func (h *hold) has(n node) bool { return n.is("FAIL") && strings.Contains(n.reason, h.mark) }
 
@@ -78,7 +78,7 @@ type change struct {
 func (h *hold) decide(r rollout.Result, before, now node) change {
 	site, _ := now.reasons()
 	_, luna := before.reasons() // an earlier failure lasts until the node has returned
-	isDrainedMeanwhile := now.is("DRAIN") && now.is("REBOOT_ISSUED") && !strings.Contains(now.reason, issued)
+	isDrainedMeanwhile := now.is("DRAIN") && now.bootsOnRequest() && !strings.Contains(now.reason, issued)
 	switch {
 	case r.State == rollout.Failed:
 		luna = fmt.Sprintf("failed: %.300s", r.Reason)
@@ -95,7 +95,7 @@ func (h *hold) decide(r rollout.Result, before, now node) change {
 	reason := joinReasons(site, luna)
 	// A drain lasts only without REBOOT_ISSUED, and RESUME removes this flag. After RESUME, the node gets no job until slurmctld has
 	// asked its slurmd again, which leaves time for the drain.
-	return change{resume: reason == "" || now.is("REBOOT_ISSUED"), drain: reason}
+	return change{resume: reason == "" || now.bootsOnRequest(), drain: reason}
 }
 
 // release returns nodes to service, or drains them, once for each node. A node without a result has not restarted.

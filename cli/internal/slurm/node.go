@@ -45,6 +45,12 @@ func (n node) is(states ...string) bool {
 	return slices.ContainsFunc(states, func(s string) bool { return slices.Contains(n.states, s) })
 }
 
+// bootsForJob reports whether a job waits for the boot of the node. Since Slurm 26.05, such a node also has REBOOT_ISSUED.
+func (n node) bootsForJob() bool { return n.is("POWERING_UP") && !n.is("DOWN") }
+
+// bootsOnRequest reports whether Slurm waits for a boot after scontrol reboot.
+func (n node) bootsOnRequest() bool { return n.is("REBOOT_ISSUED") && !n.bootsForJob() }
+
 const (
 	// lunaPrefix begins the part of a reason that Luna has written. It is the last part.
 	lunaPrefix = "luna: "

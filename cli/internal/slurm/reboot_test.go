@@ -39,6 +39,7 @@ func TestReboot(t *testing.T) {
 	good := rollout.Result{State: rollout.Redeployed, Method: rollout.ByBMC}
 	bad := rollout.Result{State: rollout.Failed, Reason: "x"}
 	const registered = "IDLE+FAIL"
+	const forJob = "ALLOCATED+NOT_RESPONDING+POWERING_UP+REBOOT_ISSUED"
 	for name, test := range map[string]struct {
 		before, later      controller // later: during the rollout
 		result             rollout.Result
@@ -68,6 +69,9 @@ func TestReboot(t *testing.T) {
 		"later reboot":       {later: controller{reason: "luna: restart 000000 is in progress"}, forbidden: true, want: "FAIL"},
 		"no reboot":          {before: controller{state: "ALLOCATED"}, result: bad},
 		"for a job":          {before: controller{state: "ALLOCATED+POWERING_UP"}, result: good},
+		"for a job in 26.05": {before: controller{state: forJob}, result: good},
+		"job fails in 26.05": {before: controller{state: forJob}, result: bad, want: `DRAIN="luna: failed: x"`},
+		"boot has timed out": {before: controller{state: "DOWN+DRAIN+POWERING_UP+REBOOT_ISSUED"}, result: good, want: "FAIL RESUME"},
 		"job has begun":      {before: controller{state: "ALLOCATED+POWERING_UP"}, later: controller{state: "ALLOCATED"}, forbidden: true},
 	} {
 		t.Run(name, func(t *testing.T) {
