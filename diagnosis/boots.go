@@ -169,7 +169,8 @@ func isSlow(n *node) *match {
 }
 
 func bootsFromDisk(n *node) *match {
-	if n.state.State != api.NodeNew || n.systemRequest.Time.IsZero() || n.isSeen() {
+	hasSystem := n.systemRequest.Time.After(n.status.SwitchedOn)
+	if !n.owesBoot() || !hasSystem || n.isSeen() {
 		return nil
 	}
 	return n.request(n.systemRequest)
@@ -185,14 +186,16 @@ func runsWithoutBoot(n *node) *match {
 
 func hasLinkOnly(n *node) *match {
 	p, ok := n.site.ports[n.Name]
-	if !ok || n.isSeen() || n.state.State == api.NodeDown {
+	if !ok || n.isSeen() || n.hasFallenSilent() {
 		return nil
 	}
 	return n.withGroup(because("the switch has the MAC address "+string(n.MAC))).with("switch", p.Switch).with("port", p.PortName)
 }
 
+// isMissing leaves the nodes of a silent network to networkIsSilent.
 func isMissing(n *node) *match {
-	if n.state.State != api.NodeNew {
+	hasBegun := n.hasMissedStart() && n.isSeen()
+	if !n.owesBoot() || hasBegun || networkIsSilent(n) != nil {
 		return nil
 	}
 	m := because()
@@ -211,7 +214,7 @@ func networkIsSilent(n *node) *match {
 }
 
 func stoppedAnswering(n *node) *match {
-	if n.state.State != api.NodeDown {
+	if !n.hasFallenSilent() {
 		return nil
 	}
 	m := because("the state has been down for " + spoken(n.site.Now.Sub(n.state.Since)))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -229,6 +230,28 @@ func TestUnknownMachines(t *testing.T) {
 	}
 	if all := c.explain(api.NodeState{State: api.NodeNew}, "node001"); len(all) != 2 || len(all[0].Nodes) != 1 || all[1].Rule != "pool-full" {
 		t.Errorf("findings for node001: %+v", all)
+	}
+}
+
+// TestMissedStart has a node that was switched off directly after a boot, and does not boot after the next start.
+func TestMissedStart(t *testing.T) {
+	off := now.Add(-30 * time.Minute)
+	on := now.Add(-11 * time.Minute)
+	for rule, facts := range map[string]func(*Facts){
+		"unknown-mac":   stranger("3c:ec:ef:12:34:56"), // a new mainboard
+		"no-connection": func(*Facts) {},
+		"no-request": func(f *Facts) {
+			f.Ports = []api.PortMAC{{Switch: "sw1", Port: 7, PortName: "ge7", MAC: "52:54:00:00:00:01", Node: "node001"}}
+		},
+	} {
+		c := newCluster(t)
+		c.report(t, 30*time.Minute+30*time.Second, inventory.Status{Stage: inventory.StageSuccess})
+		c.report(t, 11*time.Minute, inventory.Status{UpSince: off, SwitchedOn: on})
+		facts(&c.facts)
+		all := c.explain(api.NodeState{State: api.NodeDown, Stage: nodestate.StagePowerOn, Since: off}, "node001")
+		if all[0].Rule != rule {
+			t.Errorf("the cause is %s, want %s", all[0].Rule, rule)
+		}
 	}
 }
 

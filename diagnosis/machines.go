@@ -156,7 +156,7 @@ func hasOtherMAC(n *node) *match {
 // mayHaveOtherMAC returns a match if unknown machines boot from the network of a node that no head has seen.
 func mayHaveOtherMAC(n *node) *match {
 	strangers := n.strangers()
-	if len(strangers) == 0 || n.state.State == api.NodeDown || n.isSeen() {
+	if len(strangers) == 0 || n.hasFallenSilent() || n.isSeen() {
 		return nil
 	}
 	found := because(describeMachines(n.site, strangers)...)

@@ -178,8 +178,24 @@ func (n *node) step() (last api.Event, waits time.Duration) {
 func (n *node) isSeen() bool {
 	last, _ := n.step()
 	begin := n.state.Since.Add(-time.Minute)
-	return !last.Time.IsZero() && !last.Time.Before(begin) || n.status.Stage != "" && !n.status.Time.Before(begin)
+	if n.hasMissedStart() {
+		begin = n.status.SwitchedOn
+	}
+	hasRequested := !last.Time.IsZero() && !last.Time.Before(begin)
+	hasReported := n.status.Stage != "" && !n.status.Time.Before(begin)
+	return hasRequested || hasReported
 }
+
+// hasMissedStart reports whether the node is down because no boot has followed the command to start.
+func (n *node) hasMissedStart() bool {
+	return n.state.State == api.NodeDown && n.state.Stage == nodestate.StagePowerOn
+}
+
+// hasFallenSilent reports whether the node is down because its running system no longer answers.
+func (n *node) hasFallenSilent() bool { return n.state.State == api.NodeDown && !n.hasMissedStart() }
+
+// owesBoot reports whether the heads wait for the begin of a boot: the first boot, or the boot after a command to start.
+func (n *node) owesBoot() bool { return n.state.State == api.NodeNew || n.hasMissedStart() }
 
 // hasBMC reports whether Luna can switch the machine on and off.
 func (n *node) hasBMC() bool {
