@@ -20,7 +20,7 @@ import (
 
 // publicFields are the JSON names of the texts that [Public] keeps.
 var publicFields = strings.Fields(`
-	4 6 arch asked bios bios_version bmc_mac bmc_of bmc_system bmc_version bmcsetup by cpu dhcp_holder dhcp_net digest disks domain
+	4 6 arch asked bios bios_version bmc_mac bmc_of bmc_system bmc_version bmcsetup by cpu dhcp_holder dhcp_net digest domain
 	dracutmodules duty erase erases fact firmware group head heads health holder hostname id kernmodules kernver kind leader mac
 	manufacturer members microcode missing mode model name network networks node nodes ns_hostname objects oid on options osimage osimage_version
 	others outdated owner packed_by parent path pinned_groups pinned_nodes places port role root routes rule running scope secureboot
@@ -83,6 +83,9 @@ func Public(tree any) any {
 		switch kind := secretFields[field]; {
 		case kind == options:
 			public, _ := splitOptions(text)
+			return public
+		case kind == layout:
+			public, _ := splitLayout(text)
 			return public
 		case text == "", kind == harmless && (slices.Contains(publicFields, field) || isTimeOrAddress(text)):
 			return text

@@ -96,6 +96,39 @@ func TestLogStaysReadable(t *testing.T) {
 	}
 }
 
+func TestMountOptions(t *testing.T) {
+	const layout = "partitions:\n  - {mount: /data, size: 50G, options: 'noatime,key_id=k3j4h5g6f7'} # options: old=z9y8x7w6\n"
+	group := &inventory.Group{ID: 1, Name: "g", GroupSettings: inventory.GroupSettings{Disks: new(layout)}}
+	tx := inventory.Empty().Begin()
+	tx.Put(group)
+	trees := map[string]any{"group": Public(map[string]any{"disks": layout}), "console.txt": "mount: bad value k3j4h5g6f7 for /data"}
+	public := fmt.Sprint(trees["group"])
+	if regexp.MustCompile("noatime|k3j4|z9y8").MatchString(public) || !strings.Contains(public, "size: 50G") {
+		t.Errorf("the public layout is %s", public)
+	}
+	Clean(tx.Commit(1), trees)
+	if got := trees["console.txt"]; got != "mount: bad value "+inventory.Masked+" for /data" {
+		t.Errorf("the console has %q", got)
+	}
+}
+
+// TestOutputOfChecks has the last lines of failed checks in the record of a node, and in that of a deleted canary.
+func TestOutputOfChecks(t *testing.T) {
+	ofNode := inventory.Failure{Reason: "the check has failed: login ab12c", Check: "digest"}
+	ofCanary := inventory.Failure{Reason: "the check has failed: licence k3j4h5g6f7 has expired", Check: "digest"}
+	const harmless = "installed, but the SSH server does not answer"
+	tx := inventory.Empty().Begin()
+	tx.Put(&inventory.Node{ID: 1, Name: "n1"})
+	tx.Put(&inventory.Attempt{Node: 1, Failure: ofNode})
+	canaries := []inventory.Canary{{Node: 2, Failure: ofCanary}, {Node: 3, Failure: inventory.Failure{Reason: harmless}}}
+	tx.Put(&inventory.Proof{Version: "v", Trials: []inventory.Trial{{Canaries: canaries}}})
+	trees := map[string]any{"why.json": []any{ofNode.Reason, "n2: " + ofCanary.Reason, harmless}}
+	Clean(tx.Commit(1), trees)
+	if got := fmt.Sprint(trees["why.json"]); got != strings.ReplaceAll("[# n2: # "+harmless+"]", "#", inventory.Masked) {
+		t.Errorf("the report has %s", got)
+	}
+}
+
 func TestPublic(t *testing.T) {
 	tree, err := Tree(json.RawMessage(`{"future":["x"],"ip":"10.0.0.1","kernopts":"ro mem=1G a=\"b c\" d='e f' YQ== word","name":"n","password":"10.0.0.1","vars":{"name":"x"}}`))
 	got, _ := json.Marshal(Public(tree))

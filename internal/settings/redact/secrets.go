@@ -16,6 +16,7 @@ const (
 	password      // the whole value is a secret, however short
 	prose         // a secret can be anywhere in the text
 	options       // kernel options, of which the values are prose
+	layout        // declared disks, of which the values of mount options are prose
 	content       // each part is a secret, if the file is or was secret
 )
 
@@ -26,7 +27,7 @@ var secretFields = map[string]kind{
 	"gossip_key": password, "boot_key": password, "previous_boot_key": password, "identity_key": password, "bmc_key": password,
 	"ca_key": prose, "prescript": prose, "partscript": prose, "postscript": prose, "reload": prose, "console_command": prose,
 	"vars": prose, "params": prose, "include": prose, "rev_include": prose,
-	"kernopts": options, "content": content,
+	"kernopts": options, "disks": layout, "content": content,
 }
 
 // namedObjects are the types of objects with secrets, besides the cluster and the records of BMCs.
@@ -79,6 +80,7 @@ func secretsOf(inv *inventory.Inventory) secrets {
 			all[secret{string(b), content}] = true
 		}
 	}
+	all.addProse(checkOutputs(inv))
 	delete(all, secret{inventory.DefaultPartScript, prose})
 	delete(all, secret{inventory.DefaultPostScript, prose})
 	return all
@@ -114,11 +116,38 @@ func (s secrets) addText(text string, k kind) {
 		s[secret{text, k}] = true
 	case options:
 		_, values := splitOptions(text)
-		for _, value := range values {
-			s[secret{value, prose}] = true
-		}
+		s.addProse(values)
+	case layout:
+		_, values := splitLayout(text)
+		s.addProse(values)
 	case harmless, content:
 	}
+}
+
+func (s secrets) addProse(texts []string) {
+	for _, text := range texts {
+		s[secret{text, prose}] = true
+	}
+}
+
+// checkOutputs returns the reasons of the failures by --check. These reasons end with the last line of the command.
+func checkOutputs(inv *inventory.Inventory) (reasons []string) {
+	add := func(f inventory.Failure) {
+		if f.Check != "" {
+			reasons = append(reasons, f.Reason)
+		}
+	}
+	for n := range inv.Nodes() {
+		add(inv.Attempt(n.ID).Failure)
+	}
+	for proof := range inv.Proofs() {
+		for _, trial := range proof.Trials {
+			for _, canary := range trial.Canaries {
+				add(canary.Failure)
+			}
+		}
+	}
+	return reasons
 }
 
 // minProse is the length from which a part of prose counts as a secret. Shorter parts are words such as "fi" and "yes".
