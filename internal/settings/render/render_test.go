@@ -96,6 +96,23 @@ func TestDataAndFunctions(t *testing.T) {
 	}
 }
 
+// TestErrorInLoop has templates that fail only at n9, which is not the first node and does not get the file.
+func TestErrorInLoop(t *testing.T) {
+	r := New(cluster(t).View())
+	const fails = `{{if eq .Vars.v "3"}}{{.Vars.cpus}}{{end}}`
+	for text, want := range map[string]string{
+		"{{range .Nodes}}" + fails + "{{end}}":                                                        "in a loop at node 'n9'",
+		"{{range .Groups}}{{range .Nodes}}{{range .Tags}}{{break}}{{end}}" + fails + "{{end}}{{end}}": "in a loop at node 'n9'",
+		`{{define "t"}}{{range .}}` + fails + `{{end}}{{end}}{{template "t" .Nodes}}`:                 "in a loop at node 'n9'",
+		"{{range .Nodes}}{{$.Node}}" + fails + "{{end}}":                                              "for node 'n2', in a loop at node 'n9'",
+		"{{if true}}{{range .Nodes}}{{.}}{{end}}{{.Vars.cpus}}{{end}}":                                "for node 'n2'",
+	} {
+		if got := content(r, templateFile(text), "n2"); !strings.Contains(got, "/f:1: the template fails "+want+": at <.Vars.cpus>") {
+			t.Errorf("%s\ngives %q\n want %q", text, got, want)
+		}
+	}
+}
+
 // TestSegmentsEqualTheTemplate compares the results with those of text/template without segments and without a cache.
 func TestSegmentsEqualTheTemplate(t *testing.T) {
 	inv := cluster(t).View()

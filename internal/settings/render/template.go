@@ -30,10 +30,14 @@ type source struct {
 	fileSum  func() sum // of the path and the attributes
 	segments []*segment
 	err      error
+
+	missingKey string // the option of text/template with this name
 }
 
 // segment is a part of a template.
 type segment struct {
+	source   *source
+	index    int // in source.segments
 	template *template.Template
 	mu       sync.Mutex
 	perNode  bool                    // a rendering has read the node, so other nodes do not wait for a common result
@@ -44,21 +48,25 @@ type result struct {
 	text []byte
 	sum  func() sum
 	err  error
+	// element is the node of the loop in which err has occurred, or "".
+	element string
+	// isCommon means that the result does not depend on the node that gets the file.
+	isCommon bool
 }
 
 // mainName is the name of each template in the errors of text/template.
 const mainName = "file"
 
-// compile prepares a file. missingKey is the option of text/template with this name.
+// compile prepares a file.
 func compile(f *inventory.File, site *site, missingKey string) *source {
-	s := &source{file: f, site: site}
+	s := &source{file: f, site: site, missingKey: missingKey}
 	s.plain, s.err = f.Bytes()
 	s.sum = sumOf(s.plain)
 	s.fileSum = sync.OnceValue(func() sum { return sumJSON(planFile(f)) })
 	if s.err != nil || !f.Template {
 		return s
 	}
-	t, err := template.New(mainName).Option("missingkey=" + missingKey).Funcs(site.functions()).Parse(textfile.Plain(string(s.plain)))
+	t, err := s.parse(s.plain)
 	s.plain = nil
 	if err != nil || t.Tree == nil {
 		s.err = s.explain(err, "")
@@ -72,10 +80,15 @@ func compile(f *inventory.File, site *site, missingKey string) *source {
 		tree := *t.Tree
 		tree.Root = &parse.ListNode{NodeType: parse.NodeList, Nodes: nodes}
 		part, err := t.AddParseTree("\x00"+strconv.Itoa(i), &tree)
-		s.segments = append(s.segments, &segment{template: part, results: map[inventory.ID]result{}})
+		s.segments = append(s.segments, &segment{source: s, index: i, template: part, results: map[inventory.ID]result{}})
 		s.err = cmp.Or(s.err, err)
 	}
 	return s
+}
+
+func (s *source) parse(content []byte) (*template.Template, error) {
+	t := template.New(mainName).Option("missingkey=" + s.missingKey).Funcs(s.site.functions())
+	return t.Parse(textfile.Plain(string(content)))
 }
 
 // walk calls visit for a node and all nodes below.
@@ -250,10 +263,21 @@ func (s *source) results(n *Node, limit time.Duration) ([]result, error) {
 			r.err = fmt.Errorf("%w than %v", errTooSlow, limit)
 		}
 		if r.err != nil {
-			return nil, s.explain(r.err, n.Name)
+			return nil, s.explain(r.err, r.culprit(n))
 		}
 	}
 	return results, nil
+}
+
+// culprit names the nodes that cause the error of a result for a node.
+func (r result) culprit(n *Node) string {
+	switch {
+	case r.element == "":
+		return fmt.Sprintf("for node '%s'", n.Name)
+	case r.isCommon:
+		return fmt.Sprintf("in a loop at node '%s'", r.element)
+	}
+	return fmt.Sprintf("for node '%s', in a loop at node '%s'", n.Name, r.element)
 }
 
 func (g *segment) render(d *Data, deadline time.Time) result {
@@ -287,7 +311,11 @@ const maxKept = 100
 func (g *segment) execute(d *Data, deadline time.Time) result {
 	w := output{deadline: deadline}
 	err := g.template.Execute(&w, d)
-	return result{slices.Clip(w.text), sumOf(w.text), err}
+	r := result{text: slices.Clip(w.text), sum: sumOf(w.text), err: err, isCommon: !d.usedNode && !d.usedVars}
+	if err != nil {
+		r.element = g.failedElement(err, d.node, deadline)
+	}
+	return r
 }
 
 var errTooSlow = errors.New("the rendering takes longer")
@@ -318,8 +346,8 @@ var reasons = strings.NewReplacer(
 	"in type *render.", "in a ", "in type render.", "in a ", "in type ", "in ", "started at "+mainName+":", "started in line ",
 )
 
-// explain returns an error with the file, the line and the node. The reason can quote the template, so a secret file has none.
-func (s *source) explain(err error, node string) error {
+// explain returns an error with the file, the line and the culprit. The reason can quote the template, so a secret file has none.
+func (s *source) explain(err error, culprit string) error {
 	if err == nil {
 		return nil
 	}
@@ -335,8 +363,8 @@ func (s *source) explain(err error, node string) error {
 	if s.file.Secret && !errors.Is(err, errTooSlow) && err != errTooLarge { //nolint:errorlint // a wrapped error quotes the template
 		reason = "the reason is hidden, because the file is secret"
 	}
-	if node == "" {
+	if culprit == "" {
 		return fmt.Errorf("%s: the template is invalid: %s", place, reason)
 	}
-	return fmt.Errorf("%s: the template fails for node '%s': %s", place, node, reason)
+	return fmt.Errorf("%s: the template fails %s: %s", place, culprit, reason)
 }
