@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -82,10 +83,11 @@ func parseServer(server string) (socket string, hosts []string, err error) {
 // dialTimeout is the timeout for a connection to a head if the list contains further heads.
 const dialTimeout = 3 * time.Second
 
-// dialFirst returns a dial function that tries the hosts in order and prints a warning for each
+// dialFirst returns a dial function that tries the hosts in order and prints one warning for each
 // host that does not answer.
 func dialFirst(hosts []string, config *tls.Config, stderr io.Writer) func(context.Context, string, string) (net.Conn, error) {
 	dialer := tls.Dialer{NetDialer: netguard.Dialer(0), Config: config}
+	warnings := make([]sync.Once, len(hosts))
 	return func(ctx context.Context, network, _ string) (net.Conn, error) {
 		for i, host := range hosts[:len(hosts)-1] {
 			bounded, cancel := context.WithTimeout(ctx, dialTimeout)
@@ -97,7 +99,9 @@ func dialFirst(hosts []string, config *tls.Config, stderr io.Writer) func(contex
 			if ctx.Err() != nil {
 				return nil, err
 			}
-			fmt.Fprintf(stderr, "WARNING:luna:%s cannot be asked (%v): now %s is\n", host, err, hosts[i+1])
+			warnings[i].Do(func() {
+				fmt.Fprintf(stderr, "WARNING:luna:%s cannot be asked (%v): now %s is\n", host, err, hosts[i+1])
+			})
 		}
 		return dialer.DialContext(ctx, network, hosts[len(hosts)-1])
 	}

@@ -312,6 +312,19 @@ func (w *triggerWriter) Write(p []byte) (int, error) {
 	return w.Buffer.Write(p)
 }
 
+func TestOneWarningForADeadHead(t *testing.T) {
+	var stderr bytes.Buffer
+	dial := dialFirst([]string{"127.0.0.1:1", "127.0.0.1:2"}, nil, &stderr)
+	for range 3 {
+		if _, err := dial(t.Context(), "tcp", ""); err == nil {
+			t.Fatal("a closed port answers")
+		}
+	}
+	if strings.Count(stderr.String(), "WARNING") != 1 {
+		t.Errorf("the warnings are:\n%s", &stderr)
+	}
+}
+
 func TestInterruptedPackKeepsTheVersion(t *testing.T) {
 	h := newTestHead()
 	if _, err := h.Init(t.Context(), frontend("10.30.255.254")); err != nil {
