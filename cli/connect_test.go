@@ -325,8 +325,11 @@ func TestOneWarningForADeadHead(t *testing.T) {
 	}
 }
 
+// TestInterruptedPackKeepsTheVersion interrupts a pack after it has said why it waits.
 func TestInterruptedPackKeepsTheVersion(t *testing.T) {
 	h := newTestHead()
+	const full = "image version 0123456789abcdef: fetch root: no space left on device"
+	h.warnings = []string{"its clock is ahead", full}
 	if _, err := h.Init(t.Context(), frontend("10.30.255.254")); err != nil {
 		t.Fatal(err)
 	}
@@ -346,6 +349,9 @@ func TestInterruptedPackKeepsTheVersion(t *testing.T) {
 	code := Run(ctx, root, []string{"osimage", "pack", "compute"})
 	if code != exitInterrupted || out.String() != "0123456789abcdef\n" || !strings.Contains(errs.String(), "is packed; the other heads fetch it by themselves") {
 		t.Errorf("exit code %d\n%s%s", code, out.String(), errs.String())
+	}
+	if !strings.Contains(errs.String(), "is held by 1 of 2 heads (h2: "+full+")\n") {
+		t.Errorf("the pack does not say why it waits:\n%s", errs.String())
 	}
 }
 

@@ -39,6 +39,7 @@ type testHead struct {
 	failing  *inventory.Error    // the error of Pack
 	behind   uint64              // replication lag of h2; each call of Heads reduces the lag
 	dead     bool                // h2 failed
+	warnings []string            // of h2
 	hang     chan struct{}       // if set, Networks' View waits for it
 	stale    string              // the error of Fresh
 	rotation int                 // the step of the rotation of the keys
@@ -140,6 +141,7 @@ func (h *testHead) Heads(context.Context) ([]api.Head, error) {
 			w.CutOff = 70
 		}
 		if head.Name == "h2" {
+			w.Warnings = append(w.Warnings, h.warnings...)
 			w.AppliedIndex -= h.behind
 			h.behind -= min(h.behind, 1)
 		}

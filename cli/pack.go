@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -123,10 +124,24 @@ func replicationState(ctx context.Context, s *session, version string) (string, 
 			return "", nil
 		}
 		if v.ID == version {
-			return fmt.Sprintf("held by %d of %d heads", len(v.Heads), max(1, min(cluster.Replicas, hold))), nil
+			state := fmt.Sprintf("held by %d of %d heads", len(v.Heads), max(1, min(cluster.Replicas, hold)))
+			return state + warningsAbout(version, heads), nil
 		}
 	}
 	return "", inventory.NotFound("version", version)
+}
+
+// warningsAbout returns the warnings of the heads about a version, such as a lack of space, each in parentheses.
+func warningsAbout(version string, heads []api.Head) string {
+	var text strings.Builder
+	for _, h := range heads {
+		for _, warning := range h.Warnings {
+			if strings.Contains(warning, version) {
+				fmt.Fprintf(&text, " (%s: %s)", h.Name, warning)
+			}
+		}
+	}
+	return text.String()
 }
 
 func osimageSync(a *app) *cobra.Command {
