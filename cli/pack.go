@@ -164,7 +164,7 @@ boot it yet. A witness needs no copy.`,
 			var heads []view.ImageSync
 			var late []string
 			done, err := await(ctx, limit, replicatePoll, func(ctx context.Context) (bool, error) {
-				all, missing, err := versionHolders(ctx, s)
+				all, missing, err := versionCopies(ctx, s)
 				if err != nil {
 					return false, err // after the deadline, the previous answer is the result
 				}
@@ -190,9 +190,9 @@ boot it yet. A witness needs no copy.`,
 	return c
 }
 
-// versionHolders returns the state of the current version on each head, and the names of the live
+// versionCopies returns the state of the current version on each head, and the names of the live
 // heads without the version.
-func versionHolders(ctx context.Context, s *session) (heads []view.ImageSync, late []string, err error) {
+func versionCopies(ctx context.Context, s *session) (heads []view.ImageSync, late []string, err error) {
 	o, err := s.OSImage(ctx, s.name)
 	if err != nil {
 		return nil, nil, err

@@ -40,7 +40,7 @@ func (t *transport) checkCandidate(term, index uint64) error {
 	if t.silent() {
 		return errSilent
 	}
-	if !t.standing.is(Barred) {
+	if !t.trust.is(Barred) {
 		return nil
 	}
 	other := t.candidate.Load()
@@ -87,7 +87,7 @@ func (r *core) prepare(request any) error {
 	case *raft.RequestVoteRequest:
 		req.ID = r.asVoter(req.ID)
 	case *raft.TimeoutNowRequest:
-		if r.transport.standing.is(Barred) {
+		if r.transport.trust.is(Barred) {
 			return errBarred
 		}
 	}

@@ -281,7 +281,7 @@ func (g *gossip) SetGossipKeys(keys ...[]byte) error {
 }
 
 // publishHealth publishes errors of the local disk and the standing to the remote heads, until ctx ends.
-func (g *gossip) publishHealth(ctx context.Context, d *disk, s *standing) {
+func (g *gossip) publishHealth(ctx context.Context, d *disk, s *trust) {
 	for {
 		changed := d.DiskChanged()
 		judged := s.changed.wait()

@@ -74,7 +74,7 @@ func (p *Peer) Run(ctx context.Context) error {
 		return nil
 	})
 	parts.Go(func() error {
-		p.publishHealth(running, p.disk, &p.replica.transport.standing)
+		p.publishHealth(running, p.disk, &p.replica.transport.trust)
 		return nil
 	})
 	parts.Go(func() error {

@@ -27,17 +27,17 @@ var (
 	errBarred  = errors.New("this head does not lead, because its state is wrong")
 )
 
-// standing is the present Standing.
-type standing struct {
+// trust has the present Standing.
+type trust struct {
 	value   atomic.Int32
 	changed signal
 }
 
-func (s *standing) is(want Standing) bool { return Standing(s.value.Load()) == want }
+func (s *trust) is(want Standing) bool { return Standing(s.value.Load()) == want }
 
 // SetStanding changes the standing of the local head. A barred leader hands over leadership.
 func (p *Peer) SetStanding(now Standing) {
-	s := &p.replica.transport.standing
+	s := &p.replica.transport.trust
 	if Standing(s.value.Swap(int32(now))) != now {
 		s.changed.fire()
 		p.leaderChanged.fire()
@@ -47,7 +47,7 @@ func (p *Peer) SetStanding(now Standing) {
 // mustHandOver reports whether the local head is barred, and another voter exists. The only voter leads with
 // every state, for example after [Recover].
 func (r *core) mustHandOver() bool {
-	if !r.transport.standing.is(Barred) {
+	if !r.transport.trust.is(Barred) {
 		return false
 	}
 	servers, _ := r.Servers() // raft has stopped after an error
@@ -71,7 +71,7 @@ func (l *leadership) resign(ctx context.Context) {
 
 // InstallSnapshot implements raft.Transport. A snapshot would copy a wrong state to the follower.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	if !t.standing.is(Trusted) {
+	if !t.trust.is(Trusted) {
 		return errDoubted
 	}
 	return t.NetworkTransport.InstallSnapshot(id, target, req, resp, data)

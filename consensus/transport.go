@@ -50,7 +50,7 @@ type transport struct {
 	address func(name string) (netip.AddrPort, bool)
 	disk    func() error // [Peer.DiskError]
 
-	standing  standing
+	trust     trust
 	candidate atomic.Pointer[candidacy] // the last remote candidate
 	received  chan raft.RPC             // see core.receive
 

@@ -19,33 +19,33 @@ const (
 	maxAvoided = 3
 )
 
-// chains is the part of an order that sorts the nodes.
+// chains is the part of a lineup that sorts the nodes.
 type chains struct {
 	list      []*member            // sorted by [chains.compare]
 	groups    map[[2]string]*group // by network and location
 	wave      int                  // of the last arrival
-	turns     int                  // see nextTurn
+	ranks     int                  // see nextRank
 	crowd     []*member            // the nodes without a location that have arrived together
 	fastest   int                  // speed of the fastest node in Mbit/s, or 0
 	count     int                  // number of chains
 	areJoined bool                 // the head has turned out to be too slow for several chains
-	byAddress bool                 // a link was slow, so nodes without a location get turn 0
+	byAddress bool                 // a link was slow, so nodes without a location get rank 0
 }
 
 // group has the nodes of a rack. Without a location, a group is a block of 256 addresses.
 type group struct {
 	number    int // selects the chain
-	rack      int // the turn of the rack, or 0 for a block of addresses
-	rotations int // see [order.rotate]
+	rack      int // the rank of the rack, or 0 for a block of addresses
+	rotations int // see [lineup.rotate]
 }
 
 // place decides the position of a node in the list.
 type place struct {
-	*group       // nil for a guest
-	wave     int // nodes never wait for a later wave
-	turn     int // within the rack
-	standing standing
-	slowTurn int // nodes that stay slow take turns at the front. So a node that only seemed slow can finish
+	*group         // nil for a guest
+	wave       int // nodes never wait for a later wave
+	rank       int // within the rack
+	linkHealth linkHealth
+	slowRank   int // nodes that stay slow take turns at the front. So a node that only seemed slow can finish
 }
 
 func (p *place) isPlaced() bool { return p.group != nil }
@@ -58,25 +58,25 @@ func (c *chains) compare(a, b *member) int {
 	return cmp.Or(
 		cmp.Compare(c.chainOf(a), c.chainOf(b)),
 		cmp.Compare(a.wave, b.wave),
-		cmp.Compare(a.standing, b.standing),
-		cmp.Compare(a.slowTurn, b.slowTurn),
+		cmp.Compare(a.linkHealth, b.linkHealth),
+		cmp.Compare(a.slowRank, b.slowRank),
 		cmp.Compare(a.network, b.network),
 		cmp.Compare(a.rack, b.rack),
-		cmp.Compare(a.turn, b.turn),
+		cmp.Compare(a.rank, b.rank),
 		a.addr.Compare(b.addr))
 }
 
-// nextTurn returns a turn after all others.
-func (c *chains) nextTurn() int {
-	c.turns++
-	return c.turns
+// nextRank returns a rank after all others.
+func (c *chains) nextRank() int {
+	c.ranks++
+	return c.ranks
 }
 
-// turnOf returns the turn of a new node. Nodes with the same turn have the order of their addresses.
-func (o *order) turnOf(now time.Time, m *member) int {
+// rankOf returns the rank of a new node. Nodes with the same rank have the order of their addresses.
+func (o *lineup) rankOf(now time.Time, m *member) int {
 	switch {
 	case m.location != "" || m.position > 0:
-		return o.nextTurn()
+		return o.nextRank()
 	case o.byAddress:
 		return 0
 	case len(o.crowd) > 0 && now.Sub(o.crowd[0].joined) > crowdTime:
@@ -84,25 +84,25 @@ func (o *order) turnOf(now time.Time, m *member) int {
 	}
 	o.crowd = append(o.crowd, m)
 	if len(o.crowd) < crowdSize {
-		return o.nextTurn()
+		return o.nextRank()
 	}
 	if len(o.crowd) == crowdSize {
 		for _, s := range o.crowd {
-			s.turn = o.crowd[0].turn
+			s.rank = o.crowd[0].rank
 		}
 		o.sort()
 	}
-	return o.crowd[0].turn
+	return o.crowd[0].rank
 }
 
 // insert gives a place to a node, and to the guests that read from the node.
-func (o *order) insert(now time.Time, m *member) {
+func (o *lineup) insert(now time.Time, m *member) {
 	waveBegan := now.Add(-waveTime)
 	closesWave := func(s *member) bool { return s.wave == o.wave && (s.joined.Before(waveBegan) || s.oldest > m.position) }
 	if slices.ContainsFunc(o.list, closesWave) {
 		o.wave++
 	}
-	m.place = place{group: o.groupOf(m), wave: o.wave, turn: o.turnOf(now, m)}
+	m.place = place{group: o.groupOf(m), wave: o.wave, rank: o.rankOf(now, m)}
 	if o.count == 0 || m.link > o.fastest {
 		o.fastest = max(o.fastest, m.link)
 		o.sort()
@@ -127,7 +127,7 @@ func (c *chains) groupOf(m *member) *group {
 	if c.groups[key] == nil {
 		g := &group{number: len(c.groups)}
 		if m.location != "" {
-			g.rack = c.nextTurn()
+			g.rack = c.nextRank()
 		}
 		c.groups[key] = g
 	}
@@ -136,7 +136,7 @@ func (c *chains) groupOf(m *member) *group {
 
 // sort restores the order after a change of places. The chains use half of the link of the head. The other half is for kernels and
 // initrds.
-func (o *order) sort() {
+func (o *lineup) sort() {
 	o.count = 1
 	if o.fastest > 0 && !o.areJoined {
 		o.count = max(o.link/2/o.fastest, 1)
@@ -146,7 +146,7 @@ func (o *order) sort() {
 }
 
 // connect derives the predecessors from the list, and calls the nodes whose predecessor changes.
-func (o *order) connect() {
+func (o *lineup) connect() {
 	for i, m := range o.list {
 		m.up = o.before(i)
 		from := localHead
@@ -168,7 +168,7 @@ func (o *order) connect() {
 }
 
 // before returns the nearest earlier node of the same chain that can serve the node with index i, or nil.
-func (o *order) before(i int) *member {
+func (o *lineup) before(i int) *member {
 	m := o.list[i]
 	if len(m.avoided) >= maxAvoided && o.isCutOff(m) {
 		return nil
@@ -186,7 +186,7 @@ func (o *order) before(i int) *member {
 
 // canServe reports whether a node is a possible predecessor of another node.
 func (m *member) canServe(next *member) bool {
-	if m.oldest > next.position || m.standing > max(next.standing, suspect) || next.avoids(m.addr) {
+	if m.oldest > next.position || m.linkHealth > max(next.linkHealth, suspect) || next.avoids(m.addr) {
 		return false
 	}
 	return m.network == next.network || !m.ownNetwork && !m.isIsolated && !next.ownNetwork && !next.isIsolated
@@ -198,7 +198,7 @@ func (m *member) avoids(addr netip.AddrPort) bool {
 }
 
 // isCutOff reports whether a node cannot reach other nodes, for example because its switch isolates the ports.
-func (o *order) isCutOff(m *member) bool {
+func (o *lineup) isCutOff(m *member) bool {
 	alive := 0
 	for addr, failed := range m.avoided {
 		if up := o.members[addr]; up != nil && up.reported.After(failed) {
@@ -210,6 +210,6 @@ func (o *order) isCutOff(m *member) bool {
 
 // readsFromComplete reports whether the assigned predecessor of a node has the whole artifact, and has ended its reports.
 // The node keeps this predecessor, so the data does not cross the uplink again.
-func (o *order) readsFromComplete(m *member) bool {
+func (o *lineup) readsFromComplete(m *member) bool {
 	return m.from.IsValid() && m.from == m.assigned && m.ahead == o.pieces && o.members[m.from] == nil && !m.avoids(m.from)
 }

@@ -53,7 +53,7 @@ type simulatedNode struct {
 	addr          netip.AddrPort
 	location      string
 	rack          *simulatedRack
-	order         *order // of a head: the real code
+	lineup        *lineup // of a head: the real code
 	rate          float64
 	out           simulatedLink
 	isFaulty      bool
@@ -95,22 +95,22 @@ func newSimulation(c scenario, seed uint64) *simulation {
 		n.heads = topology.Prefer(places, known[i], heads)
 	}
 	random := rand.New(rand.NewPCG(seed, 0))
-	for turn, i := range random.Perm(c.nodes)[:c.slow+c.poor+c.failed] {
+	for rank, i := range random.Perm(c.nodes)[:c.slow+c.poor+c.failed] {
 		n := s.all[i]
 		n.isFaulty = true
 		switch {
-		case turn < c.slow:
+		case rank < c.slow:
 			n.rate, n.out.rate = n.rate/10, n.rate/10
-		case turn < c.slow+c.poor:
+		case rank < c.slow+c.poor:
 			n.out.rate /= 3
 		default:
 			n.dies = 4 * time.Second
 		}
 	}
 	random.Shuffle(c.nodes, func(i, j int) { s.all[i], s.all[j] = s.all[j], s.all[i] })
-	for turn, n := range s.all {
-		n.arrival = c.spread * time.Duration(turn) / time.Duration(max(c.nodes-1, 1))
-		n.report = max(n.arrival, time.Duration(turn/c.heads)*simulatedJoin)
+	for rank, n := range s.all {
+		n.arrival = c.spread * time.Duration(rank) / time.Duration(max(c.nodes-1, 1))
+		n.report = max(n.arrival, time.Duration(rank/c.heads)*simulatedJoin)
 	}
 	s.first = s.all[0].heads[0]
 	s.first.dies = cmp.Or(c.headFails, never)
@@ -134,7 +134,7 @@ func (s *simulation) newHead(i int) *simulatedNode {
 	mbit, length := cmp.Or(s.headMbit, 1000), pieceLength(simulatedSize)
 	h := &simulatedNode{addr: netip.AddrPortFrom(ip(1+i), 1), rack: s.racks[0], bytes: math.Inf(1), dies: never}
 	h.out.rate = simulatedRate * cmp.Or(s.behindMbit, float64(mbit)) / 1000
-	h.order = newOrder(int((simulatedSize+length-1)/length), length, s.card(mbit), func(addr netip.AddrPort) {
+	h.lineup = newLineup(int((simulatedSize+length-1)/length), length, s.card(mbit), func(addr netip.AddrPort) {
 		s.index[addr].report = s.now
 	})
 	s.index[h.addr] = h
@@ -208,9 +208,9 @@ func (s *simulation) position(n *simulatedNode) int {
 	case n == nil:
 		return 0
 	case n.bytes >= simulatedSize:
-		return s.first.order.pieces
+		return s.first.lineup.pieces
 	}
-	return int(n.bytes / float64(s.first.order.pieceLength))
+	return int(n.bytes / float64(s.first.lineup.pieceLength))
 }
 
 // control changes the predecessor of a node after a failure, and sends its reports.
@@ -218,7 +218,7 @@ func (s *simulation) control(n *simulatedNode) {
 	if from := n.from; from != nil && s.now >= from.dies {
 		hasClosed := from.done > 0
 		if hasClosed {
-			from.heads[0].order.remove(from.addr)
+			from.heads[0].lineup.remove(from.addr)
 		}
 		if hasClosed || s.now > max(from.dies, n.connected)+frameTimeout*n.interval {
 			n.retry[from], n.report = s.now+max(predecessorPause, 7*n.interval), min(n.report, s.now)
@@ -227,7 +227,7 @@ func (s *simulation) control(n *simulatedNode) {
 	}
 	distance := max(s.position(n.from)-s.position(n), 0)
 	n.distance = min(n.distance, distance)
-	if distance > n.distance+minDistance(s.first.order.pieces) && s.now-n.lagged > heartbeatInterval {
+	if distance > n.distance+minDistance(s.first.lineup.pieces) && s.now-n.lagged > heartbeatInterval {
 		n.lagged, n.distance, n.report = s.now, distance, min(n.report, s.now)
 	}
 	if s.now >= n.heads[0].dies && s.now >= n.report+reportTimeout*n.interval {
@@ -254,10 +254,10 @@ func (s *simulation) report(n, head *simulatedNode) {
 	}
 	start := time.Unix(0, 0)
 	n.list = n.list[:0]
-	for _, addr := range head.order.update(start.Add(s.now), r) {
+	for _, addr := range head.lineup.update(start.Add(s.now), r) {
 		n.list = append(n.list, cmp.Or(s.index[addr], head))
 	}
-	n.report, n.interval = head.order.members[n.addr].due.Sub(start), head.order.interval()
+	n.report, n.interval = head.lineup.members[n.addr].due.Sub(start), head.lineup.interval()
 	s.connect(n)
 }
 
@@ -280,7 +280,7 @@ func (s *simulation) connect(n *simulatedNode) {
 
 // transfer moves the data of one step to a node, after the data of its predecessors.
 func (s *simulation) transfer(n *simulatedNode) {
-	if n.order != nil || n.step == s.step {
+	if n.lineup != nil || n.step == s.step {
 		return
 	}
 	n.step, n.before = s.step, n.bytes
@@ -293,7 +293,7 @@ func (s *simulation) transfer(n *simulatedNode) {
 	}
 	s.transfer(from)
 	available := from.bytes
-	if from.order == nil {
+	if from.lineup == nil {
 		available -= (from.bytes - from.before) * float64(simulatedDelay) / float64(simulatedStep)
 	}
 	rate := n.rate

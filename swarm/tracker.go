@@ -62,7 +62,7 @@ type torrentPeers struct {
 	perAddress map[netip.Addr]int // number of peers
 	completed  int64              // downloads that were completed
 	expired    time.Time          // of the last call of expire
-	relay      *order             // nil before the first report
+	relay      *lineup            // nil before the first report
 }
 
 type peer struct {
@@ -276,7 +276,7 @@ func (t *Tracker) predecessors(r *http.Request, a announcement, s *torrentPeers)
 	}
 	if s.relay == nil || len(s.relay.members) == 0 {
 		call := func(node netip.AddrPort) { t.cfg.Swarm.call(node, a.hash) }
-		s.relay = newOrder(d.desc.count(), d.desc.PieceLength, t.cfg.Swarm.linkAt(own.Addr()), call)
+		s.relay = newLineup(d.desc.count(), d.desc.PieceLength, t.cfg.Swarm.linkAt(own.Addr()), call)
 	}
 	a.report.position, a.report.ahead = min(a.report.position, s.relay.pieces), min(a.report.ahead, s.relay.pieces)
 	a.report.addr, a.report.id, a.report.ownNetwork = a.addr, a.id, a.ownNetwork

@@ -156,7 +156,7 @@ func (i *Images) removeDeleted(ctx context.Context, enough func() bool) (removed
 		if _, exists := i.mesh.View().Version(v.ID); exists {
 			continue
 		}
-		if err := i.recordHolder(ctx, v.ID, false); err != nil {
+		if err := i.recordCopy(ctx, v.ID, false); err != nil {
 			log.Warn("cannot remove a deleted image version from a nearly full disk yet", "image", v.ID, "err", err)
 			break
 		}

@@ -37,7 +37,7 @@ func (i *Images) Parts(ctx context.Context, sha256 string) ([]byte, error) {
 	return i.store.Parts(ctx, sha256)
 }
 
-// fetchChanges builds an artifact from similar local artifacts, and downloads only the other parts from a holder. It
+// fetchChanges builds an artifact from similar local artifacts, and downloads only the other parts from another head. It
 // reports whether the store has the artifact now.
 func (k *keeper) fetchChanges(ctx context.Context, v *inventory.ImageVersion, d swarm.Descriptor) bool {
 	bases := k.bases(v, d)
@@ -95,7 +95,7 @@ func (k *keeper) bases(v *inventory.ImageVersion, d swarm.Descriptor) (sums []st
 	return sums
 }
 
-// assemble builds an artifact with the help of one holder, and returns the number of received bytes.
+// assemble builds an artifact with the help of one head, and returns the number of received bytes.
 func (k *keeper) assemble(ctx context.Context, v *inventory.ImageVersion, d swarm.Descriptor, bases []string, url string) (int64, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -106,7 +106,7 @@ func (k *keeper) assemble(ctx context.Context, v *inventory.ImageVersion, d swar
 			}
 		}
 	}()
-	h := newHolder(url, k.mesh.Config.Bind, k.authorization())
+	h := newRemoteCopy(url, k.mesh.Config.Bind, k.authorization())
 	defer h.client.CloseIdleConnections()
 	list, err := h.parts(ctx, d.Size)
 	if err != nil {
@@ -131,31 +131,31 @@ func (k *keeper) assemble(ctx context.Context, v *inventory.ImageVersion, d swar
 	return h.received, err
 }
 
-// holder is an artifact on another head.
-type holder struct {
+// remoteCopy is an artifact on another head.
+type remoteCopy struct {
 	url, authorization string
 	client             *http.Client
 	received           int64
 }
 
-func newHolder(url string, bind netip.Addr, authorization string) *holder {
+func newRemoteCopy(url string, bind netip.Addr, authorization string) *remoteCopy {
 	dialer := net.Dialer{Timeout: stallTimeout}
 	if bind.IsValid() && !bind.IsUnspecified() {
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(bind, 0))
 	}
 	transport := &http.Transport{DialContext: dialer.DialContext, DisableCompression: true}
-	return &holder{url: url, authorization: authorization, client: &http.Client{Transport: transport}}
+	return &remoteCopy{url: url, authorization: authorization, client: &http.Client{Transport: transport}}
 }
 
 // parts returns the list of the parts. Heads of older releases answer with status 404.
-func (h *holder) parts(ctx context.Context, size int64) (artifact.Parts, error) {
+func (h *remoteCopy) parts(ctx context.Context, size int64) (artifact.Parts, error) {
 	var list bytes.Buffer
 	_, err := h.get(ctx, &list, "/parts", "", artifact.MaxParts(size), stallTimeout+time.Duration(size/listRate)*time.Second)
 	return list.Bytes(), err
 }
 
 // download writes a range of the artifact to w.
-func (h *holder) download(ctx context.Context, w io.Writer, offset, length int64) error {
+func (h *remoteCopy) download(ctx context.Context, w io.Writer, offset, length int64) error {
 	n, err := h.get(ctx, w, "", fmt.Sprintf("bytes=%d-%d", offset, offset+length-1), length, stallTimeout)
 	if err == nil && n < length {
 		return io.ErrUnexpectedEOF
@@ -164,7 +164,7 @@ func (h *holder) download(ctx context.Context, w io.Writer, offset, length int64
 }
 
 // get copies at most limit bytes of an answer to w. The answer must begin within the time wait.
-func (h *holder) get(ctx context.Context, w io.Writer, suffix, byteRange string, limit int64, wait time.Duration) (total int64, err error) {
+func (h *remoteCopy) get(ctx context.Context, w io.Writer, suffix, byteRange string, limit int64, wait time.Duration) (total int64, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(wait, func() { cancel(errors.New("the head sends no data")) })

@@ -169,8 +169,8 @@ func (i *Images) trackerSettings() (interval time.Duration, neighbours int) {
 	return interval, c.TrackerMaxPeers
 }
 
-// recordHolder records in the inventory whether the local head holds a version.
-func (i *Images) recordHolder(ctx context.Context, version string, held bool) error {
+// recordCopy records in the inventory whether the local head holds a version.
+func (i *Images) recordCopy(ctx context.Context, version string, held bool) error {
 	return i.mesh.Do(ctx, i.mesh.Self(), inventory.RecordHolder{Version: version, Head: i.mesh.Name, Held: held})
 }
 
@@ -190,6 +190,6 @@ func (i *Images) held(version string) (here bool, others int) {
 }
 
 var (
-	errNoHolder   = errors.New("no head holds it any more")
+	errNoCopy     = errors.New("no head holds it any more")
 	errNotOffered = errors.New("no other live head has it")
 )

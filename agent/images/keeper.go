@@ -19,9 +19,9 @@ const (
 	// checkInterval is the time between two checks of the versions without a change of the inventory. After an
 	// error, the time is retryInterval.
 	checkInterval, retryInterval = time.Minute, 5 * time.Second
-	// noHolderTimeout ends a download without progress if no live head has the artifact. A node may still seed
+	// noCopyTimeout ends a download without progress if no live head has the artifact. A node may still seed
 	// the artifact.
-	noHolderTimeout = 10 * time.Second
+	noCopyTimeout = 10 * time.Second
 	// downloadTimeout ends a download without progress if a live head has the artifact. The keeper then
 	// continues with the next version.
 	downloadTimeout = time.Minute
@@ -89,7 +89,7 @@ func (k *keeper) warn(v *inventory.ImageVersion, err error) {
 	}
 	k.warned[v.ID] = true
 	switch {
-	case changed && errors.Is(err, errNoHolder):
+	case changed && errors.Is(err, errNoCopy):
 		k.mesh.Log.Error("image version lost on all heads", "image", v.ID, "err", err)
 	case changed:
 		k.mesh.Log.Warn("image version not held by this head", "image", v.ID, "err", err)
@@ -138,7 +138,7 @@ func (k *keeper) keep(ctx context.Context, v *inventory.ImageVersion) error {
 		return nil
 	}
 	k.mesh.Log.Info("image version held by this head", "image", v.ID)
-	return k.recordHolder(ctx, v.ID, true)
+	return k.recordCopy(ctx, v.ID, true)
 }
 
 func (k *keeper) stopSeeding(infoHash string) {
@@ -201,7 +201,7 @@ func (k *keeper) fetch(ctx context.Context, v *inventory.ImageVersion, d swarm.D
 		}
 		switch idle := time.Since(since); {
 		case p.Done == p.Total:
-		case len(from.HTTP) == 0 && idle > noHolderTimeout:
+		case len(from.HTTP) == 0 && idle > noCopyTimeout:
 			return stop(fmt.Errorf("fetch %s: %w", d.Name, errNotOffered))
 		case idle > downloadTimeout:
 			return stop(fmt.Errorf("fetch %s: no data for %s: %s", d.Name, downloadTimeout, p.LastError))
@@ -260,7 +260,7 @@ func (k *keeper) findLost(ctx context.Context, v *inventory.ImageVersion) error 
 		return nil
 	}
 	k.warn(v, fmt.Errorf("%s: the head downloads the files again", strings.Join(reasons, ", ")))
-	if err := k.recordHolder(ctx, v.ID, false); err != nil {
+	if err := k.recordCopy(ctx, v.ID, false); err != nil {
 		k.mesh.Log.Warn("loss of an image version not recorded yet", "image", v.ID, "err", err)
 		return nil
 	}
@@ -292,7 +292,7 @@ func (k *keeper) explainLoss(v *inventory.ImageVersion, sha256 string, err error
 	if o, ok := k.mesh.View().OSImageByID(v.Image); ok {
 		name = o.Name
 	}
-	err = fmt.Errorf("%w (%w): nodes cannot boot it: run `luna osimage pack %s` on the head that has the tree", errNoHolder, k.fault(sha256), name)
+	err = fmt.Errorf("%w (%w): nodes cannot boot it: run `luna osimage pack %s` on the head that has the tree", errNoCopy, k.fault(sha256), name)
 	if aside := k.store.AsidePath(sha256); exists(aside) {
 		err = fmt.Errorf("%w; the damaged file is kept as %s", err, aside)
 	}

@@ -48,7 +48,7 @@ func (p Parts) all(yield func(int64, part) bool) {
 
 // partLists has the newest results of Store.Parts.
 type partLists struct {
-	turn chan struct{} // is full while a goroutine uses kept
+	lock chan struct{} // is full while a goroutine uses kept
 	kept []partList
 }
 
@@ -61,8 +61,8 @@ type partList struct {
 // requests cost no more than one. The caller must not change the result.
 func (s *Store) Parts(ctx context.Context, sum string) (Parts, error) {
 	select {
-	case s.lists.turn <- struct{}{}:
-		defer func() { <-s.lists.turn }()
+	case s.lists.lock <- struct{}{}:
+		defer func() { <-s.lists.lock }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

@@ -63,7 +63,7 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store: %w", err)
 	}
-	s := &Store{dir: dir, lists: partLists{turn: make(chan struct{}, 1)}, damaged: map[string]bool{}}
+	s := &Store{dir: dir, lists: partLists{lock: make(chan struct{}, 1)}, damaged: map[string]bool{}}
 	s.indexes = indexes{abs + indexSuffix, s}
 	return s, nil
 }

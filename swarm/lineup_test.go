@@ -12,14 +12,14 @@ import (
 	"github.com/clustervision/luna/internal/soak"
 )
 
-// orderTest is an order with nodes that receive pieces at the rate of their link.
-type orderTest struct {
-	*order
+// lineupTest is a lineup with nodes that receive pieces at the rate of their link.
+type lineupTest struct {
+	*lineup
 	now   time.Time
-	nodes []*orderNode
+	nodes []*lineupNode
 }
 
-type orderNode struct {
+type lineupNode struct {
 	addr       netip.AddrPort
 	location   string
 	rate       float64 // pieces per second
@@ -29,19 +29,19 @@ type orderNode struct {
 	list       []netip.AddrPort // the last answer
 }
 
-func newOrderTest() *orderTest {
-	return &orderTest{order: newOrder(320, 64<<10, 10, nil), now: time.Unix(0, 0)}
+func newLineupTest() *lineupTest {
+	return &lineupTest{lineup: newLineup(320, 64<<10, 10, nil), now: time.Unix(0, 0)}
 }
 
-func (o *orderTest) add(location string, rate float64) *orderNode {
-	n := &orderNode{addr: netip.AddrPortFrom(ip(10+len(o.nodes)), 1), location: location, rate: rate}
+func (o *lineupTest) add(location string, rate float64) *lineupNode {
+	n := &lineupNode{addr: netip.AddrPortFrom(ip(10+len(o.nodes)), 1), location: location, rate: rate}
 	o.nodes = append(o.nodes, n)
 	o.report(n)
 	return n
 }
 
 // from returns the first predecessor that is not stopped, and the stopped predecessor before, if any.
-func (o *orderTest) from(n *orderNode) (from, failed netip.AddrPort) {
+func (o *lineupTest) from(n *lineupNode) (from, failed netip.AddrPort) {
 	for _, p := range n.list {
 		if p != localHead && o.node(p).stopped {
 			failed = n.list[0]
@@ -52,11 +52,11 @@ func (o *orderTest) from(n *orderNode) (from, failed netip.AddrPort) {
 	return netip.AddrPort{}, failed
 }
 
-func (o *orderTest) node(addr netip.AddrPort) *orderNode {
-	return o.nodes[slices.IndexFunc(o.nodes, func(n *orderNode) bool { return n.addr == addr })]
+func (o *lineupTest) node(addr netip.AddrPort) *lineupNode {
+	return o.nodes[slices.IndexFunc(o.nodes, func(n *lineupNode) bool { return n.addr == addr })]
 }
 
-func (o *orderTest) positionOf(addr netip.AddrPort) float64 {
+func (o *lineupTest) positionOf(addr netip.AddrPort) float64 {
 	switch {
 	case addr == localHead:
 		return 320
@@ -66,13 +66,13 @@ func (o *orderTest) positionOf(addr netip.AddrPort) float64 {
 	return o.node(addr).position
 }
 
-func (o *orderTest) report(n *orderNode) {
+func (o *lineupTest) report(n *lineupNode) {
 	from, failed := o.from(n)
 	n.list = o.update(o.now, report{addr: n.addr, location: n.location, position: int(n.position), from: from, failed: failed})
 }
 
 // run simulates the transfer for a time. The successors of a node share its link.
-func (o *orderTest) run(d time.Duration) {
+func (o *lineupTest) run(d time.Duration) {
 	const step = 50 * time.Millisecond
 	for end := o.now.Add(d); o.now.Before(end); {
 		o.now = o.now.Add(step)
@@ -101,10 +101,10 @@ func (o *orderTest) run(d time.Duration) {
 }
 
 // chain returns the names of the nodes in the order of the data.
-func (o *orderTest) chain() string {
+func (o *lineupTest) chain() string {
 	var b strings.Builder
 	for at := localHead; ; {
-		next := slices.IndexFunc(o.nodes, func(n *orderNode) bool { from, _ := o.from(n); return from == at && !n.stopped })
+		next := slices.IndexFunc(o.nodes, func(n *lineupNode) bool { from, _ := o.from(n); return from == at && !n.stopped })
 		if next < 0 || b.Len() > 100 {
 			return b.String()
 		}
@@ -113,62 +113,62 @@ func (o *orderTest) chain() string {
 	}
 }
 
-func TestOrder(t *testing.T) {
+func TestLineup(t *testing.T) {
 	const usual = 19 // 320 pieces in 16.8 s
-	fill := func(o *orderTest, n int) {
+	fill := func(o *lineupTest, n int) {
 		for range n {
 			o.add("", usual)
 		}
 	}
 	for _, c := range []struct {
 		name, want string
-		do         func(o *orderTest)
+		do         func(o *lineupTest)
 	}{
-		{"in the order of arrival", "0 1 2 3 ", func(o *orderTest) { fill(o, 4) }},
-		{"a late node reads from the last node", "0 1 2 ", func(o *orderTest) { fill(o, 2); o.run(5 * time.Second); fill(o, 1); o.run(time.Second) }},
-		{"a node fails", "0 2 3 ", func(o *orderTest) {
+		{"in the order of arrival", "0 1 2 3 ", func(o *lineupTest) { fill(o, 4) }},
+		{"a late node reads from the last node", "0 1 2 ", func(o *lineupTest) { fill(o, 2); o.run(5 * time.Second); fill(o, 1); o.run(time.Second) }},
+		{"a node fails", "0 2 3 ", func(o *lineupTest) {
 			fill(o, 4)
 			o.run(5 * time.Second)
 			o.nodes[1].stopped = true
 			o.run(2 * time.Second)
 		}},
-		{"two neighbours fail", "0 3 ", func(o *orderTest) {
+		{"two neighbours fail", "0 3 ", func(o *lineupTest) {
 			fill(o, 4)
 			o.run(5 * time.Second)
 			o.nodes[1].stopped, o.nodes[2].stopped = true, true
 			o.run(2 * time.Second)
 		}},
-		{"a slow node moves to the end", "0 2 3 1 ", func(o *orderTest) {
+		{"a slow node moves to the end", "0 2 3 1 ", func(o *lineupTest) {
 			fill(o, 1)
 			o.add("", usual/5)
 			fill(o, 2)
 			o.run(3 * time.Second)
 		}},
-		{"the first node reaches the speed of the cards, and stays", "0 1 2 ", func(o *orderTest) { fill(o, 3); o.run(15 * time.Second) }},
-		{"without the speed of a card, another first node is tried", "1 2 0 ", func(o *orderTest) {
+		{"the first node reaches the speed of the cards, and stays", "0 1 2 ", func(o *lineupTest) { fill(o, 3); o.run(15 * time.Second) }},
+		{"without the speed of a card, another first node is tried", "1 2 0 ", func(o *lineupTest) {
 			o.link = 0
 			fill(o, 3)
 			o.run(time.Second)
 		}},
-		{"the first node is slow", "1 2 0 ", func(o *orderTest) {
+		{"the first node is slow", "1 2 0 ", func(o *lineupTest) {
 			o.add("", usual/5)
 			fill(o, 2)
 			o.run(5 * time.Second) // node 2 is tested as a sender, too
 		}},
-		{"slow nodes form the end of the chain", "0 2 3 1 ", func(o *orderTest) {
+		{"slow nodes form the end of the chain", "0 2 3 1 ", func(o *lineupTest) {
 			fill(o, 1)
 			o.add("", usual/5)
 			fill(o, 1)
 			o.add("", usual/5)
 			o.run(8 * time.Second)
 		}},
-		{"locations", "a0 a3 a5 b1 b4 c2 ", func(o *orderTest) {
+		{"locations", "a0 a3 a5 b1 b4 c2 ", func(o *lineupTest) {
 			for _, location := range []string{"a", "b", "c", "a", "b", "a"} {
 				o.add(location, usual)
 			}
 			o.run(3 * time.Second)
 		}},
-		{"a late node stays in its location", "a0 a2 b1 ", func(o *orderTest) {
+		{"a late node stays in its location", "a0 a2 b1 ", func(o *lineupTest) {
 			o.add("a", usual)
 			o.add("b", usual)
 			o.run(3 * time.Second)
@@ -177,7 +177,7 @@ func TestOrder(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := newOrderTest()
+			o := newLineupTest()
 			c.do(o)
 			if got := o.chain(); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
@@ -186,10 +186,10 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestOrderAfterNodeFailure stops a node without a message. The successor must continue with the predecessor of the stopped node, and
+// TestLineupAfterNodeFailure stops a node without a message. The successor must continue with the predecessor of the stopped node, and
 // not share the link of the head with the first node of the chain.
-func TestOrderAfterNodeFailure(t *testing.T) {
-	o := newOrderTest()
+func TestLineupAfterNodeFailure(t *testing.T) {
+	o := newLineupTest()
 	a, b, c := o.add("", 19).addr, o.add("", 19).addr, o.add("", 19).addr
 	o.now = o.now.Add(200 * time.Millisecond)
 	for _, r := range []report{{addr: a, position: 100, from: localHead}, {addr: b, position: 90, from: a}, {addr: c, position: 80, from: b}} {
@@ -200,10 +200,10 @@ func TestOrderAfterNodeFailure(t *testing.T) {
 	}
 }
 
-// TestOrderWithLateNodes verifies that a node that arrives during the transfer needs no more time than a single node, also
+// TestLineupWithLateNodes verifies that a node that arrives during the transfer needs no more time than a single node, also
 // when its predecessors have finished and left.
-func TestOrderWithLateNodes(t *testing.T) {
-	o := newOrderTest()
+func TestLineupWithLateNodes(t *testing.T) {
+	o := newLineupTest()
 	o.link = 0
 	var arrivals []time.Time
 	for left := 0; left < 12; {
@@ -225,10 +225,10 @@ func TestOrderWithLateNodes(t *testing.T) {
 	}
 }
 
-// TestOrderAfterHeadFailure verifies that the nodes of a failed head keep their predecessors, and that their first node
+// TestLineupAfterHeadFailure verifies that the nodes of a failed head keep their predecessors, and that their first node
 // continues behind the nodes of the new head.
-func TestOrderAfterHeadFailure(t *testing.T) {
-	o := newOrderTest()
+func TestLineupAfterHeadFailure(t *testing.T) {
+	o := newLineupTest()
 	o.add("", 19)
 	o.add("", 19)
 	o.run(5 * time.Second)
@@ -245,8 +245,8 @@ func TestOrderAfterHeadFailure(t *testing.T) {
 }
 
 // The order of a chain survives the failure of the head. A new node joins the nodes with the same location.
-func TestOrderKeepsChains(t *testing.T) {
-	o := newOrderTest()
+func TestLineupKeepsChains(t *testing.T) {
+	o := newLineupTest()
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
 	o.update(o.now, report{addr: node(2), location: "a", position: 90, from: node(1)})
 	o.update(o.now, report{addr: node(3), location: "b", position: 89, from: node(2)})
@@ -258,12 +258,12 @@ func TestOrderKeepsChains(t *testing.T) {
 	}
 }
 
-// TestOrderWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
-func TestOrderWithFaults(t *testing.T) {
+// TestLineupWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
+func TestLineupWithFaults(t *testing.T) {
 	seeds := soak.Size[uint64](600, 5000)
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
-		o := newOrderTest()
+		o := newLineupTest()
 		o.link = 0
 		for range 40 {
 			rate := 19.0
@@ -292,20 +292,20 @@ func TestOrderWithFaults(t *testing.T) {
 
 // After the failure of a head, a node may report to the next head before its predecessor. The node waits for data, and is not slow.
 func TestWaitingNodeOfFailedHead(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	o.add("", 19)
 	waiting := report{addr: netip.AddrPortFrom(ip(21), 1), from: netip.AddrPortFrom(ip(20), 1), position: 90, ahead: 90, canPause: true}
 	for range 5 {
 		o.run(reportInterval)
-		if got := o.update(o.now, waiting); got[0] != waiting.from || o.members[waiting.addr].standing != healthy {
-			t.Fatalf("the node receives from %v, with standing %d", got, o.members[waiting.addr].standing)
+		if got := o.update(o.now, waiting); got[0] != waiting.from || o.members[waiting.addr].linkHealth != healthy {
+			t.Fatalf("the node receives from %v, with link health %d", got, o.members[waiting.addr].linkHealth)
 		}
 	}
 }
 
 // A node with the rest of a shared link is not slow, also at the moment when the link becomes free.
 func TestSharedLink(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
 	for step := range 10 {
 		o.now = o.now.Add(reportInterval)
@@ -315,15 +315,15 @@ func TestSharedLink(t *testing.T) {
 			o.remove(node(2))
 		}
 		got := o.update(o.now, report{addr: node(3), from: node(1), position: 100 + step})
-		if got[0] != node(1) || o.members[node(3)].standing != healthy {
-			t.Fatalf("step %d: the node receives from %v, with standing %d", step, got, o.members[node(3)].standing)
+		if got[0] != node(1) || o.members[node(3)].linkHealth != healthy {
+			t.Fatalf("step %d: the node receives from %v, with link health %d", step, got, o.members[node(3)].linkHealth)
 		}
 	}
 }
 
 // The first node moves to the end of the chain for a trial, although the other nodes have last reported at the start.
 func TestQuietChainEnd(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	o.link = 0
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
 	var got []netip.AddrPort
@@ -342,7 +342,7 @@ func TestQuietChainEnd(t *testing.T) {
 
 // An isolated node stays with the head, and stops trying new predecessors.
 func TestIsolatedPort(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	for range 10 {
 		o.add("", 19)
 	}
@@ -360,7 +360,7 @@ func TestIsolatedPort(t *testing.T) {
 
 // Networks without a route between them get their own chains.
 func TestSeparateNetworks(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	node := func(n int) netip.AddrPort { return netip.AddrPortFrom(ip(n), 1) }
 	for _, step := range []struct {
 		report
@@ -381,7 +381,7 @@ func TestSeparateNetworks(t *testing.T) {
 
 // A node waits without BitTorrent while an earlier node catches up, but not behind a node that makes no progress.
 func TestMustWait(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	o.add("a", 19)
 	o.add("b", 19)
 	last := o.members[o.add("b", 19).addr]
@@ -399,7 +399,7 @@ func TestMustWait(t *testing.T) {
 
 // Late reports extend the interval, and so the timeouts of all nodes. The interval returns after the overload.
 func TestIntervalFollowsLoad(t *testing.T) {
-	o := newOrderTest()
+	o := newLineupTest()
 	n := o.add("", 19)
 	o.now = o.now.Add(reportInterval + 300*time.Millisecond)
 	if o.report(n); o.interval() != 900*time.Millisecond {

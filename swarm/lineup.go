@@ -10,7 +10,7 @@ import (
 const (
 	// quietIntervals is the number of intervals between the reports of a node that keeps up with its predecessor.
 	quietIntervals = 5
-	// memberTimeout is the number of intervals after a missing report until a node leaves the order.
+	// memberTimeout is the number of intervals after a missing report until a node leaves the lineup.
 	memberTimeout = 4
 	// guestTimeout is the number of intervals in which all nodes of a failed head report to the next head.
 	guestTimeout = 3 * reportTimeout
@@ -22,15 +22,15 @@ const (
 	maxPredecessors = 4
 )
 
-// localHead stands for the local head in an order. A head has a different address in each network.
+// localHead stands for the local head in a lineup. A head has a different address in each network.
 var localHead = netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
 
-// order assigns a predecessor to each node that fetches an artifact from the local head. The nodes form chains: the first
+// lineup assigns a predecessor to each node that fetches an artifact from the local head. The nodes form chains: the first
 // node of a chain reads from the head, and each further node reads from its predecessor. Heads do not coordinate their
-// orders.
+// lineups.
 //
 // This file handles the reports. chain.go sorts the nodes, and slow.go finds slow links.
-type order struct {
+type lineup struct {
 	pieces      int                  // of the artifact
 	pieceLength int64                // in bytes
 	link        int                  // speed of the head in Mbit/s, or 0
@@ -46,14 +46,14 @@ type order struct {
 	supply
 }
 
-func newOrder(pieces int, pieceLength int64, link int, call func(netip.AddrPort)) *order {
-	o := &order{pieces: pieces, pieceLength: pieceLength, link: link, call: call}
+func newLineup(pieces int, pieceLength int64, link int, call func(netip.AddrPort)) *lineup {
+	o := &lineup{pieces: pieces, pieceLength: pieceLength, link: link, call: call}
 	o.members = map[netip.AddrPort]*member{}
 	o.groups = map[[2]string]*group{}
 	return o
 }
 
-// member is a node in an order.
+// member is a node in a lineup.
 type member struct {
 	report // the last one
 	place
@@ -89,7 +89,7 @@ type report struct {
 
 // update records a report and returns the predecessors for the node, the best first. The node uses the first predecessor
 // that works.
-func (o *order) update(now time.Time, r report) []netip.AddrPort {
+func (o *lineup) update(now time.Time, r report) []netip.AddrPort {
 	o.expire(now)
 	m := o.members[r.addr]
 	switch {
@@ -102,7 +102,7 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 	case m.id != r.id: // a different node behind the same router
 		return nil
 	}
-	hasGoodLink := m.standing == healthy && m.lost < maxLost/2 // lost packets are no overload
+	hasGoodLink := m.linkHealth == healthy && m.lost < maxLost/2 // lost packets are no overload
 	if delay := now.Sub(m.due); hasGoodLink && delay > o.late.delay || now.Sub(o.late.at) > memory {
 		o.late.delay, o.late.at = delay, now
 	}
@@ -131,7 +131,7 @@ func (o *order) update(now time.Time, r report) []netip.AddrPort {
 
 // isGuest reports whether a node comes from a failed head, and has arrived before its predecessor. A guest keeps its
 // predecessor, and has no place yet. So the chain of the failed head keeps its order.
-func (o *order) isGuest(now time.Time, m *member) bool {
+func (o *lineup) isGuest(now time.Time, m *member) bool {
 	up := o.members[m.from]
 	if !m.from.IsValid() || m.from == localHead || m.failed.IsValid() || m.ahead == o.pieces || up != nil && up.isPlaced() {
 		return false
@@ -140,13 +140,13 @@ func (o *order) isGuest(now time.Time, m *member) bool {
 }
 
 // avoid gives a node another predecessor after a failed connection.
-func (o *order) avoid(now time.Time, m *member) {
+func (o *lineup) avoid(now time.Time, m *member) {
 	switch {
 	case m.up == nil:
 	case m.up.network != m.network:
 		m.isIsolated = true
 	default:
-		m.up.standing = max(m.up.standing, poorSender)
+		m.up.linkHealth = max(m.up.linkHealth, poorSender)
 	}
 	if m.avoided == nil {
 		m.avoided = map[netip.AddrPort]time.Time{}
@@ -156,9 +156,9 @@ func (o *order) avoid(now time.Time, m *member) {
 }
 
 // pause returns the time until the next report of a node.
-func (o *order) pause(m *member) time.Duration {
+func (o *lineup) pause(m *member) time.Duration {
 	switch {
-	case !m.canPause, m.lost > 0 && m.standing < slow, m.assigned == localHead:
+	case !m.canPause, m.lost > 0 && m.linkHealth < slow, m.assigned == localHead:
 		return reportInterval
 	case m.isLimited, m.from != m.assigned:
 		return o.interval()
@@ -170,12 +170,12 @@ func (o *order) pause(m *member) time.Duration {
 
 // interval returns the unit of pauses and timeouts. Late reports show that the nodes, the network or the head are
 // overloaded. A longer interval reduces the load, and extends the timeouts of the nodes.
-func (o *order) interval() time.Duration {
+func (o *lineup) interval() time.Duration {
 	return min(max(reportInterval, time.Duration(len(o.members))*reportCost, 3*o.late.delay), maxReportInterval)
 }
 
 // mustWait reports whether a node gets no data, because an earlier node of its chain is catching up.
-func (o *order) mustWait(now time.Time, m *member) bool {
+func (o *lineup) mustWait(now time.Time, m *member) bool {
 	if m.advanced.Equal(now) || m.from != m.assigned || m.isLimited {
 		return false
 	}
@@ -188,14 +188,14 @@ func (o *order) mustWait(now time.Time, m *member) bool {
 }
 
 // remove forgets a node before the next report is used.
-func (o *order) remove(addr netip.AddrPort) {
+func (o *lineup) remove(addr netip.AddrPort) {
 	if m := o.members[addr]; m != nil {
 		m.expires, o.expired = time.Time{}, time.Time{}
 	}
 }
 
 // expire forgets nodes without reports, and old failures.
-func (o *order) expire(now time.Time) {
+func (o *lineup) expire(now time.Time) {
 	if now.Sub(o.expired) < reportInterval {
 		return
 	}
