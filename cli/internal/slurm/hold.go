@@ -55,29 +55,40 @@ func (h *hold) begin(ctx context.Context) (err error) {
 	return err
 }
 
-// guard forbids the restart of a node that may run jobs.
-func (h *hold) guard(ctx context.Context, name string) error {
+// guard forbids the restart of a node that may run jobs. It returns the present state of the node.
+func (h *hold) guard(ctx context.Context, name string) (node, error) {
 	nodes, err := h.control.show(ctx, name)
 	n := nodes[name]
 	switch {
 	case err != nil:
-		return err
+		return n, err
 	case h.isForJob(name) && n.is("POWERING_UP"), h.has(n) && n.is("DOWN", "IDLE") && !n.is("COMPLETING"):
-		return nil
+		return n, nil
 	}
-	return fmt.Errorf("the state in Slurm has changed to %s", strings.Join(n.states, "+"))
+	return n, fmt.Errorf("the state in Slurm has changed to %s", strings.Join(n.states, "+"))
 }
 
 // change ends the hold of a node. The zero value changes nothing.
 type change struct {
 	resume bool
-	drain  string // the reason
+	flag   string // DRAIN or FAIL
+	reason string // of the flag
+}
+
+// hasLostReason reports whether the reason of a node is the cause of its rejection. Slurm drains a node that it rejects for a job.
+// Since release 23.02, Slurm also replaces the reason of a held node.
+func (h *hold) hasLostReason(name string, now node) bool {
+	isReplaced := now.is("FAIL") && !strings.Contains(now.reason, lunaPrefix)
+	return now.is("INVALID_REG") && (isReplaced || h.isForJob(name))
 }
 
 // decide returns the change for a node, from its result and its states before and after the rollout.
-func (h *hold) decide(r rollout.Result, before, now node) change {
-	site, _ := now.reasons()
-	_, luna := before.reasons() // an earlier failure lasts until the node has returned
+func (h *hold) decide(name string, r rollout.Result, now node) change {
+	before := h.before[name]
+	site, luna := before.reasons() // an earlier failure lasts until the node has returned
+	if !h.hasLostReason(name, now) {
+		site, _ = now.reasons()
+	}
 	isDrainedMeanwhile := now.is("DRAIN") && now.bootsOnRequest() && !strings.Contains(now.reason, issued)
 	switch {
 	case r.State == rollout.Failed:
@@ -92,10 +103,26 @@ func (h *hold) decide(r rollout.Result, before, now node) change {
 	case r.State == rollout.Redeployed:
 		luna = ""
 	}
+	return changeFor(now, site, luna)
+}
+
+// changeFor returns the change that keeps a node out of service for the reasons of the site and of Luna, if there are any.
+//
+// A drain lasts only without REBOOT_ISSUED, and RESUME removes this flag. After RESUME, the node gets no job until slurmctld has
+// asked its slurmd again, which leaves time for the drain. Slurm refuses RESUME for a rejected node, so its drain ends with the next
+// valid registration. The reason of the site has to last longer, and gets FAIL.
+func changeFor(n node, site, luna string) change {
 	reason := joinReasons(site, luna)
-	// A drain lasts only without REBOOT_ISSUED, and RESUME removes this flag. After RESUME, the node gets no job until slurmctld has
-	// asked its slurmd again, which leaves time for the drain.
-	return change{resume: reason == "" || now.bootsOnRequest(), drain: reason}
+	isRejected := n.is("INVALID_REG")
+	switch {
+	case isRejected && n.bootsOnRequest() && site != "":
+		return change{flag: "FAIL", reason: reason}
+	case isRejected:
+		return change{flag: "DRAIN", reason: cmp.Or(reason, lunaPrefix+rejected)}
+	case reason == "":
+		return change{resume: true}
+	}
+	return change{resume: n.bootsOnRequest(), flag: "DRAIN", reason: reason}
 }
 
 // release returns nodes to service, or drains them, once for each node. A node without a result has not restarted.
@@ -119,7 +146,7 @@ func (h *hold) release(ctx context.Context, log func(names []string, text string
 	changes := map[change][]string{}
 	for _, name := range names {
 		h.ended.Store(name, true)
-		c := h.decide(byName[name], h.before[name], nodes[name])
+		c := h.decide(name, byName[name], nodes[name])
 		changes[c] = append(changes[c], name)
 	}
 	for c, names := range changes {
@@ -132,12 +159,12 @@ func (h *hold) apply(ctx context.Context, c change, names []string) string {
 	var err error
 	text := "unchanged in Slurm"
 	if c.resume {
-		err = h.control.update(ctx, names, "RESUME", cmp.Or(c.drain, lunaPrefix+resumed))
+		err = h.control.update(ctx, names, "RESUME", cmp.Or(c.reason, lunaPrefix+resumed))
 		text = resumed
 	}
-	if c.drain != "" {
-		err = errors.Join(err, h.control.update(ctx, names, "DRAIN", c.drain))
-		text = "drained: " + c.drain
+	if c.flag != "" {
+		err = errors.Join(err, h.control.update(ctx, names, c.flag, c.reason))
+		text = "drained: " + c.reason
 	}
 	if err != nil {
 		return fmt.Sprintf("warning: perhaps not %s: %v", text, err)

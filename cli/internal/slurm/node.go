@@ -11,6 +11,7 @@ type node struct {
 	states []string // the base state and the flags
 	next   string   // nextstate of scontrol reboot
 	reason string
+	slurmd string // start time of the last slurmd that has registered; empty if slurmctld knows none
 }
 
 // author is the user and the time after a reason.
@@ -32,6 +33,9 @@ func parseNodes(text string) map[string]node {
 			n.states = strings.Split(word, "+")
 		case "   NextState":
 			n.next = word
+		case "   BootTime":
+			_, start, _ := strings.Cut(value, "SlurmdStartTime=")
+			n.slurmd = strings.TrimSuffix(start, "None")
 		case "   Reason":
 			n.reason = author.ReplaceAllString(value, "")
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/cli/internal/rollout"
 )
@@ -17,6 +18,8 @@ type Rebooter struct {
 	Known    func(ctx context.Context) (map[string]bool, error)
 	Redeploy func(ctx context.Context, names []string, o rollout.Options) (rollout.Report, error)
 	Log      func(line string)
+
+	restarted sync.Map // node.slurmd before the restart, by the name of the node
 }
 
 // Reboot redeploys the named nodes that wait for a reboot in Slurm. It releases all these nodes, also after the end of ctx.
@@ -32,12 +35,22 @@ func (r *Rebooter) Reboot(ctx context.Context, names []string) {
 	if h.names == nil {
 		return
 	}
+	for _, name := range h.names {
+		r.restarted.Delete(name)
+	}
 	if err := h.begin(lasting); err != nil { // the guard protects the nodes without the flag
 		r.log(h.names, "warning: "+err.Error())
 	}
 	o := r.Options
 	o.Force = true // Slurm also waits for the reboot of a current node
-	o.Guard = h.guard
+	o.Guard = func(ctx context.Context, name string) error {
+		n, err := h.guard(ctx, name)
+		if err == nil {
+			r.restarted.Store(name, n.slurmd)
+		}
+		return err
+	}
+	o.Accepted = func(ctx context.Context, name string) error { return r.accepted(ctx, h, name) }
 	o.Done = func(result rollout.Result) {
 		if result.State == rollout.Redeployed || result.State == rollout.Failed {
 			h.release(lasting, r.log, []string{result.Node}, result)

@@ -12,9 +12,19 @@ import (
 	"github.com/clustervision/luna/cli/internal/rollout"
 )
 
+const shownNode = `NodeName=n1 Arch=x86_64
+   OS=Linux State=IDLE
+   State=%s Weight=1
+   BootTime=None SlurmdStartTime=%s
+   NextState=%s
+   Reason=%s [slurm@2026-01-02T03:04:05]
+
+`
+
 // controller has the node n1, and records the updates.
 type controller struct {
 	state, next, reason string
+	slurmd, logFile     string
 	updates             []string
 }
 
@@ -22,11 +32,15 @@ func (c *controller) control(ctx context.Context, args ...string) (string, error
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
+	case args[1] == "config":
+		return "SlurmctldDebug          = info\nSlurmctldLogFile        = " + c.logFile + "\n", nil
+	case args[2] == "node=ghost":
+		return "", errNoNode
 	case args[0] != "update":
-		return fmt.Sprintf("NodeName=n1 Arch=x86_64\n   OS=Linux State=IDLE\n   State=%s Weight=1\n   NextState=%s\n   Reason=%s [slurm@2026-01-02T03:04:05]\n\n", c.state, c.next, c.reason), nil
+		return fmt.Sprintf(shownNode, c.state, c.slurmd, c.next, c.reason), nil
 	case args[2] == "State=RESUME":
 		args = args[:3]
-	case args[2] == "State=FAIL":
+	case args[2] == "State=FAIL" && strings.Contains(args[3], "is in progress"):
 		c.state = "DOWN+FAIL+REBOOT_ISSUED"
 		c.reason = strings.Trim(strings.TrimPrefix(args[3], "Reason="), `"`)
 		args = args[:3]
@@ -39,6 +53,8 @@ func TestReboot(t *testing.T) {
 	good := rollout.Result{State: rollout.Redeployed, Method: rollout.ByBMC}
 	bad := rollout.Result{State: rollout.Failed, Reason: "x"}
 	const registered = "IDLE+FAIL"
+	const invalid = "DOWN+FAIL+INVALID_REG+REBOOT_ISSUED"
+	replaced := controller{state: invalid, reason: "Low RealMemory"}
 	const forJob = "ALLOCATED+NOT_RESPONDING+POWERING_UP+REBOOT_ISSUED"
 	for name, test := range map[string]struct {
 		before, later      controller // later: during the rollout
@@ -72,6 +88,11 @@ func TestReboot(t *testing.T) {
 		"for a job in 26.05": {before: controller{state: forJob}, result: good},
 		"job fails in 26.05": {before: controller{state: forJob}, result: bad, want: `DRAIN="luna: failed: x"`},
 		"boot has timed out": {before: controller{state: "DOWN+DRAIN+POWERING_UP+REBOOT_ISSUED"}, result: good, want: "FAIL RESUME"},
+		"rejected":           {later: controller{state: invalid}, result: bad, want: `FAIL DRAIN="luna: failed: x"`},
+		"rejected in 23.02":  {later: replaced, forbidden: true, result: bad, want: `FAIL DRAIN="luna: failed: x"`},
+		"drained, rejected":  {before: controller{reason: "DIMM"}, later: replaced, forbidden: true, result: bad, want: `FAIL FAIL="DIMM; luna: failed: x"`},
+		"rejected late":      {later: controller{state: invalid}, result: good, want: `FAIL DRAIN="luna: Slurm has rejected the node"`},
+		"rejected for a job": {before: controller{state: forJob}, later: controller{state: "IDLE+DRAIN+INVALID_REG", reason: "Low CPUs"}, forbidden: true, result: bad, want: `DRAIN="luna: failed: x"`},
 		"job has begun":      {before: controller{state: "ALLOCATED+POWERING_UP"}, later: controller{state: "ALLOCATED"}, forbidden: true},
 	} {
 		t.Run(name, func(t *testing.T) {

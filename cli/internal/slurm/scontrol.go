@@ -20,6 +20,8 @@ const (
 	maxNames      = 1000 // in one argument
 )
 
+var errNoNode = errors.New("no such node")
+
 // Control runs scontrol with the arguments, and returns its output.
 type Control func(ctx context.Context, args ...string) (string, error)
 
@@ -39,7 +41,10 @@ func Scontrol() Control {
 			}
 			message := strings.TrimSpace(string(out) + string(exit.Stderr))
 			err = fmt.Errorf("scontrol: %w: %s", err, message)
-			if strings.Contains(message, "Invalid node") || strings.HasSuffix(message, " not found") {
+			switch {
+			case strings.HasSuffix(message, " not found"):
+				return "", fmt.Errorf("%w: %w", errNoNode, err)
+			case strings.Contains(message, "Invalid node"):
 				return "", err
 			}
 			select {
