@@ -19,6 +19,9 @@ contents:
   # Not of the type config: dpkg would keep the file after a removal, and nodeset -L would fail.
   - {src: "${STAGE}/etc/clustershell/groups.conf.d/luna-client.conf", dst: /etc/clustershell/groups.conf.d/luna-client.conf, expand: true}
 
+scripts:
+  preinstall: packaging/slurm/move-pipe
+
 rpm:
   summary: Boot and image the nodes of a cluster, the command line
   group: System Environment/Base

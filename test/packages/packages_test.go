@@ -125,7 +125,7 @@ func files(t *testing.T, h head) {
 	h.run("luna", "agent", "--check")
 	h.run("getent", "passwd", "luna")
 	// Without the file of the administrator, nobody gets the pipe for reboots.
-	h.run("sh", "-euc", "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot")
+	h.run("sh", "-euc", "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot; test ! -e /run/systemd/luna-slurm-reboot")
 	if list := h.run("/usr/share/luna/inventory", "--list"); !strings.Contains(list, "_meta") {
 		t.Errorf("the inventory for Ansible is %s", list)
 	}

@@ -32,7 +32,7 @@ func TestReboots(t *testing.T) {
 	soak.Only(t, "100 nodes need minutes")
 	ctx := labtest.Context(t, 2*time.Hour)
 	f := newFleet(ctx, t, *size+1)
-	f.run(ctx, "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot")
+	f.run(ctx, "systemctl start luna-slurm-reboot.socket; test ! -e /run/luna-slurm-reboot; test ! -e /run/systemd/luna-slurm-reboot")
 	f.follow(ctx, labtest.CodeBlocks(t, rebootPage, "Set up", 2)...)
 	if *keep {
 		t.Log("a shell on the controller:", f.Command(ctx, "bash"))
