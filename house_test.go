@@ -105,6 +105,7 @@ var mayImport = map[string][]string{
 
 	"internal/install/bootfiles":  {},
 	"internal/install/plan":       {},
+	"internal/install/problem":    {},
 	"internal/install/microcode":  {},
 	"internal/install/uefica":     {},
 	"internal/node/hardware":      {"internal/install/uefica", "internal/install/plan", "inventory"},
@@ -144,7 +145,7 @@ var mayImport = map[string][]string{
 }
 
 // forAll lists the packages that every package may import. They import no package of this module.
-var forAll = []string{"internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts"}
+var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts"}
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{
