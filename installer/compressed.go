@@ -7,6 +7,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/internal/image/squashfs"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // installImage puts the files of the image on the target. A machine that cannot mount a compressed root unpacks the tar instead.
@@ -16,7 +17,8 @@ func (in *installation) installImage(ctx context.Context) error {
 	}
 	if err := in.host.LoadModules(ctx, squashfs.Modules); err != nil {
 		in.log.Warn("cannot use the compressed root: unpacking the image", "err", err)
-		in.begun.problem(script.Shorten("the root is a tmpfs, and not compressed: "+err.Error(), script.MaxProblem))
+		text := script.Shorten("the root is a tmpfs, and not compressed: "+err.Error(), script.MaxProblem)
+		in.begun.problem(problem.New(problem.CompressedRoot, "", text))
 		return in.fetch(ctx)
 	}
 	return in.fetchCompressed(ctx, *in.plan.CompressedRoot)

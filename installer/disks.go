@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 const (
@@ -82,7 +83,8 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 	need := in.plan.Root.UnpackedSize
 	in.layout, err = disks.Local(in.log).Check(ctx, *in.plan.Disks, need+need/8+16*mib)
 	if err == nil && orderOf(in.plan) > 0 && orderOf(in.plan) < in.layout.Order {
-		in.begun.problem("the order has no effect, because the disks have recorded a later order: give the order again if you need it")
+		const text = "the order has no effect, because the disks have recorded a later order: give the order again if you need it"
+		in.begun.problem(problem.New(problem.Disks, "", text))
 	}
 	if err == nil && in.layout.Found {
 		err = in.keepFound(ctx)
@@ -128,8 +130,8 @@ func (in diskSteps) createDisks(ctx context.Context) error {
 	}
 	for _, note := range in.layout.Notes {
 		in.log.Warn("the disks differ from their declaration", "problem", note)
+		in.begun.problem(problem.New(problem.Disks, "", note))
 	}
-	in.begun.problem(in.layout.Notes...)
 	in.target.Preserved = in.layout.Preserved()
 	if in.plan.CompressedRoot != nil { // the overlay will hide the target
 		return nil
@@ -179,7 +181,7 @@ func (in diskSteps) installBootLoader(ctx context.Context) error {
 	problems, err := in.system().Install(ctx)
 	for _, p := range problems {
 		in.log.Warn("the boot loader has a problem", "problem", p)
-		in.begun.problem(script.Shorten(p, 2*script.MaxProblem))
+		in.begun.problem(problem.New(problem.BootLoader, "", script.Shorten(p, 2*script.MaxProblem)))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/system"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // errFound ends the steps if the disks have a finished installation. The machine restarts, because the system has its own kernel.
@@ -62,14 +63,15 @@ func (in diskSteps) updateFound(ctx context.Context) error {
 	}
 	if selinux := system.ReadSELinux(in.target.Path, ""); selinux.Enabled() {
 		if err := selinux.Label(ctx, false, []string{"/etc"}); err != nil {
-			problems = append(problems, err.Error())
+			problems = append(problems, problem.New(problem.SELinux, problem.InLabels, err.Error()))
 		}
 	}
 	if err := loader.Register(ctx); err != nil {
-		problems = append(problems, "the disk boots only if the firmware has its own entry for the disk: "+err.Error())
+		text := "the disk boots only if the firmware has its own entry for the disk: " + err.Error()
+		problems = append(problems, problem.New(problem.BootLoader, "", text))
 	}
 	for _, p := range problems {
-		in.log.Warn("the system has a problem", "problem", p)
+		in.log.Warn("the system has a problem", "problem", p.Text)
 	}
 	in.begun.problem(problems...)
 	return nil

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/root"
+	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // A failed installation continues with the failed step. Earlier steps are repeated only if their input in the plan has
@@ -38,9 +40,9 @@ type history []begunStep
 // begunStep is a step that was started.
 type begunStep struct {
 	done     bool
-	input    any          // see step.input
-	mounts   []root.Mount // mounts on the target before the step
-	problems []string     // errors that did not stop the step
+	input    any               // see step.input
+	mounts   []root.Mount      // mounts on the target before the step
+	problems []problem.Problem // errors that did not stop the step
 }
 
 // begin records a step at its start.
@@ -54,9 +56,14 @@ func (in *Installer) begin(s step) error {
 }
 
 // problem records errors that do not stop the current step. They are sent with all reports.
-func (h history) problem(text ...string) {
+func (h history) problem(found ...problem.Problem) {
 	b := &h[len(h)-1]
-	b.problems = append(b.problems, text...)
+	b.problems = append(b.problems, found...)
+}
+
+// shortened returns a problem with a text and a subject of at most n bytes.
+func shortened(p problem.Problem, n int) problem.Problem {
+	return problem.New(p.Kind, script.Shorten(p.Subject, n), script.Shorten(p.Text, n))
 }
 
 func (s step) inputOf(p plan.Plan) any {

@@ -52,6 +52,9 @@ func TestSetup(t *testing.T) {
 	if !slices.Equal(s.last().Problems, want) {
 		t.Errorf("the problems are %q, want %q", s.last().Problems, want)
 	}
+	if got := fmt.Sprint(s.last().Topics); got != "[{file /usr} {template /etc/hosts}]" {
+		t.Errorf("the topics are %s", got)
+	}
 	if strings.Contains(log.String()+fmt.Sprint(s.reports), secret) {
 		t.Error("the log or a report has the secret")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/system"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // installation has the steps and their results, which are kept after a failed attempt.
@@ -127,7 +128,7 @@ func (in *installation) script(ctx context.Context, stage, text string) error {
 	}
 	r, err := in.host.Run(ctx, host.Script{Name: strings.TrimPrefix(stage, "install."), Text: text, Env: in.environ(), Unpacked: in.unpacked})
 	for _, p := range r.Problems {
-		in.log.Warn("a command failed", "command", p)
+		in.log.Warn("a command failed", "command", p.Text)
 	}
 	in.begun.problem(r.Problems...)
 	if err != nil {
@@ -171,7 +172,8 @@ func (in *installation) setupBMC(ctx context.Context) error {
 	}
 	if err != nil {
 		in.log.Warn("cannot configure the BMC", "err", err)
-		in.begun.problem("cannot configure the BMC: " + script.Shorten(strings.ReplaceAll(err.Error(), "\n", "; "), script.MaxProblem))
+		why := script.Shorten(strings.ReplaceAll(err.Error(), "\n", "; "), script.MaxProblem)
+		in.begun.problem(problem.New(problem.BMC, "", "cannot configure the BMC: "+why))
 	}
 	return nil
 }
@@ -184,8 +186,8 @@ func (in *installation) configure(ctx context.Context) error {
 	in.host.SetHostname(in.plan.Hostname)
 	problems, err := system.Configure(in.target.Path, in.plan, in.host.Interface(), in.log)
 	for _, p := range problems {
-		in.log.Warn("a setting has no effect", "problem", p)
-		in.begun.problem(script.Shorten(p, script.MaxProblem))
+		in.log.Warn("a setting has no effect", "problem", p.Text)
+		in.begun.problem(shortened(p, script.MaxProblem))
 	}
 	return err
 }
@@ -194,8 +196,8 @@ func (in *installation) configure(ctx context.Context) error {
 // repaired with `luna node sync`.
 func (in *installation) applySetup(context.Context) error {
 	for _, p := range system.ApplySetup(in.target.Path, in.plan.Setup, in.log) {
-		in.log.Warn("a file or an account is missing", "problem", p)
-		in.begun.problem(script.Shorten(p, script.MaxProblem))
+		in.log.Warn("a file or an account is missing", "problem", p.Text)
+		in.begun.problem(shortened(p, script.MaxProblem))
 	}
 	return nil
 }
@@ -204,7 +206,7 @@ func (in *installation) applySetup(context.Context) error {
 func (in *installation) finish(ctx context.Context) error {
 	problems, err := in.host.Finish(ctx, in.plan)
 	for _, p := range problems {
-		in.log.Warn("the system has a problem", "problem", p)
+		in.log.Warn("the system has a problem", "problem", p.Text)
 	}
 	in.begun.problem(problems...)
 	return err
@@ -224,15 +226,21 @@ func (in *installation) stage(name string) {
 	in.report(plan.Report{Stage: name})
 }
 
+// problems returns the problems of all steps. A head refuses a large report, and would shorten a longer list again.
+func (in *installation) problems() (all []problem.Problem) {
+	if in.microcode.missing {
+		all = append(all, problem.New(problem.Microcode, "", problemNoMicrocode))
+	}
+	for _, b := range in.begun {
+		all = append(all, b.problems...)
+	}
+	return problem.Limit(all, problem.Max-1)
+}
+
 // report sends a report with the problems of all steps.
 func (in *installation) report(r plan.Report) {
 	r.Version = in.plan.ImageVersion
-	if in.microcode.missing {
-		r.Problems = append(r.Problems, problemNoMicrocode)
-	}
-	for _, b := range in.begun {
-		r.Problems = append(r.Problems, b.problems...)
-	}
+	r.Problems, r.Topics = problem.Split(in.problems())
 	hasResult := r.Stage == plan.StageSuccess || r.Stage == plan.StageFound
 	if d := in.plan.Disks; d != nil && hasResult {
 		r.Disks = &plan.DisksReport{Order: d.Order, Root: in.plan.RootType == plan.RootDisk}

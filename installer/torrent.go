@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/swarm"
 )
 
@@ -79,7 +80,8 @@ func (in *installation) checkTorrent(ctx context.Context) {
 func (in *installation) withoutTorrent(err error) {
 	in.torrent = false
 	in.log.Warn("cannot use the torrent_if: using the boot interface", "interface", in.plan.TorrentIF, "err", err)
-	in.begun.problem(fmt.Sprintf("the image came over the boot interface instead of the torrent_if %s: %v", in.plan.TorrentIF, err))
+	text := fmt.Sprintf("the image came over the boot interface instead of the torrent_if %s: %v", in.plan.TorrentIF, err)
+	in.begun.problem(problem.New(problem.Torrent, "", text))
 }
 
 // reach waits until one of the heads accepts a connection. Each head gets at least one attempt.

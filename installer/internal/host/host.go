@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // Host is the environment of the installer: everything that an installation does outside of the tree.
@@ -51,7 +52,7 @@ type Host interface {
 	// Prepare adapts the unpacked system and the machine to each other: the name of the boot interface, and the fstab.
 	Prepare(context.Context) error
 	// Finish completes the system after the postscript: the fstab and the labels of SELinux. A problem does not prevent the start.
-	Finish(context.Context, plan.Plan) (problems []string, _ error)
+	Finish(context.Context, plan.Plan) (problems []problem.Problem, _ error)
 	// CheckStart returns an error if the machine cannot start the first existing program in the target.
 	CheckStart(ctx context.Context, programs ...string) error
 	// Sync writes the target to its disks.

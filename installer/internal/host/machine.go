@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/system"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // WorkDir is the directory for the files of the installer in an initrd. It is not below the target, because the partscript
@@ -89,7 +90,7 @@ func hasModule(name string) bool {
 	return slices.Contains(strings.Fields(string(filesystems)+string(devices)), name)
 }
 
-func (m *machine) Finish(ctx context.Context, p plan.Plan) (problems []string, err error) {
+func (m *machine) Finish(ctx context.Context, p plan.Plan) (problems []problem.Problem, err error) {
 	if err = m.target.WriteFstab(); err == nil && p.RootType == plan.RootTmpfs {
 		err = m.target.WriteMemoryFstab()
 	}
@@ -100,13 +101,14 @@ func (m *machine) Finish(ctx context.Context, p plan.Plan) (problems []string, e
 }
 
 // label labels the system for SELinux. A failure stops the installation only if the system would be unusable.
-func (m *machine) label(ctx context.Context) (problems []string, _ error) {
+func (m *machine) label(ctx context.Context) (problems []problem.Problem, _ error) {
 	selinux, active := system.ReadSELinux(m.target.Path, m.KernelOptions), system.KernelHasSELinux()
 	if !selinux.Enabled() {
 		return nil, nil
 	}
 	if selinux.Enforcing && !active {
-		problems = append(problems, "the image enforces SELinux, but the kernel runs without SELinux: add the kernel option security=selinux to the osimage")
+		const text = "the image enforces SELinux, but the kernel runs without SELinux: add the kernel option security=selinux to the osimage"
+		problems = append(problems, problem.New(problem.SELinux, problem.InKernel, text))
 	}
 	paths, onDisk, err := m.target.OwnFileSystems()
 	if err != nil || !active && !onDisk { // a boot from the disk can have other kernel options
@@ -114,7 +116,7 @@ func (m *machine) label(ctx context.Context) (problems []string, _ error) {
 	}
 	m.Log.Info("labelling the system for SELinux")
 	if err = selinux.Label(ctx, active, paths); err != nil && (!active || !selinux.Enforcing) {
-		return append(problems, err.Error()), nil
+		return append(problems, problem.New(problem.SELinux, problem.InLabels, err.Error())), nil
 	}
 	return problems, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // simulated installs to any directory of a running system. The network, the kernel and all files outside of the directory stay
@@ -30,23 +31,23 @@ func (s *simulated) Run(ctx context.Context, run Script) (script.Result, error) 
 	return script.Runner{Dir: s.workDir, Env: run.Env, Console: s.Console}.Run(ctx, run.Name, run.Text)
 }
 
-func (s *simulated) Target() *root.Target                              { return s.target }
-func (*simulated) HasTools() bool                                      { return true }
-func (*simulated) Kernel() string                                      { return "" }
-func (*simulated) Begin() error                                        { return nil }
-func (*simulated) Connect(context.Context) error                       { return nil }
-func (*simulated) ConnectAlso(context.Context, plan.Interface) error   { return nil }
-func (*simulated) Interface() network.Interface                        { return network.Interface{} }
-func (*simulated) SetHostname(string)                                  {}
-func (*simulated) Shell(context.Context, string, []string) error       { return errors.ErrUnsupported }
-func (*simulated) SetupBMC(context.Context, plan.BMC) (bool, error)    { return false, nil }
-func (*simulated) MountTmpfs(string) error                             { return nil }
-func (*simulated) LoadModules(context.Context, []string) error         { return errors.ErrUnsupported }
-func (*simulated) CheckRoot() error                                    { return nil }
-func (*simulated) ReleaseRoot()                                        {}
-func (*simulated) Prepare(context.Context) error                       { return nil }
-func (*simulated) Finish(context.Context, plan.Plan) ([]string, error) { return nil, nil }
-func (*simulated) CheckStart(context.Context, ...string) error         { return nil }
-func (*simulated) Sync() error                                         { return nil }
-func (*simulated) Leave()                                              {}
-func (*simulated) Restart() error                                      { return errors.ErrUnsupported }
+func (s *simulated) Target() *root.Target                                       { return s.target }
+func (*simulated) HasTools() bool                                               { return true }
+func (*simulated) Kernel() string                                               { return "" }
+func (*simulated) Begin() error                                                 { return nil }
+func (*simulated) Connect(context.Context) error                                { return nil }
+func (*simulated) ConnectAlso(context.Context, plan.Interface) error            { return nil }
+func (*simulated) Interface() network.Interface                                 { return network.Interface{} }
+func (*simulated) SetHostname(string)                                           {}
+func (*simulated) Shell(context.Context, string, []string) error                { return errors.ErrUnsupported }
+func (*simulated) SetupBMC(context.Context, plan.BMC) (bool, error)             { return false, nil }
+func (*simulated) MountTmpfs(string) error                                      { return nil }
+func (*simulated) LoadModules(context.Context, []string) error                  { return errors.ErrUnsupported }
+func (*simulated) CheckRoot() error                                             { return nil }
+func (*simulated) ReleaseRoot()                                                 {}
+func (*simulated) Prepare(context.Context) error                                { return nil }
+func (*simulated) Finish(context.Context, plan.Plan) ([]problem.Problem, error) { return nil, nil }
+func (*simulated) CheckStart(context.Context, ...string) error                  { return nil }
+func (*simulated) Sync() error                                                  { return nil }
+func (*simulated) Leave()                                                       {}
+func (*simulated) Restart() error                                               { return errors.ErrUnsupported }

@@ -2,12 +2,13 @@ package script
 
 import (
 	_ "embed"
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // failuresBash makes bash record the failed commands of a script in the file SCRIPT.failed. For a script that runs in
@@ -90,13 +91,13 @@ func readFailures(script string) []failure {
 }
 
 // problems describes the failed commands of a script for the reports.
-func problems(script string, failed []failure) []string {
-	var all []string
+func problems(script string, failed []failure) []problem.Problem {
+	var all []problem.Problem
 	for i, f := range failed {
 		if i == maxFailures {
-			return append(all, fmt.Sprintf("%s: %d more commands failed, see the console of the node", script, len(failed)-i))
+			return append(all, problem.OfMoreCommands(script, len(failed)-i))
 		}
-		all = append(all, script+": "+f.String())
+		all = append(all, problem.OfCommand(script, program.FindString(f.command), script+": "+f.String()))
 	}
 	return all
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/tree"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 const (
@@ -39,8 +40,8 @@ const scriptPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin
 
 // Result is the result of a script, also after an error.
 type Result struct {
-	Tail     []string // the last lines of the output
-	Problems []string // the failed commands
+	Tail     []string          // the last lines of the output
+	Problems []problem.Problem // the failed commands
 }
 
 // Run runs a script. name is the name for messages.

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 func TestScripts(t *testing.T) {
@@ -219,7 +220,7 @@ func TestFailedCommandsAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := problems("postscript", failed)
+	all, _ := problem.Split(problems("postscript", failed))
 	if len(all) != maxFailures+1 || len(all[0]) > MaxProblem+50 || all[maxFailures] != "postscript: 40 more commands failed, see the console of the node" {
 		t.Errorf("%d problems are reported, the first with %d bytes, the last is %q", len(all), len(all[0]), all[len(all)-1])
 	}
@@ -255,7 +256,8 @@ umount /sysroot/proc`, "/sysroot", tree)
 		"postscript: /bin/bash: line 1: /usr/sbin/grub2-install: exit 127",
 		"postscript: line 3: chroot: exit 127",
 	}
-	if diff := cmp.Diff(want, problems("postscript", failed)); err != nil || diff != "" {
+	texts, _ := problem.Split(problems("postscript", failed))
+	if diff := cmp.Diff(want, texts); err != nil || diff != "" {
 		t.Errorf("%v; problems (-want +got):\n%s", err, diff)
 	}
 	// Without /proc and /dev in the tree.

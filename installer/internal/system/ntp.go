@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // timeClient is a program that sets the clock by NTP.
@@ -27,7 +28,7 @@ const timesyncdFile = "etc/systemd/timesyncd.conf.d/90-luna.conf"
 
 // setTimeServers gives the time servers of the plan to each NTP client in the tree, and enables the first client if the
 // image has enabled none. A node has a static address, so it cannot get the servers by DHCP.
-func setTimeServers(t tree.Tree, p plan.Plan) (problems []string, err error) {
+func setTimeServers(t tree.Tree, p plan.Plan) (problems []problem.Problem, err error) {
 	var units []string
 	enabled := false
 	for _, c := range timeClients {
@@ -48,7 +49,8 @@ func setTimeServers(t tree.Tree, p plan.Plan) (problems []string, err error) {
 	case len(p.TimeServers) == 0 || enabled:
 		return nil, nil
 	case units == nil:
-		return []string{"the ntp_servers of the network have no effect: install chrony or systemd-timesyncd in osimage '" + p.OSImage + "', and do not mask its unit"}, nil
+		text := "the ntp_servers of the network have no effect: install chrony or systemd-timesyncd in osimage '" + p.OSImage + "', and do not mask its unit"
+		return []problem.Problem{problem.New(problem.TimeServers, "", text)}, nil
 	}
 	return nil, t.Enable(units[0])
 }

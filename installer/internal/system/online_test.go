@@ -26,7 +26,7 @@ func withSystemd(t *testing.T, paths ...string) (files map[string]string, proble
 		if err != nil {
 			t.Fatal(err)
 		}
-		problems = strings.Join(found, "\n")
+		problems = textOf(t, found)
 	}
 	return snapshot(t, dir), problems
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // file is a file to write into the tree.
@@ -45,7 +46,7 @@ var managers = []manager{
 
 // setnet writes the hostname and the network configuration of the node into the tree. The problems name the settings that
 // are left out.
-func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []string, err error) {
+func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []problem.Problem, err error) {
 	if err := t.Write("etc/hostname", p.Hostname+"\n", 0o644); err != nil {
 		return nil, err
 	}
@@ -53,9 +54,10 @@ func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger
 	hasPartition := false
 	for _, i := range p.Interfaces {
 		hasPartition = hasPartition || i.Type == plan.TypeInfiniBand && i.Parent != ""
-		_, faults := netconf.ParseOptions(i.Options)
-		for _, why := range faults {
-			problems = append(problems, fmt.Sprintf("interface %s: %s. The option is left out", i.Name, why))
+		_, dropped := netconf.SplitOptions(i.Options)
+		for _, option := range dropped {
+			text := fmt.Sprintf("interface %s: %s. The option is left out", i.Name, option.Fault)
+			problems = append(problems, problem.OfInterface(i.Name, option.Key, text))
 		}
 	}
 	used, disabled := netconf.Managers(t.Root.FS())
@@ -82,7 +84,7 @@ func setnet(t tree.Tree, p plan.Plan, booted network.Interface, log *slog.Logger
 		return nil, err
 	}
 	if fault := netconf.MaskFault(t.Root.FS()); fault != "" {
-		problems = append(problems, fault)
+		problems = append(problems, problem.New(problem.MaskedNetwork, "", fault))
 	}
 	return problems, writeWaitUnit(t, p, booted)
 }

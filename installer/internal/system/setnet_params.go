@@ -16,11 +16,12 @@ import (
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // withUsableParams returns the plan without the entries of params that the manager cannot use, and a problem for each of
 // them. netplan and ifupdown configure no interface at all if their file has one bad line.
-func (m manager) withUsableParams(t tree.Tree, p plan.Plan, booted network.Interface) (_ plan.Plan, problems []string) {
+func (m manager) withUsableParams(t tree.Tree, p plan.Plan, booted network.Interface) (_ plan.Plan, problems []problem.Problem) {
 	entries, taken := make([][]netconf.Entry, len(p.Interfaces)), 0
 	for n, i := range p.Interfaces {
 		entries[n] = netconf.ParseParams(m.name, i.Params)
@@ -54,7 +55,8 @@ func (m manager) withUsableParams(t tree.Tree, p plan.Plan, booted network.Inter
 				}
 			}
 			if e.Fault != "" {
-				problems = append(problems, fmt.Sprintf("interface %s: %s. The line is left out", i.Name, e.Describe()))
+				text := fmt.Sprintf("interface %s: %s. The line is left out", i.Name, e.Describe())
+				problems = append(problems, problem.OfInterface(i.Name, e.Start(), text))
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // managerTrees has the files of a tree for each network manager.
@@ -41,7 +42,19 @@ func configured(t *testing.T, dir string, p plan.Plan) (text, problems string) {
 	for _, content := range snapshot(t, filepath.Join(dir, "etc")) {
 		text += content
 	}
-	return text, strings.Join(list, "\n")
+	return text, textOf(t, list)
+}
+
+// textOf returns the texts of problems. An older installer sends only these texts, which must lead to the same topics.
+func textOf(t *testing.T, list []problem.Problem) string {
+	t.Helper()
+	for _, p := range list {
+		if old := problem.FromText(p.Text); old != p {
+			t.Errorf("%+v has the topic %+v without its own", p, old.Topic)
+		}
+	}
+	texts, _ := problem.Split(list)
+	return strings.Join(texts, "\n")
 }
 
 func planted(t *testing.T, paths ...string) string {
@@ -160,7 +173,7 @@ func TestTimeServers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer tr.Close()
-		set := func(servers []netip.Addr) (string, []string) {
+		set := func(servers []netip.Addr) (string, []problem.Problem) {
 			p := goodPlan()
 			p.TimeServers = servers
 			problems, err := setTimeServers(tr, p)

@@ -6,14 +6,17 @@ import (
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/nodefiles"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // ApplySetup writes files and accounts into the tree in dir. Without a setup, it only takes back those of an earlier attempt.
-func ApplySetup(dir string, setup *plan.Setup, log *slog.Logger) (problems []string) {
-	const stopped = "files and accounts are incomplete: "
+func ApplySetup(dir string, setup *plan.Setup, log *slog.Logger) (problems []problem.Problem) {
+	stopped := func(err error) problem.Problem {
+		return problem.New(problem.Setup, "", "files and accounts are incomplete: "+err.Error())
+	}
 	t, err := tree.Open(dir)
 	if err != nil {
-		return []string{stopped + err.Error()}
+		return []problem.Problem{stopped(err)}
 	}
 	defer t.Close()
 	if setup == nil {
@@ -26,12 +29,14 @@ func ApplySetup(dir string, setup *plan.Setup, log *slog.Logger) (problems []str
 	for _, note := range result.Notes {
 		log.Info("a part of the setup is left out", "reason", note)
 	}
+	problems = problem.Join(result.Problems, result.Topics)
 	for _, path := range setup.Unrendered {
-		result.Problems = append(result.Problems, "file "+path+": the head cannot render the file: `luna cluster status` has the reason")
+		text := "file " + path + ": the head cannot render the file: `luna cluster status` has the reason"
+		problems = append(problems, problem.New(problem.Template, path, text))
 	}
 	if err != nil {
-		return append(result.Problems, stopped+err.Error())
+		return append(problems, stopped(err))
 	}
 	log.Info("applied the files and accounts", "changes", len(result.Changes))
-	return result.Problems
+	return problems
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // Configure writes the network configuration and the identity of the node into the tree in dir. booted is the boot interface.
 // The problems name the settings that have no effect.
-func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []string, err error) {
+func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []problem.Problem, err error) {
 	t, err := tree.Open(dir)
 	if err != nil {
 		return nil, err
@@ -22,7 +23,7 @@ func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logg
 		return nil, err
 	}
 	if err := addLocalhost(t); err != nil {
-		problems = append(problems, "the node may not resolve localhost: "+err.Error())
+		problems = append(problems, problem.New(problem.Localhost, "", "the node may not resolve localhost: "+err.Error()))
 	}
 	more, err := setTimeServers(t, p)
 	if err != nil {
@@ -36,7 +37,7 @@ func Configure(dir string, p plan.Plan, booted network.Interface, log *slog.Logg
 
 // Move gives an installed system the host name and the network of the plan. After an adoption, the system also gets the SSH host keys
 // that the heads expect. The machine-id and the storage names stay, because data refers to them.
-func Move(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []string, err error) {
+func Move(dir string, p plan.Plan, booted network.Interface, log *slog.Logger) (problems []problem.Problem, err error) {
 	t, err := tree.Open(dir)
 	if err != nil {
 		return nil, err

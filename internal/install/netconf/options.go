@@ -47,24 +47,36 @@ const DefaultMode = "active-backup"
 // ParseOptions returns the options that work, and a message for each of the others. The values need no quotes in any
 // file. A named value replaces its number, and the last value of a key counts.
 func ParseOptions(text string) (usable Options, faults []string) {
+	usable, dropped := SplitOptions(text)
+	for _, d := range dropped {
+		faults = append(faults, d.Fault)
+	}
+	return usable, faults
+}
+
+// DroppedOption is an option that does not work.
+type DroppedOption struct{ Key, Fault string }
+
+// SplitOptions is like ParseOptions, but also returns the key for each message.
+func SplitOptions(text string) (usable Options, dropped []DroppedOption) {
 	for word := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(word, "=")
 		if n, err := strconv.Atoi(value); err == nil && n >= 0 && n < len(plan.LinkValues[key]) {
 			value = plan.LinkValues[key][n]
 		}
 		if why := checkValue(key, value); why != "" {
-			faults = append(faults, fmt.Sprintf("the option '%s' is invalid: %s", word, why))
+			dropped = append(dropped, DroppedOption{key, fmt.Sprintf("the option '%s' is invalid: %s", word, why)})
 			continue
 		}
 		usable = append(usable.without(key), Option{key, value})
 	}
 	for _, key := range []string{"primary", "lacp_rate", "ad_select", "arp_interval", "arp_ip_target", "updelay", "downdelay"} {
 		if value, need := usable.Get(key), usable.need(key); value != "" && need != "" {
-			faults = append(faults, fmt.Sprintf("the option '%s=%s' needs %s", key, value, need))
+			dropped = append(dropped, DroppedOption{key, fmt.Sprintf("the option '%s=%s' needs %s", key, value, need)})
 			usable = usable.without(key)
 		}
 	}
-	return usable, faults
+	return usable, dropped
 }
 
 var (

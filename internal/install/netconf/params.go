@@ -15,8 +15,13 @@ type Entry struct {
 
 // Describe returns the first line of the entry with its fault.
 func (e Entry) Describe() string {
+	return fmt.Sprintf("line %d of the params, '%s', %s", e.Line, e.Start(), e.Fault)
+}
+
+// Start returns the start of the first line of the entry.
+func (e Entry) Start() string {
 	first, _, _ := strings.Cut(strings.TrimSpace(e.Text), "\n")
-	return fmt.Sprintf("line %d of the params, '%.60s', %s", e.Line, first, e.Fault)
+	return fmt.Sprintf("%.60s", first)
 }
 
 // syntax describes the lines in the files of a manager.

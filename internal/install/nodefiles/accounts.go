@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // noPassword matches no password. Without PAM, sshd would refuse every login of a user whose field begins with "!".
@@ -93,7 +94,7 @@ func (r merger) refuse(a plan.Account, present *table, err error) {
 	if kept != rootUser && r.record.Homes[kept] != "" {
 		err = fmt.Errorf("%w. Until then, user %s keeps the earlier password, keys and expiry", err, kept)
 	}
-	r.problem("account %s: %v", a.Name, err)
+	r.problem(problem.Account, a.Name, "account %s: %v", a.Name, err)
 }
 
 // merge adds the accounts to the tables, without the members. present is /etc/passwd before the run.

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // Options are the options of [Apply].
@@ -30,6 +31,8 @@ type Result struct {
 	Changes []Change
 	// Problems name the parts of the Setup that the node does not have, and the reload commands that have failed.
 	Problems []string
+	// Topics has the kind and the subject for each entry of Problems.
+	Topics []problem.Topic
 	// Notes name the parts of the Setup that Luna leaves out on purpose, or that have no effect.
 	Notes []string
 }
@@ -138,8 +141,9 @@ func (r *run) finish() {
 func (r *run) changed(c Change) { r.Changes = append(r.Changes, c) }
 
 // problem records a problem, unless the problem is only the result of a failed System.
-func (r *run) problem(format string, args ...any) {
+func (r *run) problem(kind problem.Kind, subject, format string, args ...any) {
 	if r.lost == nil {
 		r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
+		r.Topics = append(r.Topics, problem.Topic{Kind: kind, Subject: subject})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // maxDiff is the size of the largest file whose difference is shown, in bytes.
@@ -33,7 +34,7 @@ func (r *run) writeFiles() {
 // fail reports a file that the node does not get.
 func (r *run) fail(f plan.File, err error) {
 	r.held[f.Reload] = cmp.Or(r.held[f.Reload], f.Path)
-	r.problem("file %s: %v", f.Path, err)
+	r.problem(problem.File, f.Path, "file %s: %v", f.Path, err)
 }
 
 // writeFile queues a file for its resolved path.

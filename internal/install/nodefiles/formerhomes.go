@@ -6,6 +6,8 @@ import (
 	"maps"
 	"path"
 	"strings"
+
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // leave removes the keys of Luna from the homes that no user needs. The files of the users stay.
@@ -30,7 +32,7 @@ func (r homes) leave() {
 		}
 		_, away := errors.AsType[elsewhere](err)
 		if err != nil && (!away || r.isReadOnly(home)) && !r.record.Keys[file].allIn(wanted[home]) {
-			r.problem("keys of %s: the earlier keys stay, because %v. Correct this, or install the node again", name, err)
+			r.problem(problem.Keys, name, "keys of %s: the earlier keys stay, because %v. Correct this, or install the node again", name, err)
 			if next[name] != home {
 				next[name+":"+home] = home
 			}
@@ -47,7 +49,7 @@ func (r homes) leave() {
 		if r.record.hasFile(p) {
 			next[name+":"+home] = home // the saved file may have keys of Luna
 		} else if err := r.dropKeys(name, p); err != nil {
-			r.problem("keys of %s: %v", name, err)
+			r.problem(problem.Keys, name, "keys of %s: %v", name, err)
 			next[name+":"+home] = home
 		}
 	}
@@ -72,7 +74,7 @@ func (r homes) leaveFile(p string) {
 		return // a mount hides the file
 	}
 	if err := r.dropKeys(p, p); err != nil {
-		r.problem("keys of %s: %v", p, err)
+		r.problem(problem.Keys, p, "keys of %s: %v", p, err)
 	}
 }
 
@@ -95,7 +97,7 @@ func (r homes) release(dirs map[string]bool) {
 			continue
 		}
 		if err := r.own(dir, parentInfo); err != nil {
-			r.problem("former home %s: %v", dir, err)
+			r.problem(problem.Home, dir, "former home %s: %v", dir, err)
 		}
 	}
 	r.prune(func(dir string) bool {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // user is a user of the setup, with the values of the node.
@@ -141,7 +142,7 @@ func (r homes) make() {
 			done[dir] = true
 		}
 		if u.hasFailed() {
-			r.problem("home of %s: %v", u.name, u.err)
+			r.problem(problem.Home, u.name, "home of %s: %v", u.name, u.err)
 		} else if u.err != nil && (u.isNew || u.hadHome) && len(u.keys) > 0 {
 			r.Notes = append(r.Notes, fmt.Sprintf("user %s: the keys must be in the shared home, because %v", u.name, u.err))
 		}
@@ -156,7 +157,7 @@ func (r homes) makeDir(u user, dir string) {
 	change := Change{Action: Add, Type: "home", Name: u.home}
 	report := func(err error) {
 		if err != nil {
-			r.problem("home of %s: %v", u.name, err)
+			r.problem(problem.Home, u.name, "home of %s: %v", u.name, err)
 		} else if dir == u.dirs[0] {
 			r.changed(change)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/text/authkeys"
 )
 
@@ -33,7 +34,7 @@ func (r homes) mergeKeys() {
 		p, change, err := r.wantedKeys(u)
 		report := func(err error) {
 			if err != nil {
-				r.problem("keys of %s: %v", u.name, err)
+				r.problem(problem.Keys, u.name, "keys of %s: %v", u.name, err)
 				return
 			}
 			r.record.Keys[u.keyFile] = enclosedSums(string(p.Content))

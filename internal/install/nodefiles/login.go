@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/text/authkeys"
 )
 
@@ -160,7 +161,7 @@ func (l *login) keepUser() {
 	home := passwd.get(rootUser, fHome)
 	if l.file != "" && path.Clean(home) != path.Clean(l.home) {
 		passwd.set(rootUser, fHome, l.home)
-		r.problem("root keeps the home %s instead of %s, because the key of this sync is there: correct the account root. %s", l.home, home, override)
+		r.problem(problem.Home, rootUser, "root keeps the home %s instead of %s, because the key of this sync is there: correct the account root. %s", l.home, home, override)
 		for i := range r.users {
 			if r.users[i].name == rootUser {
 				r.users[i].home = l.home
@@ -171,7 +172,7 @@ func (l *login) keepUser() {
 	oldShell := parseTable("", passwd.text, nil, nil).get(rootUser, fShell)
 	if shell != oldShell && !isShell(r.disk, shell) {
 		passwd.set(rootUser, fShell, cmp.Or(oldShell, defaultShell))
-		r.problem("root keeps its shell, because %s is missing or permits no login: correct the account root. %s", shell, override)
+		r.problem(problem.Account, rootUser, "root keeps its shell, because %s is missing or permits no login: correct the account root. %s", shell, override)
 	}
 	shadow := r.tables[tShadow]
 	isLocked := func(t *table) bool { return strings.HasPrefix(t.get(rootUser, fPassword), "!") }
@@ -200,7 +201,7 @@ func isShell(d *disk, shell string) bool {
 // report names the key that the run has kept.
 func (l *login) report() {
 	if l.kept {
-		l.run.problem("root keeps the key %s and its options until the next boot, because this sync has logged in with it: "+
+		l.run.problem(problem.Keys, rootUser, "root keeps the key %s and its options until the next boot, because this sync has logged in with it: "+
 			"add it with `luna account set root ssh_keys+=@FILE`, or sync with another key. %s", l.lines[0].Name(), override)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // heldAtStart returns the reload commands of the templates that have failed.
@@ -47,7 +49,7 @@ func (r *run) reload() {
 	}
 	for _, command := range commands {
 		if file := r.held[command]; file != "" {
-			r.problem("reload `%s` has not run, because file %s has failed: correct the file, and sync again", command, file)
+			r.problem(problem.Reload, command, "reload `%s` has not run, because file %s has failed: correct the file, and sync again", command, file)
 			continue
 		}
 		var output string
@@ -62,9 +64,9 @@ func (r *run) reload() {
 		if err == nil {
 			r.changed(Change{Action: Run, Type: "reload", Name: command})
 		} else if output == "" || slices.ContainsFunc(due[command], func(f *fileRecord) bool { return f.Secret }) {
-			r.problem("reload `%s`: %v", command, err) // a program may print the line that it cannot read
+			r.problem(problem.Reload, command, "reload `%s`: %v", command, err) // a program may print the line that it cannot read
 		} else {
-			r.problem("reload `%s`: %v: %s", command, err, output)
+			r.problem(problem.Reload, command, "reload `%s`: %v: %s", command, err, output)
 		}
 		for _, f := range due[command] {
 			f.Pending = err != nil && !f.Gone // nobody could correct the command of a deleted file

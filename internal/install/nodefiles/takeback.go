@@ -6,6 +6,8 @@ import (
 	"maps"
 	"path"
 	"slices"
+
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // keptPaths returns the paths of the files that the node has after the run.
@@ -53,7 +55,7 @@ func (r *run) takeBack(selected func(string, *fileRecord) bool) {
 	for _, p := range slices.Backward(paths) {
 		if err := r.restore(p, files[p]); err != nil {
 			r.held[files[p].Reload] = files[p].Path
-			r.problem("remove file %s: %v", files[p].Path, err)
+			r.problem(problem.File, files[p].Path, "remove file %s: %v", files[p].Path, err)
 		} else {
 			files[p].Gone = true
 		}

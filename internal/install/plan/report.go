@@ -1,5 +1,7 @@
 package plan
 
+import "github.com/clustervision/luna/internal/install/problem"
+
 // Report is a progress report of the installer. A node sends it to any live head at the start of each stage,
 // and every few seconds during the download.
 type Report ReportOf[BMCLogin]
@@ -14,6 +16,8 @@ type ReportOf[BMCLogin any] struct {
 	// Problems lists the faults that did not stop the installation, for example failed commands of scripts or a BMC
 	// that could not be configured.
 	Problems []string `json:"problems,omitempty"`
+	// Topics has the kind and the subject for each entry of Problems. Installers up to release 2.0.0 send none.
+	Topics []problem.Topic `json:"topics,omitempty"`
 	// BMC is the login that the installation has written into the BMC. Later reports repeat the login, because a
 	// report can be lost. Nil: the BMC was not configured.
 	BMC *BMCLogin `json:"bmc,omitempty"`
