@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
@@ -28,9 +29,8 @@ const (
 
 	maxReportBody = 64 << 10 // bytes of a report
 	maxReportText = 4 << 10  // bytes of the message that are kept, from its end
-	maxReportWord = 64       // bytes of Version and Run
-	maxProblems   = 50       // entries of Problems that are kept
-	maxProblem    = 500      // bytes of each entry that are kept
+	maxReportWord = 64       // bytes of Version, of Run and of the kind of a problem
+	maxProblem    = 500      // bytes that are kept of the text and of the subject of a problem
 )
 
 // stageRE matches the names of stages that Luna 1.2 accepted, with a limited length.
@@ -285,12 +285,13 @@ func (r *Report) limit(node string) error {
 	}
 	r.Percent = min(max(r.Percent, 0), 100)
 	r.Message = r.Message[max(0, len(r.Message)-maxReportText):]
-	if more := len(r.Problems) - maxProblems; more > 0 {
-		r.Problems = append(r.Problems[:maxProblems], fmt.Sprintf("and %d more", more))
+	cut := func(text string, n int) string { return strings.ToValidUTF8(first(text, n), "") }
+	problems := problem.Limit(problem.Join(r.Problems, r.Topics), problem.Max)
+	for i, p := range problems {
+		kind := problem.Kind(cut(string(p.Kind), maxReportWord))
+		problems[i] = problem.New(kind, cut(p.Subject, maxProblem), cut(p.Text, maxProblem))
 	}
-	for i, p := range r.Problems {
-		r.Problems[i] = strings.ToValidUTF8(first(p, maxProblem), "")
-	}
+	r.Problems, r.Topics = problem.Split(problems)
 	return nil
 }
 

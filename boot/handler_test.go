@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -335,8 +336,11 @@ func TestProblemsAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := r.Problems
-	if len(got) != maxProblems+1 || got[0] != strings.Repeat("ü", maxProblem/2) || got[maxProblems] != "and 10 more" {
+	if len(got) != problem.Max+1 || got[0] != strings.Repeat("ü", maxProblem/2) || got[problem.Max] != "and 10 more" {
 		t.Errorf("%d problems, the first of %d bytes, the last %q", len(got), len(got[0]), got[len(got)-1])
+	}
+	if len(r.Topics) != len(got) || len(r.Topics[0].Subject) > maxProblem || r.Topics[problem.Max].Kind != problem.More {
+		t.Errorf("the topics are %.100v", r.Topics)
 	}
 }
 

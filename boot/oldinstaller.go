@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
@@ -36,22 +37,25 @@ func (in installation) features() []string {
 	return strings.Fields(unmarkedFeatures)
 }
 
-// unsupported returns a message about the settings of a node that the installer in the version ignores, or "". optional
-// selects the features without which the node can boot.
-func (in installation) unsupported(optional bool) string {
+// unsupported returns a problem about the settings of a node that the installer in the version ignores. Without such settings, its
+// text is empty. optional selects the features without which the node can boot.
+func (in installation) unsupported(optional bool) problem.Problem {
 	has := in.features()
 	var missing []string
+	var lack problem.Topic
 	for _, f := range planFeatures {
 		if f.used != nil && f.optional == optional && !slices.Contains(has, f.name) && f.used(in.plan()) {
 			missing = append(missing, f.what)
+			lack = cmp.Or(lack, f.lack)
 		}
 	}
 	if missing == nil {
-		return ""
+		return problem.Problem{}
 	}
 	// The command comes first, because installers print only 200 bytes of a refusal.
-	return fmt.Sprintf("the installer in osimage '%[1]s' is too old: run 'luna osimage pack %[1]s' and restart the node. The installer cannot %[2]s",
+	text := fmt.Sprintf("the installer in osimage '%[1]s' is too old: run 'luna osimage pack %[1]s' and restart the node. The installer cannot %[2]s",
 		in.image.Name, strings.Join(missing, ", or "))
+	return problem.Problem{Topic: cmp.Or(lack, problem.Topic{Kind: problem.OldInstaller}), Text: text}
 }
 
 // oldInstallerError marks the refusal of check.
@@ -61,7 +65,7 @@ func (e oldInstallerError) Unwrap() error { return e.error }
 
 // check returns an error if the node must not be installed with the installer in the version.
 func (in installation) check() error {
-	if why := in.unsupported(false); why != "" {
+	if why := in.unsupported(false).Text; why != "" {
 		return oldInstallerError{inventory.Errorf(inventory.KindRefused, "osimage", in.image.Name, "%s", why)}
 	}
 	return nil
@@ -73,7 +77,7 @@ func OldInstaller(inv *inventory.Inventory, n *inventory.Node) string {
 	if err != nil || inv.BootsLocally(n) {
 		return ""
 	}
-	return in.unsupported(false)
+	return in.unsupported(false).Text
 }
 
 // OldInstallerOf is OldInstaller for the settings of a group with a version, without the state of single nodes.
@@ -89,7 +93,7 @@ func OldInstallerOf(inv *inventory.Inventory, g *inventory.Group, v *inventory.I
 		typical.Interfaces = n.Interfaces
 		break
 	}
-	return installation{Site{Inventory: inv}, typical, image, v}.unsupported(false)
+	return installation{Site{Inventory: inv}, typical, image, v}.unsupported(false).Text
 }
 
 // withIgnored adds a problem to the report of a success, if the installer has ignored optional parts of the plan, root=compressed
@@ -98,17 +102,23 @@ func (s Site) withIgnored(n *inventory.Node, r Report) Report {
 	if r.Stage != StageSuccess {
 		return r
 	}
-	if in, err := s.installation(n, r.Version); err == nil {
-		if why := in.unsupported(true); why != "" {
-			r.Problems = append(r.Problems, why)
-		}
-		if g, ok := s.Inventory.GroupByID(n.Group); ok {
-			r.Problems = append(r.Problems, bootpath.NotCompressed(s.Inventory, g, n, in.version)...)
-		}
-		if err := bootpath.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
-			r.Problems = append(r.Problems, err.Error())
+	in, err := s.installation(n, r.Version)
+	if err != nil {
+		return r
+	}
+	all := problem.Join(r.Problems, r.Topics)
+	if p := in.unsupported(true); p.Text != "" {
+		all = append(all, p)
+	}
+	if g, ok := s.Inventory.GroupByID(n.Group); ok {
+		for _, text := range bootpath.NotCompressed(s.Inventory, g, n, in.version) {
+			all = append(all, problem.New(problem.CompressedRoot, "", text))
 		}
 	}
+	if err := bootpath.CheckFIPS(in.image.Name, in.image.OSImageSettings); err != nil { // stored by an earlier release
+		all = append(all, problem.New(problem.FIPS, "", err.Error()))
+	}
+	r.Problems, r.Topics = problem.Split(all)
 	return r
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -21,6 +22,8 @@ type planFeature struct {
 	// optional marks a feature that a node does not need to be reachable. The node boots without the feature, and its status
 	// has a problem.
 	optional bool
+	// lack is the topic of this problem if the boot is unhealthy without the feature.
+	lack problem.Topic
 }
 
 const (
@@ -82,11 +85,13 @@ var planFeatures = []planFeature{
 			setup.files.mode setup.files.secret setup.files.reload setup.accounts.name setup.accounts.uid setup.accounts.gid setup.accounts.group
 			setup.accounts.members setup.accounts.fullname setup.accounts.home setup.accounts.shell setup.accounts.password setup.accounts.ssh_keys`,
 		what: "write files and accounts", used: func(p Plan) bool { return p.Setup != nil },
+		lack: problem.Topic{Kind: problem.Setup, Subject: installerSetup},
 	},
 	{
 		name: plan.FeatureCompressedRoot, optional: true,
 		fields: "compressed_root.sha256 compressed_root.size compressed_root.unpacked_size compressed_root.descriptor",
 		what:   "mount a compressed root", used: func(p Plan) bool { return p.CompressedRoot != nil },
+		lack: problem.Topic{Kind: problem.CompressedRoot},
 	},
 	{
 		name: "keep-ipmi", fields: "bmc.keep_ipmi", optional: true,
@@ -116,6 +121,7 @@ var planFeatures = []planFeature{
 	},
 	{
 		name: plan.FeatureDates, fields: "setup.accounts.dates", optional: true, what: "let accounts and passwords expire",
+		lack: problem.Topic{Kind: problem.Setup, Subject: plan.FeatureDates},
 		used: func(p Plan) bool {
 			return p.Setup != nil && slices.ContainsFunc(p.Setup.Accounts, plan.Account.HasDates)
 		},

@@ -2,10 +2,12 @@ package boot
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -27,7 +29,11 @@ func TestExpiryWithOldInstaller(t *testing.T) {
 			t.Fatal(text, err)
 		}
 		n, _ := s.inv.Node("node001")
-		problems := strings.Join(Site{Inventory: s.inv}.withIgnored(n, Report{Stage: StageSuccess}).Problems, "\n")
+		r := Site{Inventory: s.inv}.withIgnored(n, Report{Stage: StageSuccess})
+		if stored := problem.Join(r.Problems, nil); !slices.Equal(stored, problem.Join(r.Problems, r.Topics)) || len(r.Topics) != len(stored) {
+			t.Errorf("the topics are %v, and %v in a status of release 2.0.0", r.Topics, stored)
+		}
+		problems := strings.Join(r.Problems, "\n")
 		if a := p.Setup.Accounts; (a[0].Password == "*") != isOld || a[1].Password != "$6$b" || strings.Contains(problems, "expire") != isOld {
 			t.Errorf("old: %t, accounts: %+v, problems: %s", isOld, a, problems)
 		}

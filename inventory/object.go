@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // ID identifies an object permanently. 0 means no object. IDs come from a counter in the replicated state and are
@@ -326,6 +328,8 @@ type Status struct {
 	CompleteInitrd string `json:"complete_initrd,omitempty"`
 	// Problems are faults of the present boot that did not stop the boot, with one sentence each.
 	Problems []string `json:"problems,omitempty"`
+	// Topics has the kind and the subject for each entry of Problems. It is empty in a status of an earlier format.
+	Topics []problem.Topic `json:"topics,omitempty" since:"10"`
 
 	// Run identifies the installer run that sent the report. Number is the sequence number of the report in the
 	// run.
@@ -404,6 +408,7 @@ func (s Status) Replacing(earlier Status) Status {
 	s.CompleteInitrd = cmp.Or(s.CompleteInitrd, earlier.CompleteInitrd)
 	if s.Run == "" && !strings.HasPrefix(s.Stage, "boot.") {
 		s.Problems = earlier.Problems
+		s.Topics = earlier.Topics
 	}
 	return s
 }

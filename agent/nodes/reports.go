@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -95,6 +96,7 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 		Node: n.ID, Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
 		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots, CompleteInitrd: report.CompleteInitrd,
 	}
+	s.Topics = storableTopics(r.mesh.View(), report)
 	if d := report.Disks; d != nil {
 		s.Disks = inventory.DiskStatus{Order: d.Order, MAC: n.MAC, Bootable: d.Root}
 	}
@@ -115,6 +117,14 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 	}
 	r.mesh.Log.Info("node report", "node", n.Name, "stage", s.Stage, "failed", s.Failed, "message", s.Message, "problems", len(s.Problems))
 	r.add(n.Name, s, report.Percent)
+}
+
+// storableTopics returns the topics of a report, if the format of the cluster has them.
+func storableTopics(inv *inventory.Inventory, report boot.Report) []problem.Topic {
+	if inv.Format() < inventory.FormatProblemTopics {
+		return nil
+	}
+	return report.Topics
 }
 
 // add adds a new stage. The stages after a download keep its percentage, because people see the percentage

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -55,6 +56,21 @@ func TestMergeReports(t *testing.T) {
 	}
 	if last := all[len(all)-1]; len(all) != maxStages || last.Stage != fmt.Sprint("job.", 3*maxStages-1) {
 		t.Errorf("%d stages, the last is %s", len(all), last.Stage)
+	}
+}
+
+// TestTopicsOfProblems: the heads can propose a report during an upgrade. The topics stay as long as their problems.
+func TestTopicsOfProblems(t *testing.T) {
+	report := boot.Report{Problems: []string{"a text"}, Topics: []problem.Topic{{Kind: problem.File, Subject: "/a"}}}
+	for format, want := range map[int][]problem.Topic{9: nil, 10: report.Topics} {
+		tx := inventory.Empty().Begin()
+		tx.Put(&inventory.Sequence{Format: format})
+		s := inventory.Status{Stage: boot.StageSuccess, Run: "r", Problems: report.Problems, Topics: storableTopics(tx.Commit(1), report)}
+		c := inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n", Status: s}}}
+		_, err := inventory.Envelope{Version: format, Command: c}.Encode()
+		if later := (inventory.Status{Stage: "job.ready"}).Replacing(s); err != nil || !slices.Equal(later.Topics, want) {
+			t.Errorf("format %d has the topics %v: %v", format, later.Topics, err)
+		}
 	}
 }
 
