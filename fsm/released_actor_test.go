@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -268,6 +269,7 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 	case "success":
 		if a.format >= inventory.FormatSentSettings {
 			s.FinishedBoots = a.site.View().FinishedBoots(n.ID) + 1
+			s.Problems, s.Topics = problem.Split([]problem.Problem{problem.New(problem.File, "/etc/motd", "cannot write /etc/motd")})
 		}
 	case "installed":
 		s.Disks = disks
