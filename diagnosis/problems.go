@@ -1,39 +1,34 @@
 package diagnosis
 
 import (
-	"regexp"
 	"slices"
-	"strings"
 
-	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 // This file explains the errors of the installer that did not stop a boot.
 
 const showGroupLog = "luna log group/{group} --diff"
 
-var (
-	aboutFile   = regexp.MustCompile(`^(?:remove )?file (/.*?): `)
-	aboutScript = regexp.MustCompile(`^(\w+script): `)
-)
-
 // problems returns the errors with files and accounts, or all other errors. A failed stage has its own finding.
-func (n *node) problems(ofSetup bool) (*match, []string) {
-	all := slices.DeleteFunc(slices.Clone(n.status.Problems), func(p string) bool { return nodestate.IsSetupProblem(p) != ofSetup })
+func (n *node) problems(ofSetup bool) (*match, []problem.Problem) {
+	all := problem.Join(n.status.Problems, n.status.Topics)
+	all = slices.DeleteFunc(all, func(p problem.Problem) bool { return p.Kind.IsOfSetup() != ofSetup })
 	if n.status.Failed || len(all) == 0 {
 		return nil, nil
 	}
-	return n.withGroup(because(all[:min(len(all), shownLines)]...)).with("problem", all[0]), all
+	texts, _ := problem.Split(all[:min(len(all), shownLines)])
+	return n.withGroup(because(texts...)).with("problem", texts[0]), all
 }
 
 func lacksSetup(n *node) *match {
 	m, all := n.problems(true)
 	for _, p := range all {
-		if file := aboutFile.FindStringSubmatch(p); file != nil {
-			m.paths = append(m.paths, file[1])
+		if p.Kind == problem.File || p.Kind == problem.Template {
+			m.paths = append(m.paths, p.Subject)
 			m.fields += " files vars"
 		}
-		if !strings.Contains(p, "cannot render") { // the node needs owners and directories
+		if p.Kind != problem.Template { // the node needs owners and directories
 			m.fields += " accounts osimage version withdrawn"
 		}
 	}
@@ -43,8 +38,8 @@ func lacksSetup(n *node) *match {
 func hasProblems(n *node) *match {
 	m, all := n.problems(false)
 	for _, p := range all {
-		if script := aboutScript.FindStringSubmatch(p); script != nil {
-			m.fields += " osimage version withdrawn " + script[1]
+		if script, _ := p.Command(); script != "" {
+			m.fields += " osimage version withdrawn " + script
 		}
 	}
 	if m != nil && m.fields == "" {

@@ -24,6 +24,11 @@ func warning(name, detail string) api.TestCheck {
 	return api.TestCheck{Name: name, Result: api.TestWarning, Detail: detail}
 }
 
+// notChecked is the result of a check that cannot fail on this machine.
+func notChecked(name, reason string) api.TestCheck {
+	return warning(name, "not checked, because "+reason)
+}
+
 func failed(name, detail string) api.TestCheck {
 	return api.TestCheck{Name: name, Result: api.TestFailed, Detail: detail}
 }

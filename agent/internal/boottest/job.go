@@ -70,8 +70,7 @@ func (t Test) newJob(s subject, v inventory.ImageVersion, h hardware) (*job, err
 		j.checks = append(j.checks, check)
 	}
 	if j.Root == plan.RootCompressed && !bootpath.IsCompressed(&c.group, &v) {
-		j.Root = plan.RootTmpfs
-		j.checks = append(j.checks, warning("compressed root", "the version has no compressed root, so nodes unpack it to a tmpfs: see the warnings of a new pack"))
+		j.Root = plan.RootTmpfs // the check of the installation fails, with the remedy
 	}
 	inv := c.commit()
 	own, _ := inv.Cluster()

@@ -15,8 +15,8 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/qemu"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -176,32 +176,43 @@ func (r *run) install(ctx context.Context) bool {
 		return step, s.FinishedBoots > 0
 	})
 	if installed {
-		r.attempts = len(r.status().Boots)
-		r.add(installationChecks(r.status().Problems, r.lines)...)
+		s := r.status()
+		r.attempts = len(s.Boots)
+		r.add(installationChecks(problem.Join(s.Problems, s.Topics), r.lines)...)
 	}
 	return installed
 }
 
-var ofScript = regexp.MustCompile(`^\w+script: (?:line \d+: )?([^:]*)`)
-
-// installationChecks judges the problems that did not stop the installer. Only the console has the messages of a failed command.
-func installationChecks(problems, console []string) (checks []api.TestCheck) {
+// installationChecks judges the problems that did not stop the installer.
+func installationChecks(problems []problem.Problem, console []string) (checks []api.TestCheck) {
 	for _, p := range problems {
-		c := warning("installation", p)
-		command := ofScript.FindStringSubmatch(p)
-		if command != nil {
-			messages := matching(console, regexp.MustCompile(`(^|[ /])`+regexp.QuoteMeta(command[1])+`: `))
-			c.Output = lastLines(slices.DeleteFunc(messages, func(line string) bool { return strings.Contains(line, p) }))
+		output := messagesOf(p, console)
+		var c api.TestCheck
+		switch {
+		case !p.Kind.IsUnhealthy():
+			c = warning("installation", p.Text)
+		case matching(output, lacksSite) != nil:
+			c = notChecked("installation", "the command needs a server or a device of the site: "+p.Text)
+		default:
+			c = failed("installation", p.Text)
 		}
-		if nodestate.IsSetupProblem(p) || command != nil && matching(c.Output, lacksSite) == nil {
-			c.Result = api.TestFailed
-		}
+		c.Output = output
 		checks = append(checks, c)
 	}
 	if checks == nil {
 		return []api.TestCheck{ok("installation", "DHCP, boot loader, image, scripts, files and accounts")}
 	}
 	return checks
+}
+
+// messagesOf returns the messages of a failed command, which only the console has.
+func messagesOf(p problem.Problem, console []string) []string {
+	_, program := p.Command()
+	if program == "" {
+		return nil
+	}
+	messages := matching(console, regexp.MustCompile(`(^|[ /])`+regexp.QuoteMeta(program)+`: `))
+	return lastLines(slices.DeleteFunc(messages, func(line string) bool { return strings.Contains(line, p.Text) }))
 }
 
 // logIn waits until root can log in. The result is nil after a failure.

@@ -2,9 +2,11 @@ package boottest
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/problem"
 )
 
 func TestUnits(t *testing.T) {
@@ -50,9 +52,24 @@ func TestMissingOptions(t *testing.T) {
 
 func TestFailedCommandsOfScripts(t *testing.T) {
 	got := installationChecks(
-		[]string{"postscript: line 1: cp: exit 1", "postscript: line 2: curl: exit 6"},
+		[]problem.Problem{problem.OfCommand("postscript", "cp", "cp has failed"), problem.OfCommand("postscript", "curl", "curl has failed")},
 		[]string{"cp: cannot stat '/missing'", "curl: (6) Could not resolve host: server"})
 	if got[0].Result != api.TestFailed || fmt.Sprint(got[0].Output) != "[cp: cannot stat '/missing']" || got[1].Result != api.TestWarning {
 		t.Errorf("the checks are %+v", got)
+	}
+	if !strings.HasPrefix(got[1].Detail, "not checked") {
+		t.Errorf("a command without its server gives %+v", got[1])
+	}
+}
+
+// TestInstallationHasTheRuleOfCanaries: only a command has the excuse of a missing server.
+func TestInstallationHasTheRuleOfCanaries(t *testing.T) {
+	for kind, want := range map[problem.Kind]string{
+		problem.Interface: api.TestFailed, problem.CompressedRoot: api.TestFailed, problem.More: api.TestFailed, problem.Disks: api.TestWarning,
+	} {
+		got := installationChecks([]problem.Problem{problem.New(kind, "eth0: curl", "a text")}, []string{"curl: connection refused"})
+		if got[0].Result != want {
+			t.Errorf("%s gives %+v", kind, got)
+		}
 	}
 }

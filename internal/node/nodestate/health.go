@@ -1,10 +1,12 @@
 package nodestate
 
 import (
-	"regexp"
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
@@ -14,7 +16,7 @@ import (
 type Health struct {
 	SSH      bool     `json:"ssh,omitempty" doc:"the SSH server must answer; otherwise an answer to pings is enough"`
 	Login    bool     `json:"login,omitempty" doc:"root must be able to log in"`
-	Problems []string `json:"problems,omitempty" doc:"old problems with files and accounts, which the node may still have"`
+	Problems []string `json:"problems,omitempty" doc:"old problems, which the node may still have: lines of incomplete, and keys for their topics"`
 }
 
 // Lack returns why an installed node is not healthy, or "". isFinal reports that a longer wait cannot help. A problem is final only
@@ -26,40 +28,94 @@ func (h Health) Lack(s NodeState, answersSSH bool) (reason string, isFinal bool)
 	case !answersSSH && h.SSH:
 		reason = "installed, but the SSH server does not answer"
 	}
-	if problem := h.NewProblem(SetupProblems(s)); problem != "" {
-		return "installed, but with a new problem: " + problem, reason == ""
+	if text := h.NewProblem(SetupProblems(s)); text != "" {
+		return "installed, but with a new problem: " + text, reason == ""
 	}
 	return reason, false
 }
 
-// NewProblem returns the first of the problems that is not old, or "".
+// NewProblem returns the text of the first of the problems that is not old, or "". Both lists come from SetupProblems, of this
+// release or of release 2.0.0.
 func (h Health) NewProblem(problems []string) string {
-	for _, p := range problems {
-		if !slices.Contains(h.Problems, p) {
-			return p
+	for i, entry := range problems {
+		isTextOfKey := i > 0 && isKey(problems[i-1]) && !isKey(entry)
+		if isTextOfKey {
+			continue
+		}
+		text := entry
+		if isKey(entry) && i+1 < len(problems) && !isKey(problems[i+1]) {
+			text = problems[i+1]
+		}
+		if !h.isOld(keyOfEntry(entry), text) {
+			return OneLine(text)
 		}
 	}
 	return ""
 }
 
-// SetupProblems returns the problems of the present boot with files and accounts.
-func SetupProblems(s NodeState) []string {
-	return strings.FieldsFunc(s.Incomplete, func(r rune) bool { return r == '\n' })
+func (h Health) isOld(key, text string) bool {
+	if slices.ContainsFunc(h.Problems, func(entry string) bool { return keyOfEntry(entry) == key }) {
+		return true
+	}
+	// Release 2.0.0 has stored shortened texts, which may have lost their topic. It has stored no commands.
+	isCommand := strings.HasPrefix(key, keyOf(problem.Topic{Kind: problem.Command}))
+	return !isCommand && slices.Contains(h.Problems, text)
 }
 
-// setupProblem matches the texts of all released installers, and the text of a head about an installer that is too old. The end of
-// a shortened list also counts, because it can hide such a problem.
-var setupProblem = regexp.MustCompile(`^((remove )?file /|account |(keys|home) of |files and accounts |and \d+ more$)|write files and accounts`)
-
-// incomplete returns the field Incomplete for the problems of a boot.
-func incomplete(problems []string) string {
-	var lines []string
-	for _, p := range problems {
-		if setupProblem.MatchString(p) {
-			lines = append(lines, OneLine(p))
-		}
+// SetupProblems returns the problems that make the present boot unhealthy, for Health. The list is not for people.
+//
+// Each problem has two entries. The first is a key, which depends only on the topic, so it remains in the intersection with a list
+// in other words. The second is the line of Incomplete, which the luna of release 2.0.0 looks for.
+func SetupProblems(s NodeState) (entries []string) {
+	var topics []problem.Topic
+	for _, line := range lines(s.Topics) {
+		kind, subject, _ := strings.Cut(line, " ")
+		topics = append(topics, problem.Topic{Kind: problem.Kind(kind), Subject: subject})
 	}
-	return strings.Join(lines, "\n")
+	failures := map[string]int{}
+	for _, p := range problem.Join(lines(s.Incomplete), topics) {
+		key := keyOf(p.Topic)
+		failures[key]++
+		// A script can run one program in many lines, such as chroot. The old failure of one line does not excuse another line.
+		if count := failures[key]; p.Kind == problem.Command && count > 1 {
+			key += fmt.Sprintf(" (%d times)", count)
+		}
+		entries = append(entries, key, p.Text)
+	}
+	return entries
+}
+
+// keyMark is in each key. OneLine removes it from texts.
+const keyMark = "\t"
+
+func keyOf(t problem.Topic) string { return string(t.Kind) + keyMark + OneLine(t.Subject) }
+
+func isKey(entry string) bool { return strings.Contains(entry, keyMark) }
+
+func keyOfEntry(entry string) string {
+	if isKey(entry) {
+		return entry
+	}
+	return keyOf(problem.FromText(entry).Topic)
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+}
+
+// incomplete returns the fields Incomplete and Topics of a NodeState.
+func incomplete(s *inventory.Status) (texts, topics string) {
+	var textLines, topicLines []string
+	for _, p := range problem.Join(s.Problems, s.Topics) {
+		text := OneLine(p.Text)
+		if text == "" || !p.Kind.IsUnhealthy() {
+			continue
+		}
+		kind := cmp.Or(OneLine(string(p.Kind)), string(problem.Unknown))
+		textLines = append(textLines, text)
+		topicLines = append(topicLines, strings.TrimSpace(kind+" "+OneLine(p.Subject)))
+	}
+	return strings.Join(textLines, "\n"), strings.Join(topicLines, "\n")
 }
 
 // IsRejected reports whether a redeployment has failed with the present boot of a node. The node may be up.

@@ -2,7 +2,6 @@ package nodestate
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
@@ -40,8 +39,3 @@ func LastInstallation(boots []inventory.Boot) (inventory.Boot, bool) {
 
 // StartTime returns the time in which an installed operating system starts.
 func StartTime() time.Duration { return stageTimeout(plan.StageSuccess) }
-
-// IsSetupProblem reports whether a problem of a boot is surely about files or accounts. The end of a shortened list is not.
-func IsSetupProblem(text string) bool {
-	return setupProblem.MatchString(text) && !strings.HasPrefix(text, "and ")
-}

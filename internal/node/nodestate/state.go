@@ -45,7 +45,8 @@ type NodeState = struct {
 	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
 	Settings string    `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
 
-	Incomplete string `json:"incomplete,omitempty" doc:"problems of the last boot with files and accounts, one on each line"`
+	Incomplete string `json:"incomplete,omitempty" doc:"problems that make the last boot unhealthy, one on each line"`
+	Topics     string `json:"topics,omitempty" doc:"the kind, a blank and the subject for each line of incomplete"`
 }
 
 // Review finds the states of nodes at one time. A Review is not safe for concurrent use.
@@ -84,8 +85,9 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	version := Version(n, s)
 	state := NodeState{
 		Name: n.Name, Stage: s.Stage, Reported: s.Time, Up: s.Up, Queued: progress.Queued,
-		Version: version, Outdated: version != "" && wanted != "" && version != wanted, Incomplete: incomplete(s.Problems),
+		Version: version, Outdated: version != "" && wanted != "" && version != wanted,
 	}
+	state.Incomplete, state.Topics = incomplete(s)
 	if state.Outdated {
 		state.Wanted = wanted
 	}
