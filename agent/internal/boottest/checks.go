@@ -137,8 +137,8 @@ func (r *run) checkIdentity(f facts, sh *shell) {
 	}
 	address := fmt.Sprint(want.Address, "/", r.Address.Bits())
 	switch {
-	case f["addresses"] == nil: // the image has no ip, and the login has used the address
-		r.add(ok("address", want.Address.String()))
+	case f["addresses"] == nil:
+		r.add(notChecked("address", "the image has no program ip. The login has used "+want.Address.String()))
 	case slices.Contains(f["addresses"], address):
 		r.add(ok("address", address))
 	default:
@@ -153,9 +153,7 @@ func (r *run) checkMounts(f facts) {
 		mount, kind, _ := strings.Cut(line, " ")
 		types[mount] = kind
 	}
-	if kind, known := map[string]string{plan.RootTmpfs: "tmpfs", plan.RootCompressed: "overlay", plan.RootScript: types["/"]}[r.Root]; known {
-		r.add(expect("root", types["/"], kind))
-	}
+	r.add(rootChecks(r.Root, types["/"])...)
 	g, _ := r.head.view().GroupByID(r.node.Group)
 	sets, _ := bootpath.DiskSets(g.GroupSettings)
 	for _, set := range sets {
@@ -167,11 +165,32 @@ func (r *run) checkMounts(f facts) {
 			}
 		}
 	}
+	r.add(fstabChecks(f)...)
+}
+
+// rootChecks checks the type of a root that is no declared volume.
+func rootChecks(root, found string) []api.TestCheck {
+	switch root {
+	case plan.RootTmpfs:
+		return []api.TestCheck{expect("root", found, "tmpfs")}
+	case plan.RootCompressed:
+		return []api.TestCheck{expect("root", found, "overlay")}
+	case plan.RootScript:
+		return []api.TestCheck{notChecked("root", "the partscript chooses the file system. The machine has "+found)}
+	}
+	return nil
+}
+
+func fstabChecks(f facts) (checks []api.TestCheck) {
+	if f.text("findmnt") == "" {
+		return []api.TestCheck{notChecked("fstab", "the image has no program findmnt")}
+	}
 	for _, line := range f["fstab"] {
 		if strings.Contains(line, "parse error") {
-			r.add(failed("fstab", strings.TrimPrefix(line, "findmnt: ")))
+			checks = append(checks, failed("fstab", strings.TrimPrefix(line, "findmnt: ")))
 		}
 	}
+	return checks
 }
 
 func (r *run) checkKernel(f facts) {

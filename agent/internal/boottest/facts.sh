@@ -63,6 +63,8 @@ while IFS=: read -r _ _ _ _ _ _ shell; do
 	[ -x "${shell:-/bin/sh}" ] || missing="$missing$shell "
 done </etc/passwd
 printf '%s\n' "$missing"
+echo "@@ findmnt"
+command -v findmnt
 echo "@@ fstab"
 findmnt --fstab >/dev/null
 echo "@@ addresses"

@@ -64,8 +64,8 @@ func (t Test) newJob(s subject, v inventory.ImageVersion, h hardware) (*job, err
 	c.copyNode(v, h)
 	for _, problem := range c.copySetup(public) {
 		check := failed("template", problem)
-		if s.node == nil { // the template may need the variables of a real node
-			check.Result = api.TestWarning
+		if s.node == nil {
+			check = notChecked("template", "the group has no node, whose variables the template may need: "+problem)
 		}
 		j.checks = append(j.checks, check)
 	}

@@ -36,7 +36,7 @@ var (
 func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 	state := f.text("state")
 	if state == "" {
-		return []api.TestCheck{warning("units", "not checked, because systemd does not answer")}
+		return []api.TestCheck{notChecked("units", "systemd does not answer")}
 	}
 	started := state == "running" || state == "degraded"
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(f["units"]))) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 )
 
@@ -40,6 +41,20 @@ func TestUnits(t *testing.T) {
 		f := parseFacts(fmt.Sprintf("@@ state\ndegraded\n@@ units\n%[1]s\n@@ unit %[1]s\nLoadState=loaded\nActiveState=failed\n%s\n@@ journal %[1]s\n%[3]s\n", c.name, c.properties, c.journal))
 		if got := unitChecks(f, nil, []string{"gpu-*"}); len(got) != 1 || got[0].Result != c.want {
 			t.Errorf("%+v gives %+v", c, got)
+		}
+	}
+}
+
+func TestChecksThatCannotFail(t *testing.T) {
+	for _, got := range [][]api.TestCheck{rootChecks(plan.RootScript, "ext4"), fstabChecks(parseFacts("@@ findmnt\n@@ fstab\nsh: findmnt: not found\n"))} {
+		if len(got) != 1 || got[0].Result != api.TestWarning || !strings.HasPrefix(got[0].Detail, "not checked") {
+			t.Errorf("the checks are %+v", got)
+		}
+	}
+	broken := parseFacts("@@ findmnt\n/bin/findmnt\n@@ fstab\nfindmnt: /etc/fstab: parse error at line 3\n")
+	for _, got := range [][]api.TestCheck{rootChecks(plan.RootCompressed, "tmpfs"), fstabChecks(broken)} {
+		if len(got) != 1 || got[0].Result != api.TestFailed {
+			t.Errorf("the checks are %+v", got)
 		}
 	}
 }
