@@ -73,7 +73,7 @@ var mayImport = map[string][]string{
 	},
 	"agent/internal/boottest": {
 		"agent/config", "agent/mesh", "api", "diagnosis", "internal/formats/backup", "internal/image/qemu", "internal/install/plan", "internal/node/boothistory",
-		"internal/node/nodestate", "internal/node/nodesync", "internal/settings/bootpath", "internal/settings/render", "inventory",
+		"internal/node/nodeconfig", "internal/node/nodesync", "internal/settings/bootpath", "internal/settings/render", "inventory",
 	},
 	"cmd/luna":         {"agent", "cli", "consensus", "image", "internal/text/textfile"},
 	"cmd/luna-install": {"installer", "smallinitrd"},

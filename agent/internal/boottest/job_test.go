@@ -30,6 +30,7 @@ const document = `{"luna": 1, "osimages": {"o": {"path": "/o", "kernopts": "cons
 	"groups": {
 		"a": {"osimage": "o", "bmcsetup": "b", "interfaces": {"BMC": {"4": "ipmi"}, "ib0": {"4": "routed"}, "BOOTIF": {"4": "net", "6": "six"}}},
 		"bond": {"osimage": "o", "kernopts": "x", "interfaces": {"BOOTIF": {}, "eno2": {}, "bond0": {"4": "net", "members": ["BOOTIF", "eno2"]}}},
+		"twin": {"osimage": "o", "comment": "has no node", "bmcsetup": "b", "interfaces": {"BMC": {"4": "ipmi"}, "ib0": {"4": "routed"}, "BOOTIF": {"4": "net", "6": "six"}}},
 		"empty": {"osimage": "o", "interfaces": {"BOOTIF": {"4": "routed"}}}},
 	"nodes": {"n1": {"group": "a", "localboot": true, "service": true}, "n2": {"group": "a"}, "n3": {"group": "bond"}},
 	"files": {"/etc/f": {"content": "{{.Node.Name}} of {{len .Nodes}}", "template": true}, "n1:/etc/f": {"content": "of-n1", "secret": true}}}`
@@ -62,8 +63,13 @@ func newTest(t *testing.T, image string, options api.TestOptions) Test {
 
 func TestEqualGroupsShareAMachine(t *testing.T) {
 	all, err := newTest(t, "o", api.TestOptions{}).subjects()
-	if err != nil || len(all) != 2 || fmt.Sprint(all[0].groups, all[1].groups) != "[a empty] [bond]" {
-		t.Errorf("the subjects are %+v, %v", all, err)
+	must(t, err)
+	var groups [][]string
+	for _, s := range all {
+		groups = append(groups, s.groups)
+	}
+	if got := fmt.Sprint(groups); got != "[[a twin] [bond] [empty]]" {
+		t.Errorf("the machines have the groups %s", got)
 	}
 }
 

@@ -1,12 +1,10 @@
 package boottest
 
 import (
-	"cmp"
-	"encoding/json"
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/render"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -80,16 +78,11 @@ func typicalNodes(inv *inventory.Inventory) map[inventory.ID]*inventory.Node {
 	return typical
 }
 
-// key is the same for subjects that differ only in names, addresses and settings without an effect on the machine.
+// key is the same for subjects that would share a canary.
 func (s subject) key(inv *inventory.Inventory) string {
-	settings := s.group.GroupSettings
-	settings.Comment, settings.Version, settings.TorrentIF, settings.Console = nil, nil, nil, false
-	n := cmp.Or(s.node, &inventory.Node{Name: ownName, Group: s.group.ID})
-	var files []inventory.ID
-	for _, f := range render.FilesOf(inv, n) {
-		files = append(files, f.ID)
+	n := s.node
+	if n == nil {
+		n = &inventory.Node{Name: ownName, Group: s.group.ID, NodeSettings: inventory.DefaultNodeSettings}
 	}
-	card, _ := s.group.Interface(inventory.BootIF)
-	key, _ := json.Marshal([]any{settings, s.group.Vars, card.InterfaceSettings, files, n.KernOpts, n.Vars}) //nolint:errchkjson // the values come from JSON
-	return string(key)
+	return nodeconfig.Of(inv).Shared(n)
 }
