@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/diagnosis/internal/reach"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
 )
 
 // maxUndos limits the changes for which a finding has a command.
@@ -21,7 +24,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 	}
 	o, effects := n.suspects(fields, m.paths)
 	var back []api.Remedy
-	if slices.Contains(fields, nodestate.FieldPack) {
+	if slices.Contains(fields, reach.Pack) {
 		if version, before, ok := o.newVersion(n.boots); ok {
 			f.Evidence = append(f.Evidence, fmt.Sprintf("the node has booted version %s, and version %s before", version, before))
 		}
@@ -55,7 +58,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 func (n *node) isBeforeBoots(t time.Time) bool { return len(n.boots) > 0 && t.Before(n.boots[0].Start) }
 
 // suspects returns the beginning of the problem, and the changes of the fields in its period.
-func (n *node) suspects(fields, paths []string) (onset, []nodestate.Effect) {
+func (n *node) suspects(fields, paths []string) (onset, []reach.Edit) {
 	if !n.hasStarted() {
 		o := n.onset(nodestate.Stable)
 		return o, n.reached(o, fields, paths)
@@ -69,26 +72,16 @@ func (n *node) suspects(fields, paths []string) (onset, []nodestate.Effect) {
 	return o, n.reached(o, fields, paths)
 }
 
-func (n *node) reached(o onset, fields, paths []string) []nodestate.Effect {
-	isNamed := func(path string) bool { return paths == nil || slices.Contains(paths, path) }
-	effects := slices.DeleteFunc(n.site.changes.Reached(n.Node, o.from, o.to), func(e nodestate.Effect) bool {
-		switch {
-		case !slices.Contains(fields, e.Field), isSetup(e) && !nodestate.HasSetup(o.bad):
-			return true
-		case e.Field == nodestate.FieldFiles:
-			return !isNamed(e.Item)
-		case e.Field == nodestate.FieldVars:
-			return !slices.ContainsFunc(e.Templates, isNamed)
-		}
-		return e.Field == "mac" && e.IsNew() // without a MAC address, the node would not boot at all
-	})
-	return n.withoutOtherVersions(effects, o)
+func (n *node) reached(o onset, fields, paths []string) []reach.Edit {
+	if !nodestate.HasSetup(o.bad) {
+		fields = slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return slices.Contains(strings.Fields(setupFields), f) })
+	}
+	// Without a boot script, the node has got nothing in which another field could show.
+	hasScript := boothistory.Reached(o.bad, inventory.StageRequest) && !n.isLocal
+	effects := n.site.changes.Reached(reach.Query{Node: n.Node, Good: o.from, Bad: o.to, Fields: fields, Paths: paths, OnlyNamed: !hasScript})
+	isFirstMAC := func(e reach.Edit) bool { return e.Field == "mac" && e.IsNew() } // without it, the node would not boot at all
+	return n.withoutOtherVersions(slices.DeleteFunc(effects, isFirstMAC), o)
 }
-
-// setupNames has the words for the settings that a sync applies.
-var setupNames = map[string]string{nodestate.FieldFiles: "file", nodestate.FieldAccounts: "account", nodestate.FieldVars: "variable"}
-
-func isSetup(e nodestate.Effect) bool { return setupNames[e.Field] != "" }
 
 // effectiveFields returns the fields that have an effect on the present stage of the node.
 func (n *node) effectiveFields(fields []string) []string {
@@ -96,32 +89,37 @@ func (n *node) effectiveFields(fields []string) []string {
 		return slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(strings.Fields(addressFields), f) })
 	}
 	if n.image != nil && slices.Contains(fields, "version") {
-		fields = append(fields, nodestate.FieldPack)
+		fields = append(fields, reach.Pack)
 	}
 	script := strings.TrimPrefix(n.status.Stage, "install.")
 	if slices.Contains(fields, script) && n.state.State != api.NodeLooping {
 		// The cause is in the script that has failed or does not end, and not in the remaining scripts.
 		return slices.DeleteFunc(fields, func(f string) bool { return strings.HasSuffix(f, "script") && f != script })
 	}
+	if strings.Contains(strings.Join(fields, " "), softwareFields) { // the rule suspects the whole system
+		fields = append(fields, reach.Boot)
+	}
 	return fields
 }
 
 // byEntry returns one change for the effects of each log entry, the newest first.
-func (n *node) byEntry(effects []nodestate.Effect) (list []api.RelatedChange) {
+func (n *node) byEntry(effects []reach.Edit) (list []api.RelatedChange) {
 	for _, e := range slices.Backward(effects) {
 		if len(list) == 0 || list[len(list)-1].ID != e.Entry.ID {
 			list = append(list, api.RelatedChange{ID: e.Entry.ID, Time: e.Entry.At, By: e.Entry.By, Fields: []string{}})
 		}
 		c := &list[len(list)-1]
-		switch {
-		case isPack(e):
-			e.Object += " of osimage/" + n.image.Name
-		case e.Field == nodestate.FieldVars:
+		object := e.Object + "/" + e.Name
+		switch e.Field {
+		case "", reach.Files, reach.Accounts:
+		case reach.Pack:
+			object += " of osimage/" + n.image.Name
+		case reach.Vars:
 			c.Fields = append(c.Fields, "vars."+e.Item)
-		case e.Field != nodestate.FieldAccounts && !strings.HasPrefix(e.Object, "file/"):
+		default:
 			c.Fields = append(c.Fields, e.Field)
 		}
-		c.Objects = append(c.Objects, e.Object)
+		c.Objects = append(c.Objects, object)
 	}
 	for i, c := range list {
 		list[i].Objects = sortedSet(c.Objects)

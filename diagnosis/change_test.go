@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	_ "github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -21,13 +22,17 @@ import (
 const firstVersion = "0123456789abcdef"
 
 const filesAndAccounts = `{
+	"cluster": {"vars": {"c": "1", "cpus": "1", "g": "0"}},
+	"otherdevs": {"nfs": {"connected": {"storage": "10.50.0.9"}}},
 	"groups": {"gpu": {"osimage": "compute"}, "compute": {"vars": {"hidden": "1", "g": "1"}}},
 	"nodes": {"node001": {"tags": ["rack1"]}},
 	"accounts": {"bob": {"uid": 2000}, "eve": {"uid": 2001}},
 	"files": {
 		"/etc/changed": {}, "%compute:/etc/deleted": {}, "/etc/hidden": {}, "node001:/etc/hidden": {}, "@new:/etc/tagged": {}, "/etc/noted": {},
 		"/etc/own": {"template": true, "content": "{{.Vars.c}} {{.Vars.g}} {{index .Vars \"n\"}} {{.Vars.hidden}}"},
-		"/etc/all": {"template": true, "content": "{{range .Groups}}{{.Vars.cpus}}{{end}}"}
+		"/etc/all": {"template": true, "content": "{{range .Groups}}{{.Vars.cpus}}{{end}}"},
+		"/etc/mounts": {"template": true, "content": "{{.Cluster.FrontendAddress}} {{range .Devices}}{{.IP}} {{end}}"},
+		"/etc/peers": {"template": true, "content": "{{range nodes \"node003\"}}{{.IP}}{{end}}"}
 	}
 }`
 
@@ -50,6 +55,11 @@ var reaching = map[string]string{
 	"listed-var":   `{"groups": {"gpu": {"vars+": {"cpus": "2"}}}}`,
 	"image-opts":   `{"osimages": {"compute": {"kernopts": "quiet"}}}`,
 	"node-opts":    `{"nodes": {"node001": {"kernopts": "mem=220M"}}}`,
+	"frontend":     `{"cluster": {"frontend_address": "10.30.255.253"}}`,
+	"otherdev":     `{"otherdevs": {"nfs": {"connected": {"storage": "10.50.0.10"}}}}`,
+	"switch":       `{"switches": {"sw1": {"ip": "10.31.0.200"}}}`,
+	"listed-node":  `{"nodes": {"node003": {"interfaces": {"BOOTIF": {"4": "10.30.0.99"}}}}}`,
+	"time-server":  `{"networks": {"cluster": {"ntp_servers": ["10.30.0.250"]}}}`,
 	"script":       `{"groups": {"compute": {"postscript": "true"}}}`,
 }
 
@@ -63,8 +73,10 @@ var unrelated = map[string]string{
 	"unused-var":   `{"groups": {"compute": {"vars+": {"unused": "2"}}}}`,
 	"other-var":    `{"nodes": {"node002": {"vars+": {"n": "2"}}}}`,
 	"other-script": `{"groups": {"gpu": {"postscript": "false"}}}`,
+	"other-node":   `{"nodes": {"node004": {"interfaces": {"BOOTIF": {"4": "10.30.0.98"}}}}}`,
+	"reload":       `{"files": {"/etc/noted": {"reload": "true"}}}`,
 	"unused-tag":   `{"nodes": {"node001": {"tags+": ["unused"]}}}`,
-	"comments":     `{"files": {"/etc/noted": {"comment": "x", "reload": "true"}}, "accounts": {"eve": {"comment": "x"}}}`,
+	"comments":     `{"files": {"/etc/noted": {"comment": "x"}}, "accounts": {"eve": {"comment": "x"}}}`,
 	"undone":       `{"files": {"/etc/undone": {}}}; undo`,
 	"taken-back":   `{"files": {"/etc/back": {}}}; delete {"files": {"/etc/back": {}}}`,
 }
@@ -74,6 +86,15 @@ var otherWords = map[string]string{
 	"unpin":     `{"groups": {"compute": {"version": null}}}`,
 	"hide-mode": `{"files": {"node001:/etc/changed": {"content": "x"}}}`,
 	"no-g":      `delete {"files": {"%compute:/etc/g": {}}}`,
+	"racks":     `{"files": {"/etc/racks": {"template": true, "content": "{{range nodes \"@gpu\"}}{{.Vars.rack}}{{end}}"}}}`,
+	"no-rack":   `{"nodes": {"gpu1": {"group": "gpu", "tags": ["gpu"]}}}`,
+	"no-rack2":  `{"nodes": {"gpu2": {"group": "gpu", "tags": ["gpu"]}}}`,
+	"in-rack":   `{"nodes": {"gpu3": {"group": "gpu", "tags": ["gpu"], "vars": {"rack": "1"}}}}`,
+	"set-x":     `{"cluster": {"vars+": {"x": "1"}}}`,
+	"read-x":    `{"files": {"/etc/x": {"template": true, "content": "{{.Vars.x}}"}}}`,
+	"no-x":      `{"cluster": {"vars+": {"x": ""}}}`,
+	"move":      `{"nodes": {"node001": {"group": "gpu"}, "node002": {"group": "gpu"}, "node003": {"group": "gpu"}, "node004": {"group": "gpu"}}}`,
+	"no-group":  `delete {"groups": {"compute": {}}}`,
 	"root":      `{"accounts": {"root": {}}}`,
 	"setup":     `{"files": {"/etc/s": {}}, "nodes": {"node009": {"group": "compute"}}}`,
 }
@@ -135,6 +156,8 @@ func (s *story) step(text string) {
 		s.do(s.t, s.ago, r.Command())
 	case slices.Contains([]string{"healthy", "failed", "failed-check", "no-boot"}, text):
 		s.record(text)
+	case text == "rename":
+		s.do(s.t, s.ago, inventory.Rename{Object: "group", Name: "compute", NewName: "cpu"})
 	case text == "undo":
 		s.do(s.t, s.ago, inventory.UndoChange{Entry: s.Log()[0]})
 	case deletes:
@@ -160,6 +183,12 @@ func (s *story) boot(last inventory.Status) {
 		s.version = s.wanted().ID
 		last.Version = s.version
 		s.report(s.t, s.ago-time.Second, inventory.Status{Stage: boot.StageBootRequest})
+		n, _ := s.View().Node("node001")
+		sent := nodeconfig.Record(s.View(), n, inventory.SentPlan, now.Add(time.Second-s.ago))
+		s.do(s.t, s.ago, inventory.RecordStatus{Sent: []inventory.SentRecord{sent}})
+		if !last.Failed {
+			last.FinishedBoots = sent.Boot + 1
+		}
 	}
 	s.report(s.t, s.ago-2*time.Second, last)
 	s.ago -= time.Minute
@@ -233,6 +262,13 @@ func TestChangesBeforeAMissingSSHServer(t *testing.T) {
 		"undone after a boot":       {"2h mode 2m undo script 2m", "script", "", ""},
 		"before a local boot":       {"2h mode local script 2m", "mode script", "", ""},
 		"the login of root":         {"2h root 2m", "root", "luna log account/root --diff", "luna undo"},
+		"a node breaks a template":  {"1m racks 2h no-rack in-rack 2m", "no-rack", "luna log node/gpu1 --diff", "luna undo"},
+		"two nodes break it":        {"1m racks 2h no-rack no-rack2 2m", "no-rack", "", ""},
+		"a node after the boot":     {"1m racks 2h in-rack 2m no-rack", "in-rack", "", ""},
+		"a variable is gone again":  {"2h set-x read-x no-x 2m", "read-x no-x", "", ""},
+		"the old group is gone":     {"2h move no-group 2m", "move no-group", "", ""},
+		"a new name of the group":   {"2h rename mode 2m", "mode", "", ""},
+		"a pack during a pin":       {"1m pin 2h pack unpin 2m", "unpin", "", ""},
 		"an undo that deletes more": {"2h setup 2m", "setup", "luna log file//etc/s --diff", "luna undo"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -14,18 +13,21 @@ func TestNoteAboutASync(t *testing.T) {
 		"no-account":       "changed: account bob",
 		"mode cluster-var": "changed: file /etc/changed, variable c",
 		"mode local":       "changed: file /etc/changed",
+		"mode script":      "changed: file /etc/changed",
+		"listed-node":      "changed: interfaces of node node003",
 		"mode 1m":          "",
 		"script node-opts": "",
 	}
 	for word := range unrelated {
 		cases[word] = ""
 	}
+	cases["reload"] = "without evidence" // the node gets the command, which has no effect on a boot
 	for words, want := range cases {
 		s := newStory(t, "1m", strings.Fields(words)...)
 		f := Facts{Now: now, Inventory: s.View(), Selected: []string{"node001"}, States: []api.NodeState{{Name: "node001", State: api.NodeUp}}}
 		got := ""
 		for _, note := range Notes(f) {
-			got += note.Evidence[0]
+			got += append(note.Evidence, "without evidence")[0]
 		}
 		if got != want || len(Explain(f)) > 0 {
 			t.Errorf("%s: note %q, want %q; problems %+v", words, got, want, Explain(f))
@@ -33,14 +35,13 @@ func TestNoteAboutASync(t *testing.T) {
 	}
 }
 
-// Similar nodes share the search for changes. A tag, a file or a variable of one node must not count for the others.
+// A tag, a file or a variable of one node must not count for the others.
 func TestNoteNamesOnlyAffectedNodes(t *testing.T) {
 	for word, want := range map[string]string{"tag-file": "node[001,004]", "hidden-file": "node[002-004]", "cluster-var": "node[001-002,004]"} {
 		s := newStory(t, "1m", `{"nodes": {"node003": {"vars": {"c": "1"}}, "node004": {"tags": ["rack1"]}}}`, `delete {"files": {"/etc/all": {}}}`, "1m")
 		f := Facts{Now: now}
 		for n := range s.View().Nodes() {
-			installed := inventory.NodeStatus{Name: n.Name, Status: inventory.Status{Stage: boot.StageSuccess, Time: now.Add(-s.ago)}}
-			s.do(t, s.ago, inventory.RecordStatus{Statuses: []inventory.NodeStatus{installed}})
+			s.install(t, s.ago, n)
 			f.Selected = append(f.Selected, n.Name)
 			f.States = append(f.States, api.NodeState{Name: n.Name, State: api.NodeUp})
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/diagnosis/internal/reach"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -24,7 +24,7 @@ type site struct {
 	bootingIn map[string][]api.Machine // unknown machines that boot at present, by network
 	ports     map[string]api.PortMAC   // place of each node in the bridge tables of the switches, by name
 	explained map[inventory.MAC]bool   // unknown machines that the finding of a node contains
-	changes   *nodestate.Changes
+	changes   *reach.Log
 	undoErrs  map[uint64]error   // results of fsm.CheckUndo, by log entry
 	atPort    map[place][]string // nodes with the switch port in the inventory
 
@@ -108,7 +108,7 @@ func newSite(f Facts) *site {
 			s.atPort[at] = append(s.atPort[at], n.Name)
 		}
 	}
-	s.changes = nodestate.NewChanges(f.Inventory)
+	s.changes = reach.NewLog(f.Inventory)
 	for _, e := range f.Events {
 		switch n, ok := s.byName[e.Node]; {
 		case ok && e.Type == api.EventDHCP && e.Firmware == "" && !e.Failed:

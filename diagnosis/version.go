@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/diagnosis/internal/reach"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -50,14 +50,14 @@ func lacksAllowedVersion(n *node) *match {
 }
 
 // versionFields are the settings that have an effect only through the version of a boot.
-var versionFields = []string{nodestate.FieldPack, "version", "withdrawn", "kernver", "dracutmodules"}
+var versionFields = []string{reach.Pack, "version", "withdrawn", "kernver", "dracutmodules"}
 
-func isPack(e nodestate.Effect) bool { return e.Field == nodestate.FieldPack }
+func isPack(e reach.Edit) bool { return e.Field == reach.Pack }
 
 // withoutOtherVersions removes the changes that have not led to the version of the bad boot, or that have led to a good version.
-func (n *node) withoutOtherVersions(effects []nodestate.Effect, o onset) []nodestate.Effect {
+func (n *node) withoutOtherVersions(effects []reach.Edit, o onset) []reach.Edit {
 	if o.worked[o.bad.Version] {
-		return slices.DeleteFunc(effects, func(e nodestate.Effect) bool { return slices.Contains(versionFields, e.Field) })
+		return slices.DeleteFunc(effects, func(e reach.Edit) bool { return slices.Contains(versionFields, e.Field) })
 	}
 	var booted uint64 // log entry of the pack
 	for _, e := range effects {
@@ -65,7 +65,7 @@ func (n *node) withoutOtherVersions(effects []nodestate.Effect, o onset) []nodes
 			booted = e.Entry.ID
 		}
 	}
-	return slices.DeleteFunc(effects, func(e nodestate.Effect) bool {
+	return slices.DeleteFunc(effects, func(e reach.Edit) bool {
 		if !isPack(e) {
 			return false
 		}
