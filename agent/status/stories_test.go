@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -56,6 +57,9 @@ var sequences = map[string]string{
 	"flapping": strings.Repeat("down up ", 15),
 	"retries":  strings.Repeat("install.request install.prescript install.partscript ", 9),
 }
+
+// sentParts are the settings that a head sends at a stage.
+var sentParts = map[string]string{"boot.request": inventory.SentScript, "install.request": inventory.SentPlan}
 
 func newStory(t *testing.T, format int, events string) *story {
 	s := &story{Machine: fsm.New(), t: t, format: format, at: reviewed.Add(-48 * time.Hour), entries: map[string]uint64{}}
@@ -147,7 +151,15 @@ func (s *story) play(word string) {
 	case strings.HasPrefix(word, "install."):
 		report.Version = versionID(s.packs)
 	}
-	s.do(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: report}}})
+	n, _ := s.View().Node("node001")
+	if word == boot.StageSuccess && s.format >= inventory.FormatSentSettings {
+		report.FinishedBoots = s.View().FinishedBoots(n.ID) + 1
+	}
+	c := inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "node001", Status: report}}}
+	if part := sentParts[word]; part != "" && s.format >= inventory.FormatSentSettings {
+		c.Sent = append(c.Sent, nodeconfig.Record(s.View(), n, part, s.at))
+	}
+	s.do(c)
 }
 
 func (s *story) state() api.NodeState { return reviewNodes(s.View(), reviewed, nil).states[0] }
@@ -198,9 +210,9 @@ func TestStatesAfterTheInstaller(t *testing.T) {
 		"the system on the disk stops":    {events: onDisk + "90:entry 89:boot.address 80:uefi 79:up 5:down", state: api.NodeDown, rule: "stopped-answering"},
 
 		"three boots that work":           {events: "9:good 6:good 3:good", state: api.NodeUp},
-		"new options for each boot":       {events: "15:good 13:console 12:good 10:quiet 9:good 7:postscript 6:good 4:console 3:good", state: api.NodeUp},
+		"new options for each boot":       {events: "15:good 13:console 12:good 10:quiet 9:good 7:postscript 6:good 4:console 3:good", state: api.NodeUp, isNew: true},
 		"a new version for each boot":     {events: "15:install 13:pack 12:install 10:pack 9:install 5:pack 4:install", state: api.NodeBooted},
-		"a new version before the kernel": {events: "9:kernel 6:kernel 3:pack 1:kernel", state: api.NodeBooting},
+		"a new version before the kernel": {events: "9:kernel 6:kernel 3:pack 1:kernel", state: api.NodeBooting, isNew: true},
 		"lpower before each boot":         {events: "15:good 13:lpower 12:good 10:lpower 9:good 7:lpower 6:good 4:lpower 3:good", state: api.NodeUp, isNew: true},
 		"lpower during each boot":         {events: "9:crash 7:lpower 6:crash 4:lpower 3:crash", state: api.NodeBooting, isNew: true},
 		"a loop after lpower":             {events: "15:good 10:lpower 9:crash 6:crash 3:crash", state: api.NodeLooping, rule: "restarts-during-installation"},
@@ -209,7 +221,7 @@ func TestStatesAfterTheInstaller(t *testing.T) {
 		"a comment is no reason":          {events: "9:crash 6:crash 5:comment 3:crash", state: api.NodeLooping, rule: "restarts-during-installation"},
 		"a system that crashes":           {events: "12:good 9:good 6:good 3:good", state: api.NodeLooping, rule: "restarts-after-installation"},
 		"a system that runs longer":       {events: "12:good 10:good 8:good 6:good", state: api.NodeUp},
-		"a repaired script":               {events: "12:crash 9:crash 6:crash 4:postscript 1:crash", state: api.NodeBooting},
+		"a repaired script":               {events: "12:crash 9:crash 6:crash 4:postscript 1:crash", state: api.NodeBooting, isNew: true},
 		"a repaired machine":              {events: "12:crash 9:crash 6:crash 1:good", state: api.NodeUp},
 		"a repaired machine starts":       {events: "12:crash 9:crash 6:crash 1:install", state: api.NodeBooted},
 		"a hang before the network":       {events: "300:good 7:install", state: api.NodeStalled, rule: "never-up"},

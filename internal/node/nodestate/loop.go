@@ -20,13 +20,13 @@ const (
 
 // Loops finds the nodes that restart without an intention. A Loops is not safe for concurrent use.
 type Loops struct {
-	now     time.Time
-	changes Changes
+	inv *inventory.Inventory
+	now time.Time
 }
 
 // NewLoops returns a Loops for a state of the inventory.
 func NewLoops(inv *inventory.Inventory, now time.Time) *Loops {
-	return &Loops{now: now, changes: Changes{inv: inv, since: now.Add(-changesAge)}}
+	return &Loops{inv: inv, now: now}
 }
 
 // Of returns the boots of the present loop of a node, or nil. The count begins again with each intended boot: after lpower, with a
@@ -43,7 +43,7 @@ func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 	if len(loop) < loopBoots || l.now.Sub(loop[len(loop)-loopBoots].Start) > loopTime {
 		return nil
 	}
-	loop = l.unintended(n, loop)
+	loop = l.unintended(n, s, loop)
 	if len(loop) < loopBoots || l.hasEnded(loop) {
 		return nil
 	}
@@ -56,27 +56,20 @@ func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 }
 
 // unintended returns the last intended boot and the boots after it.
-func (l *Loops) unintended(n *inventory.Node, boots []inventory.Boot) []inventory.Boot {
-	turn := l.changes.inv.Attempt(n.ID)
+func (l *Loops) unintended(n *inventory.Node, s *inventory.Status, boots []inventory.Boot) []inventory.Boot {
+	turn := l.inv.Attempt(n.ID)
 	for i := len(boots) - 1; i > 0; i-- {
 		b := boots[i]
 		before := boots[i-1]
 		isNewVersion := b.Version != "" && before.Version != "" && b.Version != before.Version
 		// The record of a restart is lost if its head fails.
 		isRedeployed := turn.Restart && b.Start.After(turn.Reported) && !before.Start.After(turn.Reported)
-		if b.Ordered || isRedeployed || isNewVersion || l.changes.between(n, Configured(before), l.configured(boots, i)) {
+		hasNewSettings := slices.ContainsFunc(s.Sent, func(sent inventory.Sent) bool { return !sent.Since.Before(b.Start) })
+		if b.Ordered || isRedeployed || isNewVersion || hasNewSettings {
 			return boots[i:]
 		}
 	}
 	return boots
-}
-
-// configured is Configured, but the present boot may still receive its boot script.
-func (l *Loops) configured(boots []inventory.Boot, i int) time.Time {
-	if i == len(boots)-1 && boothistory.HasOnlyAddress(boots[i]) {
-		return l.now
-	}
-	return Configured(boots[i])
 }
 
 // Configured returns the time at which a boot has received its boot script, or the start of a boot without one.

@@ -3,10 +3,8 @@ package nodestate
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -41,20 +39,6 @@ func IsTrying(s NodeState, version string) bool {
 // IsInFirmware reports whether a node has begun a boot, and has not read its settings yet.
 func IsInFirmware(s NodeState) bool {
 	return s.State == Booting && (s.Stage == "" || s.Stage == inventory.StageAddress)
-}
-
-// HasPresentSettings reports whether the present boot of a node has its wanted version and all changes of the log. The result is
-// also true for a boot that has not read its settings yet.
-func (r *Review) HasPresentSettings(n *inventory.Node, s NodeState) bool {
-	if IsInFirmware(s) {
-		return true
-	}
-	for _, b := range slices.Backward(boothistory.Boots(StatusOf(r.inv, n))) {
-		if !boothistory.IsLocal(b) {
-			return !s.Outdated && !r.changes.between(n, Configured(b), r.now)
-		}
-	}
-	return false
 }
 
 // Phase is the progress of a node after a restart.

@@ -54,7 +54,6 @@ type Review struct {
 	inv      *inventory.Inventory
 	now      time.Time
 	loops    *Loops
-	changes  *Changes
 	progress map[string]Progress // of running downloads
 	wanted   boothistory.Wanted
 	pings    map[inventory.ID]bool // results of answersPings
@@ -64,7 +63,7 @@ type Review struct {
 // NewReview returns a Review for a state of the inventory. The progress of downloads has the names of nodes as its keys.
 func NewReview(inv *inventory.Inventory, now time.Time, progress map[string]Progress) *Review {
 	return &Review{
-		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now), changes: NewChanges(inv),
+		inv: inv, now: now, progress: progress, loops: NewLoops(inv, now),
 		wanted: boothistory.NewWanted(inv), pings: map[inventory.ID]bool{},
 	}
 }
