@@ -328,6 +328,13 @@ var furtherRules = []rule{
 			"luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options"),
 	},
 	{
+		name: "failed-change", further: true, node: runsFailedChange,
+		cause: "the node has booted with a version or with settings that have failed on the canary {canaries}",
+		remedies: try(
+			"luna why {canaries}", "show what is wrong, and how to take the change back",
+			"luna node redeploy {nodes} --settings", "after the correction, and when no job runs: restart the nodes"),
+	},
+	{
 		name: "failed-setup", further: true, node: lacksSetup,
 		cause: "the node did not get a file or an account at its boot: {problem}",
 		remedies: try(

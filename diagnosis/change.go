@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/diagnosis/internal/reach"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -32,6 +32,9 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 			back = rollback(n, o)
 		}
 	}
+	if o.others > 0 && slices.Contains(fields, reach.Pack) {
+		f.Evidence = append(f.Evidence, n.othersEvidence(o, effects))
+	}
 	for i := range back {
 		back[i].Command = m.command(back[i].Command)
 	}
@@ -53,6 +56,19 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 	if len(f.Changes) > 0 {
 		f.Change = &f.Changes[0]
 	}
+}
+
+// othersEvidence says that other nodes run the version of a bad boot.
+func (n *node) othersEvidence(o onset, effects []reach.Edit) string {
+	text := fmt.Sprintf("%d other nodes run version %s", o.others, o.bad.Version)
+	if o.others == 1 {
+		text = "1 other node runs version " + o.bad.Version
+	}
+	isMachine := n.isRejected() && n.lastFailure().Suspect == inventory.SuspectMachine
+	if isMachine || len(effects) == 0 {
+		return text + ": suspect the machine"
+	}
+	return text + ", so the version is probably not the cause"
 }
 
 func (n *node) isBeforeBoots(t time.Time) bool { return len(n.boots) > 0 && t.Before(n.boots[0].Start) }

@@ -1,54 +1,85 @@
 package diagnosis
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/diagnosis/internal/reach"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/inventory"
 )
 
 // shownChanged limits the names in a note.
 const shownChanged = 20
 
-// Notes returns a finding for the selected nodes that are up, and whose files or accounts differ from those that they have received.
-// The finding is no problem.
-func Notes(f Facts) []api.Finding {
-	isUp := map[string]bool{}
-	for _, s := range f.States {
-		isUp[s.Name] = s.State == api.NodeUp
-	}
-	settings := nodeconfig.Compare(f.Inventory)
-	var nodes []string
-	for _, name := range f.Selected {
-		if n, exists := f.Inventory.Node(name); exists && isUp[name] && settings.HasOtherFiles(n) {
-			nodes = append(nodes, name)
-		}
-	}
-	if len(nodes) == 0 {
-		return nil
-	}
-	sync := "luna node sync " + inventory.CompressHostlist(nodes)
-	return []api.Finding{{
-		Rule: "changed-setup", Note: true, Nodes: nodes, Others: []string{}, State: api.NodeUp,
-		Problem:  "may need a sync",
-		Cause:    "files or accounts have changed since the node received them",
-		Evidence: changedSetup(f, nodes[0]),
-		Remedies: try(sync+" --dry-run", "show what still differs", sync, "apply the changes without a restart"),
-	}}
+// settingsNotes has the note for each need of a node.
+var settingsNotes = []struct {
+	need                 nodeconfig.Need
+	rule, problem, cause string
+	remedies             []api.Remedy
+}{
+	{
+		nodeconfig.Restart, "changed-settings", "needs a restart", "settings have changed that a sync cannot apply",
+		try("luna node redeploy {nodes} --settings", "when no job runs: restart the nodes, a canary first"),
+	},
+	{
+		nodeconfig.Reinstall, "changed-disk-settings", "has older settings on its disk", "settings have changed that only an installation applies",
+		try("luna node reinstall --help", "read how to replace the system on the disk"),
+	},
+	{
+		nodeconfig.Sync, "changed-setup", "needs a sync", "files or accounts have changed since the node received them",
+		try("luna node sync {nodes} --dry-run", "show what differs", "luna node sync {nodes}", "apply the changes without a restart"),
+	},
+	{
+		nodeconfig.Unknown, "unknown-settings", "has unknown settings", "the heads have no record of this boot, for example after an upgrade or the restore of a backup",
+		try("luna node redeploy {nodes} --settings --dry-run", "show the restarts after which Luna knows what the nodes run"),
+	},
 }
 
-// changedSetup names the changes since the installation of a node that have altered its files or accounts.
-func changedSetup(f Facts, name string) []string {
-	n, _ := f.Inventory.Node(name)
-	sent, _ := nodestate.SentTo(n, nodestate.StatusOf(f.Inventory, n))
-	var changed []string
-	for _, e := range reach.NewLog(f.Inventory).Reached(reach.Query{Node: n, Good: sent.At, Bad: f.Now, Fields: strings.Fields(setupFields)}) {
-		changed = append(changed, setupName(e))
+// Notes returns findings that are no problems: the running nodes whose settings are out of date, and the failed changes that concern
+// the selected nodes.
+func Notes(f Facts) (notes []api.Finding) {
+	isSelected := map[string]bool{}
+	for _, name := range f.Selected {
+		isSelected[name] = true
 	}
-	changed = sortedSet(changed)
+	settings := nodeconfig.Compare(f.Inventory)
+	byNeed := map[nodeconfig.Need][]string{}
+	for _, s := range f.States {
+		n, exists := f.Inventory.Node(s.Name)
+		isAsked := f.Selected == nil || isSelected[s.Name]
+		runs := s.State == api.NodeUp || nodestate.MayRun(s)
+		if exists && isAsked && runs && !s.Outdated {
+			need := settings.Need(n)
+			byNeed[need] = append(byNeed[need], s.Name)
+		}
+	}
+	for _, note := range settingsNotes {
+		nodes := byNeed[note.need]
+		if nodes == nil {
+			continue
+		}
+		inventory.SortNames(nodes)
+		m := because().with("nodes", inventory.CompressHostlist(nodes))
+		notes = append(notes, api.Finding{
+			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: api.NodeUp, Problem: note.problem, Cause: note.cause,
+			Evidence: changedSince(f, nodes[0]), Remedies: m.remedies(&rule{remedies: note.remedies}),
+		})
+	}
+	return append(notes, failedChangeNotes(f)...)
+}
+
+// changedSince names the changes since the installation of a node that have altered what it would get.
+func changedSince(f Facts, name string) []string {
+	n, _ := f.Inventory.Node(name)
+	sent, isKnown := nodestate.SentTo(n, nodestate.StatusOf(f.Inventory, n))
+	if !isKnown {
+		return []string{}
+	}
+	changed := reach.Names(f.Inventory, n, sent.At, f.Now, reach.Boot, reach.Files, reach.Accounts)
 	if len(changed) == 0 {
 		return []string{}
 	}
@@ -58,14 +89,24 @@ func changedSetup(f Facts, name string) []string {
 	return []string{"changed: " + strings.Join(changed, ", ")}
 }
 
-func setupName(e reach.Edit) string {
-	switch e.Field {
-	case reach.Files, reach.Accounts:
-		return e.Object + " " + e.Item
-	case reach.Vars:
-		return "variable " + e.Item
-	case "":
-		return e.Object + " " + e.Name
+// failedChangeNotes returns the warnings of the status about the groups of the selected nodes. Without a selection, Explain has them.
+func failedChangeNotes(f Facts) (notes []api.Finding) {
+	view := canary.NewView(f.Inventory, f.Now)
+	var texts []string
+	for _, name := range f.Selected {
+		n, exists := f.Inventory.Node(name)
+		if !exists {
+			continue
+		}
+		for _, w := range view.WarningsOf(n) {
+			if slices.Contains(texts, w.Text) {
+				continue
+			}
+			texts = append(texts, w.Text)
+			note := finish(&rule{name: "failed-change", cause: "{text}"}, because().with("text", w.Text), w.Text)
+			note.Note = true
+			notes = append(notes, note)
+		}
 	}
-	return e.Field + " of " + e.Object + " " + e.Name
+	return notes
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-func TestNoteAboutASync(t *testing.T) {
+func TestNoteAboutChangedSettings(t *testing.T) {
 	cases := map[string]string{
 		"no-account":       "changed: account bob",
 		"mode cluster-var": "changed: file /etc/changed, variable c",
 		"mode local":       "changed: file /etc/changed",
-		"mode script":      "changed: file /etc/changed",
+		"mode script":      "changed: file /etc/changed, postscript of group compute",
 		"listed-node":      "changed: interfaces of node node003",
 		"mode 1m":          "",
-		"script node-opts": "",
+		"script node-opts": "changed: kernopts of node node001, postscript of group compute",
 	}
 	for word := range unrelated {
 		cases[word] = ""

@@ -22,7 +22,8 @@ type onset struct {
 	from, to time.Time       // period in which a change can be the cause; from is zero without a good boot
 	first    int             // index of the first boot with the problem
 	bad      inventory.Boot  // this boot; zero if the problem has not begun with a boot
-	worked   map[string]bool // versions of the good boots
+	worked   map[string]bool // versions of the good boots, and the version that other nodes run well
+	others   int             // number of these nodes
 }
 
 // onset finds the beginning of the present problem. An earlier system is good after the time stable.
@@ -55,6 +56,10 @@ func (n *node) onset(stable time.Duration) onset {
 		}
 		o.from = nodestate.Configured(b)
 		o.worked[b.Version] = b.Version != ""
+	}
+	o.others = n.othersRunning(o.bad.Version)
+	if o.others > 0 {
+		o.worked[o.bad.Version] = true
 	}
 	return o
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -54,6 +55,38 @@ func failedRedeployment(n *node) *match {
 		m.fields = softwareFields + " " + networkFields
 	}
 	return m
+}
+
+// runsFailedChange matches a node that has got a failed change outside of a rollout.
+func runsFailedChange(n *node) *match {
+	if n.isRejected() || !nodestate.MayRun(n.state) {
+		return nil
+	}
+	canaries := canary.FailedWith(n.site.Inventory, n.Node)
+	if canaries == "" {
+		return nil
+	}
+	return because().with("canaries", canaries)
+}
+
+// othersRunning returns the number of other nodes that show that the version of a bad boot works. They show it if a rollout has said
+// so, or if they have come up in the same group, and the node has not.
+func (n *node) othersRunning(version string) (count int) {
+	inv := n.site.Inventory
+	if version == "" || inv.Proof(version).HasFailed(n.Group) {
+		return 0
+	}
+	suspect := n.lastFailure().Suspect
+	isAcquitted := n.isRejected() && (suspect == inventory.SuspectMachine || suspect == inventory.SuspectSettings)
+	if !isAcquitted && n.hasStarted() {
+		return 0
+	}
+	for other := range inv.NodesOf(n.Group) {
+		if other.ID != n.ID && boothistory.RanWell(inv, other) == version {
+			count++
+		}
+	}
+	return count
 }
 
 // wasRejected reports whether a redeployment has failed with a boot of the node.

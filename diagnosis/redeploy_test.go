@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,5 +71,51 @@ func TestRetriesBeforeTheFirstPing(t *testing.T) {
 	s.record("failed")
 	if f := s.finding("failed-redeployment", api.NodeBooted); s.blamed(f) != "mode" {
 		t.Errorf("changes %q: %v", s.blamed(f), f.Remedies)
+	}
+}
+
+// blame adds a suspect to the last failure of node001.
+func (s *story) blame(suspect inventory.Suspect) {
+	n, _ := s.View().Node("node001")
+	attempt := s.View().Attempt(n.ID)
+	attempt.Failure.Suspect = suspect
+	proof := s.View().Proof(s.version)
+	proof.Trials = []inventory.Trial{{Canaries: []inventory.Canary{{Node: n.ID, Failure: attempt.Failure}}}}
+	s.do(s.t, s.ago, inventory.RecordRollout{Proofs: []inventory.Proof{proof}, Attempts: []inventory.Attempt{attempt}})
+}
+
+// runOn lets another node come up with the version of node001.
+func (s *story) runOn(name string) {
+	for _, status := range []inventory.Status{
+		{Stage: inventory.StageSuccess, Time: now.Add(-s.ago), Version: s.version},
+		{Up: true, UpSince: now.Add(time.Second - s.ago)},
+	} {
+		s.do(s.t, s.ago, inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: name, Status: status}}})
+	}
+}
+
+func TestVersionOfOtherNodesIsNotSuspected(t *testing.T) {
+	s := newStory(t, "2h", "pack", "1m", "failed")
+	s.runOn("node002")
+	s.runOn("node003")
+	s.blame(inventory.SuspectMachine)
+	f := s.finding("failed-redeployment", api.NodeUp)
+	evidence := "2 other nodes run version " + s.version + ": suspect the machine"
+	if s.blamed(f) != "" || strings.Contains(fmt.Sprint(f.Remedies), "rollback") || !slices.Contains(f.Evidence, evidence) {
+		t.Errorf("changes %q, evidence %q, remedies %v", s.blamed(f), f.Evidence, f.Remedies)
+	}
+}
+
+func TestNodeWithAFailedVersion(t *testing.T) {
+	s := newStory(t, "2h", "pack", "1m", "failed")
+	s.runOn("node002")
+	s.blame(inventory.SuspectVersion)
+	up := api.NodeState{Name: "node002", State: api.NodeUp, Up: true}
+	facts := Facts{Now: now, Inventory: s.View(), Selected: []string{up.Name}, States: []api.NodeState{up}}
+	if f := ruleFor(t, "failed-change", Explain(facts)); !strings.HasSuffix(f.Cause, "the canary node001") {
+		t.Errorf("%+v", f)
+	}
+	if f := ruleFor(t, "failed-change", Notes(facts)); !strings.HasPrefix(f.Remedies[0].Command, "luna osimage rollback compute --to ") {
+		t.Errorf("%+v", f)
 	}
 }

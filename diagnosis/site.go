@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/diagnosis/internal/reach"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/inventory"
 )
 

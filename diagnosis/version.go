@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/diagnosis/internal/reach"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/inventory"
 )
 

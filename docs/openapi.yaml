@@ -1157,6 +1157,13 @@ components:
           type:
             - array
             - "null"
+        settings:
+          description: nodes that are not known to have their present settings
+          items:
+            $ref: "#/components/schemas/SettingsStatus"
+          type:
+            - array
+            - "null"
         voters:
           description: number of heads with a vote
           format: int64
@@ -1300,7 +1307,7 @@ components:
         state:
           $ref: "#/components/schemas/NodeState"
         wanted:
-          description: image version for the next installation
+          description: image version for a redeployment of the node
           type: string
       required:
         - state
@@ -1968,7 +1975,7 @@ components:
           format: int64
           type: integer
         current:
-          description: nodes that have booted their wanted version
+          description: nodes that have booted their wanted version, and are not known to lack a setting
           format: int64
           type: integer
         group:
@@ -1978,7 +1985,7 @@ components:
           format: int64
           type: integer
         outdated:
-          description: nodes that have booted another version
+          description: nodes that have booted another version, or lack a setting
           format: int64
           type: integer
         problems:
@@ -2389,8 +2396,11 @@ components:
     Health:
       additionalProperties: false
       properties:
+        login:
+          description: root must be able to log in
+          type: boolean
         problems:
-          description: old problems with files and accounts, which the node may still have
+          description: "old problems, which the node may still have: lines of incomplete, and keys for their topics"
           items:
             type: string
           type:
@@ -3001,7 +3011,7 @@ components:
         osimage:
           type: string
         osimage_version:
-          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version, or empty if it is unknown
+          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown, as after the restore of a backup
           type: string
         port:
           description: name or number of the switch port
@@ -3012,6 +3022,16 @@ components:
         service:
           description: open a shell instead of installing
           type: boolean
+        settings:
+          description: "what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"
+          enum:
+            - current
+            - sync
+            - restart
+            - reinstall
+            - unknown
+            - unchecked
+          type: string
         setupbmc:
           description: configure the BMC during the installation
           type: boolean
@@ -3365,6 +3385,9 @@ components:
           type:
             - array
             - "null"
+        receipt:
+          $ref: "#/components/schemas/Receipt"
+          description: what to send to /v1/syncs after a complete sync; missing if the heads need no record
         unrendered:
           description: paths of the files whose templates have failed
           items:
@@ -3493,7 +3516,7 @@ components:
           format: int64
           type: integer
         incomplete:
-          description: problems of the last boot with files and accounts, one on each line
+          description: problems that make the last boot unhealthy, one on each line
           type: string
         name:
           type: string
@@ -3514,6 +3537,16 @@ components:
         reported:
           description: time of the last reported stage
           format: date-time
+          type: string
+        settings:
+          description: what brings the settings of the node up to date, as in the field settings of a node
+          enum:
+            - current
+            - sync
+            - restart
+            - reinstall
+            - unknown
+            - unchecked
           type: string
         since:
           description: start of the state
@@ -3538,6 +3571,9 @@ components:
             - "off"
             - booted
             - up
+          type: string
+        topics:
+          description: the kind, a blank and the subject for each line of incomplete
           type: string
         up:
           description: the operating system answers pings; a looping node can be up for some minutes
@@ -3959,6 +3995,25 @@ components:
         - percent
         - age
       type: object
+    Receipt:
+      additionalProperties: false
+      properties:
+        boot:
+          description: number of the installation that the node runs
+          format: int64
+          minimum: 0
+          type: integer
+        files:
+          description: digest of the files and accounts; 'partial' while the sync is not complete
+          maxLength: 64
+          type: string
+        node:
+          type: string
+      required:
+        - node
+        - boot
+        - files
+      type: object
     Refusal:
       additionalProperties: false
       properties:
@@ -4241,6 +4296,27 @@ components:
         - reasons
         - notes
       type: object
+    SettingsStatus:
+      additionalProperties: false
+      properties:
+        nodes:
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        settings:
+          enum:
+            - restart
+            - reinstall
+            - sync
+            - unknown
+            - unchecked
+          type: string
+      required:
+        - settings
+        - nodes
+      type: object
     SetupAccount:
       additionalProperties: false
       properties:
@@ -4360,6 +4436,10 @@ components:
         failure:
           description: why the last turn has failed
           type: string
+        format:
+          description: format of the cluster; the following fields need format 10
+          format: int64
+          type: integer
         health:
           $ref: "#/components/schemas/Health"
           description: what the node needs to be healthy
@@ -4369,6 +4449,10 @@ components:
         open:
           description: the last turn has no result
           type: boolean
+        others:
+          description: number of other nodes that have come up with the version of the failure
+          format: int64
+          type: integer
         peers:
           description: some other running nodes of the group
           items:
@@ -4379,12 +4463,31 @@ components:
         proven:
           description: the wanted version is proven, perhaps with other settings
           type: boolean
+        restored:
+          description: version that the node ran at the time of a restored backup, until its next boot
+          type: string
         resumable:
           description: the result of the open turn needs no further restart
           type: boolean
+        settings:
+          description: what brings the settings of the node up to date, as in the field settings of a node
+          type: string
+        suspect:
+          description: "probable cause of the failure: version, version-in-group, settings or machine"
+          type: string
         system:
           $ref: "#/components/schemas/System"
           description: wanted system
+        warnings:
+          description: failed versions and settings that concern the node
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        withheld:
+          description: failed version that the node would get otherwise
+          type: string
       required:
         - health
       type: object
@@ -4647,7 +4750,7 @@ components:
       additionalProperties: false
       properties:
         settings:
-          description: digest of the files, accounts, variables, kernel options, scripts and networks
+          description: digest of the boot script, the plan and the files, without the own values of the node
           type: string
         version:
           description: image version
@@ -4874,6 +4977,9 @@ components:
         retry:
           description: a restart of the canary would try the system again
           type: boolean
+        test:
+          description: "by_check: the digest of the check, or the name of a further test"
+          type: string
         version:
           type: string
         wait:
@@ -4927,6 +5033,17 @@ components:
           maxLength: 64
           minLength: 1
           type: string
+        tests:
+          description: further tests that the rollout can make
+          items:
+            enum:
+              - login
+              - scheduler
+            type: string
+          maxItems: 8
+          type:
+            - array
+            - "null"
         wishes:
           description: nodes that need a turn, the best canary first
           items:
@@ -4941,10 +5058,17 @@ components:
       additionalProperties: false
       properties:
         by_check:
-          description: the check is the reason
+          description: the node has not passed the check
           type: boolean
+        good_peer:
+          description: node of the group that runs the same version, and passes the failed test
+          maxLength: 255
+          type: string
         kexec:
           description: a kexec has begun
+          type: boolean
+        login:
+          description: the rollout can log in to the new system
           type: boolean
         no_kexec:
           description: why the kexec has not begun, or why the node has not returned from it
@@ -4968,6 +5092,12 @@ components:
         ssh:
           description: the SSH server of the new system answers
           type: boolean
+        test:
+          description: further test that the node has not passed
+          enum:
+            - login
+            - scheduler
+          type: string
       required:
         - node
         - outcome
@@ -4975,8 +5105,14 @@ components:
     TurnWish:
       additionalProperties: false
       properties:
+        login:
+          description: the rollout can log in to the node
+          type: boolean
         node:
           type: string
+        peer_login:
+          description: the rollout can log in to another node in the group
+          type: boolean
         peer_ssh:
           description: the SSH server of another node in the group answers
           type: boolean
@@ -5021,6 +5157,9 @@ components:
         created:
           format: date-time
           type: string
+        failed_on:
+          description: hostlist of the nodes whose failures count against the version
+          type: string
         heads:
           description: heads with a verified copy
           items:
@@ -5033,6 +5172,9 @@ components:
         kernver:
           description: version of the kernel
           type: string
+        last_good:
+          description: nodes boot this version in place of a newer one that has failed, so the heads keep it
+          type: boolean
         old_initrd:
           description: "the initrd is from an earlier release of Luna, or was copied from the tree: pack the osimage again"
           type: boolean
@@ -5047,6 +5189,12 @@ components:
           type: string
         pinned_nodes:
           description: hostlist of the nodes whose field version has this ID
+          type: string
+        result:
+          description: "proven: a canary has returned with the version; failed: the version is the probable cause of a failure, in all groups or in some"
+          enum:
+            - proven
+            - failed
           type: string
         running:
           description: hostlist of the nodes of the osimage that install or run the version
@@ -9165,12 +9313,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: ID of the version, or its beginning; by default the version before the boot version
+        - description: ID of the version, or its beginning; by default the newest earlier version that has not failed
           explode: false
           in: query
           name: to
           schema:
-            description: ID of the version, or its beginning; by default the version before the boot version
+            description: ID of the version, or its beginning; by default the newest earlier version that has not failed
             type: string
       responses:
         "200":
@@ -10270,6 +10418,32 @@ paths:
       summary: Compare the ports of the nodes at a switch with the table of the switch
       tags:
         - switches
+  /v1/syncs:
+    post:
+      description: "Role: admin"
+      operationId: post-syncs
+      requestBody:
+        content:
+          application/json:
+            schema:
+              items:
+                $ref: "#/components/schemas/Receipt"
+              type:
+                - array
+                - "null"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Record which files and accounts a sync has given to nodes
+      tags:
+        - syncs
   /v1/turns:
     post:
       description: "Role: operator"

@@ -65,6 +65,7 @@ type Failure struct {
 	Suspect Suspect `json:"suspect,omitempty" since:"10"`
 	Group   ID      `json:"group,omitempty" since:"10"` // of the node
 	Own     string  `json:"own,omitempty" since:"10"`   // Digests.Own of the failed boot
+	Changes string  `json:"changes,omitempty" since:"10"` // names of the settings that were new, if they are suspected
 }
 
 // Suspect is the probable cause of a Failure. It is empty if Luna cannot tell.

@@ -221,5 +221,6 @@ node003: redeployed to version %[1]s through the BMC
 	out, _ = c.head.Luna(t.Context(), "why", "node001") // the exit status is 1
 	c.contains(out, "vars.cpus")
 	c.luna("group", "set", "compute", "vars.cpus=8")
-	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\nnode[002-003]: current")
+	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\n"+
+		"node[002-003]: skipped: the node has its wanted version, but older files or accounts: luna node sync is enough")
 }

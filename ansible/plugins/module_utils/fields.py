@@ -167,4 +167,4 @@ FIELDS = {
 }
 
 # The newest format of these fields.
-FORMAT = 9
+FORMAT = 10

@@ -19,6 +19,7 @@ import (
 func (w *world) expect(selection string, o Options, restarts, want string) {
 	w.t.Helper()
 	w.restarts = nil
+	w.printed = nil
 	report, _ := w.newProcess().redeploy(w.t.Context(), selection, o)
 	slices.Sort(w.restarts)
 	if got := strings.Join(w.restarts, ", "); got != restarts {
@@ -27,6 +28,22 @@ func (w *world) expect(selection string, o Options, restarts, want string) {
 	if got := summary(report); !regexp.MustCompile("^" + want + "$").MatchString(got) {
 		w.t.Errorf("report: %s\nwant:   %s", got, want)
 	}
+}
+
+// expectText looks for a pattern in the output of the last command.
+func (w *world) expectText(pattern string) {
+	w.t.Helper()
+	if !slices.ContainsFunc(w.printed, regexp.MustCompile(pattern).MatchString) {
+		w.t.Errorf("no line has %s: %q", pattern, w.printed)
+	}
+}
+
+// interrupt runs a command until Ctrl-C.
+func (w *world) interrupt(selection string, o Options, after time.Duration) {
+	w.printed = nil
+	ctx, cancel := context.WithTimeout(w.t.Context(), after)
+	defer cancel()
+	w.newProcess().redeploy(ctx, selection, o)
 }
 
 // expectCanaries runs a successful command, and compares the canaries with those of a dry run, too.
@@ -50,6 +67,7 @@ func (w *world) expectCanaries(selection string, o Options, want ...string) {
 func with(flags string) Options {
 	has := func(flag string) bool { return slices.Contains(strings.Fields(flags), flag) }
 	o := Options{Canaries: 1, Timeout: time.Minute, Force: has("force"), Kexec: has("kexec"), Overrule: has("overrule"), DryRun: has("dry-run")}
+	o.Settings = has("settings")
 	if has("check") {
 		o.Check = "gpu"
 	}
@@ -65,8 +83,101 @@ const (
 )
 
 var stories = map[string]func(w *world){
+	"a lockout, a failed command and a rejection by Slurm stop at the canary": func(w *world) {
+		w.pack("login")
+		w.expect("*", with(""), "n1 reset", "failed .*root can no longer log in: permission denied.* pending pending; the canary n1 has failed")
+		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.pack("command")
+		w.expect("*", with(""), "n1 reset", "failed .*postscript: line 1: nonsense: exit 127.* pending pending; the canary n1 has failed")
+		w.setFile("good for Slurm")
+		w.pack("")
+		slurm := with("force")
+		slurm.Accepted = func(context.Context, string) error { return Rejection("Low RealMemory") }
+		w.expect("*", slurm, "n1 reset", "failed .Low RealMemory. pending pending; the canary n1 has failed")
+		w.expect("n1", with(""), "", "failed .*Slurm has not accepted the node.*")
+		w.setFile("good with more memory")
+		w.expect("n1", with(""), "n1 reset", "redeployed") // Slurm does not reboot a rejected node
+		slurm.Accepted = func(context.Context, string) error { return nil }
+		w.expect("*", slurm, "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+	},
+	"a power failure does not spread a failed version": func(w *world) {
+		w.advice = "luna osimage rollback compute"
+		w.pack("sshd")
+		w.powerOn(w.hosts[2])
+		w.expect("n1", with(""), "n1 reset", "failed .*")
+		w.expect("n3", with(""), "n3 reset", "redeployed")
+		w.expectText("this is the last good version")
+		w.powerOn(w.hosts...)
+		if !w.hosts[1].isHealthy() || !w.hosts[2].isHealthy() {
+			w.t.Errorf("n2 and n3 have the versions %s and %s", w.hosts[1].version, w.hosts[2].version)
+		}
+		w.expect("n[2-3]", with(""), "", "pending "+n1Stops+"; "+w.advice)
+		w.expectText("warning: version .* has failed on n1")
+	},
+	"a refused connection is no missing route": func(w *world) {
+		w.expectCanaries("*", with("force"), "n1")
+		w.pack("sshd")
+		w.powerOn(w.hosts...)
+		w.expect("n[2-3]", with(""), "", "failed .*SSH server.* failed .*")
+	},
+	"--settings continues, and leaves nodes off": func(w *world) {
+		w.setOptions("nosmt")
+		w.powerOff(w.hosts[2])
+		w.expect("*", with(""), "", "skipped skipped skipped")
+		w.expectText("--settings restarts it")
+		w.interrupt("*", with("settings"), 10*time.Second)
+		w.expect("*", with("settings"), "n2 reset", "redeployed redeployed skipped")
+		w.expect("*", with("settings"), "", "current current skipped")
+		w.setOptions("")
+		w.expect("*", with("settings dry-run"), "", "planned planned skipped")
+	},
+	"files and the list of nodes need only a sync": func(w *world) {
+		w.expectCanaries("*", with("force"), "n1")
+		w.addSpare()
+		w.expectCanaries("n1", with("force"))
+		w.setFile("good and new")
+		w.expect("n[1-3]", with("settings"), "", "skipped skipped skipped")
+		w.expectText("luna node sync is enough")
+		w.sync(w.hosts...)
+		w.expect("n[1-3]", with("settings"), "", "current current current")
+	},
+	"a further node does not restart a failed canary": func(w *world) {
+		w.setFile("sshd")
+		w.expect("*", with("force"), "n1 reset", n1Fails)
+		w.expectText("suspect the changed settings")
+		w.addSpare()
+		w.expect("n1", with(""), "", "failed .*")
+	},
+	"after a restore, no node is current": func(w *world) {
+		backup := len(w.log)
+		w.pack("")
+		w.expectCanaries("*", with(""), "n1")
+		w.restore(backup)
+		w.expect("*", with(""), "", "missed missed missed")
+		w.expect("n1", with("settings"), "n1 reset", "redeployed")
+		w.pack("")
+		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+	},
+	"a defective machine leads to no rollback": func(w *world) {
+		w.advice = "luna osimage rollback compute"
+		w.hosts[2].isDefective = true
+		w.pack("")
+		w.expect("*", with(""), "n1 reset, n2 reset, n3 reset", "redeployed redeployed failed .*the limit of failures is 0")
+		w.expectText("^2 other nodes run this version, so suspect the machine. --max-failures")
+		w.pack("")
+		w.powerOn(w.hosts[:2]...)
+		w.expect("*", with(""), "n3 reset", "current current failed .*the canary n3 has failed")
+		w.expectText("^2 other nodes run this version, so suspect the machine.*--overrule")
+	},
+	"Ctrl-C does not forget a failing check": func(w *world) {
+		w.pack("check")
+		w.interrupt("*", with("check"), 45*time.Second)
+		w.expectText("n1: not back yet: the check has failed: no GPU")
+		w.expect("*", with(""), "", "pending pending pending; the canary n1 had not passed its test .* with the same --check.*")
+		w.expect("*", with("check"), "", n1Fails)
+	},
 	"a proven system needs no canary": func(w *world) {
-		w.apply(`{"files": {"/etc/nodes": null}}`)
+		w.remove("file", "/etc/nodes")
 		w.pack("")
 		w.expectCanaries("n2", with(""), "n2")
 		w.expectCanaries("*", with(""))
@@ -131,7 +242,7 @@ var stories = map[string]func(w *world){
 		w.expect("*", with(""), "n1 reset", "redeployed current current")
 		w.withdraw("")
 		w.expect("n2", with(""), "", n1Stops)
-		w.apply(`{"nodes": {"n1": null}}`)
+		w.remove("node", "n1")
 		w.expect("n2", with(""), "", n1Stops)
 	},
 	"a repair by hand proves nothing": func(w *world) {

@@ -252,7 +252,7 @@ func (s *sequence) checkRepair() {
 	}
 	s.locked(func() {
 		for _, h := range s.hosts {
-			if h.system != s.wanted(h) || !h.isHealthy() {
+			if h.system != s.wanted(h) || !h.isAsBefore() || len(h.faults) > 0 {
 				s.t.Errorf("the good change has not reached %+v", *h)
 			}
 		}

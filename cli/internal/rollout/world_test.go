@@ -49,6 +49,7 @@ type world struct {
 	outage   time.Time // end of the time without heads
 	advice   string    // command for a rollback
 	isLossy  bool      // answers get lost, and records of restarts are late
+	printed  []string  // the progress and the notes of the last command
 	restarts []string  // "NODE METHOD"
 	// victims has the nodes that a rollout has sent into a fault, by the change with the fault.
 	victims map[string]map[string]bool
@@ -77,8 +78,10 @@ type host struct {
 	faults  []string // of this boot
 	foreign []string // the faults that the host has had since a boot outside of a rollout
 	loaded  []string // all its versions since the last restore
+	unseen  []string // the faults that no rollout can notice, because no host showed the opposite at its restart
 	isTried bool     // the host has loaded a system in its last turn
 	runs    bool
+	starts  bool      // the system answers pings, and is about to start its SSH server
 	left    time.Time // when the host last stopped being healthy
 }
 
@@ -88,7 +91,7 @@ func (h *host) isHealthy() bool       { return h.runs && len(h.faults) == 0 }
 
 // isAsBefore reports whether a host has only faults that no rollout has seen it without.
 func (h *host) isAsBefore() bool {
-	return h.runs && !slices.ContainsFunc(h.faults, func(fault string) bool { return !slices.Contains(h.foreign, fault) })
+	return (h.runs || h.starts) && !slices.ContainsFunc(h.faults, func(fault string) bool { return !slices.Contains(h.foreign, fault) })
 }
 
 // newWorld returns running nodes n1, n2, … The last nodes are in a second group with the same osimage.
@@ -161,6 +164,15 @@ func (w *world) apply(document string) {
 	w.locked(func() {
 		w.changes++
 		w.do(inventory.Apply{Document: kit.Document(document)})
+	})
+}
+
+func (w *world) remove(object, name string) {
+	w.locked(func() {
+		w.changes++
+		document := kit.Document(fmt.Sprintf(`{%q: {%q: {}}}`, inventory.SectionOf(object), name))
+		w.do(inventory.Apply{Document: document, Mode: inventory.ModeDelete})
+		w.hosts = slices.DeleteFunc(w.hosts, func(h *host) bool { return object == "node" && h.name == name })
 	})
 }
 
@@ -292,7 +304,11 @@ func (w *world) reset(isOrdered bool, hosts ...*host) {
 			if isOrdered {
 				w.recordRestart(h, nodestate.Restart{At: time.Now()})
 			}
+			wasUp := h.isAsBefore()
 			w.boot(h, outside)
+			if wasUp && !isOrdered {
+				h.left = h.left.Add(5 * time.Second) // until its first request, the heads cannot know of the boot
+			}
 		}
 	})
 }
@@ -315,6 +331,7 @@ func (w *world) stop(h *host) {
 		h.left = time.Now()
 	}
 	h.runs = false
+	h.starts = false
 	h.boots++
 }
 
@@ -351,6 +368,7 @@ func (w *world) load(h *host, method string, granted int) {
 	delete(causes, "")
 	delete(causes, "good")
 	h.faults = slices.Collect(maps.Keys(causes))
+	h.foreign = slices.Concat(h.foreign, h.unseen)
 	if method == outside {
 		h.foreign = h.faults
 	}
@@ -467,6 +485,7 @@ func (w *world) boot(h *host, method string) {
 		isStuck = s.Failed || h.has("init") || h.isDefective
 	})
 	at(18, func() {
+		h.starts = true
 		if !h.noPings {
 			record(nodestate.Ping(true, time.Now()))
 		}
@@ -590,6 +609,14 @@ func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
 }
 
 func (p *process) restart(h *host, method string) {
+	n, _ := p.machine.View().Node(h.name)
+	h.unseen = nil
+	if !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.hasSSH() && !h.has("login") }) {
+		h.unseen = append(h.unseen, "login")
+	}
+	if !slices.ContainsFunc(p.hosts, (*host).hasSSH) && p.machine.View().Attempt(n.ID).Healthy.IsZero() {
+		h.unseen = append(h.unseen, "sshd")
+	}
 	p.boot(h, method)
 	p.restarted[h.name] = time.Now()
 	p.restarts = append(p.restarts, h.name+" "+method)
@@ -678,20 +705,30 @@ func (p *process) Check(_ context.Context, d api.Deployment, command string) (er
 func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ Report, isSuccess bool) {
 	begin := time.Now()
 	var changes int
-	p.locked(func() { changes = p.changes })
+	wanted := map[string]system{}
+	p.locked(func() {
+		changes = p.changes
+		for _, h := range p.hosts {
+			wanted[h.name] = p.wanted(h)
+		}
+	})
 	p.logf("redeploy %s: force %t, settings %t, kexec %t, batch %d, timeout %v", selection, o.Force, o.Settings, o.Kexec, o.Batch, o.Timeout)
 	report, err := Run(ctx, p, selection, o, func(line string) {
 		if !strings.HasSuffix(line, "nodes done") {
 			p.logf("  [%s] %s", selection, line)
+			p.locked(func() { p.printed = append(p.printed, line) })
 		}
 	})
 	p.logf("  [%s] => %s", selection, summary(report))
 	p.locked(func() {
 		for _, r := range report.Nodes {
+			p.printed = append(append(p.printed, r.Reason), r.Notes...)
 			if r.State != Current || r.Notes != nil || changes != p.changes {
 				continue
 			}
-			if h := p.host(r.Node); h.runs && h.left.Before(begin) && h.system != p.wanted(h) {
+			h := p.host(r.Node)
+			isWanted := h.system == wanted[h.name] || h.system == p.wanted(h) // the failure of a version changes what is wanted
+			if h.runs && h.left.Before(begin) && !isWanted {
 				p.t.Errorf("%s is called current, but has %+v instead of %+v", h.name, h.system, p.wanted(h))
 			}
 		}

@@ -30,9 +30,12 @@ type decision struct {
 
 // admit answers the wishes of a request.
 func (l *Ledger) admit(r TurnRequest) Turns {
-	for v := repeatAnswer; v < refuse; v++ {
-		if turns := l.grantAll(r, v); turns != nil {
-			return Turns{Turns: turns}
+	// A node goes back to the last good version only if no canary can try the failed version again, which may still pass.
+	for _, goesBack := range []bool{false, true} {
+		for v := repeatAnswer; v < refuse; v++ {
+			if turns := l.grantAll(r, v, goesBack); turns != nil {
+				return Turns{Turns: turns}
+			}
 		}
 	}
 	var answer Turns
@@ -53,7 +56,7 @@ func (l *Ledger) admit(r TurnRequest) Turns {
 }
 
 // grantAll grants the turns with a verdict, up to the size of a batch. Each turn can change the verdicts of later nodes.
-func (l *Ledger) grantAll(r TurnRequest, v verdict) (turns []Turn) {
+func (l *Ledger) grantAll(r TurnRequest, v verdict, goesBack bool) (turns []Turn) {
 	limit := len(r.Wishes)
 	if r.Batch > 0 && v == asCanary {
 		limit = max(r.Batch, r.Canaries)
@@ -65,7 +68,7 @@ func (l *Ledger) grantAll(r TurnRequest, v verdict) (turns []Turn) {
 			break
 		}
 		f, exists := l.facts(w.Node)
-		if !exists {
+		if !exists || f.goesBack() != goesBack {
 			continue
 		}
 		if d := l.decide(r, w, f); d.verdict == v {

@@ -3,10 +3,12 @@ package canary
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,6 +21,7 @@ const (
 
 // recordFailure changes the trials for a failed node, and returns its new record.
 func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Attempt {
+	earlierChanges := a.Failure.Changes
 	a.Failure = inventory.Failure{
 		System: failedSystem(a, f, result), Reason: cmp.Or(nodestate.OneLine(result.Reason), "no reason was given"), Check: r.failedTest(result),
 		At: l.Now, Since: cmp.Or(a.Failure.Since, l.Now), Reported: f.State.Reported, Group: f.Group, Own: f.Sent.Own,
@@ -32,6 +35,9 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 		return a
 	}
 	a.Failure.Suspect = l.suspect(a, f, r, result)
+	if a.Failure.Suspect == inventory.SuspectSettings {
+		a.Failure.Changes = l.nameChanges(f, earlierChanges)
+	}
 	t := l.editTrial(a.Failure.System)
 	if c := canaryIn(*t, a.Node); c != nil {
 		c.Failure = afterRetry(*c, a)
@@ -42,7 +48,7 @@ func (l *Ledger) recordFailure(a inventory.Attempt, f Facts, r TurnRequest, resu
 	}
 	addFailed(t, inventory.Canary{Node: a.Node, Name: result.Node, Rollout: a.Rollout, Since: a.Began, Minor: !wasCanary || t.Returned, Failure: a.Failure})
 	if t.Returned && l.hasLostTrust(a.Failure.System) {
-		l.endTrust(a)
+		l.endTrust(a, f)
 	}
 	return a
 }
@@ -123,6 +129,24 @@ func (l *Ledger) suspect(a inventory.Attempt, f Facts, r TurnRequest, result Tur
 	return inventory.SuspectVersion
 }
 
+// nameChanges names the settings that differ between the present boot of a node and its last installation, after those of its earlier
+// failures.
+func (l *Ledger) nameChanges(f Facts, earlier string) string {
+	const separator = ", "
+	n, exists := l.inv.NodeByID(f.ID)
+	before, isKnown := l.inv.StoredStatus(f.ID).SentFor(f.Sent.Boot - 1)
+	if !exists || !isKnown {
+		return earlier
+	}
+	names := slices.DeleteFunc(strings.Split(earlier, separator), func(name string) bool { return name == "" })
+	for _, name := range reach.Names(l.inv, n, before.At, f.Sent.At, reach.Boot, reach.Files, reach.Accounts) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return nodestate.OneLine(strings.Join(names, separator))
+}
+
 // workedBefore reports whether the settings of a system have passed with another version.
 func (l *Ledger) workedBefore(s inventory.System, passes func(inventory.Trial) bool) bool {
 	for p := range l.inv.Proofs() {
@@ -197,11 +221,12 @@ func (l *Ledger) hasLostTrust(s inventory.System) bool {
 }
 
 // endTrust makes the system of a failure unproven. Its failed nodes become its canaries.
-func (l *Ledger) endTrust(last inventory.Attempt) {
+func (l *Ledger) endTrust(last inventory.Attempt, f Facts) {
 	s := last.Failure.System
 	t := l.editTrial(s)
 	t.Returned = false
 	var suspect inventory.Suspect
+	var changes string
 	switch {
 	case last.From != s.Version && l.survey(s.Version, last.Failure.Group).elsewhere > 0:
 		suspect = inventory.SuspectVersionInGroup
@@ -209,10 +234,12 @@ func (l *Ledger) endTrust(last inventory.Attempt) {
 		suspect = inventory.SuspectVersion
 	case last.Change != "":
 		suspect = inventory.SuspectSettings
+		changes = l.nameChanges(f, "")
 	}
 	for i, c := range t.Canaries {
 		if c.Failure.Reason != "" {
 			t.Canaries[i].Failure.Suspect = suspect
+			t.Canaries[i].Failure.Changes = changes
 		}
 	}
 }

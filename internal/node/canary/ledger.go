@@ -46,6 +46,9 @@ type Facts struct {
 	Restored string // the version that the node ran at the time of a restored backup
 }
 
+// goesBack reports whether a turn would give the node the last good version.
+func (f Facts) goesBack() bool { return f.Withheld != "" && f.Withheld != f.Wanted.Version }
+
 // The values of Facts.Change and inventory.Attempt.Change. The value is empty if nothing changes.
 const (
 	changesSettings = "settings"

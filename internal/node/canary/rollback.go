@@ -20,7 +20,7 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 		v, exists := inv.Version(id)
 		canBoot := exists && v.Image == image.ID && v.Ready && !image.IsWithdrawn(id)
 		p := inv.Proof(id)
-		return canBoot && id != target.ID && !IsDoubtful(p) && !p.HasFailed(g.ID)
+		return canBoot && id != target.ID && !p.HasFailed(g.ID) && (v.HasRun || !IsDoubtful(p))
 	}
 	candidates := earlierVersions(inv, target, n)
 	found := slices.IndexFunc(candidates, isUsable)

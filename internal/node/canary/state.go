@@ -40,9 +40,9 @@ const (
 	overrule event = "overrule"  // an administrator accepts the node as it is
 
 	// No request causes these events. The heads see them in the clock, the reports and the settings.
-	lapse   event = "lapse"   // the rollout has not renewed the turn for busyTime
-	boot    event = "boot"    // the node has begun to boot its wanted system
-	correct event = "correct" // the wanted system is not the failed one, or the node has never loaded it
+	lapse      event = "lapse"       // the rollout has not renewed the turn for busyTime
+	bootBegins event = "boot begins" // the node has begun to boot its wanted system
+	correct    event = "correct"     // the wanted system is not the failed one, or the node has never loaded it
 )
 
 // transitions has the next state for each event. An event without an entry changes nothing. A rollout renews only the turns of its
@@ -56,7 +56,7 @@ var transitions = map[State]map[event]State{
 	},
 	Interrupted: {
 		renew: Restarting, succeed: Healthy, fail: Failed, cancel: asBefore, interrupt: Interrupted,
-		grant: Restarting, overrule: Healthy, boot: Unverified,
+		grant: Restarting, overrule: Healthy, bootBegins: Unverified,
 	},
 	Unverified: {
 		renew: Restarting, succeed: Healthy, fail: Failed, cancel: asBefore, interrupt: Interrupted,
@@ -108,7 +108,7 @@ func (l *Ledger) state(f Facts) State {
 	a := l.attempt(f.ID)
 	s := storedState(a)
 	s = s.after(lapse, !IsBusy(a, l.Now))
-	s = s.after(boot, bootsWanted(a, f))
+	s = s.after(bootBegins, bootsWanted(a, f))
 	return s.after(correct, isCorrected(a.Failure, f))
 }
 

@@ -70,6 +70,22 @@ func FailedOn(inv *inventory.Inventory, version string) string {
 	return canaries(inv, inv.Proof(version), func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(c.Failure.Group) })
 }
 
+// FailedWith returns the host list of the canaries that have failed because of the version or the settings that a node runs. It is
+// empty if the node has passed the test of a rollout with them.
+func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
+	status := nodestate.StatusOf(inv, n)
+	sent, _ := nodestate.SentTo(n, status)
+	runs := inventory.System{Version: nodestate.Version(n, status), Settings: sent.Shared}
+	if a := inv.Attempt(n.ID); a.System == runs && a.Healthy.After(sent.At) {
+		return ""
+	}
+	return canaries(inv, inv.Proof(runs.Version), func(t inventory.Trial, c inventory.Canary) bool {
+		// The own values of a canary can fail with settings that work for other nodes.
+		blamesSettings := c.Failure.Suspect == inventory.SuspectSettings && !t.Returned
+		return c.Failure.BlamesVersion(n.Group) || (blamesSettings && t.Settings == runs.Settings)
+	})
+}
+
 // failedVersion returns the warning about a failed version that nodes of a group are still to run, or "".
 func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) string {
 	names := canaries(v.inv, p, func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(g.ID) })
@@ -94,7 +110,7 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) string {
 		text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
 	}
 	if command := Rollback(v.inv, g, nil); command != "" {
-		return text + ". Pack a corrected tree, or run: " + command
+		return text + ". Pack a corrected tree, or take the version back: " + command
 	}
 	return text + ". Pack a corrected tree"
 }
@@ -110,7 +126,7 @@ func (v *View) pinnedNodes(text string, p inventory.Proof, g *inventory.Group) s
 	if names == nil {
 		return ""
 	}
-	return fmt.Sprintf("%[1]sbut a pin gives it to %[2]s. To remove the pin: luna node set %[2]s version=", text, inventory.CompressHostlist(names))
+	return fmt.Sprintf("%[1]sbut a pin gives it to %[2]s: luna node set %[2]s version=", text, inventory.CompressHostlist(names))
 }
 
 // failedSettings returns the warning about the settings of a group that have failed with a version, or "".
@@ -120,15 +136,25 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
 		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
 		return f.Reason != "" && f.Group == g.ID && mayBeSettings && !(c.Minor && t.Returned) && !v.hasPassedLater(p.Version, t, c)
 	}
-	same := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool { return concerns(t, c) && v.areUnchanged(t, c, g) })
-	if same != "" {
-		return fmt.Sprintf("the settings of group '%s' have failed on %s, and every node that boots gets them. To find the change: luna why %[2]s", g.Name, same)
+	changes := "" // of the last listed canary
+	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
+		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
+			isListed := concerns(t, c) && condition(t, c)
+			if isListed && c.Failure.Changes != "" {
+				changes = " (" + c.Failure.Changes + ")"
+			}
+			return isListed
+		})
 	}
-	changed := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
-		return concerns(t, c) && v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
+	same := list(func(t inventory.Trial, c inventory.Canary) bool { return v.areUnchanged(t, c, g) })
+	if same != "" {
+		return fmt.Sprintf("the settings of group '%s'%s have failed on %s, and reach every node that boots: luna why %[3]s", g.Name, changes, same)
+	}
+	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
+		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
 	})
 	if changed != "" {
-		return fmt.Sprintf("earlier settings of group '%s' have failed on %s, and every node that boots gets the present ones, which are untried. To try them: luna node redeploy %[2]s", g.Name, changed)
+		return fmt.Sprintf("the settings of group '%s'%s have failed on %s. They have changed since, but no canary has tried them, and they reach every node that boots: luna node redeploy %[3]s", g.Name, changes, changed)
 	}
 	return ""
 }

@@ -25,23 +25,24 @@ import (
 // Settings has the digests for one state of the settings. All methods are safe for concurrent use.
 type Settings struct {
 	inv       *inventory.Inventory
-	revisions []inventory.Revision
+	nodes     inventory.Revision
+	revisions []inventory.Revision // of the other sources
 	key       []byte
 	files     *render.Renderer
 	ownFiles  *render.Renderer // without lists of nodes
 
 	standIns standIns
-	system   sync.Map // ID of a node to the Digests with Options and Plan
-	fileSums sync.Map // ID of a node to Digests.Files
-	own      sync.Map // ID of a node to Digests.Own
-	groups   sync.Map // ID of a group to the result of Group
+	system   *sync.Map // ID of a node to its systemDigests
+	fileSums sync.Map  // ID of a node to Digests.Files
+	own      sync.Map  // ID of a node to Digests.Own
+	groups   sync.Map  // ID of a group to the result of Group
 }
 
 // sources are the types of objects on which the digests depend.
 var sources = append(render.Sources[:], "bmcsetup")
 
 // last keeps the Settings until one of the sources changes. Boots, lists, status and rollouts share it, because the digests for ten
-// thousand nodes take most of a second.
+// thousand nodes take about a second.
 var last struct {
 	sync.Mutex
 	*Settings
@@ -51,15 +52,19 @@ var last struct {
 func Of(inv *inventory.Inventory) *Settings {
 	last.Lock()
 	defer last.Unlock()
-	if last.Settings == nil || !slices.Equal(last.revisions, revisionsOf(inv)) {
-		last.Settings = New(inv)
+	earlier := last.Settings
+	if earlier != nil && earlier.nodes == inv.Revision("node") && slices.Equal(earlier.revisions, revisionsOf(inv)) {
+		return earlier
+	}
+	last.Settings = newSettings(inv)
+	if earlier != nil && slices.Equal(earlier.revisions, last.revisions) { // the system of a node does not depend on other nodes
+		last.system = earlier.system
 	}
 	return last.Settings
 }
 
-// New is like Of, for an inventory that other callers do not use.
-func New(inv *inventory.Inventory) *Settings {
-	s := &Settings{inv: inv, revisions: revisionsOf(inv), files: render.New(inv), ownFiles: render.WithoutNodes(inv)}
+func newSettings(inv *inventory.Inventory) *Settings {
+	s := &Settings{inv: inv, nodes: inv.Revision("node"), revisions: revisionsOf(inv), system: new(sync.Map), files: render.New(inv), ownFiles: render.WithoutNodes(inv)}
 	if c, ok := inv.Cluster(); ok {
 		s.key = c.Secrets.NodeKey()
 	}
@@ -68,7 +73,9 @@ func New(inv *inventory.Inventory) *Settings {
 
 func revisionsOf(inv *inventory.Inventory) (all []inventory.Revision) {
 	for _, object := range sources {
-		all = append(all, inv.Revision(object))
+		if object != "node" {
+			all = append(all, inv.Revision(object))
+		}
 	}
 	return all
 }
@@ -90,21 +97,30 @@ func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.T
 // System returns Options and Plan, the digests of the settings that only an installation can change. They leave out how the node
 // fetches its image, and the settings of its BMC: the running system does not depend on them.
 func (s *Settings) System(n *inventory.Node) inventory.Digests {
-	return remember(&s.system, n.ID, func() inventory.Digests {
-		o := boot.OutlineOf(s.inv, n)
-		namesHeads := func(option string) bool {
-			return strings.HasPrefix(option, "luna.url=") || strings.HasPrefix(option, "luna.heads=")
-		}
-		p := o.Plan
-		p.Group = ""
-		p.OSImage = ""
-		p.Heads = nil
-		p.HTTPS = false
-		p.TorrentIF = ""
-		p.TorrentHeads = nil
-		p.BMC = nil
-		return inventory.Digests{Options: s.sum(slices.DeleteFunc(kernopts.Split(o.Args), namesHeads)), Plan: s.sum(p)}
-	})
+	if known, ok := s.system.Load(n.ID); ok && known.(systemDigests).node == n {
+		return known.(systemDigests).Digests
+	}
+	o := boot.OutlineOf(s.inv, n)
+	namesHeads := func(option string) bool {
+		return strings.HasPrefix(option, "luna.url=") || strings.HasPrefix(option, "luna.heads=")
+	}
+	p := o.Plan
+	p.Group = ""
+	p.OSImage = ""
+	p.Heads = nil
+	p.HTTPS = false
+	p.TorrentIF = ""
+	p.TorrentHeads = nil
+	p.BMC = nil
+	d := inventory.Digests{Options: s.sum(slices.DeleteFunc(kernopts.Split(o.Args), namesHeads)), Plan: s.sum(p)}
+	s.system.Store(n.ID, systemDigests{n, d})
+	return d
+}
+
+// systemDigests is a result of System for one form of a node.
+type systemDigests struct {
+	node *inventory.Node
+	inventory.Digests
 }
 
 // Files returns the digest of the files and accounts.
