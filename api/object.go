@@ -9,7 +9,6 @@ import (
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
@@ -172,7 +171,8 @@ type Node struct {
 	BMCOf      string                         `json:"bmc_of" doc:"node whose BMC also controls this node; the interface BMC has the address of that BMC"`
 	inventory.NodeSettings
 	OSImage        string     `json:"osimage"`
-	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown, as after the restore of a backup"`
+	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown"`
+	Restored       bool       `json:"restored,omitempty" doc:"the node has not been installed since the restore of a backup. osimage_version is from the backup, and the node may run another version"`
 	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
 	Settings       string     `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"`
 	Status         *Status    `json:"status"`
@@ -442,8 +442,9 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	if s, ok := r.inv.Status(n.ID); ok && s.Stage != "" {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
 		out.Settings = string(r.settings.Need(n))
-		mayBeUnknown := s.Restored || r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s)
-		if version := nodestate.Version(n, s); version != "" || mayBeUnknown {
+		out.Restored = s.Restored
+		mayBeUnknown := r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s)
+		if version := boothistory.Version(n, s); version != "" || mayBeUnknown {
 			out.OSImageVersion = version
 		}
 	}

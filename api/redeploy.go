@@ -91,8 +91,10 @@ func redeployRoutes(s *server) {
 			b.AddStandings(inv, all, in.Turns)
 		}
 		all = withStates(ctx, s.b, all)
-		if oldclient.Predates(ctx, inventory.FormatFailedVersions) {
-			refuseWithheld(all)
+		if oldclient.Lacks(ctx, inventory.FormatFailedVersions) {
+			for i := range all {
+				all[i].adaptToFormatNine()
+			}
 		}
 		return &body[[]Deployment]{all}, nil
 	})
@@ -135,12 +137,17 @@ func redeployRoutes(s *server) {
 	})
 }
 
-// refuseWithheld keeps an older client from calling a node with a failed version current.
-func refuseWithheld(all []Deployment) {
-	for i, d := range all {
-		if d.Standing != nil && d.Standing.Withheld != "" && d.State.Version == d.Wanted {
-			all[i].Refusal = "version " + d.Standing.Withheld + " has failed: luna cluster status names its canaries"
-		}
+// adaptToFormatNine describes a node for a client that knows neither failed versions nor unknown ones.
+func (d *Deployment) adaptToFormatNine() {
+	if d.Standing == nil {
+		return
+	}
+	if d.State.Version == "" { // otherwise the client would restart each node after a restore
+		d.State.Version = d.Standing.Restored
+	}
+	if d.Standing.Withheld != "" && d.State.Version == d.Wanted { // otherwise the client would call the node current
+		d.Refusal = "version " + d.Standing.Withheld + " has failed: luna cluster status names its canaries"
+		d.State.Outdated = false
 	}
 }
 

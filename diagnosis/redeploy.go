@@ -45,7 +45,8 @@ func failedRedeployment(n *node) *match {
 	}
 	f := n.lastFailure()
 	m := because("luna node redeploy recorded the failure "+n.site.ago(f.At)).with("reason", f.Reason)
-	if f.Check != "" { // the output of the command may contain passwords
+	isCommand := f.Check != "" && f.Check != canary.TestLogin && f.Check != canary.TestScheduler
+	if isCommand { // the output of the command may contain passwords
 		m = m.with("reason", "the node has not passed the command of --check")
 		m.output = []string{f.Reason}
 	}

@@ -3011,7 +3011,7 @@ components:
         osimage:
           type: string
         osimage_version:
-          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown, as after the restore of a backup
+          description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown
           type: string
         port:
           description: name or number of the switch port
@@ -3019,6 +3019,9 @@ components:
           type:
             - string
             - "null"
+        restored:
+          description: the node has not been installed since the restore of a backup. osimage_version is from the backup, and the node may run another version
+          type: boolean
         service:
           description: open a shell instead of installing
           type: boolean
@@ -4418,11 +4421,14 @@ components:
     Standing:
       additionalProperties: false
       properties:
+        blocks:
+          description: the wanted version counts as failed until this canary has restarted and returned
+          type: boolean
         busy:
           description: a rollout works on the node
           type: boolean
         check:
-          description: digest of the check that the present boot has failed
+          description: "test that the present boot has failed: login, scheduler, or the digest of a check"
           type: string
         curable:
           description: the last turn has no good result, and a restart may have another result
@@ -4464,7 +4470,7 @@ components:
           description: the wanted version is proven, perhaps with other settings
           type: boolean
         restored:
-          description: version that the node ran at the time of a restored backup, until its next boot
+          description: version that the node ran at the time of a restored backup, until its next installation
           type: string
         resumable:
           description: the result of the open turn needs no further restart
@@ -4486,7 +4492,7 @@ components:
             - array
             - "null"
         withheld:
-          description: failed version that the node would get otherwise
+          description: newest version, if it has failed, so that a boot outside of a turn gets the last good version
           type: string
       required:
         - health

@@ -28,7 +28,7 @@ type Trial struct {
 
 	Returned bool     `json:"returned,omitempty"` // a node has returned healthy
 	SSH      bool     `json:"ssh,omitempty"`      // such a node had an SSH server
-	Checks   []string `json:"checks,omitempty"`   // digests of the commands that such nodes have passed
+	Checks   []string `json:"checks,omitempty"`   // tests that such nodes have passed: names, or digests of commands
 	Problems []string `json:"problems,omitempty"` // old problems that all such nodes still had
 
 	// Groups has digests of what all nodes of a group would get, from the times at which a node of the group returned with a change.
@@ -56,7 +56,7 @@ type Canary struct {
 type Failure struct {
 	System   System    `json:"system,omitzero"` // empty if the node may have booted other settings
 	Reason   string    `json:"reason"`
-	Check    string    `json:"check,omitempty"` // digest of the command that has failed
+	Check    string    `json:"check,omitempty"` // test that has failed, as in Trial.Checks
 	At       time.Time `json:"at"`
 	Since    time.Time `json:"since,omitzero"`    // first failure after the node was healthy
 	Reported time.Time `json:"reported,omitzero"` // Status.Time at the failure

@@ -67,7 +67,7 @@ func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
 	if _, isPinned := PinOf(g, n); isPinned || err != nil {
 		return v, err
 	}
-	if n != nil && inv.Proof(v.ID).HasCanary(n.ID) {
+	if n != nil && inv.triesVersion(n.ID, v.ID) {
 		return v, nil
 	}
 	return inv.inPlaceOf(v, g.ID), nil

@@ -57,6 +57,13 @@ func (inv *Inventory) newest(image ID, condition func(*ImageVersion) bool) (newe
 	return newest, newest != nil
 }
 
+// triesVersion reports whether a node is a canary of a version. A machine that has not begun the boot of its turn no longer counts.
+func (inv *Inventory) triesVersion(node ID, version string) bool {
+	return inv.Proof(version).hasCanary(func(c Canary) bool {
+		return c.Node == node && (!c.Failure.NoBoot || inv.Attempt(node).Open)
+	})
+}
+
 func hasRun(v *ImageVersion, p Proof) bool {
 	return v.HasRun || slices.ContainsFunc(p.Trials, func(t Trial) bool { return t.Returned })
 }
@@ -64,11 +71,6 @@ func hasRun(v *ImageVersion, p Proof) bool {
 // HasFailed reports whether a failure counts against the version in a group. With the group 0, the failure must count in all groups.
 func (p Proof) HasFailed(group ID) bool {
 	return p.hasCanary(func(c Canary) bool { return c.Failure.BlamesVersion(group) })
-}
-
-// HasCanary reports whether a node tries the version, or has failed with it.
-func (p Proof) HasCanary(node ID) bool {
-	return p.hasCanary(func(c Canary) bool { return c.Node == node })
 }
 
 func (p Proof) hasCanary(condition func(Canary) bool) bool {

@@ -133,6 +133,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 	}
 	if err == nil {
 		p.warnings = append(p.warnings, faults.OfVersion(p.mesh.View(), o.ID, v)...)
+		p.warnOfFailure(v.ID)
 	}
 	for _, w := range p.warnings { // last, so that people see them
 		p.progress(api.JobEvent{Phase: "warning", Message: w})
@@ -244,10 +245,16 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 	v.ID = hex.EncodeToString(id[:8])
 	if p.osimage.IsWithdrawn(v.ID) {
 		p.warn(fmt.Sprintf("the result is the withdrawn version %[2]s again, so nodes do not boot it. Change the tree, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
-	} else if failedOn := canary.FailedOn(p.start, v.ID); failedOn != "" {
-		p.warn(fmt.Sprintf("the result is version %s again, which has failed on %s. While a good version exists, other nodes boot that one", v.ID, failedOn))
 	}
 	return v, nil
+}
+
+// warnOfFailure warns if a pack has built a failed version again.
+func (p *packer) warnOfFailure(version string) {
+	failedOn := canary.FailedOn(p.start, version)
+	if failedOn != "" && !p.osimage.IsWithdrawn(version) {
+		p.warn(fmt.Sprintf("the result is version %s again, which has failed on %s. While a good version exists, other nodes boot that one", version, failedOn))
+	}
 }
 
 func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err error) {

@@ -151,7 +151,7 @@ function boots(list) {
 	});
 }
 
-const imageOf = n => n.localboot ? `${n.osimage}, installed version: ${n.status && n.osimage_version || "unknown"}` : `${n.osimage} ${n.osimage_version}`;
+const imageOf = n => n.restored ? `${n.osimage}, version: unknown since the restore of a backup` : n.localboot ? `${n.osimage}, installed version: ${n.status && n.osimage_version || "unknown"}` : `${n.osimage} ${n.osimage_version}`;
 
 // statePanel shows the state that a node has in the grid.
 const statePanel = name => panel(name, "/v1/states?names=" + encodeURIComponent(name), list => list.map(s =>

@@ -107,19 +107,37 @@ func (r *rollout) overcome(ctx context.Context, obstacles []canary.TurnObstacle)
 // without a repair by hand.
 func (r *rollout) retry(obstacles []canary.TurnObstacle) (found bool) {
 	for _, o := range obstacles {
-		n := r.byName[o.Node]
-		if n == nil || n.isRetried || !o.Retry || o.ByCheck {
-			continue
-		}
-		hasOnlyWaited := n.State == Redeployed && n.Method == ""
-		if n.State == Current || hasOnlyWaited {
-			n.State = Pending
-			n.mustRestart = true
-			n.isRetried = true
+		if n := r.byName[o.Node]; n != nil && o.Retry && !o.ByCheck && n.tryAgain() {
 			found = true
 		}
 	}
 	return found
+}
+
+// retryBeforeGoingBack does the same before a node would restart into the last good version, because the failed one may still pass.
+func (r *rollout) retryBeforeGoingBack(open []*node) (found bool) {
+	goesBack := func(n *node) bool { return n.api.Standing.Withheld != "" && n.api.Standing.Withheld != n.To }
+	if !slices.ContainsFunc(open, goesBack) {
+		return false
+	}
+	for _, n := range r.nodes {
+		if n.api.Standing.Blocks && !n.api.LocalBoot && n.tryAgain() {
+			found = true
+		}
+	}
+	return found
+}
+
+// tryAgain makes a healthy canary pending, unless the rollout has restarted it.
+func (n *node) tryAgain() bool {
+	hasOnlyWaited := n.State == Redeployed && n.Method == ""
+	if n.isRetried || (n.State != Current && !hasOnlyWaited) {
+		return false
+	}
+	n.State = Pending
+	n.mustRestart = true
+	n.isRetried = true
+	return true
 }
 
 // await waits until other rollouts have ended the turn of one of the nodes. Without nodes, await only pauses.

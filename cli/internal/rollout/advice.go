@@ -17,7 +17,7 @@ func (r *rollout) advise(ctx context.Context) []string {
 		all, _ := r.cluster.Deployments(ctx, hostlist(failed), false) // without an answer, the advice uses what the rollout knew before
 		for _, d := range all {
 			if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
-				n.verdict = *d.Standing
+				n.afterwards = *d.Standing
 				n.rollback = d.Rollback
 			}
 		}
@@ -36,7 +36,7 @@ func (r *rollout) advise(ctx context.Context) []string {
 
 // blamesVersion reports whether the wanted version is the probable cause of a failure.
 func (r *rollout) blamesVersion(n *node) bool {
-	switch inventory.Suspect(n.verdict.Suspect) {
+	switch inventory.Suspect(n.afterwards.Suspect) {
 	case inventory.SuspectVersion, inventory.SuspectVersionInGroup:
 		return true
 	case inventory.SuspectSettings, inventory.SuspectMachine:
@@ -59,10 +59,10 @@ func (r *rollout) blamesVersion(n *node) bool {
 // causeOf returns a note about a failure that a rollback would not correct, or "".
 func causeOf(n *node) string {
 	others := "other nodes run this version"
-	if n.verdict.Others == 1 {
+	if n.afterwards.Others == 1 {
 		others = "1 other node runs this version"
-	} else if n.verdict.Others > 1 {
-		others = fmt.Sprint(n.verdict.Others, " ", others)
+	} else if n.afterwards.Others > 1 {
+		others = fmt.Sprint(n.afterwards.Others, " ", others)
 	}
 	goOn := "--max-failures lets the command continue"
 	if n.Canary || n.action == test {
@@ -71,10 +71,10 @@ func causeOf(n *node) string {
 	if n.Canary {
 		goOn += ", and add --overrule"
 	}
-	switch suspect := inventory.Suspect(n.verdict.Suspect); {
+	switch suspect := inventory.Suspect(n.afterwards.Suspect); {
 	case suspect == inventory.SuspectSettings:
 		return "the version has worked before, so suspect the changed settings. Every node that boots gets them until you correct them"
-	case suspect == inventory.SuspectMachine && n.failure != noBoot && n.verdict.Others > 0:
+	case suspect == inventory.SuspectMachine && n.failure != noBoot && n.afterwards.Others > 0:
 		return others + ", so suspect the machine. " + goOn
 	}
 	return ""
@@ -107,7 +107,7 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 
 // rollbackCommand prefers the command from after the failure, unless a pack has replaced the version since then.
 func (n *node) rollbackCommand() string {
-	if n.verdict.System.Version == n.To {
+	if n.afterwards.System.Version == n.To {
 		return n.rollback
 	}
 	return n.api.Rollback

@@ -26,6 +26,9 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 	var nodes []*node
 	for _, d := range all {
 		n := r.byName[d.State.Name]
+		if r.Overrule && r.DryRun {
+			d = asOverruled(d)
+		}
 		n.api = d
 		n.To = d.Wanted
 		n.Canary = false
@@ -37,7 +40,7 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 		n.State, n.Reason = r.decide(n)
 		n.action = r.actionOf(n)
 		if n.State == Current {
-			r.examine(ctx, n, peers)
+			r.planTest(ctx, n, peers)
 		}
 		if n.State == Pending && n.action == test {
 			tested = append(tested, n)
@@ -47,6 +50,19 @@ func (r *rollout) classify(ctx context.Context, all []api.Deployment) (open, tes
 	}
 	slices.SortStableFunc(open, func(a, b *node) int { return cmp.Compare(rank(a.api), rank(b.api)) })
 	return open, tested
+}
+
+// asOverruled describes a node as the heads would after --overrule.
+func asOverruled(d api.Deployment) api.Deployment {
+	s := *d.Standing
+	if s.Withheld != "" {
+		d.Wanted = s.Withheld
+		s.System.Version = s.Withheld
+		s.Withheld = ""
+	}
+	s.Blocks = false
+	d.Standing = &s
+	return d
 }
 
 // decide returns Pending for a node that needs a turn. The first rule that applies decides.
@@ -71,7 +87,7 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return n.decideLocal()
 	case hasWanted && d.State.State == api.NodeDown && !history.MayBeBroken():
 		return Skipped, "the node has its wanted version, but is down"
-	case d.Standing.Withheld != "": // the heads name the failed canary
+	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
 		return Pending, ""
 	case r.needsSettings(d):
 		return Pending, ""
@@ -135,8 +151,8 @@ func (r *rollout) actionOf(n *node) action {
 	return restart
 }
 
-// examine gives a current node a test, unless the node is clearly healthy. A dry run only shows a recorded failure.
-func (r *rollout) examine(ctx context.Context, n *node, peers *peers) {
+// planTest gives a current node a test, unless the node is clearly healthy. A dry run only shows a recorded failure.
+func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 	s := n.api.Standing
 	health := n.neededHealth(ctx, peers)
 	lack, _ := health.Lack(n.api.State, n.access.hasSSH())
@@ -203,6 +219,9 @@ func rank(d api.Deployment) int {
 func (n *node) qualify() {
 	if n.State != Current {
 		return
+	}
+	if n.api.Standing.Blocks {
+		n.Notes = append(n.Notes, "the version counts as failed until this canary has restarted and returned: add --force")
 	}
 	const lacks = "the node has its wanted version, but older "
 	switch nodeconfig.Need(n.api.Standing.Settings) {

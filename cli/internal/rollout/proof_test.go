@@ -114,6 +114,20 @@ var stories = map[string]func(w *world){
 		w.expect("n[2-3]", with(""), "", "pending "+n1Stops+"; "+w.advice)
 		w.expectText("warning: version .* has failed on n1")
 	},
+	"a healthy canary tries again before a node goes back": func(w *world) {
+		w.pack("")
+		tooShort := with("")
+		tooShort.Timeout = 8 * time.Second
+		w.expect("n1", tooShort, "n1 reset", "failed .*")
+		time.Sleep(time.Minute)
+		w.expect("n1", with(""), "", "current")
+		w.expectText("counts as failed until this canary has restarted")
+		w.apply(`{"nodes": {"n2": {"version": "` + w.hosts[0].version + `"}}}`)
+		w.powerOn(w.hosts[1])
+		w.apply(`{"nodes": {"n2": {"version": null}}}`)
+		w.expect("n2", with("overrule dry-run"), "", "current")
+		w.expect("n[1-2]", with(""), "n1 reset", "redeployed current")
+	},
 	"a refused connection is no missing route": func(w *world) {
 		w.expectCanaries("*", with("force"), "n1")
 		w.pack("sshd")

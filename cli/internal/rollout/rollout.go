@@ -97,9 +97,9 @@ type node struct {
 	isRetried   bool // the node is a canary that has had its second turn
 
 	// After a failure:
-	failure  failureKind
-	verdict  canary.Standing // of the heads
-	rollback string
+	failure    failureKind
+	afterwards canary.Standing
+	rollback   string
 }
 
 // Run redeploys the selected nodes, and calls progress with lines for people, one call at a time. After an error, the report has the
@@ -176,6 +176,9 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 		return "", err
 	}
 	open, batch := r.classify(ctx, all)
+	if batch == nil && r.retryBeforeGoingBack(open) {
+		return "", nil
+	}
 	if r.DryRun {
 		return r.plan(ctx, open)
 	}

@@ -398,7 +398,10 @@ func (w *world) checkVersion(h *host) {
 	n, _ := inv.Node(h.name)
 	image, _ := inv.OSImage("compute")
 	good, exists := inv.LastGoodVersion(image.ID)
-	if exists && !inv.Proof(h.version).HasCanary(n.ID) {
+	isCanary := slices.ContainsFunc(inv.Proof(h.version).Trials, func(t inventory.Trial) bool {
+		return slices.ContainsFunc(t.Canaries, func(c inventory.Canary) bool { return c.Node == n.ID })
+	})
+	if exists && !isCanary {
 		w.t.Errorf("%s has loaded the failed version %s instead of %s", h.name, h.version, good.ID)
 	}
 }
@@ -728,6 +731,11 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 			}
 			h := p.host(r.Node)
 			isWanted := h.system == wanted[h.name] || h.system == p.wanted(h) // the failure of a version changes what is wanted
+			if o.Overrule && o.DryRun {
+				overruled := p.wanted(h)
+				overruled.version = r.To
+				isWanted = h.system == overruled
+			}
 			if h.runs && h.left.Before(begin) && !isWanted {
 				p.t.Errorf("%s is called current, but has %+v instead of %+v", h.name, h.system, p.wanted(h))
 			}

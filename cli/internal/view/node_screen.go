@@ -78,6 +78,8 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 // imageText returns the osimage and the version of a node. A node with localboot keeps the version of its installation.
 func imageText(n api.Node, state api.NodeState) string {
 	switch {
+	case n.Restored:
+		return n.OSImage + ", the version is unknown since the restore of a backup"
 	case n.LocalBoot && (n.OSImageVersion == "" || n.Status == nil):
 		return n.OSImage + ", the version on the disk is unknown"
 	case n.LocalBoot, n.Disks != nil && n.Disks.State == api.DisksInstalled:

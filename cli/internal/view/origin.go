@@ -110,6 +110,9 @@ func (t *ValueSources) OfNode(n api.Node) Origins {
 	if wanted := cmp.Or(pin, t.OSImages[n.OSImage].Torrent); Deref(wanted) != n.OSImageVersion {
 		origin = "node" // the node has booted a different version
 	}
+	if n.Restored {
+		origin = "backup"
+	}
 	o.addOrDefault("osimage_version", orNil(n.OSImageVersion), n.OSImageVersion != "", origin)
 	t.addShared(&o, g, from, n.KernOpts)
 	t.addVars(&o, g, from, n.Vars)

@@ -56,6 +56,12 @@ func Predates(ctx context.Context, format int) bool {
 	return isOld && c.strict && c.format < format
 }
 
+// Lacks reports whether the client of a request has not stated that it knows a format.
+func Lacks(ctx context.Context, format int) bool {
+	c, isOld := ctx.Value(clientKey{}).(client)
+	return isOld && c.format < format
+}
+
 // identify returns the client of a request. Clients without Header differ in these points:
 //   - Only Go programs decode an export strictly.
 //   - The program luna turns compression off, unlike the default of Go.

@@ -3,6 +3,7 @@ package oldclient_test
 import (
 	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -114,6 +115,18 @@ func TestPrune(t *testing.T) {
 		slices.Sort(names)
 		if got := strings.Join(names, " "); got != test.deleted {
 			t.Errorf("%+v: deletes %s", test, got)
+		}
+	}
+}
+
+func TestLacks(t *testing.T) {
+	for header, want := range map[string]bool{"": true, "9": true, "10": false} {
+		r := httptest.NewRequest(http.MethodGet, "/v1/nodes", nil)
+		r.Header.Set(oldclient.Header, header)
+		var got bool
+		handler := func(_ http.ResponseWriter, r *http.Request) { got = oldclient.Lacks(r.Context(), 10) }
+		if err := oldclient.Serve(http.HandlerFunc(handler), httptest.NewRecorder(), r); err != nil || got != want {
+			t.Errorf("%q: %t, %v", header, got, err)
 		}
 	}
 }

@@ -83,6 +83,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	a := l.attempt(f.ID)
 	state := l.state(f)
 	hasMovedOn := w.Restart && !w.Reported.Equal(f.State.Reported)
+	resumes := state == Unverified && !w.Restart
 	switch {
 	case a.Rollout == r.Rollout:
 		return decision{verdict: repeatAnswer, noKexec: noKexec(l.trial(a.System), a.From)}
@@ -90,9 +91,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 		return decision{verdict: refuse, obstacles: []TurnObstacle{{Node: w.Node, Wait: true}}}
 	case w.System != f.Wanted, hasMovedOn:
 		return decision{verdict: refuse}
-	case f.Local && state == Unverified && !w.Restart:
-		return decision{verdict: takeOver}
-	case f.Local: // a boot from the disk tries nothing
+	case f.Local && !resumes: // a boot from the disk tries nothing
 		return decision{verdict: inBatch}
 	}
 	obstacles := l.obstacles(l.blockers(f), r)
@@ -104,7 +103,7 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	switch {
 	case own >= 0 && lacksTest(obstacles[own], state):
 		d.verdict = refuse
-	case state == Unverified && !w.Restart:
+	case resumes:
 		return decision{verdict: takeOver}
 	case obstacles == nil && isProven:
 		return l.decideKexec(r, w, trial, d.noKexec)
@@ -143,7 +142,11 @@ func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h nodestate.Health, r T
 		return true
 	}
 	// The digest of a system leaves out the values of single nodes. A change of these values needs a canary, too.
-	return l.onlyListChanged(t.LogEntry) || slices.Contains(t.Groups, nodeconfig.Of(l.inv).Group(f.Group))
+	if l.onlyListChanged(t.LogEntry) {
+		return true
+	}
+	digest := nodeconfig.Of(l.inv).Group(f.Group)
+	return slices.Contains(t.Groups, digest) || (f.Change == changesLists && slices.Contains(t.Groups, listsOf(digest)))
 }
 
 // covers reports whether canaries have passed all tests that a node has to pass.
@@ -217,9 +220,12 @@ func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
 // grant records a turn.
 func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 	a := l.attempt(f.ID)
+	if a.Open && a.Began.IsZero() { // earlier formats do not record logins
+		a.Login = w.PeerLogin
+	}
 	if d.verdict == asCanary || d.verdict == inBatch {
 		l.noticeLostKexec(a, w)
-		a = l.newAttempt(r, w, f, d)
+		a = l.newAttempt(a, r, w, f, d)
 	}
 	if d.verdict == asCanary {
 		l.enter(a.System, inventory.Canary{Node: f.ID, Name: w.Node, Rollout: r.Rollout, Since: l.Now, Minor: d.onlyKexec})
@@ -244,8 +250,7 @@ func healthOf(a inventory.Attempt) nodestate.Health {
 }
 
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
-func (l *Ledger) newAttempt(r TurnRequest, w TurnWish, f Facts, d decision) inventory.Attempt {
-	last := l.attempt(f.ID)
+func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f Facts, d decision) inventory.Attempt {
 	h := healthBefore(last, w, f)
 	if d.verdict == asCanary && storedState(last) == Fresh { // the node may have lost them in a boot outside of a rollout
 		h.SSH = h.SSH || w.PeerSSH
@@ -253,7 +258,7 @@ func (l *Ledger) newAttempt(r TurnRequest, w TurnWish, f Facts, d decision) inve
 	}
 	a := inventory.Attempt{
 		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Failure: last.Failure,
-		Began: l.Now, Reported: f.State.Reported, From: f.State.Version, Restart: w.Restart, Change: f.Change,
+		Began: l.Now, Reported: f.State.Reported, From: cmp.Or(f.State.Version, f.Restored), Restart: w.Restart, Change: f.Change,
 		SSH: h.SSH, Login: h.Login, Problems: h.Problems,
 	}
 	runs := w.SSH || nodestate.MayRun(f.State)

@@ -16,7 +16,7 @@ const (
 	// trustLimit is the number of failed nodes that can end the trust in a proven system.
 	trustLimit = 3
 	// maxBatchFailures limits the failed nodes that a trial records besides its canaries.
-	maxBatchFailures = 10
+	maxBatchFailures = 100
 )
 
 // recordFailure changes the trials for a failed node, and returns its new record.
@@ -97,36 +97,54 @@ func addFailed(t *inventory.Trial, c inventory.Canary) {
 
 // suspect returns the probable cause of the failure in a. The version is suspected unless something shows that it works.
 func (l *Ledger) suspect(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) inventory.Suspect {
-	system := a.Failure.System
-	passes := func(t inventory.Trial) bool { return covers(t, healthOf(a), r) }
-	trial := l.trial(system)
+	trial := l.trial(a.Failure.System)
 	entry := canaryIn(trial, f.ID)
-	if a.Failure.NoBoot || (passes(trial) && (entry == nil || entry.Minor)) {
-		return inventory.SuspectMachine
-	}
+	wasProven := covers(trial, healthOf(a), r) && (entry == nil || entry.Minor)
 	hasNewSettings := a.Change == changesSettings || (entry != nil && entry.Failure.Suspect == inventory.SuspectSettings)
-	keepsVersion := a.From == system.Version
-	failsOwnTest := a.Failure.Check != "" && a.Failure.Check != TestLogin // which the old system may have failed, too
-	ranItWell := keepsVersion && a.WasWell && !failsOwnTest
-
-	others := l.survey(system.Version, f.Group)
-	// Answers to pings show that other nodes get through their installation. They do not show that these nodes pass a test.
-	isInstalled := f.State.Stage == inventory.StageSuccess
-	worksInGroup := ranItWell || passes(trial) || result.GoodPeer != "" || (!isInstalled && others.inGroup > 0)
-	worksElsewhere := slices.ContainsFunc(l.proof(system.Version).Trials, passes) || (!isInstalled && others.elsewhere > 0)
-	// The nodes have nothing to return to, and the settings or the test may be the cause as well.
-	isOldVersion := keepsVersion && others.withOtherVersion == 0 && !l.proof(system.Version).HasFailed(f.Group) && !l.workedBefore(system, passes)
+	mayHaveOnlyNewSettings := a.Change == changesUnknown && a.From == a.Failure.System.Version
+	version := l.evidenceFor(a, f, r, result)
 	switch {
-	case hasNewSettings && (worksInGroup || isOldVersion):
-		return inventory.SuspectSettings
-	case worksInGroup:
+	case a.Failure.NoBoot, wasProven:
 		return inventory.SuspectMachine
-	case isOldVersion:
+	case hasNewSettings && (version.worksInGroup || version.isEstablished):
+		return inventory.SuspectSettings
+	case version.worksInGroup && !mayHaveOnlyNewSettings:
+		return inventory.SuspectMachine
+	case version.worksInGroup, version.isEstablished:
 		return ""
-	case worksElsewhere:
+	case version.worksElsewhere:
 		return inventory.SuspectVersionInGroup
 	}
 	return inventory.SuspectVersion
+}
+
+// evidence is what speaks for the version of a failure.
+type evidence struct {
+	worksInGroup, worksElsewhere bool
+	// The node and most of its group ran the version before, and their settings have worked with no other version. So the settings
+	// or the test may be the cause as well.
+	isEstablished bool
+}
+
+func (l *Ledger) evidenceFor(a inventory.Attempt, f Facts, r TurnRequest, result TurnResult) (e evidence) {
+	system := a.Failure.System
+	proof := l.proof(system.Version)
+	passes := func(t inventory.Trial) bool { return covers(t, healthOf(a), r) }
+	hasPassedAnywhere := slices.ContainsFunc(proof.Trials, passes)
+
+	keepsVersion := a.From == system.Version
+	failsNewTest := a.Failure.Check != "" && a.Failure.Check != TestLogin && !hasPassedAnywhere // the old system may have failed it, too
+	ranItWell := keepsVersion && a.WasWell && !failsNewTest
+
+	// Answers to pings show that other nodes get through their installation. They do not show that these nodes pass a test.
+	pingsCount := f.State.Stage != inventory.StageSuccess
+	others := l.survey(system.Version, f.Group)
+	e.worksInGroup = ranItWell || passes(l.trial(system)) || result.GoodPeer != "" || (pingsCount && others.inGroup > 0)
+	e.worksElsewhere = hasPassedAnywhere || (pingsCount && others.elsewhere > 0)
+
+	isUsual := keepsVersion && others.inGroup >= others.withOtherVersion
+	e.isEstablished = isUsual && !proof.HasFailed(f.Group) && !l.workedBefore(system, passes)
+	return e
 }
 
 // nameChanges names the settings that differ between the present boot of a node and its last installation, after those of its earlier

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -119,7 +120,7 @@ var failures = map[string]func(s *site){
 		const failed = `the settings of group 'cpu' \(kernopts of group cpu\) have failed on n1`
 		s.expect("222", failed+", and reach every node that boots.*")
 		s.apply(`{"files": {"/etc/unrelated": {"content": "x"}}}`)
-		s.expect("222", failed+". They have changed since.*")
+		s.expect("222", failed+". The settings have changed since.*")
 		s.do(inventory.Apply{Document: kit.Document(`{"files": {"/etc/unrelated": {}}}`), Mode: inventory.ModeDelete})
 		s.boot("n1")
 		s.pack("compute")
@@ -167,6 +168,59 @@ var failures = map[string]func(s *site){
 		s.redeploy("n4")
 		s.loseSSH("", "n3")
 		s.expect("211", "version 2 .*")
+	},
+	"a machine that has not begun its boot does not get the failed version later": func(s *site) {
+		s.pack("compute")
+		s.begin("n5")
+		s.do(inventory.RecordStatus{Statuses: nodestate.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
+		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
+		s.expect("222", "")
+		s.now = s.now.Add(time.Hour)
+		s.loseSSH("", "n1")
+		s.expect("211", secondHasFailed)
+	},
+	"a canary that installs its disk proves the version": func(s *site) {
+		s.apply(`{"groups": {"cpu": {"root": "disk"}}, "nodes": {"n1": {"mac": "02:00:00:00:00:01"}}}`)
+		s.pack("compute")
+		s.redeploy("n1")
+		if !s.machine.View().BootsLocally(s.node("n1")) || s.verdict("n2") != "batch" {
+			s.t.Errorf("n1 boots from its disk: %t, and n2 restarts as %s", s.machine.View().BootsLocally(s.node("n1")), s.verdict("n2"))
+		}
+	},
+	"a node that gets only another list of nodes proves no own values": func(s *site) {
+		s.apply(`{"files": {"/etc/all": {"template": true, "content": "{{.Node.Name}} {{.Vars.rack}} {{range .Nodes}}{{.Name}} {{end}}"}}, "cluster": {"vars": {"rack": "a"}}}`)
+		s.redeploy("n1", "n2", "n3", "n4", "n5")
+		s.apply(`{"nodes": {"n4": {"vars": {"rack": "b"}}, "n5": {"vars": {"rack": "c"}}, "n6": {"group": "cpu"}}}`)
+		s.redeploy("n1")
+		if s.verdict("n2") != "batch" || s.verdict("n4") != "canary" {
+			s.t.Errorf("n2 restarts as %s, and n4 as %s", s.verdict("n2"), s.verdict("n4"))
+		}
+		s.redeploy("n4")
+		if s.verdict("n5") != "batch" {
+			s.t.Errorf("after n4, n5 restarts as %s", s.verdict("n5"))
+		}
+	},
+	"a cancelled turn is no return": func(s *site) {
+		s.pack("compute")
+		s.redeploy("n5")
+		s.loseSSH("", "n1", "n2")
+		for _, name := range []string{"n4", "n3"} {
+			s.begin(name)
+			s.end(TurnResult{Node: name, Outcome: OutcomeUntouched})
+		}
+		s.loseSSH("", "n3")
+		s.expect("211", "version 2 .*")
+	},
+	"one node with an older version does not make the usual version a suspect": func(s *site) {
+		s.pack("compute")
+		for _, name := range []string{"n1", "n2", "n3", "n4"} {
+			s.boot(name)
+		}
+		s.rollouts++
+		s.ask(TurnRequest{Check: "wrong", Wishes: []TurnWish{s.wish("n1")}})
+		s.boot("n1")
+		s.ask(TurnRequest{Check: "wrong", Results: []TurnResult{{Node: "n1", Outcome: OutcomeFailed, Restarted: true, ByCheck: true}}})
+		s.expect("222", "version 2 or the settings of group 'cpu' have failed on n1.*")
 	},
 	"a restore makes the running versions unknown": func(s *site) {
 		h, _ := s.machine.View().Head("h1")

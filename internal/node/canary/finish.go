@@ -34,6 +34,7 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 		l.move(f, interrupt, a)
 	case OutcomeUntouched:
 		l.release(a)
+		a.System = inventory.System{} // the node has not tried it
 		l.move(f, cancel, a)
 	case OutcomeHealthy:
 		l.move(f, succeed, l.recordReturn(a, f, r, result))
@@ -56,7 +57,8 @@ func isOwnBoot(a inventory.Attempt, result TurnResult) bool { return a.Restart |
 // loadedSystem returns the system that a node has loaded in its turn. It differs from the system of the turn if something has changed
 // while the node was in its firmware. ok is false if the system is unknown.
 func loadedSystem(a inventory.Attempt, f Facts) (_ inventory.System, ok bool) {
-	if f.Local || !hasReported(a, f) {
+	hasBootedFromDisk := a.System == inventory.System{}
+	if hasBootedFromDisk || !hasReported(a, f) {
 		return inventory.System{}, false
 	}
 	if f.Sent.At.After(a.Began) {
@@ -87,9 +89,7 @@ func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnR
 	t.Canaries = slices.DeleteFunc(t.Canaries, func(c inventory.Canary) bool {
 		return c.Node == a.Node || (l.isDead(c) && c.Rollout != a.Rollout)
 	})
-	if !t.Returned || a.Change != "" {
-		l.proveValues(t, a.Began, f)
-	}
+	l.proveValues(t, a, f)
 	if t.Returned {
 		t.Problems = common(t.Problems, a.Problems)
 	} else {
@@ -105,21 +105,32 @@ func (l *Ledger) prove(s inventory.System, a inventory.Attempt, f Facts, r TurnR
 	l.acquitVersion(s, f.Group, result.SSH, passed)
 }
 
-// proveValues records that the values of all nodes in a group count as tried: see isProvenFor.
-func (l *Ledger) proveValues(t *inventory.Trial, began time.Time, f Facts) {
-	if l.inv.Format() < inventory.FormatSentSettings {
+// proveValues records that the values of all nodes in a group count as tried: see isProvenFor. A node whose own values have not
+// changed proves only what the files say about other nodes.
+func (l *Ledger) proveValues(t *inventory.Trial, a inventory.Attempt, f Facts) {
+	hasTriedNothing := t.Returned && a.Change == ""
+	if hasTriedNothing || l.inv.Format() < inventory.FormatSentSettings {
 		return
 	}
-	if !l.onlyListChanged(t.LogEntry) { // otherwise each node of a batch would change the record
-		t.LogEntry = max(t.LogEntry, lastEntry(l.inv, began))
+	hasTriedOnlyLists := t.Returned && a.Change == changesLists
+	if !hasTriedOnlyLists && !l.onlyListChanged(t.LogEntry) { // otherwise each node of a batch would change the record
+		t.LogEntry = max(t.LogEntry, lastEntry(l.inv, a.Began))
 	}
 	if f.Need != nodeconfig.Current {
 		return
 	}
-	if digest := nodeconfig.Of(l.inv).Group(f.Group); digest != "" {
-		t.Groups = remember(t.Groups, digest)
+	digest := nodeconfig.Of(l.inv).Group(f.Group)
+	if digest == "" || slices.Contains(t.Groups, digest) {
+		return
 	}
+	if hasTriedOnlyLists {
+		digest = listsOf(digest)
+	}
+	t.Groups = remember(t.Groups, digest)
 }
+
+// listsOf returns the entry of inventory.Trial.Groups that covers only the lists of nodes.
+func listsOf(digest string) string { return changesLists + ":" + digest }
 
 // lastEntry returns the ID of the newest entry of the log at a time.
 func lastEntry(inv *inventory.Inventory, at time.Time) uint64 {
@@ -179,10 +190,8 @@ func (l *Ledger) refuseKexec(a inventory.Attempt, result TurnResult) {
 
 // overrule forgets the failures of a node and of its target system. The turns of running rollouts stay.
 func (l *Ledger) overrule(f Facts) {
-	target := f
-	target.Wanted.Version = cmp.Or(f.Withheld, f.Wanted.Version)
 	isIdle := func(c inventory.Canary) bool { return !IsBusy(l.attempt(c.Node), l.Now) }
-	for _, b := range append(l.blockers(target), blocker{system: target.Wanted}) {
+	for _, b := range append(l.blockers(f), blocker{system: f.Wanted}) {
 		l.deleteCanaries(b.system, isIdle)
 		if l.trial(b.system).NoKexec != "" {
 			t := l.editTrial(b.system)

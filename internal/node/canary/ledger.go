@@ -79,6 +79,7 @@ func NewLedger(inv *inventory.Inventory, now time.Time, facts func(node string) 
 
 // Handle applies a request. It ignores unknown nodes, because an administrator can delete a node during its turn.
 func (l *Ledger) Handle(r TurnRequest) Turns {
+	l.aimAtTargets(r.Overrule)
 	for _, name := range r.Overrule {
 		if f, ok := l.facts(name); ok {
 			l.overrule(f)
@@ -93,6 +94,20 @@ func (l *Ledger) Handle(r TurnRequest) Turns {
 		return l.plan(r)
 	}
 	return l.admit(r)
+}
+
+// aimAtTargets withholds no version from some nodes.
+func (l *Ledger) aimAtTargets(nodes []string) {
+	sorted := slices.Sorted(slices.Values(nodes))
+	read := l.facts
+	l.facts = func(node string) (Facts, bool) {
+		f, exists := read(node)
+		if _, isListed := slices.BinarySearch(sorted, node); isListed && f.Withheld != "" {
+			f.Wanted.Version = f.Withheld
+			f.Withheld = ""
+		}
+		return f, exists
+	}
 }
 
 // changes returns the command that stores the changed records. During an upgrade, the records lack the fields of later formats.

@@ -17,7 +17,7 @@ type Standing struct {
 	Open      bool             `json:"open,omitempty" doc:"the last turn has no result"`
 	Resumable bool             `json:"resumable,omitempty" doc:"the result of the open turn needs no further restart"`
 	Failure   string           `json:"failure,omitempty" doc:"why the last turn has failed"`
-	Check     string           `json:"check,omitempty" doc:"digest of the check that the present boot has failed"`
+	Check     string           `json:"check,omitempty" doc:"test that the present boot has failed: login, scheduler, or the digest of a check"`
 	Curable   bool             `json:"curable,omitempty" doc:"the last turn has no good result, and a restart may have another result"`
 	Damaged   bool             `json:"damaged,omitempty" doc:"the node has failed as a canary, so its hardware is probably not the cause"`
 	Known     bool             `json:"known,omitempty" doc:"the node has had a turn, so the field health comes from the node itself"`
@@ -26,9 +26,10 @@ type Standing struct {
 
 	Format   int    `json:"format,omitempty" doc:"format of the cluster; the following fields need format 10"`
 	Settings string `json:"settings,omitempty" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
-	Withheld string `json:"withheld,omitempty" doc:"failed version that the node would get otherwise"`
-	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next boot"`
+	Withheld string `json:"withheld,omitempty" doc:"newest version, if it has failed, so that a boot outside of a turn gets the last good version"`
+	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next installation"`
 	Suspect  string `json:"suspect,omitempty" doc:"probable cause of the failure: version, version-in-group, settings or machine"`
+	Blocks   bool   `json:"blocks,omitempty" doc:"the wanted version counts as failed until this canary has restarted and returned"`
 	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
 
 	Warnings []string `json:"warnings,omitempty" doc:"failed versions and settings that concern the node"`
@@ -96,6 +97,10 @@ func (l *Ledger) Standing(f Facts, group Sample) *Standing {
 	s.Resumable = state == Unverified
 	s.Open = state.IsOpen()
 	s.Curable = state == Retryable || (state.IsOpen() && !f.Local)
+	s.Blocks = slices.ContainsFunc(l.proof(f.Wanted.Version).Trials, func(t inventory.Trial) bool {
+		c := canaryIn(t, f.ID)
+		return c != nil && c.Failure.BlamesVersion(f.Group)
+	})
 	if a.Failure.Reason != "" {
 		l.describeFailure(s, a.Failure, f)
 	}

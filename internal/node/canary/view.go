@@ -70,16 +70,16 @@ func (v *View) versions(n *inventory.Node, s nodestate.NodeState) (forTurn, with
 	if err != nil {
 		return "", ""
 	}
-	good, _ := v.inv.WantedVersion(g, n)
-	if good == target {
+	atBoot, _ := v.inv.WantedVersion(g, n)
+	if atBoot == target {
 		return target.ID, ""
 	}
 	a := v.inv.Attempt(n.ID)
 	wasTested := a.System.Version == s.Version && storedState(a) == Healthy
 	hasFailedVersion := v.inv.Proof(s.Version).HasFailed(g.ID) && !wasTested
-	isGoingBack := a.System.Version == good.ID && a.Open
+	isGoingBack := a.System.Version == atBoot.ID && a.Open
 	if hasFailedVersion || isGoingBack {
-		return good.ID, target.ID
+		return atBoot.ID, target.ID
 	}
 	return target.ID, target.ID
 }

@@ -134,29 +134,50 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
 	concerns := func(t inventory.Trial, c inventory.Canary) bool {
 		f := c.Failure
 		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
-		return f.Reason != "" && f.Group == g.ID && mayBeSettings && !(c.Minor && t.Returned) && !v.hasPassedLater(p.Version, t, c)
+		counts := f.Reason != "" && !f.NoBoot && !(c.Minor && t.Returned)
+		return counts && mayBeSettings && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
 	}
-	changes := "" // of the last listed canary
+	var cause string // of the last listed canary
 	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
 		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
 			isListed := concerns(t, c) && condition(t, c)
-			if isListed && c.Failure.Changes != "" {
-				changes = " (" + c.Failure.Changes + ")"
+			if isListed {
+				cause = nameCause(c.Failure, g)
 			}
 			return isListed
 		})
 	}
 	same := list(func(t inventory.Trial, c inventory.Canary) bool { return v.areUnchanged(t, c, g) })
 	if same != "" {
-		return fmt.Sprintf("the settings of group '%s'%s have failed on %s, and reach every node that boots: luna why %[3]s", g.Name, changes, same)
+		return fmt.Sprintf("%s have failed on %s, and reach every node that boots: luna why %[2]s", cause, same)
 	}
 	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
 		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
 	})
 	if changed != "" {
-		return fmt.Sprintf("the settings of group '%s'%s have failed on %s. They have changed since, but no canary has tried them, and they reach every node that boots: luna node redeploy %[3]s", g.Name, changes, changed)
+		return fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots: luna node redeploy %[2]s", cause, changed)
 	}
 	return ""
+}
+
+// groupOf returns the group in which a canary has failed. Earlier formats do not record it.
+func (v *View) groupOf(c inventory.Canary) inventory.ID {
+	if n, exists := v.inv.NodeByID(c.Node); exists && c.Failure.Group == 0 {
+		return n.Group
+	}
+	return c.Failure.Group
+}
+
+// nameCause names the suspect of a failure that may come from the settings of a group.
+func nameCause(f inventory.Failure, g *inventory.Group) string {
+	text := fmt.Sprintf("the settings of group '%s'", g.Name)
+	switch {
+	case f.Suspect == "":
+		return "version " + f.System.Version + " or " + text
+	case f.Changes != "":
+		return text + " (" + f.Changes + ")"
+	}
+	return text
 }
 
 // hasPassedLater reports whether the settings of a failure have worked with a newer version.
