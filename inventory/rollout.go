@@ -63,8 +63,8 @@ type Failure struct {
 	NoBoot   bool      `json:"no_boot,omitempty"` // no head has seen a boot after the restart
 
 	Suspect Suspect `json:"suspect,omitempty" since:"10"`
-	Group   ID      `json:"group,omitempty" since:"10"` // of the node
-	Own     string  `json:"own,omitempty" since:"10"`   // Digests.Own of the failed boot
+	Group   ID      `json:"group,omitempty" since:"10"`   // of the node
+	Own     string  `json:"own,omitempty" since:"10"`     // Digests.Own of the failed boot
 	Changes string  `json:"changes,omitempty" since:"10"` // names of the settings that were new, if they are suspected
 }
 
