@@ -42,6 +42,7 @@ cp "$2/.ssh/id_ed25519.pub" root/.ssh/authorized_keys
 `
 
 // runNode starts sshd in the installed system $1. $2 is the place for the programs of this machine, $3 the value of UsePAM.
+// The server reads the sshd_config of the system, if there is one.
 const runNode = `set -e
 mount --bind "$1" "$1" && cd "$1"
 for dir in usr/lib usr/lib64 usr/sbin usr/share; do [ ! -d /$dir ] || mount -o bind,ro /$dir $dir; done
@@ -50,7 +51,9 @@ mount -t proc proc proc
 mount -t tmpfs -o mode=755 tmpfs run && mkdir run/sshd
 mount -t tmpfs -o mode=755 tmpfs dev
 mknod -m 666 dev/null c 1 3 && mknod -m 666 dev/urandom c 1 9 && mkdir -m 1777 dev/shm
-exec chroot . /usr/sbin/sshd -D -e -f /dev/null -o UsePAM=$3 -o PasswordAuthentication=no
+config=/etc/ssh/sshd_config
+[ -e .$config ] || config=/dev/null
+exec chroot . /usr/sbin/sshd -D -e -f $config -o UsePAM=$3 -o PasswordAuthentication=no
 `
 
 // cluster has heads and running nodes. The directory of the lab is the home of root on the heads.
@@ -127,7 +130,7 @@ func (c *cluster) install(n *node, root string) error {
 	if err = errors.Join(err, os.Mkdir(root, 0o755)); err != nil {
 		return err
 	}
-	p, err := n.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once")
+	p, err := n.Install(booted, filepath.Join(c.Bin, "luna-install"), root, "--once", "--scripts")
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,140 @@
+package sync
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/test/site"
+)
+
+// TestCanary runs all cases on one cluster, in this order. Each case needs healthy and current nodes, and leaves them so.
+func TestCanary(t *testing.T) {
+	c := newCluster(t, 1, 2, false)
+	machines := c.startMachines()
+	for _, tt := range []struct {
+		name string
+		run  func(*cluster, []*machine)
+	}{
+		{"FailedPostscript", failedPostscript}, // first, because the installer of a copied initrd counts as too old for files
+		{"FailedVersion", failedVersion},
+		{"ReplacedKey", replacedKey},
+		{"KernelOption", kernelOption},
+		{"ChangedFile", changedFile},
+	} {
+		if !t.Run(tt.name, func(t *testing.T) { tt.run(c.with(t), machines) }) {
+			return
+		}
+	}
+}
+
+// lockoutTimeout is the time for a boot that ends in a lockout. Only the timeout ends such a boot, but the installation must end
+// before it.
+const lockoutTimeout = "6s"
+
+const lockout = "installed, but root can no longer log in"
+
+// stopsAtCanary expects a redeployment that restarts only node001, and fails for this cause. It returns the output.
+func (c *cluster) stopsAtCanary(machines []*machine, cause string, options ...string) string {
+	c.Helper()
+	before := len(machines[1].bmc.Calls())
+	out := c.redeploy(1, append([]string{"%compute"}, options...)...)
+	c.contains(out, "node001: failed: ", cause, "node002: pending", "stopped: the canary node001 has failed")
+	if calls := machines[1].bmc.Calls()[before:]; len(calls) > 0 {
+		c.Errorf("the BMC of node002 has got %q after a failed canary", calls)
+	}
+	return out
+}
+
+// outdated returns the names of the outdated nodes, each with the state of its settings.
+func (c *cluster) outdated() string {
+	c.Helper()
+	var nodes []api.Node
+	c.must(c.head.JSON(c.Context(), &nodes, "node", "list", "--outdated"))
+	var all []string
+	for _, n := range nodes {
+		all = append(all, fmt.Sprint(n.Name, "=", n.Settings))
+	}
+	return strings.Join(all, " ")
+}
+
+func failedPostscript(c *cluster, machines []*machine) {
+	// The image has no dracut, so scripts need an initrd of the tree.
+	c.write("tree/boot/initramfs-6.1.0.img", "an initrd\n")
+	c.luna("osimage", "pack", "compute", "--copy_boot")
+	c.redeploy(0, "%compute")
+
+	c.luna("group", "set", "compute", "postscript=true\nnonsense --now\ntrue\n")
+	c.stopsAtCanary(machines, "postscript: line 2: nonsense: exit 127", "--settings")
+	c.luna("undo")
+	c.contains(c.redeploy(0, "%compute"), "node001: redeployed", "node002: current")
+}
+
+func failedVersion(c *cluster, machines []*machine) {
+	// From now on, only the account gives root its key. replacedKey needs this, and saves a pack.
+	c.apply(map[string]fields{"root": {}})
+	c.luna("account", "set", "root", "ssh_keys=@"+c.path(".ssh/id_ed25519.pub"))
+	c.must(os.Remove(c.path("tree/root/.ssh/authorized_keys")))
+	good := c.pack("etc/good")
+	c.redeploy(0, "%compute")
+
+	c.write("tree/etc/ssh/sshd_config", "PermitRootLogin no\n")
+	bad := c.pack("etc/bad")
+	out := c.stopsAtCanary(machines, lockout, "--timeout", lockoutTimeout)
+	c.contains(out, "luna osimage rollback compute --to "+good)
+
+	root := c.path(fmt.Sprint("node002-root", len(machines[1].bmc.Calls())+1)) // each call of the BMC has started one boot
+	c.luna("lpower", "node002", "reset")
+	c.must(site.Until(c.Context(), time.Minute, "node002 runs its new system", func() error {
+		if _, err := os.Stat(root); err != nil {
+			return err
+		}
+		conn, err := c.head.Dial(c.Context(), "tcp", machines[1].address+":22")
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}))
+	if read(root+"/etc/good") == "" || read(root+"/etc/bad") != "" {
+		c.Errorf("node002 has not installed the last good version %s", good)
+	}
+	c.contains(c.luna("cluster", "status"), fmt.Sprintf("version %s of osimage 'compute' has failed on node001, so other nodes boot version %s", bad, good))
+
+	c.luna("osimage", "rollback", "compute")
+	c.equal(c.redeploy(0, "%compute"), "node001: redeployed to version "+good+" through the BMC\nnode002: current")
+}
+
+func replacedKey(c *cluster, machines []*machine) {
+	c.luna("account", "set", "root", "ssh_keys=@"+c.path("user.pub"))
+	c.stopsAtCanary(machines, lockout, "--force", "--timeout", lockoutTimeout)
+	c.luna("undo")
+	c.contains(c.redeploy(0, "%compute"), "node001: redeployed", "node002: current")
+}
+
+func kernelOption(c *cluster, _ []*machine) {
+	c.equal(c.outdated(), "")
+	c.luna("group", "set", "compute", "kernopts+=nosmt")
+	c.equal(c.outdated(), "node001=restart node002=restart")
+	c.contains(c.luna("cluster", "status"), "node[001-002]: older settings, which need a restart")
+	c.contains(c.redeploy(0, "%compute"), "node[001-002]: skipped")
+	c.contains(c.redeploy(0, "%compute", "--settings"), "node[001-002]: redeployed")
+	for _, n := range c.nodes {
+		c.contains(read(c.path(n.Name()+"/cmdline")), " nosmt")
+	}
+	c.equal(c.outdated(), "")
+	c.equal(c.redeploy(0, "%compute", "--settings"), "node[001-002]: current")
+}
+
+func changedFile(c *cluster, _ []*machine) {
+	c.apply(map[string]fields{"/etc/issue": {"content": "of Luna\n"}})
+	c.equal(c.outdated(), "node001=sync node002=sync")
+	c.contains(c.redeploy(0, "%compute", "--settings"), "node[001-002]: skipped", "luna node sync is enough")
+	c.sync(0, "node001")
+	c.equal(c.outdated(), "node002=sync")
+	c.sync(0, "%compute")
+	c.equal(c.outdated(), "")
+	c.equal(c.redeploy(0, "%compute"), "node[001-002]: current")
+}
