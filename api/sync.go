@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
@@ -41,6 +43,19 @@ func addReceipts(inv *inventory.Inventory, nodes []*inventory.Node, setups Setup
 	}
 }
 
+// failedSettings returns the warnings about failed settings that a sync may spread.
+func failedSettings(inv *inventory.Inventory, nodes []*inventory.Node) (texts []string) {
+	view := canary.NewView(inv, time.Now())
+	for _, n := range nodes {
+		for _, w := range view.WarningsOf(n) {
+			if w.OfSettings && !slices.Contains(texts, w.Text) {
+				texts = append(texts, w.Text)
+			}
+		}
+	}
+	return texts
+}
+
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
 func syncRoutes(s *server) {
 	collect := func(selection string) (Setups, error) {
@@ -52,6 +67,7 @@ func syncRoutes(s *server) {
 		setups, err := nodesync.Collect(inv, nodes)
 		if err == nil {
 			addReceipts(inv, nodes, setups)
+			setups.Warnings = failedSettings(inv, nodes)
 		}
 		return setups, err
 	}
@@ -95,6 +111,9 @@ func syncRoutes(s *server) {
 				first.Nodes = append(first.Nodes, n.Name)
 			}
 			progress(first)
+			for _, text := range setups.Warnings {
+				progress(JobEvent{Phase: phaseSync, Message: text})
+			}
 			done := func(result SyncResult) { progress(JobEvent{Phase: phaseSync, Sync: &result}) }
 			if err := nodesync.RunRecorded(ctx, setups, login, r, record, done); err != nil {
 				progress(JobEvent{Phase: phaseSync, Message: SyncNotRecorded + err.Error()})

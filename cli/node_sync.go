@@ -141,6 +141,9 @@ func (o *syncing) sync(ctx context.Context, s *session, progress func(api.JobEve
 	for _, n := range setups.Nodes {
 		progress(api.JobEvent{Nodes: []string{n.Name}})
 	}
+	for _, text := range setups.Warnings {
+		progress(api.JobEvent{Message: text})
+	}
 	done := func(r api.SyncResult) { progress(api.JobEvent{Sync: &r}) }
 	if err := nodesync.RunRecorded(ctx, setups, login, o.SyncRequest, s.RecordSyncs, done); err != nil {
 		progress(api.JobEvent{Message: api.SyncNotRecorded + err.Error()})

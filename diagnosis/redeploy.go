@@ -29,6 +29,13 @@ func (n *node) bootAt(at time.Time) int {
 // isRejected reports whether a redeployment has failed with the present boot.
 func (n *node) isRejected() bool { return nodestate.IsRejected(n.site.Inventory, n.Node) }
 
+// repeatsFailure reports whether a canary has booted its failed change again.
+func (n *node) repeatsFailure() bool {
+	f := n.lastFailure()
+	hasSameVersion := f.Reason != "" && f.System.Version == n.state.Version
+	return hasSameVersion && nodestate.MayRun(n.state) && canary.FailedWith(n.site.Inventory, n.Node) != ""
+}
+
 // wasAccepted reports whether a redeployment has found a boot healthy, by the test that the node fails now.
 func (n *node) wasAccepted(boot int) bool {
 	return n.bootAt(n.site.Inventory.Attempt(n.ID).Healthy) == boot && n.hasProvenVersion(n.boots[boot])
@@ -40,13 +47,12 @@ func (n *node) hasStarted() bool {
 }
 
 func failedRedeployment(n *node) *match {
-	if !n.isRejected() {
+	if !n.isRejected() && !n.repeatsFailure() {
 		return nil
 	}
 	f := n.lastFailure()
 	m := because("luna node redeploy recorded the failure "+n.site.ago(f.At)).with("reason", f.Reason)
-	isCommand := f.Check != "" && f.Check != canary.TestLogin && f.Check != canary.TestScheduler
-	if isCommand { // the output of the command may contain passwords
+	if canary.IsCommand(f.Check) { // the output of the command may contain passwords
 		m = m.with("reason", "the node has not passed the command of --check")
 		m.output = []string{f.Reason}
 	}
@@ -60,7 +66,7 @@ func failedRedeployment(n *node) *match {
 
 // runsFailedChange matches a node that has got a failed change outside of a rollout.
 func runsFailedChange(n *node) *match {
-	if n.isRejected() || !nodestate.MayRun(n.state) {
+	if n.isRejected() || n.repeatsFailure() || !nodestate.MayRun(n.state) {
 		return nil
 	}
 	canaries := canary.FailedWith(n.site.Inventory, n.Node)

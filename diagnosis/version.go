@@ -125,6 +125,9 @@ func rollback(n *node, o onset) []api.Remedy {
 		}
 		return try(command, "install version "+n.state.Wanted+", which has replaced the version with the problem")
 	}
+	if p := inv.Proof(o.bad.Version); p.HasFailed(n.Group) && !p.HasFailed(0) {
+		return nil // the version works in other groups, so the warning about it advises a pin
+	}
 	r, err := inventory.RollbackOf(inv, n.image.Name, "")
 	if err != nil {
 		return nil

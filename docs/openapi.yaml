@@ -4413,6 +4413,13 @@ components:
           type:
             - array
             - "null"
+        warnings:
+          description: about settings of these nodes that have failed on a canary
+          items:
+            type: string
+          type:
+            - array
+            - "null"
       required:
         - nodes
         - files
@@ -4449,6 +4456,9 @@ components:
         health:
           $ref: "#/components/schemas/Health"
           description: what the node needs to be healthy
+        keys:
+          description: digest of the public SSH keys with which a rollout has logged in after the last good turn
+          type: string
         known:
           description: the node has had a turn, so the field health comes from the node itself
           type: boolean
@@ -5073,6 +5083,10 @@ components:
         kexec:
           description: a kexec has begun
           type: boolean
+        keys:
+          description: "login: digest of the public SSH keys of the rollout"
+          maxLength: 64
+          type: string
         login:
           description: the rollout can log in to the new system
           type: boolean
@@ -5117,7 +5131,7 @@ components:
         node:
           type: string
         peer_login:
-          description: the rollout can log in to another node in the group
+          description: the rollout can log in to another node in the group, or has the keys that the node has admitted before
           type: boolean
         peer_ssh:
           description: the SSH server of another node in the group answers

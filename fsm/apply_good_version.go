@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
@@ -9,14 +10,31 @@ import (
 
 // This file keeps the facts from which the heads select the last good version of an osimage.
 
-// noteVersionsThatRan sets HasRun for the versions that nodes run well. The function reads all nodes.
+// noteVersionsThatRan sets HasRun for the versions that nodes run well. Answers to pings are weak evidence, so a version does not
+// count while more nodes have yet to leave an older one. The function reads all nodes.
 func noteVersionsThatRan(tx *inventory.Tx) {
 	if tx.Format() < inventory.FormatFailedVersions {
 		return
 	}
+	runners := map[string]int{}
+	withoutPin := map[string]int{}
 	for n := range tx.Nodes() {
-		old, exists := tx.Version(boothistory.RanWell(&tx.Inventory, n))
-		if exists && !old.HasRun {
+		version := boothistory.RanWell(&tx.Inventory, n)
+		runners[version]++
+		g, _ := tx.GroupByID(n.Group)
+		if _, isPinned := inventory.PinOf(g, n); !isPinned {
+			withoutPin[version]++
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(runners)) {
+		old, exists := tx.Version(id)
+		if !exists || old.HasRun {
+			continue
+		}
+		hasMoreNodes := func(other *inventory.ImageVersion) bool {
+			return other.Compare(old) < 0 && withoutPin[other.ID] > runners[id]
+		}
+		if !slices.ContainsFunc(tx.SortedVersions(old.Image), hasMoreNodes) {
 			v := *old
 			v.HasRun = true
 			tx.Put(&v)

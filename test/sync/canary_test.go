@@ -110,6 +110,7 @@ func failedVersion(c *cluster, machines []*machine) {
 func replacedKey(c *cluster, machines []*machine) {
 	c.luna("account", "set", "root", "ssh_keys=@"+c.path("user.pub"))
 	c.stopsAtCanary(machines, lockout, "--force", "--timeout", lockoutTimeout)
+	c.contains(c.sync(1, "node001"), "(account root) have failed on node001")
 	c.luna("undo")
 	c.contains(c.redeploy(0, "%compute"), "node001: redeployed", "node002: current")
 }

@@ -64,7 +64,7 @@ func (r *rollout) wishes(ctx context.Context, open []*node) []api.TurnWish {
 			w.PeerSSH = n.hasLostSSH() || peers.answer(ctx, s.Peers)
 		}
 		if !w.Login {
-			w.PeerLogin = peers.admit(ctx, s.Peers)
+			w.PeerLogin = peers.showRightKeys(ctx, n)
 		}
 		all[i] = w
 	}

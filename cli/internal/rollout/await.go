@@ -119,7 +119,7 @@ func (t *turn) repeatTest(ctx context.Context) *failure {
 			break
 		}
 		if nodestate.MayRun(t.node.State) {
-			t.watch(ctx, &w, now, false)
+			t.lack = t.watch(ctx, &w, now, false)
 		}
 	}
 	return t.lack

@@ -177,13 +177,13 @@ func (r *rollout) planTest(ctx context.Context, n *node, peers *peers) {
 	}
 }
 
-// neededHealth returns what a current node must have. If the node and its peers are all silent, or all refuse the login, then this
-// machine probably lacks a route or a key.
+// neededHealth returns what a current node must have. If the node and its peers are all silent, or all refuse keys that are new
+// to them, then this machine probably lacks a route or a key.
 func (n *node) neededHealth(ctx context.Context, peers *peers) nodestate.Health {
 	s := n.api.Standing
 	health := s.Health
 	if !n.access.hasLogin {
-		health.Login = s.Check == canary.TestLogin || (health.Login && peers.admit(ctx, s.Peers))
+		health.Login = s.Check == canary.TestLogin || (health.Login && peers.showRightKeys(ctx, n))
 	}
 	if n.access.hasSSH() || s.State().MayBeBroken() || len(s.Peers) == 0 {
 		return health

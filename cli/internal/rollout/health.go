@@ -77,6 +77,10 @@ func (t *turn) lacks(ctx context.Context) *failure {
 	}
 	t.record.SSH = e.hasSSH
 	t.record.Login = e.hasLogin
+	t.record.Keys = ""
+	if e.hasLogin {
+		t.record.Keys = t.cluster.Keys()
+	}
 	t.lack = e.lack
 	return e.lack
 }

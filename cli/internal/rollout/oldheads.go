@@ -42,6 +42,7 @@ func (c formatNine) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, er
 	r.Results = slices.Clone(r.Results)
 	for i := range r.Results {
 		r.Results[i].Login = false
+		r.Results[i].Keys = ""
 		r.Results[i].Test = ""
 		r.Results[i].GoodPeer = ""
 	}

@@ -65,9 +65,13 @@ func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
 	})
 }
 
-// admit reports whether the rollout can log in to one of the peers.
-func (p *peers) admit(ctx context.Context, list []canary.GroupPeer) bool {
-	return anyPeer(list, p.admits, func(peer canary.GroupPeer) bool {
+// showRightKeys reports whether the rollout has the right keys for a node: the node has admitted them before, or a peer admits them.
+func (p *peers) showRightKeys(ctx context.Context, n *node) bool {
+	s := n.api.Standing
+	if n.access.hasSSH() && s.Keys != "" && s.Keys == p.cluster.Keys() {
+		return true
+	}
+	return anyPeer(s.Peers, p.admits, func(peer canary.GroupPeer) bool {
 		if !p.answer(ctx, []canary.GroupPeer{peer}) {
 			return false
 		}

@@ -134,6 +134,14 @@ var stories = map[string]func(w *world){
 		w.powerOn(w.hosts...)
 		w.expect("n[2-3]", with(""), "", "failed .*SSH server.* failed .*")
 	},
+	"a lockout of all nodes is no missing key": func(w *world) {
+		w.expectCanaries("*", with("force"), "n1")
+		w.pack("login")
+		w.powerOn(w.hosts...)
+		w.expect("n[2-3]", with(""), "", "failed .*can no longer log in.* failed .*; the current nodes n.2-3. have failed")
+		w.expectText("With --force, a canary tries it")
+		w.expect("*", with("force"), "n1 reset", n1Fails)
+	},
 	"--settings continues, and leaves nodes off": func(w *world) {
 		w.setOptions("nosmt")
 		w.powerOff(w.hosts[2])

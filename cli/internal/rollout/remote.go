@@ -114,7 +114,20 @@ func (r *Remote) LogIn(ctx context.Context, d api.Deployment) error {
 	if err != nil {
 		return err
 	}
-	return login.Try(ctx, setupOf(d), r.Port)
+	err = login.Try(ctx, setupOf(d), r.Port)
+	if errors.Is(err, nodesync.ErrKeysRefused) { // its advice is for a sync
+		return errors.New("the node refuses your SSH keys. Check PermitRootLogin of its sshd, and the keys of root")
+	}
+	return err
+}
+
+// Keys implements Cluster.
+func (r *Remote) Keys() string {
+	login, err := r.Login()
+	if err != nil {
+		return ""
+	}
+	return login.Digest()
 }
 
 func setupOf(d api.Deployment) nodesync.NodeSetup {

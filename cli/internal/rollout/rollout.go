@@ -68,6 +68,8 @@ type Cluster interface {
 	Reach(ctx context.Context, d api.Deployment) nodesync.Reach
 	// LogIn logs in as root, and logs out again.
 	LogIn(ctx context.Context, d api.Deployment) error
+	// Keys returns a digest of the public SSH keys for LogIn, or "".
+	Keys() string
 	Check(ctx context.Context, d api.Deployment, command string) error
 }
 
@@ -246,10 +248,10 @@ const maxMissed = 10
 func (r *rollout) review(batch []*node) string {
 	failed := r.in(Failed)
 	if tested := only(failed, func(n *node) bool { return n.action == test }); tested != nil {
-		return "the current node " + hostlist(tested) + " has failed"
+		return haveFailed(tested, "the current node", "the current nodes")
 	}
 	if canaries := only(failed, func(n *node) bool { return n.Canary }); canaries != nil {
-		return "the canary " + hostlist(canaries) + " has failed"
+		return haveFailed(canaries, "the canary", "the canaries")
 	}
 	if len(failed) > r.MaxFailures {
 		return fmt.Sprintf("%s failed, and the limit of failures is %d", hostlist(failed), r.MaxFailures)
@@ -262,4 +264,11 @@ func (r *rollout) review(batch []*node) string {
 		return "the canaries " + hostlist(r.missed) + " could not be restarted"
 	}
 	return ""
+}
+
+func haveFailed(nodes []*node, singular, plural string) string {
+	if len(nodes) == 1 {
+		return singular + " " + hostlist(nodes) + " has failed"
+	}
+	return plural + " " + hostlist(nodes) + " have failed"
 }

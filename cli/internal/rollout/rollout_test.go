@@ -176,6 +176,8 @@ func (s *site) LogIn(_ context.Context, d api.Deployment) error {
 	})
 }
 
+func (s *site) Keys() string { return "" }
+
 func (s *site) Check(_ context.Context, d api.Deployment, _ string) error {
 	return s.on(d.State.Name, func(m *machine) error {
 		if m.fault == "check" {

@@ -695,6 +695,8 @@ func (p *process) LogIn(ctx context.Context, d api.Deployment) (err error) {
 	return err
 }
 
+func (p *process) Keys() string { return "key" }
+
 func (p *process) Check(_ context.Context, d api.Deployment, command string) (err error) {
 	p.locked(func() {
 		if command == "gpu" && p.host(d.State.Name).has("check") {

@@ -116,12 +116,14 @@ const crashTime = 10 * time.Minute
 // judged yet says nothing about a version.
 func RanWell(inv *inventory.Inventory, n *inventory.Node) string {
 	s, ok := inv.Status(n.ID)
-	if a := inv.Attempt(n.ID); !ok || a.Open || a.Failure.Reason != "" {
+	a := inv.Attempt(n.ID)
+	if !ok || a.Open || a.Failure.Reason != "" {
 		return ""
 	}
 	for i, b := range slices.Backward(s.Boots) {
 		up, cameUp := b.At(inventory.StageUp)
-		if !cameUp {
+		hasReturned := b.Last() == inventory.StageSuccess && a.Healthy.After(End(b)) // before the first ping
+		if !cameUp && !hasReturned {
 			continue
 		}
 		wasSwitchedOff := s.Off && i == len(s.Boots)-1

@@ -220,9 +220,6 @@ func healthBefore(a inventory.Attempt, w TurnWish, f Facts) nodestate.Health {
 // grant records a turn.
 func (l *Ledger) grant(r TurnRequest, w TurnWish, f Facts, d decision) Turn {
 	a := l.attempt(f.ID)
-	if a.Open && a.Began.IsZero() { // earlier formats do not record logins
-		a.Login = w.PeerLogin
-	}
 	if d.verdict == asCanary || d.verdict == inBatch {
 		l.noticeLostKexec(a, w)
 		a = l.newAttempt(a, r, w, f, d)
@@ -257,7 +254,7 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 		h.Login = h.Login || (w.PeerLogin && !w.SSH)
 	}
 	a := inventory.Attempt{
-		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Failure: last.Failure,
+		Node: f.ID, Revision: last.Revision, Healthy: last.Healthy, Keys: last.Keys, Failure: last.Failure,
 		Began: l.Now, Reported: f.State.Reported, From: cmp.Or(f.State.Version, f.Restored), Restart: w.Restart, Change: f.Change,
 		SSH: h.SSH, Login: h.Login, Problems: h.Problems,
 	}

@@ -81,6 +81,20 @@ var failures = map[string]func(s *site){
 		s.rollBack()
 		s.expect("111", "")
 	},
+	"pings of one node do not make a version better than that of the others": func(s *site) {
+		s.pack("compute")
+		s.boot("n4")
+		few := s.copy(s.t)
+		few.pack("compute")
+		few.loseSSH("", "n1")
+		few.expect("311", "version 3 .* boot version 1.*--to 1")
+		for _, name := range []string{"n1", "n2", "n3", "g1"} {
+			s.boot(name)
+		}
+		s.pack("compute")
+		s.loseSSH("", "n1")
+		s.expect("322", "version 3 .* boot version 2.*--to 2")
+	},
 	"the last good version is never deleted, and a rollback skips failed versions": func(s *site) {
 		s.switchOffAll()
 		for range 5 {

@@ -74,6 +74,7 @@ func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, resul
 	a.Healthy = l.Now
 	a.SSH = result.SSH
 	a.Login = result.Login
+	a.Keys = result.Keys
 	a.Problems = nodestate.SetupProblems(f.State)
 	l.release(a)
 	if loaded, ok := loadedSystem(a, f); ok && isOwnBoot(a, result) {

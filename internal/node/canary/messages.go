@@ -16,6 +16,9 @@ const (
 	TestScheduler = "scheduler" // the workload manager has accepted the node
 )
 
+// IsCommand reports whether a recorded test is the command of a --check.
+func IsCommand(test string) bool { return test != "" && test != TestLogin && test != TestScheduler }
+
 // TurnRequest is a message of a rollout to the heads. A repeated request has the same effect as one request.
 type TurnRequest struct {
 	Rollout  string `json:"rollout" minLength:"1" maxLength:"64" doc:"random name of the rollout"`
@@ -66,7 +69,7 @@ type TurnWish struct {
 	PeerSSH  bool             `json:"peer_ssh,omitempty" doc:"the SSH server of another node in the group answers"`
 
 	Login     bool `json:"login,omitempty" doc:"the rollout can log in to the node"`
-	PeerLogin bool `json:"peer_login,omitempty" doc:"the rollout can log in to another node in the group"`
+	PeerLogin bool `json:"peer_login,omitempty" doc:"the rollout can log in to another node in the group, or has the keys that the node has admitted before"`
 }
 
 // The outcomes of a TurnResult.
@@ -90,6 +93,7 @@ type TurnResult struct {
 	NoKexec   string `json:"no_kexec,omitempty" doc:"why the kexec has not begun, or why the node has not returned from it"`
 
 	Login    bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
+	Keys     string `json:"keys,omitempty" maxLength:"64" doc:"login: digest of the public SSH keys of the rollout"`
 	Test     string `json:"test,omitempty" enum:"login,scheduler" doc:"further test that the node has not passed"`
 	GoodPeer string `json:"good_peer,omitempty" maxLength:"255" doc:"node of the group that runs the same version, and passes the failed test"`
 }

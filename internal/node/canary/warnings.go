@@ -14,8 +14,9 @@ import (
 
 // Warning describes a failed change that nobody has corrected. It lasts longer than the failed boot of its canary.
 type Warning struct {
-	Text   string
-	groups []inventory.ID // whose nodes the change concerns
+	Text       string
+	OfSettings bool           // and not of a version
+	groups     []inventory.ID // whose nodes the change concerns
 }
 
 // Warnings returns the warnings about all nodes.
@@ -27,11 +28,11 @@ func (v *View) WarningsOf(n *inventory.Node) []Warning {
 }
 
 func (v *View) findWarnings() (all []Warning) {
-	add := func(text string, group inventory.ID) {
+	add := func(text string, group inventory.ID, ofSettings bool) {
 		if i := slices.IndexFunc(all, func(w Warning) bool { return w.Text == text }); i >= 0 {
 			all[i].groups = append(all[i].groups, group)
 		} else if text != "" {
-			all = append(all, Warning{text, []inventory.ID{group}})
+			all = append(all, Warning{text, ofSettings, []inventory.ID{group}})
 		}
 	}
 	for p := range v.inv.Proofs() {
@@ -44,9 +45,9 @@ func (v *View) findWarnings() (all []Warning) {
 			if g.OSImage != version.Image {
 				continue
 			}
-			add(v.failedVersion(*p, g), g.ID)
-			add(v.failedSettings(*p, g), g.ID)
-			add(v.unfinishedTest(*p, g), g.ID)
+			add(v.failedVersion(*p, g), g.ID, false)
+			add(v.failedSettings(*p, g), g.ID, true)
+			add(v.unfinishedTest(*p, g), g.ID, false)
 		}
 	}
 	return all
@@ -79,10 +80,14 @@ func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
 	if a := inv.Attempt(n.ID); a.System == runs && a.Healthy.After(sent.At) {
 		return ""
 	}
+	wasSynced := func(t inventory.Trial) bool {
+		settings := nodeconfig.Compare(inv)
+		return t.Settings == settings.Shared(n) && settings.Need(n) == nodeconfig.Current
+	}
 	return canaries(inv, inv.Proof(runs.Version), func(t inventory.Trial, c inventory.Canary) bool {
 		// The own values of a canary can fail with settings that work for other nodes.
 		blamesSettings := c.Failure.Suspect == inventory.SuspectSettings && !t.Returned
-		return c.Failure.BlamesVersion(n.Group) || (blamesSettings && t.Settings == runs.Settings)
+		return c.Failure.BlamesVersion(n.Group) || (blamesSettings && (t.Settings == runs.Settings || wasSynced(t)))
 	})
 }
 
@@ -137,12 +142,13 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
 		counts := f.Reason != "" && !f.NoBoot && !(c.Minor && t.Returned)
 		return counts && mayBeSettings && v.groupOf(c) == g.ID && !v.hasPassedLater(p.Version, t, c)
 	}
-	var cause string // of the last listed canary
+	var cause, option string // of the last listed canary
 	list := func(condition func(inventory.Trial, inventory.Canary) bool) string {
 		return canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
 			isListed := concerns(t, c) && condition(t, c)
 			if isListed {
 				cause = nameCause(c.Failure, g)
+				option = checkOption(c.Failure)
 			}
 			return isListed
 		})
@@ -155,7 +161,7 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
 		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
 	})
 	if changed != "" {
-		return fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots: luna node redeploy %[2]s", cause, changed)
+		return fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots: luna node redeploy %[2]s%s", cause, changed, option)
 	}
 	return ""
 }
@@ -178,6 +184,14 @@ func nameCause(f inventory.Failure, g *inventory.Group) string {
 		return text + " (" + f.Changes + ")"
 	}
 	return text
+}
+
+// checkOption returns the option that a rollout needs for a failed canary, or "". The heads do not know the command.
+func checkOption(f inventory.Failure) string {
+	if IsCommand(f.Check) {
+		return " --check 'THE COMMAND THAT HAS FAILED'"
+	}
+	return ""
 }
 
 // hasPassedLater reports whether the settings of a failure have worked with a newer version.
@@ -233,5 +247,5 @@ func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) string {
 	if names == "" {
 		return ""
 	}
-	return fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command", names, p.Version)
+	return fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command with the same options, or add --overrule", names, p.Version)
 }

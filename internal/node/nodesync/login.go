@@ -2,6 +2,8 @@ package nodesync
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -71,6 +73,17 @@ func (l *Login) Close() {
 	if l.agent != nil {
 		_ = l.agent.Close()
 	}
+}
+
+// Digest identifies the public keys of the login, in any order.
+func (l *Login) Digest() string {
+	keys := make([]string, len(l.keys))
+	for i, key := range l.keys {
+		keys[i] = authorized(key)
+	}
+	slices.Sort(keys)
+	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(keys), "\n")))
+	return hex.EncodeToString(sum[:8])
 }
 
 // logIn returns a connection that ends with ctx, and the key that has admitted it: see authorized.

@@ -19,6 +19,9 @@ import (
 // OpenSSH 9.8 and later block an address after four failed connections.
 const maxLogins = 3
 
+// ErrKeysRefused is part of the error for a node that admits none of the keys.
+var ErrKeysRefused = errors.New("root cannot log in with your SSH keys")
+
 var (
 	errTooManyKeys = errors.New("the node refuses to try so many SSH keys: select a key with -i")
 	errSignature   = errors.New("no signature")
@@ -81,8 +84,8 @@ func (a *attempt) explain(err error) error {
 	case tooMany && len(a.untried) > 0:
 		return errTooManyKeys
 	case tooMany || errors.Is(err, errSignature) || strings.Contains(text, "unable to authenticate"):
-		return fmt.Errorf("root cannot log in with your SSH keys%s. Use -i, or add your key with `luna account set root ssh_keys+=@FILE`. Then sync from a head that can log in, or reboot the node. "+
-			"If the node has the key, check PermitRootLogin and PubkeyAcceptedAlgorithms of its sshd: FIPS mode refuses Ed25519 keys", a.unusable)
+		return fmt.Errorf("%w%s. Use -i, or add your key with `luna account set root ssh_keys+=@FILE`. Then sync from a head that can log in, or reboot the node. "+
+			"If the node has the key, check PermitRootLogin and PubkeyAcceptedAlgorithms of its sshd: FIPS mode refuses Ed25519 keys", ErrKeysRefused, a.unusable)
 	}
 	return err
 }

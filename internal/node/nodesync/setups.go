@@ -18,6 +18,7 @@ type Setups struct {
 	Nodes    []NodeSetup      `json:"nodes" doc:"in the order of the selection"`
 	Files    []SetupFile      `json:"files" doc:"rendered files, with their secrets"`
 	Accounts [][]SetupAccount `json:"accounts" doc:"lists of accounts, with the hashes of their passwords"`
+	Warnings []string         `json:"warnings,omitempty" doc:"about settings of these nodes that have failed on a canary"`
 }
 
 // SetupFile is a file as a node gets it.
