@@ -101,7 +101,7 @@ type Attempt struct {
 	SSH      bool     `json:"ssh,omitempty"`
 	Login    bool     `json:"login,omitempty" since:"10"`
 	Problems []string `json:"problems,omitempty"`
-	// Keys is the digest of the SSH keys with which a rollout has logged in after the last good turn.
+	// Keys is the digest of the SSH keys with which a rollout has last logged in. Only --overrule deletes it.
 	Keys string `json:"keys,omitempty" since:"10"`
 
 	// Healthy is the time of the last good result.

@@ -22,8 +22,10 @@ type examination struct {
 
 // examine tests an installed node, in this order: its reports, its SSH server, the login, --check and the workload manager.
 func (o Options) examine(ctx context.Context, c Cluster, d api.Deployment, health nodestate.Health) (e examination) {
+	reach := c.Reach(ctx, d)
+	e.hasSSH = reach == nodesync.Answers
+	health.Login = health.Login || (reach != nodesync.Silent && hasAdmitted(c, d))
 	health.SSH = health.SSH || health.Login || o.Check != ""
-	e.hasSSH = c.Reach(ctx, d) == nodesync.Answers
 	if reason, isFinal := health.Lack(d.State, e.hasSSH); reason != "" {
 		e.lack = &failure{kind: kindOf(isFinal), reason: reason}
 		return e
@@ -77,10 +79,6 @@ func (t *turn) lacks(ctx context.Context) *failure {
 	}
 	t.record.SSH = e.hasSSH
 	t.record.Login = e.hasLogin
-	t.record.Keys = ""
-	if e.hasLogin {
-		t.record.Keys = t.cluster.Keys()
-	}
 	t.lack = e.lack
 	return e.lack
 }

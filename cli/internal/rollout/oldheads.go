@@ -34,6 +34,7 @@ type formatNine struct{ Cluster }
 // Turns implements Cluster.
 func (c formatNine) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, error) {
 	r.Tests = nil
+	r.Keys = ""
 	r.Wishes = slices.Clone(r.Wishes)
 	for i := range r.Wishes {
 		r.Wishes[i].Login = false
@@ -42,7 +43,6 @@ func (c formatNine) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, er
 	r.Results = slices.Clone(r.Results)
 	for i := range r.Results {
 		r.Results[i].Login = false
-		r.Results[i].Keys = ""
 		r.Results[i].Test = ""
 		r.Results[i].GoodPeer = ""
 	}

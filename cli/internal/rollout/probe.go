@@ -28,12 +28,18 @@ func (n *node) hasLostSSH() bool {
 	return n.access.reach == nodesync.Refuses && n.api.Standing.Health.SSH
 }
 
+// hasAdmitted reports whether a rollout has logged in to a node with the keys of this one.
+func hasAdmitted(c Cluster, d api.Deployment) bool {
+	return d.Standing != nil && d.Standing.Keys != "" && d.Standing.Keys == c.Keys()
+}
+
 // probe asks the SSH servers of the nodes at the same time.
 func (r *rollout) probe(ctx context.Context, nodes []*node) {
 	var all sync.WaitGroup
 	for _, n := range nodes {
 		s := n.api.State
-		if n.access.state == s.State && n.access.reported.Equal(s.Reported) {
+		isKnown := n.access.state == s.State && n.access.reported.Equal(s.Reported)
+		if isKnown && n.access.reach != nodesync.Refuses { // the server may have started since
 			continue
 		}
 		n.access = access{state: s.State, reported: s.Reported}
@@ -67,11 +73,10 @@ func (p *peers) answer(ctx context.Context, list []canary.GroupPeer) bool {
 
 // showRightKeys reports whether the rollout has the right keys for a node: the node has admitted them before, or a peer admits them.
 func (p *peers) showRightKeys(ctx context.Context, n *node) bool {
-	s := n.api.Standing
-	if n.access.hasSSH() && s.Keys != "" && s.Keys == p.cluster.Keys() {
+	if n.access.hasSSH() && hasAdmitted(p.cluster, n.api) {
 		return true
 	}
-	return anyPeer(s.Peers, p.admits, func(peer canary.GroupPeer) bool {
+	return anyPeer(n.api.Standing.Peers, p.admits, func(peer canary.GroupPeer) bool {
 		if !p.answer(ctx, []canary.GroupPeer{peer}) {
 			return false
 		}

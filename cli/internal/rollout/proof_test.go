@@ -142,6 +142,12 @@ var stories = map[string]func(w *world){
 		w.expectText("With --force, a canary tries it")
 		w.expect("*", with("force"), "n1 reset", n1Fails)
 	},
+	"a reset by hand does not prove a kexec": func(w *world) {
+		w.pack("kexec")
+		time.AfterFunc(15*time.Second, func() { w.reset(true, w.hosts[0]) })
+		w.expect("*", with("kexec"), "n1 kexec, n2 reset, n3 reset", "redeployed redeployed redeployed")
+		w.expectText("returned through its firmware")
+	},
 	"--settings continues, and leaves nodes off": func(w *world) {
 		w.setOptions("nosmt")
 		w.powerOff(w.hosts[2])

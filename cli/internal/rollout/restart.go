@@ -60,7 +60,11 @@ func (t *turn) follow(ctx context.Context) error {
 			return errOff
 		}
 	}
-	err := t.await(ctx, time.Time{})
+	var before time.Time
+	if s := t.node.State; nodestate.IsInFirmware(s) && s.Stage == "" { // the last report is from the boot before
+		before = s.Reported
+	}
+	err := t.await(ctx, before)
 	hasNotLoaded := failureOf(err).kind == noBoot && !t.granted.Resumed
 	switch {
 	case err == nil, ctx.Err() != nil, t.node.LocalBoot && !t.Force:

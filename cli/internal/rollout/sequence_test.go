@@ -242,7 +242,7 @@ func (s *sequence) checkRepair() {
 	newest, _ := s.machine.View().NewestVersion(image.ID)
 	if fault := s.faults[newest.ID]; fault != "" && fault != "kexec" {
 		s.pack("")
-		o.Force = pick(s, false, true) || slices.ContainsFunc(s.hosts, func(h *host) bool { return h.isOff })
+		o.Force = pick(s, false, true) || slices.ContainsFunc(s.hosts, s.countsAsOff)
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 9*time.Hour)
 	defer cancel()
@@ -260,4 +260,10 @@ func (s *sequence) checkRepair() {
 			s.t.Errorf("the status still warns: %v", warnings)
 		}
 	})
+}
+
+// countsAsOff reports whether the heads know a host as off. A restore can bring this state back for a host that hangs.
+func (s *sequence) countsAsOff(h *host) bool {
+	n, _ := s.machine.View().Node(h.name)
+	return h.isOff || s.machine.View().StoredStatus(n.ID).Off
 }

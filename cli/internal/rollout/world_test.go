@@ -75,14 +75,15 @@ type host struct {
 	granted int      // world.changes at the last turn
 	raced   []string // versions that the host has loaded after a change during its turn
 	system
-	faults  []string // of this boot
-	foreign []string // the faults that the host has had since a boot outside of a rollout
-	loaded  []string // all its versions since the last restore
-	unseen  []string // the faults that no rollout can notice, because no host showed the opposite at its restart
-	isTried bool     // the host has loaded a system in its last turn
-	runs    bool
-	starts  bool      // the system answers pings, and is about to start its SSH server
-	left    time.Time // when the host last stopped being healthy
+	faults   []string // of this boot
+	foreign  []string // the faults that the host has had since a boot outside of a rollout
+	loaded   []string // all its versions since the last restore
+	unseen   []string // the faults that no rollout can notice, because no host showed the opposite at its restart
+	isTried  bool     // the host has loaded a system in its last turn
+	runs     bool
+	starts   bool      // the system answers pings, and is about to start its SSH server
+	recorded time.Time // when the heads last recorded its settings
+	left     time.Time // when the host last stopped being healthy
 }
 
 func (h *host) has(fault string) bool { return slices.Contains(h.faults, fault) }
@@ -309,6 +310,9 @@ func (w *world) reset(isOrdered bool, hosts ...*host) {
 			if wasUp && !isOrdered {
 				h.left = h.left.Add(5 * time.Second) // until its first request, the heads cannot know of the boot
 			}
+			if wasUp && !isOrdered && h.isDead {
+				h.left = h.left.Add(pingTime)
+			}
 		}
 	})
 }
@@ -333,7 +337,19 @@ func (w *world) stop(h *host) {
 	h.runs = false
 	h.starts = false
 	h.boots++
+	boot := h.boots
+	time.AfterFunc(pingTime, func() {
+		w.locked(func() {
+			n, _ := w.machine.View().Node(h.name)
+			if h.boots == boot && !h.starts && nodestate.StatusOf(w.machine.View(), n).Up {
+				w.do(inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: h.name, Status: nodestate.Ping(false, time.Now())}}})
+			}
+		})
+	})
 }
+
+// pingTime is the time after which the heads miss the answers of a host.
+const pingTime = 30 * time.Second
 
 func (w *world) recordRestart(h *host, r nodestate.Restart) {
 	inv := w.machine.View()
@@ -458,7 +474,9 @@ func (w *world) boot(h *host, method string) {
 	}
 	at(5, func() {
 		w.load(h, method, granted)
-		if !w.isLossy || w.random.IntN(10) > 0 {
+		isSoonAgain := time.Since(h.recorded) < 15*time.Second // without a new record, the heads would take the last one for this boot
+		if !w.isLossy || w.random.IntN(10) > 0 || isSoonAgain {
+			h.recorded = time.Now()
 			w.recordSent(h, inventory.SentScript)
 			w.recordSent(h, inventory.SentPlan)
 		}
@@ -614,10 +632,11 @@ func (p *process) Busy(_ context.Context, nodes string) ([]string, error) {
 func (p *process) restart(h *host, method string) {
 	n, _ := p.machine.View().Node(h.name)
 	h.unseen = nil
-	if !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.hasSSH() && !h.has("login") }) {
+	hasAdmitted := p.machine.View().Attempt(n.ID).Keys != ""
+	if !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.hasSSH() && !h.has("login") }) && !hasAdmitted {
 		h.unseen = append(h.unseen, "login")
 	}
-	if !slices.ContainsFunc(p.hosts, (*host).hasSSH) && p.machine.View().Attempt(n.ID).Healthy.IsZero() {
+	if !slices.ContainsFunc(p.hosts, (*host).hasSSH) && !hasAdmitted {
 		h.unseen = append(h.unseen, "sshd")
 	}
 	p.boot(h, method)
@@ -673,7 +692,7 @@ func (p *process) Reboot(ctx context.Context, d api.Deployment) error {
 func (p *process) Reach(ctx context.Context, d api.Deployment) (reach nodesync.Reach) {
 	p.locked(func() {
 		switch h := p.host(d.State.Name); {
-		case ctx.Err() != nil, !h.runs:
+		case ctx.Err() != nil, !h.runs && !h.starts:
 		case h.hasSSH():
 			reach = nodesync.Answers
 		default:

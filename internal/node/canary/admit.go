@@ -258,6 +258,9 @@ func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f
 		Began: l.Now, Reported: f.State.Reported, From: cmp.Or(f.State.Version, f.Restored), Restart: w.Restart, Change: f.Change,
 		SSH: h.SSH, Login: h.Login, Problems: h.Problems,
 	}
+	if w.Login {
+		a.Keys = r.Keys
+	}
 	runs := w.SSH || nodestate.MayRun(f.State)
 	lacksAccess := (h.SSH && !w.SSH) || (h.Login && !w.Login)
 	a.WasWell = runs && !lacksAccess && !storedState(last).MayBeBroken()

@@ -22,6 +22,11 @@ func (l *Ledger) finish(r TurnRequest, f Facts, result TurnResult) {
 		}
 		return
 	}
+	mayHaveUsedKexec := result.Kexec || (a.Kexec && !result.Restarted)
+	if mayHaveUsedKexec && f.ByFirmware && result.Outcome == OutcomeHealthy && result.NoKexec == "" { // somebody has reset the node
+		result.Kexec = true
+		result.NoKexec = "the node has returned through its firmware"
+	}
 	if result.NoKexec != "" && canaryIn(l.trial(a.System), f.ID) != nil {
 		l.refuseKexec(a, result)
 	}
@@ -74,7 +79,9 @@ func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, resul
 	a.Healthy = l.Now
 	a.SSH = result.SSH
 	a.Login = result.Login
-	a.Keys = result.Keys
+	if result.Login {
+		a.Keys = r.Keys
+	}
 	a.Problems = nodestate.SetupProblems(f.State)
 	l.release(a)
 	if loaded, ok := loadedSystem(a, f); ok && isOwnBoot(a, result) {

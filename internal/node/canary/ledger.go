@@ -29,10 +29,11 @@ const (
 
 // Facts describe a node.
 type Facts struct {
-	ID    inventory.ID
-	Group inventory.ID
-	State nodestate.NodeState
-	Local bool // the next boot is from the disk, and installs nothing
+	ID         inventory.ID
+	Group      inventory.ID
+	State      nodestate.NodeState
+	Local      bool // the next boot is from the disk, and installs nothing
+	ByFirmware bool // the firmware has begun the present boot, and not a kexec
 
 	// Wanted is the system for a turn. Its version can be a failed one, which a boot outside of a turn would not get.
 	Wanted   inventory.System

@@ -30,6 +30,7 @@ type TurnRequest struct {
 	Plan     bool   `json:"plan,omitempty" doc:"change nothing, and return all turns of a rollout without failures"`
 
 	Tests []string `json:"tests,omitempty" maxItems:"8" enum:"login,scheduler" doc:"further tests that the rollout can make"`
+	Keys  string   `json:"keys,omitempty" maxLength:"64" doc:"digest of the public SSH keys of the rollout"`
 
 	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their wanted systems"`
 	Results  []TurnResult `json:"results,omitempty" doc:"results of earlier turns"`
@@ -93,7 +94,6 @@ type TurnResult struct {
 	NoKexec   string `json:"no_kexec,omitempty" doc:"why the kexec has not begun, or why the node has not returned from it"`
 
 	Login    bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
-	Keys     string `json:"keys,omitempty" maxLength:"64" doc:"login: digest of the public SSH keys of the rollout"`
 	Test     string `json:"test,omitempty" enum:"login,scheduler" doc:"further test that the node has not passed"`
 	GoodPeer string `json:"good_peer,omitempty" maxLength:"255" doc:"node of the group that runs the same version, and passes the failed test"`
 }

@@ -29,7 +29,7 @@ type Standing struct {
 	Withheld string `json:"withheld,omitempty" doc:"newest version, if it has failed, so that a boot outside of a turn gets the last good version"`
 	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next installation"`
 	Suspect  string `json:"suspect,omitempty" doc:"probable cause of the failure: version, version-in-group, settings or machine"`
-	Keys     string `json:"keys,omitempty" doc:"digest of the public SSH keys with which a rollout has logged in after the last good turn"`
+	Keys     string `json:"keys,omitempty" doc:"digest of the public SSH keys with which a rollout has last logged in"`
 	Blocks   bool   `json:"blocks,omitempty" doc:"the wanted version counts as failed until this canary has restarted and returned"`
 	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
 

@@ -44,6 +44,9 @@ func (v *View) facts(name string) (Facts, bool) {
 	}
 	status := nodestate.StatusOf(v.inv, n)
 	f := Facts{ID: n.ID, Group: n.Group, State: v.review.State(n), Local: v.inv.BootsLocally(n), Own: v.settings.Own(n)}
+	if len(status.Boots) > 0 {
+		f.ByFirmware = boothistory.Reached(status.Boots[len(status.Boots)-1], inventory.StageAddress)
+	}
 	if status.Restored {
 		f.Restored = boothistory.Version(n, status)
 	}
