@@ -249,7 +249,8 @@ func healthOf(a inventory.Attempt) nodestate.Health {
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
 func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f Facts, d decision) inventory.Attempt {
 	h := healthBefore(last, w, f)
-	if d.verdict == asCanary && storedState(last) == Fresh { // the node may have lost them in a boot outside of a rollout
+	wasNeverHealthy := storedState(last) != Healthy && last.Healthy.IsZero()
+	if d.verdict == asCanary && wasNeverHealthy { // the node may have lost them in a boot outside of a rollout
 		h.SSH = h.SSH || w.PeerSSH
 		h.Login = h.Login || (w.PeerLogin && !w.SSH)
 	}
