@@ -249,6 +249,8 @@ func (t *turn) test(ctx context.Context) {
 		}
 		if lack.kind == final && !standing.Exact {
 			t.Notes = append(t.Notes, "the settings have changed since this boot: --force restarts the node, and --overrule accepts it after a sync")
+		} else if standing.Settings == api.SettingsSync {
+			t.Notes = append(t.Notes, "the node has older files or accounts, so luna node sync may correct it")
 		}
 	}
 }
