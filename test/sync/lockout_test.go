@@ -45,7 +45,7 @@ func TestLossOfAHead(t *testing.T) {
 	c.pack("etc/second")
 	c.head = c.Heads[1]
 	c.startMachines()
-	c.redeploy(0, "*")
+	c.shell(c.head, 0, "luna node redeploy node001") // with the key of the head: the new version locks out the key of the test
 	c.shell(lost, 0, "luna node sync node001")
 
 	lost.Agent.Kill9()
