@@ -4457,7 +4457,7 @@ components:
           $ref: "#/components/schemas/Health"
           description: what the node needs to be healthy
         keys:
-          description: digest of the public SSH keys with which a rollout has logged in after the last good turn
+          description: digest of the public SSH keys with which a rollout has last logged in
           type: string
         known:
           description: the node has had a turn, so the field health comes from the node itself
@@ -5024,6 +5024,10 @@ components:
         kexec:
           description: the rollout prefers kexec
           type: boolean
+        keys:
+          description: digest of the public SSH keys of the rollout
+          maxLength: 64
+          type: string
         overrule:
           description: nodes for which the heads forget all failures, also those of their wanted systems
           items:
@@ -5083,10 +5087,6 @@ components:
         kexec:
           description: a kexec has begun
           type: boolean
-        keys:
-          description: "login: digest of the public SSH keys of the rollout"
-          maxLength: 64
-          type: string
         login:
           description: the rollout can log in to the new system
           type: boolean
