@@ -55,6 +55,8 @@ type world struct {
 	victims map[string]map[string]bool
 	// condemned has the broken versions whose failure the heads have learned.
 	condemned map[string]bool
+	// passedUnseen has the broken versions that a canary has got at a time when no rollout could notice their fault.
+	passedUnseen []string
 }
 
 // system is what a host gets from a boot.
@@ -78,7 +80,7 @@ type host struct {
 	faults   []string // of this boot
 	foreign  []string // the faults that the host has had since a boot outside of a rollout
 	loaded   []string // all its versions since the last restore
-	unseen   []string // the faults that no rollout can notice, because no host showed the opposite at its restart
+	unseen   []string // the faults that no rollout can notice, because no settled host of the group showed the opposite at its restart
 	isTried  bool     // the host has loaded a system in its last turn
 	runs     bool
 	starts   bool      // the system answers pings, and is about to start its SSH server
@@ -378,6 +380,12 @@ func (w *world) load(h *host, method string, granted int) {
 	causes := map[string]string{strings.Fields(h.file)[0]: system, option: system}
 	if fault := w.faults[h.version]; fault != "kexec" {
 		causes[fault] = "version " + h.version
+		if slices.Contains(w.passedUnseen, h.version) { // each group now gets its own canary
+			causes[fault] += " in group " + h.group + h.own
+		}
+		if method != outside && slices.Contains(h.unseen, fault) {
+			w.passedUnseen = append(w.passedUnseen, h.version)
+		}
 	} else if method == ByKexec {
 		causes["kernel"] = "kexec of " + system + h.own
 	}
@@ -633,10 +641,15 @@ func (p *process) restart(h *host, method string) {
 	n, _ := p.machine.View().Node(h.name)
 	h.unseen = nil
 	hasAdmitted := p.machine.View().Attempt(n.ID).Keys != ""
-	if !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.hasSSH() && !h.has("login") }) && !hasAdmitted {
+	witnesses := slices.DeleteFunc(slices.Clone(p.hosts), func(other *host) bool {
+		peer, _ := p.machine.View().Node(other.name)
+		a := p.machine.View().Attempt(peer.ID)
+		return other != h && (other.group != h.group || a.Open || a.Failure.Reason != "")
+	})
+	if !slices.ContainsFunc(witnesses, func(h *host) bool { return h.hasSSH() && !h.has("login") }) && !hasAdmitted {
 		h.unseen = append(h.unseen, "login")
 	}
-	if !slices.ContainsFunc(p.hosts, (*host).hasSSH) && !hasAdmitted {
+	if !slices.ContainsFunc(witnesses, (*host).hasSSH) && !hasAdmitted {
 		h.unseen = append(h.unseen, "sshd")
 	}
 	p.boot(h, method)

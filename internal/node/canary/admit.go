@@ -135,6 +135,11 @@ func (o TurnObstacle) hasFailed() bool { return o.Failure != "" }
 
 // isProvenFor reports whether canaries have returned with everything that a node would get, and with everything that it can lose.
 func (l *Ledger) isProvenFor(t inventory.Trial, f Facts, h nodestate.Health, r TurnRequest) bool {
+	hasAdmitted := r.Keys != "" && l.attempt(f.ID).Keys == r.Keys
+	if hasAdmitted && !f.State.Up { // the rollout cannot log in now, but will demand it
+		h.SSH = true
+		h.Login = true
+	}
 	if !covers(t, h, r) {
 		return false
 	}
@@ -249,7 +254,8 @@ func healthOf(a inventory.Attempt) nodestate.Health {
 // newAttempt returns the record of a turn that begins now. An earlier failure stays until the node is healthy.
 func (l *Ledger) newAttempt(last inventory.Attempt, r TurnRequest, w TurnWish, f Facts, d decision) inventory.Attempt {
 	h := healthBefore(last, w, f)
-	wasNeverHealthy := storedState(last) != Healthy && last.Healthy.IsZero()
+	isOverruled := storedState(last) == Healthy && last.Began.IsZero()
+	wasNeverHealthy := last.Healthy.IsZero() && !isOverruled
 	if d.verdict == asCanary && wasNeverHealthy { // the node may have lost them in a boot outside of a rollout
 		h.SSH = h.SSH || w.PeerSSH
 		h.Login = h.Login || (w.PeerLogin && !w.SSH)
