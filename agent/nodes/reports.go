@@ -78,12 +78,16 @@ func merge(older, newer []inventory.Status) []inventory.Status {
 // handle takes the report of a node. At the end of an installation, handle returns after the inventory of
 // the local head has the end, because the token for the next boot of the node depends on the end.
 func (r *reports) handle(n *inventory.Node, report boot.Report) {
-	r.take(n, report)
 	if report.FinishedBoots == 0 {
+		r.take(n, report)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel()
+	if hasPlan := report.Run != ""; hasPlan { // the install script of Luna 1.2 has none
+		awaitPlanRecord(ctx, r.mesh, n, report.FinishedBoots-1)
+	}
+	r.take(n, report)
 	_ = r.mesh.WaitFor(ctx, func(inv *inventory.Inventory) bool { // the node continues without a leader too
 		s, ok := inv.Status(n.ID)
 		return ok && s.FinishedBoots >= report.FinishedBoots

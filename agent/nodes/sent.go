@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
@@ -34,7 +35,22 @@ func (r sentRecords) add(inv *inventory.Inventory, n *inventory.Node, part strin
 		return
 	}
 	record := nodeconfig.Record(inv, n, part, r.mesh.Clocks.Now())
-	r.batch.Add(n.Name, []inventory.SentRecord{record}, mesh.Urgent) // a fast node ends its installation within a second
+	r.batch.Add(n.Name, []inventory.SentRecord{record}, mesh.Urgent)
+}
+
+// recordTimeout is the time after which a record counts as lost. A busy head stores its records once per second.
+const recordTimeout = 2 * time.Second
+
+// awaitPlanRecord waits for the record of the plan of a boot, which may come from another head. A fast node ends its installation
+// within a second, and would otherwise appear with unknown settings until the record arrives.
+func awaitPlanRecord(ctx context.Context, m *mesh.Mesh, n *inventory.Node, boot uint64) {
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	_ = m.WaitFor(ctx, func(inv *inventory.Inventory) bool { // the node continues without the record too
+		sent, _ := inv.StoredStatus(n.ID).SentFor(boot)
+		isStored := inv.FinishedBoots(n.ID) > boot // by another head, which has already waited
+		return sent.Files != "" || isStored || inv.Format() < inventory.FormatSentSettings
+	})
 }
 
 // run stores the records until ctx ends.

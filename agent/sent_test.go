@@ -1,0 +1,43 @@
+package agent_test
+
+import (
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/agent/agenttest"
+)
+
+// TestSettingsPrecedeTheSuccess: a busy head needs a second to store the settings in a plan. A fast node reports its success to
+// another head before that, and must not appear with unknown settings.
+func TestSettingsPrecedeTheSuccess(t *testing.T) {
+	s := newVersionSite(t)
+	idle, busy := s.heads[0], s.heads[1]
+	other, _ := idle.View().Node("n2")
+	for range 6 { // uses up the commands that a head stores without delay
+		asked := time.Now()
+		s.fetch(busy, "n2", "plan")
+		agenttest.Eventually(t, 10*time.Second, "the plan is recorded", func() bool {
+			sent, _ := busy.View().StoredStatus(other.ID).SentFor(0)
+			return sent.At.After(asked)
+		})
+	}
+
+	s.fetch(busy, "n1", "plan")
+	url := "http://" + netip.AddrPortFrom(idle.Config.Bind, uint16(idle.Config.HTTPPort)).String() + "/status?node=n1"
+	success := `{"stage": "install.success", "run": "first", "number": 9, "version": "` + firstVersion + `"}`
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(success))
+	noError(t, err)
+	request.Header.Set("Authorization", "Bearer "+idle.BootToken("n1"))
+	answer, err := http.DefaultClient.Do(request)
+	noError(t, err)
+	noError(t, answer.Body.Close())
+
+	n, err := idle.Node(t.Context(), "n1")
+	noError(t, err)
+	if n.Settings != "current" {
+		t.Errorf("after the answer %s, the settings of the node are %q", answer.Status, n.Settings)
+	}
+}
