@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -300,14 +301,13 @@ func TestAllMove(t *testing.T) {
 
 func TestWhileLeader(t *testing.T) {
 	var mu sync.Mutex
-	working, first := map[string]int{}, true
-	count := func(name string, n int) bool {
+	var hasFailed atomic.Bool
+	written := make(chan struct{})
+	working := map[string]int{}
+	count := func(name string, n int) {
 		mu.Lock()
 		defer mu.Unlock()
 		working[name] += n
-		failing := first
-		first = false
-		return failing
 	}
 	works := func(h *head) bool {
 		mu.Lock()
@@ -315,9 +315,16 @@ func TestWhileLeader(t *testing.T) {
 		return working[h.name] == 1
 	}
 	duty := func(h *head, ctx context.Context) error {
-		failing := count(h.name, 1)
+		if !hasFailed.Swap(true) { // the first attempt does not count as work
+			select {
+			case <-written:
+			case <-ctx.Done():
+			}
+			return errors.New("not the first time")
+		}
+		count(h.name, 1)
 		defer count(h.name, -1)
-		if len(h.list.all()) == 0 && !failing {
+		if len(h.list.all()) == 0 {
 			t.Errorf("%s works as leader before its state is there", h.name)
 		}
 		mu.Lock()
@@ -325,9 +332,6 @@ func TestWhileLeader(t *testing.T) {
 			t.Errorf("%s works for two terms at the same time", h.name)
 		}
 		mu.Unlock()
-		if failing {
-			return errors.New("not the first time")
-		}
 		<-ctx.Done()
 		return ctx.Err()
 	}
@@ -337,6 +341,7 @@ func TestWhileLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.write("one")
+	close(written)
 	c.until("the leader works, at the second attempt", func() bool { return works(one) })
 	if lines := one.log.loud("not the first time"); len(lines) != 1 {
 		t.Errorf("logged %q", lines)
