@@ -214,7 +214,7 @@ func (h *Handler) token(r *http.Request, inv *inventory.Inventory) (Token, error
 // firstUnprivilegedPort is the first port that every user of a machine can use.
 const firstUnprivilegedPort = 1024
 
-// checkToken returns the boot token of a request. The token must be for the present boot of the node.
+// checkToken returns the boot token of a request. The token must be for the present machine and the present boot of the node.
 func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inventory.Node) (Token, error) {
 	t, err := h.token(r, inv)
 	switch {
@@ -222,6 +222,8 @@ func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inven
 		return t, err
 	case t.Kind == HeadToken || t.Node != n.ID:
 		return t, ErrTokenWrong
+	case t.Machine != inv.StoredStatus(n.ID).Machine: // also on a head with an older state, whose plan is for the earlier machine
+		return t, ErrTokenMachine
 	case t.Boots < inv.FinishedBoots(n.ID): // a higher number comes from a head with a newer state
 		return t, ErrTokenExpired
 	}

@@ -198,7 +198,9 @@ func claim(ctx context.Context, h *Handler, n *inventory.Node, mac inventory.MAC
 		return http.StatusServiceUnavailable, fmt.Errorf("node '%s' cannot be given %s: %w", n.Name, mac, err)
 	}
 	h.Logger.Info("MAC address assigned from the boot menu", "node", n.Name, "mac", mac, "addr", from)
-	h.Report(n, Report{Stage: StageMACAssigned})
+	if claimed, ok := h.View().NodeByMAC(mac); ok {
+		h.Report(claimed, Report{Stage: StageMACAssigned})
+	}
 	return 0, nil
 }
 

@@ -14,14 +14,17 @@ import (
 )
 
 // A boot token gives the installer of a node access to the install plan, the image and the status reports. The token
-// contains the number of installations that the node has finished, so it expires when the installation succeeds.
+// contains the number of installations that the node has finished, so it expires when the installation succeeds. It also names
+// the machine, so it expires when the node gets another MAC address.
 //
-// A token consists of a version (1 byte), the kind (1), the node's ID (8), the number of finished installations (8)
-// and an HMAC-SHA256 with the cluster's boot key (32), in base64url.
+// A token consists of a version (1 byte), the kind (1), the node's ID (8), the number of finished installations (8),
+// the machine (8) and an HMAC-SHA256 with the cluster's boot key (32), in base64url. The machine 0 is left out: heads before
+// inventory.FormatMachines know only this form, and their clusters have no other machine.
 const (
 	tokenVersion = 2
 	tokenHeader  = 1 + 1 + 8 + 8
-	tokenSize    = tokenHeader + sha256.Size
+	machineSize  = 8
+	tokenSize    = tokenHeader + sha256.Size // without the machine
 )
 
 // TokenKind determines who may use a token, and how.
@@ -42,9 +45,10 @@ const (
 
 // Token is the content of a boot token.
 type Token struct {
-	Kind  TokenKind
-	Node  inventory.ID // 0 for a HeadToken
-	Boots uint64       // number of finished installations of the node: see Status.FinishedBoots
+	Kind    TokenKind
+	Node    inventory.ID // 0 for a HeadToken
+	Boots   uint64       // number of finished installations of the node: see Status.FinishedBoots
+	Machine uint64       // see Status.Machine
 }
 
 // Errors of requests with a token.
@@ -52,6 +56,7 @@ var (
 	ErrTokenMissing = errors.New("no boot token was sent: only the installer of a node that boots can ask for this")
 	ErrTokenWrong   = errors.New("the boot token is not one of this node in this cluster: boot the node again")
 	ErrTokenExpired = errors.New("the boot token has expired, because the node has finished the installation for which it was made: boot the node again")
+	ErrTokenMachine = errors.New("the MAC address of the node has changed since this machine booted: boot the machine again")
 	ErrTokenPort    = errors.New("the boot token is valid only from a port below 1024, which only root can use")
 )
 
@@ -60,6 +65,9 @@ func (t Token) String(s inventory.Secrets) string {
 	b := append(make([]byte, 0, tokenSize), tokenVersion, byte(t.Kind))
 	b = binary.BigEndian.AppendUint64(b, uint64(t.Node))
 	b = binary.BigEndian.AppendUint64(b, t.Boots)
+	if t.Machine != 0 {
+		b = binary.BigEndian.AppendUint64(b, t.Machine)
+	}
 	return base64.RawURLEncoding.EncodeToString(append(b, sign(s.BootKey, tokenWord, b)...))
 }
 
@@ -69,10 +77,19 @@ func ParseToken(s inventory.Secrets, token string) (Token, error) {
 		return Token{}, ErrTokenMissing
 	}
 	b, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil || len(b) != tokenSize || b[0] != tokenVersion || !signed(s, tokenWord, b[:tokenHeader], b[tokenHeader:]) {
+	hasMachine := len(b) == tokenSize+machineSize
+	if err != nil || len(b) != tokenSize && !hasMachine {
 		return Token{}, ErrTokenWrong
 	}
-	return Token{TokenKind(b[1]), inventory.ID(binary.BigEndian.Uint64(b[2:])), binary.BigEndian.Uint64(b[10:])}, nil
+	end := len(b) - sha256.Size
+	if b[0] != tokenVersion || !signed(s, tokenWord, b[:end], b[end:]) {
+		return Token{}, ErrTokenWrong
+	}
+	t := Token{Kind: TokenKind(b[1]), Node: inventory.ID(binary.BigEndian.Uint64(b[2:])), Boots: binary.BigEndian.Uint64(b[10:])}
+	if hasMachine {
+		t.Machine = binary.BigEndian.Uint64(b[tokenHeader:])
+	}
+	return t, nil
 }
 
 // finish sets FinishedBoots in the last report of a successful installation. The number comes from the token, so a
@@ -90,7 +107,8 @@ func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind) strin
 	if !ok {
 		return masked
 	}
-	return Token{kind, n.ID, inv.FinishedBoots(n.ID)}.String(c.Secrets)
+	s := inv.StoredStatus(n.ID)
+	return Token{kind, n.ID, s.FinishedBoots, s.Machine}.String(c.Secrets)
 }
 
 // TokenFile is the path of the token in the initrd.

@@ -121,8 +121,7 @@ func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group
 	}
 	endOrder(tx, n)
 	s := tx.StoredStatus(n.ID)
-	mayFinish := s.Run != "" && !s.Failed && s.Stage != plan.StageSuccess // the installer still has the earlier plan
-	if hasDiskRoot(from) && (mayFinish || s.Disks.ClosingRun != "") {
+	if hasDiskRoot(from) && (mayFinish(s) || s.Disks.ClosingRun != "") {
 		changeDisks(tx, n, func(d *inventory.DiskStatus) { d.Unsure = !d.Bootable })
 	}
 }

@@ -252,6 +252,10 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		if !ok {
 			continue
 		}
+		if isOfEarlierMachine(tx, s.Status) {
+			dropReport(tx, n, s.Status)
+			continue
+		}
 		status := s.Status
 		earlier := diskFacts(tx, n)
 		if known, ok := tx.Status(n.ID); ok {
@@ -273,6 +277,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		status.Disks = disksAfter(tx, n, earlier, s.Status)
 		stored := tx.StoredStatus(n.ID) // can precede the first report
 		status.Sent = stored.Sent
+		status.Machine = stored.Machine
 		status.Restored = stored.Restored && s.Version == "" // only a boot reports a version
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)

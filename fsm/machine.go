@@ -102,6 +102,7 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 		return inventory.Result{Error: inventory.AsError(err)}
 	}
 	endOrders(tx, e)
+	followMachines(tx, e.At)
 	tx.Retire(index)
 	tx.FollowImages()
 	var result inventory.Result

@@ -275,6 +275,9 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 		s.Disks = disks
 	case "scratch":
 		s.Disks = inventory.DiskStatus{Order: a.order, MAC: n.MAC}
+	case "first-installed": // from the first machine of the node
+		s.Node = n.ID
+		s.Disks = disks
 	case "old-installed":
 		s.Disks = disks
 		s.Run = "old"

@@ -46,6 +46,8 @@ func ruleStories() []string {
 		"disk erase-one begin write postscript fail postscript address begin postscript address begin found card adopt begin found",
 		"disk restore delete undo begin found reinstall begin write postscript tmpfs layout adopt begin scratch reinstall begin postscript scratch",
 		"disk begin fail tmpfs disk begin write tmpfs layout postscript address",
+		// Other machines.
+		"disk wipe begin write card first-installed up undo off no-card claim" + install + "give-card delete undo",
 		// Undo.
 		"disk erase undo undo cancel undo" + install + "undo undo wipe card undo:1 undo undo:2",
 		"disk erase" + install + "delete reinstall up undo" + install + "wipe delete undo delete add undo:1 undo give-card undo:3",

@@ -60,6 +60,7 @@ const (
 	FormatSentSettings   = 10 // the status of a node has the settings of its boot, and a restore marks the status
 	FormatFailedVersions = 10 // the heads record which versions have failed and which have run, and keep the last good version
 	FormatProblemTopics  = 10 // the problems of a boot have a kind and a subject
+	FormatMachines       = 10 // a new MAC address ends the tokens and the results of the earlier machine
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

@@ -323,6 +323,9 @@ type Status struct {
 	// FinishedBoots counts the successful installations of the node. A boot token contains the count, and becomes
 	// invalid when the count rises.
 	FinishedBoots uint64 `json:"finished_boots,omitempty"`
+	// Machine identifies the present machine of the node. It is 0 until the MAC address changes, and each change gives it a new value.
+	// Boot tokens and reports contain the value, so they apply only to their machine.
+	Machine uint64 `json:"machine,omitempty" since:"10"`
 	// CompleteInitrd is the ID of an image version whose small initrd did not start the installer on this node. The node
 	// gets the complete initrd of this version.
 	CompleteInitrd string `json:"complete_initrd,omitempty"`

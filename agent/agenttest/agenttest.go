@@ -50,7 +50,7 @@ func (h *Head) BootToken(node string) string {
 	inv := h.View()
 	c, _ := inv.Cluster()
 	if n, ok := inv.Node(node); ok {
-		t := boot.Token{Kind: boot.CmdlineToken, Node: n.ID}
+		t := boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine}
 		if s, ok := inv.Status(n.ID); ok {
 			t.Boots = s.FinishedBoots
 		}

@@ -62,7 +62,7 @@ func merge(older, newer []inventory.Status) []inventory.Status {
 		last := &all[len(all)-1]
 		switch {
 		case s.Before(*last):
-		case s.Stage == last.Stage && s.Failed == last.Failed, len(all) == maxStages:
+		case s.Stage == last.Stage && s.Failed == last.Failed && s.Machine == last.Machine, len(all) == maxStages:
 			began := last.Time
 			*last = s.Replacing(*last)
 			if !began.IsZero() { // of a report, not of a ping
@@ -90,14 +90,25 @@ func (r *reports) handle(n *inventory.Node, report boot.Report) {
 	r.take(n, report)
 	_ = r.mesh.WaitFor(ctx, func(inv *inventory.Inventory) bool { // the node continues without a leader too
 		s, ok := inv.Status(n.ID)
-		return ok && s.FinishedBoots >= report.FinishedBoots
+		_, isPresent := machineOf(inv, n)
+		return !isPresent || ok && s.FinishedBoots >= report.FinishedBoots
 	})
 }
 
+// machineOf returns Status.Machine for a node from an earlier state. isPresent is false if the node has got another machine since.
+func machineOf(inv *inventory.Inventory, n *inventory.Node) (machine uint64, isPresent bool) {
+	now, exists := inv.NodeByID(n.ID)
+	return inv.StoredStatus(n.ID).Machine, exists && now.MAC == n.MAC
+}
+
 func (r *reports) take(n *inventory.Node, report boot.Report) {
+	machine, isPresent := machineOf(r.mesh.View(), n)
+	if !isPresent {
+		return
+	}
 	now := time.Now().UTC()
 	s := inventory.Status{
-		Node: n.ID, Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
+		Node: n.ID, Machine: machine, Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
 		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots, CompleteInitrd: report.CompleteInitrd,
 	}
 	s.Topics = storableTopics(r.mesh.View(), report)
@@ -147,9 +158,13 @@ func (r *reports) add(node string, s inventory.Status, percent float64) {
 // address records that the firmware of a node has received its address. awake is the time of the first DHCP request of
 // the machine after a long pause. The note describes a problem, or is empty.
 func (r *reports) address(n *inventory.Node, firmware boot.Firmware, awake time.Time, note string) {
-	known, ok := r.mesh.View().Status(n.ID)
-	if !ok || nodestate.IsNewRequest(known, firmware == boot.IPXE, awake) {
+	inv := r.mesh.View()
+	machine, isPresent := machineOf(inv, n)
+	known, ok := inv.Status(n.ID)
+	if isPresent && (!ok || nodestate.IsNewRequest(known, firmware == boot.IPXE, awake)) {
 		s := nodestate.Address(r.mesh.Name, time.Now().UTC(), note)
+		s.Node = n.ID
+		s.Machine = machine
 		r.stages.Add(n.Name, []inventory.Status{s}, mesh.Urgent)
 	}
 }

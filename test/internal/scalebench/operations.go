@@ -189,5 +189,5 @@ func bootToken(backup string) (string, error) {
 	}
 	cluster, _ := inv.Cluster()
 	n, _ := inv.Node("reporter")
-	return boot.Token{Kind: boot.CmdlineToken, Node: n.ID}.String(cluster.Secrets), nil
+	return boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine}.String(cluster.Secrets), nil
 }
