@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"discovery":                 {"inventory"},
 	"api":                       {"internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
 	"smallinitrd":               {"internal/install/microcode", "internal/image/kmod", "internal/image/squashfs", "internal/install/plan"},
-	"boot":                      {"internal/install/microcode", "internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/nodestate", "internal/node/topology", "inventory", "smallinitrd"},
+	"boot":                      {"internal/install/microcode", "internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/boothistory", "internal/node/nodestate", "internal/node/topology", "inventory", "smallinitrd"},
 	"boot/dhcp":                 {"inventory", "boot"},
 	"agent/config":              {"consensus", "inventory", "netguard"},
 	"agent/disk":                {"api"},

@@ -38,6 +38,7 @@ type Deployment struct {
 	Service   bool       `json:"service,omitempty" doc:"the node starts a shell instead of an installation"`
 	BMC       bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
 	MAC       string     `json:"mac,omitempty"`
+	MACs      []string   `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`
 	Hostname  string     `json:"hostname"`
 	Address   netip.Addr `json:"address,omitzero" doc:"address for SSH"`
 	HostKeys  []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`

@@ -224,10 +224,20 @@ func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inven
 		return t, ErrTokenWrong
 	case t.Machine != inv.StoredStatus(n.ID).Machine: // also on a head with an older state, whose plan is for the earlier machine
 		return t, ErrTokenMachine
+	case isOtherMachine(inv, n, remote(r)):
+		return t, ErrTokenElsewhere
 	case t.Boots < inv.FinishedBoots(n.ID): // a higher number comes from a head with a newer state
 		return t, ErrTokenExpired
 	}
 	return t, nil
+}
+
+// isOtherMachine reports whether a request comes from the lease of an unknown machine, although the node has a fixed address. A released
+// installer asks DHCP if no card has the MAC address of its node.
+func isOtherMachine(inv *inventory.Inventory, n *inventory.Node, from netip.Addr) bool {
+	lease, isLeased := inv.LeaseAt(from)
+	hasFixedAddress := n.MAC != "" && Site{Inventory: inv}.bootAddress(n).IsValid()
+	return isLeased && hasFixedAddress && lease.MAC != n.MAC
 }
 
 // mayFetch reports whether the request may have artifacts, and refuses the request if not. Heads and booting nodes

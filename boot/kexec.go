@@ -1,8 +1,11 @@
 package boot
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -24,10 +27,24 @@ func Refusal(s Site, n *inventory.Node) error {
 	return err
 }
 
+// runsOwnMachine reports whether the system at the address of a node can be expected on the present machine. Released clients give
+// the token to any system that admits them.
+func runsOwnMachine(inv *inventory.Inventory, n *inventory.Node) bool {
+	if now, exists := inv.NodeByID(n.ID); !exists || now.MAC != n.MAC {
+		return false
+	}
+	s := inv.StoredStatus(n.ID)
+	hasStarted := func(b inventory.Boot) bool { return boothistory.Reached(b, StageSuccess) || boothistory.IsLocal(b) }
+	return s.Machine == 0 || slices.ContainsFunc(s.Boots, hasStarted)
+}
+
 // KexecOf returns what the boot script would give to the node. The error says why the node must use its firmware.
 func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 	if s.Inventory.BootsLocally(n) {
 		return Kexec{}, fmt.Errorf("the node %s", MessageLocalBoot)
+	}
+	if !runsOwnMachine(s.Inventory, n) {
+		return Kexec{}, errors.New("the node has not booted with its present MAC address, so another machine may run at its address")
 	}
 	data, err := s.kernel(n, masked)
 	if err != nil {

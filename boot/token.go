@@ -53,11 +53,12 @@ type Token struct {
 
 // Errors of requests with a token.
 var (
-	ErrTokenMissing = errors.New("no boot token was sent: only the installer of a node that boots can ask for this")
-	ErrTokenWrong   = errors.New("the boot token is not one of this node in this cluster: boot the node again")
-	ErrTokenExpired = errors.New("the boot token has expired, because the node has finished the installation for which it was made: boot the node again")
-	ErrTokenMachine = errors.New("the MAC address of the node has changed since this machine booted: boot the machine again")
-	ErrTokenPort    = errors.New("the boot token is valid only from a port below 1024, which only root can use")
+	ErrTokenMissing   = errors.New("no boot token was sent: only the installer of a node that boots can ask for this")
+	ErrTokenWrong     = errors.New("the boot token is not one of this node in this cluster: boot the node again")
+	ErrTokenExpired   = errors.New("the boot token has expired, because the node has finished the installation for which it was made: boot the node again")
+	ErrTokenMachine   = errors.New("the MAC address of the node has changed since this machine booted: boot the machine again")
+	ErrTokenElsewhere = errors.New("the boot token belongs to another machine, because this one lacks the MAC address of the node")
+	ErrTokenPort      = errors.New("the boot token is valid only from a port below 1024, which only root can use")
 )
 
 // String returns the token as text, signed with the current boot key.

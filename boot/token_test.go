@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -169,5 +170,12 @@ func TestTokenOfAMachine(t *testing.T) {
 	}
 	if released := 67; len(nodeToken) != released {
 		t.Errorf("the token of a first machine has %d characters, but released heads demand %d", len(nodeToken), released)
+	}
+}
+
+// TestTokenOnAnotherMachine: after a kexec on the wrong machine, a released installer asks with an address from the DHCP range.
+func TestTokenOnAnotherMachine(t *testing.T) {
+	if text := read(t, newServer(t).ask("GET", "/plan?node=node001", fromPool, nodeToken, "")); !strings.Contains(text, ErrTokenElsewhere.Error()) {
+		t.Errorf("the answer is %.200s", text)
 	}
 }

@@ -1289,6 +1289,13 @@ components:
           type: boolean
         mac:
           type: string
+        macs:
+          description: the machine of the node has one of these MAC addresses; missing if the node has never had one
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         refusal:
           description: reason why the node cannot boot its osimage
           type: string
@@ -3379,6 +3386,13 @@ components:
         image_keys:
           description: the node may have the host keys of its osimage, which only known_hosts can confirm
           type: boolean
+        macs:
+          description: the machine of the node has one of these MAC addresses; missing if the node has never had one
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         name:
           type: string
         problems:

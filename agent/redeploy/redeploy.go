@@ -43,7 +43,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 		_, noBMC := power.BMC(inv, n)
 		d := api.Deployment{
 			State: api.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
-			Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
+			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
 		}
 		d.Reinstall = inv.PendingReinstallation(n).Replaces()
 		d.Installed = bootpath.KeepsSystem(inv, n)

@@ -223,4 +223,29 @@ node003: redeployed to version %[1]s through the BMC
 	c.luna("group", "set", "compute", "vars.cpus=8")
 	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\n"+
 		"node[002-003]: skipped: the node has its wanted version, but older files or accounts: luna node sync is enough")
+	otherMachine(c, machines[2])
+}
+
+// otherMachine changes the MAC address of node003, whose machine continues to run with the address and the host keys of the node.
+func otherMachine(c *cluster, m *machine) {
+	const refusal = "another machine runs at the address of the node"
+	c.luna("group", "set", "compute", "bmcsetup=base")
+	resets := len(m.bmc.Calls())
+	for _, mac := range []string{"52:54:00:00:00:22", ""} {
+		c.luna("node", "set", "node003", "mac="+mac)
+		c.await("all heads know the change", func() bool {
+			all, err := c.client().Deployments(c.Context(), "node003", false)
+			return err == nil && !strings.Contains(all[0].Refusal, "until lately")
+		})
+		c.contains(c.redeploy(1, "node003", "--force", "--kexec"), refusal)
+		c.contains(c.sync(1, "node003"), refusal)
+		_, err := c.client().Kexec(c.Context(), "node003") // as a released client
+		c.contains(fmt.Sprint(err), "has not booted with its present MAC address")
+	}
+	if isFile(m.root+"/tmp/kernel") || isFile(m.root+"/etc/slurm.conf") || len(m.bmc.Calls()) > resets {
+		c.Errorf("the earlier machine has got a kernel, a file or a reset: %v", m.bmc.Calls())
+	}
+	c.luna("node", "set", "node003", "mac=52:54:00:00:00:03")
+	c.sync(0, "node003")
+	c.equal(read(m.root+"/etc/slurm.conf"), "8")
 }

@@ -48,6 +48,7 @@ mount --bind "$1" "$1" && cd "$1"
 for dir in usr/lib usr/lib64 usr/sbin usr/share; do [ ! -d /$dir ] || mount -o bind,ro /$dir $dir; done
 mount -o bind,ro /usr/bin "$2"
 mount -t proc proc proc
+mkdir -p sys && mount -t sysfs -o ro sysfs sys
 mount -t tmpfs -o mode=755 tmpfs run && mkdir run/sshd
 mount -t tmpfs -o mode=755 tmpfs dev
 mknod -m 666 dev/null c 1 3 && mknod -m 666 dev/urandom c 1 9 && mkdir -m 1777 dev/shm

@@ -75,6 +75,8 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Skipped, "the node is in service mode"
 	case d.Refusal != "" && !d.LocalBoot:
 		return Missed, d.Refusal
+	case n.access.stranger != nil: // the BMC may belong to that machine, too
+		return Missed, n.access.stranger.Error()
 	case r.Force:
 		return Pending, ""
 	case d.State.State == api.NodeOff:

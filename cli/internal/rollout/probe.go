@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 type access struct {
 	reach    nodesync.Reach
 	hasLogin bool
+	stranger error // the login has reached another machine
 
 	state    string
 	reported time.Time
@@ -48,7 +50,14 @@ func (r *rollout) probe(ctx context.Context, nodes []*node) {
 		}
 		all.Go(func() {
 			n.access.reach = r.cluster.Reach(ctx, n.api)
-			n.access.hasLogin = n.access.hasSSH() && r.cluster.LogIn(ctx, n.api) == nil
+			if !n.access.hasSSH() {
+				return
+			}
+			err := r.cluster.LogIn(ctx, n.api)
+			n.access.hasLogin = err == nil
+			if errors.Is(err, nodesync.ErrOtherMachine) {
+				n.access.stranger = err
+			}
 		})
 	}
 	all.Wait()

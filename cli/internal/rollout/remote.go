@@ -131,7 +131,11 @@ func (r *Remote) Keys() string {
 }
 
 func setupOf(d api.Deployment) nodesync.NodeSetup {
-	return nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: d.Address, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
+	n := nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: d.Address, MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
+	if n.MACs == nil && d.MAC != "" { // from an older head
+		n.MACs = []string{d.MAC}
+	}
+	return n
 }
 
 // on calls do with a login on the node.

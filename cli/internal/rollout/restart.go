@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/nodesync"
 )
 
 var errOff = &failure{kind: declined, reason: "the node is off"}
@@ -33,6 +34,9 @@ func (t *turn) redeploy(ctx context.Context) error {
 	}
 	if ctx.Err() != nil {
 		return noKexec
+	}
+	if errors.Is(noKexec, nodesync.ErrOtherMachine) {
+		return &failure{kind: declined, reason: noKexec.Error()}
 	}
 	t.note("no kexec: %v", noKexec)
 	err := t.firmware(ctx, before)

@@ -23,7 +23,7 @@ const (
 	final                          // the node has booted, and neither helps
 	noBoot                         // no head has seen a boot, so the node has not loaded its system
 	unreachable                    // neither the BMC nor SSH could restart the node
-	declined                       // the node is off, or Options.Guard forbids its restart
+	declined                       // the node is off, another machine has its address, or Options.Guard forbids its restart
 )
 
 // failure is the error of a turn.

@@ -58,24 +58,25 @@ func New(b Config, log *slog.Logger) *Network {
 	}
 }
 
-// Up finds the boot interface by its MAC and sets its address. If the MAC is unknown, or if no interface has
-// the MAC, Up uses DHCP on all interfaces with a link. The first interface with an answer is the boot
-// interface.
+// Up finds the boot interface by its MAC and sets its address. A machine without this MAC gets no network, because it may not be
+// the machine of the node. If the MAC is unknown, Up uses DHCP on all interfaces with a link. The first interface with an answer is
+// the boot interface.
 func (n *Network) Up(ctx context.Context) (Interface, error) {
 	if lo, err := netlink.LinkByName("lo"); err == nil {
 		_ = netlink.LinkSetUp(lo) // some scripts need lo
 	}
-	if n.boot.MAC != nil {
-		link, err := n.find(ctx)
-		if err != nil {
-			return Interface{}, err
-		}
-		if link != nil {
-			return n.configure(ctx, link)
-		}
-		n.log.Warn("no interface has the MAC of the boot interface: using DHCP on all interfaces", "mac", n.boot.MAC.String())
+	if n.boot.MAC == nil {
+		return n.anyByDHCP(ctx)
 	}
-	return n.anyByDHCP(ctx)
+	link, err := n.find(ctx)
+	if err != nil {
+		return Interface{}, err
+	}
+	if link == nil {
+		return Interface{}, fmt.Errorf("no interface has the MAC address %s of the node, so nothing is installed: "+
+			"this is another machine, or the osimage lacks the driver or the firmware of the card", n.boot.MAC)
+	}
+	return n.configure(ctx, link)
 }
 
 // Name returns the present name of the boot interface, or "". udev can rename the interface after Up.

@@ -107,7 +107,7 @@ func TestNetworkDHCP(t *testing.T) {
 	}{
 		{"by MAC", nodetest.BootMAC},
 		{"nobody knows the MAC", nil},
-		{"a MAC that no interface has", net.HardwareAddr{2, 0, 0, 0, 0, 1}},
+
 	} {
 		n := New(Config{MAC: tt.mac}, slog.Default())
 		n.poll, n.appear = 10*time.Millisecond, 50*time.Millisecond
@@ -131,6 +131,12 @@ func TestNetworkDHCP(t *testing.T) {
 			t.Errorf("%s: %v", tt.name, err)
 		}
 	}
+	other := New(Config{MAC: net.HardwareAddr{2, 0, 0, 0, 0, 1}}, slog.Default())
+	other.poll, other.appear = 10*time.Millisecond, 50*time.Millisecond
+	_, err := other.Up(t.Context())
+	if got := nodetest.Addresses(t, "boot0"); err == nil || !strings.Contains(err.Error(), "02:00:00:00:00:01") || len(got) > 0 {
+		t.Errorf("another machine has the addresses %v: %v", got, err)
+	}
 }
 
 func TestNetworkFails(t *testing.T) {
@@ -145,7 +151,10 @@ func TestNetworkFails(t *testing.T) {
 			t.Errorf("got %+v, %v, want an error with %q", got, err, want)
 		}
 	}
+	fails("no interface has the MAC address")
+	n.boot.MAC = nil
 	fails("no network interface has a link after 50ms")
+	n.boot.MAC = nodetest.BootMAC
 	nodetest.Cable(t)
 	fails("boot0: no address by DHCP within 100ms")
 	head, err := netlink.LinkByName("head0")

@@ -121,7 +121,7 @@ func connect(ctx context.Context, to netip.AddrPort, a *attempt) (*ssh.Client, e
 	return ssh.NewClient(c, channels, requests), nil
 }
 
-// open starts a shell on a node. The connection ends with ctx. The errors have no addresses, so equal errors of nodes can be folded.
+// open starts a shell on the machine of a node. The connection ends with ctx. The errors have no addresses, so equal errors of nodes can be folded.
 func (l *Login) open(ctx context.Context, n NodeSetup, r SyncRequest) (*shell, error) {
 	client, used, err := l.logIn(ctx, n, r.Port)
 	if err != nil {
@@ -144,8 +144,11 @@ func (l *Login) open(ctx context.Context, n NodeSetup, r SyncRequest) (*shell, e
 		_ = session.Wait() // for stderr
 		return nil, errors.New(strings.TrimSuffix("the login starts no shell: "+lastLine(append(noise, stderr...)), ": "))
 	}
+	if err != nil {
+		return nil, err
+	}
 	sh.loginKey = used
-	return sh, err
+	return sh, sh.checkMachine(n.MACs)
 }
 
 // firstBytes keeps the beginning of an output.

@@ -161,6 +161,16 @@ reload() {
 	return $status
 }
 
+# hardware_addresses prints the MAC addresses of the machine. A bond or a network manager can replace the address of a card, and ip
+# then shows the original one.
+hardware_addresses() {
+	for file in /sys/class/net/*/address /sys/class/net/*/bonding_slave/perm_hwaddr; do
+		read -r address <"$file" && echo "$address"
+	done 2>/dev/null
+	ip -o link 2>/dev/null
+	return 0
+}
+
 # The operations of a redeployment.
 
 # cards MAC prints the PCI vendor and device of each network card with the address. The ports of a bond share an address.

@@ -32,6 +32,7 @@ type NodeSetup struct {
 	Name       string     `json:"name"`
 	Hostname   string     `json:"hostname"`
 	Address    netip.Addr `json:"address,omitzero" doc:"of BOOTIF, or else of the first interface with an address"`
+	MACs       []string   `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`
 	HostKeys   []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
 	ImageKeys  bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage, which only known_hosts can confirm"`
 	Files      []int      `json:"files,omitempty" doc:"indexes in files"`
@@ -126,9 +127,9 @@ func heldReloads(inv *inventory.Inventory, n *inventory.Node, unrendered []strin
 	return held
 }
 
-// Locate returns the address and the host keys of a node.
+// Locate returns the addresses and the host keys of a node.
 func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
-	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n)}
+	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n), MACs: macsOf(inv, n)}
 	identity, derived := inv.Identity(n)
 	for _, key := range identity.HostKeys {
 		node.HostKeys = append(node.HostKeys, key.Public)
