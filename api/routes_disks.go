@@ -18,6 +18,8 @@ type Reinstall struct {
 	Cancel    bool   `json:"cancel,omitempty" doc:"withdraw an earlier request"`
 	Erase     string `json:"erase,omitempty" doc:"mount points of single kept file systems that the next installation erases, with commas between them; needs the role admin"`
 	Adopt     bool   `json:"adopt,omitempty" doc:"the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin"`
+
+	EraseOthers bool `json:"erase_others,omitempty" doc:"with wipe: the next installation also erases the kept file systems of other nodes and clusters, but not those of the node; needs the role admin"`
 }
 
 // Adoption is the body of a request for an adoption, which has no options.
@@ -30,6 +32,8 @@ type NodeDisks struct {
 	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the kept file systems"`
 	Erase     string `json:"erase,omitempty" doc:"mount points of single kept file systems that the next installation erases, with commas between them"`
 	Adopt     bool   `json:"adopt,omitempty" doc:"the next boot adopts the partitions that Luna has created for another node or cluster"`
+
+	EraseOthers bool `json:"erase_others,omitempty" doc:"the next installation erases the kept file systems of other nodes and clusters"`
 }
 
 // The values of NodeDisks.State.
@@ -62,7 +66,7 @@ func disksOf(inv *inventory.Inventory, n *inventory.Node, use string) *NodeDisks
 	} else if use == DisksInstall && order.Replaces() {
 		use = DisksReinstall
 	}
-	return &NodeDisks{State: use, Wipe: order.Wipe, EraseKept: order.EraseKept, Erase: order.Erase, Adopt: order.Adopt}
+	return &NodeDisks{State: use, Wipe: order.Wipe, EraseKept: order.EraseKept, Erase: order.Erase, Adopt: order.Adopt, EraseOthers: order.EraseOthers}
 }
 
 // ArmedNodes are nodes whose next boot erases data.
@@ -78,7 +82,9 @@ func diskRoutes(s *server) {
 		if c := caller(ctx); r != (Reinstall{Cancel: r.Cancel}) && c.Role < RoleAdmin {
 			return nil, denied(c, RoleAdmin)
 		}
-		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Wipe: r.Wipe, EraseKept: r.EraseKept, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel})
+		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{
+			Wipe: r.Wipe, EraseOthers: r.EraseOthers, EraseKept: r.EraseKept, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel,
+		})
 	})
 	on(s, RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the kept file systems on their disks at their next boot", func(ctx context.Context, in *change[Adoption]) (*body[Written], error) {
 		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})

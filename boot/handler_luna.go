@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -286,6 +287,7 @@ func (r *Report) limit(node string) error {
 		}
 	}
 	r.Percent = min(max(r.Percent, 0), 100)
+	r.Message = plan.WarnOfWideAdvice(r.Message)
 	r.Message = r.Message[max(0, len(r.Message)-maxReportText):]
 	cut := func(text string, n int) string { return strings.ToValidUTF8(first(text, n), "") }
 	problems := problem.Limit(problem.Join(r.Problems, r.Topics), problem.Max)

@@ -126,6 +126,10 @@ var planFeatures = []planFeature{
 			return p.Setup != nil && slices.ContainsFunc(p.Setup.Accounts, plan.Account.HasDates)
 		},
 	},
+	{
+		name: plan.FeatureEraseOthers, fields: "disks.erase_others", what: "erase the kept file systems of another node or cluster alone",
+		used: func(p Plan) bool { return p.Disks != nil && p.Disks.EraseOthers },
+	},
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

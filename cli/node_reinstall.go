@@ -19,9 +19,11 @@ The installation erases the declared file systems without keep.
 
 The installer stops before its first write if too many disks match, or if a disk has
 data that Luna did not write for the node. luna why lists the disks. --wipe lets the
-installer continue, but never erases a kept file system. --erase-kept erases all kept file
-systems, and --erase-kept=/cache erases one. --adopt preserves the kept file systems
-of a deleted node or of an earlier cluster.
+installer continue, but never erases a kept file system. With --erase-others, it also
+erases the kept file systems of other nodes and clusters, as on a used replacement disk.
+--erase-kept erases all kept file systems, also the node's own, and --erase-kept=/cache
+erases those with one mount point. --adopt preserves the kept file systems of a deleted
+node or of an earlier cluster.
 
 An order works once. These options need the role admin, and end if the node gets another
 MAC address, group or layout. luna status lists the nodes with a pending order.
@@ -77,11 +79,12 @@ func nodeReinstall(a *app) *cobra.Command {
 		Long:  aboutReinstall + aboutSelections,
 		Example: `  luna node reinstall node[001-040] --dry-run
   luna node reinstall node007 --wipe
+  luna node reinstall node007 --wipe --erase-others
   luna node reinstall node007 --erase-kept=/cache
   luna node reinstall %compute --cancel`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if r.Cancel && r != (api.Reinstall{Cancel: true}) {
-				return usagef("argument --cancel: not allowed with --wipe, --erase-kept or --adopt")
+				return usagef("argument --cancel: not allowed with --wipe, --erase-others, --erase-kept or --adopt")
 			}
 			w, err := s.Reinstall(ctx, s.name, r)
 			if err == nil && w.Entry == 0 && !s.DryRun {
@@ -92,7 +95,8 @@ func nodeReinstall(a *app) *cobra.Command {
 	})
 	f := c.Flags()
 	f.BoolVar(&r.Wipe, "wipe", false, "permit the erasure of foreign data, and a choice among the disks that match")
-	f.VarPF(eraseKept{&r}, "erase-kept", "", "also erase the file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
+	f.BoolVar(&r.EraseOthers, "erase-others", false, "with --wipe: also erase the kept file systems of other nodes; the node's own stay")
+	f.VarPF(eraseKept{&r}, "erase-kept", "", "also erase the node's own file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
 	f.BoolVar(&r.Adopt, "adopt", false, "treat the disks of a deleted node or of an earlier cluster as the node's own")
 	f.BoolVar(&r.Cancel, "cancel", false, "withdraw the command; a node whose installation has begun to write is still installed")
 	return c

@@ -118,6 +118,11 @@ func failed(stage, message string) []inventory.Status {
 	return []inventory.Status{{Stage: boot.StageBootRequest}, {Stage: stage, Failed: true, Message: message}}
 }
 
+const (
+	otherOwner = "sdb has the kept /data of a different node or cluster"
+	toAdopt    = ". To keep the data: luna node adopt node001"
+)
+
 func refusedDisks(reason string) []inventory.Status {
 	return failed("install.checkdisks", "disk sda (100G, sata): matches; empty\ndisk sdb (100G, sata): matches; has the signature xfs\n"+
 		"nothing was written to the disks: "+reason+". The node waits until a script, the image or the group changes")
@@ -170,9 +175,11 @@ var (
 const localBoot = `{"nodes": {"node001": {"localboot": true}}}`
 
 var scenes = []scene{
-	{rule: "disks-kept", state: api.NodeFailed, reports: refusedDisks("the kept /data is ext4, but the layout has xfs. To permit this: luna node reinstall node001 --erase-kept")},
+	{rule: "disks-kept", state: api.NodeFailed, reports: refusedDisks("the kept /data is ext4, but the layout has xfs. The node would lose its own kept /data. To permit this: luna node reinstall node001 --erase-kept=/data")},
 	{rule: "disks-not-permitted", state: api.NodeFailed, reports: refusedDisks("2 disks match for /, but the count is 1. To permit this: luna node reinstall node001 --wipe")},
-	{rule: "disks-of-another-node", state: api.NodeFailed, reports: refusedDisks("sdb has the kept /data of a different node or cluster. To permit this: luna node reinstall node001 --wipe --erase-kept=/data")},
+	{rule: "disks-old-advice", state: api.NodeFailed, reports: refusedDisks(otherOwner + toAdopt + ". To permit this: luna node reinstall node001 --wipe --erase-kept=/data")},
+	{rule: "disks-of-another-node", state: api.NodeFailed, reports: refusedDisks(otherOwner + toAdopt + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
+	{rule: "disks-used-before", state: api.NodeFailed, reports: refusedDisks(otherOwner + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
 	{rule: "disks-installed", state: api.NodeFailed, reports: refusedDisks("sda has a finished installation. To permit this: luna node reinstall node001")},
 	{rule: "disks-unsuitable", state: api.NodeFailed, reports: refusedDisks("2 of 3 disks for / were found")},
 	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageService}}, state: api.NodeService},

@@ -12,6 +12,7 @@ import (
 const (
 	diskFields = "group root disks"
 	reinstall  = "luna node reinstall "
+	adopt      = "luna node adopt {nodes}"
 )
 
 // diskRules explain an installer that does not write to its declared disks. The message of the installer names the option that helps.
@@ -24,19 +25,33 @@ var diskRules = []rule{
 			"luna osimage pack {image}", "make a version with the tools, on the head with the tree"),
 	},
 	{
+		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
+		cause: "the installer has found a kept file system in its way: {reason}",
+		remedies: try(
+			"luna osimage pack {image}", "get an installer that advises only the necessary erasure",
+			"lpower {nodes} reset", "start the new installer",
+			adopt, "keep the system and all its data, if all disks come from one earlier node",
+			"luna node reinstall {nodes} {options}", "lose these kept file systems on all selected disks, also the node's own"),
+	},
+	{
 		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
 		cause: "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
 		remedies: try(
-			"luna node adopt {nodes}", "keep the system and all its data",
+			adopt, "keep the system and all its data",
 			"luna node reinstall {nodes} --adopt", "erase the system, and preserve the kept file systems",
-			"luna node reinstall {nodes} {options}", "erase the selected disks, with their kept file systems"),
+			"luna node reinstall {nodes} {options}", "{effect}"),
+	},
+	{
+		name: "disks-used-before", fields: diskFields, node: hasUsedDisk, apart: true,
+		cause:    "a disk was used by another node before: {reason}",
+		remedies: try("luna node reinstall {nodes} {options}", "{effect}"),
 	},
 	{
 		name: "disks-kept", fields: diskFields, node: refusesDisks("--erase-kept"), apart: true,
 		cause: "the installation would lose a kept file system: {reason}",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits",
-			"luna node reinstall {nodes} {options}", "erase these kept file systems"),
+			"luna node reinstall {nodes} {options}", "{effect}"),
 	},
 	{
 		name: "disks-not-permitted", fields: diskFields, node: refusesDisks("--wipe"),
@@ -65,10 +80,10 @@ var diskRules = []rule{
 // refusesDisks matches a refusal that names the option of luna node reinstall. The evidence lists the disks of the machine.
 func refusesDisks(option string) func(*node) *match {
 	return func(n *node) *match {
-		reason, ok := strings.CutPrefix(inventory.LastLine(n.status.Message), plan.DisksRefused)
+		reason, ok := strings.CutPrefix(refusalOf(n), plan.DisksRefused)
 		reason, _, _ = strings.Cut(reason, ". The node waits")
-		reason, command, _ := strings.Cut(reason, ". To permit this: ")
-		reason, _, _ = strings.Cut(reason, ". To keep the data: ")
+		reason, command, _ := strings.Cut(reason, plan.ToPermit)
+		reason, _, _ = strings.Cut(reason, plan.ToAdopt)
 		_, options, _ := strings.Cut(strings.TrimPrefix(command, reinstall), " ")
 		if !n.status.Failed || !ok || !strings.Contains(command, option) {
 			return nil
@@ -79,17 +94,52 @@ func refusesDisks(option string) func(*node) *match {
 				m.evidence = append(m.evidence, strings.TrimSpace(line))
 			}
 		}
-		return n.withGroup(m).with("reason", reason).with("options", options)
+		return n.withGroup(m).with("reason", reason).with("options", options).with("effect", effectOf(options))
 	}
 }
 
-// hasOtherOwner matches a refusal of disks with Luna's partitions of another node.
+// refusalOf returns the last line of the message of a node. A head of an earlier release may have stored the message.
+func refusalOf(n *node) string { return plan.WarnOfWideAdvice(inventory.LastLine(n.status.Message)) }
+
+// effectOf describes the options of luna node reinstall that an installer advises.
+func effectOf(options string) string {
+	_, mounts, erasesOwn := strings.Cut(options, "--erase-kept")
+	switch {
+	case erasesOwn && mounts == "":
+		return "install again, and lose all the node's own kept file systems"
+	case erasesOwn:
+		return "install again, and lose the node's own kept " + strings.ReplaceAll(mounts[1:], ",", " and ")
+	}
+	return "install again, and erase the data of the other owner; the node's own kept file systems stay"
+}
+
+// hasWideAdvice matches a refusal whose advice may erase more than its cause.
+func hasWideAdvice(n *node) *match {
+	m := refusesDisks("--erase-kept")(n)
+	if m == nil || !strings.Contains(refusalOf(n), plan.WideAdvice) {
+		return nil
+	}
+	if !strings.Contains(refusalOf(n), plan.ToAdopt) {
+		m.useless = adopt
+	}
+	return m
+}
+
+// hasOtherOwner matches a refusal of disks that the node can adopt.
 func hasOtherOwner(n *node) *match {
+	if !strings.Contains(refusalOf(n), plan.ToAdopt) {
+		return nil
+	}
+	return hasUsedDisk(n)
+}
+
+// hasUsedDisk matches a refusal of disks with Luna's partitions of another node.
+func hasUsedDisk(n *node) *match {
 	m := refusesDisks(reinstall)(n)
 	isOther := func(line string) bool {
 		return strings.Contains(line, "selected for") && strings.Contains(line, plan.OtherOwner)
 	}
-	if m == nil || !slices.ContainsFunc(m.evidence, isOther) && !strings.Contains(inventory.LastLine(n.status.Message), plan.OtherOwner) {
+	if m == nil || !slices.ContainsFunc(m.evidence, isOther) && !strings.Contains(refusalOf(n), plan.OtherOwner) {
 		return nil
 	}
 	return m

@@ -3178,6 +3178,9 @@ components:
         erase_kept:
           description: the next installation erases the kept file systems
           type: boolean
+        erase_others:
+          description: the next installation erases the kept file systems of other nodes and clusters
+          type: boolean
         state:
           description: "installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has ordered an installation; scratch: the root is in memory"
           enum:
@@ -4066,6 +4069,9 @@ components:
           type: string
         erase_kept:
           description: the next installation erases the kept file systems; needs the role admin
+          type: boolean
+        erase_others:
+          description: "with wipe: the next installation also erases the kept file systems of other nodes and clusters, but not those of the node; needs the role admin"
           type: boolean
         wipe:
           description: the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin

@@ -31,6 +31,7 @@ func reinstallNodes(tx *inventory.Tx, c inventory.ReinstallNodes, at time.Time) 
 		case !c.Cancel:
 			n.Reinstall = inventory.Reinstallation{
 				Order: number, MAC: n.MAC, Wipe: c.Wipe, EraseKept: c.EraseKept, Erase: c.Erase, Adopt: c.Adopt, KeepSystem: c.KeepSystem,
+				EraseOthers: c.EraseOthers,
 			}
 		case n.Reinstall.Order > ended:
 			n.Reinstall = inventory.Reinstallation{}

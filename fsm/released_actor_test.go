@@ -154,6 +154,7 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"wipe":         inventory.ReinstallNodes{Nodes: nodes, Wipe: true},
 		"erase":        inventory.ReinstallNodes{Nodes: nodes, EraseKept: true},
 		"erase-one":    inventory.ReinstallNodes{Nodes: nodes, Erase: "/a"},
+		"erase-others": inventory.ReinstallNodes{Nodes: nodes, Wipe: true, EraseOthers: true},
 		"adopt":        inventory.ReinstallNodes{Nodes: nodes, Adopt: true, KeepSystem: true},
 		"cancel":       inventory.ReinstallNodes{Nodes: nodes, Cancel: true},
 		"claim":        inventory.ClaimNode{Node: "n1", MAC: "52:54:00:00:00:03", Replaces: "52:54:00:00:00:01"},

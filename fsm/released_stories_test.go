@@ -44,6 +44,7 @@ func ruleStories() []string {
 		"disk" + install + "reinstall 1m" + local + "1s address 1m up claim" + install,
 		// Lost results and found installations.
 		"disk erase-one begin write postscript fail postscript address begin postscript address begin found card adopt begin found",
+		"disk erase-others" + install + "erase-others card erase-others layout erase-others undo",
 		"disk restore delete undo begin found reinstall begin write postscript tmpfs layout adopt begin scratch reinstall begin postscript scratch",
 		"disk begin fail tmpfs disk begin write tmpfs layout postscript address",
 		// Other machines.

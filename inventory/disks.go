@@ -22,6 +22,8 @@ type Reinstallation struct {
 	Erase      string `json:"erase,omitempty" since:"9"`
 	Adopt      bool   `json:"adopt,omitempty" since:"9"`
 	KeepSystem bool   `json:"keep_system,omitempty" since:"9"`
+
+	EraseOthers bool `json:"erase_others,omitempty" since:"10"`
 }
 
 // Permissions returns the permissions of an order as options of luna node reinstall, or "".
@@ -32,6 +34,9 @@ func (r Reinstallation) Permissions() string {
 	}
 	if r.Wipe {
 		options = append(options, "--wipe")
+	}
+	if r.EraseOthers {
+		options = append(options, "--erase-others")
 	}
 	if r.EraseKept {
 		options = append(options, "--erase-kept")
@@ -74,6 +79,8 @@ type ReinstallNodes struct {
 	Adopt bool `json:"adopt,omitempty" since:"9"`
 	// KeepSystem means that a finished installation stays, and gets the network settings of the node.
 	KeepSystem bool `json:"keep_system,omitempty" since:"9"`
+	// EraseOthers extends Wipe to the kept file systems of other nodes and clusters.
+	EraseOthers bool `json:"erase_others,omitempty" since:"10"`
 }
 
 // maxErase limits ReinstallNodes.Erase, in bytes.
@@ -81,12 +88,14 @@ const maxErase = 1000
 
 // Validate implements Command.
 func (c ReinstallNodes) Validate() error {
-	erases := c.Wipe || c.EraseKept || c.Erase != ""
+	erases := c.Wipe || c.EraseOthers || c.EraseKept || c.Erase != ""
 	switch {
 	case c.Cancel && (erases || c.Adopt):
 		return invalid(tNode, "", "a cancellation cannot permit an erasure")
 	case c.KeepSystem && (erases || !c.Adopt):
 		return invalid(tNode, "", "only an adoption without an erasure keeps the system")
+	case c.EraseOthers && !c.Wipe:
+		return invalid(tNode, "", "the kept file systems of other nodes are foreign data: give --erase-others together with --wipe")
 	case c.EraseKept && c.Erase != "":
 		return invalid(tNode, "", "the order erases all kept file systems, but also names single ones: choose one form")
 	case len(c.Erase) > maxErase:

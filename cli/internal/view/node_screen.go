@@ -99,11 +99,14 @@ func disksText(d api.NodeDisks) string {
 	if d.Wipe {
 		text += "; foreign data may be erased"
 	}
+	if d.EraseOthers {
+		text += "; the kept file systems of other nodes are erased"
+	}
 	if d.EraseKept {
-		text += "; the kept file systems are erased"
+		text += "; the node's own kept file systems are erased"
 	}
 	if d.Erase != "" {
-		text += "; the kept " + d.Erase + " is erased"
+		text += "; the node's own kept " + d.Erase + " is erased"
 	}
 	if d.Adopt {
 		text += "; the disks of another node or cluster are adopted"

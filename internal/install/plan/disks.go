@@ -11,6 +11,9 @@ const FeatureDisks = "disks"
 // FeatureDiskRecord is the feature of an installer that records a finished installation and its order on the disks.
 const FeatureDiskRecord = "disk-record"
 
+// FeatureEraseOthers is the feature of an installer that can erase the kept file systems of another owner alone.
+const FeatureEraseOthers = "disk-others"
+
 // Disks are the declared disks of a node.
 type Disks struct {
 	Sets []DiskSet `json:"sets"`
@@ -41,6 +44,9 @@ type Disks struct {
 	Guarded bool `json:"guarded,omitempty"`
 	// Doubtful means that an earlier run may have carried out the order, because its result has not arrived.
 	Doubtful bool `json:"doubtful,omitempty"`
+
+	// EraseOthers erases the kept file systems of other nodes and clusters, and none of this node.
+	EraseOthers bool `json:"erase_others,omitempty"`
 }
 
 // DiskSet is a number of disks with the same partitions.
@@ -136,13 +142,3 @@ type DisksReport struct {
 	Order uint64 `json:"order,omitempty"` // the last order that was carried out
 	Root  bool   `json:"root,omitempty"`  // the disks have the root file system and a boot loader
 }
-
-// DisksRefused begins the last line of the message of an installer that does not write to the disks. The lines before begin with
-// DiskLine, and describe one disk each.
-const (
-	DisksRefused = "nothing was written to the disks: "
-	DiskLine     = "disk "
-)
-
-// OtherOwner is in the line of a disk whose partitions Luna has created for another node.
-const OtherOwner = "a different node or cluster"

@@ -44,6 +44,7 @@ func Disks(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersio
 	d := &plan.Disks{
 		Sets: sets, Owner: fmt.Sprint(c.UUID, "/", n.ID), Tools: v.DiskTools, Installed: inv.IsInstalled(n), Run: s.Run,
 		Order: order.Order, Wipe: order.Wipe, EraseKept: order.EraseKept, Adopt: order.Adopt, KeepSystem: order.KeepSystem,
+		EraseOthers: order.EraseOthers,
 	}
 	if order.Erase != "" {
 		d.Erase = strings.Split(order.Erase, ",")

@@ -96,15 +96,24 @@ func (r reader) outlook(n *inventory.Node) outlook {
 func erasedBy(order inventory.Reinstallation) string {
 	text := "the declared file systems without keep"
 	if order.EraseKept {
-		text = "all declared file systems, also those with keep"
+		text = "all declared file systems, also the node's own kept ones"
 	} else if order.Erase != "" {
-		text += ", and the kept " + strings.ReplaceAll(order.Erase, ",", " and ")
+		text += ", and the node's own kept " + strings.ReplaceAll(order.Erase, ",", " and ")
 	}
 	if order.Wipe {
 		text += ", and all other data on the selected disks"
 	}
 	if order.Wipe && !order.EraseKept {
 		text += " that is not kept"
+	}
+	switch {
+	case order.EraseKept:
+	case order.EraseOthers && order.Erase == "":
+		text += ", and the kept file systems of other nodes and clusters, but not the node's own"
+	case order.EraseOthers:
+		text += ", and the kept file systems of other nodes and clusters"
+	case order.Wipe && order.Erase != "":
+		text += ", and the kept " + strings.ReplaceAll(order.Erase, ",", " and ") + " of other nodes and clusters"
 	}
 	return text
 }
