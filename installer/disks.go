@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/clustervision/luna/installer/internal/bootloader"
@@ -100,13 +99,7 @@ func (in diskSteps) checkDisks(ctx context.Context) (err error) {
 			in.log.Error("the machine has", "device", line)
 			failure.tail = append(failure.tail, script.Shorten(line, maxDiskLines/len(r.Disks)))
 		}
-		failure.err = errors.New(script.Shorten(r.Error(), 2*script.MaxProblem))
-		if r.Adoptable {
-			failure.err = fmt.Errorf("%w. To keep the data: luna node adopt %s", failure.err, in.plan.Node)
-		}
-		if r.Curable() {
-			failure.err = fmt.Errorf("%w. To permit this: luna node reinstall %s", failure.err, strings.TrimSpace(in.plan.Node+" "+r.Options()))
-		}
+		failure.err = errors.New(script.Shorten(r.Error(), 3*script.MaxProblem) + r.Advice(in.plan.Node))
 	}
 	return failure
 }

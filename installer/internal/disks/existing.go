@@ -19,14 +19,14 @@ func (l *Layout) TryKept(ctx context.Context, workDir string) error {
 		return nil
 	}
 	root := path.Join(workDir, "kept")
-	r := &Refusal{}
+	r := &Refusal{permissions: l.needs}
 	err := l.withPartitions(ctx, func(*target, medium) error { return nil }, func() error {
 		for _, v := range l.volumes {
 			if !v.preserved {
 				continue
 			}
 			if err := v.open(ctx, root); err != nil {
-				r.addLoss([]string{v.key}, "the kept %s cannot be mounted: correct its options, or repair it in the shell on the console: %v", v.key, err)
+				r.addLoss([]string{v.key}, nil, "the kept %s cannot be mounted: correct its options, or repair it in the shell on the console: %v", v.key, err)
 				continue
 			}
 			v.mounted = false

@@ -14,24 +14,6 @@ import (
 // systemMounts are the file systems with the network settings, the programs and the boot loader of a system.
 var systemMounts = []string{"/", "/boot", "/etc", "/usr"}
 
-// withAdopted returns a copy of the disks. If the order adopts disks, Luna's partitions on the matching disks belong to the node.
-func withAdopted(p plan.Disks, disks []Disk) []Disk {
-	disks = slices.Clone(disks)
-	p, _ = withoutUsedOrder(p, disks)
-	for i, d := range disks {
-		if !p.Adopt || !matchesAny(p.Sets, d) || d.others == nil && d.Partitions == nil {
-			continue
-		}
-		t := table{d.record.tableID(p.Owner), slices.Clone(d.present.partitions)}
-		for _, other := range d.others {
-			at := slices.IndexFunc(t.partitions, func(part Partition) bool { return part.Number == other.Number })
-			t.partitions[at] = other
-		}
-		disks[i].classify(p.Owner, t, d.whole)
-	}
-	return disks
-}
-
 // lacksRecord reports whether a disk has complete file systems of the node, but no record.
 func lacksRecord(d Disk) bool {
 	return d.record.absent && slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.label().state != stateNew })

@@ -61,6 +61,7 @@ type Partition struct {
 	Name        string
 	Attributes  uint64
 	Content     Signature
+	array       string // the level and the size of the RAID of a member, such as "+raid1x2"
 }
 
 // Signature is what blkid finds on a device.
@@ -128,7 +129,7 @@ func readTable(r io.ReaderAt, d Disk, offset int64) (t table, ok bool) {
 	return t, true
 }
 
-// encodeTable returns the first and the last MiB of a disk with the table. Partitions use neither of them, so the zeros around
+// encodeTable returns the first and the last MiB of a disk with the table. New partitions use neither of them, so the zeros around
 // the table erase boot code and the signatures of RAID, LVM and file systems on the whole disk.
 func encodeTable(d Disk, t table) (first, last []byte) {
 	var entries [entryCount]entry
@@ -177,7 +178,11 @@ type write struct {
 // writeTable replaces the table. The valid copy is replaced last.
 func writeTable(m medium, d Disk, t table) error {
 	first, last := encodeTable(d, t)
-	writes := []write{{0, first}, {d.Size - mib, last}}
+	for _, p := range t.partitions { // a person may have placed a preserved partition close to a table
+		first = first[:min(int64(len(first)), p.Start)]
+		last = last[max(0, int64(len(last))-(d.Size-p.Start-p.Size)):]
+	}
+	writes := []write{{0, first}, {d.Size - int64(len(last)), last}}
 	if _, ok := readTable(m, d, d.Sector); ok {
 		slices.Reverse(writes)
 	} else if _, ok := readTable(m, d, d.Size-d.Sector); !ok {

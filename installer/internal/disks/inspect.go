@@ -3,6 +3,7 @@ package disks
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -49,6 +50,9 @@ func inspect(d *Disk, r io.ReaderAt, owner string, probe prober) error {
 		if err != nil && p.ID.belongsTo(owner) {
 			return err
 		}
+		if t.partitions[i].Content.Type == raidMember {
+			t.partitions[i].array = arrayOf(r, p)
+		}
 	}
 	d.classify(owner, t, whole)
 	if hasTable || d.Foreign != "" {
@@ -56,6 +60,22 @@ func inspect(d *Disk, r io.ReaderAt, owner string, probe prober) error {
 	}
 	d.Foreign, err = unknownData(r, d.Size)
 	return err
+}
+
+// arrayOf reads the level and the number of disks from the superblock of a RAID member in version 1.2 (struct mdp_superblock_1).
+func arrayOf(r io.ReaderAt, p Partition) string {
+	const offset, magic = 4096, 0xa92b4efc
+	var super struct {
+		Magic uint32
+		_     [68]byte
+		Level int32
+		_     [16]byte
+		Disks uint32
+	}
+	if binary.Read(io.NewSectionReader(r, p.Start+offset, mib), binary.LittleEndian, &super) != nil || super.Magic != magic {
+		return ""
+	}
+	return fmt.Sprint("+raid", super.Level, "x", super.Disks)
 }
 
 // classify divides the content of a disk into own partitions and foreign data. A disk without a table has an empty t.

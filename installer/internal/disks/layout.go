@@ -32,7 +32,8 @@ type Layout struct {
 
 	earlierOrder uint64 // the same before Finish
 	hasRoot      bool
-	lacksDisk    bool // data of the node may be on a disk that has not appeared yet
+	lacksDisk    bool        // data of the node may be on a disk that has not appeared yet
+	needs        permissions // what the advice of TryKept has to repeat
 }
 
 // target is a selected disk with its new partitions.
@@ -72,9 +73,25 @@ func (m member) partition() *Partition {
 
 // Plan selects the disks and places the partitions. rootSize is the space in bytes that the image needs. The error is a *Refusal.
 func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
-	disks = withAdopted(p, disks)
-	p, done := withoutUsedOrder(p, disks)
-	r := &Refusal{adopt: p.Adopt, erase: slices.Clone(p.Erase)}
+	a := attempt{p, withRepairs(p, disks), rootSize}
+	l, r := a.run()
+	if r != nil {
+		a.advise(r)
+		return nil, r
+	}
+	if !l.Found && l.Preserved() != nil {
+		var least Refusal
+		a.advise(&least)
+		l.needs = least.permissions
+	}
+	return l, nil
+}
+
+// run returns the layout, or the reasons against it.
+func (a attempt) run() (*Layout, *Refusal) {
+	disks := withAdopted(a.plan, a.disks)
+	p, done := withoutUsedOrder(a.plan, disks)
+	r := &Refusal{}
 	l := &Layout{owner: p.Owner, Order: max(done, p.Order), earlierOrder: done, hasRoot: slices.ContainsFunc(p.Sets, plan.DiskSet.HasRoot)}
 	markOldSystems(p, disks)
 	if p.Doubtful && p.Order > 0 && !p.KeepSystem && slices.ContainsFunc(disks, lacksRecord) {
@@ -92,7 +109,7 @@ func Plan(p plan.Disks, disks []Disk, rootSize int64) (*Layout, error) {
 	}
 	if !r.missing {
 		lossCheck{l, p, r}.check(disks)
-		l.checkRoot(rootSize, r)
+		l.checkRoot(a.rootSize, r)
 	}
 	if r.Reasons != nil {
 		r.Disks = diskLines(p.Sets, disks, chosen)
@@ -117,13 +134,21 @@ func (l *Layout) addSet(p plan.Disks, s int, set plan.DiskSet, disks []Disk, r *
 	}
 	for _, t := range targets {
 		kept := mountsOf(volumes, t.table.partitions...)
+		causes := t.places(t.table.partitions)
 		if what := l.place(t, volumes); what != "" && kept != nil {
-			r.addLoss(kept, "%s has no space for %s beside its kept file systems", t.Name, what)
+			r.addLoss(kept, causes, "%s has no space for %s beside its kept file systems", t.Name, what)
 		} else if what != "" {
 			r.add(&r.final, "%s has no space for %s", t.Name, what)
 		}
 	}
 	l.disks, l.volumes = append(l.disks, targets...), append(l.volumes, volumes...)
+}
+
+func (t *target) places(partitions []Partition) (all []place) {
+	for _, p := range partitions {
+		all = append(all, place{t.Name, p.Number})
+	}
+	return all
 }
 
 // preserve adds the existing partitions of a volume to the new tables, at the same place.
@@ -132,30 +157,34 @@ func (l *Layout) preserve(v *volume, targets []*target, r *Refusal) {
 	if v.RAID != "" {
 		want = raidMember
 	}
-	var finished, intact []Partition
+	var intact []Partition
+	var finished, unfit []place
+	var otherFormat string
 	for _, t := range targets {
 		for _, p := range t.Partitions {
-			if p.ID.hasKey(v.key) && p.label().state != stateNew {
-				if finished = append(finished, p); p.Content.Type == want {
-					intact = append(intact, p)
-				}
+			if !p.ID.hasKey(v.key) || p.label().state == stateNew {
+				continue
+			}
+			finished = append(finished, place{t.Name, p.Number})
+			if !v.fits(p.label().format) {
+				unfit = append(unfit, place{t.Name, p.Number})
+				otherFormat = p.label().format
+			}
+			if p.Content.Type == want {
+				intact = append(intact, p)
 			}
 		}
 	}
 	lost := []string{v.key}
-	other := slices.IndexFunc(finished, func(p Partition) bool {
-		format := p.label().format
-		return format != v.format && (format != unknownFormat || v.RAID != "") // without RAID, the signature is sufficient
-	})
 	switch {
 	case finished == nil:
 		return
-	case other >= 0:
-		r.addLoss(lost, "the kept %s is %s, but the layout has %s", v.key, finished[other].label().format, v.format)
+	case unfit != nil:
+		r.addLoss(lost, unfit, "the kept %s is %s, but the layout has %s", v.key, otherFormat, v.format)
 	case intact == nil:
-		r.addLoss(lost, "the partition of the kept %s has no signature %s", v.key, want)
+		r.addLoss(lost, finished, "the partition of the kept %s has no signature %s", v.key, want)
 	case slices.ContainsFunc(intact, func(p Partition) bool { return p.Content.UUID != intact[0].Content.UUID }):
-		r.addLoss(lost, "the disks have different copies of the kept %s", v.key)
+		r.addLoss(lost, nil, "the disks have different copies of the kept %s", v.key) // only a person knows which copy counts
 	default:
 		for _, t := range targets {
 			if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.ID.hasKey(v.key) && p.Content == intact[0].Content }); i >= 0 {
@@ -166,7 +195,7 @@ func (l *Layout) preserve(v *volume, targets []*target, r *Refusal) {
 			}
 		}
 		if v.RAID == plan.RAID0 && len(v.members) < len(targets) {
-			r.addLoss(lost, "the kept %s is a RAID 0, and only %d of its %d disks were found", v.key, len(v.members), len(targets))
+			r.addLoss(lost, finished, "the kept %s is a RAID 0, and only %d of its %d disks were found", v.key, len(v.members), len(targets))
 		}
 		v.checkSectors(targets, r)
 		if has := intact[0].Size; v.Size > 0 && alignUp(v.Size) != has {
@@ -184,7 +213,7 @@ func (v *volume) checkSectors(targets []*target, r *Refusal) {
 	}
 	for _, t := range targets {
 		if t.Sector > sector {
-			r.addLoss([]string{v.key}, "%s has sectors of %d bytes, but the kept %s needs a disk with sectors of %d bytes", t.Name, t.Sector, v.key, sector)
+			r.add(&r.final, "%s has sectors of %d bytes, but the kept %s needs a disk with sectors of %d bytes", t.Name, t.Sector, v.key, sector)
 		}
 	}
 }

@@ -87,6 +87,7 @@ func checkPlans(t *testing.T, cases []planCase) {
 		p := declared(t, c.layout)
 		p.Wipe, p.EraseKept, p.Used = strings.Contains(c.options, "wipe"), strings.Contains(c.options, "erase"), strings.Contains(c.options, "used")
 		p.Adopt = strings.Contains(c.options, "adopt")
+		p.EraseOthers = strings.Contains(c.options, "others")
 		if strings.Contains(c.options, "order") {
 			p.Order = 7
 		}
@@ -160,7 +161,7 @@ func TestKeep(t *testing.T) {
 		{
 			"members of different arrays", mirror, "wipe",
 			[]Disk{pair[0], installed(t, mirror, b, c)[0]},
-			"the disks have different copies of the kept /data [--erase-kept=/data]",
+			"the disks have different copies of the kept /data; " + wouldLose("/data on a and /data on b"),
 		},
 		{"a RAID 0", stripe, "", stripes, "/data a:0+100* b:0+100*"},
 		{"a RAID 0 without a disk", stripe, "wipe", stripes[:1], "the kept /data is ext4+raid0x2, but the layout has ext4+raid0x1 [--erase-kept=/data]"},
@@ -226,12 +227,12 @@ func TestOrders(t *testing.T) {
 		{"scratch of release 0b8a2b7", scratch, "", finished(scratch, record{absent: true}), "/scratch a:0+100"},
 		{"one kept file system", two, "order only /cache", finished(two, record{}), "/cache a:0+10 /data a:10+90*"},
 		{"a used order of a diskless node", two, "order erase", finished(two, record{order: 7}), "/cache a:0+10* /data a:10+90*"},
-		{"another node", single, "order wipe", foreign, "a has the kept /data of a different node or cluster [--wipe --erase-kept=/data]"},
+		{"another node", single, "order wipe", foreign, "a has the kept /data of a different node or cluster; " + notWritten("a") + " [--wipe --erase-others]"},
 		{"an adoption", single, "order adopt", foreign, "/ a:0+10 /data a:10+90*"},
-		{"a recreated partition", single, "order wipe", recreated, "a has the kept /data of a different node or cluster [--wipe --erase-kept=/data]"},
+		{"a recreated partition", single, "order wipe", recreated, "/ a:0+10 /data a:10+90*"},
 		{"an adopted partition", single, "order adopt", recreated, "/ a:0+10 /data a:10+90*"},
 		{"a late keep with a new name", single, "order", finished(home, earlier), "the layout replaces /home on a by the kept /data, which would be empty [--erase-kept=/home]"},
 		{"a first kept file system", single, "order", finished("{}", earlier), "/ a:0+10 /data a:10+90"},
-		{"larger sectors", mirror, "order", largeSectors, "c has sectors of 4096 bytes, but the kept /data needs a disk with sectors of 512 bytes [--erase-kept=/data]"},
+		{"larger sectors", mirror, "order", largeSectors, "c has sectors of 4096 bytes, but the kept /data needs a disk with sectors of 512 bytes []"},
 	})
 }

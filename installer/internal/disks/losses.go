@@ -60,11 +60,16 @@ type lossCheck struct {
 	refusal *Refusal
 }
 
-// isKept reports whether the disk or the layout keeps the file system of a partition, and the order does not erase the file system.
-func (l lossCheck) isKept(part Partition) bool {
-	v := volumeOf(l.volumes, part)
+// isDeclaredKept reports whether the disk or the layout keeps the file system of a partition.
+func isDeclaredKept(volumes []*volume, part Partition) bool {
+	v := volumeOf(volumes, part)
 	state := part.label().state
-	return (state == stateKeep || state == stateMade && v != nil && v.Keep) && !erases(l.plan, part.ID)
+	return state == stateKeep || state == stateMade && v != nil && v.Keep
+}
+
+// isKept reports whether a file system is kept, and the order does not erase its mount point.
+func (l lossCheck) isKept(part Partition) bool {
+	return isDeclaredKept(l.volumes, part) && !erases(l.plan, part.ID)
 }
 
 // check refuses each loss that the order does not permit.
@@ -72,6 +77,7 @@ func (l lossCheck) check(disks []Disk) {
 	for _, d := range disks {
 		if i := slices.IndexFunc(l.disks, func(t *target) bool { return t.Name == d.Name }); i >= 0 {
 			l.checkSelected(l.disks[i])
+			l.refusal.Adoptable = l.refusal.Adoptable || d.others != nil && rivals(d, disks) == nil
 		} else {
 			l.checkUnselected(d)
 		}
@@ -103,10 +109,9 @@ func (l lossCheck) checkSelected(t *target) {
 		l.refusal.needWipe(l.plan, "%s has data that Luna did not write for this node", t.Name)
 	}
 	for _, part := range t.others {
-		l.refusal.Adoptable = true
-		if l.isKept(part) {
-			mounts := mountsOf(l.volumes, part)
-			l.refusal.addLoss(mounts, "%s has the kept %s of %s", t.Name, cmp.Or(mounts[0], part.label().key), plan.OtherOwner)
+		if l.isKept(part) && !l.plan.EraseOthers {
+			mount := cmp.Or(mountsOf(l.volumes, part)[0], part.label().key)
+			l.refusal.add(&l.refusal.others, "%s has the kept %s of %s", t.Name, mount, plan.OtherOwner)
 		}
 	}
 	for _, part := range t.Partitions {
@@ -122,13 +127,14 @@ func (l lossCheck) checkLost(t *target, part Partition) {
 	name := part.label().key
 	hasFiles := part.Type != typeBIOS && part.Type != typeEFI && name[0] == '/'
 	isInstalled := t.record.system && hasFiles
+	cause := []place{{t.Name, part.Number}}
 	switch renamed := l.newKept(); {
 	case v != nil && v.preserved && t.hasVolume(v): // the disk gets a copy, or preserve has refused
 	case l.isKept(part):
-		l.refusal.addLoss(mountsOf(l.volumes, part), "%s has the kept %s, but the layout does not keep it on this disk", t.Name, name)
+		l.refusal.addLoss(mountsOf(l.volumes, part), cause, "%s has the kept %s, but the layout does not keep it on this disk", t.Name, name)
 	case isInstalled && v == nil && renamed != nil && !slices.ContainsFunc(neverKept, part.ID.hasKey) && !erases(l.plan, part.ID):
 		// The disk does not know a keep that was added after the installation.
-		l.refusal.addLoss(mountsOf(l.volumes, part), "the layout replaces %s on %s by the kept %s, which would be empty", name, t.Name, renamed[0])
+		l.refusal.addLoss(mountsOf(l.volumes, part), cause, "the layout replaces %s on %s by the kept %s, which would be empty", name, t.Name, renamed[0])
 	case isInstalled && !replaces(l.plan):
 		l.refusal.add(&l.refusal.order, "%s has a finished installation", t.Name)
 	}
@@ -144,7 +150,7 @@ func (l lossCheck) checkUnselected(d Disk) {
 	for _, part := range d.Partitions {
 		switch v := volumeOf(l.volumes, part); {
 		case l.isKept(part) && v != nil && v.Keep && !v.preserved:
-			l.refusal.addLoss([]string{v.key}, "the kept %s is on %s, which is not selected", v.key, d.Name)
+			l.refusal.addLoss([]string{v.key}, nil, "the kept %s is on %s, which is not selected", v.key, d.Name)
 		case part.ID.hasKey("/") && l.hasRoot:
 			l.Notes = append(l.Notes, fmt.Sprintf("%s is not selected, and has an earlier system of this node, which the firmware may start", d))
 		}

@@ -49,18 +49,24 @@ func (g guid) isMark() bool { return g[6]>>4 == 8 && g[8]>>6 == 2 }
 // sameKey reports whether two IDs are marks with the same key.
 func (g guid) sameKey(other guid) bool { return [6]byte(g[10:]) == [6]byte(other[10:]) }
 
+// sibling returns a new ID with the owner and the key of a mark.
+func (g guid) sibling() guid {
+	random := newID("", "")
+	copy(g[6:10], random[6:10])
+	return g
+}
+
 // markFor returns an ID of the owner for a partition that Luna has created for anybody. If a person has replaced the ID of the
 // partition, the key comes from the file system or from the name.
 func (p Partition) markFor(owner string) (id guid, ok bool) {
-	isNamed := strings.HasPrefix(p.Name, labelPrefix)
 	content := parseGUID(p.Content.UUID)
 	id = newID(owner, p.label().key)
 	switch {
-	case isNamed && p.ID.isMark():
+	case p.ID.isMark() && (p.isNamed() || p.ID.sameKey(content)):
 		copy(id[6:], p.ID[6:])
-	case content.isMark() && p.Content.Type != "" && (isNamed || content.belongsTo(owner)):
+	case p.isNamed() && content.isMark() && p.Content.Type != "":
 		copy(id[10:], content[10:])
-	case !isNamed:
+	case !p.isNamed():
 		return id, false
 	}
 	return id, true
@@ -118,13 +124,21 @@ const (
 
 func (l label) String() string { return labelPrefix + l.state + " " + l.format + " " + l.key }
 
+func (p Partition) isNamed() bool { return strings.HasPrefix(p.Name, labelPrefix) }
+
 // label parses the name of an own partition. A name that somebody has changed counts as kept.
 func (p Partition) label() label {
 	words := strings.Fields(p.Name)
-	if len(words) != 4 || !strings.HasPrefix(p.Name, labelPrefix) {
-		return label{stateKeep, unknownFormat, "'" + printable([]byte(p.Name)) + "'"}
+	if len(words) != 4 || !p.isNamed() {
+		return label{stateKeep, unknownFormat + p.array, "'" + printable([]byte(p.Name)) + "'"}
 	}
 	return label{words[1], words[2], words[3]}
+}
+
+// fits reports whether a volume can preserve a partition with the format. If the type of the file system is unknown, its signature
+// or its mount decides.
+func (v *volume) fits(format string) bool {
+	return format == v.format || format == unknownFormat+strings.TrimPrefix(v.format, v.FileSystem)
 }
 
 // formatOf returns what must be the same for the preservation of a volume on a number of disks.

@@ -12,14 +12,20 @@ import (
 type Refusal struct {
 	Reasons []string
 	Disks   []string // one line for each disk of the machine
-	// Adoptable means that a selected disk has partitions of another node or cluster.
+	// Adoptable means that a selected disk has partitions of another node or cluster, which do not compete with those of the node.
 	Adoptable bool
 
-	order, wipe bool     // the installation needs an order, or an order with --wipe
-	adopt       bool     // the order adopts the disks
-	erase       []string // mount points of the kept file systems that the installation would erase; "": a name is unknown
-	final       bool     // no permission removes a reason
-	missing     bool     // a disk that appears later may remove a reason
+	permissions         // that the installation needs
+	causes      []place // the own partitions whose erasure removes a reason
+	order       bool    // the installation needs an order
+	final       bool    // Luna advises no order
+	missing     bool    // a disk that appears later may remove a reason
+}
+
+// place identifies a partition. A copied table has the IDs of the original.
+type place struct {
+	disk   string
+	number int
 }
 
 func (r *Refusal) Error() string { return plan.DisksRefused + strings.Join(r.Reasons, "; ") }
@@ -32,20 +38,25 @@ func (r *Refusal) Options() string {
 	if r.final {
 		return ""
 	}
-	var options []string
-	if r.adopt {
-		options = append(options, "--adopt")
+	return r.options()
+}
+
+// Advice returns the sentences that follow the reasons: what the node would lose, and the commands.
+func (r *Refusal) Advice(node string) (text string) {
+	switch {
+	case r.final || r.erase == nil:
+	case slices.Contains(r.erase, ""):
+		text += plan.OwnLoss + "file systems"
+	default:
+		text += plan.OwnLoss + strings.Join(r.erase, " and ")
 	}
-	if r.wipe {
-		options = append(options, "--wipe")
+	if r.Adoptable {
+		text += plan.ToAdopt + "luna node adopt " + node
 	}
-	if slices.Contains(r.erase, "") {
-		options = append(options, "--erase-kept")
-	} else if len(r.erase) > 0 {
-		mounts := slices.Compact(slices.Sorted(slices.Values(r.erase)))
-		options = append(options, "--erase-kept="+strings.Join(mounts, ","))
+	if r.Curable() {
+		text += plan.ToPermit + strings.TrimSpace("luna node reinstall "+node+" "+r.Options())
 	}
-	return strings.Join(options, " ")
+	return text
 }
 
 // add adds a reason, and sets the field for the remedy.
@@ -56,15 +67,15 @@ func (r *Refusal) add(cure *bool, format string, args ...any) {
 	}
 }
 
-// addLoss adds a reason that ends with the erasure of kept file systems.
-func (r *Refusal) addLoss(mounts []string, format string, args ...any) {
-	r.erase = append(r.erase, mounts...)
+// addLoss adds a reason that ends with the erasure of kept file systems of the node.
+func (r *Refusal) addLoss(mounts []string, causes []place, format string, args ...any) {
+	r.include(permissions{erase: mounts})
+	r.causes = append(r.causes, causes...)
 	r.add(new(bool), format, args...)
 }
 
 // needWipe adds a reason, unless the order has --wipe.
 func (r *Refusal) needWipe(p plan.Disks, format string, args ...any) {
-	r.wipe = true
 	if !p.Wipe {
 		r.add(&r.wipe, format, args...)
 	}

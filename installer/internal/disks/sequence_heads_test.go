@@ -172,6 +172,7 @@ func (w *world) followAdvice() {
 		options := strings.Fields(m.refusal.Options())
 		c.Adopt = slices.Contains(options, "--adopt")
 		c.Wipe = slices.Contains(options, "--wipe")
+		c.EraseOthers = slices.Contains(options, "--erase-others")
 		c.EraseKept = slices.Contains(options, "--erase-kept")
 		_, c.Erase, _ = strings.Cut(m.refusal.Options(), "=")
 		w.try(c)

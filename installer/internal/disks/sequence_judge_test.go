@@ -194,7 +194,7 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 			return false
 		}
 		isOwn := d.owner == r.node.ID
-		isOrdered := l.replaces && (isOwn || l.Wipe) && (d.kind != "kept" || l.erases(d.mount))
+		isOrdered := l.replaces && (isOwn || l.Wipe) && (d.kind != "kept" || l.erases(d.mount) || !isOwn && l.EraseOthers)
 		switch {
 		case isOrdered && !l.announced:
 			j.w.t.Fatalf("%s loses %s %s without an announcement", r.node.Name, d.kind, d.mount)
