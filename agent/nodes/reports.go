@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -102,19 +103,15 @@ func machineOf(inv *inventory.Inventory, n *inventory.Node) (machine uint64, isP
 }
 
 func (r *reports) take(n *inventory.Node, report boot.Report) {
-	machine, isPresent := machineOf(r.mesh.View(), n)
-	if !isPresent {
+	inv := r.mesh.View()
+	if _, isPresent := machineOf(inv, n); !isPresent {
 		return
 	}
 	now := time.Now().UTC()
-	s := inventory.Status{
-		Node: n.ID, Machine: machine, Stage: report.Stage, Time: now, Head: r.mesh.Name, Version: report.Version, Failed: report.Failed, Message: report.Message,
-		Run: report.Run, Number: report.Number, Problems: report.Problems, FinishedBoots: report.FinishedBoots, CompleteInitrd: report.CompleteInitrd,
-	}
-	s.Topics = storableTopics(r.mesh.View(), report)
-	if d := report.Disks; d != nil {
-		s.Disks = inventory.DiskStatus{Order: d.Order, MAC: n.MAC, Bootable: d.Root}
-	}
+	s := nodestate.OfReport(inv, n, plan.ReportOf[inventory.BMCLogin](report))
+	s.Time = now
+	s.Head = r.mesh.Name
+	s.Topics = storableTopics(inv, report)
 	if report.BMC != nil {
 		r.logins.Add(n, *report.BMC)
 	}

@@ -31,7 +31,7 @@ var layouts = [][2]string{
 	{"tmpfs", mirror}, // the nodes do not use the layout
 }
 
-// world has two heads with a tree each, the groups a and b, and two machines.
+// world has two heads with a tree each, the groups a and b, and three machines, of which one is a spare.
 type world struct {
 	*fsm.Machine
 	t        *rapid.T
@@ -41,6 +41,7 @@ type world struct {
 	judge    *judge
 	machines []*modelMachine
 	packs
+	wire
 	late           []report // may arrive at any time
 	backup, export []byte
 	saved          int // the serial at the time of the backup
@@ -51,21 +52,30 @@ func newWorld(t *rapid.T, seen map[string]int) *world {
 	w.judge = &judge{w: w, orders: map[inventory.ID]*order{}}
 	settings := kit.Settings("10.0.0.1")
 	settings.Replicas = 1
-	w.must(w.commit(inventory.InitCluster{Cluster: inventory.Cluster{UUID: "c", ClusterSettings: settings}, Head: w.head(1)}))
+	secrets := inventory.Secrets{BootKey: make([]byte, 32)}
+	w.must(w.commit(inventory.InitCluster{Cluster: inventory.Cluster{UUID: "c", ClusterSettings: settings, Secrets: secrets}, Head: w.head(1)}))
+	w.startHandler()
+	w.must(w.commit(inventory.Apply{Document: kit.Document(`{"networks": {"cluster": {"network": "10.0.0.0/16", "dhcp_range": "10.0.9.1-10.0.9.250"}}}`)}))
 	w.join()
 	w.must(w.apply(`{"osimages": {"o": {"path": "/o"}}, "groups": {"a": %s, "b": %s}}`, groupWith(pick(w, layouts...)), groupWith(layouts[1])))
 	w.firstPack()
 	for i := range 2 {
-		m := &modelMachine{w: w, mac: w.newMAC(), disks: []*modelDisk{{}, {}}}
-		w.machines = append(w.machines, m)
+		m := w.addMachine(&modelDisk{})
 		w.must(w.apply(`{"nodes": {"n%d": {"group": "a", "mac": %q}}}`, i, m.mac))
 	}
+	w.addMachine(foreignDisk())
 	w.save()
 	return w
 }
 
+func (w *world) addMachine(first *modelDisk) *modelMachine {
+	m := &modelMachine{w: w, mac: w.newMAC(), disks: []*modelDisk{first, {}}}
+	w.machines = append(w.machines, m)
+	return m
+}
+
 func groupWith(layout [2]string) string {
-	return fmt.Sprintf(`{"osimage": "o", "root": %q, "disks": %q}`, layout[0], layout[1])
+	return fmt.Sprintf(`{"osimage": "o", "interfaces": {"BOOTIF": {"network": "cluster"}}, "root": %q, "disks": %q}`, layout[0], layout[1])
 }
 
 func (w *world) must(err error) {
@@ -120,7 +130,16 @@ func (w *world) do(c inventory.Command) error {
 		said = erasure.Describe(order)
 	}
 	w.judge.afterCommand(c, before, said)
+	w.releaseAddresses()
 	return nil
+}
+
+// releaseAddresses does what the leader does when all heads know a change.
+func (w *world) releaseAddresses() {
+	for range w.View().RetiredAddresses() {
+		w.must(w.commit(inventory.Advance{Applied: w.View().Index}))
+		return
+	}
 }
 
 // try runs a command that the heads may refuse.
@@ -135,7 +154,7 @@ func (w *world) apply(format string, args ...any) error {
 }
 
 // machine prefers the first machine, so that many steps concern the same disks.
-func (w *world) machine() *modelMachine { return w.machines[pick(w, 0, 0, 0, 1)] }
+func (w *world) machine() *modelMachine { return w.machines[pick(w, 0, 0, 0, 1, 2)] }
 
 func (w *world) anyName() string { return pick(w, "n0", "n1", "n2") }
 
@@ -149,7 +168,7 @@ func (w *world) nameOf(m *modelMachine) string {
 func (w *world) selection() []string { return []string{w.nameOf(w.machine())} }
 
 func (w *world) reinstall() {
-	c := pick(w, []inventory.ReinstallNodes{{}, {Wipe: true, EraseKept: true}, {Wipe: true}, {EraseKept: true}, {Erase: "/cache"}, {Adopt: true}}...)
+	c := pick(w, []inventory.ReinstallNodes{{}, {Wipe: true, EraseKept: true}, {Wipe: true}, {EraseKept: true}, {Erase: "/cache"}, {Adopt: true}, {Wipe: true, EraseOthers: true}}...)
 	c.Nodes = w.selection()
 	w.try(c)
 }
@@ -159,26 +178,6 @@ func (w *world) adopt() {
 }
 
 func (w *world) cancel() { w.try(inventory.ReinstallNodes{Nodes: w.selection(), Cancel: true}) }
-
-// followAdvice gives the order that a refusal names. The erasure of one kept file system can uncover a further reason.
-func (w *world) followAdvice() {
-	m := w.machine()
-	for range 4 {
-		m.boot(never, never)
-		if m.refusal == nil || !m.refusal.Curable() {
-			return
-		}
-		c := inventory.ReinstallNodes{Nodes: []string{w.nameOf(m)}}
-		options := strings.Fields(m.refusal.Options())
-		c.Adopt = slices.Contains(options, "--adopt")
-		c.Wipe = slices.Contains(options, "--wipe")
-		c.EraseOthers = slices.Contains(options, "--erase-others")
-		c.EraseKept = slices.Contains(options, "--erase-kept")
-		_, c.Erase, _ = strings.Cut(m.refusal.Options(), "=")
-		w.try(c)
-	}
-	w.t.Fatalf("the advice leads to no installation: %v", m.refusal)
-}
 
 func (w *world) lastEntry() uint64 {
 	for e := range w.View().Entries() {
@@ -203,6 +202,24 @@ func (w *world) deleteNode() { w.delete("node", w.selection()[0]) }
 // addNode adds a node for a machine, or gives the machine to an existing node.
 func (w *world) addNode() {
 	_ = w.apply(`{"nodes": {%q: {"group": "a", "mac": %q}}}`, w.anyName(), w.machine().mac)
+}
+
+// replaceMachine gives a node the spare machine, or exchanges the machines of two nodes. The earlier machine stays switched on.
+func (w *world) replaceMachine() {
+	earlier := w.machine()
+	next := pick(w, w.machines[2], w.machines[1], w.machines[0])
+	name := w.nameOf(earlier)
+	if other, ok := w.View().NodeByMAC(next.mac); ok && other.Name != name {
+		_ = w.apply(`{"nodes": {%q: {"mac": %q}, %q: {"mac": %q}}}`, name, next.mac, other.Name, earlier.mac)
+	} else {
+		_ = w.apply(`{"nodes": {%q: {"group": "a", "mac": %q}}}`, name, next.mac)
+	}
+	if pick(w, true, false) {
+		w.try(inventory.ReinstallNodes{Nodes: []string{name}, Wipe: true, EraseKept: pick(w, false, true)})
+	}
+	if pick(w, false, false, true) {
+		earlier.kexec()
+	}
 }
 
 func (w *world) setNode() {
@@ -252,5 +269,6 @@ func (w *world) restore() {
 		w.must(w.commit(inventory.RecordHolder{Version: v.ID, Head: "h1", Held: true}))
 	}
 	w.unpublished = nil
+	w.releaseAddresses()
 	w.judge.afterRestore()
 }

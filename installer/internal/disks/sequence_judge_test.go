@@ -26,12 +26,19 @@ type datum struct {
 	// exposed means that only the record on the disk protects the data. docs/data-safety.md lists these cases as the limits of
 	// the old installer.
 	exposed bool
+
+	// The circumstances of the last installation that has created or kept the data.
+	layout  string
+	slot    int
+	stripes []*datum // all parts of a RAID 0
 }
 
 // order is a command of the administrator that has not ended.
 type order struct {
 	inventory.ReinstallNodes
-	used bool
+	used   bool
+	said   string   // the announcement
+	spares []*datum // the data that the order must leave, because the order follows advice and this data was not in the way
 	// witnesses are the disks on which a new installer has carried out the order. closing and result tell which reports have arrived.
 	witnesses       []*modelDisk
 	closing, result bool
@@ -51,6 +58,7 @@ type license struct {
 	replaces  bool
 	isFirst   bool
 	announced bool
+	isPresent bool // the machine had the MAC address of the node when it got the plan
 }
 
 func (l license) erases(mount string) bool {
@@ -59,8 +67,8 @@ func (l license) erases(mount string) bool {
 
 func (j *judge) licenseOf(r *modelRun) license {
 	n := r.node
-	l := license{announced: j.isListed(n)}
-	if o := j.orders[n.ID]; o != nil && (!o.used || !o.isTraceable(r)) {
+	l := license{announced: j.isListed(n), isPresent: r.mac == n.MAC}
+	if o := j.orders[n.ID]; o != nil && l.isPresent && (!o.used || !o.isTraceable(r)) {
 		l.ReinstallNodes = o.ReinstallNodes
 		l.order = o
 		l.isFirst = !o.used
@@ -103,7 +111,7 @@ func (j *judge) afterCommand(c inventory.Command, before *inventory.Inventory, s
 		switch c := c.(type) {
 		case inventory.ReinstallNodes:
 			if c.Nodes[0] == is.Name {
-				j.orders[is.ID] = &order{ReinstallNodes: c, used: c.Cancel, result: c.Cancel}
+				j.orders[is.ID] = &order{ReinstallNodes: c, said: said, used: c.Cancel, result: c.Cancel}
 			}
 		case inventory.UndoChange:
 			if was.Reinstall != is.Reinstall { // the entry was about an order
@@ -160,10 +168,7 @@ func (j *judge) checkStatus() {
 
 // checkOutcome fails if a boot ignores an order, or refuses an order with all permissions.
 func (j *judge) checkOutcome(r *modelRun, outcome string) {
-	if outcome == "refused by the heads" && !r.old {
-		j.w.t.Fatal("the heads refuse a new installer")
-	}
-	if !j.isArmed(j.w.View(), r.node) {
+	if outcome == "token refused" || outcome == "refused by the heads" || !j.isArmed(j.w.View(), r.node) {
 		return
 	}
 	refusesAll := r.refusal != nil && r.license.Wipe && r.license.EraseKept && !strings.Contains(r.refusal.Error(), "older installer")
@@ -196,10 +201,17 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 		isOwn := d.owner == r.node.ID
 		isOrdered := l.replaces && (isOwn || l.Wipe) && (d.kind != "kept" || l.erases(d.mount) || !isOwn && l.EraseOthers)
 		switch {
+		case isOrdered && slices.Contains(l.order.spares, d):
+			j.w.t.Fatalf("%s loses its healthy %s by following the advice", r.node.Name, d.mount)
+		case isOrdered && isOwn && d.kind == "kept" && !strings.Contains(l.order.said, "own kept"):
+			j.w.t.Fatalf("%s loses its own %s after the announcement %q", r.node.Name, d.mount, l.order.said)
 		case isOrdered && !l.announced:
 			j.w.t.Fatalf("%s loses %s %s without an announcement", r.node.Name, d.kind, d.mount)
 		case isOrdered:
 			j.w.seen["erased "+d.kind]++
+			if d.kind == "kept" && !isOwn && l.order.spares != nil {
+				j.w.seen["erased kept of another node beside own"]++
+			}
 		case (r.old || d.old) && d.exposed, r.old && !isOwn && l.Wipe:
 			j.w.seen["erased within the limits of the old installer"]++
 		default:
@@ -207,6 +219,12 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 		}
 		return true
 	})
+}
+
+func (j *judge) afterInstallation(r *modelRun) {
+	if !r.license.isPresent {
+		j.w.t.Fatalf("%s is installed on %s, which is not its machine", r.node.Name, r.mac)
+	}
 }
 
 // orderIsUsed ends the order of a run. The order has given up the earlier systems of the node, also those on other disks.
@@ -224,12 +242,14 @@ func (j *judge) orderIsUsed(r *modelRun, disk *modelDisk) {
 }
 
 // addData fills a partition after an installation.
-func (j *judge) addData(r *modelRun, disk *modelDisk, v plan.Volume, place Partition) {
+func (j *judge) addData(r *modelRun, disk *modelDisk, v plan.Volume, place Partition) *datum {
 	d := &datum{kind: "system", mount: v.Mount, place: place, owner: r.node.ID, born: j.w.next(), old: r.old, exposed: r.heard < r.sent}
+	d.layout = r.layout
+	d.slot = slices.Index(r.disks, disk)
 	if v.Keep {
 		d.kind = "kept"
 	} else if !r.root {
-		return
+		return d
 	}
 	disk.data = slices.DeleteFunc(disk.data, func(earlier *datum) bool {
 		if earlier.mount == v.Mount && r.license.erases(v.Mount) && r.license.isFirst {
@@ -238,4 +258,5 @@ func (j *judge) addData(r *modelRun, disk *modelDisk, v plan.Volume, place Parti
 		return earlier.mount == v.Mount
 	})
 	disk.data = append(disk.data, d)
+	return d
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/clustervision/luna/boot"
@@ -22,33 +24,46 @@ type modelDisk struct {
 	writer inventory.ID
 }
 
+func foreignDisk() *modelDisk {
+	return &modelDisk{whole: Signature{Type: "ceph_bluestore"}, data: []*datum{{kind: "foreign"}}}
+}
+
 type modelMachine struct {
 	w       *world
 	mac     inventory.MAC
 	disks   []*modelDisk
-	rest    []func() // the remaining steps of the installer
-	refusal *Refusal // of the last boot
+	rest    []func()     // the remaining steps of the installer
+	waiting *modelRun    // an installer that asks for its plan again and again
+	system  inventory.ID // the node whose system runs, and answers SSH at the address of the node
 }
 
-// modelRun is a run of the installer.
+func (m *modelMachine) switchOff() {
+	m.rest = nil
+	m.waiting = nil
+	m.system = 0
+}
+
+// modelRun is a run of the installer. Like the installers of the releases, it does not check the MAC address of its machine.
 type modelRun struct {
 	*modelMachine
-	node        *inventory.Node
+	caller
+	node        *inventory.Node // at the time of the last plan
 	name        string
 	old         bool // the installer is from release 0b8a2b7
 	sent, heard int  // numbers of reports; the reports after heard are late or lost
 	root, found bool
+	layout      string      // the fields root and disks of the group, at the time of the plan
+	refused     *plan.Disks // the plan of the refusal
+	refusal     *Refusal
 	license     license
 }
-
-type report = inventory.NodeStatus
 
 func (w *world) bootWithFaults() {
 	m := w.machine()
 	m.boot(pick(w, never, 2+w.below(18)), pick(w, 4, never, 3, 2, 1))
 	if pick(w, true, false) {
 		w.t.Log("power cut")
-		m.rest = nil
+		m.switchOff()
 	}
 }
 
@@ -63,15 +78,11 @@ func (w *world) deliver() {
 	}
 }
 
-func (w *world) store(r report) {
-	w.must(w.commit(inventory.RecordStatus{Statuses: []report{r}}))
-}
-
 func (w *world) newCard() {
 	m := w.machine()
 	c := inventory.ClaimNode{Node: w.nameOf(m), MAC: w.newMAC(), Replaces: m.mac}
 	m.mac = c.MAC
-	m.rest = nil
+	m.switchOff()
 	w.try(c)
 }
 
@@ -79,37 +90,130 @@ func (w *world) newCard() {
 func (w *world) newDisk() {
 	m := w.machine()
 	slot := w.below(2)
-	m.rest = nil
+	m.switchOff()
 	kind := pick(w, "foreign", "empty", "exchanged")
 	w.t.Logf("disk %d of %s is %s", slot, m.mac, kind)
 	switch kind {
 	case "empty":
 		m.disks[slot] = &modelDisk{}
 	case "foreign":
-		m.disks[slot] = &modelDisk{whole: Signature{Type: "ceph_bluestore"}, data: []*datum{{kind: "foreign"}}}
+		m.disks[slot] = foreignDisk()
 	default:
 		other := pick(w, w.machines...)
-		other.rest = nil
+		other.switchOff()
 		m.disks[slot], other.disks[1] = other.disks[1], m.disks[slot]
+	}
+}
+
+// usedDisk replaces a disk by a disk on which another machine has kept data, and orders the installation.
+func (w *world) usedDisk() {
+	m := w.machine()
+	donor := w.machines[1]
+	if m == donor {
+		donor = w.machines[0]
+	}
+	m.boot(never, never)
+	donor.boot(never, never)
+	donor.switchOff()
+	m.switchOff()
+	slot, from := w.below(2), w.below(2)
+	m.disks[slot] = donor.disks[from]
+	donor.disks[from] = &modelDisk{}
+	w.try(inventory.ReinstallNodes{Nodes: []string{w.nameOf(m)}})
+	if pick(w, true, false) {
+		m.followAdvice()
 	}
 }
 
 // boot starts the machine, and runs a number of steps. The heads store only the first reports in time.
 func (m *modelMachine) boot(steps, heard int) {
 	w := m.w
-	m.rest = nil
-	m.refusal = nil
+	m.switchOff()
 	n, ok := w.View().NodeByMAC(m.mac)
 	if !ok {
 		return
 	}
-	r := &modelRun{modelMachine: m, node: n, name: fmt.Sprint("run", w.next()), heard: heard}
-	w.store(report{Name: n.Name, Status: inventory.Status{Stage: inventory.StageRequest, Time: w.now}})
-	outcome := r.begin()
-	w.t.Logf("%s of %s (old installer: %v, steps: %d, reports: %d): %s %v", r.name, n.Name, r.old, min(steps, 99), min(heard, 99), outcome, m.refusal)
-	w.seen[outcome]++
-	w.judge.checkOutcome(r, outcome)
-	m.advance(steps)
+	request := boot.Report{Stage: boot.StageBootRequest}
+	if w.View().BootsLocally(n) {
+		request.Message = boot.MessageLocalBoot
+	}
+	w.store(w.recordOf(n, request))
+	g, _ := w.View().GroupByID(n.Group)
+	v, err := w.View().WantedVersion(g, n)
+	switch {
+	case w.View().BootsLocally(n):
+		m.system = n.ID
+		(&modelRun{modelMachine: m, node: n}).conclude("local boot")
+	case err != nil:
+	case w.contents[v.ID].old && boot.Refusal(boot.Site{Inventory: w.View()}, n) != nil:
+		w.seen["refused by the heads"]++
+	default:
+		m.start(n, v.ID, w.initrdFor(m.mac, v.ID), heard)
+		m.advance(steps)
+	}
+}
+
+// kexec redeploys a node as the luna of a release does: it gives the kernel to a system that runs at the address of the node.
+func (m *modelMachine) kexec() {
+	w := m.w
+	n, ok := w.View().NodeByID(m.system)
+	if !ok {
+		return
+	}
+	// docs/known-issues.md: only a present luna or installer notices a machine of another node while both machines run.
+	if other, isNode := w.View().NodeByMAC(m.mac); isNode && other.ID != n.ID {
+		return
+	}
+	k, err := boot.KexecOf(boot.Site{Inventory: w.View()}, n)
+	if err != nil {
+		w.seen["kexec refused"]++
+		return
+	}
+	w.seen["kexec"]++
+	m.switchOff()
+	m.start(n, k.Version, k.Token, never)
+	m.advance(never)
+}
+
+// start starts the installer of a version.
+func (m *modelMachine) start(n *inventory.Node, version string, initrd []byte, heard int) {
+	w := m.w
+	r := &modelRun{modelMachine: m, node: n, name: fmt.Sprint("run", w.next()), heard: heard, old: w.contents[version].old}
+	r.caller = caller{n.Name, w.tokenIn(initrd), w.addressFor(m.mac)}
+	r.report(plan.Report{Stage: plan.StageRequest})
+	outcome := r.ask()
+	r.conclude(outcome)
+	if outcome == "refused by the heads" && !r.old {
+		w.t.Fatal("the heads refuse a new installer")
+	}
+}
+
+func (r *modelRun) conclude(outcome string) {
+	r.w.t.Logf("%s of %s on %s (old installer: %v, reports: %d): %s %v", r.name, r.node.Name, r.mac, r.old, min(r.heard, 99), outcome, r.refusal)
+	r.w.seen[outcome]++
+	r.w.judge.checkOutcome(r, outcome)
+}
+
+// poll lets the waiting installers ask for their plans.
+func (w *world) poll() {
+	for _, m := range w.machines {
+		if m.waiting != nil {
+			m.waiting.askAgain()
+		}
+	}
+}
+
+func (r *modelRun) askAgain() {
+	if r.waiting != r {
+		return
+	}
+	if outcome := r.ask(); outcome != "" {
+		r.conclude(outcome)
+	}
+	if r.rest != nil {
+		r.w.seen["continued"]++
+		r.advance(never)
+	}
 }
 
 func (m *modelMachine) advance(steps int) {
@@ -122,60 +226,85 @@ func (m *modelMachine) advance(steps int) {
 
 func (r *modelRun) then(step func()) { r.rest = append(r.rest, step) }
 
-func (r *modelRun) report(s inventory.Status) {
+// report sends a report, and tells whether the heads have stored it.
+func (r *modelRun) report(s plan.Report) bool {
 	r.sent++
-	s.Node = r.node.ID
 	s.Run = r.name
 	s.Number = r.sent
-	s.Time = r.w.now
-	n, ok := r.w.View().NodeByID(r.node.ID)
-	if !ok || n.Name != r.node.Name { // the heads refuse the token
+	record, ok := r.w.send(r.caller, s)
+	if !ok {
 		r.heard = min(r.heard, r.sent-1)
-		return
+		return false
 	}
-	r.w.late = append(r.w.late, report{Name: n.Name, Status: s})
+	r.w.late = append(r.w.late, record)
 	if r.sent <= r.heard {
-		r.w.store(report{Name: n.Name, Status: s})
+		r.w.store(record)
 	}
+	return r.sent <= r.heard
 }
 
 func (r *modelRun) thenReport(stage string) {
-	r.then(func() { r.report(inventory.Status{Stage: stage}) })
+	r.then(func() { r.report(plan.Report{Stage: stage}) })
 }
 
-// begin makes the decisions of a boot, and plans its steps in the order of package installer.
-func (r *modelRun) begin() (outcome string) {
+// ask requests the plan. The outcome is "" if the installer has already refused this plan.
+func (r *modelRun) ask() (outcome string) {
 	w := r.w
-	if w.View().BootsLocally(r.node) {
-		return "local boot"
+	r.waiting = r
+	p, code := w.askForPlan(r.caller)
+	if code == http.StatusOK && r.refusal != nil && isSameWork(p.Disks, r.refused) {
+		return ""
 	}
-	g, _ := w.View().GroupByID(r.node.Group)
-	v, err := w.View().WantedVersion(g, r.node)
-	if err != nil {
-		return "no version"
-	}
-	r.old = w.contents[v.ID].old
-	r.license = w.judge.licenseOf(r)
-	r.report(inventory.Status{Stage: plan.StageRequest})
-	p, err := boot.Site{Inventory: w.View()}.Plan(r.node, "")
-	switch {
-	case err != nil:
+	r.refusal = nil
+	switch code {
+	case http.StatusOK:
+	case http.StatusNotFound:
 		return "refused by the heads"
+	default:
+		return "token refused"
+	}
+	if r.old && !w.contents[p.ImageVersion].old { // docs/known-issues.md demands this
+		r.switchOff()
+		return "switched off for the pack"
+	}
+	r.node, _ = w.View().Node(r.nodeName)
+	r.license = w.judge.licenseOf(r)
+	root, disks := layoutOf(w.View(), r.node)
+	r.layout = root + disks
+	r.waiting = nil
+	return r.follow(p)
+}
+
+func isSameWork(p, q *plan.Disks) bool {
+	if p == nil {
+		return false
+	}
+	a, b := *p, *q
+	a.Run = b.Run
+	return reflect.DeepEqual(a, b)
+}
+
+// follow makes the decisions of an installation, and plans its steps in the order of package installer.
+func (r *modelRun) follow(p plan.Plan) (outcome string) {
+	switch {
 	case p.Disks == nil:
 		for _, stage := range []string{plan.StagePartScript, plan.StageDownload, plan.StagePostScript, plan.StageSuccess} {
 			r.thenReport(stage)
 		}
+		r.then(func() { r.system = r.node.ID })
 		return "diskless"
 	case p.Disks.Installed:
 		return "local boot"
 	}
 	l, err := Plan(*p.Disks, r.inspect(p.Disks.Owner), gib)
 	if errors.As(err, &r.refusal) {
-		r.report(inventory.Status{Stage: plan.StageCheckDisks, Failed: true})
+		r.waiting = r
+		r.refused = p.Disks
+		r.report(plan.Report{Stage: plan.StageCheckDisks, Failed: true, Message: r.refusal.Error() + r.refusal.Advice(p.Node)})
 		return "refused by the installer"
 	}
 	r.root = p.RootType == plan.RootDisk
-	result := inventory.Status{Stage: plan.StageSuccess, Disks: inventory.DiskStatus{Order: l.Order, MAC: r.mac, Bootable: r.root}}
+	result := plan.Report{Stage: plan.StageSuccess, Disks: &plan.DisksReport{Order: l.Order, Root: r.root}}
 	r.found = l.Found
 	outcome = "installs"
 	if l.Found {
@@ -187,10 +316,11 @@ func (r *modelRun) begin() (outcome string) {
 	}
 	r.finish(l)
 	r.then(func() {
-		r.report(result)
-		if o := r.license.order; o != nil && r.sent <= r.heard {
+		if o := r.license.order; r.report(result) && o != nil {
 			o.result = true
 		}
+		r.system = r.node.ID
+		r.w.judge.afterInstallation(r)
 	})
 	return outcome
 }
@@ -266,8 +396,14 @@ func (r *modelRun) finish(l *Layout) {
 	}
 	r.then(func() {
 		for _, v := range l.volumes {
+			var parts []*datum
 			for _, m := range v.members {
-				r.w.judge.addData(r, r.disk(m.disk), v.Volume, *m.partition())
+				parts = append(parts, r.w.judge.addData(r, r.disk(m.disk), v.Volume, *m.partition()))
+			}
+			for _, d := range parts {
+				if v.RAID == plan.RAID0 {
+					d.stripes = parts
+				}
 			}
 		}
 		r.w.seen["installed"]++

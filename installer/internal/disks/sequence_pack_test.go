@@ -88,6 +88,7 @@ func (w *world) decide(tree *modelTree, part string, force bool) *lineage.Decisi
 		KernVer:  kernelOf(c.kernel).Version,
 		Features: boot.InstallerFeatures([]byte(boot.InstallerMark)),
 	}
+	v.TokenInInitrd = true
 	v.Kernel.SHA256 = kernelOf(c.kernel).SHA256
 	v.Modules = map[string]string{kernelOf(c.modules).Version: kernelOf(c.modules).Modules}
 	if c.old {

@@ -12,9 +12,10 @@ import (
 	"github.com/clustervision/luna/internal/soak"
 )
 
-// TestSequencesFindOldRules compiles TestSequences with one rule of release 0b8a2b7 at a time. Each rule must lead to a loss of data.
+// TestSequencesFindOldRules compiles TestSequences with one rule of an earlier release at a time. Each rule must lead to a loss of
+// data, or to an installation on the wrong machine.
 func TestSequencesFindOldRules(t *testing.T) {
-	soak.Only(t, "compiles the package five times")
+	soak.Only(t, "compiles the package seven times")
 	type edit struct{ file, now, then string }
 	const orders = "../../../fsm/apply_disks.go"
 	for rule, edits := range map[string][]edit{
@@ -25,7 +26,12 @@ func TestSequencesFindOldRules(t *testing.T) {
 		"only a report ends an order": {{"losses.go", "done == 0 || p.Order > done", "true"}},
 		"a restore keeps the orders":  {{orders, "distrust(tx, n)\n", "_ = n\n"}},
 		"a new card installs":         {{"losses.go", "p.Order > 0 && !p.KeepSystem", "p.Order > 0 && !p.KeepSystem || p.Moved"}},
-		"scratch needs no order":      {{"losses.go", "isInstalled && !replaces(l.plan)", "isInstalled && !replaces(l.plan) && l.hasRoot"}},
+		"a token names only the node": {{"../../../boot/handler.go", "t.Machine != inv.StoredStatus(n.ID).Machine", "false"}},
+		"advice names only the mount point": {
+			{"losses.go", "l.refusal.add(&l.refusal.others,", "l.refusal.addLoss([]string{mount}, nil,"},
+			{"advice.go", "lost == nil", "true"},
+		},
+		"scratch needs no order": {{"losses.go", "isInstalled && !replaces(l.plan)", "isInstalled && !replaces(l.plan) && l.hasRoot"}},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			dir := t.TempDir()
@@ -46,7 +52,7 @@ func TestSequencesFindOldRules(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", file, ".", "-run", "TestSequences$", "-rapid.nofailfile", "-rapid.shrinktime=5s")
 			cmd.Env = append(cmd.Environ(), "LUNA_SOAK=") // the sequences of make test must be sufficient
 			out, _ := cmd.CombinedOutput()
-			loss := regexp.MustCompile(`failed after .* without an order`).Find(out)
+			loss := regexp.MustCompile(`failed after .* (without an order|by following the advice|is not its machine)`).Find(out)
 			if loss == nil {
 				t.Fatalf("the test finds no loss:\n%s", out)
 			}

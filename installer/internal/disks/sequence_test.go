@@ -14,10 +14,12 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// The test of sequences runs the real state machine, plans, decisions about disks and decisions about packs:
+// The test of sequences runs the real state machine, tokens, plans, reports, decisions about disks and decisions about packs:
 //
 //	sequence_heads_test.go    the commands of the administrator
-//	sequence_machine_test.go  model machines: boots, power cuts, reports, new parts
+//	sequence_advice_test.go   an administrator who follows the advice of refusals
+//	sequence_machine_test.go  model machines: boots, kexec, waiting installers, power cuts, new parts
+//	sequence_wire_test.go     their requests to the heads
 //	sequence_pack_test.go     model trees and their packs
 //	sequence_judge_test.go    the guarantees about disks, from a separate record of all data and orders
 
@@ -35,7 +37,7 @@ var actions = []action{
 	{"continue", 2, func(w *world) { w.machine().advance(never) }},
 	{"deliver reports", 2, (*world).deliver},
 	{"reinstall", 5, (*world).reinstall},
-	{"follow advice", 3, (*world).followAdvice},
+	{"follow advice", 5, func(w *world) { w.machine().followAdvice() }},
 	{"adopt", 1, (*world).adopt},
 	{"cancel", 1, (*world).cancel},
 	{"undo", 4, (*world).undo},
@@ -48,7 +50,10 @@ var actions = []action{
 	{"apply", 1, (*world).applyExport},
 	{"restore", 2, (*world).restore},
 	{"new card", 2, (*world).newCard},
-	{"new disk", 1, (*world).newDisk},
+	{"new disk", 2, (*world).newDisk},
+	{"used disk", 2, (*world).usedDisk},
+	{"replace machine", 3, (*world).replaceMachine},
+	{"kexec", 3, func(w *world) { w.machine().kexec() }},
 	{"pack", 3, (*world).pack},
 	{"change versions", 2, (*world).changeVersions},
 }
@@ -82,6 +87,9 @@ func TestSequences(t *testing.T) {
 				w.try(inventory.UndoChange{Entry: w.lastEntry()})
 				w.judge.checkStatus()
 			}
+			if pick(w, true, true, false) {
+				w.poll()
+			}
 		}})
 	})
 	for _, event := range slices.Sorted(maps.Keys(seen)) {
@@ -90,6 +98,7 @@ func TestSequences(t *testing.T) {
 	for _, event := range []string{
 		"erased system", "erased kept", "erased foreign", "found", "adopted", "refused by the heads", "refused by the installer",
 		"installed", "installed by the old installer", "pack refused", "pack with a warning", "packed",
+		"followed advice", "erased kept of another node beside own", "token refused", "kexec", "kexec refused", "continued",
 	} {
 		if seen[event] == 0 && !t.Failed() {
 			t.Errorf("no sequence has reached the event %q", event)
