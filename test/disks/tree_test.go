@@ -18,11 +18,12 @@ func diskTree(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script := "LUNA_LAB_PACKAGES=openssh-server,mdadm,dosfstools,xfsprogs,efibootmgr,grub2-common,grub-pc-bin,grub-efi-amd64-bin,grub-efi-amd64-signed,shim-signed\n" +
+	script := "LUNA_LAB_PACKAGES=openssh-server,kexec-tools,mdadm,dosfstools,xfsprogs,efibootmgr,grub2-common,grub-pc-bin,grub-efi-amd64-bin,grub-efi-amd64-signed,shim-signed\n" +
 		strings.NewReplacer(
 			"linux-image-cloud-amd64", "linux-image-amd64",
 			"drivers/net/ethernet", "drivers/nvme drivers/md drivers/usb/core drivers/usb/common drivers/usb/host drivers/usb/storage",
 		).Replace(string(base)) + `
+echo LOAD_KEXEC=false >"$tree"/etc/default/kexec
 version=$(ls "$tree"/lib/modules)
 for d in proc dev sys; do mount --bind /$d "$tree"/$d; done
 chroot "$tree" dracut --no-hostonly --no-early-microcode --compress 'zstd -3' --modules 'bash base udev-rules rootfs-block fs-lib mdraid' \
