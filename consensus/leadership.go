@@ -130,14 +130,45 @@ func (r *voters) address(name string) (netip.AddrPort, bool) {
 // reached, the first voter can never decide again. Therefore first add the head with AddNonvoter, wait
 // until the head has caught up, and then call AddVoter.
 func (r *voters) AddVoter(ctx context.Context, name string, addr netip.AddrPort) error {
+	if err := r.vacate(ctx, name, addr); err != nil {
+		return err
+	}
 	return r.configure(ctx, "giving a vote to", name, func(enqueue time.Duration) raft.Future {
 		return r.raft.AddVoter(raft.ServerID(name), raft.ServerAddress(addr.String()), 0, enqueue)
 	})
 }
 
-// AddNonvoter makes a head a follower without a vote. A voter stays a voter. Only the leader can
-// add heads; the errors are the errors of Apply.
+// AddNonvoter makes a head a follower without a vote, or changes the address of a head. A voter stays a voter. Only the
+// leader can add heads; the errors are the errors of Apply.
 func (r *voters) AddNonvoter(ctx context.Context, name string, addr netip.AddrPort) error {
+	if err := r.vacate(ctx, name, addr); err != nil {
+		return err
+	}
+	return r.add(ctx, name, addr)
+}
+
+// vacate takes an address from the head that had it before. raft refuses two heads with the same address, so two heads could
+// never exchange their addresses. Until the former head gets its new address, it has an unused port, and gossip finds it.
+func (r *voters) vacate(ctx context.Context, name string, addr netip.AddrPort) error {
+	servers, err := r.Servers()
+	if err != nil {
+		return err
+	}
+	holder := func(a netip.AddrPort) int {
+		return slices.IndexFunc(servers, func(s Server) bool { return s.Addr == a })
+	}
+	former := holder(addr)
+	if former < 0 || servers[former].Name == name {
+		return nil
+	}
+	unused := netip.AddrPortFrom(addr.Addr(), 0)
+	for holder(unused) >= 0 {
+		unused = netip.AddrPortFrom(addr.Addr(), unused.Port()+1)
+	}
+	return r.add(ctx, servers[former].Name, unused)
+}
+
+func (r *voters) add(ctx context.Context, name string, addr netip.AddrPort) error {
 	return r.configure(ctx, "adding", name, func(enqueue time.Duration) raft.Future {
 		return r.raft.AddNonvoter(raft.ServerID(name), raft.ServerAddress(addr.String()), 0, enqueue)
 	})

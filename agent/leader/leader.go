@@ -95,9 +95,9 @@ func (l *leader) updateVoters(ctx context.Context, inv *inventory.Inventory) {
 		addr := netip.AddrPortFrom(h.Address, uint16(h.RaftPort))
 		s, ok := known[h.Name]
 		switch {
-		case ok && s.Voter && s.Addr == addr:
+		case ok && s.Addr != addr && isAt(peer.Members(), h.Name, addr):
+			l.logStep("change address", h.Name, peer.AddNonvoter(ctx, h.Name, addr))
 		case ok && s.Voter:
-			l.logStep("change address", h.Name, peer.AddVoter(ctx, h.Name, addr))
 		case !fit[h.Name]: // a voter that does not answer can stop all changes
 		case !ok:
 			l.logStep("add", h.Name, peer.AddNonvoter(ctx, h.Name, addr))
@@ -116,6 +116,11 @@ func (l *leader) updateVoters(ctx context.Context, inv *inventory.Inventory) {
 	if lost := longAway(others, peer.Members(), l.began, time.Now()); lost != "" {
 		l.logStep("remove vote", lost, peer.Demote(ctx, lost)) // the next round gives the vote to the waiting head
 	}
+}
+
+// isAt reports whether a head is alive at a Raft address. The recorded address of an absent head may belong to another head by now.
+func isAt(members []consensus.Member, name string, addr netip.AddrPort) bool {
+	return slices.ContainsFunc(members, func(p consensus.Member) bool { return p.Name == name && p.State == consensus.Alive && p.Raft == addr })
 }
 
 func (l *leader) logStep(step, head string, err error) {
