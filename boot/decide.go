@@ -64,6 +64,14 @@ type Spec struct {
 //
 // A node without an address on the network is treated as an unknown machine.
 func Decide(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m Machine) Spec {
+	if !mayBoot(inv, m.MAC, m.Network) {
+		m.Firmware, m.Ticket = NoFirmware, ""
+	}
+	return Offer(inv, self, loaders, m)
+}
+
+// Offer is like Decide, and has a boot file in each network.
+func Offer(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m Machine) Spec {
 	var prefix netip.Prefix
 	if network, ok := inv.NetworkByID(m.Network); ok {
 		prefix = network.Prefix
@@ -76,7 +84,7 @@ func Decide(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m M
 	case m.Firmware == IPXE:
 		spec.Missing = m.Features.missing(m.Arch, Scheme(inv))
 		spec.NoLoader = spec.Missing != "" && !found
-		broadcast := Broadcast(prefix)
+		broadcast := ServedBroadcast(self, prefix)
 		switch {
 		case spec.Missing != "" && found && !m.Reloaded:
 			spec.File = loader
@@ -101,6 +109,26 @@ func Decide(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m M
 		spec.NoLoader = true
 	}
 	return spec
+}
+
+// mayBoot reports whether a machine gets a boot file in a network. An unknown machine would ask for its node for ever, so it
+// gets no file in a network from which no group boots, such as that of the BMCs. Its firmware then tries the next device.
+// Before the first group exists, each network may become a boot network.
+func mayBoot(inv *inventory.Inventory, mac inventory.MAC, network inventory.ID) bool {
+	if _, known := inv.NodeByMAC(mac); known {
+		return true
+	}
+	hasGroups := false
+	for g := range inv.Groups() {
+		card, _ := g.Interface(inventory.BootIF)
+		bmc, _ := g.Interface(inventory.BMC)
+		usesAnyPool := card.Network4 == 0 && bmc.Network4 != network
+		if card.Network4 == network || usesAnyPool {
+			return true
+		}
+		hasGroups = true
+	}
+	return !hasGroups
 }
 
 // OwnAddress returns the IPv4 address of the node, the BMC or the otherdev with the MAC address in a network, or zero. The
@@ -140,6 +168,14 @@ func Broadcast(network netip.Prefix) netip.Addr {
 	}
 	a := network.Masked().Addr().As4()
 	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, binary.BigEndian.Uint32(a[:])|(1<<(32-network.Bits())-1))))
+}
+
+// ServedBroadcast is like Broadcast, and zero if the head has another netmask. Its kernel then drops such packets.
+func ServedBroadcast(h *inventory.Head, network netip.Prefix) netip.Addr {
+	if _, differs := h.OtherNetmask(network); differs {
+		return netip.Addr{}
+	}
+	return Broadcast(network)
 }
 
 // Prefixes of the TFTP names of a machine's first script and pxelinux configuration. The boot ticket

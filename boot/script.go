@@ -101,6 +101,9 @@ func (s Site) FirstScript(mac inventory.MAC, ticket string) string {
 //
 // Without a boot ticket, the menu can be read but not used to boot.
 func (s Site) Menu(mac inventory.MAC, ticket string, list bool) string {
+	if s.turnsAway(mac) {
+		return render("exit.ipxe", script{MAC: mac})
+	}
 	data := s.script(mac, ticket, s.At)
 	data.ShowList, data.HasList = list, list || mac == ""
 	if n, ok := s.Inventory.NodeByMAC(mac); ok && mac != "" {
@@ -118,6 +121,13 @@ func (s Site) Menu(mac inventory.MAC, ticket string, list bool) string {
 		data.Items = b.String()
 	}
 	return render("menu.ipxe", data)
+}
+
+// turnsAway reports whether the machine must not wait in the network of its request. It may have got its boot file before the
+// first group existed, or from dhcpd.
+func (s Site) turnsAway(mac inventory.MAC) bool {
+	n, ok := s.Inventory.NetworkOf(s.At.Addr())
+	return ok && mac != "" && n.ServesDHCP() && !mayBoot(s.Inventory, mac, n.ID)
 }
 
 // BootScript returns the iPXE script that boots the node from its own disk, or with the kernel and the initrd of its

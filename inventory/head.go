@@ -11,7 +11,7 @@ type Head struct {
 	ID         ID             `json:"id"`
 	Name       string         `json:"name"`
 	Address    netip.Addr     `json:"address"`   // address for connections from remote heads
-	Addresses  []netip.Prefix `json:"addresses"` // all addresses of the machine, with prefix lengths
+	Addresses  []netip.Prefix `json:"addresses"` // all addresses of the machine, with prefix lengths, the oldest first
 	APIPort    int            `json:"api_port"`
 	RaftPort   int            `json:"raft_port"`
 	GossipPort int            `json:"gossip_port"`
@@ -33,7 +33,8 @@ type Head struct {
 // Keys returns all recorded keys of the head. A key that is not set is "".
 func (h *Head) Keys() []string { return []string{h.Key, h.OldKey, h.NextKey} }
 
-// AddressIn returns the address of the head in the network p.
+// AddressIn returns the address of the head in the network p: the main address, or else the oldest. So a floating address
+// does not displace the address of the head.
 func (h *Head) AddressIn(p netip.Prefix) (netip.Addr, bool) {
 	if p.Contains(h.Address) {
 		return h.Address, true
@@ -44,6 +45,22 @@ func (h *Head) AddressIn(p netip.Prefix) (netip.Addr, bool) {
 		}
 	}
 	return netip.Addr{}, false
+}
+
+// OtherNetmask returns the address of the head in the network p, if the head has no address there with the prefix length of
+// the network.
+func (h *Head) OtherNetmask(p netip.Prefix) (netip.Prefix, bool) {
+	own, _ := h.AddressIn(p)
+	var found netip.Prefix
+	for _, a := range h.Addresses {
+		if a.Masked() == p.Masked() {
+			return netip.Prefix{}, false
+		}
+		if a.Addr() == own {
+			found = a
+		}
+	}
+	return found, found.IsValid()
 }
 
 // Has reports whether the head has the address.

@@ -208,7 +208,7 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 
 // subnetOf returns the subnet for a network whose machines boot from the head.
 func subnetOf(inv *inventory.Inventory, n *inventory.Network, head *inventory.Head) dhcpdSubnet {
-	spec := boot.Decide(inv, head, nil, boot.Machine{Network: n.ID, Firmware: boot.IPXE})
+	spec := boot.Offer(inv, head, nil, boot.Machine{Network: n.ID, Firmware: boot.IPXE}) // the menu turns unknown machines away
 	base, _, _ := strings.Cut(spec.File, "/luna?")
 	config := boot.Site{Inventory: inv}.NetworkConfig(n, "")
 	config.DNS = slices.DeleteFunc(slices.Clone(config.DNS), netip.Addr.Is6) // DHCPv4 has no option for IPv6 addresses

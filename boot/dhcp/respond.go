@@ -113,6 +113,9 @@ func (s state) respond(r request, committed lease) response {
 	case !x.spec.Address.IsValid() && network.Range.IsZero():
 		return response{exchange: x} // only nodes and devices get an address
 	}
+	if h, taken := s.inv.HeadAt(x.spec.Address); taken {
+		return response{exchange: x, problem: fmt.Sprintf("the machine gets no address, because head '%s' has its address %s: change one of the two", h.Name, x.spec.Address)}
+	}
 	if x.spec.Node != nil {
 		if why := boot.Withheld(s.inv, x.spec.Node, x.spec.Address); why != "" {
 			return response{exchange: x, problem: why}
@@ -212,7 +215,8 @@ func (x exchange) validLease() lease {
 		return lease{}
 	}
 	left := l.Expires.Sub(x.inv.Clock()) - inventory.MaxAdvance
-	if left < x.leaseTime*3/4 || !x.network.Range.Contains(l.Addr) {
+	_, taken := x.inv.HeadAt(l.Addr)
+	if taken || left < x.leaseTime*3/4 || !x.network.Range.Contains(l.Addr) {
 		return lease{}
 	}
 	return lease{l.Addr, min(left, x.leaseTime)}
