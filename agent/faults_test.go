@@ -3,12 +3,14 @@ package agent_test
 import (
 	"encoding/json"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/boot"
@@ -25,12 +27,15 @@ type faultExample struct {
 	// exported has the type and the name of an object, and fields that only the export of a cluster can store.
 	exported [3]string
 	version  func(*inventory.ImageVersion)
-	problem  bool // the status lists a problem, and not advice
-	silent   bool // commands do not warn
+	head     string // an address of a second head, which is off
+	problem  bool   // the status lists a problem, and not advice
+	silent   bool   // commands do not warn
 }
 
 var faultExamples = []faultExample{
 	{rule: "network", exported: [3]string{"network", "far", `{"network":"10.9.0.0/16","search":"a..b","ns_ip":"10.9.0.9"}`}, problem: true},
+	{rule: "netmasks", head: "10.2.9.9/24", commands: "network set far dhcp=yes", problem: true},
+	{rule: "addresses of heads", head: "10.2.0.1/16", commands: "node set n1 comment=a", problem: true, silent: true},
 	{rule: "interfaces", commands: "group set g ib0.routes=10.50.0.0/16=10.2.0.9; network set far network=10.3.0.0/16", problem: true},
 	{rule: "pins and kernel options", exported: [3]string{"group", "g", `{"version":"2222222222222222"}`}, problem: true},
 	{rule: "withdrawn versions", exported: [3]string{"osimage", "compute", `{"path":"/other","withdrawn":"x"}`}, problem: true},
@@ -96,6 +101,9 @@ func TestWarningsAppearInStatus(t *testing.T) {
 func (e faultExample) check(t *testing.T) {
 	a := newSmallSite(t, e.version)
 	a.luna("cluster status") // fills the cache
+	if e.head != "" {
+		addHeadAt(t, a.head, netip.MustParsePrefix(e.head))
+	}
 	if e.commands == "" {
 		e.commands = "apply -f " + a.exportCopy(e.exported[0], e.exported[1], e.exported[2])
 	}
@@ -120,6 +128,15 @@ func (e faultExample) check(t *testing.T) {
 			t.Errorf("the rule finds %q, the status has %q, and the command prints:\n%s", text, section, printed)
 		}
 	}
+}
+
+// addHeadAt records a head that has got the address after its join.
+func addHeadAt(t *testing.T, member *agenttest.Head, address netip.Prefix) {
+	now := time.Now()
+	invite := inventory.Invite{ID: "invite", Hash: strings.Repeat("0", 64), Created: now, Expires: now.Add(time.Hour)}
+	h := inventory.Head{Name: "h2", Address: member.Config.Bind, Key: "key"}
+	member.Do(t, inventory.CreateInvite{Invite: invite}, inventory.AdmitHead{Invite: invite.ID, Secret: invite.Hash, Head: h},
+		inventory.UpdateHead{Name: h.Name, Address: h.Address, Addresses: []netip.Prefix{address}})
 }
 
 // statusRepeats verifies that the status has all warnings and notices in the output of a command, except descriptions of the change.

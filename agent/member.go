@@ -43,6 +43,7 @@ type member struct {
 	api     *netguard.Listener // for people and heads
 	http    *netguard.Listener // for nodes
 
+	life     *membership.Lifecycle
 	mesh     *mesh.Mesh
 	images   *images.Images
 	switches *switches.Switches
@@ -83,6 +84,7 @@ type backend struct {
 
 var (
 	_ api.Backend         = backend{}
+	_ api.ConnectBackend  = backend{}
 	_ api.RedeployBackend = backend{}
 	_ api.TurnBackend     = backend{}
 	_ api.BMCFactsBackend = backend{}
@@ -110,7 +112,7 @@ func (b backend) Notices(c inventory.Command) []string {
 // openMember opens the ports and files of a member. After an error, openMember closes the ports again.
 func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	cfg := &a.cfg
-	m := &member{machine: fsm.New(), stop: make(chan struct{})}
+	m := &member{machine: fsm.New(), life: a.lifecycle, stop: make(chan struct{})}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, m.close())
@@ -218,6 +220,7 @@ func (m *member) run(ctx context.Context) error {
 func (m *member) runServices(ctx context.Context) error {
 	services, ctx := errgroup.WithContext(ctx)
 	services.Go(func() error { return membership.Begin(ctx, m.mesh) })
+	services.Go(func() error { return m.life.FollowAddress(ctx, m.mesh) })
 	services.Go(func() error { return m.mesh.Run(ctx) })
 	services.Go(func() error { return m.logins.Run(ctx) })
 	services.Go(func() error { return m.power.Run(ctx) })

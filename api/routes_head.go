@@ -89,6 +89,7 @@ type raw struct {
 }
 
 func (s *server) heads() {
+	connectRoute(s)
 	on(s, RoleReader, "GET", "/v1/heads", "List heads", func(ctx context.Context, _ *none) (*body[[]Head], error) {
 		h, err := s.b.Heads(ctx)
 		return &body[[]Head]{h}, err

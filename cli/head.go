@@ -16,7 +16,7 @@ import (
 
 func headCommand(a *app) *cobra.Command {
 	return noun("head", "Manage the heads of the cluster", "  luna head list",
-		headList(a), headShow(a), headChange(a), headSet(a), getCommand(a, "head"), headInvite(a), headDrain(a), headUndrain(a), headReplace(a), headRemove(a))
+		headList(a), headShow(a), headChange(a), headSet(a), getCommand(a, "head"), headInvite(a), headConnect(a), headDrain(a), headUndrain(a), headReplace(a), headRemove(a))
 }
 
 func headList(a *app) *cobra.Command {

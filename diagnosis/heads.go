@@ -16,6 +16,7 @@ var warningRules = []rule{
 		cause: "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
 		remedies: try(
 			"luna head list", "find the heads that do not answer, and start them",
+			"luna head connect ADDRESS...", "if the heads run with new addresses: tell this head where they are",
 			"luna cluster recover --help", "only if the heads are lost for ever: read how to continue with this head alone"),
 	},
 	{
@@ -23,6 +24,7 @@ var warningRules = []rule{
 		cause: "head {head} is off, or its agent does not run",
 		remedies: try(
 			"systemctl start luna", "start the agent, on {head}",
+			"luna head connect ADDRESS", "if {head} runs with a new address: tell this head where it is",
 			"luna head replace --help", "if the machine is lost: read how to replace the head"),
 	},
 	{
@@ -33,7 +35,9 @@ var warningRules = []rule{
 	{
 		name: "head-address", warning: regexp.MustCompile(`^(?P<head>\S+): address: no active interface has the address (?P<address>\S+)`),
 		cause:    "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
-		remedies: try("ip address", "find the interface, on {head}, and restore the address"),
+		remedies: try(
+			"ip address", "find the interface, on {head}, and restore the address",
+			"luna head connect --help", "if the head has a new address: read how to use it"),
 	},
 	{
 		name: "head-clock", warning: regexp.MustCompile(`^(?P<head>\S+): (its clock is|the clocks of)`),

@@ -1197,6 +1197,35 @@ components:
         - node_problems
         - service
       type: object
+    ConnectReply:
+      additionalProperties: false
+      properties:
+        warnings:
+          description: addresses without an answer, and heads that are still missing
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - warnings
+      type: object
+    ConnectRequest:
+      additionalProperties: false
+      properties:
+        address:
+          description: new address at which the other heads reach the answering head
+          format: ip
+          type: string
+        heads:
+          description: present addresses of other heads, as host or host:port of gossip
+          items:
+            type: string
+          maxItems: 64
+          type:
+            - array
+            - "null"
+      type: object
     ConsoleOutput:
       additionalProperties: false
       properties:
@@ -6104,6 +6133,32 @@ paths:
       summary: Connect from this head to the BMCs of nodes
       tags:
         - commands
+  /v1/connect:
+    post:
+      description: "Role: root"
+      operationId: post-connect
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ConnectRequest"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ConnectReply"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Connect this head to the other heads after a change of addresses
+      tags:
+        - connect
   /v1/credentials:
     get:
       description: "Role: admin"

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/clustervision/luna/consensus"
@@ -122,6 +123,9 @@ func Listen(addr netip.Addr, port int, key string, exempt func(netip.Addr) bool)
 	l, err := netguard.WhenFree(func() (*netguard.Listener, error) {
 		return netguard.Listen(net.JoinHostPort(host, strconv.Itoa(port)), maxConnections, exempt)
 	})
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return nil, fmt.Errorf("%s: %w: this machine lacks the address %s. If the head has a new address, change bind in agent.yaml", key, err, addr)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}

@@ -38,7 +38,7 @@ func (e *Exporter) KnownHosts(nodes []*inventory.Node) api.KnownHosts {
 
 // Script returns the script of a node at a step. Secrets are masked.
 func (e *Exporter) Script(n *inventory.Node, step string) (string, error) {
-	site := boot.Site{Inventory: e.mesh.View(), Live: e.mesh.Serves}
+	site := boot.Site{Inventory: e.mesh.Present(), Live: e.mesh.Serves}
 	if step == "boot" {
 		return site.BootScript(n, "masked"), nil
 	}

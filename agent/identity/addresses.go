@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// LocalAddresses returns the addresses of the machine with their prefix lengths, sorted. Loopback
-// addresses are included only if self is one: in tests.
+// LocalAddresses returns the addresses of the machine with their prefix lengths. Addresses that may be floating come
+// last: the kernel lists secondary addresses after the primary address, and addresses without a subnet are moved to the end.
+// Loopback addresses are included only if self is one: in tests.
 func LocalAddresses(self netip.Addr) []netip.Prefix {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -31,8 +32,17 @@ func LocalAddresses(self netip.Addr) []netip.Prefix {
 			found = append(found, p)
 		}
 	}
-	slices.SortFunc(found, func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) })
-	return slices.Compact(found)
+	var first, last []netip.Prefix
+	for _, p := range found {
+		switch {
+		case slices.Contains(first, p), slices.Contains(last, p):
+		case p.IsSingleIP():
+			last = append(last, p)
+		default:
+			first = append(first, p)
+		}
+	}
+	return append(first, last...)
 }
 
 // Interfaces returns the network interface of each address of the machine. Interfaces that are down are left out.
@@ -53,19 +63,18 @@ func Interfaces() map[netip.Addr]net.Interface {
 	return found
 }
 
-// FirstAddress returns the address of the machine for the remote heads: the frontend address if local, else an
-// address in the same network, else the first IPv4 address.
+// FirstAddress returns the address of the machine for the remote heads: the first address in the subnet of the frontend
+// address, which may be floating, else the frontend address if local, else the lowest IPv4 address.
 func FirstAddress(frontend netip.Addr) netip.Addr {
-	var near, first netip.Addr
+	var lowest netip.Addr
 	for _, p := range LocalAddresses(frontend) {
-		switch {
-		case p.Addr() == frontend:
-			return frontend
-		case p.Contains(frontend) && !near.IsValid():
-			near = p.Addr()
-		case p.Addr().Is4() && !first.IsValid():
-			first = p.Addr()
+		a := p.Addr()
+		if p.Contains(frontend) {
+			return a
+		}
+		if a.Is4() && (!lowest.IsValid() || a.Less(lowest)) {
+			lowest = a
 		}
 	}
-	return cmp.Or(near, first, frontend)
+	return cmp.Or(lowest, frontend)
 }

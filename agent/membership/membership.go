@@ -50,7 +50,7 @@ func ErrUnjoined() *inventory.Error {
 type Lifecycle struct {
 	cfg  *config.Config
 	host Host
-	busy sync.Mutex // held by Init, Join, Restore and Recover
+	busy sync.Mutex // held by Init, Join, Restore, Recover and each change of the address
 }
 
 // New returns the Lifecycle of a head.

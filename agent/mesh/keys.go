@@ -3,7 +3,9 @@ package mesh
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -46,7 +48,7 @@ func (k *Keys) use(t *identity.Trust, keys *inventory.Secrets) error {
 // run follows the keys in the state, and ends connections of removed heads.
 func (k *Keys) run(ctx context.Context) {
 	for {
-		changed := k.mesh.Changed()
+		changed := k.mesh.PresentChanged()
 		err := k.follow(ctx)
 		if ctx.Err() == nil && k.mesh.Warnings.Set("keys", err) && err != nil {
 			k.mesh.Log.Warn("the keys of this head are not up to date", "err", err)
@@ -67,6 +69,7 @@ func (k *Keys) follow(ctx context.Context) error {
 		return nil
 	}
 	id, t := k.File.Get(), k.Trust()
+	id.Address = k.mesh.head.Address // for new certificates: bind may have changed
 	known := slices.Contains(self.Keys(), t.Key)
 	if c.Secrets.CACert != id.CA && !known {
 		return nil // the local head has just joined, and applies changes that are older
@@ -78,7 +81,7 @@ func (k *Keys) follow(ctx context.Context) error {
 		if err := k.replace(ctx, id, current, keys); err != nil {
 			return err
 		}
-	case identity.RenewalDue(t.Leaf, time.Now()):
+	case identity.RenewalDue(t.Leaf, time.Now()), k.lacksAddress(t.Leaf):
 		if err := id.Sign(current, pki.HeadLife); err != nil {
 			return err
 		}
@@ -98,6 +101,11 @@ func (k *Keys) follow(ctx context.Context) error {
 		return err
 	}
 	return k.use(next, keys)
+}
+
+// lacksAddress reports whether clients would refuse the certificate at an address of the machine.
+func (k *Keys) lacksAddress(c *x509.Certificate) bool {
+	return slices.ContainsFunc(k.mesh.addresses.get(), func(p netip.Prefix) bool { return c.VerifyHostname(p.Addr().String()) != nil })
 }
 
 // replace makes a new private key with a certificate of the present authority. The cluster records the new key

@@ -166,7 +166,7 @@ func (m *Members) MissingVoters() string {
 	case 2*(len(v.All)-len(away)) > len(v.All):
 		return text + "; known nodes can still boot; free some space there, or repair the disk"
 	}
-	return text + "; known nodes can still boot; if these heads are lost for good, see `luna cluster recover --help`"
+	return text + "; known nodes can still boot; if heads have new addresses, run `luna head connect ADDRESS...`; if these heads are lost for good, see `luna cluster recover --help`"
 }
 
 // timeOfDay formats a time without the date if the date is today.

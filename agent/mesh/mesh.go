@@ -40,6 +40,7 @@ type Mesh struct {
 	access     *access
 	divergence *divergence
 	clients    *clients
+	addresses  *ownAddresses
 	head       inventory.Head          // the part of this head's entry that does not change
 	status     []func(*api.HeadStatus) // see ReportStatus
 	answers    atomic.Pointer[map[string]api.HeadStatus]
@@ -75,7 +76,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 		RaftPort: cfg.RaftPort, GossipPort: cfg.GossipPort, GossipKey: id.GossipKey,
 		TLS:       func() *tls.Config { return m.Keys.Trust().Heads },
 		Authorize: m.access.authorize, Known: m.access.knowsKey, Removed: m.access.wasRemoved,
-		Seeds: func() []string { return seeds(cfg.Name, id, machine.View()) }, Timing: cfg.Timing, Logger: cfg.Logger,
+		Seeds: func() []string { return seeds(id, machine.View()) }, Timing: cfg.Timing, Logger: cfg.Logger,
 		Format: inventory.FormatVersion, Generation: id.Generation,
 	}
 	if id.Adopt != nil && id.Adopt.Alone {
@@ -105,16 +106,16 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 		Name: cfg.Name, Address: address, APIPort: o.APIPort, HTTPPort: o.HTTPPort, Version: cfg.Version, Witness: cfg.Witness,
 		RaftPort: int(m.Peer.RaftAddr().Port()), GossipPort: int(m.Peer.GossipAddr().Port()),
 	}
+	m.addresses = newOwnAddresses(&m.head, machine.View())
 	return m, nil
 }
 
-// seeds returns the gossip addresses of the remote heads, as far as they are known.
-func seeds(self string, id *identity.Identity, inv *inventory.Inventory) []string {
+// seeds returns the gossip addresses of the heads, as far as they are known. A remote head may have taken the recorded
+// address of the local head.
+func seeds(id *identity.Identity, inv *inventory.Inventory) []string {
 	list := slices.Clone(id.Seeds)
 	for h := range inv.Heads() {
-		if h.Name != self {
-			list = append(list, netip.AddrPortFrom(h.Address, uint16(h.GossipPort)).String())
-		}
+		list = append(list, netip.AddrPortFrom(h.Address, uint16(h.GossipPort)).String())
 	}
 	slices.Sort(list)
 	return slices.Compact(list)
@@ -123,7 +124,7 @@ func seeds(self string, id *identity.Identity, inv *inventory.Inventory) []strin
 // Seeds returns the gossip addresses of the heads.
 func (m *Mesh) Seeds() []string {
 	id := m.Keys.File.Get()
-	return append(seeds(m.Name, &id, m.View()), m.Peer.GossipAddr().String())
+	return append(seeds(&id, m.View()), m.Peer.GossipAddr().String())
 }
 
 // Caller returns the sender of an API request, by the certificate.
@@ -143,7 +144,8 @@ func (m *Mesh) Run(ctx context.Context) error {
 	parts.Go(func() { m.Keys.run(ctx) })
 	parts.Go(func() { m.register(ctx) })
 	parts.Go(func() { m.watchDisk(ctx) })
-	parts.Go(func() { m.watchAddress(ctx) })
+	parts.Go(func() { m.watchAddresses(ctx) })
+	parts.Go(func() { m.announceChanges(ctx) })
 	parts.Go(func() { m.divergence.verify(ctx) })
 	parts.Go(func() {
 		for ok := true; ok; ok = Sleep(ctx, clockInterval) {
@@ -159,7 +161,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 // Describe returns the local head's entry for the inventory.
 func (m *Mesh) Describe() inventory.Head {
 	h := m.head
-	h.Addresses, h.Key = identity.LocalAddresses(h.Address), m.Keys.Trust().Key
+	h.Addresses, h.Key = m.addresses.get(), m.Keys.Trust().Key
 	return h
 }
 
@@ -175,17 +177,14 @@ func (m *Mesh) update() inventory.UpdateHead {
 // register corrects the local head's entry in the inventory when the addresses or the version have changed.
 func (m *Mesh) register(ctx context.Context) {
 	for {
-		changed := m.Changed()
-		if h, ok := m.View().Head(m.Name); ok {
-			if c := m.update(); !recorded(h, &c) {
-				if _, err := m.Propose(ctx, m.Self(), c); err != nil && ctx.Err() == nil {
-					m.Log.Warn("the other heads do not know the addresses of this head yet", "err", err)
-				}
-			} else {
-				changed = nil // only the addresses of the machine can change this
+		changed := m.PresentChanged()
+		h, listed := m.View().Head(m.Name)
+		if c := m.update(); listed && !recorded(h, &c) {
+			if _, err := m.Propose(ctx, m.Self(), c); err != nil && ctx.Err() == nil {
+				m.Log.Warn("the other heads do not know the addresses of this head yet", "err", err)
 			}
 		}
-		if !Wait(ctx, changed, addressInterval) {
+		if !Wait(ctx, changed, 2*time.Second) {
 			return
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 func (s *Server) openDHCP(device string, addresses []netip.Addr) (runner, error) {
 	return dhcp.New(dhcp.Config{
-		Device: device, Address: addresses[0], MoreAddresses: addresses[1:], Self: s.mesh.Name, View: s.mesh.View, Live: s.mesh.Serves,
+		Device: device, Address: addresses[0], MoreAddresses: addresses[1:], Self: s.mesh.Name, View: s.mesh.Present, Live: s.mesh.Serves,
 		Answers: s.dhcpDuty, Lease: s.leases.commit, LeaseTime: mesh.LeaseTime, Loaders: s.loaders.installed, Logger: s.mesh.Log,
 		FirstScript: s.firstScriptByTFTP(), Unbootable: s.loaders.report, Observe: s.observeDHCP, Count: s.metrics.CountDHCP,
 		Probed: func() { s.events.AddProbe(device) },

@@ -24,7 +24,7 @@ func newDNS(m *mesh.Mesh) *dns.Server {
 		}
 		return 0
 	}
-	return dns.New(dns.Config{Port: m.Config.DNSPort, View: m.View, Changed: m.Changed, TTL: ttl, Logger: m.Log})
+	return dns.New(dns.Config{Port: m.Config.DNSPort, View: m.Present, Changed: m.PresentChanged, TTL: ttl, Logger: m.Log})
 }
 
 // ttlOf returns the largest TTL of DNS answers for a state of the local head, or 0 if remote heads must answer.

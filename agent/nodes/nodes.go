@@ -92,7 +92,7 @@ func (s *Server) Busy() bool { return len(s.reports.progress()) >= 4 }
 // Run serves nodes until ctx ends. The listener is the main HTTP port.
 func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	h := boot.NewHandler(boot.HandlerConfig{
-		View: s.mesh.View, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
+		View: s.mesh.Present, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
 		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
 		Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
@@ -104,6 +104,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	all.Go(func() error { return s.reports.hardware.run(ctx) })
 	all.Go(func() error { return s.sent.run(ctx) })
 	all.Go(func() error { return s.followNetworks(ctx, h) })
+	all.Go(func() error { return keepRoutes(ctx, s.mesh) })
 	all.Go(func() error { return s.foreign.run(ctx, s.mesh, s.ports) })
 	if s.mesh.Config.DNSPort >= 0 {
 		all.Go(func() error { return s.dns.Run(ctx) })
@@ -179,7 +180,7 @@ func (s *Server) followNetworks(ctx context.Context, h *boot.Handler) error {
 			s.findLoaders()
 			searched = time.Now()
 		}
-		changed := s.mesh.Changed()
+		changed := s.mesh.PresentChanged()
 		wanted := s.services(h)
 		var stopping []chan struct{}
 		for key, r := range services {
@@ -251,12 +252,16 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 	cfg := s.mesh.Config
 	wanted := map[service]func() (runner, error){}
 	served := map[device][]netip.Addr{}
-	self := s.mesh.Describe()
+	inv := s.mesh.Present()
+	self, listed := inv.Head(s.mesh.Name)
+	if !listed {
+		return wanted
+	}
 	s.addDNS(wanted, self.Addresses)
 	interfaces := identity.Interfaces()
-	for n := range s.mesh.View().Networks() {
+	for n := range inv.Networks() {
 		addr, on := self.AddressIn(n.Prefix)
-		if !on && n.ServesDHCP() && n.IsRouted(s.mesh.View()) {
+		if !on && n.ServesDHCP() && n.IsRouted(inv) {
 			addr = self.Address // a DHCP relay sends the requests to this address
 		}
 		if !addr.Is4() {
@@ -264,7 +269,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 		}
 		if cfg.Specific() && addr != cfg.Bind {
 			wanted[service{name: "HTTP on " + addr.String(), addr: addr}] = func() (runner, error) {
-				l, err := config.Listen(addr, self.HTTPPort, "http-port", mesh.IsHead(s.mesh.View))
+				l, err := config.Listen(addr, s.mesh.Describe().HTTPPort, "http-port", mesh.IsHead(s.mesh.View))
 				return runFunc(func(ctx context.Context) error { return s.http(ctx, l, s.counted(h)) }), err
 			}
 		}
@@ -274,7 +279,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 		if cfg.TFTPPort >= 0 {
 			wanted[service{name: "TFTP on " + addr.String(), addr: addr}] = func() (runner, error) { return s.openTFTP(h, addr, nil) }
 		}
-		if all := boot.Broadcast(n.Prefix); s.firstScriptByTFTP() && all.IsValid() && on {
+		if all := boot.ServedBroadcast(self, n.Prefix); s.firstScriptByTFTP() && all.IsValid() && on {
 			wanted[service{name: "TFTP on " + all.String(), addr: addr}] = func() (runner, error) {
 				return s.openTFTP(h, all, func() bool {
 					n, ok := s.mesh.View().NetworkOf(addr)

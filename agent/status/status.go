@@ -64,7 +64,7 @@ func (r *Reporter) Heads(ctx context.Context) ([]api.Head, error) {
 	}
 	leader, clocks := m.Leader(), m.Clocks.Of(slices.Collect(maps.Keys(answers)))
 	wrongClocks := mesh.WrongClocks(clocks)
-	inv := m.View()
+	inv := m.Present()
 	heads := []api.Head{}
 	for h := range inv.Heads() {
 		s, answered := answers[h.Name]
@@ -124,7 +124,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	if err != nil {
 		return api.ClusterStatus{}, err
 	}
-	inv, now := m.View(), m.Clocks.Now()
+	inv, now := m.Present(), m.Clocks.Now()
 	nodes, votes := reviewNodes(inv, now, r.Progress(ctx, nil)), m.Votes()
 	s := api.ClusterStatus{
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),

@@ -19,6 +19,8 @@ type finder func(*inventory.Inventory, scope) []fault
 // in agent.TestWarningsAppearInStatus.
 var rules = []rule{
 	{"network", ofNetworks},
+	{"netmasks", ofNetmasks},
+	{"addresses of heads", ofHeadAddresses},
 	{"interfaces", eachGroup(ofInterfaces)},
 	{"name servers", eachGroup(ofNameServers)},
 	{"pins and kernel options", ofBoots},

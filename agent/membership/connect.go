@@ -1,0 +1,92 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/consensus"
+)
+
+// connectTimeout bounds the wait until the heads have elected a leader and recorded their addresses.
+const connectTimeout = 15 * time.Second
+
+// ConnectHeads changes the main address of the local head, and contacts remote heads at new addresses. An address is only a hint:
+// the heads recognize each other by their keys.
+func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api.ConnectReply, error) {
+	l.busy.Lock()
+	defer l.busy.Unlock()
+	m, err := l.withAddress(ctx, r.Address)
+	if err != nil {
+		return api.ConnectReply{}, err
+	}
+	reply := api.ConnectReply{Warnings: []string{}}
+	failures := contact(ctx, m, r.Heads)
+	if len(failures) > 0 && len(failures) == len(r.Heads) {
+		return reply, l.refuse("%s", strings.Join(failures, "\n"))
+	}
+	reply.Warnings = append(reply.Warnings, failures...)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	for !m.Votes().NoMajority() && !isSettled(m) && mesh.Sleep(ctx, 100*time.Millisecond) {
+	}
+	if !isSettled(m) {
+		reply.Warnings = append(reply.Warnings, "the new addresses are not recorded yet: "+m.WhyNoChange())
+		return reply, nil
+	}
+	for h := range m.View().Heads() {
+		if !m.IsAlive(h.Name) {
+			reply.Warnings = append(reply.Warnings, fmt.Sprintf("head '%s' does not answer at %s: if it has a new address, run `luna head connect ADDRESS`", h.Name, h.Address))
+		}
+	}
+	return reply, nil
+}
+
+// withAddress returns the local head as a member with the given main address. The zero address keeps the present one.
+func (l *Lifecycle) withAddress(ctx context.Context, a netip.Addr) (*mesh.Mesh, error) {
+	m := l.host.Mesh()
+	if m == nil {
+		return nil, ErrUnjoined()
+	}
+	if err := m.Monitor.Excluded(); err != nil {
+		return nil, l.refuse("%v", err)
+	}
+	switch _, isLocal := identity.Interfaces()[a]; {
+	case !a.IsValid(), a == m.Describe().Address:
+		return m, nil
+	case l.cfg.Specific():
+		return nil, l.refuse("head '%s' listens only on %s: set bind to %s in its agent.yaml, and restart its agent", m.Name, l.cfg.Bind, a)
+	case !isLocal || !a.IsGlobalUnicast():
+		return nil, l.refuse("no active interface of head '%s' has the address %s for other machines: add the address to the interface first", m.Name, a)
+	}
+	if err := l.move(ctx, m, a); err != nil {
+		return nil, err
+	}
+	return l.withAddress(ctx, netip.Addr{})
+}
+
+// contact connects gossip to each address, and describes the failures.
+func contact(ctx context.Context, m *mesh.Mesh, addresses []string) (failures []string) {
+	for _, address := range addresses {
+		if _, err := m.Peer.Join(ctx, []string{address}); err != nil {
+			failures = append(failures, fmt.Sprintf("no head of this cluster answers at %s (%v): check the address, that the agent runs there, and that the firewall admits port %d",
+				address, err, m.Peer.GossipAddr().Port()))
+		}
+	}
+	return failures
+}
+
+// isSettled reports whether the local head has the newest inventory, with the present address of each live head.
+func isSettled(m *mesh.Mesh) bool {
+	hasMoved := func(p consensus.Member) bool {
+		h, listed := m.View().Head(p.Name)
+		return listed && p.State == consensus.Alive && h.Address != p.Addr.Addr()
+	}
+	return m.State().Rights().Newest && !slices.ContainsFunc(m.Peer.Members(), hasMoved)
+}

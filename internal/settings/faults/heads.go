@@ -1,0 +1,56 @@
+package faults
+
+import (
+	"fmt"
+	"net/netip"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// ofNetmasks returns the heads whose prefix length differs from that of a network with DHCP.
+func ofNetmasks(inv *inventory.Inventory, s scope) []fault {
+	return each(s.settings, inv.Networks(), func(n *inventory.Network) (all []fault) {
+		for h := range inv.Heads() {
+			own, differs := h.OtherNetmask(n.Prefix)
+			if !differs || h.Witness || !n.ServesDHCP() || own.Addr().IsLoopback() {
+				continue
+			}
+			text := fmt.Sprintf("head '%s' has the address %s, but network '%s' is %s. Nodes boot, but a failure of this head can interrupt their boot: give the head the prefix length %d, or correct the network",
+				h.Name, own, n.Name, n.Prefix, n.Prefix.Bits())
+			all = append(all, fault{"network", n.Name, text, fmt.Sprint("netmask ", h.ID, own, n.Prefix), warning})
+		}
+		return all
+	})
+}
+
+// ofHeadAddresses returns the nodes and devices whose address a head has taken. Commands cannot give them such an address.
+func ofHeadAddresses(inv *inventory.Inventory, s scope) []fault {
+	return each(s.zones, inv.Heads(), func(h *inventory.Head) (all []fault) {
+		for _, p := range h.Addresses {
+			if object, name := machineAt(inv, p.Addr()); name != "" {
+				text := fmt.Sprintf("head '%s' has the address %s, which belongs to %s '%s'. DHCP does not give out this address: change the address of the head or of the %[3]s",
+					h.Name, p.Addr(), object, name)
+				all = append(all, fault{object, name, text, fmt.Sprint("head address ", h.ID, p.Addr()), warning})
+			}
+		}
+		return all
+	})
+}
+
+// machineAt returns the type and the name of the node or the device with the address, or "".
+func machineAt(inv *inventory.Inventory, a netip.Addr) (object, name string) {
+	o, owned := inv.Owner(a)
+	if !owned {
+		return "", ""
+	}
+	if n, ok := inv.NodeByID(o.ID); ok && o.Type == inventory.OwnerNode {
+		return "node", n.Name
+	}
+	if w, ok := inv.SwitchByID(o.ID); ok && o.Type == inventory.OwnerSwitch {
+		return "switch", w.Name
+	}
+	if d, ok := inv.OtherDevByID(o.ID); ok && o.Type == inventory.OwnerOtherDev {
+		return "otherdev", d.Name
+	}
+	return "", ""
+}
