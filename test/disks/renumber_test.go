@@ -49,7 +49,7 @@ func TestRenumberedSite(t *testing.T) {
 	m = c.switchOn(lab.BIOS, "only")
 	m.bootedLocally()
 	m.expect(address+"; cat /data/file", `inet 10\.40\.0\.2/16`, `results`)
-	c.await("node show node002", `\bup\b`)
+	c.await("why node002", `No problem|is up`)
 	out, _ := c.try("cluster", "status")
 	t.Log(out)
 }
