@@ -86,15 +86,18 @@ func TestMirrorRepairedByHand(t *testing.T) {
 		{"the last copy", mirror, "order wipe others", []Disk{repaired[1], c}, "/ b:0+10 c:0+10 /data b:10+90* c:10+90"},
 		{"both disks", mirror, "order wipe others", repaired, "/ a:0+10 b:0+10 /data a:10+90* b:10+90*"},
 		{
-			"another level", strings.Replace(mirror, "keep", "raid: 0, keep", 1), "order wipe", []Disk{repaired[1], c},
+			"another level", strings.Replace(mirror, "keep", "raid: 0, keep", 1), "order wipe",
+			[]Disk{repaired[1], c},
 			"the kept /data is unknown+raid1x2, but the layout has ext4+raid0x2; " + notWritten("b") + " [--wipe --erase-kept=/data]",
 		},
 		{
-			"of another node", mirror, "order wipe", []Disk{own[0], otherRepaired[1]},
+			"of another node", mirror, "order wipe",
+			[]Disk{own[0], otherRepaired[1]},
 			"b has the kept /data of a different node or cluster; " + notWritten("b") + " [--wipe --erase-others]",
 		},
 		{
-			"no space on one disk", mirror, "order wipe", []Disk{own[0], inTheWay[1]},
+			"no space on one disk", mirror, "order wipe",
+			[]Disk{own[0], inTheWay[1]},
 			"b has no space for / with 10G beside its kept file systems; " + notWritten("b") + "; " + wouldLose("/data on a"),
 		},
 	})
