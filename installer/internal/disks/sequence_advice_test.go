@@ -59,15 +59,15 @@ func (r *modelRun) isShown() bool {
 }
 
 // healthyData returns the kept data of the node that cannot be the cause of a refusal: the layout is the one that has last kept the
-// data, and the disks that the data needs are in their slots.
+// data, and the disks that the data needs are in their slots, and still belong to the node.
 func (j *judge) healthyData(r *modelRun) (all []*datum) {
 	n, _ := j.w.View().NodeByID(r.node.ID)
 	root, layout := layoutOf(j.w.View(), n)
-	isInPlace := func(d *datum) bool { return slices.Contains(r.disks[d.slot].data, d) }
+	isInPlace := func(d *datum) bool { return d.owner == n.ID && slices.Contains(r.disks[d.slot].data, d) }
 	for _, disk := range r.disks {
 		for _, d := range disk.data {
 			isWhole := isInPlace(d) && !slices.ContainsFunc(d.stripes, func(stripe *datum) bool { return !isInPlace(stripe) })
-			if d.kind == "kept" && d.owner == n.ID && d.layout == root+layout && isWhole {
+			if d.kind == "kept" && d.layout == root+layout && isWhole {
 				all = append(all, d)
 			}
 		}
