@@ -62,6 +62,8 @@ func TestReplaceDisk(t *testing.T) {
 	}
 	c.luna("node", "reinstall", node, "--wipe", "--erase-others")
 	m = c.switchOn(lab.BIOS, "new", "used")
+	m.wait(`the stage failed.*reinstall ` + node + ` --wipe --erase-kept=/var"`) // only its name has said that /var was not kept
+	c.luna("node", "reinstall", node, "--wipe", "--erase-kept=/var")
 	m.installed()
 	m.expect(hasMirror, `data-42`, `Active Devices : 2`)
 }
