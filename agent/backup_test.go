@@ -50,12 +50,17 @@ func TestRecover(t *testing.T) {
 	p := publish(t, heads[0])
 	p.heldBy(t, heads[0], heads...)
 	addNodes(t, heads[1], "node001", "node002")
+	heads[0].Do(t, inventory.ReinstallNodes{Nodes: []string{"node002"}, Wipe: true})
 	refused(t, "recover where nothing is lost", heads[0].Client.Recover(t.Context()), "nothing needs to be recovered")
 	heads[1].Kill(t)
 	heads[2].Kill(t)
 	_, err := heads[0].TryDo(network(2))
 	refused(t, "a change", err, "2 of 3 heads unreachable")
 
+	warnings, err := heads[0].Client.RecoveryWarnings(t.Context())
+	if err != nil || len(warnings) != 1 || warnings[0] != "the pending order for the disks of node002 is withdrawn" {
+		t.Errorf("the warnings of the recovery: %q, %v", warnings, err)
+	}
 	noError(t, heads[0].Client.Recover(t.Context()))
 	if g := generation(heads[0]); g != 1 {
 		t.Errorf("generation %d", g)

@@ -550,6 +550,11 @@ func (c *Client) Restore(ctx context.Context, backup []byte) (RestoreReply, erro
 	return fetch[RestoreReply](ctx, c, "POST", restore, backup)
 }
 
+// RecoveryWarnings returns the side effects that [Client.Recover] would have on the disks of nodes.
+func (c *Client) RecoveryWarnings(ctx context.Context) ([]string, error) {
+	return fetch[[]string](ctx, c, "GET", "/v1/recover", nil)
+}
+
 // Recover continues the cluster with the head behind the client alone.
 func (c *Client) Recover(ctx context.Context) error {
 	return c.do(ctx, "POST", "/v1/recover", nil, nil)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"strings"
@@ -113,13 +114,32 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 	}
 	w := &out.Body
 	if !c.Cancel {
-		w.Notice = erasure.Describe(c)
+		effect := erasure.Describe(c)
 		if w.Entry == 0 {
-			w.Notice = "after this change, " + w.Notice
+			effect = "after this change, " + effect
 		}
+		w.Notice = strings.TrimSpace(effect + "\n" + w.Notice)
 	}
 	w.announce(erasure.Obstacles(inv, c, nodes), w.Changes != nil)
 	return out, nil
+}
+
+// recoveryWarnings returns how a recovery on the local head would change what the next boots erase.
+func recoveryWarnings(ctx context.Context, b Backend) ([]string, error) {
+	self, err := b.Self(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now := b.View()
+	head, isMember := now.Head(self.Name)
+	if !isMember {
+		return nil, inventory.NotFound("head", self.Name)
+	}
+	result, _, then, err := b.Preview(caller(ctx).asker(), inventory.AdoptCluster{Head: *head})
+	if then == nil {
+		return nil, cmp.Or(err, result.Into(nil))
+	}
+	return append([]string{}, erasure.Announce(now, then)...), nil
 }
 
 // announce adds warnings about the disks of nodes. Clients print no warnings of a dry run, so these become notices, too.

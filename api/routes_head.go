@@ -148,6 +148,10 @@ func (s *server) heads() {
 		r, err := s.b.Rotation(ctx)
 		return &body[Rotation]{r}, err
 	})
+	on(s, RoleLocal, "GET", "/v1/recover", "Show how a recovery would change what the next boots of nodes erase", func(ctx context.Context, _ *none) (*body[[]string], error) {
+		warnings, err := recoveryWarnings(ctx, s.b)
+		return &body[[]string]{warnings}, err
+	})
 	on(s, RoleLocal, "POST", "/v1/recover", "Continue with this head alone after the permanent loss of the other heads", func(ctx context.Context, _ *none) (*none, error) {
 		return nil, s.b.Recover(ctx, caller(ctx).asker())
 	})

@@ -152,9 +152,7 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 		out.Sync = unsynced(now, then)
 	}
 	out.Warnings = append(out.Warnings, warnings...)
-	if _, isOrder := c.(inventory.ReinstallNodes); !isOrder { // an order describes itself
-		out.announce(erasure.Announce(now, then), dry)
-	}
+	out.announce(erasure.Announce(now, then), dry)
 	return r, out, err
 }
 

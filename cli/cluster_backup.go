@@ -131,7 +131,7 @@ command only as the last resort, if the remaining heads have no quorum.
 
   - This head keeps its data. Changes that this head has not received are lost.
     Run the command on the head with the highest applied_index in luna head show.
-  - Pending orders of luna node reinstall are withdrawn.
+  - Pending orders of luna node reinstall are withdrawn. --dry-run names their nodes.
   - The lost heads are removed from the cluster. Make sure that they are off, and
     wipe their data before you use them again. If a lost head starts again, it
     answers nodes until it detects this head. Then it stops its services.
@@ -140,10 +140,18 @@ After the recovery, this head is the only member, and new heads can join. Only r
 the head can run the command.`,
 		Example: "  luna cluster recover --others-are-lost",
 		Args:    noArgs,
-		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
+		RunE: a.do(func(ctx context.Context, s *session) error {
 			self, err := s.Self(ctx)
 			if err != nil {
 				return err
+			}
+			warnings, _ := s.RecoveryWarnings(ctx) // older heads lack the route, and the last resort must not depend on it
+			if s.DryRun {
+				for _, text := range warnings {
+					s.note("after a recovery, %s", text)
+				}
+				s.note("head '%s' would go on alone, with the %d changes that it has applied", self.Name, self.AppliedIndex)
+				return nil
 			}
 			if !sure {
 				return refusef("head", self.Name, "recover lets head '%s' go on alone and removes all others: read luna cluster recover --help, and say --others-are-lost", self.Name)
@@ -153,8 +161,11 @@ the head can run the command.`,
 			}
 			s.note("head '%s' goes on alone, with the %d changes that it had applied", self.Name, self.AppliedIndex)
 			s.note("it leads; the other heads are removed: let new ones join (luna head invite)")
+			for _, text := range warnings {
+				s.warn("%s", text)
+			}
 			return nil
-		})),
+		}),
 	}
 	c.Flags().BoolVar(&sure, "others-are-lost", false, "confirm that the other heads are off, and stay off until they are wiped")
 	return c

@@ -10074,6 +10074,29 @@ paths:
       tags:
         - overview
   /v1/recover:
+    get:
+      description: "Role: root"
+      operationId: get-recover
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  type: string
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show how a recovery would change what the next boots of nodes erase
+      tags:
+        - recover
     post:
       description: "Role: root"
       operationId: post-recover

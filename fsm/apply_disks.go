@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -86,7 +87,7 @@ func followLayouts(tx *inventory.Tx) {
 		if was != nil {
 			former[was.ID] = was
 		}
-		if was != nil && is != nil && !sameLayout(was, is) {
+		if was != nil && is != nil && !sameLayout(tx, was, is) {
 			changed = append(changed, is)
 		}
 	}
@@ -108,16 +109,24 @@ func followLayouts(tx *inventory.Tx) {
 	}
 }
 
-func sameLayout(a, b *inventory.Group) bool {
-	return reflect.DeepEqual(a.Root, b.Root) && reflect.DeepEqual(a.Disks, b.Disks)
+func sameLayout(tx *inventory.Tx, a, b *inventory.Group) bool {
+	return sameRoot(tx, a, b) && reflect.DeepEqual(a.Disks, b.Disks)
+}
+
+// sameRoot compares the field root, and the root that a partscript implies.
+func sameRoot(tx *inventory.Tx, a, b *inventory.Group) bool {
+	isImpliedSame := tx.Format() < inventory.FormatImpliedRoots || bootpath.Root(a.GroupSettings) == bootpath.Root(b.GroupSettings)
+	return reflect.DeepEqual(a.Root, b.Root) && isImpliedSame
 }
 
 func hasDiskRoot(g *inventory.Group) bool { return g.Root != nil && *g.Root == plan.RootDisk }
 
-// changeLayout ends the permissions of a node that gets another group or layout. Another root ends the whole order.
+// changeLayout ends the permissions of a node that gets another group or layout. Another root ends the whole order, and so does
+// the loss of all declared disks.
 func changeLayout(tx *inventory.Tx, n *inventory.Node, from, to *inventory.Group) {
 	endPermissions(tx, n)
-	if reflect.DeepEqual(from.Root, to.Root) {
+	hasNoDisks := tx.Format() >= inventory.FormatImpliedRoots && to.Disks == nil && !hasDiskRoot(to)
+	if sameRoot(tx, from, to) && !hasNoDisks {
 		return
 	}
 	endOrder(tx, n)

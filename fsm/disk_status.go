@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -44,9 +45,11 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 	switch {
 	case hasResult && !report.Failed && report.Disks.MAC != "":
 		d = afterResult(n, earlier, report)
+		d.Scripted = false
 	case slices.Contains(writingStages, report.Stage) && earlier.Run == report.Run:
 		d.Unsure = d.Unsure || d.Bootable
 		d.Bootable = false
+		d.Scripted = d.Scripted || d != (inventory.DiskStatus{}) && hasRunPartscript(tx, n, report)
 	}
 	switch {
 	case report.Run == d.ClosingRun && (hasResult || report.Failed), d.Bootable && d.ClosingOrder <= d.Order && hasResult:
@@ -63,6 +66,13 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 		}
 	}
 	return d
+}
+
+// hasRunPartscript reports whether a node has finished an installation without declared disks, in a group with a partscript.
+func hasRunPartscript(tx *inventory.Tx, n *inventory.Node, report inventory.Status) bool {
+	g, _ := tx.GroupByID(n.Group)
+	hasFinished := report.Stage == plan.StageSuccess && !report.Failed
+	return tx.Format() >= inventory.FormatImpliedRoots && hasFinished && bootpath.Root(g.GroupSettings) == plan.RootScript
 }
 
 // afterResult returns the state after an installer has finished with declared disks. Each result ends its order. Only the result of

@@ -47,6 +47,7 @@ func ruleStories() []string {
 		"disk erase-others" + install + "erase-others card erase-others layout erase-others undo",
 		"disk restore delete undo begin found reinstall begin write postscript tmpfs layout adopt begin scratch reinstall begin postscript scratch",
 		"disk begin fail tmpfs disk begin write tmpfs layout postscript address",
+		"tmpfs scratch-disks wipe no-disks scratch-disks no-root erase begin scratch partscript begin write success undo",
 		// Other machines.
 		"disk wipe begin write card first-installed up undo off no-card claim" + install + "give-card delete undo",
 		// Undo.

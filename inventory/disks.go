@@ -65,6 +65,8 @@ type DiskStatus struct {
 	ClosingOrder uint64 `json:"closing_order,omitempty" since:"9"`
 	// Doubted is the last ClosingOrder whose run has stayed without a result.
 	Doubted uint64 `json:"doubted,omitempty" since:"9"`
+	// Scripted means that a partscript has prepared the disks since the last installation with declared disks.
+	Scripted bool `json:"scripted,omitempty" since:"10"`
 }
 
 // ReinstallNodes gives nodes an order for their declared disks. The next boot carries the order out.

@@ -61,6 +61,7 @@ const (
 	FormatFailedVersions = 10 // the heads record which versions have failed and which have run, and keep the last good version
 	FormatProblemTopics  = 10 // the problems of a boot have a kind and a subject
 	FormatMachines       = 10 // a new MAC address ends the tokens and the results of the earlier machine
+	FormatImpliedRoots   = 10 // an order ends with the root that a partscript implies, and the heads record the run of a partscript
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

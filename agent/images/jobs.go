@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/agent/config"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -74,6 +75,7 @@ func needTree(inv *inventory.Inventory, o *inventory.OSImage) error {
 func (i *Images) finish(ctx context.Context, by inventory.Asker, c inventory.Command,
 	progress func(api.JobEvent), last api.JobEvent,
 ) error {
+	erasures := i.erasures(by, c)
 	result, err := i.mesh.Propose(ctx, by, c)
 	if err == nil {
 		err = result.Into(nil)
@@ -82,8 +84,23 @@ func (i *Images) finish(ctx context.Context, by inventory.Asker, c inventory.Com
 		return err
 	}
 	last.Phase, last.Written = api.JobDone, new(api.WrittenOf(i.mesh.View(), c, result))
+	last.Written.Warnings = append(last.Written.Warnings, erasures...)
 	progress(last)
 	return nil
+}
+
+// erasures returns how a new version changes what the next boots erase, because each version has its own installer.
+func (i *Images) erasures(by inventory.Asker, c inventory.Command) []string {
+	publish, isPack := c.(inventory.PublishVersion)
+	if !isPack {
+		return nil
+	}
+	before := i.mesh.View()
+	_, _, after, _ := i.mesh.Preview(by, c)
+	if after == nil { // the proposal returns the error
+		return nil
+	}
+	return erasure.AnnouncePack(before, after, publish.Version.ID)
 }
 
 // checkWritable refuses a directory read-only for the agent. The systemd unit protects some directories from

@@ -197,6 +197,7 @@ func (j *treeJob) commit(ctx context.Context, origin lineage.Origin, settings, p
 			if c == nil {
 				continue
 			}
+			erasures := j.erasures(j.by, c)
 			result, err := j.mesh.Propose(ctx, j.by, c)
 			if err == nil {
 				err = result.Into(nil)
@@ -212,6 +213,7 @@ func (j *treeJob) commit(ctx context.Context, origin lineage.Origin, settings, p
 			case last.Written == nil:
 				last.Written = new(api.WrittenOf(j.mesh.View(), c, result))
 			}
+			last.Written.Warnings = append(last.Written.Warnings, erasures...)
 		}
 		return nil
 	})

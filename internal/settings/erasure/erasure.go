@@ -4,11 +4,11 @@ package erasure
 
 import (
 	"cmp"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
@@ -38,7 +38,7 @@ type outlook struct {
 	order  inventory.Reinstallation
 	erases string // what the boot erases, or ""
 	note   string // what the boot does in place of an erasure, or ""
-	target string // the machine and the layout of an erasure
+	target string // the machine, and the layout or the partscript of an erasure
 }
 
 // reader reads the layout of each group once.
@@ -68,16 +68,15 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	g, _ := r.inv.GroupByID(n.Group)
 	switch root := bootpath.Root(g.GroupSettings); {
 	case o.order.Replaces() && r.declaresDisks(g):
-		o.erases = erasedBy(o.order)
+		o.erases = r.erasedOn(g, n, o.order)
 		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
-		if n.LocalBoot {
-			o.erases += ", as soon as localboot is off"
-		}
-	case n.LocalBoot, !bootpath.MayHaveSystem(s, g), r.inv.IsInstalled(n):
-	case root == plan.RootScript && s.Disks.Bootable:
-		o.erases = "whatever the partscript erases, also the finished installation and its kept file systems"
+	case n.LocalBoot:
 	case root == plan.RootScript:
-		o.note = "the disks of " + nodes + " may have a finished installation and kept file systems, which the partscript can erase"
+		o.erases, o.note = erasedByScript(s, g)
+		if o.erases != "" {
+			o.target = string(n.MAC) + *cmp.Or(g.PartScript, new(""))
+		}
+	case !bootpath.MayHaveSystem(s, g), r.inv.IsInstalled(n):
 	case r.declaresDisks(g) && oldImage(r.inv, g, n) != "":
 		o.note = "the next boot of " + nodes + " waits, because the old installer would erase a finished installation. To keep it: luna osimage pack " +
 			oldImage(r.inv, g, n) + ". To erase it: luna node reinstall " + nodes
@@ -90,6 +89,36 @@ func (r reader) outlook(n *inventory.Node) outlook {
 		o.note = "the disks of " + nodes + " may have a finished installation. The boot stops if the layout needs these disks. To erase the installation: luna node reinstall " + nodes
 	}
 	return o
+}
+
+// erasedOn returns what an order erases with the installer and the settings of a node.
+func (r reader) erasedOn(g *inventory.Group, n *inventory.Node, order inventory.Reinstallation) string {
+	text := erasedBy(order)
+	waits := boot.OldInstaller(r.inv, n) != ""
+	if order.Wipe && !order.EraseKept && !waits && oldImage(r.inv, g, n) != "" {
+		text = strings.TrimSuffix(text, " that is not kept") + ", which for the old installer includes the kept file systems of " + plan.OtherOwner
+	}
+	switch {
+	case n.LocalBoot:
+		text += ", as soon as localboot is off"
+	case waits:
+		text += ", as soon as the node gets a newer installer"
+	}
+	return text
+}
+
+// erasedByScript describes the next run of a partscript, if Luna has prepared the disks of the node before. The heads do not know which
+// of their file systems are kept.
+func erasedByScript(s inventory.Status, g *inventory.Group) (erases, note string) {
+	switch {
+	case s.Disks.Bootable:
+		return "whatever the partscript erases, also the finished installation and its kept file systems", ""
+	case s.Disks.MAC == "" && !bootpath.MayHaveSystem(s, g):
+		return "", ""
+	case s.Disks.Scripted:
+		return "", "the disks of " + nodes + " may have a finished installation and kept file systems, which the partscript can erase"
+	}
+	return "whatever the partscript erases, also any installation and kept file systems of an earlier layout", ""
 }
 
 // erasedBy returns what an order erases.
@@ -133,62 +162,6 @@ func Armed(inv *inventory.Inventory) map[string][]string {
 		}
 	}
 	return armed
-}
-
-// Announce returns a warning for each erasure that a change arms, for each order that the change ends, and for each installation that
-// the change concerns.
-func Announce(before, after *inventory.Inventory) []string {
-	all := messages{}
-	earlier := newReader(before)
-	later := newReader(after)
-	for n := range affected(before, after) {
-		var was outlook
-		old, existed := before.NodeByID(n.ID)
-		if existed {
-			was = earlier.outlook(old)
-		}
-		is := later.outlook(n)
-		all.add(n, differences(was, is)...)
-		if was.order.Replaces() && was.order != is.order && isInstalling(after.StoredStatus(n.ID)) {
-			all.add(n, tooLate)
-		}
-		hasOldOrder := n.Reinstall.Order > 0 && (!existed || old.Reinstall != n.Reinstall)
-		if hasOldOrder && was.order.Order == 0 && is.order.Order == 0 {
-			all.add(n, "no order is pending for the disks of "+nodes+": an undo never gives an order again")
-		}
-	}
-	return all.texts()
-}
-
-func differences(was, is outlook) (texts []string) {
-	switch {
-	case was.order.Order > 0 && is.order.Order == 0:
-		texts = append(texts, "the pending order for the disks of "+nodes+" is withdrawn")
-	case was.order.Order == is.order.Order && was.order != is.order:
-		texts = append(texts, "the order for the disks of "+nodes+" loses "+was.order.Permissions()+", because the machine, the group or the layout changes")
-	}
-	if is.erases != "" && is != was {
-		texts = append(texts, "the next boot of "+nodes+" erases "+is.erases)
-	}
-	if is.note != "" && is.note != was.note {
-		texts = append(texts, is.note)
-	}
-	return texts
-}
-
-// affected returns the nodes whose outlook may differ.
-func affected(before, after *inventory.Inventory) iter.Seq[*inventory.Node] {
-	ids, few := after.NodesChangedSince(before)
-	if !few || before.Revision("group") != after.Revision("group") {
-		return after.Nodes()
-	}
-	var all []*inventory.Node
-	for _, id := range ids {
-		if n, ok := after.NodeByID(id); ok {
-			all = append(all, n)
-		}
-	}
-	return slices.Values(all)
 }
 
 // AfterRestore returns the warnings for a state that a restore is about to load.

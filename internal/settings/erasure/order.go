@@ -22,15 +22,13 @@ func Describe(c inventory.ReinstallNodes) string {
 	return fmt.Sprintf("the next boot of %[1]s %[2]s. A waiting installer continues at once. To restart: lpower %[1]s reset", inventory.CompressHostlist(c.Nodes), effect)
 }
 
-// Obstacles returns the reasons why an order or a cancellation may have another effect than the administrator expects.
+// Obstacles returns the reasons why an order may have another effect than the administrator expects.
 func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []*inventory.Node) []string {
 	all := messages{}
 	unknown := map[inventory.ID][]string{}
 	for _, n := range selected {
 		if c.Cancel {
-			if inv.PendingReinstallation(n).Replaces() && isInstalling(inv.StoredStatus(n.ID)) {
-				all.add(n, tooLate)
-			}
+
 			continue
 		}
 		if n.LocalBoot {

@@ -1,0 +1,96 @@
+package erasure
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// Announce returns a warning for each difference in what the next boot of a node erases, for each order that a change ends, and for each
+// installation that the change concerns. A new order describes itself: see [Describe].
+func Announce(before, after *inventory.Inventory) []string {
+	all := messages{}
+	earlier := newReader(before)
+	later := newReader(after)
+	for _, id := range affected(before, after) {
+		var was, is outlook
+		old, existed := before.NodeByID(id)
+		if existed {
+			was = earlier.outlook(old)
+		}
+		n, exists := after.NodeByID(id)
+		switch {
+		case exists:
+			is = later.outlook(n)
+		case existed:
+			n = old
+		default:
+			continue
+		}
+		all.add(n, differences(was, is)...)
+		if was.order.Replaces() && (was.order != is.order || old.MAC != n.MAC) && isInstalling(before.StoredStatus(id)) {
+			all.add(n, tooLate)
+		}
+		hasOldOrder := n.Reinstall.Order > 0 && (!existed || old.Reinstall != n.Reinstall)
+		if hasOldOrder && was.order.Order == 0 && is.order.Order == 0 {
+			all.add(n, "no order is pending for the disks of "+nodes+": an undo never gives an order again")
+		}
+	}
+	return all.texts()
+}
+
+// AnnouncePack is [Announce] for a change that publishes a version. Nodes boot the version only after further heads have fetched it,
+// and no command can announce that moment.
+func AnnouncePack(before, after *inventory.Inventory, version string) []string {
+	tx := after.Fork()
+	defer tx.Abort()
+	if v, ok := tx.Version(version); ok {
+		fetched := *v
+		fetched.Ready = true
+		tx.Put(&fetched)
+	}
+	return Announce(before, tx.Commit(after.Index))
+}
+
+func differences(was, is outlook) (texts []string) {
+	isNewOrder := is.order.Order > was.order.Order
+	switch {
+	case was.order.Order > 0 && is.order.Order == 0:
+		texts = append(texts, "the pending order for the disks of "+nodes+" is withdrawn")
+	case was.order.Order == is.order.Order && was.order != is.order:
+		texts = append(texts, "the order for the disks of "+nodes+" loses "+was.order.Permissions()+", because the machine, the group or the layout changes")
+	case isNewOrder && was.erases != "" && was.erases != is.erases:
+		texts = append(texts, "the new order for "+nodes+" replaces the pending one, with all its options")
+	case was.erases != "" && is.erases == "" && is.order.Replaces():
+		texts = append(texts, "the order for the disks of "+nodes+" stays pending, but erases nothing until the group uses declared disks again")
+	case was.erases != "" && is.erases == "":
+		texts = append(texts, "the next boot of "+nodes+" no longer erases "+was.erases)
+	}
+	if is.erases != "" && is != was && !isNewOrder {
+		texts = append(texts, "the next boot of "+nodes+" erases "+is.erases)
+	}
+	if is.note != "" && is.note != was.note {
+		texts = append(texts, is.note)
+	}
+	return texts
+}
+
+// sharedObjects are the types of objects that decide about the boots of many nodes.
+var sharedObjects = []string{"group", "osimage", "version"}
+
+// affected returns the nodes whose outlook may differ, including the deleted ones.
+func affected(before, after *inventory.Inventory) []inventory.ID {
+	ids, areFew := after.NodesChangedSince(before)
+	hasChanged := func(object string) bool { return before.Revision(object) != after.Revision(object) }
+	if areFew && !slices.ContainsFunc(sharedObjects, hasChanged) {
+		return ids
+	}
+	all := map[inventory.ID]bool{}
+	for _, inv := range []*inventory.Inventory{before, after} {
+		for n := range inv.Nodes() {
+			all[n.ID] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
