@@ -49,6 +49,7 @@ type member struct {
 	switches *switches.Switches
 	events   *observe.Observer
 	console  *console.Console
+	doctor   *doctor.Doctor
 	nodes    *nodes.Server // nil on a witness
 	logins   *power.Logins
 	power    *power.Controller
@@ -159,8 +160,10 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		redeployments,
 		logs{m.mesh, &a.log},
 	}
+	m.doctor = doctor.New(m.mesh, b)
+	b.Doctor = m.doctor
 	b.Explainer = why.New(b, m.mesh.Clocks.Now)
-	b.Doctor = doctor.New(m.mesh, b)
+
 	m.handler = api.Handler(b, cfg.Version, cfg.Logger, func(r *http.Request) api.Caller {
 		if user, ok := localUser(r.Context()); ok {
 			return api.Caller{Name: user, From: cfg.Name, Role: api.RoleLocal}
@@ -234,6 +237,7 @@ func (m *member) runServices(ctx context.Context) error {
 	if m.nodes != nil {
 		services.Go(func() error { return m.nodes.Run(ctx, m.http) })
 		services.Go(func() error { return m.images.Run(ctx, m.nodes.Busy) })
+		services.Go(func() error { return m.doctor.Run(ctx) })
 	}
 	return services.Wait()
 }

@@ -24,6 +24,10 @@ Each live head tests each network of the inventory in which the head has an addr
   MTU                   packets with the full MTU to each other head
   spanning tree         switch ports that drop the packets of a node after link up
   clocks                differences between the clocks of the heads
+  netmasks              the prefix length of the head and that of the network
+  address conflicts     ARP requests for the addresses of heads, nodes and devices
+
+Each head also tests its routes to the networks behind DHCP relays, and the DNS forwarders.
 
 luna why explains the problems of single nodes.
 

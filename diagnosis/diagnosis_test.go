@@ -286,6 +286,14 @@ var scenes = []scene{
 		const text = ": 0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the tree"
 		f.Cluster.Warnings = []string{"h1" + text, "h2" + text}
 	}},
+	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventFile, File: "undionly.kpxe", Size: 74213, Failed: true, Message: "sendto: network is unreachable"}}},
+	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer}, facts: warning("h1: no route leads to network 'cluster' (10.30.0.0/16), so the head cannot send files to its machines")},
+	{rule: "head-has-node-address", state: api.NodeUp, facts: warning("head 'h2' has the address 10.30.0.1, which belongs to node 'node001'. DHCP does not give out this address")},
+	{rule: "head-has-device-address", state: api.NodeUp, facts: warning("head 'h2' has the address 10.31.0.5, which belongs to switch 'sw1'. DHCP does not give out this address")},
+	{rule: "node-address-conflict", state: api.NodeUp, selected: []string{"node001"}, facts: warning("h1: several machines answer for the address 10.30.0.1 of node 'node001': 52:54:00:00:00:01, 52:54:00:00:00:99")},
+	{rule: "head-address-conflict", state: api.NodeUp, facts: warning("h1: another machine answers for the address 10.30.255.254 of head 'h1': 52:54:00:00:00:99")},
+	{rule: "head-netmask", state: api.NodeUp, facts: warning("head 'h1' has the address 10.30.255.254/8, but network 'cluster' is 10.30.0.0/16. Nodes boot")},
+	{rule: "dns-forwarder", state: api.NodeUp, facts: warning("h1: the DNS forwarder 10.30.255.1 does not answer")},
 	{rule: "pool-full", state: api.NodeUp, facts: warning("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased: machines that are not in the inventory cannot boot")},
 	{rule: "warning", state: api.NodeUp, facts: warning("the credential of 'eva' expires at 2026-01-20: luna cluster credential eva")},
 }

@@ -34,7 +34,7 @@ var warningRules = []rule{
 	},
 	{
 		name: "head-address", warning: regexp.MustCompile(`^(?P<head>\S+): address: no active interface has the address (?P<address>\S+)`),
-		cause:    "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
+		cause: "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
 		remedies: try(
 			"ip address", "find the interface, on {head}, and restore the address",
 			"luna head connect --help", "if the head has a new address: read how to use it"),

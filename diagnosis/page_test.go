@@ -38,6 +38,7 @@ a warning.
 		{"Declared disks", diskRules},
 		{"Messages of the operating system", startRules},
 		{"Messages of the node", messageRules},
+		{"Addresses, routes and name servers", wiringRules},
 		{"Requests of the machine", requestRules},
 		{"The start of the operating system", systemRules},
 		{"Boots and connections", bootRules},

@@ -56,7 +56,7 @@ func TestDoctor(t *testing.T) {
 
 	const wrongMTU = "the MTU is not the same everywhere in network cluster"
 	healthy := diagnose(ctx, t, s.Heads[0], 0)
-	wanted := []string{"answers of the heads", "foreign DHCP servers", "DHCP between heads", "TFTP between heads", "HTTP between heads", "MTU", "clocks"}
+	wanted := []string{"answers of the heads", "netmasks", "address conflicts", "foreign DHCP servers", "DHCP between heads", "TFTP between heads", "HTTP between heads", "MTU", "clocks"}
 	if !slices.Equal(healthy.Passed, wanted) || len(healthy.Unknown) != 1 || !strings.Contains(healthy.Unknown[0], "a node waits 4 s after link up") {
 		t.Errorf("without faults: %+v", healthy)
 	}

@@ -1,5 +1,6 @@
 // Package doctor checks the networks between the heads and the nodes: foreign DHCP servers, DHCP, TFTP, HTTP, the MTU, the delay of the
-// spanning tree, and the clocks of the heads. The asked head requests the tests of all live heads, and explains the results.
+// spanning tree, the clocks, netmasks, routes and DNS forwarders of the heads, and address conflicts.
+// The asked head requests the tests of all live heads, and explains the results.
 package doctor
 
 import (
@@ -22,6 +23,7 @@ const testTimeout = 12 * time.Second
 type Doctor struct {
 	mesh    *mesh.Mesh
 	sources Sources
+	watched watched
 }
 
 // Sources are the parts of the agent that observe machines and switches.
@@ -32,7 +34,13 @@ type Sources interface {
 }
 
 // New returns a Doctor.
-func New(m *mesh.Mesh, s Sources) *Doctor { return &Doctor{m, s} }
+func New(m *mesh.Mesh, s Sources) *Doctor {
+	d := &Doctor{mesh: m, sources: s, watched: watched{problems: map[string][]string{}}}
+	m.ReportStatus(func(h *api.HeadStatus) {
+		h.Warnings = append(h.Warnings, d.watched.of(testConflict, testRoute, testForwarder)...)
+	})
+	return d
+}
 
 // TestNetworks returns the results of the tests of the local head, for a remote head.
 func (d *Doctor) TestNetworks(ctx context.Context) (json.RawMessage, error) {
@@ -80,8 +88,16 @@ func (d *Doctor) CheckNetworks(ctx context.Context) api.Checkup {
 
 // results collects the results of concurrent tests.
 type results struct {
+	running sync.WaitGroup
+
 	mu   sync.Mutex
 	list []result
+}
+
+// wait returns the results after the end of all tests.
+func (r *results) wait() []result {
+	r.running.Wait()
+	return r.list
 }
 
 func (r *results) add(more ...result) {

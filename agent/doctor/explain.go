@@ -16,6 +16,10 @@ const noPartner = "the check needs two heads with addresses in the same network"
 // Without a reason, such a check is left out.
 var checks = []struct{ test, title, missing string }{
 	{testHeads, "answers of the heads", ""},
+	{testNetmask, "netmasks", ""},
+	{testRoute, "routes", ""},
+	{testConflict, "address conflicts", ""},
+	{testForwarder, "DNS forwarders", ""},
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna cluster makedhcp`"},
 	{testRequests, "DHCP between heads", noPartner},
 	{testWire, "networks on one wire", ""},
@@ -87,6 +91,25 @@ func describe(r result) api.Finding {
 	case testHeads:
 		return finding(fmt.Sprintf("head %s has made no tests", r.Head), "the head is off, or has a problem",
 			api.Remedy{Command: "luna cluster status", Effect: "show the problems of the heads"})
+	case testNetmask:
+		return finding(fmt.Sprintf("the netmask of head %s differs from that of network %s", r.Head, r.Network),
+			"the head and the machines disagree about the broadcast address, and about the addresses that are on the wire",
+			api.Remedy{Command: "ip address", Effect: fmt.Sprintf("find the address on head %s, and give it the prefix length %d", r.Head, r.Prefix.Bits())},
+			api.Remedy{Command: "luna network change " + r.Network + " -P LENGTH --dry-run", Effect: "if the head is right: show what a correction of the network changes"})
+	case testRoute:
+		return finding(fmt.Sprintf("head %s has no route to network %s", r.Head, r.Network),
+			"DHCP can work through the relay without a route, but TFTP and HTTP cannot",
+			api.Remedy{Command: fmt.Sprintf("ip route add %s via ROUTER", r.Prefix), Effect: "on head " + r.Head + ", and add the route to its permanent network settings"})
+	case testConflict:
+		return finding(fmt.Sprintf("address conflict at %s", r.Addr),
+			fmt.Sprintf("another machine uses the address of %s, so packets reach the wrong machine", r.Holder),
+			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch ports of the machines, and switch the other machine off or change its address"},
+			api.Remedy{Command: "sysctl net.ipv4.conf.all.arp_ignore=1", Effect: "only if the answers come from two cards of one machine: on that machine"})
+	case testForwarder:
+		return finding(fmt.Sprintf("the DNS forwarder %s does not answer", r.Addr),
+			"the server is off, or a route or a firewall is in the way. Names outside the cluster resolve slowly or not at all",
+			api.Remedy{Command: fmt.Sprintf("dig @%s . NS", r.Addr), Effect: "test the server, on a head"},
+			api.Remedy{Command: "luna cluster change dns_forwarders=ADDRESS", Effect: "use other name servers"})
 	case testDHCP:
 		return finding(fmt.Sprintf("a foreign DHCP server answers in network %s: %s", r.Network, r.Addr),
 			"the address of the server belongs to no head. Machines that accept its offers do not boot from the heads",

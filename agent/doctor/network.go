@@ -11,7 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
+
 	"time"
 
 	"github.com/clustervision/luna/agent/identity"
@@ -48,6 +48,11 @@ const (
 	testSTP      = "stp"
 	testClocks   = "clocks"
 
+	testNetmask   = "netmask"
+	testRoute     = "route"
+	testConflict  = "address-conflict"
+	testForwarder = "dns-forwarder"
+
 	testInterface = "interface" // has no problem of its own: see differentMTU
 )
 
@@ -60,8 +65,11 @@ type result struct {
 	MTU     int    `json:"mtu,omitempty"`      // of Device
 	NodeMTU int    `json:"node_mtu,omitempty"` // setting mtu of Network; 0: not set
 
+	Prefix netip.Prefix `json:"prefix,omitzero"`  // of Network
+	Holder string       `json:"holder,omitempty"` // node, device or head to which Addr belongs
+
 	To   string     `json:"to,omitempty"`  // tested head
-	Addr netip.Addr `json:"addr,omitzero"` // of the tested head, or of a foreign DHCP server
+	Addr netip.Addr `json:"addr,omitzero"` // of the tested head or name server, of a foreign DHCP server, or of a conflict
 	Port int        `json:"port,omitempty"`
 
 	Delay time.Duration `json:"delay,omitempty"` // forward delay of the spanning tree; 0: no spanning tree
@@ -79,8 +87,8 @@ const maxForeign = 10
 func (d *Doctor) test(ctx context.Context) []result {
 	m := d.mesh
 	var (
-		all        results
-		wg         sync.WaitGroup
+		all results
+
 		inv, alive = m.View(), m.Alive()
 		self       = m.Describe()
 		interfaces = identity.Interfaces()
@@ -89,7 +97,7 @@ func (d *Doctor) test(ctx context.Context) []result {
 	defer cancel()
 	run := func(r result, name string, test func(*result) error) {
 		r.Test = name
-		wg.Go(func() {
+		all.running.Go(func() {
 			if err := test(&r); err != nil {
 				r.Error = err.Error()
 			}
@@ -141,8 +149,37 @@ func (d *Doctor) test(ctx context.Context) []result {
 			}
 		}
 	}
-	wg.Wait()
-	return all.list
+	d.testWiring(ctx, &all)
+	return all.wait()
+}
+
+// testWiring starts the tests of the addresses, the routes and the name servers of the local head.
+func (d *Doctor) testWiring(ctx context.Context, all *results) {
+	inv := d.mesh.Present()
+	self, ok := d.self(inv)
+	if !ok {
+		return
+	}
+	all.add(netmasks(inv, self)...)
+	all.add(takenByHead(inv, self)...)
+	d.record(testRoute, missingRoutes(inv, self))
+	for _, n := range relayedNetworks(inv, self) {
+		all.running.Go(func() { all.add(followRoute(self.Name, n)) })
+	}
+	all.running.Go(func() {
+		found := d.forwarders(ctx, inv)
+		d.record(testForwarder, found)
+		all.add(found...)
+	})
+	all.running.Go(func() {
+		alive := d.mesh.Alive()
+		all.add(conflicts(ctx, inv, self, func(n *inventory.Network) map[netip.Addr]holder {
+			if !isFirstIn(inv, n, self.Name, alive) {
+				return nil
+			}
+			return holdersIn(inv, n)
+		})...)
+	})
 }
 
 // acceptedOffers returns a problem for each foreign DHCP server whose offers machines have accepted.

@@ -54,7 +54,8 @@ type Explainer struct {
 	mu    sync.Mutex // held while BMCs and consoles are asked, so concurrent requests share the answers
 	known map[string]machine
 
-	ssh sshChecks
+	ssh       sshChecks
+	conflicts conflictChecks
 }
 
 // machine has the answers of the BMC and the console of a node.
@@ -80,6 +81,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 			status = narrow.Health
 		}
 	}
+	var conflicts []string
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Cluster, _ = status(ctx) }) // after an error, the findings have no heads
 	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
@@ -89,6 +91,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
 		known := diagnosis.Facts{Now: f.Now, Inventory: f.Inventory, Selected: names, States: f.States} // the other parts still write to f
 		parts.Go(func() { f.RefusesSSH = e.ssh.findings(ctx, sshTargets(known, isNeighbour), names != nil) })
+		parts.Go(func() { conflicts = e.conflicts.find(ctx, e.sources, names, known.States) })
 		asked, maxAge := names, selectedAge
 		if names == nil {
 			asked, maxAge = withCritical(f.Inventory, withProblem(f.States)), clusterAge
@@ -96,6 +99,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
 	})
 	parts.Wait()
+	f.Cluster.Warnings = slices.Concat(f.Cluster.Warnings, conflicts)
 	return append(diagnosis.Explain(f), diagnosis.Notes(f)...)
 }
 

@@ -1,0 +1,173 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/inventory"
+)
+
+// holder is the machine to which an address belongs.
+type holder struct {
+	object, name string
+	// awaited is the MAC address of a node whose machine has not booted yet. Any other answer is then a conflict. A system that
+	// runs may have given its card another address.
+	awaited inventory.MAC
+}
+
+// holderOf returns the node or the device with an address.
+func holderOf(inv *inventory.Inventory, o *inventory.Owner) (holder, bool) {
+	if n, ok := inv.NodeByID(o.ID); ok && o.Type == inventory.OwnerNode {
+		return holder{"node", n.Name, awaitedAt(inv, n, o.Iface)}, true
+	}
+	if w, ok := inv.SwitchByID(o.ID); ok && o.Type == inventory.OwnerSwitch {
+		return holder{object: "switch", name: w.Name}, true
+	}
+	if d, ok := inv.OtherDevByID(o.ID); ok && o.Type == inventory.OwnerOtherDev {
+		return holder{object: "otherdev", name: d.Name}, true
+	}
+	return holder{}, false
+}
+
+// awaitedAt returns holder.awaited for an interface of a node.
+func awaitedAt(inv *inventory.Inventory, n *inventory.Node, iface inventory.ID) inventory.MAC {
+	g, _ := inv.GroupByID(n.Group)
+	boot, _ := g.Interface(inventory.BootIF)
+	isMember := slices.ContainsFunc(g.Interfaces, func(i inventory.Interface) bool { return slices.Contains(i.Members, inventory.BootIF) })
+	s := inv.StoredStatus(n.ID)
+	ranBefore := s.Up && s.Machine == 0 // another provisioner has installed the system
+	if boot.ID != iface || isMember || len(s.Boots) > 0 || ranBefore {
+		return ""
+	}
+	return n.MAC
+}
+
+// holdersIn returns the addresses of the nodes and devices in a network.
+func holdersIn(inv *inventory.Inventory, n *inventory.Network) map[netip.Addr]holder {
+	all := map[netip.Addr]holder{}
+	for o := range inv.Owners(n.Prefix.Addr()) {
+		if !n.Prefix.Contains(o.Addr) {
+			break
+		}
+		if h, ok := holderOf(inv, o); ok {
+			all[o.Addr] = h
+		}
+	}
+	return all
+}
+
+// holdersOf returns the IPv4 addresses of the named nodes in a network.
+func holdersOf(inv *inventory.Inventory, network *inventory.Network, names []string) map[netip.Addr]holder {
+	all := map[netip.Addr]holder{}
+	for _, name := range names {
+		n, exists := inv.Node(name)
+		if !exists {
+			continue
+		}
+		for iface, a := range n.Interfaces {
+			if network.Prefix.Contains(a.V4) {
+				all[a.V4] = holder{"node", name, awaitedAt(inv, n, iface)}
+			}
+		}
+	}
+	return all
+}
+
+// takenByHead returns a problem for each address of a head that belongs to a node or a device.
+func takenByHead(inv *inventory.Inventory, self *inventory.Head) (list []result) {
+	for _, p := range self.Addresses {
+		o, isOwned := inv.Owner(p.Addr())
+		if !isOwned {
+			continue
+		}
+		if h, ok := holderOf(inv, o); ok {
+			r := h.conflict(self.Name, p.Addr())
+			r.Problem = fmt.Sprintf("the address %s of %s is also an address of this head", r.Addr, r.Holder)
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// conflict returns a result about an address, without the observation.
+func (h holder) conflict(head string, a netip.Addr) result {
+	r := result{Test: testConflict, Head: head, Addr: a, Holder: fmt.Sprintf("%s '%s'", h.object, h.name)}
+	if h.object == "node" {
+		r.Node = h.name
+	}
+	return r
+}
+
+// conflicts asks each wire of the local head who has the address of the head, and who has the further addresses of a network.
+func conflicts(ctx context.Context, inv *inventory.Inventory, self *inventory.Head, further func(*inventory.Network) map[netip.Addr]holder) []result {
+	var all results
+	interfaces := identity.Interfaces()
+	for n := range inv.Networks() {
+		own, _ := self.AddressIn(n.Prefix)
+		device := interfaces[own]
+		if !own.Is4() || !hasARP(device) {
+			continue
+		}
+		holders := map[netip.Addr]holder{own: {object: "head", name: self.Name}}
+		for a, h := range further(n) {
+			if _, isHead := inv.HeadAt(a); !isHead { // see takenByHead
+				holders[a] = h
+			}
+		}
+		all.running.Go(func() { all.add(conflictsOn(ctx, &device, self.Name, own, holders)...) })
+	}
+	return all.wait()
+}
+
+func hasARP(device net.Interface) bool {
+	return device.Flags&net.FlagBroadcast != 0 && len(device.HardwareAddr) == 6
+}
+
+// conflictsOn returns the result for one wire, and a further result for each conflict.
+func conflictsOn(ctx context.Context, device *net.Interface, head string, own netip.Addr, holders map[netip.Addr]holder) []result {
+	addresses := slices.SortedFunc(maps.Keys(holders), netip.Addr.Compare)
+	list := []result{{Test: testConflict, Head: head}}
+	answers, err := askWire(ctx, device, own, addresses)
+	if err != nil {
+		list[0].Error = err.Error()
+	}
+	for _, a := range addresses {
+		h, macs := holders[a], answers[a]
+		slices.Sort(macs)
+		r := h.conflict(head, a)
+		switch {
+		case len(macs) > 1:
+			r.Problem = fmt.Sprintf("several machines answer for the address %s of %s: %s", a, r.Holder, joined(macs))
+		case len(macs) == 1 && (a == own || h.awaited != "" && h.awaited != macs[0]):
+			r.Problem = fmt.Sprintf("another machine answers for the address %s of %s: %s", a, r.Holder, macs[0])
+		default:
+			continue
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+func joined(macs []inventory.MAC) string {
+	texts := make([]string, len(macs))
+	for i, mac := range macs {
+		texts[i] = string(mac)
+	}
+	return strings.Join(texts, ", ")
+}
+
+// isFirstIn reports whether no live head with a lower name has an address in a network. One head is enough to ask for all addresses.
+func isFirstIn(inv *inventory.Inventory, n *inventory.Network, self string, alive map[string]bool) bool {
+	for h := range inv.Heads() {
+		if _, on := h.AddressIn(n.Prefix); on && alive[h.Name] && !h.Witness && h.Name < self {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,49 @@
+package why
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clustervision/luna/api"
+)
+
+// maxProbed limits the nodes whose addresses a request looks for on the wire. luna doctor looks for all addresses.
+const maxProbed = 256
+
+// wireSources are Sources that can find address conflicts.
+type wireSources interface {
+	Conflicts(ctx context.Context, nodes []string) (warnings []string)
+}
+
+// conflictChecks keeps the last result for the whole cluster, because an open web page asks every few seconds.
+type conflictChecks struct {
+	mu       sync.Mutex
+	at       time.Time
+	warnings []string
+}
+
+// find returns the address conflicts of the selected nodes. In a large cluster without a selection, nodes with problems come first.
+func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []api.NodeState) []string {
+	wire, ok := sources.(wireSources)
+	if !ok {
+		return nil
+	}
+	if selected != nil {
+		return wire.Conflicts(ctx, selected[:min(len(selected), maxProbed)])
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.at) > selectedAge {
+		nodes := withProblem(states)
+		for _, s := range states[:min(len(states), maxProbed)] {
+			if len(nodes) < maxProbed && !slices.Contains(nodes, s.Name) {
+				nodes = append(nodes, s.Name)
+			}
+		}
+		c.warnings = wire.Conflicts(ctx, nodes[:min(len(nodes), maxProbed)])
+		c.at = time.Now()
+	}
+	return c.warnings
+}
