@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
 	"time"
 
 	"github.com/clustervision/luna/agent/identity"
@@ -87,8 +86,7 @@ const maxForeign = 10
 func (d *Doctor) test(ctx context.Context) []result {
 	m := d.mesh
 	var (
-		all results
-
+		all        results
 		inv, alive = m.View(), m.Alive()
 		self       = m.Describe()
 		interfaces = identity.Interfaces()

@@ -28,7 +28,6 @@ func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []
 	unknown := map[inventory.ID][]string{}
 	for _, n := range selected {
 		if c.Cancel {
-
 			continue
 		}
 		if n.LocalBoot {
