@@ -142,8 +142,10 @@ func (f *fleet) checkJobReboot(ctx context.Context) {
 	f.expect(ctx, *size+2, drained)
 }
 
-// checkStop stops the service before the slurmd of the canary has registered.
+// checkStop stops the service before the slurmd of the canary has registered. The drain must outlast the registration.
 func (f *fleet) checkStop(ctx context.Context) {
+	const slurmdStart = "scontrol show node node001 | grep -o 'SlurmdStartTime=[0-9].*'"
+	oldStart := strings.TrimSpace(f.run(ctx, slurmdStart))
 	f.pack(ctx, "touch etc/third")
 	f.must(f.machines[0].Cut(ctx))
 	f.rebootCanary(ctx)
@@ -151,10 +153,14 @@ func (f *fleet) checkStop(ctx context.Context) {
 	f.await(ctx, held, "5")
 	f.follow(ctx, labtest.CodeBlocks(f.t, rebootPage, "After a failure", 1)...)
 	f.must(f.machines[0].Heal(ctx))
+	f.await(ctx, slurmdStart+" | grep -cvxF "+oldStart, "1")
 	f.expect(ctx, *size+3, "node001 idle+drain luna: restarted, but not verified", drained)
 }
 
 func (f *fleet) checkUnknown(ctx context.Context) {
+	// Slurm compares whole seconds, and takes a boot in the second of a request for its reboot. The lab's boot time is the start of slurmd.
+	const bootTime = `$(date +%s -d "$(scontrol show node node001 | sed -n 's/.*BootTime=\([^ ]*\).*/\1/p')")`
+	f.await(ctx, "echo $(($(date +%s) > "+bootTime+"))", "1")
 	f.run(ctx, "luna node delete node005; scontrol reboot ASAP node[001,005]")
 	f.expect(ctx, *size+4, drained)
 	f.run(ctx, journal+" | grep 'node005: warning: skipped, because Luna has no such node'")
