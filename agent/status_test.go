@@ -127,7 +127,7 @@ func TestStatusListsArmedNodes(t *testing.T) {
 		inventory.ReinstallNodes{Nodes: []string{"n1", "n2"}, Erase: "/data"}, inventory.ReinstallNodes{Nodes: []string{"n1"}, Cancel: true})
 	s, err := h.Client.Status(t.Context())
 	noError(t, err)
-	if len(s.Armed) != 1 || strings.Join(s.Armed[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.Armed[0].Erases, "the kept /data") {
+	if len(s.Armed) != 1 || strings.Join(s.Armed[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.Armed[0].Erases, "the node's own kept /data") {
 		t.Errorf("armed nodes: %+v", s.Armed)
 	}
 }

@@ -160,6 +160,10 @@ func checkChange(before, after *site, name, document string) int {
 		return 0
 	case verdict != "canary":
 		t.Errorf("%s: %s gets something else, but restarts as %s", document, name, verdict)
+	case after.node(name).MAC != before.node(name).MAC:
+		if need != "" {
+			t.Errorf("%s: the new machine of %s has not booted, but needs %q", document, name, need)
+		}
 	case files != oldFiles && !slices.Contains([]nodeconfig.Need{nodeconfig.Sync, nodeconfig.Restart}, need):
 		t.Errorf("%s: %s gets other files, but needs %q", document, name, need)
 	}
