@@ -50,6 +50,8 @@ var faultExamples = []faultExample{
 	{rule: "zones", commands: "network set far include=www~CNAME~web", problem: true},
 	{rule: "name servers", commands: "network set cluster nameservers=10.1.9.1,10.1.9.2; network set far nameservers=10.2.9.1,10.2.9.2"},
 	{rule: "former zones", commands: "network set cluster include=www~CNAME~n1.far.; network rename far --newname away"},
+	{rule: "old addresses", commands: "cluster set dns_forwarders=10.2.0.53; network set far network=10.3.0.0/16"},
+	{rule: "old addresses", commands: "node set n1 kernopts=log=10.2.0.53:514; network set far network=10.3.0.0/16"},
 	{rule: "no root", commands: "group set g partscript=", problem: true},
 	{rule: "unused partscript", commands: "group set g root=tmpfs partscript=true"},
 	{rule: "unused disks", commands: "group set g root=script disks=-~raid:~1"},
@@ -142,7 +144,7 @@ func addHeadAt(t *testing.T, member *agenttest.Head, address netip.Prefix) {
 // statusRepeats verifies that the status has all warnings and notices in the output of a command, except descriptions of the change.
 func (a administrator) statusRepeats(printed string) {
 	a.Helper()
-	aboutChange := regexp.MustCompile(`The tree does not change$|is withdrawn$|get another address`)
+	aboutChange := regexp.MustCompile(`The tree does not change$|is withdrawn$|get another address|^settings move with`)
 	for _, m := range regexp.MustCompile(`(?m)^(?:WARNING|INFO):[^:]*:(.*)`).FindAllStringSubmatch(printed, -1) {
 		if !aboutChange.MatchString(m[1]) {
 			a.luna("cluster status", m[1])

@@ -164,6 +164,7 @@ func newServer(b Backend, version string) (*server, *routes) {
 	redeployRoutes(s)
 	turnRoutes(s)
 	diskRoutes(s)
+	addressRoutes(s)
 	s.consoles()
 	s.headJobs()
 	s.why()

@@ -28,22 +28,23 @@ type RedeployBackend interface {
 
 // Deployment has the present and the wanted version of a node, and the ways to restart the node.
 type Deployment struct {
-	State     NodeState  `json:"state"`
-	Wanted    string     `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
-	Refusal   string     `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
-	Rollback  string     `json:"rollback,omitempty" doc:"command that replaces the wanted version with an earlier version"`
-	LocalBoot bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
-	Installed bool       `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
-	Reinstall bool       `json:"reinstall,omitempty" doc:"an administrator has ordered a reinstallation"`
-	Service   bool       `json:"service,omitempty" doc:"the node starts a shell instead of an installation"`
-	BMC       bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
-	MAC       string     `json:"mac,omitempty"`
-	MACs      []string   `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`
-	Hostname  string     `json:"hostname"`
-	Address   netip.Addr `json:"address,omitzero" doc:"address for SSH"`
-	HostKeys  []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
-	ImageKeys bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
-	Standing  *Standing  `json:"standing,omitempty" doc:"results of earlier rollouts. The field is missing until all heads can store them"`
+	State      NodeState  `json:"state"`
+	Wanted     string     `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
+	Refusal    string     `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
+	Rollback   string     `json:"rollback,omitempty" doc:"command that replaces the wanted version with an earlier version"`
+	LocalBoot  bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
+	Installed  bool       `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
+	Reinstall  bool       `json:"reinstall,omitempty" doc:"an administrator has ordered a reinstallation"`
+	Service    bool       `json:"service,omitempty" doc:"the node starts a shell instead of an installation"`
+	BMC        bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
+	MAC        string     `json:"mac,omitempty"`
+	MACs       []string   `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`
+	Hostname   string     `json:"hostname"`
+	Address    netip.Addr `json:"address,omitzero" doc:"address for SSH after the next boot"`
+	OldAddress netip.Addr `json:"old_address,omitzero" doc:"address for SSH until the next boot, if it is another one"`
+	HostKeys   []string   `json:"host_keys,omitempty" doc:"public SSH host keys that Luna derives for the node"`
+	ImageKeys  bool       `json:"image_keys,omitempty" doc:"the node may have the host keys of its osimage"`
+	Standing   *Standing  `json:"standing,omitempty" doc:"results of earlier rollouts. The field is missing until all heads can store them"`
 }
 
 // Kexec has the values of the boot script for a node that starts its kernel by kexec.

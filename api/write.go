@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
@@ -152,6 +153,7 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 		out.Sync = unsynced(now, then)
 	}
 	out.Warnings = append(out.Warnings, warnings...)
+	out.announce(reserved.Announce(now, then), dry)
 	out.announce(erasure.Announce(now, then), dry)
 	return r, out, err
 }

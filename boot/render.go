@@ -110,18 +110,36 @@ func (s Site) identity(n *inventory.Node) *inventory.Identity {
 // planBMC returns the configuration of the node's BMC, or nil if the group or the node does not want one.
 // No node configures a shared BMC, because the other nodes depend on the address and the login.
 func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *PlanBMC {
-	b, ok := s.Inventory.BMCSetupByID(g.BMCSetup)
-	if !ok || !n.SetupBMC || s.Inventory.SharesBMC(n) {
+	if !setsUpBMC(s.Inventory, n, g) {
 		return nil
 	}
+	b, _ := s.Inventory.BMCSetupByID(g.BMCSetup)
 	login, _ := s.Inventory.SetupLogin(n) // exists, because the group has a bmcsetup
 	p := &PlanBMC{NetChannel: b.NetChannel, MgmtChannel: b.MgmtChannel, UserID: b.UserID, User: login.User, Password: login.Password, KeepIPMI: b.KeepIPMI}
-	i, _ := g.Interface(inventory.BMC)
-	if network, ok := s.Inventory.NetworkByID(i.Network4); ok && n.Interfaces[i.ID].V4.IsValid() {
-		p.Address = netip.PrefixFrom(n.Interfaces[i.ID].V4, network.Prefix.Bits())
+	address := BMCAddress(s.Inventory, n)
+	if network, ok := s.Inventory.NetworkOf(address); ok {
+		p.Address = netip.PrefixFrom(address, network.Prefix.Bits())
 		p.Gateway = s.NetworkConfig(network, n.MAC).Gateway
 	}
 	return p
+}
+
+func setsUpBMC(inv *inventory.Inventory, n *inventory.Node, g *inventory.Group) bool {
+	_, hasSetup := inv.BMCSetupByID(g.BMCSetup)
+	return hasSetup && n.SetupBMC && !inv.SharesBMC(n)
+}
+
+// BMCAddress returns the address that an installation writes into the BMC of a node, or zero. The BMC keeps its address while the BMC
+// of another node may still have the new one.
+func BMCAddress(inv *inventory.Inventory, n *inventory.Node) netip.Addr {
+	a := inv.BMCAddresses(n).V4
+	g, hasGroup := inv.GroupByID(n.Group)
+	u, isUsed := inv.Used(a)
+	isForeign := isUsed && u.Holder != n.ID
+	if !hasGroup || !setsUpBMC(inv, n, g) || isForeign {
+		return netip.Addr{}
+	}
+	return a
 }
 
 // Detail is the amount of information in the text of InstallScript.

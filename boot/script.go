@@ -206,9 +206,12 @@ func (in installation) completeScript(data script) (_ script, err error) {
 	return data, err
 }
 
-// Withheld returns the reason why the node must not use its address yet: a head may still give the address to the
-// previous machine. Withheld returns "" if the node may use the address.
+// Withheld returns the reason why the node must not use its address yet: the previous machine still runs with the address, or a head
+// may still give the address to that machine. Withheld returns "" if the node may use the address.
 func Withheld(inv *inventory.Inventory, n *inventory.Node, address netip.Addr) string {
+	if u, ok := inv.EarlierMachine(n); ok && u.Addr == address {
+		return fmt.Sprintf("the machine %s still answers at %s: node '%s' gets the address when that machine is off, or after `luna address release %[2]s`", u.MAC, address, n.Name)
+	}
 	switch had, ok := inv.RetiredFrom(address, n.MAC); {
 	case !ok:
 		return ""

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -98,6 +99,13 @@ func addressOwners(ctx context.Context, s *session, n api.Network) (map[netip.Ad
 	}
 	for _, a := range n.Reserved {
 		put(a, "")
+	}
+	old, err := s.ReservedAddresses(ctx)
+	if err != nil && !errors.Is(err, inventory.ErrNotFound) { // an older head has none
+		return nil, err
+	}
+	for _, r := range old {
+		put(r.Address, "")
 	}
 	for _, node := range nodes {
 		for _, a := range node.Interfaces {
@@ -212,10 +220,10 @@ func networkChange(a *app) *cobra.Command {
 	c := a.editCommand(&cobra.Command{
 		Use:   "change NAME",
 		Short: "Change a network",
-		Long: `Change a network. If one change is refused, nothing is changed. A new ADDRESS or
-PREFIX changes all addresses in the network. --release releases a reserved address.
-With --force, --release also takes an address from a node, and the node gets the next
-free address.`,
+		Long: `Change a network. If one change is refused, nothing is changed. With a new ADDRESS or
+PREFIX, the addresses inside the new network stay, and the others keep their offset.
+--release releases a reserved address. With --force, --release also takes an address
+from a node, and the node gets the next free address.`,
 		Example: `  luna network change cluster --reserve 10.30.0.250
   luna network change cluster -N 10.40.0.0/16
   luna network change cluster --include < mx-records`,

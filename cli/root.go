@@ -72,7 +72,7 @@ object does not exist, an object exists already, or a value is invalid.`,
 		RunE: overviewOrHelp(a),
 	}
 	root.PersistentFlags().Var(choice{&a.format, view.Formats}, "output", "output format of --dry-run")
-	root.AddCommand(clusterCommand(a), networkCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
+	root.AddCommand(clusterCommand(a), networkCommand(a), addressCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
 		fileCommand(a), accountCommand(a), bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
 		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a))
 	root.AddCommand(hidden(powerCommand(a)), hidden(chrootCommand(a)), completionCommand(), docsCommand())
@@ -86,7 +86,7 @@ object does not exist, an object exists already, or a value is invalid.`,
 var tasks = []struct{ title, commands string }{
 	{"Nodes", "node why doctor boot lpower group import"},
 	{"Contents of nodes", "osimage lchroot file account"},
-	{"Networks and devices", "network bmcsetup switch otherdev"},
+	{"Networks and devices", "network address bmcsetup switch otherdev"},
 	{"Heads and cluster", "cluster head join leave web agent"},
 	{"Changes and documents", "log undo diff export apply inventory"},
 }

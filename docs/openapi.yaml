@@ -1292,7 +1292,7 @@ components:
       additionalProperties: false
       properties:
         address:
-          description: address for SSH
+          description: address for SSH after the next boot
           format: ip
           type: string
         bmc:
@@ -1325,6 +1325,10 @@ components:
           type:
             - array
             - "null"
+        old_address:
+          description: address for SSH until the next boot, if it is another one
+          format: ip
+          type: string
         refusal:
           description: reason why the node cannot boot its osimage
           type: string
@@ -4141,6 +4145,19 @@ components:
         - objects
         - fields
       type: object
+    Release:
+      additionalProperties: false
+      properties:
+        addresses:
+          description: IP addresses, or hostlists for all reserved addresses of nodes and heads
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - addresses
+      type: object
     Remedy:
       additionalProperties: false
       properties:
@@ -4205,6 +4222,30 @@ components:
       required:
         - files
         - missing
+      type: object
+    ReservedAddress:
+      additionalProperties: false
+      properties:
+        address:
+          format: ip
+          type: string
+        interface:
+          description: interface of the node; missing for a head
+          type: string
+        name:
+          description: name of the node or the head, which may be deleted
+          type: string
+        remedy:
+          description: what ends the reservation
+          type: string
+        user:
+          description: description of the machine
+          type: string
+      required:
+        - address
+        - name
+        - user
+        - remedy
       type: object
     Restart:
       additionalProperties: false
@@ -5617,6 +5658,62 @@ paths:
       summary: Add accounts
       tags:
         - accounts
+  /v1/addresses/release:
+    post:
+      description: "Role: admin"
+      operationId: post-addresses-release
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Release"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Release old addresses that no machine uses any more
+      tags:
+        - addresses
+  /v1/addresses/reserved:
+    get:
+      description: "Role: reader"
+      operationId: get-addresses-reserved
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/ReservedAddress"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List the old addresses that machines may still have
+      tags:
+        - addresses
   /v1/backup:
     get:
       description: "Role: root"

@@ -29,11 +29,15 @@ func blocked(tx *inventory.Tx, n *inventory.Network, a netip.Addr) (by string, y
 
 // checkHostAddress returns an error if the network cannot assign the address: see inventory.Hosts.
 func checkHostAddress(n *inventory.Network, a netip.Addr) error {
-	first, last := inventory.Hosts(n.Prefix)
-	if !n.Prefix.Contains(a) || a.Less(first) || last.Less(a) {
+	if !isHostAddress(n.Prefix, a) {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is no address of network '%s' (%s)", a, n.Name, n.Prefix)
 	}
 	return nil
+}
+
+func isHostAddress(p netip.Prefix, a netip.Addr) bool {
+	first, last := inventory.Hosts(p)
+	return p.Contains(a) && !a.Less(first) && !last.Less(a)
 }
 
 // claim makes o the owner of an address. claim returns an error with the name of the present owner if the address is in
@@ -153,7 +157,7 @@ func setAddresses(of map[inventory.ID]inventory.Addresses, iface inventory.ID, a
 // allocator assigns free addresses of networks, the lowest address first.
 type allocator struct {
 	tx   *inventory.Tx
-	used map[netip.Addr]bool // the addresses of the frontend, the gateways and the heads, and retired addresses
+	used map[netip.Addr]bool // the addresses of the frontend, the gateways and the heads, and retired and reserved addresses
 }
 
 func newAllocator(tx *inventory.Tx) *allocator {
@@ -162,6 +166,9 @@ func newAllocator(tx *inventory.Tx) *allocator {
 		if tx.Held() || !r.Until.IsZero() { // otherwise every head applies the change before the node boots
 			a.used[r.Addr] = true
 		}
+	}
+	for u := range tx.ReservedAddresses() {
+		a.used[u.Addr] = true
 	}
 	if c, ok := tx.Cluster(); ok {
 		a.used[c.FrontendAddress] = true
@@ -208,10 +215,16 @@ func (a *allocator) skip(n *inventory.Network, at netip.Addr) netip.Addr {
 	for at.IsValid() {
 		if r, ok := n.Range.Find(at); ok {
 			at = r.End
-		} else if !a.used[at] {
+		} else if !a.isUsed(at) {
 			break
 		}
 		at = at.Next()
 	}
 	return at
+}
+
+// isUsed reports whether a machine may have an address. The command itself may just have taken the address from a node.
+func (a *allocator) isUsed(addr netip.Addr) bool {
+	_, used := a.tx.Used(addr)
+	return used || a.used[addr]
 }

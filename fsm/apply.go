@@ -76,6 +76,9 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		tx.Release(c.Applied)
 		tx.ForgetDeleted()
 		return nil, nil
+	case inventory.ReleaseAddresses:
+		releaseAddresses(tx, c)
+		return nil, nil
 	case inventory.LeaseAddress:
 		return leaseAddress(tx, c)
 	default:

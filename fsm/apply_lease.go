@@ -78,7 +78,7 @@ func freeAddresses(inv *inventory.Inventory, n *inventory.Network, mac inventory
 	return func(yield func(netip.Addr, *inventory.Lease) bool) {
 		free := func(a netip.Addr) bool {
 			_, retired := inv.RetiredFrom(a, mac)
-			return !retired && !isHeadAddress(inv, a)
+			return !retired && !isHeadAddress(inv, a) && !isUsedByOther(inv, a, mac)
 		}
 		var expired, declined []*inventory.Lease
 		if n.Range.IsZero() {

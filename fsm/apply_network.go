@@ -29,7 +29,7 @@ func (d *document) networks() error {
 			if to.Addr().Is4() != n.Prefix.Addr().Is4() {
 				d.family[n.ID] = n.Prefix.String()
 			}
-			moves = append(moves, renumbering{new(n), to})
+			moves = append(moves, renumbering{new(n), to, d.doc.Networks[name]})
 		}
 	}
 	if err := moveNetworks(d.tx, moves); err != nil {
@@ -113,7 +113,11 @@ func releaseReserved(tx *inventory.Tx, n *inventory.Network, a netip.Addr, force
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, format, args...)
 	}
 	o, ok := tx.Owner(a)
+	u, isUsed := tx.Used(a)
 	switch {
+	case !ok && isUsed:
+		tx.Delete(u)
+		return nil
 	case !ok || o.Network != n.ID:
 		return refuse("%s is not reserved in network '%s'", a, n.Name)
 	case o.Type == inventory.OwnerReserved:
@@ -136,129 +140,6 @@ func releaseReserved(tx *inventory.Tx, n *inventory.Network, a netip.Addr, force
 	tx.Put(&node)
 	release(tx, a)
 	return nil
-}
-
-// renumbering is a change of a network's prefix.
-type renumbering struct {
-	network *inventory.Network
-	to      netip.Prefix
-}
-
-// moveNetworks changes the prefixes of several networks and keeps the host part of each address. The networks change
-// together, because one network can take the old prefix of the next.
-func moveNetworks(tx *inventory.Tx, moves []renumbering) error {
-	taken := make([][]*inventory.Owner, len(moves))
-	for k, m := range moves {
-		for o := range tx.Owners(m.network.Prefix.Addr()) {
-			if !m.network.Prefix.Contains(o.Addr) {
-				break
-			}
-			taken[k] = append(taken[k], o)
-		}
-		for _, o := range taken[k] {
-			tx.Delete(o)
-		}
-	}
-	from := make([]netip.Prefix, len(moves))
-	for k, m := range moves {
-		from[k], m.network.Prefix = m.network.Prefix, m.to
-		stored := *m.network
-		tx.Put(&stored)
-	}
-	for k, m := range moves {
-		if err := m.moveAddresses(tx, from[k], taken[k]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// moveAddresses moves every address of the network to the new prefix.
-func (m renumbering) moveAddresses(tx *inventory.Tx, from netip.Prefix, taken []*inventory.Owner) error {
-	n := m.network
-	if err := checkOverlap(&tx.Inventory, n); err != nil {
-		return err
-	}
-	var err error
-	place := func(a netip.Addr) netip.Addr {
-		b, ok := inventory.Move(a, from, m.to)
-		if !ok && a.IsValid() && err == nil {
-			err = inventory.Errorf(inventory.KindInvalid, "network", n.Name, "%s has no place in %s: network '%s' stays %s", a, m.to, n.Name, from)
-		}
-		return b
-	}
-	n.Range = slices.Clone(n.Range)
-	for i, r := range n.Range {
-		n.Range[i] = inventory.AddrRange{Start: place(r.Start), End: place(r.End)}
-	}
-	if n.Gateway != nil && from.Contains(*n.Gateway) {
-		n.Gateway = new(place(*n.Gateway))
-	}
-	for _, servers := range []*[]netip.Addr{&n.DNS, &n.NTP, &n.Relays} {
-		*servers = slices.Clone(*servers)
-		for i, a := range *servers {
-			if from.Contains(a) {
-				(*servers)[i] = place(a)
-			}
-		}
-	}
-	n.Reserved = slices.Clone(n.Reserved)
-	for i, a := range n.Reserved {
-		n.Reserved[i] = place(a)
-	}
-	n.NSIP = place(n.NSIP)
-	if err != nil {
-		return err
-	}
-	for _, o := range taken {
-		if o.Type == inventory.OwnerNetwork {
-			continue
-		}
-		to := *o
-		if to.Addr = place(o.Addr); err != nil {
-			return err
-		}
-		if err := claim(tx, n, to); err != nil {
-			return err
-		}
-		moveOwner(tx, o, to.Addr)
-	}
-	dropLeases(tx, n, func(*inventory.Lease) bool { return true })
-	if n.NSIP.IsValid() {
-		if err := placeNameServer(tx, n, n.NSIP); err != nil {
-			return err
-		}
-	}
-	return checkRangeFree(tx, n)
-}
-
-// moveOwner replaces the address in the object that owns the address.
-func moveOwner(tx *inventory.Tx, o *inventory.Owner, to netip.Addr) {
-	switch o.Type {
-	case inventory.OwnerSwitch:
-		old, _ := tx.SwitchByID(o.ID)
-		s := *old
-		s.Addr = to
-		tx.Put(&s)
-	case inventory.OwnerOtherDev:
-		old, _ := tx.OtherDevByID(o.ID)
-		d := *old
-		d.Connected = cloneMap(old.Connected)
-		d.Connected[o.Network] = to
-		tx.Put(&d)
-	case inventory.OwnerNode:
-		old, _ := tx.NodeByID(o.ID)
-		node := *old
-		node.Interfaces = cloneMap(old.Interfaces)
-		a := node.Interfaces[o.Iface]
-		if to.Is4() {
-			a.V4 = to
-		} else {
-			a.V6 = to
-		}
-		node.Interfaces[o.Iface] = a
-		tx.Put(&node)
-	}
 }
 
 func inUse(object, name string, users []string) error {

@@ -281,9 +281,16 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		status.Restored = stored.Restored && s.Version == "" // only a boot reports a version
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
+		learnFromStatus(tx, n, stored, s.Status)
 	}
 	for _, r := range c.Sent {
-		recordSent(tx, r)
+		if r.Part == inventory.SentSync || r.Machine == tx.StoredStatus(r.Node).Machine { // otherwise for an earlier machine
+			recordSent(tx, r)
+			learnFromPlan(tx, r)
+		}
+	}
+	for _, s := range c.Sightings {
+		recordSighting(tx, s)
 	}
 	for _, r := range c.Hardware {
 		known, ok := tx.Hardware(r.Node)

@@ -16,7 +16,7 @@ func recordSent(tx *inventory.Tx, r inventory.SentRecord) {
 		return
 	}
 	known, isKnown := s.SentFor(r.Boot)
-	next := inventory.Sent{Boot: r.Boot, At: r.At, Version: r.Version, Digests: r.Digests}
+	next := inventory.Sent{Boot: r.Boot, At: r.At, Version: r.Version, Digests: r.Digests, Addresses: r.Addresses}
 	isLate := isKnown && r.At.Before(known.At)
 	switch {
 	case r.Part == inventory.SentSync && isKnown:

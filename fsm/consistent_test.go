@@ -30,6 +30,7 @@ type state struct {
 	Heads     []inventory.Head
 	Leases    []inventory.Lease
 	Retired   []inventory.Retired
+	Used      []inventory.UsedAddress
 	Deleted   []inventory.DeletedVersion
 	Owners    []inventory.Owner
 	Entries   []inventory.Entry
@@ -120,6 +121,8 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return appendJSON(&s.Attempts, raw)
 	case "hardware":
 		return appendJSON(&s.Hardware, raw)
+	case "used-address":
+		return appendJSON(&s.Used, raw)
 	case "redfish":
 		return appendJSON(&s.Redfish, raw)
 	}
@@ -147,7 +150,7 @@ func consistent(inv *inventory.Inventory) error {
 }
 
 func (s *state) consistent() error {
-	for _, check := range []func() error{s.checkNames, s.checkIDs, s.checkReferences, s.checkAddresses, s.checkRanges, s.checkRetired, s.checkContents} {
+	for _, check := range []func() error{s.checkNames, s.checkIDs, s.checkReferences, s.checkAddresses, s.checkRanges, s.checkRetired, s.checkUsed, s.checkContents} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -612,4 +615,15 @@ func (s *state) objects() map[string]string {
 		put("file", o.ID, o)
 	}
 	return m
+}
+
+// checkUsed verifies that each used address belongs to its holder, unless the address is reserved.
+func (s *state) checkUsed() error {
+	for _, u := range s.Used {
+		isOwn := slices.ContainsFunc(s.Owners, func(o inventory.Owner) bool { return o.Addr == u.Addr && o.ID == u.Holder })
+		if !isOwn && !u.Reserved {
+			return fmt.Errorf("%s has lost the used address %s, which is not reserved", u.Name, u.Addr)
+		}
+	}
+	return nil
 }

@@ -45,18 +45,21 @@ func (d *documentAddresses) freeNetworks() {
 			continue
 		}
 		n, p := *old, d.doc.Networks[name]
-		if p.Has("dhcp_range") && !slices.Equal(p.Value.Range, n.Range) {
+		// A new prefix must not move a stated value, even if the value is the old one.
+		moves := d.tx.Format() >= inventory.FormatMinimalMoves && p.Has("network") && p.Value.Prefix.Masked() != n.Prefix
+		wouldMove := func(a netip.Addr) bool { return moves && !isHostAddress(p.Value.Prefix.Masked(), a) }
+		if p.Has("dhcp_range") && (moves || !slices.Equal(p.Value.Range, n.Range)) {
 			n.Range = nil
 		}
-		if p.Has("gateway") && n.Gateway != nil && (p.Value.Gateway == nil || *p.Value.Gateway != *n.Gateway) {
+		if p.Has("gateway") && n.Gateway != nil && (p.Value.Gateway == nil || *p.Value.Gateway != *n.Gateway || wouldMove(*n.Gateway)) {
 			n.Gateway = nil
 		}
-		if p.Has("ns_ip") && p.Value.NSIP != n.NSIP {
+		if p.Has("ns_ip") && (p.Value.NSIP != n.NSIP || wouldMove(n.NSIP)) {
 			freeNameServer(d.tx, &n)
 		}
 		if p.Has("reservedips") {
 			n.Reserved = slices.DeleteFunc(slices.Clone(n.Reserved), func(a netip.Addr) bool {
-				gone := !slices.Contains(p.Value.Reserved, a)
+				gone := !slices.Contains(p.Value.Reserved, a) || wouldMove(a)
 				if gone {
 					release(d.tx, a)
 				}
@@ -418,7 +421,7 @@ func (d *documentAddresses) assignSwitches() error {
 		s, own := *old, inventory.Owner{Type: inventory.OwnerSwitch, ID: old.ID}
 		if place, moved := d.moved[name]; moved {
 			own.Addr, ok = inventory.Move(place.addr, place.in, n.Prefix)
-			if ok && claim(d.tx, n, own) == nil {
+			if _, isUsed := d.tx.Used(own.Addr); ok && !isUsed && claim(d.tx, n, own) == nil {
 				s.Addr = own.Addr
 				d.tx.Put(&s)
 				continue

@@ -395,6 +395,9 @@ func (g generator) head() inventory.Command {
 	case 1, 2:
 		return inventory.AdmitHead{Invite: "t", Secret: secret, Head: inventory.Head{Name: "h2", Key: fmt.Sprint("k", g.between(0, 9999)), Address: g.addr()}}
 	case 3:
+		if g.yes() {
+			return inventory.ReleaseAddresses{Addresses: []netip.Addr{g.addr()}}
+		}
 		return inventory.RemoveHead{Name: g.one("h1", "h2")}
 	case 4:
 		return inventory.AssignDuties{DHCP: map[string]string{g.netName(): g.one("", "h1", "h2"), g.netName(): "h1"}}

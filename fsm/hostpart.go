@@ -54,7 +54,7 @@ func (h hostParts) restore(tx *inventory.Tx) {
 			continue
 		}
 		to, fits := inventory.Move(h[p].addr, h[p].in, n.Prefix)
-		if !fits || to != h[p].addr && alloc.used[to] {
+		if !fits || to != h[p].addr && alloc.isUsed(to) && !hasAlready(tx, old, to) {
 			continue
 		}
 		if claim(tx, n, inventory.Owner{Addr: to, Type: inventory.OwnerNode, ID: p.node, Iface: p.iface}) != nil {
@@ -65,6 +65,12 @@ func (h hostParts) restore(tx *inventory.Tx) {
 		node.Interfaces[p.iface] = with(node.Interfaces[p.iface], n, to)
 		tx.Put(&node)
 	}
+}
+
+// hasAlready reports whether the machine of a node still has an address.
+func hasAlready(tx *inventory.Tx, n *inventory.Node, a netip.Addr) bool {
+	u, ok := tx.Used(a)
+	return ok && u.IsOf(n)
 }
 
 func comparePlaces(a, b place) int {

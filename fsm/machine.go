@@ -97,7 +97,13 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	if before < inventory.FormatFailedVersions && tx.Format() >= inventory.FormatFailedVersions {
 		judgeEarlierFailures(tx)
 	}
+	if before < inventory.FormatUsedAddresses && tx.Format() >= inventory.FormatUsedAddresses {
+		useKnownAddresses(tx)
+	}
 	value, err := dispatch(tx, e)
+	if err == nil {
+		err = followAddresses(tx)
+	}
 	if err != nil {
 		return inventory.Result{Error: inventory.AsError(err)}
 	}

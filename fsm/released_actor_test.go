@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,11 +149,17 @@ var storyDocuments = map[string]string{
 	"withdraw":      `{"osimages": {"compute": {"withdrawn+": "VERSION"}}}`,
 	"one-copy":      `{"cluster": {"replicas": 1}}`,
 	"spare":         `{"osimages": {"spare": {"path": "/images/spare"}}}`,
+	"readdress":     `{"nodes": {"n1": {"interfaces": {"BOOTIF": {"4": "10.30.0.77"}}}}}`,
+	"third":         `{"nodes": {"n3": {"group": "compute"}}}`,
+	"take":          `{"nodes": {"n2": {"interfaces": {"BOOTIF": {"4": "10.30.0.1"}}}}}`,
+	"widen":         `{"networks": {"cluster": {"network": "10.28.0.0/14"}}}`,
 }
 
 // command returns the command for a word, or nil.
 func (a *storyActor) command(word, version string, back int) inventory.Command {
 	nodes := []string{"n1"}
+	moved := inventory.Head{Name: "h3", Key: "k3", Address: addr("10.30.255.3"), Former: []netip.Addr{addr("10.30.255.4")}}
+	secrets := inventory.Secrets{CAKey: "k", GossipKey: make([]byte, 32), BootKey: make([]byte, 32)}
 	return map[string]inventory.Command{
 		"reinstall":    inventory.ReinstallNodes{Nodes: nodes},
 		"wipe":         inventory.ReinstallNodes{Nodes: nodes, Wipe: true},
@@ -171,6 +178,12 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"delete-spare": kit.Delete("osimage", "spare"),
 		"hold":         inventory.RecordHolder{Version: version, Head: "h2", Held: true},
 		"lose":         inventory.RecordHolder{Version: version, Head: "h2"},
+		"release":      inventory.ReleaseAddresses{Addresses: []netip.Addr{addr("10.30.0.1")}},
+		"move-head":    inventory.UpdateHead{Name: "h2", Address: addr("10.30.255.100")},
+		"moved-init":   inventory.InitCluster{Cluster: inventory.Cluster{ClusterSettings: kit.Settings("10.0.0.1"), Secrets: secrets}, Head: moved},
+		"moved-join":   inventory.AdmitHead{Invite: "t", Secret: secret, Head: moved},
+		"moved-adopt":  inventory.AdoptCluster{Head: moved},
+		"remove-head":  inventory.RemoveHead{Name: "h2"},
 		"drop":         inventory.DeleteVersion{Version: version},
 	}[word]
 }
@@ -193,10 +206,23 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 	}
 	sent := func(part string, boot uint64, digest string) inventory.Command {
 		d := inventory.Digests{Shared: digest, Own: digest, Options: digest, Plan: digest, Files: part}
-		return inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: part, Boot: boot, At: a.now, Version: version, Digests: d}}}
+		r := inventory.SentRecord{Node: n.ID, Part: part, Boot: boot, At: a.now, Version: version, Digests: d}
+		if part != inventory.SentSync {
+			r.Machine = inv.StoredStatus(n.ID).Machine
+		}
+		for iface, address := range inv.AddressesOf(n) {
+			if part == inventory.SentPlan {
+				r.Addresses = append(r.Addresses, inventory.SentAddress{Interface: iface, Addr: address})
+			}
+		}
+		return inventory.RecordStatus{Sent: []inventory.SentRecord{r}}
 	}
+	first := []inventory.SentAddress{{Interface: inventory.BootIF, Addr: addr("10.30.0.1")}} // for the first machine of the node
+	seen := inventory.Sighting{Node: n.ID, MAC: n.MAC, Interface: inventory.BootIF, Addr: addr("10.30.0.77"), At: a.now}
 	boot := inv.FinishedBoots(n.ID)
 	return map[string]inventory.Command{
+		"seen":            inventory.RecordStatus{Sightings: []inventory.Sighting{seen}},
+		"first-plan":      inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentPlan, Boot: boot, At: a.now, Addresses: first}}},
 		"proven":          trial(inventory.Trial{Returned: true}),
 		"unjudged":        failure(inventory.Failure{}),
 		"failed":          failure(inventory.Failure{Suspect: inventory.SuspectVersion}),
@@ -278,6 +304,9 @@ func (a *storyActor) installerReport(word string) inventory.Status {
 		}
 	case "installed":
 		s.Disks = disks
+	case "finished": // as "installed", and ends the token
+		s.Disks = disks
+		s.FinishedBoots = a.site.View().FinishedBoots(n.ID) + 1
 	case "scratch":
 		s.Disks = inventory.DiskStatus{Order: a.order, MAC: n.MAC}
 	case "first-installed": // from the first machine of the node

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"reflect"
 	"strings"
 	"testing"
@@ -230,6 +231,9 @@ func fill(v reflect.Value) {
 		return
 	case *inventory.MAC:
 		*special = "52:54:00:00:00:01"
+		return
+	case *netip.Addr:
+		*special = addr("10.30.9.9")
 		return
 	case *json.RawMessage:
 		*special = json.RawMessage("{}")

@@ -19,7 +19,7 @@ type Command interface {
 // listed.
 var since = map[string]int{
 	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
-	"record-tests": FormatImageTests, "record-bmc-setup": FormatBMCSetup,
+	"record-tests": FormatImageTests, "record-bmc-setup": FormatBMCSetup, "release-addresses": FormatUsedAddresses,
 }
 
 // Since returns the first format version that supports the command and the values of its fields.
@@ -119,6 +119,7 @@ var verbs = map[string]reflect.Type{
 	"assign-duties":     reflect.TypeFor[AssignDuties](),
 	"adopt-cluster":     reflect.TypeFor[AdoptCluster](),
 	"lease-address":     reflect.TypeFor[LeaseAddress](),
+	"release-addresses": reflect.TypeFor[ReleaseAddresses](),
 	"advance":           reflect.TypeFor[Advance](),
 	"rotate-keys":       reflect.TypeFor[RotateKeys](),
 }

@@ -12,6 +12,8 @@ type RecordStatus struct {
 	Hardware []HardwareRecord `json:"hardware,omitempty" since:"8"`
 	// Sent has the settings that nodes have received.
 	Sent []SentRecord `json:"sent,omitempty" since:"10"`
+	// Sightings has the addresses at which machines have answered.
+	Sightings []Sighting `json:"sightings,omitempty" since:"10"`
 }
 
 func (c RecordStatus) Validate() error { return nil }

@@ -86,7 +86,7 @@ func describe(object string, names []string) string {
 }
 
 // Losses returns warnings about side effects of a command: nodes that lose their MAC address to a different node,
-// nodes and devices that lose an address, and groups whose nodes cannot reach a head. now is the state after the command.
+// nodes and devices that lose an address, settings that move with a network, and groups whose nodes cannot reach a head. now is the state after the command.
 func Losses(c Command, changes []Change, now *Inventory) []string {
 	return IntentOf(c).Losses(changes, now)
 }
@@ -94,7 +94,7 @@ func Losses(c Command, changes []Change, now *Inventory) []string {
 // Losses is like the function [Losses], for the command of the Intent.
 func (i Intent) Losses(changes []Change, now *Inventory) []string {
 	l := losses{now: now, without: map[string][]string{}, moved: map[string][]string{}, example: map[string]string{}}
-	var unreachable []string
+	var unreachable, moved []string
 	for g := range now.Groups() {
 		related := slices.ContainsFunc(changes, func(c Change) bool { return c.Object == tNetwork || c.Object == tGroup && c.Name == g.Name })
 		if why := Unreachable(now, g); related && why != "" {
@@ -102,10 +102,13 @@ func (i Intent) Losses(changes []Change, now *Inventory) []string {
 		}
 	}
 	for _, change := range changes {
-		if change.Before == nil || change.After == nil || !slices.Contains([]string{tNode, tSwitch, tOtherDev}, change.Object) {
+		if change.Before == nil || change.After == nil || !slices.Contains([]string{tNetwork, tNode, tSwitch, tOtherDev}, change.Object) {
 			continue
 		}
 		before, after, _ := change.Objects()
+		if n, ok := before.(*Network); ok && !i.undo {
+			moved = append(moved, movedSettings(n, after.(*Network), i.networks[change.Name])...)
+		}
 		if n, ok := before.(*Node); ok {
 			l.mac(n, after.(*Node))
 		}
@@ -114,7 +117,7 @@ func (i Intent) Losses(changes []Change, now *Inventory) []string {
 	if i.undo {
 		unreachable = append(unbootable(changes, now), unreachable...)
 	}
-	return append(unreachable, l.text()...)
+	return slices.Concat(unreachable, moved, l.text())
 }
 
 // unbootable returns warnings about osimages that an undo restores without image versions.
@@ -133,6 +136,7 @@ func unbootable(changes []Change, now *Inventory) []string {
 type Intent struct {
 	undo      bool
 	addresses map[string]map[string]bool // by type and name: the command sets addresses of the object
+	networks  map[string][]string        // by name: the fields that the command sets
 }
 
 // IntentOf returns the Intent of a command.
@@ -140,11 +144,15 @@ func IntentOf(c Command) Intent {
 	_, undo := c.(UndoChange)
 	apply, _ := c.(Apply)
 	d := apply.Document
+	networks := map[string][]string{}
+	for name, p := range d.Networks {
+		networks[name] = p.Names()
+	}
 	return Intent{undo, map[string]map[string]bool{
 		tNode:     d.Nodes.where(func(p Patch[NodeSpec]) bool { return len(p.Value.Interfaces) > 0 }),
 		tSwitch:   d.Switches.where(func(p Patch[SwitchSpec]) bool { return p.Has("ip") || p.Has("network") }),
 		tOtherDev: d.OtherDevs.where(func(p Patch[OtherDevSpec]) bool { return p.Has("connected") }),
-	}}
+	}, networks}
 }
 
 // where returns the names of the matching objects.

@@ -62,6 +62,8 @@ const (
 	FormatProblemTopics  = 10 // the problems of a boot have a kind and a subject
 	FormatMachines       = 10 // a new MAC address ends the tokens and the results of the earlier machine
 	FormatImpliedRoots   = 10 // an order ends with the root that a partscript implies, and the heads record the run of a partscript
+	FormatUsedAddresses  = 10 // the heads record the addresses that machines have, and reserve the old ones
+	FormatMinimalMoves   = 10 // addresses inside the new prefix of a network stay
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

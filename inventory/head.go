@@ -24,6 +24,9 @@ type Head struct {
 	Witness bool `json:"witness,omitempty"` // the head votes, but stores no images and serves no nodes
 	Weight  int  `json:"weight,omitempty"`  // share of the duties; 0 means 1
 
+	// Former has the last addresses that the machine has lost. Settings may still name them.
+	Former []netip.Addr `json:"former,omitempty" since:"10"`
+
 	// OldKey is the key before the last rotation.
 	OldKey string `json:"old_key,omitempty"`
 	// NextKey is set while the head replaces its key. After a crash at this time, the head has either Key or NextKey.

@@ -12,7 +12,7 @@ const journalLength = 4096
 // journalKeys counts the entries of all journals. So only an Inventory and its successors have common entries.
 var journalKeys atomic.Uint64
 
-// changedNodes returns the nodes with a changed object or status, sorted by ID.
+// changedNodes returns the nodes with a changed object, status or used address, sorted by ID.
 func changedNodes(changes []mutation) []ID {
 	var nodes []ID
 	for _, m := range changes {
@@ -25,6 +25,8 @@ func changedNodes(changes []mutation) []ID {
 			nodes = append(nodes, o.ID)
 		case *Status:
 			nodes = append(nodes, o.Node)
+		case *UsedAddress:
+			nodes = append(nodes, o.Holder)
 		}
 	}
 	slices.Sort(nodes)

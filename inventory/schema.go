@@ -90,7 +90,7 @@ func leaseKey(network ID, mac MAC) []byte { return append(idKey(network), mac...
 
 func table[T any](name string, indexers map[string]indexer[T]) (all []*index) {
 	for _, n := range slices.Sorted(maps.Keys(indexers)) {
-		unique, key := !slices.Contains([]string{"group", "image", "port", "switch", "folded", "device", "bmc"}, n), indexers[n].key
+		unique, key := !slices.Contains([]string{"group", "image", "port", "switch", "folded", "device", "bmc", "holder", "machine"}, n), indexers[n].key
 		all = append(all, &index{table: name, name: n, unique: unique, key: func(o any) []byte { return key(o.(*T)) }})
 	}
 	return all
@@ -164,6 +164,7 @@ func schema() (byTable map[string][]*index, count int) {
 		}),
 		nodeIndexes(),
 		setupIndexes(),
+		usedIndexes(),
 		table(tStatus, map[string]indexer[Status]{"id": {func(o *Status) []byte { return idKey(o.Node) }}}),
 		table(tHardware, map[string]indexer[HardwareRecord]{"id": {func(o *HardwareRecord) []byte { return idKey(o.Node) }}}),
 		table(tHead, map[string]indexer[Head]{

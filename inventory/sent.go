@@ -1,6 +1,9 @@
 package inventory
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // Digests identify the settings that the heads send to a node, apart from its image version. Package internal/node/nodeconfig computes
 // them. An empty digest is unknown.
@@ -20,6 +23,13 @@ type Sent struct {
 	// Version is the image version in the boot script. The status has a version only after the start of the installer.
 	Version string `json:"version,omitempty"`
 	Digests
+	Addresses []SentAddress `json:"addresses,omitempty"` // of the last plan
+}
+
+// SentAddress is an address in a plan.
+type SentAddress struct {
+	Interface string     `json:"interface"`
+	Addr      netip.Addr `json:"addr"`
 }
 
 // The values of SentRecord.Part.
@@ -31,13 +41,16 @@ const (
 
 // SentRecord reports that a node has received a part of its settings.
 type SentRecord struct {
-	Node ID        `json:"node"`
-	Part string    `json:"part"`
-	Boot uint64    `json:"boot"` // see Sent
-	At   time.Time `json:"at"`
+	Node ID `json:"node"`
+	// Machine is Status.Machine at the time of a boot script or a plan.
+	Machine uint64    `json:"machine,omitempty"`
+	Part    string    `json:"part"`
+	Boot    uint64    `json:"boot"` // see Sent
+	At      time.Time `json:"at"`
 
 	Version string `json:"version,omitempty"` // only for a boot script
 	Digests
+	Addresses []SentAddress `json:"addresses,omitempty"` // only for a plan
 }
 
 // SentFor returns the settings of the installation after a number of finished installations.

@@ -27,7 +27,7 @@ const snapshotFormat = "luna-inventory"
 // tableOrder lists the tables in the order of a snapshot.
 var tableOrder = []string{
 	tSequence, tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tStatus, tHead, tCredential, tInvite,
-	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish, tProof, tAttempt, tTest,
+	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish, tProof, tAttempt, tTest, tUsed,
 }
 
 // tables maps the names of the tables to the types of their objects.
@@ -40,6 +40,7 @@ var tables = map[string]reflect.Type{
 	tOwner: reflect.TypeFor[Owner](), tLog: reflect.TypeFor[Entry](), tReceipt: reflect.TypeFor[Receipt](),
 	tAccount: reflect.TypeFor[Account](), tFile: reflect.TypeFor[File](), tHardware: reflect.TypeFor[HardwareRecord](), tRedfish: reflect.TypeFor[RedfishState](),
 	tProof: reflect.TypeFor[Proof](), tAttempt: reflect.TypeFor[Attempt](), tTest: reflect.TypeFor[TestRecord](),
+	tUsed: reflect.TypeFor[UsedAddress](),
 }
 
 // tableNames maps the types of objects to the names of their tables.

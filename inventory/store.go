@@ -40,6 +40,7 @@ const (
 	tProof      = "proof"
 	tAttempt    = "attempt"
 	tTest       = "image-test"
+	tUsed       = "used-address"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was
@@ -185,12 +186,12 @@ func (tx *Tx) Delete(o any) {
 }
 
 // forgetTaken clears the cached results that depend on an object: on the prefix and the range of a network, or on
-// the addresses of heads and of the frontend.
+// the addresses of heads, of the frontend and of machines.
 func forgetTaken(tx *Tx, o any) {
 	switch o := o.(type) {
 	case *Network:
 		delete(tx.taken, o.ID)
-	case *Cluster, *Head:
+	case *Cluster, *Head, *UsedAddress:
 		clear(tx.taken)
 	}
 }

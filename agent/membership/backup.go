@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/internal/formats/e94f7f4"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/pki"
 )
@@ -142,6 +143,7 @@ func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply,
 	}
 	by := inventory.Asker{By: l.host.User(ctx), From: l.cfg.Name}
 	reply.Credential, err = (&Authority{mesh: m}).IssueCredential(ctx, by, "admin", api.CredentialRequest{})
+	reply.Warnings = append(reply.Warnings, faults.OldAddresses(m.View())...)
 	for o := range m.View().OSImages() {
 		if !l.host.HasImage(o) {
 			reply.Missing = append(reply.Missing, o.Name)

@@ -41,6 +41,9 @@ func (s *Server) observeDHCP(o dhcp.Observation) {
 			return
 		}
 	}
+	if o.Accepted && !o.Foreign.IsValid() {
+		s.sightings.addLease(o.Machine.MAC, o.Address)
+	}
 	awake := s.events.Add(e)
 	if o.Node != nil && (o.Accepted || o.Foreign.IsValid()) && e.Firmware != "" {
 		s.reports.address(o.Node, o.Machine.Firmware, awake, note)

@@ -33,19 +33,20 @@ import (
 
 // Server serves nodes.
 type Server struct {
-	mesh    *mesh.Mesh
-	images  *images.Images
-	http    ServeFunc
-	ports   SwitchPorts
-	loaders loaders
-	reports *reports
-	sent    sentRecords
-	leases  leases
-	foreign *foreignServers
-	events  *observe.Observer
-	dns     *dns.Server
-	queue   boot.Queue
-	metrics *metrics.Registry
+	mesh      *mesh.Mesh
+	images    *images.Images
+	http      ServeFunc
+	ports     SwitchPorts
+	loaders   loaders
+	reports   *reports
+	sent      sentRecords
+	sightings sightings
+	leases    leases
+	foreign   *foreignServers
+	events    *observe.Observer
+	dns       *dns.Server
+	queue     boot.Queue
+	metrics   *metrics.Registry
 
 	starting  atomic.Int64 // services that have not tried to open their port yet
 	transfers atomic.Int64 // requests for files that are being answered
@@ -68,6 +69,7 @@ func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts
 	s := &Server{
 		mesh: m, images: i, http: serve, ports: ports, loaders: loaders{log: m.Log}, reports: newReports(m, logins, counters), metrics: counters,
 		leases: leases{mesh: m, pending: map[inventory.ID]int{}}, dns: newDNS(m), foreign: newForeignServers(), events: events, sent: newSentRecords(m),
+		sightings: newSightings(m),
 	}
 	isHead := mesh.IsHead(m.View)
 	i.Tracker().SetBusy(func(peer netip.Addr) bool { return !isHead(peer) && s.queue.Busy() }) // kernels before images
@@ -100,6 +102,8 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
 	all.Go(func() error { return observe.Ping(ctx, s.mesh, s.reports.up) })
+	all.Go(func() error { return observe.PingNewAddresses(ctx, s.mesh, s.sightings.addAnswer) })
+	all.Go(func() error { return s.sightings.run(ctx) })
 	all.Go(func() error { return s.reports.stages.Run(ctx, s.mesh.Log, s.reports.store) })
 	all.Go(func() error { return s.reports.hardware.run(ctx) })
 	all.Go(func() error { return s.sent.run(ctx) })

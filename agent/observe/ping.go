@@ -44,7 +44,17 @@ const (
 // answers again, and when a node no longer answers. A node that never answers causes no report, because a firewall may block
 // pings.
 func Ping(ctx context.Context, m *mesh.Mesh, report func(node string, up bool)) error {
-	p := &pinger{view: m.View, report: report, responsible: func(n *inventory.Network) bool { return isResponsible(m, n) }}
+	return pingUntilEnd(ctx, m, &pinger{report: report})
+}
+
+// PingNewAddresses is [Ping] for the new addresses of nodes that may still have an old one. It calls seen for each answer.
+func PingNewAddresses(ctx context.Context, m *mesh.Mesh, seen func(*inventory.Node, netip.Addr)) error {
+	return pingUntilEnd(ctx, m, &pinger{seen: seen})
+}
+
+func pingUntilEnd(ctx context.Context, m *mesh.Mesh, p *pinger) error {
+	p.view = m.View
+	p.responsible = func(n *inventory.Network) bool { return isResponsible(m, n) }
 	for {
 		err := p.run(ctx, m.Clocks.Now)
 		if ctx.Err() != nil {
@@ -82,6 +92,7 @@ type pinger struct {
 	view        func() *inventory.Inventory
 	responsible func(*inventory.Network) bool
 	report      func(node string, up bool)
+	seen        func(*inventory.Node, netip.Addr) // set instead of report for PingNewAddresses
 	send        func(netip.Addr) error
 
 	mu      sync.Mutex
@@ -240,7 +251,10 @@ func (p *pinger) answered(from netip.Addr, now time.Time) {
 		return
 	}
 	t.waiting, t.missed = false, 0
-	if !t.up {
+	if p.seen != nil {
+		n, _ := p.inv.Node(t.node)
+		p.seen(n, from)
+	} else if !t.up {
 		t.change(p, now, true)
 	}
 }

@@ -75,6 +75,22 @@ func (p *pinger) pingedInterfaces(inv *inventory.Inventory) map[inventory.ID]inv
 	return pinged
 }
 
+// addressOf returns the address at which the pinger pings a node, or zero.
+func (p *pinger) addressOf(n *inventory.Node) netip.Addr {
+	wanted := n.Interfaces[p.pinged[n.Group]].V4
+	if !wanted.IsValid() {
+		return wanted
+	}
+	present := p.inv.PresentAddress(n, inventory.BootIF, wanted)
+	switch {
+	case p.seen == nil:
+		return present
+	case present != wanted:
+		return wanted
+	}
+	return netip.Addr{}
+}
+
 // refreshNode adds, updates or removes the target of a node.
 func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 	status, ok := p.inv.Status(id)
@@ -88,7 +104,7 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 		from, ok = boothistory.RunsFrom(n, status)
 	}
 	if ok && (status.MayRun() || p.inv.Format() >= inventory.FormatLocalBoots) { // earlier formats would ignore the answer
-		address = n.Interfaces[p.pinged[n.Group]].V4
+		address = p.addressOf(n)
 	}
 	t := p.byNode[id]
 	if t != nil && t.address != address {
@@ -108,6 +124,7 @@ func (p *pinger) refreshNode(id inventory.ID, now time.Time) {
 		heap.Push(&p.queue, t)
 	}
 	t.node, t.installed, t.storedUp, t.silent = n.Name, status.Time, status.Up, status.UpSince.IsZero()
+	t.storedUp = t.storedUp && p.seen == nil
 	t.from = from
 	t.adoptStored(now)
 	if interval := p.interval(t, now); t.next.IsZero() || t.next.Sub(now) > interval {

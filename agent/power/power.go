@@ -44,6 +44,8 @@ type target struct {
 	node    *inventory.Node
 	network inventory.ID // of the BMC
 	refusal error        // why the BMC cannot be used
+	// possible has the addresses that the interface BMC may have. It is nil for another interface.
+	possible []netip.Addr
 
 	logins   []bmc.Login
 	revision int // of the changes in the BMC, at the time of logins
@@ -86,6 +88,7 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 	for _, name := range names {
 		n, _ := inv.Node(name)
 		t := targetOf(inv, n, cmp.Or(r.Interface, inventory.BMC))
+		t.refusal = cmp.Or(t.refusal, checkMachine(inv, t, op))
 		if t.refusal != nil || r.DryRun {
 			progress(event(t, bmc.Outcome{Err: t.refusal}, ""))
 			continue
@@ -153,6 +156,12 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 	}
 	if !addr.IsValid() {
 		return refuse("its interface %s has no address: set a network with `luna group change %s -i %s --setnet NETWORK`", nic, g.Name, nic)
+	}
+	if nic == inventory.BMC {
+		if t.possible, t.refusal = possibleAddresses(inv, n, addr); t.refusal != nil {
+			return t
+		}
+		addr = inv.PresentAddress(n, nic, t.possible[0])
 	}
 	t.Addr = netip.AddrPortFrom(addr, bmc.DefaultPort)
 	if _, ok := inv.BMCSetupOf(n); !ok {
@@ -224,9 +233,16 @@ func (p *Controller) forward(ctx context.Context, inv *inventory.Inventory, id i
 
 // execute executes the operation from the local head.
 func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r api.PowerRequest, progress func(api.JobEvent)) {
+	p.locate(ctx, targets, r)
+	targets = slices.DeleteFunc(targets, func(t target) bool {
+		if t.refusal != nil {
+			progress(event(t, bmc.Outcome{Err: t.refusal}, p.mesh.Name))
+		}
+		return t.refusal != nil
+	})
 	list, guards := make([]bmc.Target, len(targets)), make([]*guard, len(targets))
 	for i, t := range targets {
-		guards[i] = &guard{services: p.services, node: p.mesh.View().BMCOwner(t.node), machine: t.node, retry: r.Retry, background: r.Background}
+		guards[i] = p.guardOf(t, r)
 		t.Redfish, t.Boot = p.redfish(guards[i], op, r), bootOf(r)
 		list[i] = t.Target
 	}
@@ -242,10 +258,15 @@ func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r
 		}
 		if o.Err == nil {
 			p.logins.add(t.node, sighting{inventory.BMCLogin(t.logins[o.Further]), &t.revision})
+			changes.Sightings = append(changes.Sightings, p.sightings(t)...)
 		}
 	}
 	p.services.save(ctx)
 	p.store(ctx, changes)
+}
+
+func (p *Controller) guardOf(t target, r api.PowerRequest) *guard {
+	return &guard{services: p.services, node: p.mesh.View().BMCOwner(t.node), machine: t.node, retry: r.Retry, background: r.Background}
 }
 
 // switched returns the records of an operation. A start has the time at which the operation began, because the boot can begin
@@ -267,9 +288,10 @@ func (p *Controller) switched(n *inventory.Node, op bmc.Op, o bmc.Outcome, begin
 	return nil
 }
 
-// store records which nodes an administrator has switched off or on. Without a leader, the operation succeeds without the record.
+// store records which nodes an administrator has switched off or on, and where their BMCs are. Without a leader, the operation
+// succeeds without the record.
 func (p *Controller) store(ctx context.Context, switched inventory.RecordStatus) {
-	if len(switched.Statuses) == 0 {
+	if len(switched.Statuses) == 0 && len(switched.Sightings) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)

@@ -54,7 +54,11 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 	if !ok {
 		return nil, inventory.NotFound("node", name)
 	}
-	t := targetOf(inv, n, inventory.BMC)
+	located := []target{targetOf(inv, n, inventory.BMC)}
+	if located[0].refusal == nil {
+		p.locate(ctx, located, r)
+	}
+	t := located[0]
 	if t.refusal != nil {
 		return nil, t.refusal
 	}
@@ -76,6 +80,7 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 		}
 	}
 	p.remember(g, bmc.Outcome{Result: bmc.Result{Redfish: !s.session.Uses(bmc.IPMI)}})
+	p.store(ctx, inventory.RecordStatus{Sightings: p.sightings(t)})
 	return &s.report, nil
 }
 

@@ -45,6 +45,9 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 			State: api.NodeState{Name: n.Name}, LocalBoot: inv.BootsLocally(n), Service: n.Service, BMC: noBMC == nil, MAC: string(n.MAC),
 			MACs: ssh.MACs, Hostname: ssh.Hostname, Address: ssh.Address, HostKeys: ssh.HostKeys, ImageKeys: ssh.ImageKeys,
 		}
+		if _, wanted := nodesync.WantedAddress(inv, n); wanted != ssh.Address && !d.LocalBoot {
+			d.Address, d.OldAddress = wanted, ssh.Address
+		}
 		d.Reinstall = inv.PendingReinstallation(n).Replaces()
 		d.Installed = bootpath.KeepsSystem(inv, n)
 		if err := boot.Refusal(site, n); err != nil {

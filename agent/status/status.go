@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
@@ -157,6 +158,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	s.Warnings = append(s.Warnings, problems...)
 	s.Warnings = append(s.Warnings, expiringCredentials(inv, now)...)
 	s.Advice = append([]string{}, advice...)
+	s.Advice = append(s.Advice, reserved.Status(inv)...)
 	return s, nil
 }
 

@@ -70,7 +70,7 @@ func bootAddress(inv *inventory.Inventory, name string) (netip.Addr, *inventory.
 	i, _ := g.Interface(inventory.BootIF)
 	address := n.Interfaces[i.ID].V4
 	if network, ok := inv.NetworkByID(i.Network4); ok && address.IsValid() {
-		return address, network
+		return inv.PresentAddress(n, inventory.BootIF, address), network
 	}
 	return netip.Addr{}, nil
 }

@@ -24,6 +24,7 @@ func TestCanary(t *testing.T) {
 		{"ReplacedKey", replacedKey},
 		{"KernelOption", kernelOption},
 		{"ChangedFile", changedFile},
+		{"NewAddress", newAddress},
 	} {
 		if !t.Run(tt.name, func(t *testing.T) { tt.run(c.with(t), machines) }) {
 			return
@@ -138,4 +139,13 @@ func changedFile(c *cluster, _ []*machine) {
 	c.sync(0, "%compute")
 	c.equal(c.outdated(), "")
 	c.equal(c.redeploy(0, "%compute"), "node[001-002]: current")
+}
+
+func newAddress(c *cluster, machines []*machine) {
+	c.luna("node", "set", "node001", "BOOTIF=10.30.9.40")
+	c.contains(c.luna("address", "list"), "10.30.0.1", "node 'node001'")
+	c.sync(0, "node001") // at the old address
+	machines[0].address = "10.30.9.40"
+	c.contains(c.redeploy(0, "node001", "--settings", "--check", "true"), "node001: redeployed")
+	c.equal(c.luna("address", "list", "-o", "json"), "[]")
 }

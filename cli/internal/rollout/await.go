@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/clustervision/luna/internal/node/canary"
@@ -38,6 +39,7 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 	default:
 	}
 	t.lack = nil
+	t.node.OldAddress = netip.Addr{}
 	var trouble time.Duration
 	w := watch{probed: -loginInterval}
 	begin, err := t.observe(ctx)

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -104,7 +105,7 @@ func (r *Remote) Reach(ctx context.Context, d api.Deployment) nodesync.Reach {
 		return nodesync.Silent
 	}
 	defer r.slot()()
-	return nodesync.Knock(ctx, netip.AddrPortFrom(d.Address, uint16(r.Port)))
+	return nodesync.Knock(ctx, netip.AddrPortFrom(setupOf(d).Address, uint16(r.Port)))
 }
 
 // LogIn implements Cluster.
@@ -131,7 +132,7 @@ func (r *Remote) Keys() string {
 }
 
 func setupOf(d api.Deployment) nodesync.NodeSetup {
-	n := nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: d.Address, MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
+	n := nodesync.NodeSetup{Name: d.State.Name, Hostname: d.Hostname, Address: cmp.Or(d.OldAddress, d.Address), MACs: d.MACs, HostKeys: d.HostKeys, ImageKeys: d.ImageKeys}
 	if n.MACs == nil && d.MAC != "" { // from an older head
 		n.MACs = []string{d.MAC}
 	}

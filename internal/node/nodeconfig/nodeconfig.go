@@ -84,14 +84,26 @@ func revisionsOf(inv *inventory.Inventory) (all []inventory.Revision) {
 func Record(inv *inventory.Inventory, n *inventory.Node, part string, now time.Time) inventory.SentRecord {
 	s := Of(inv)
 	r := inventory.SentRecord{Node: n.ID, Part: part, Boot: inv.FinishedBoots(n.ID), At: now.UTC(), Digests: s.System(n)}
+	r.Machine = inv.StoredStatus(n.ID).Machine
 	r.Shared = s.Shared(n)
 	r.Own = s.Own(n)
 	if part == inventory.SentPlan {
 		r.Files = s.Files(n)
+		r.Addresses = sentAddresses(inv, n)
 	} else {
 		r.Version = boothistory.NewWanted(inv).Of(n)
 	}
 	return r
+}
+
+// sentAddresses returns the addresses in the plan of a node.
+func sentAddresses(inv *inventory.Inventory, n *inventory.Node) (all []inventory.SentAddress) {
+	for iface, a := range inv.AddressesOf(n) {
+		if iface != inventory.BMC || a == boot.BMCAddress(inv, n) {
+			all = append(all, inventory.SentAddress{Interface: iface, Addr: a})
+		}
+	}
+	return all
 }
 
 // System returns Options and Plan, the digests of the settings that only an installation can change. They leave out how the node

@@ -127,21 +127,28 @@ func heldReloads(inv *inventory.Inventory, n *inventory.Node, unrendered []strin
 	return held
 }
 
-// Locate returns the addresses and the host keys of a node.
+// WantedAddress returns the address for SSH that the inventory has for a node: that of the boot interface, or else the first one.
+func WantedAddress(inv *inventory.Inventory, n *inventory.Node) (iface string, address netip.Addr) {
+	for name, a := range inv.AddressesOf(n) {
+		isBetter := iface == "" || name == inventory.BootIF && iface != name
+		if name != inventory.BMC && isBetter {
+			iface, address = name, a
+		}
+	}
+	return iface, address
+}
+
+// Locate returns the present addresses and the host keys of a node.
 func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
 	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n), MACs: macsOf(inv, n)}
 	identity, derived := inv.Identity(n)
 	for _, key := range identity.HostKeys {
 		node.HostKeys = append(node.HostKeys, key.Public)
 	}
+	iface, wanted := WantedAddress(inv, n)
+	node.Address = inv.PresentAddress(n, iface, wanted)
 	var version *inventory.ImageVersion
 	if g, ok := inv.GroupByID(n.Group); ok {
-		for _, i := range g.Interfaces {
-			a := cmp.Or(n.Interfaces[i.ID].V4, n.Interfaces[i.ID].V6)
-			if a.IsValid() && i.Name != inventory.BMC && (i.Name == inventory.BootIF || !node.Address.IsValid()) {
-				node.Address = a
-			}
-		}
 		version, _ = inv.WantedVersion(g, n) // nil after an error
 	}
 	if s, ok := inv.Status(n.ID); ok {

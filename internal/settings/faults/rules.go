@@ -35,6 +35,7 @@ var rules = []rule{
 	{"owners of files", ofOwners},
 	{"zones", ofZones},
 	{"former zones", ofFormerZones},
+	{"old addresses", ofOldAddresses},
 	{"no root", eachGroup(ofNoRoot)},
 	{"unused partscript", eachGroup(ofUnusedPartScript)},
 	{"unused disks", eachGroup(ofUnusedDisks)},

@@ -15,6 +15,8 @@ type scope struct {
 	zones    bool // read all names, switches and otherdevs
 	files    bool // render the files of all nodes
 	accounts bool // compare the accounts with the images
+	// addresses is set if networks or heads may have left addresses.
+	addresses bool
 	// nodes have changed. Their MAC addresses and their names are read.
 	nodes    iter.Seq[*inventory.Node]
 	renaming bool                 // one of the nodes has other names or addresses
@@ -24,7 +26,7 @@ type scope struct {
 }
 
 func everything(inv *inventory.Inventory) scope {
-	return scope{settings: true, groups: true, zones: true, files: true, accounts: true, nodes: inv.Nodes(), before: inv}
+	return scope{settings: true, groups: true, zones: true, files: true, accounts: true, addresses: true, nodes: inv.Nodes(), before: inv}
 }
 
 // scopeOf returns the scope in inv for the differences between two inventories.
@@ -36,6 +38,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	s.before = before
 	s.groups = s.settings || differ("cluster")
 	s.files = differ("file", "cluster", "network", "group")
+	s.addresses = s.groups || differ("head")
 	s.accounts = s.files || differ("account", "osimage")
 	ids, few := after.NodesChangedSince(before)
 	if !few {

@@ -15,6 +15,7 @@ var sources = [...]string{"network", "group", "node", "switch", "otherdev", "hea
 type Cache struct {
 	mu               sync.Mutex
 	revisions        [len(sources)]inventory.Revision
+	reserved         inventory.Revision
 	problems, advice []string
 }
 
@@ -32,11 +33,12 @@ func (c *Cache) update(inv *inventory.Inventory) {
 	for i, object := range sources {
 		revisions[i] = inv.Revision(object)
 	}
-	if revisions == c.revisions {
+	if revisions == c.revisions && inv.ReservedRevision() == c.reserved {
 		return
 	}
 	problems, advised := split(list(rules, inv, everything(inv)))
 	c.revisions = revisions
+	c.reserved = inv.ReservedRevision()
 	c.problems = listed(problems)
 	c.advice = listed(advised)
 }

@@ -63,9 +63,18 @@ func ofFormerZones(inv *inventory.Inventory, s scope) []fault {
 // formerNetworks returns the names of networks that only the log or an earlier state knows.
 func formerNetworks(inv, earlier *inventory.Inventory) []string {
 	gone := map[string]bool{}
-	for n := range earlier.Networks() {
+	for _, n := range earlierNetworks(inv, earlier) {
 		gone[n.Name] = true
 	}
+	for n := range inv.Networks() {
+		delete(gone, n.Name)
+	}
+	return slices.Sorted(maps.Keys(gone))
+}
+
+// earlierNetworks returns the networks of an earlier state, and the networks before each change in the log.
+func earlierNetworks(inv, earlier *inventory.Inventory) []*inventory.Network {
+	all := slices.Collect(earlier.Networks())
 	for entry := range inv.Entries() {
 		for _, c := range entry.Changes {
 			if c.Object != "network" {
@@ -73,12 +82,9 @@ func formerNetworks(inv, earlier *inventory.Inventory) []string {
 			}
 			before, _, _ := c.Objects()
 			if n, ok := before.(*inventory.Network); ok {
-				gone[n.Name] = true
+				all = append(all, n)
 			}
 		}
 	}
-	for n := range inv.Networks() {
-		delete(gone, n.Name)
-	}
-	return slices.Sorted(maps.Keys(gone))
+	return all
 }

@@ -1,0 +1,50 @@
+package nodes
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/inventory"
+)
+
+// sightings records the addresses at which the local head has seen machines.
+type sightings struct {
+	mesh  *mesh.Mesh
+	batch *mesh.Batch[inventory.Sighting]
+}
+
+func newSightings(m *mesh.Mesh) sightings {
+	newest := func(_, newer inventory.Sighting) inventory.Sighting { return newer }
+	return sightings{m, mesh.NewBatch("addresses", newest)}
+}
+
+func (r sightings) add(n *inventory.Node, iface string, a netip.Addr) {
+	s := inventory.Sighting{Node: n.ID, MAC: n.MAC, Interface: iface, Addr: a, At: r.mesh.Clocks.Now().UTC()}
+	if r.mesh.View().IsNews(s) {
+		r.batch.Add(n.Name+" "+iface, s, mesh.Urgent)
+	}
+}
+
+// addAnswer records that a node has answered a ping at its new address.
+func (r sightings) addAnswer(n *inventory.Node, a netip.Addr) { r.add(n, inventory.BootIF, a) }
+
+// addLease records that a machine has accepted an address by DHCP, if the machine is the BMC of a node.
+func (r sightings) addLease(mac inventory.MAC, a netip.Addr) {
+	inv := r.mesh.View()
+	for n := range inv.NodesByBMCMAC(mac) {
+		if inv.BMCAddresses(n).V4 == a {
+			r.add(n, inventory.BMC, a)
+		}
+	}
+}
+
+// run stores the records until ctx ends.
+func (r sightings) run(ctx context.Context) error {
+	return r.batch.Run(ctx, r.mesh.Log, func(ctx context.Context, all map[string]inventory.Sighting) error {
+		_, err := r.mesh.Propose(ctx, r.mesh.Self(), inventory.RecordStatus{Sightings: slices.Collect(maps.Values(all))})
+		return err
+	})
+}

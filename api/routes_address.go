@@ -1,0 +1,72 @@
+package api
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/inventory"
+)
+
+// ReservedAddress is an old address that a machine may still have.
+type ReservedAddress struct {
+	Address   netip.Addr `json:"address"`
+	Name      string     `json:"name" doc:"name of the node or the head, which may be deleted"`
+	Interface string     `json:"interface,omitempty" doc:"interface of the node; missing for a head"`
+	User      string     `json:"user" doc:"description of the machine"`
+	Remedy    string     `json:"remedy" doc:"what ends the reservation"`
+}
+
+// Release selects the addresses that no machine has any more.
+type Release struct {
+	Addresses []string `json:"addresses" doc:"IP addresses, or hostlists for all reserved addresses of nodes and heads"`
+}
+
+// addressRoutes registers the operations on reserved addresses.
+func addressRoutes(s *server) {
+	on(s, RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(context.Context, *struct{}) (*body[[]ReservedAddress], error) {
+		inv := s.b.View()
+		out := &body[[]ReservedAddress]{Body: []ReservedAddress{}}
+		for u := range inv.ReservedAddresses() {
+			out.Body = append(out.Body, reservedAddress(inv, u))
+		}
+		return out, nil
+	})
+	on(s, RoleAdmin, "POST", "/v1/addresses/release", "Release old addresses that no machine uses any more", func(ctx context.Context, in *struct{ Body Release }) (*body[Written], error) {
+		inv := s.b.View()
+		found, err := reserved.Select(inv, in.Body.Addresses)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 0 {
+			return &body[Written]{Written{Notice: "nothing was changed: `luna address list` has no such address or name"}}, nil
+		}
+		var c inventory.ReleaseAddresses
+		for _, u := range found {
+			c.Addresses = append(c.Addresses, u.Addr)
+		}
+		out, err := s.write(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		out.Body.Notice = "released " + reserved.List(inv, found)
+		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
+			out.Body.Notice = "would release " + reserved.List(inv, found)
+		}
+		return out, nil
+	})
+}
+
+func reservedAddress(inv *inventory.Inventory, u *inventory.UsedAddress) ReservedAddress {
+	return ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: reserved.Remedy(inv, u)}
+}
+
+// ReservedAddresses lists the old addresses that machines may still have.
+func (c *Client) ReservedAddresses(ctx context.Context) ([]ReservedAddress, error) {
+	return fetch[[]ReservedAddress](ctx, c, "GET", "/v1/addresses/reserved", nil)
+}
+
+// ReleaseAddresses ends reservations.
+func (c *Client) ReleaseAddresses(ctx context.Context, r Release) (Written, error) {
+	return fetch[Written](ctx, c, "POST", "/v1/addresses/release", r)
+}

@@ -1,0 +1,185 @@
+// Package reserved describes the old addresses that machines may still have, and what each machine needs in order to follow.
+package reserved
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+)
+
+// names stands for the names of the machines in a remedy.
+const names = "NAME"
+
+// Remedy returns what ends the reservation of an address.
+func Remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
+	return strings.ReplaceAll(remedy(inv, u), names, u.Name)
+}
+
+func remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
+	n, exists := inv.NodeByID(u.Holder)
+	switch {
+	case !exists || !u.IsOf(n):
+		return "when the machine is gone or has another address, run `luna address release NAME`"
+	case u.IsBMC() && n.BMCMAC != nil:
+		return "a BMC follows when it asks by DHCP again"
+	case u.IsBMC() && (!boot.BMCAddress(inv, n).IsValid() || n.LocalBoot):
+		return "set the new address in the BMC by hand, and run `lpower NAME status`"
+	case n.LocalBoot:
+		return "change the network settings on the node, or install it again without localboot"
+	case inv.IsInstalled(n):
+		return "run `luna node adopt NAME`, which keeps the installation, and restart the node"
+	}
+	return "restart the node, for example with `luna node redeploy NAME`"
+}
+
+// Announce returns the warnings of a command: about new reservations, and about machines that have the address of another machine.
+func Announce(before, after *inventory.Inventory) []string {
+	var added []*inventory.UsedAddress
+	if before.ReservedRevision() != after.ReservedRevision() {
+		for u := range after.ReservedAddresses() {
+			if old, ok := before.Used(u.Addr); !ok || !old.Reserved || isDeleted(after, u) && !isDeleted(before, old) {
+				added = append(added, u)
+			}
+		}
+	}
+	return append(describe(after, added), replacedMachines(before, after)...)
+}
+
+func isDeleted(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
+	_, exists := inv.NodeByID(u.Holder)
+	return !exists
+}
+
+// Status returns a message for each kind of reservation.
+func Status(inv *inventory.Inventory) []string {
+	return describe(inv, slices.Collect(inv.ReservedAddresses()))
+}
+
+// kind has the properties of reservations that share a message.
+type kind struct{ user, remedy string }
+
+func describe(inv *inventory.Inventory, all []*inventory.UsedAddress) (messages []string) {
+	var order []kind
+	byKind := map[kind][]*inventory.UsedAddress{}
+	for _, u := range all {
+		k := kind{usersOf(inv, u), remedy(inv, u)}
+		if byKind[k] == nil {
+			order = append(order, k)
+		}
+		byKind[k] = append(byKind[k], u)
+	}
+	for _, k := range order {
+		messages = append(messages, k.describe(inv, byKind[k]))
+	}
+	return messages
+}
+
+// usersOf is [inventory.Inventory.UserOf] for several machines.
+func usersOf(inv *inventory.Inventory, u *inventory.UsedAddress) string {
+	if u.Interface == "" {
+		return "the removed heads " + names
+	}
+	users := "nodes " + names
+	if n, exists := inv.NodeByID(u.Holder); !exists {
+		users = "the deleted " + users
+	} else if !u.IsOf(n) {
+		users = "the earlier machines of " + users
+	}
+	if u.IsBMC() {
+		return "the BMCs of " + users
+	}
+	return users
+}
+
+// shownAddresses limits the addresses in a message.
+const shownAddresses = 4
+
+func (k kind) describe(inv *inventory.Inventory, all []*inventory.UsedAddress) string {
+	var holders, addresses []string
+	for _, u := range all {
+		holders = append(holders, u.Name)
+		addresses = append(addresses, u.Addr.String())
+	}
+	inventory.SortNames(holders)
+	holders = slices.Compact(holders)
+	selection := inventory.CompressHostlist(holders)
+	user := strings.ReplaceAll(k.user, names, selection)
+	if len(holders) == 1 {
+		user = inv.UserOf(all[0])
+	}
+	reserved := strings.Join(addresses, ", ") + " stay reserved"
+	if len(addresses) == 1 {
+		reserved = addresses[0] + " stays reserved"
+	} else if len(addresses) > shownAddresses {
+		reserved = fmt.Sprintf("%d addresses stay reserved (`luna address list`)", len(addresses))
+	}
+	return fmt.Sprintf("%s, because %s may still use %s: %s", reserved, user, pronoun(len(addresses)), strings.ReplaceAll(k.remedy, names, selection))
+}
+
+func pronoun(count int) string {
+	if count == 1 {
+		return "it"
+	}
+	return "them"
+}
+
+// List names addresses with their machines.
+func List(inv *inventory.Inventory, all []*inventory.UsedAddress) string {
+	var texts []string
+	for _, u := range all[:min(len(all), shownAddresses)] {
+		texts = append(texts, fmt.Sprintf("%s of %s", u.Addr, inv.UserOf(u)))
+	}
+	if more := len(all) - len(texts); more > 0 {
+		texts = append(texts, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// replacedMachines returns a warning about the nodes that keep their addresses for another machine.
+func replacedMachines(before, after *inventory.Inventory) []string {
+	var nodes []string
+	var example *inventory.UsedAddress
+	for _, n := range changedNodes(before, after) {
+		old, existed := before.NodeByID(n.ID)
+		if !existed || old.MAC == n.MAC || n.MAC == "" {
+			continue
+		}
+		if u, ok := contested(after, n); ok {
+			nodes = append(nodes, n.Name)
+			example = u
+		}
+	}
+	switch len(nodes) {
+	case 0:
+		return nil
+	case 1:
+		return []string{fmt.Sprintf("the machine %s may still use %s, an address of node '%s': unless it is the same machine, disconnect it and its BMC before the node boots", example.MAC, example.Addr, nodes[0])}
+	}
+	return []string{fmt.Sprintf("other machines may still use the addresses of nodes %s: disconnect them and their BMCs before the nodes boot", inventory.CompressHostlist(nodes))}
+}
+
+// contested returns an address of a node that another machine may have, preferably not that of the BMC.
+func contested(inv *inventory.Inventory, n *inventory.Node) (found *inventory.UsedAddress, _ bool) {
+	for _, a := range inv.AddressesOf(n) {
+		if u, ok := inv.UsedByOther(n, a); ok && (found == nil || found.IsBMC()) {
+			found = u
+		}
+	}
+	return found, found != nil
+}
+
+func changedNodes(before, after *inventory.Inventory) (nodes []*inventory.Node) {
+	ids, areKnown := after.NodesChangedSince(before)
+	if !areKnown {
+		return slices.Collect(after.Nodes())
+	}
+	for _, id := range ids {
+		if n, ok := after.NodeByID(id); ok {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
