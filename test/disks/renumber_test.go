@@ -2,6 +2,7 @@ package disks
 
 import (
 	"net"
+	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/internal/soak"
@@ -11,7 +12,7 @@ import (
 )
 
 // TestRenumberedSite moves three heads and their network. A diskless and an installed node then boot with their new addresses,
-// and the installed node keeps its data.
+// and the installed node keeps its system and its data.
 func TestRenumberedSite(t *testing.T) {
 	soak.Only(t, "boots emulated machines several times")
 	tree := diskTree(t)
@@ -30,26 +31,25 @@ func TestRenumberedSite(t *testing.T) {
 	c.disk("only", 2048, "")
 	m := c.switchOn(lab.BIOS, "only")
 	m.installed()
-	m.expect("echo results >/data/file; "+address, `10\.30\.0\.2/16`)
+	m.expect("echo results >/data/file; echo system >/file; "+address, `10\.30\.0\.2/16`)
 	c.await("node show node002", `installed: the node boots`)
 	m.Kill()
 
-	reinstall := sitetest.MoveSite(t, s, "../../docs/renumbering.md", func() {})
+	adopt := sitetest.MoveSite(t, s, "../../docs/renumbering.md", func() {})
 	m = diskless.switchOn(lab.BIOS)
 	m.installed()
 	m.expect(address+"; cat /etc/resolv.conf /etc/systemd/network/*", `inet 10\.40\.0\.1/16`, `10\.40\.255\.25`)
 	m.Kill()
 
-	t.Log(sitetest.Shell(t, s, s.Heads[0], reinstall))
+	if out, _ := c.try("address", "list"); strings.Contains(out, "node001") || !strings.Contains(out, "luna node adopt node002") {
+		t.Errorf("only the installed node may still have its old address:\n%s", out)
+	}
+
+	t.Log(sitetest.Shell(t, s, s.Heads[0], adopt))
 	m = c.switchOn(lab.BIOS, "only")
-	m.installed()
-	c.await("node show node002", `installed: the node boots`)
-	m.expect("sync")
-	m.Kill()
-	m = c.switchOn(lab.BIOS, "only")
+	m.wait(restarts)
 	m.bootedLocally()
-	m.expect(address+"; cat /data/file", `inet 10\.40\.0\.2/16`, `results`)
+	m.expect(address+"; cat /file /data/file", `inet 10\.40\.0\.2/16`, `system`, `results`)
 	c.await("why node002", `No problem|is up`)
-	out, _ := c.try("cluster", "status")
-	t.Log(out)
+	c.await("address list -o json", `^\[\]`)
 }

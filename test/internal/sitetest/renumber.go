@@ -46,7 +46,7 @@ func Shell(tb testing.TB, s *site.Site, h *site.Head, script string) string {
 
 // MoveSite moves three heads and the network "cluster" to 10.40.0.0/16 with the commands of docs/renumbering.md, whose path is
 // page. It calls cutOff while the heads cannot find each other, and returns the command for the installed node.
-func MoveSite(tb testing.TB, s *site.Site, page string, cutOff func()) (reinstall string) {
+func MoveSite(tb testing.TB, s *site.Site, page string, cutOff func()) (adopt string) {
 	tb.Helper()
 	steps := labtest.CodeBlocks(tb, page, "A whole site", 4)
 	for _, h := range s.Heads {
