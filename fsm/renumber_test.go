@@ -28,7 +28,8 @@ func TestNewPrefixMovesLittle(t *testing.T) {
 		{"wider and back", 10, []string{`"network": "10.8.4.0/22"`, `"network": "10.8.5.0/24"`}, unchanged},
 		{"wider, with the same gateway", 10, []string{`"network": "10.8.4.0/22", "gateway": "10.8.5.254"`}, unchanged},
 		{
-			"wider in a released format", 9, []string{`"network": "10.8.4.0/22", "gateway": "10.8.5.254"`},
+			"wider in a released format", 9,
+			[]string{`"network": "10.8.4.0/22", "gateway": "10.8.5.254"`},
 			"ns 4.2 gateway 4.254 dns [4.3 9.9.9.9] range 4.100-4.110 reserved [4.9] a 4.7 b 4.140",
 		},
 		{"elsewhere", 10, []string{`"network": "10.8.9.0/24"`}, "ns 9.2 gateway 9.254 dns [9.3 9.9.9.9] range 9.100-9.110 reserved [9.9] a 9.7 b 9.140"},
@@ -38,7 +39,8 @@ func TestNewPrefixMovesLittle(t *testing.T) {
 			"ns 9.2 gateway 9.1 dns [5.3] range 9.20-9.30 reserved [] a 9.7 b 9.140",
 		},
 		{
-			"elsewhere, with an added name server", 10, []string{`"network": "10.8.9.0/24", "nameservers+": ["10.8.5.4"]`},
+			"elsewhere, with an added name server", 10,
+			[]string{`"network": "10.8.9.0/24", "nameservers+": ["10.8.5.4"]`},
 			"ns 9.2 gateway 9.254 dns [9.3 9.9.9.9 5.4] range 9.100-9.110 reserved [9.9] a 9.7 b 9.140",
 		},
 		{"a stated gateway outside", 10, []string{`"network": "10.8.9.0/24", "gateway": "10.8.5.254"`}, "the gateway cannot be 5.254"},

@@ -55,9 +55,7 @@ func followHead(tx *inventory.Tx, was, is *inventory.Head) {
 		return
 	}
 	for _, a := range lost {
-		_, inNetwork := tx.NetworkOf(a)
-		_, isUsed := tx.Used(a)
-		if inNetwork && !isUsed && !isHeadAddress(&tx.Inventory, a) {
+		if _, isUsed := tx.Used(a); !isUsed && !isHeadAddress(&tx.Inventory, a) {
 			tx.Put(&inventory.UsedAddress{Addr: a, Holder: was.ID, Name: was.Name, Seen: true, Reserved: true})
 		}
 	}

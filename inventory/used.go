@@ -60,12 +60,23 @@ func (inv *Inventory) UsedByMAC(mac MAC) iter.Seq[*UsedAddress] {
 	return each[UsedAddress](inv, tUsed, "machine", nameKey(string(mac))...)
 }
 
-// ReservedAddresses returns the old addresses that machines may still have, sorted.
+// ReservedAddresses returns the old addresses that machines may still have, sorted. A head has further addresses, which matter
+// only while a network contains them.
 func (inv *Inventory) ReservedAddresses() iter.Seq[*UsedAddress] {
-	return each[UsedAddress](inv, tUsed, "reserved")
+	return func(yield func(*UsedAddress) bool) {
+		for u := range each[UsedAddress](inv, tUsed, "reserved") {
+			matters := u.Interface != ""
+			if !matters {
+				_, matters = inv.NetworkOf(u.Addr)
+			}
+			if matters && !yield(u) {
+				return
+			}
+		}
+	}
 }
 
-// ReservedRevision changes if the result of ReservedAddresses changes.
+// ReservedRevision changes with each change of a reservation.
 func (inv *Inventory) ReservedRevision() Revision { return Revision{inv.tree(tUsed, "reserved")} }
 
 // UserOf describes the machine that may have an address, such as "the BMC of node 'n1'".

@@ -107,7 +107,6 @@ func TestNetworkDHCP(t *testing.T) {
 	}{
 		{"by MAC", nodetest.BootMAC},
 		{"nobody knows the MAC", nil},
-
 	} {
 		n := New(Config{MAC: tt.mac}, slog.Default())
 		n.poll, n.appear = 10*time.Millisecond, 50*time.Millisecond
