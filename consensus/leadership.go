@@ -158,7 +158,8 @@ func (r *voters) vacate(ctx context.Context, name string, addr netip.AddrPort) e
 		return slices.IndexFunc(servers, func(s Server) bool { return s.Addr == a })
 	}
 	former := holder(addr)
-	if former < 0 || servers[former].Name == name {
+	isMember := slices.ContainsFunc(servers, func(s Server) bool { return s.Name == name })
+	if former < 0 || servers[former].Name == name || !isMember { // a new head displaces nobody
 		return nil
 	}
 	unused := netip.AddrPortFrom(addr.Addr(), 0)
