@@ -145,6 +145,7 @@ the head can run the command.`,
 			if err != nil {
 				return err
 			}
+			s.Stale = nil                          // the command is meant for a head without a quorum
 			warnings, _ := s.RecoveryWarnings(ctx) // older heads lack the route, and the last resort must not depend on it
 			if s.DryRun {
 				for _, text := range warnings {
