@@ -116,7 +116,7 @@ func releaseReserved(tx *inventory.Tx, n *inventory.Network, a netip.Addr, force
 	u, isUsed := tx.Used(a)
 	switch {
 	case !ok && isUsed:
-		tx.Delete(u)
+		releaseUsed(tx, u)
 		return nil
 	case !ok || o.Network != n.ID:
 		return refuse("%s is not reserved in network '%s'", a, n.Name)

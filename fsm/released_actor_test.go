@@ -179,6 +179,7 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"hold":         inventory.RecordHolder{Version: version, Head: "h2", Held: true},
 		"lose":         inventory.RecordHolder{Version: version, Head: "h2"},
 		"release":      inventory.ReleaseAddresses{Addresses: []netip.Addr{addr("10.30.0.1")}},
+		"head-takes":   inventory.UpdateHead{Name: "h2", Address: addr("10.30.0.1")},
 		"move-head":    inventory.UpdateHead{Name: "h2", Address: addr("10.30.255.100")},
 		"moved-init":   inventory.InitCluster{Cluster: inventory.Cluster{ClusterSettings: kit.Settings("10.0.0.1"), Secrets: secrets}, Head: moved},
 		"moved-join":   inventory.AdmitHead{Invite: "t", Secret: secret, Head: moved},

@@ -40,7 +40,7 @@ func followAddresses(tx *inventory.Tx) error {
 // followHead reserves the addresses of a removed head. A member reports its real addresses, so a lost address is free at once.
 func followHead(tx *inventory.Tx, was, is *inventory.Head) {
 	for _, a := range addressesOfHead(is) {
-		if u, ok := tx.Used(a); ok && u.Reserved {
+		if u, ok := tx.Used(a); ok && u.Interface == "" { // a head proves nothing about the machine of a node
 			tx.Delete(u)
 		}
 	}
@@ -55,7 +55,9 @@ func followHead(tx *inventory.Tx, was, is *inventory.Head) {
 		return
 	}
 	for _, a := range lost {
-		if _, isUsed := tx.Used(a); !isUsed && !isHeadAddress(&tx.Inventory, a) {
+		u, isUsed := tx.Used(a)
+		isOfNode := isUsed && !u.Reserved
+		if !isOfNode && !isHeadAddress(&tx.Inventory, a) {
 			tx.Put(&inventory.UsedAddress{Addr: a, Holder: was.ID, Name: was.Name, Seen: true, Reserved: true})
 		}
 	}
@@ -175,7 +177,24 @@ func refuseUsed(inv *inventory.Inventory, o *inventory.Owner) error {
 func releaseAddresses(tx *inventory.Tx, c inventory.ReleaseAddresses) {
 	for _, a := range c.Addresses {
 		if u, ok := tx.Used(a); ok {
-			tx.Delete(u)
+			releaseUsed(tx, u)
+		}
+	}
+}
+
+// releaseUsed deletes a record. A machine that has left its old address probably has the new one.
+func releaseUsed(tx *inventory.Tx, u *inventory.UsedAddress) {
+	tx.Delete(u)
+	n, exists := tx.NodeByID(u.Holder)
+	if !exists || !u.Reserved || !u.IsOf(n) {
+		return
+	}
+	for iface, a := range tx.AddressesOf(n) {
+		if _, isKnown := tx.Used(a); iface == u.Interface && !isKnown {
+			use(tx, n, iface, a, func(next *inventory.UsedAddress) {
+				next.Seen = u.Seen
+				next.Stored = u.Stored && !u.IsBMC()
+			})
 		}
 	}
 }

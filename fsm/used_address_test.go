@@ -27,6 +27,8 @@ func TestReservations(t *testing.T) {
 		{10, boot + "readdress", old},
 		{10, boot + "readdress undo", none},
 		{10, boot + "readdress release", none},
+		{10, "1s up readdress release delete", "[10.30.0.77]"},
+		{10, "1s up readdress head-takes move-head", old},
 		{10, boot + "readdress" + boot, none},
 		{10, boot + "readdress 1s seen", none},
 		{10, boot + "readdress 1s off", none},

@@ -99,11 +99,11 @@ func choose(possible []netip.Addr, results []error) (netip.Addr, error) {
 		return found, nil
 	case len(accepted) > 1:
 		return netip.Addr{}, fmt.Errorf("BMCs answer at %s, so Luna cannot tell which one belongs to the node: "+
-			"run `luna address release` with the old address if it belongs to another machine", strings.Join(accepted, " and "))
+			"run `luna address release %s` if this old address belongs to another machine", strings.Join(accepted, " and "), accepted[len(accepted)-1])
 	case failure != nil:
 		return netip.Addr{}, failure
 	}
-	return netip.Addr{}, fmt.Errorf("%w: no answer from %s: check the cable, and that a head still has an address or a route for the old address",
+	return netip.Addr{}, fmt.Errorf("%w: no answer from %s: check the cable, and that one head reaches both the old and the new network",
 		bmc.ErrNoAnswer, strings.Join(silent, " or "))
 }
 

@@ -23,6 +23,8 @@ func remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
 	switch {
 	case !exists || !u.IsOf(n):
 		return "when the machine is gone or has another address, run `luna address release NAME`"
+	case u.IsBMC() && inv.BMCAddresses(n) == (inventory.Addresses{}):
+		return "when the BMC is gone or has another address, run `luna address release NAME`"
 	case u.IsBMC() && n.BMCMAC != nil:
 		return "a BMC follows when it asks by DHCP again"
 	case u.IsBMC() && (!boot.BMCAddress(inv, n).IsValid() || n.LocalBoot):
