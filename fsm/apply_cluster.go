@@ -50,6 +50,7 @@ func deleteCluster(tx *inventory.Tx, c inventory.DeleteCluster) error {
 			remove(tx, o)
 		}
 	}
+	forgetMachines(tx)
 	old, _ := tx.Cluster()
 	n := *old
 	n.Deleted = true

@@ -24,6 +24,7 @@ func followAddresses(tx *inventory.Tx) error {
 	for _, u := range touchedAddresses(tx) {
 		settle(tx, *u)
 	}
+	correctBMCs(tx)
 	var conflict *inventory.Owner
 	for was, is := range inventory.Changed[inventory.Owner](tx) {
 		isNew := is != nil && (was == nil || was.ID != is.ID)
@@ -133,6 +134,41 @@ func holderOf(inv *inventory.Inventory, u *inventory.UsedAddress) (*inventory.No
 		return inv.BMCOwner(n), true
 	}
 	return n, ok
+}
+
+// correctBMCs lets nodes exchange BMCs that Luna knows only by their addresses. Such a command says which BMC belongs to which node.
+func correctBMCs(tx *inventory.Tx) {
+	isUnbound := func(u *inventory.UsedAddress) bool { return u.IsBMC() && u.Reserved && !u.Stored }
+	var corrected []inventory.UsedAddress
+	for _, o := range inventory.Changed[inventory.Owner](tx) {
+		if o == nil || o.Type != inventory.OwnerNode {
+			continue
+		}
+		u, isUsed := tx.Used(o.Addr)
+		if !isUsed || !isUnbound(u) {
+			continue
+		}
+		former, exists := tx.NodeByID(u.Holder)
+		if !exists {
+			continue
+		}
+		if next, ok := tx.Used(tx.BMCAddresses(former).V4); ok && isUnbound(next) {
+			n, _ := tx.NodeByID(o.ID)
+			corrected = append(corrected, inventory.UsedAddress{Addr: u.Addr, Holder: n.ID, MAC: n.MAC, Interface: inventory.BMC, Seen: u.Seen})
+		}
+	}
+	for _, u := range corrected {
+		settle(tx, u)
+	}
+}
+
+// forgetMachines ends the records of all nodes. The next cluster begins with free networks, as in Luna 1.2.
+func forgetMachines(tx *inventory.Tx) {
+	for _, u := range slices.Collect(tx.UsedAddresses()) {
+		if u.Interface != "" {
+			tx.Delete(u)
+		}
+	}
 }
 
 // takeOver reports whether the new owner of an address may have it. A node that is added again with its name and its address

@@ -50,6 +50,11 @@ func (inv *Inventory) Used(a netip.Addr) (*UsedAddress, bool) {
 	return get[UsedAddress](inv, tUsed, "id", addrKey(a))
 }
 
+// UsedAddresses returns all records, sorted.
+func (inv *Inventory) UsedAddresses() iter.Seq[*UsedAddress] {
+	return each[UsedAddress](inv, tUsed, "id")
+}
+
 // UsedBy returns the addresses that the machines of a node may have, sorted.
 func (inv *Inventory) UsedBy(holder ID) iter.Seq[*UsedAddress] {
 	return each[UsedAddress](inv, tUsed, "holder", idKey(holder)...)

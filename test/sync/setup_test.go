@@ -48,8 +48,8 @@ mount --bind "$1" "$1" && cd "$1"
 for dir in usr/lib usr/lib64 usr/sbin usr/share; do [ ! -d /$dir ] || mount -o bind,ro /$dir $dir; done
 mount -o bind,ro /usr/bin "$2"
 mount -t proc proc proc
-mkdir -p sys && mount -t sysfs -o ro sysfs sys
-mount -t tmpfs -o mode=755 tmpfs run && mkdir run/sshd
+mount -t tmpfs -o mode=755 tmpfs run && mkdir run/sshd run/sysfs
+mount -t sysfs -o ro sysfs run/sysfs && mkdir -p sys && ln -sfn ../run/sysfs/class sys/class
 mount -t tmpfs -o mode=755 tmpfs dev
 mknod -m 666 dev/null c 1 3 && mknod -m 666 dev/urandom c 1 9 && mkdir -m 1777 dev/shm
 config=/etc/ssh/sshd_config
