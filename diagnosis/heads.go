@@ -16,7 +16,7 @@ var warningRules = []rule{
 		cause: "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
 		remedies: try(
 			"luna head list", "find the heads that do not answer, and start them",
-			"luna head connect ADDRESS...", "if the heads run with new addresses: tell this head where they are",
+			"luna head connect --help", "if the heads run with new addresses: read how to tell this head where they are",
 			"luna cluster recover --help", "only if the heads are lost for ever: read how to continue with this head alone"),
 	},
 	{
@@ -24,7 +24,7 @@ var warningRules = []rule{
 		cause: "head {head} is off, or its agent does not run",
 		remedies: try(
 			"systemctl start luna", "start the agent, on {head}",
-			"luna head connect ADDRESS", "if {head} runs with a new address: tell this head where it is",
+			"luna head connect --help", "if {head} runs with a new address: read how to tell this head where it is",
 			"luna head replace --help", "if the machine is lost: read how to replace the head"),
 	},
 	{

@@ -23,7 +23,7 @@ const testTimeout = 12 * time.Second
 type Doctor struct {
 	mesh    *mesh.Mesh
 	sources Sources
-	watched watched
+	watched *watched
 }
 
 // Sources are the parts of the agent that observe machines and switches.
@@ -35,7 +35,7 @@ type Sources interface {
 
 // New returns a Doctor.
 func New(m *mesh.Mesh, s Sources) *Doctor {
-	d := &Doctor{mesh: m, sources: s, watched: watched{problems: map[string][]string{}}}
+	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]string{}}}
 	m.ReportStatus(func(h *api.HeadStatus) {
 		h.Warnings = append(h.Warnings, d.watched.of(testConflict, testRoute, testForwarder)...)
 	})

@@ -85,6 +85,7 @@ const maxForeign = 10
 // test makes the tests of the local head in each network with an address of the head.
 func (d *Doctor) test(ctx context.Context) []result {
 	m := d.mesh
+	m.ReadAddresses() // an administrator may have corrected an address just now
 	var (
 		all        results
 		inv, alive = m.View(), m.Alive()

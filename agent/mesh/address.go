@@ -134,13 +134,18 @@ func (m *Mesh) announceChanges(ctx context.Context) {
 	}
 }
 
+// ReadAddresses brings Present up to date, which can otherwise be AddressInterval old.
+func (m *Mesh) ReadAddresses() {
+	if m.addresses.set(identity.LocalAddresses(m.head.Address)) {
+		m.addresses.announce()
+	}
+}
+
 // watchAddresses reads the addresses of the machine, and warns while the main address is missing. Open sockets get no error
 // in this case.
 func (m *Mesh) watchAddresses(ctx context.Context) {
 	for ok := true; ok; ok = Sleep(ctx, AddressInterval) {
-		if m.addresses.set(identity.LocalAddresses(m.head.Address)) {
-			m.addresses.announce()
-		}
+		m.ReadAddresses()
 		err := m.checkAddress()
 		if m.Warnings.Set("address", err) && err != nil {
 			m.Log.Warn("this head has lost its address", "err", err)

@@ -19,7 +19,7 @@ func TestWholeSite(t *testing.T) {
 	h1 := c.Heads[0]
 	sitetest.MoveSite(t, c.Site, page, func() {
 		c.await(h1, "luna cluster status", "no leader.*luna head connect.*luna cluster recover")
-		c.await(h1, "luna why", "luna head connect ADDRESS.*luna cluster recover --help")
+		c.await(h1, "luna why", "luna head connect --help.*luna cluster recover --help")
 		c.await(h1, "luna head connect 10.40.255.254:1", "no head of this cluster answers at 10.40.255.254:1")
 		c.await(h1, "luna head connect --address 10.40.255.1", "no active interface of head 'h1' has the address 10.40.255.1")
 	})
