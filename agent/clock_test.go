@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
 
@@ -236,4 +237,25 @@ func TestRetiredAddresses(t *testing.T) {
 	agenttest.Eventually(t, timeout, "a head is away", func() bool { return heads[0].View().Held() && retired() == 1 })
 	noError(t, heads[0].Client.RemoveHead(t.Context(), "h3", true))
 	agenttest.Eventually(t, timeout, "no head without the deletion is left", func() bool { return retired() == 0 && !heads[0].View().Held() })
+}
+
+// TestRemovedLeaseWaitsForNoHead: the address of a removed lease stays with its machine, but that does not mean that a head is away.
+func TestRemovedLeaseWaitsForNoHead(t *testing.T) {
+	t.Parallel()
+	heads := agenttest.Mesh(t, 3)
+	addNodes(t, heads[0], "node001")
+	a := administrator{t, heads[0]}
+	a.luna("network add lab -N 10.8.0.0/24 gateway=10.8.0.1 dhcp_range=10.8.0.50-10.8.0.50")
+	heads[0].Do(t, inventory.LeaseAddress{Network: "lab", MAC: mac(9), TTL: time.Hour})
+	a.luna("network set lab dhcp_range=10.8.0.60-10.8.0.60")
+	a.refused("switch add sw -N lab -i 10.8.0.50", "10.8.0.50 is leased to "+string(mac(9)))
+
+	heads[2].Kill(t)
+	a.luna("node delete node001")
+	agenttest.Eventually(t, timeout, "a head is away", func() bool { return heads[0].View().Held() })
+	heads[2].Run(t)
+	agenttest.Eventually(t, timeout, "no head is away", func() bool { return !heads[0].View().Held() })
+	if s, err := heads[0].Client.Status(t.Context()); err != nil || s.Waiting != 0 {
+		t.Errorf("status: %d addresses wait for heads, %v", s.Waiting, err)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -55,11 +56,28 @@ func claim(tx *inventory.Tx, n *inventory.Network, o inventory.Owner) error {
 	if has, ok := tx.Owner(o.Addr); ok {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is taken by %s", o.Addr, ownerName(&tx.Inventory, has))
 	}
-	if r, ok := tx.RetiredFrom(o.Addr, ""); ok && tx.Held() && (o.Type == inventory.OwnerSwitch || o.Type == inventory.OwnerOtherDev) {
-		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s was the address of %s until lately, and a head that is away may still give it to that machine: wait until the head is back, or remove it", o.Addr, r.MAC)
+	if o.Type == inventory.OwnerSwitch || o.Type == inventory.OwnerOtherDev {
+		if err := checkRetired(tx, n, o.Addr); err != nil {
+			return err
+		}
 	}
 	o.Network = n.ID
 	tx.Put(&o)
+	return nil
+}
+
+// checkRetired returns an error if a device cannot have an address yet. A node can: it waits with its boot.
+func checkRetired(tx *inventory.Tx, n *inventory.Network, a netip.Addr) error {
+	r, isRetired := tx.RetiredFrom(a, "")
+	switch {
+	case !isRetired:
+		return nil
+	case tx.Format() >= inventory.FormatUsedAddresses && r.Until.After(tx.Clock()):
+		left := r.Until.Sub(tx.Clock()).Round(time.Second)
+		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is leased to %s for up to %s more: wait, or choose another address", a, r.MAC, left)
+	case tx.Held():
+		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s was the address of %s until lately, and a head that is away may still give it to that machine: wait until the head is back, or remove it", a, r.MAC)
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,8 +34,10 @@ type clock struct {
 	leads   bool
 	running bool      // something depended on the clock at the last check
 	counted time.Time // real time up to which the clock was advanced
-	waiting time.Time // since when there are retired addresses; zero if there are none
+	waiting time.Time // since when a head has not confirmed a retired address; zero if all have
 	applied map[inventory.ID]uint64
+	// confirmed is the index that every head has applied.
+	confirmed uint64
 }
 
 // run advances the clock while the local head leads.
@@ -57,6 +60,7 @@ func (c *clock) start(leads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.leads, c.running, c.counted, c.waiting, c.applied = leads, false, time.Now(), time.Time{}, map[inventory.ID]uint64{}
+	c.confirmed = 0
 }
 
 // update advances the clock if a step is due, and returns the time until the next call.
@@ -72,19 +76,24 @@ func (c *clock) update(ctx context.Context, inv *inventory.Inventory) time.Durat
 		c.counted = now
 	}
 	c.running = len(retired) > 0 || len(ends) > 0
+	isUnconfirmed := func(r *inventory.Retired) bool { return r.Index > c.confirmed }
+	if slices.ContainsFunc(retired, isUnconfirmed) {
+		c.confirmed = c.appliedByAll(ctx, inv)
+	}
+	waits := slices.ContainsFunc(retired, isUnconfirmed)
 	switch {
-	case len(retired) == 0:
+	case !waits:
 		c.waiting = time.Time{}
 	case c.waiting.IsZero():
 		c.waiting = now
 	}
-	next := inventory.Advance{Elapsed: min(now.Sub(c.counted), inventory.MaxAdvance), Held: len(retired) > 0 && now.Sub(c.waiting) > applyTimeout}
+	next := inventory.Advance{Elapsed: min(now.Sub(c.counted), inventory.MaxAdvance), Held: waits && now.Sub(c.waiting) > applyTimeout}
 	due := c.running && next.Elapsed >= clockInterval || next.Held != inv.Held()
 	for _, at := range ends {
 		due = due || at.Before(inv.Clock().Add(next.Elapsed))
 	}
 	if len(retired) > 0 {
-		next.Applied = c.appliedByAll(ctx, inv)
+		next.Applied = c.confirmed
 		for _, r := range retired {
 			due = due || r.Index <= next.Applied && !inv.Clock().Before(r.Until)
 		}
@@ -95,7 +104,7 @@ func (c *clock) update(ctx context.Context, inv *inventory.Inventory) time.Durat
 	switch {
 	case !c.running:
 		return clockInterval
-	case len(retired) > 0 && now.Sub(c.waiting) < applyTimeout:
+	case waits && now.Sub(c.waiting) < applyTimeout:
 		return 50 * time.Millisecond
 	}
 	return time.Second

@@ -136,8 +136,10 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	for _, erases := range slices.Sorted(maps.Keys(armed)) {
 		s.Armed = append(s.Armed, api.ArmedNodes{Nodes: armed[erases], Erases: erases})
 	}
-	for range inv.RetiredAddresses() {
-		s.Waiting++
+	for r := range inv.RetiredAddresses() {
+		if r.Node != "" && inv.Held() { // the other entries wait for the end of a lease, or for a moment
+			s.Waiting++
+		}
 	}
 	if c, ok := inv.Cluster(); ok {
 		s.Cluster = c.UUID
