@@ -187,7 +187,10 @@ func hasConfiguredBMC(s inventory.Status) bool {
 // recordSighting ends the old addresses of an interface that has answered at its present address.
 func recordSighting(tx *inventory.Tx, s inventory.Sighting) {
 	n, ok := tx.NodeByID(s.Node)
-	if !ok || n.MAC != s.MAC || s.Interface != inventory.BMC && !isFromSystem(tx, n, s) {
+	if !ok || n.MAC != s.MAC || !tx.IsNews(s) {
+		return
+	}
+	if s.Interface != inventory.BMC && !isFromSystem(tx, n, s) {
 		return
 	}
 	use(tx, n, s.Interface, s.Addr, func(u *inventory.UsedAddress) { u.Seen = true })

@@ -3,6 +3,7 @@ package inventory
 import (
 	"iter"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -84,21 +85,36 @@ func (inv *Inventory) ReservedAddresses() iter.Seq[*UsedAddress] {
 // ReservedRevision changes with each change of a reservation.
 func (inv *Inventory) ReservedRevision() Revision { return Revision{inv.tree(tUsed, "reserved")} }
 
-// UserOf describes the machine that may have an address, such as "the BMC of node 'n1'".
-func (inv *Inventory) UserOf(u *UsedAddress) string {
-	if u.Interface == "" {
-		return "the removed head '" + u.Name + "'"
+// UserOf describes the machines that may have addresses, such as "the BMC of node 'n1'" or "the deleted nodes n[1-2]". The machines
+// must be of one kind.
+func (inv *Inventory) UserOf(all ...*UsedAddress) string {
+	u, holders := all[0], HoldersOf(all)
+	plural, names, mac := "", "'"+u.Name+"'", " "+string(u.MAC)
+	if len(holders) > 1 {
+		plural, names, mac = "s", CompressHostlist(holders), ""
 	}
-	user := "node '" + u.Name + "'"
+	if u.Interface == "" {
+		return "the removed head" + plural + " " + names
+	}
+	user := "node" + plural + " " + names
 	if n, exists := inv.NodeByID(u.Holder); !exists {
 		user = "the deleted " + user
 	} else if !u.IsOf(n) {
-		user = "the earlier machine " + string(u.MAC) + " of " + user
+		user = "the earlier machine" + plural + mac + " of " + user
 	}
 	if u.IsBMC() {
-		return "the BMC of " + user
+		return "the BMC" + plural + " of " + user
 	}
 	return user
+}
+
+// HoldersOf returns the sorted names of the holders of addresses.
+func HoldersOf(all []*UsedAddress) (names []string) {
+	for _, u := range all {
+		names = append(names, u.Name)
+	}
+	SortNames(names)
+	return slices.Compact(names)
 }
 
 // AddressesOf returns the addresses of a node by the names of the interfaces.
@@ -146,6 +162,16 @@ func (inv *Inventory) EarlierMachine(n *Node) (*UsedAddress, bool) {
 	return inv.UsedByOther(n, n.Interfaces[i.ID].V4)
 }
 
+// EarlierBMC returns the record of the address of a BMC if this BMC was that of the [Inventory.EarlierMachine] of the node.
+func (inv *Inventory) EarlierBMC(n *Node, a netip.Addr) (*UsedAddress, bool) {
+	running, runs := inv.EarlierMachine(n)
+	u, isUsed := inv.Used(a)
+	if !runs || !isUsed || u.MAC != running.MAC {
+		return nil, false
+	}
+	return u, true
+}
+
 // UsedByOther returns the record of an address if another machine than that of the node may have the address.
 func (inv *Inventory) UsedByOther(n *Node, a netip.Addr) (*UsedAddress, bool) {
 	u, ok := inv.Used(a)
@@ -168,6 +194,11 @@ type Sighting struct {
 func (inv *Inventory) IsNews(s Sighting) bool {
 	if inv.Format() < FormatUsedAddresses {
 		return false
+	}
+	if n, exists := inv.NodeByID(s.Node); exists {
+		if _, isOfEarlier := inv.EarlierBMC(n, s.Addr); isOfEarlier { // an answer does not show which machine has the BMC
+			return false
+		}
 	}
 	known := false
 	for u := range inv.UsedBy(s.Node) {

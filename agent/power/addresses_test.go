@@ -408,7 +408,7 @@ func (r *room) power(op bmc.Op) {
 	t := targetOf(inv, n, inventory.BMC)
 	a, err := t.Addr.Addr(), t.refusal
 	if err == nil {
-		err = checkMachine(inv, t, op)
+		err = checkMachine(inv, t, op, []string{n.Name})
 	}
 	if err == nil && len(t.possible) > 1 {
 		results := make([]error, len(t.possible))

@@ -3,7 +3,6 @@ package power
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -85,11 +84,7 @@ func (p *Controller) exists(inv *inventory.Inventory, t target) bool {
 	if _, known := inv.RecordedLogin(t.node); known || p.services.state(inv.BMCOwner(t.node).ID).Certificate != "" {
 		return true
 	}
-	network, ok := inv.NetworkByID(t.network)
-	return ok && slices.ContainsFunc(slices.Collect(inv.Heads()), func(h *inventory.Head) bool {
-		_, near := h.AddressIn(network.Prefix)
-		return near
-	})
+	return hasHead(inv, t.network)
 }
 
 // BMCFacts returns the newest facts of the BMCs of nodes, and asks the BMCs for new facts in the background.

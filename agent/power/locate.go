@@ -24,7 +24,8 @@ func possibleAddresses(inv *inventory.Inventory, owner *inventory.Node, wanted n
 		all = append(all, wanted)
 	}
 	for old := range inv.UsedBy(owner.ID) {
-		if old.Reserved && old.IsBMC() && old.IsOf(owner) && old.Addr.Is4() == wanted.Is4() {
+		isOldBMC := old.Reserved && old.IsBMC() && old.IsOf(owner)
+		if isOldBMC && old.Addr.Is4() == wanted.Is4() {
 			all = append(all, old.Addr)
 		}
 	}
@@ -34,15 +35,18 @@ func possibleAddresses(inv *inventory.Inventory, owner *inventory.Node, wanted n
 	return all, nil
 }
 
-// checkMachine refuses to stop a machine if the BMC may belong to the earlier machine of the node, which still runs.
-func checkMachine(inv *inventory.Inventory, t target, op bmc.Op) error {
+// checkMachine refuses to stop a machine if the BMC may belong to the earlier machine of the node, which still runs. That is harmless
+// if the command also selects the present node of this machine.
+func checkMachine(inv *inventory.Inventory, t target, op bmc.Op, selected []string) error {
 	stops := slices.Contains([]bmc.Op{bmc.Off, bmc.Shutdown, bmc.Reset, bmc.Cycle}, op)
-	running, runs := inv.EarlierMachine(t.node)
-	u, isUsed := inv.Used(t.Addr.Addr())
-	if !stops || !runs || !isUsed || !u.Stored || u.MAC != running.MAC {
+	u, isOfEarlier := inv.EarlierBMC(t.node, t.Addr.Addr())
+	if !stops || !isOfEarlier {
 		return nil
 	}
-	return fmt.Errorf("the BMC at %s belongs to the machine %s, which still runs, but the node has another MAC address now: "+
+	if other, isNode := inv.NodeByMAC(u.MAC); isNode && slices.Contains(selected, other.Name) {
+		return nil
+	}
+	return fmt.Errorf("the BMC at %s may belong to the machine %s, which still runs, but the node has another MAC address now: "+
 		"correct the address of the BMC, or run `luna address release %[1]s` to use this BMC anyway", u.Addr, u.MAC)
 }
 
@@ -103,7 +107,7 @@ func choose(possible []netip.Addr, results []error) (netip.Addr, error) {
 	case failure != nil:
 		return netip.Addr{}, failure
 	}
-	return netip.Addr{}, fmt.Errorf("%w: no answer from %s: check the cable, and that one head reaches both the old and the new network",
+	return netip.Addr{}, fmt.Errorf("%w: no answer from %s: check the cable, and that a head still has an address in the old network",
 		bmc.ErrNoAnswer, strings.Join(silent, " or "))
 }
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -42,7 +41,7 @@ func New(m *mesh.Mesh, logins *Logins) *Controller {
 type target struct {
 	bmc.Target
 	node    *inventory.Node
-	network inventory.ID // of the BMC
+	network netip.Prefix // that of the address in the inventory
 	refusal error        // why the BMC cannot be used
 	// possible has the addresses that the interface BMC may have. It is nil for another interface.
 	possible []netip.Addr
@@ -84,29 +83,24 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 	}
 	progress(api.JobEvent{Phase: "power", Nodes: names})
 	// The networks are handled in turn, because Parallel limits the total number of operations.
-	byNetwork := map[inventory.ID][]target{}
+	byNetwork := map[netip.Prefix][]target{}
 	for _, name := range names {
 		n, _ := inv.Node(name)
 		t := targetOf(inv, n, cmp.Or(r.Interface, inventory.BMC))
-		t.refusal = cmp.Or(t.refusal, checkMachine(inv, t, op))
+		t.refusal = cmp.Or(t.refusal, checkMachine(inv, t, op, names))
 		if t.refusal != nil || r.DryRun {
 			progress(event(t, bmc.Outcome{Err: t.refusal}, ""))
 			continue
 		}
-		byNetwork[t.network] = append(byNetwork[t.network], t)
+		network := firstNetwork(inv, t)
+		byNetwork[network] = append(byNetwork[network], t)
 	}
-	for _, id := range slices.Sorted(maps.Keys(byNetwork)) {
-		targets := byNetwork[id]
-		if forward {
-			if targets, err = p.forward(ctx, inv, id, targets, r, progress); err != nil {
-				return err
-			}
+	for _, network := range sortedNetworks(byNetwork) {
+		if !forward {
+			p.executeHere(ctx, byNetwork[network], r, progress)
+		} else if err := p.search(ctx, inv, network, byNetwork[network], r, progress); err != nil {
+			return err
 		}
-		if r.Do == api.DoSetup {
-			p.setUp(ctx, targets, r, progress)
-			continue
-		}
-		p.execute(ctx, targets, op, r, progress)
 	}
 	progress(api.JobEvent{Phase: api.JobDone})
 	return nil
@@ -149,14 +143,12 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 		return refuse("it has no interface %[1]s: add one to its group %[2]s (luna group set %[2]s %[1]s=NETWORK), or use lpower --interface", nic, g.Name)
 	}
 	addresses := n.Interfaces[i.ID]
-	addr := addresses.V4
-	t.network = i.Network4
-	if !addr.IsValid() {
-		addr, t.network = addresses.V6, i.Network6
-	}
-	if !addr.IsValid() {
+	addr := cmp.Or(addresses.V4, addresses.V6)
+	network, hasAddress := inv.NetworkOf(addr)
+	if !hasAddress {
 		return refuse("its interface %s has no address: set a network with `luna group change %s -i %s --setnet NETWORK`", nic, g.Name, nic)
 	}
+	t.network = network.Prefix
 	if nic == inventory.BMC {
 		if t.possible, t.refusal = possibleAddresses(inv, n, addr); t.refusal != nil {
 			return t
@@ -187,52 +179,13 @@ func (p *Controller) redfish(g *guard, op bmc.Op, r api.PowerRequest) *bmc.Redfi
 	return s
 }
 
-// forward sends the request to a head with an address in the network of the BMCs, if the local head has no
-// address there. forward returns the remaining targets for the local head.
-func (p *Controller) forward(ctx context.Context, inv *inventory.Inventory, id inventory.ID, targets []target, r api.PowerRequest, progress func(api.JobEvent)) ([]target, error) {
-	network, ok := inv.NetworkByID(id)
-	if self, known := inv.Head(p.mesh.Name); !ok || !known {
-		return targets, nil
-	} else if _, near := self.AddressIn(network.Prefix); near {
-		return targets, nil
+// executeHere executes a valid request on the local head.
+func (p *Controller) executeHere(ctx context.Context, targets []target, r api.PowerRequest, progress func(api.JobEvent)) {
+	if r.Do == api.DoSetup {
+		p.setUp(ctx, targets, r, progress)
+		return
 	}
-	var names []string
-	for _, t := range targets {
-		names = append(names, t.Name)
-	}
-	alive := p.mesh.Alive()
-	for h := range inv.Heads() {
-		if _, near := h.AddressIn(network.Prefix); !near || !alive[h.Name] {
-			continue
-		}
-		started, open := false, slices.Clone(names)
-		err := p.mesh.ClientOf(h).PowerThere(ctx, inventory.CompressHostlist(names), r, func(e api.JobEvent) {
-			started = true
-			if e.Power != nil {
-				open = slices.DeleteFunc(open, func(name string) bool { return name == e.Power.Node })
-				progress(e)
-			}
-		})
-		switch {
-		case err == nil:
-			return slices.DeleteFunc(targets, func(t target) bool { return !slices.Contains(open, t.Name) }), nil
-		case ctx.Err() != nil:
-			return nil, err
-		case started || errors.Is(err, inventory.ErrUnknown): // a second attempt could switch a machine twice
-			for _, name := range open {
-				progress(api.JobEvent{Phase: "power", Power: &api.PowerResult{
-					Node: name, Head: h.Name, Error: fmt.Sprintf("head '%s' stopped during the request to the BMC, and the result is unknown: %v", h.Name, err),
-				}})
-			}
-			return nil, nil
-		}
-		p.mesh.Log.Warn("power request not forwarded", "head", h.Name, "err", err)
-	}
-	return targets, nil
-}
-
-// execute executes the operation from the local head.
-func (p *Controller) execute(ctx context.Context, targets []target, op bmc.Op, r api.PowerRequest, progress func(api.JobEvent)) {
+	op, _ := operation(r)
 	p.locate(ctx, targets, r)
 	targets = slices.DeleteFunc(targets, func(t target) bool {
 		if t.refusal != nil {

@@ -47,7 +47,8 @@ func Announce(before, after *inventory.Inventory) []string {
 			}
 		}
 	}
-	return append(describe(after, added), replacedMachines(before, after)...)
+	replaced := withNewMAC(before, after)
+	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced))
 }
 
 func isDeleted(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
@@ -61,13 +62,16 @@ func Status(inv *inventory.Inventory) []string {
 }
 
 // kind has the properties of reservations that share a message.
-type kind struct{ user, remedy string }
+type kind struct {
+	isHead, isBMC, isDeleted bool
+	remedy                   string
+}
 
 func describe(inv *inventory.Inventory, all []*inventory.UsedAddress) (messages []string) {
 	var order []kind
 	byKind := map[kind][]*inventory.UsedAddress{}
 	for _, u := range all {
-		k := kind{usersOf(inv, u), remedy(inv, u)}
+		k := kind{u.Interface == "", u.IsBMC(), isDeleted(inv, u), remedy(inv, u)}
 		if byKind[k] == nil {
 			order = append(order, k)
 		}
@@ -79,46 +83,22 @@ func describe(inv *inventory.Inventory, all []*inventory.UsedAddress) (messages 
 	return messages
 }
 
-// usersOf is [inventory.Inventory.UserOf] for several machines.
-func usersOf(inv *inventory.Inventory, u *inventory.UsedAddress) string {
-	if u.Interface == "" {
-		return "the removed heads " + names
-	}
-	users := "nodes " + names
-	if n, exists := inv.NodeByID(u.Holder); !exists {
-		users = "the deleted " + users
-	} else if !u.IsOf(n) {
-		users = "the earlier machines of " + users
-	}
-	if u.IsBMC() {
-		return "the BMCs of " + users
-	}
-	return users
-}
-
 // shownAddresses limits the addresses in a message.
 const shownAddresses = 4
 
 func (k kind) describe(inv *inventory.Inventory, all []*inventory.UsedAddress) string {
-	var holders, addresses []string
+	var addresses []string
 	for _, u := range all {
-		holders = append(holders, u.Name)
 		addresses = append(addresses, u.Addr.String())
 	}
-	inventory.SortNames(holders)
-	holders = slices.Compact(holders)
-	selection := inventory.CompressHostlist(holders)
-	user := strings.ReplaceAll(k.user, names, selection)
-	if len(holders) == 1 {
-		user = inv.UserOf(all[0])
-	}
+	selection := inventory.CompressHostlist(inventory.HoldersOf(all))
 	reserved := strings.Join(addresses, ", ") + " stay reserved"
 	if len(addresses) == 1 {
 		reserved = addresses[0] + " stays reserved"
 	} else if len(addresses) > shownAddresses {
 		reserved = fmt.Sprintf("%d addresses stay reserved (`luna address list`)", len(addresses))
 	}
-	return fmt.Sprintf("%s, because %s may still use %s: %s", reserved, user, pronoun(len(addresses)), strings.ReplaceAll(k.remedy, names, selection))
+	return fmt.Sprintf("%s, because %s may still use %s: %s", reserved, inv.UserOf(all...), pronoun(len(addresses)), strings.ReplaceAll(k.remedy, names, selection))
 }
 
 func pronoun(count int) string {
@@ -130,58 +110,16 @@ func pronoun(count int) string {
 
 // List names addresses with their machines.
 func List(inv *inventory.Inventory, all []*inventory.UsedAddress) string {
+	return list(all, func(u *inventory.UsedAddress) string { return inv.UserOf(u) })
+}
+
+func list(all []*inventory.UsedAddress, userOf func(*inventory.UsedAddress) string) string {
 	var texts []string
 	for _, u := range all[:min(len(all), shownAddresses)] {
-		texts = append(texts, fmt.Sprintf("%s of %s", u.Addr, inv.UserOf(u)))
+		texts = append(texts, fmt.Sprintf("%s of %s", u.Addr, userOf(u)))
 	}
 	if more := len(all) - len(texts); more > 0 {
 		texts = append(texts, fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(texts, ", ")
-}
-
-// replacedMachines returns a warning about the nodes that keep their addresses for another machine.
-func replacedMachines(before, after *inventory.Inventory) []string {
-	var nodes []string
-	var example *inventory.UsedAddress
-	for _, n := range changedNodes(before, after) {
-		old, existed := before.NodeByID(n.ID)
-		if !existed || old.MAC == n.MAC || n.MAC == "" {
-			continue
-		}
-		if u, ok := contested(after, n); ok {
-			nodes = append(nodes, n.Name)
-			example = u
-		}
-	}
-	switch len(nodes) {
-	case 0:
-		return nil
-	case 1:
-		return []string{fmt.Sprintf("the machine %s may still use %s, an address of node '%s': unless it is the same machine, disconnect it and its BMC before the node boots", example.MAC, example.Addr, nodes[0])}
-	}
-	return []string{fmt.Sprintf("other machines may still use the addresses of nodes %s: disconnect them and their BMCs before the nodes boot", inventory.CompressHostlist(nodes))}
-}
-
-// contested returns an address of a node that another machine may have, preferably not that of the BMC.
-func contested(inv *inventory.Inventory, n *inventory.Node) (found *inventory.UsedAddress, _ bool) {
-	for _, a := range inv.AddressesOf(n) {
-		if u, ok := inv.UsedByOther(n, a); ok && (found == nil || found.IsBMC()) {
-			found = u
-		}
-	}
-	return found, found != nil
-}
-
-func changedNodes(before, after *inventory.Inventory) (nodes []*inventory.Node) {
-	ids, areKnown := after.NodesChangedSince(before)
-	if !areKnown {
-		return slices.Collect(after.Nodes())
-	}
-	for _, id := range ids {
-		if n, ok := after.NodeByID(id); ok {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
 }

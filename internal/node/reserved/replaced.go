@@ -1,0 +1,85 @@
+package reserved
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// This file has the warnings about nodes that get another machine.
+
+// replacedMachines returns a warning about the nodes that keep their addresses for another machine.
+func replacedMachines(inv *inventory.Inventory, replaced []*inventory.Node) []string {
+	var nodes []string
+	var example *inventory.UsedAddress
+	for _, n := range replaced {
+		if u, ok := contested(inv, n); ok {
+			nodes = append(nodes, n.Name)
+			example = u
+		}
+	}
+	switch len(nodes) {
+	case 0:
+		return nil
+	case 1:
+		return []string{fmt.Sprintf("the machine %s may still use %s, an address of node '%s': unless it is the same machine, disconnect it and its BMC before the node boots", example.MAC, example.Addr, nodes[0])}
+	}
+	return []string{fmt.Sprintf("other machines may still use the addresses of nodes %s: disconnect them and their BMCs before the nodes boot", inventory.CompressHostlist(nodes))}
+}
+
+// contested returns an address of a node that another machine may have, preferably not that of the BMC.
+func contested(inv *inventory.Inventory, n *inventory.Node) (found *inventory.UsedAddress, _ bool) {
+	for _, a := range inv.AddressesOf(n) {
+		u, ok := inv.UsedByOther(n, a)
+		if ok && !isLeftBMC(inv, u) && (found == nil || found.IsBMC()) {
+			found = u
+		}
+	}
+	return found, found != nil
+}
+
+// leftBMCs returns a warning about the BMCs that have not followed a MAC address to another node.
+func leftBMCs(inv *inventory.Inventory, replaced []*inventory.Node) []string {
+	var left []*inventory.UsedAddress
+	for _, n := range replaced {
+		for u := range inv.UsedByMAC(n.MAC) {
+			if isLeftBMC(inv, u) {
+				left = append(left, u)
+			}
+		}
+	}
+	if left == nil {
+		return nil
+	}
+	holderOf := func(u *inventory.UsedAddress) string { return "node '" + u.Name + "'" }
+	return []string{fmt.Sprintf("the addresses of BMCs do not move with the MAC addresses, because Luna cannot tell which machine has these BMCs: %s. "+
+		"Before you use `lpower`, give each of these addresses to the node of its machine", list(left, holderOf))}
+}
+
+// isLeftBMC reports whether the address of a BMC has stayed with a node whose earlier machine is another node now.
+func isLeftBMC(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
+	other, isNode := inv.NodeByMAC(u.MAC)
+	return u.IsBMC() && !u.Reserved && isNode && inv.BMCOwner(other).ID != u.Holder
+}
+
+// withNewMAC returns the nodes that have got another MAC address.
+func withNewMAC(before, after *inventory.Inventory) []*inventory.Node {
+	return slices.DeleteFunc(changedNodes(before, after), func(n *inventory.Node) bool {
+		old, existed := before.NodeByID(n.ID)
+		return n.MAC == "" || existed && old.MAC == n.MAC
+	})
+}
+
+func changedNodes(before, after *inventory.Inventory) (nodes []*inventory.Node) {
+	ids, areKnown := after.NodesChangedSince(before)
+	if !areKnown {
+		return slices.Collect(after.Nodes())
+	}
+	for _, id := range ids {
+		if n, ok := after.NodeByID(id); ok {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
