@@ -31,6 +31,9 @@ func TestOldAddressesStayReserved(t *testing.T) {
 	a.refused("node set n2 BOOTIF=10.1.0.1", "node 'n2' cannot get 10.1.0.1, because node 'n1' may still have this address", "luna address release 10.1.0.1")
 	a.refused("switch add sw -N cluster -i 10.1.0.1", "switch 'sw' cannot get 10.1.0.1")
 
+	a.luna("network set cluster gateway=10.1.0.1 --dry-run", "gateway has 10.1.0.1, an old address of node 'n1'")
+	a.luna("cluster set frontend_address=10.1.0.1 --dry-run", "frontend_address has 10.1.0.1, an old address of node 'n1'")
+
 	a.luna("node delete n1", "10.1.0.1, 10.2.0.1 stay reserved, because the deleted node 'n1' may still use them", "luna address release n1")
 	a.luna("address list", "10.1.0.1 | the deleted node 'n1'")
 	a.luna("address release n1 --dry-run", "would release 10.1.0.1 of the deleted node 'n1', 10.2.0.1 of")
@@ -40,6 +43,24 @@ func TestOldAddressesStayReserved(t *testing.T) {
 	a.luna("address release n1", "nothing was changed")
 	a.luna("node add n3 -g g")
 	a.luna("node get n3 BOOTIF ib0", "10.1.0.1", "10.2.0.1")
+}
+
+func TestMachineGetsItsAddressesBack(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("node set n2 mac=52:54:00:00:00:02")
+	n2, _ := a.head.View().Node("n2")
+	report(t, a.head, n2, boot.Report{Stage: boot.StageSuccess})
+
+	a.luna("node delete n[1-2]", "10.1.0.2, 10.2.0.2 stay reserved")
+	a.luna("node add other group=g mac=52:54:00:00:00:02")
+	a.luna("node get other BOOTIF ib0", "10.1.0.2", "10.2.0.2")
+	a.luna("group set g ib0-=", "10.2.0.2 stays reserved")
+	a.luna("group set g ib0=far")
+	a.luna("node get other ib0", "10.2.0.2")
+	if left := slices.Collect(a.head.View().ReservedAddresses()); len(left) > 0 {
+		t.Errorf("%s stays reserved", left[0].Addr)
+	}
 }
 
 func TestNewPrefixNamesSettings(t *testing.T) {

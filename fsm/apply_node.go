@@ -71,7 +71,8 @@ func (d *document) checkNewNodes() error {
 	}
 	needs := demand{}
 	for _, p := range d.doc.Nodes { // in any order: the numbers are added up
-		if g, ok := d.tx.Group(p.Value.Group); ok && len(p.Value.Interfaces) == 0 && p.Value.BMCSystem == "" {
+		needsAll := len(p.Value.Interfaces) == 0 && p.Value.BMCSystem == "" && !isKnownMachine(d.tx, p.Value.MAC)
+		if g, ok := d.tx.Group(p.Value.Group); ok && needsAll {
 			needs.add(&inventory.Node{}, g)
 		}
 	}
@@ -166,6 +167,7 @@ func assignMissing(tx *inventory.Tx, names []string) error {
 	for _, name := range names {
 		n, _ := tx.Node(name)
 		setBMCOwner(tx, n, n.BMCOf) // an interface with an address can have become the interface BMC of a guest
+		n = returnAddresses(tx, name)
 		g, _ := tx.GroupByID(n.Group)
 		needs.add(n, g)
 	}

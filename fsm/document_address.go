@@ -51,8 +51,11 @@ func (d *documentAddresses) freeNetworks() {
 		if p.Has("dhcp_range") && (moves || !slices.Equal(p.Value.Range, n.Range)) {
 			n.Range = nil
 		}
-		if p.Has("gateway") && n.Gateway != nil && (p.Value.Gateway == nil || *p.Value.Gateway != *n.Gateway || wouldMove(*n.Gateway)) {
-			n.Gateway = nil
+		if p.Has("gateway") && n.Gateway != nil {
+			isSame := p.Value.Gateway != nil && *p.Value.Gateway == *n.Gateway
+			if !isSame || wouldMove(*n.Gateway) {
+				n.Gateway = nil
+			}
 		}
 		if p.Has("ns_ip") && (p.Value.NSIP != n.NSIP || wouldMove(n.NSIP)) {
 			freeNameServer(d.tx, &n)

@@ -54,7 +54,9 @@ func (h hostParts) restore(tx *inventory.Tx) {
 			continue
 		}
 		to, fits := inventory.Move(h[p].addr, h[p].in, n.Prefix)
-		if !fits || to != h[p].addr && alloc.isUsed(to) && !hasAlready(tx, old, to) {
+		isOwn := to == h[p].addr || hasAlready(tx, old, to)
+		isOfOther := !isOwn && alloc.isUsed(to)
+		if !fits || isOfOther {
 			continue
 		}
 		if claim(tx, n, inventory.Owner{Addr: to, Type: inventory.OwnerNode, ID: p.node, Iface: p.iface}) != nil {

@@ -71,6 +71,7 @@ func ruleStories() []string {
 		"sent-plan" + diskless + diskless + "sent-sync restore 1s up address script sent-script begin delete sent-plan",
 		// the addresses that machines have
 		"1s up readdress release delete third",
+		"1s up delete third add undo add",
 		"sent-plan" + diskless + "1s up readdress head-takes move-head third take 1s seen take undo 1s off delete third",
 		"disk sent-plan begin write finished readdress off third adopt sent-plan begin found undo:3 reinstall sent-plan begin write finished delete add undo:1 release take widen",
 		diskless + "1s up upgrade card first-plan readdress address sent-plan move-head remove-head third give-card moved-init moved-join moved-adopt",

@@ -50,7 +50,7 @@ func (m renumbering) moveAddresses(tx *inventory.Tx, from netip.Prefix, taken []
 	if err := checkOverlap(&tx.Inventory, n); err != nil {
 		return err
 	}
-	p := placer{network: n, from: from, isMinimal: tx.Format() >= inventory.FormatMinimalMoves, origins: map[netip.Addr]netip.Addr{}}
+	p := placer{network: n, from: from, isMinimal: tx.Format() >= inventory.FormatMinimalMoves, origins: map[netip.Addr]origin{}}
 	n.Range = slices.Clone(n.Range)
 	for i, r := range n.Range {
 		n.Range[i] = p.placeRange(r)
@@ -60,19 +60,19 @@ func (m renumbering) moveAddresses(tx *inventory.Tx, from netip.Prefix, taken []
 		p.checkRanges()
 	}
 	if n.Gateway != nil && from.Contains(*n.Gateway) {
-		n.Gateway = new(p.place(*n.Gateway))
+		n.Gateway = new(p.place(*n.Gateway, "gateway"))
 	}
 	n.DNS = m.placeServers(&p, "nameservers", n.DNS)
 	n.NTP = m.placeServers(&p, "ntp_servers", n.NTP)
 	n.Relays = m.placeServers(&p, "relays", n.Relays)
 	n.Reserved = slices.Clone(n.Reserved)
 	for i, a := range n.Reserved {
-		n.Reserved[i] = p.place(a)
+		n.Reserved[i] = p.place(a, "reservedips")
 	}
 	if p.isMinimal {
 		slices.SortFunc(n.Reserved, netip.Addr.Compare)
 	}
-	n.NSIP = p.place(n.NSIP)
+	n.NSIP = p.place(n.NSIP, "ns_ip")
 	if p.err != nil {
 		return p.err
 	}
@@ -81,7 +81,7 @@ func (m renumbering) moveAddresses(tx *inventory.Tx, from netip.Prefix, taken []
 			continue
 		}
 		to := *o
-		if to.Addr = p.place(o.Addr); p.err != nil {
+		if to.Addr = p.place(o.Addr, ownerName(&tx.Inventory, o)); p.err != nil {
 			return p.err
 		}
 		if err := claim(tx, n, to); err != nil {
@@ -105,7 +105,7 @@ func (m renumbering) placeServers(p *placer, field string, servers []netip.Addr)
 	for i, a := range servers {
 		isStated := p.isMinimal && (m.stated.Has(field) || slices.Contains(added, a))
 		if p.from.Contains(a) && !isStated {
-			servers[i] = p.place(a)
+			servers[i] = p.place(a, field)
 		}
 	}
 	return servers
@@ -116,24 +116,38 @@ func (m renumbering) placeServers(p *placer, field string, servers []netip.Addr)
 type placer struct {
 	network   *inventory.Network
 	from      netip.Prefix
-	isMinimal bool                      // false: all addresses keep their offset, as before inventory.FormatMinimalMoves
-	origins   map[netip.Addr]netip.Addr // the old address for each new one
-	err       error                     // the first refusal
+	isMinimal bool                  // false: all addresses keep their offset, as before inventory.FormatMinimalMoves
+	origins   map[netip.Addr]origin // the old address for each new one
+	err       error                 // the first refusal
 }
 
-func (p *placer) place(a netip.Addr) netip.Addr {
+// origin is an old address with its setting or its machine.
+type origin struct {
+	addr netip.Addr
+	of   string
+}
+
+func (p *placer) place(a netip.Addr, of string) netip.Addr {
+	old := origin{a, of}
 	if !p.isMinimal || !a.IsValid() {
-		return p.shift(a)
+		return p.shift(old)
 	}
 	to := a
 	if !p.fits(a) {
-		to = p.shift(a)
+		to = p.shift(old)
 	}
-	if other, taken := p.origins[to]; taken && other != a {
-		p.refuse("%s and %s would both become %s", other, a, to)
+	if other, taken := p.origins[to]; taken && other.addr != a {
+		p.refuse("%s and %s would both become %s", p.name(other), p.name(old), to)
 	}
-	p.origins[to] = a
+	p.origins[to] = old
 	return to
+}
+
+func (p *placer) name(o origin) string {
+	if !p.isMinimal {
+		return o.addr.String()
+	}
+	return fmt.Sprintf("%s (%s)", o.addr, o.of)
 }
 
 // placeRange moves a range as a whole.
@@ -141,7 +155,7 @@ func (p *placer) placeRange(r inventory.AddrRange) inventory.AddrRange {
 	if p.isMinimal && p.fits(r.Start) && p.fits(r.End) {
 		return r
 	}
-	return inventory.AddrRange{Start: p.shift(r.Start), End: p.shift(r.End)}
+	return inventory.AddrRange{Start: p.shift(origin{r.Start, "dhcp_range"}), End: p.shift(origin{r.End, "dhcp_range"})}
 }
 
 // checkRanges refuses a range that has moved onto another one.
@@ -156,10 +170,10 @@ func (p *placer) checkRanges() {
 
 func (p *placer) fits(a netip.Addr) bool { return isHostAddress(p.network.Prefix, a) }
 
-func (p *placer) shift(a netip.Addr) netip.Addr {
-	to, ok := inventory.Move(a, p.from, p.network.Prefix)
-	if !ok && a.IsValid() {
-		p.refuse("%s has no place in %s", a, p.network.Prefix)
+func (p *placer) shift(old origin) netip.Addr {
+	to, ok := inventory.Move(old.addr, p.from, p.network.Prefix)
+	if !ok && old.addr.IsValid() {
+		p.refuse("%s has no place in %s", p.name(old), p.network.Prefix)
 	}
 	return to
 }
@@ -170,7 +184,7 @@ func (p *placer) refuse(format string, args ...any) {
 	}
 	text := fmt.Sprintf("%s: network '%s' stays %s", fmt.Sprintf(format, args...), p.network.Name, p.from)
 	if p.isMinimal {
-		text += ". Change the address first, or state the new ns_ip, gateway or dhcp_range in the same command"
+		text += ". Give a node or a device another address first. You can state the new value of a setting in the same command"
 	}
 	p.err = inventory.Errorf(inventory.KindInvalid, "network", p.network.Name, "%s", text)
 }

@@ -48,11 +48,11 @@ func TestNewPrefixMovesLittle(t *testing.T) {
 		{"a stated range outside", 10, []string{`"network": "10.8.9.0/24", "dhcp_range": "10.8.5.100-10.8.5.110"`}, "5.100 is no address of network"},
 		{"a stated reservation outside", 10, []string{`"network": "10.8.9.0/24", "reservedips": ["10.8.5.9"]`}, "5.9 is no address of network"},
 		{"narrower", 10, []string{`"network": "10.8.5.128/25"`}, "ns 5.130 gateway 5.254 dns [5.131 9.9.9.9] range 5.228-5.238 reserved [5.137] a 5.135 b 5.140"},
-		{"onto the gateway", 10, []string{`"gateway": "10.8.5.135"`, `"network": "10.8.5.128/25"`}, "5.135 and 5.7 would both become 5.135"},
-		{"onto a node", 10, []string{`"gateway": "10.8.5.12"`, `"network": "10.8.5.128/25"`}, "5.12 and 5.140 would both become 5.140"},
+		{"onto the gateway", 10, []string{`"gateway": "10.8.5.135"`, `"network": "10.8.5.128/25"`}, "5.135 (gateway) and 5.7 (node 'a') would both become 5.135"},
+		{"onto a node", 10, []string{`"gateway": "10.8.5.12"`, `"network": "10.8.5.128/25"`}, "5.12 (gateway) and 5.140 (node 'b') would both become 5.140"},
 		{"a range onto a node", 10, []string{`"dhcp_range": "10.8.5.10-10.8.5.20"`, `"network": "10.8.5.128/25"`}, "5.140 belongs to the DHCP range"},
 		{"a range onto a range", 10, []string{`"dhcp_range": "10.8.5.20-10.8.5.30,10.8.5.150-10.8.5.160"`, `"network": "10.8.5.128/25"`}, "would overlap"},
-		{"no place", 10, []string{`"network": "10.8.5.0/25"`}, "5.254 has no place in 5.0/25"},
+		{"no place", 10, []string{`"network": "10.8.5.0/25"`}, "5.254 (gateway) has no place in 5.0/25"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			a := newStoryActor(t, tt.format)

@@ -28,7 +28,10 @@ func followAddresses(tx *inventory.Tx) error {
 	var conflict *inventory.Owner
 	for was, is := range inventory.Changed[inventory.Owner](tx) {
 		isNew := is != nil && (was == nil || was.ID != is.ID)
-		if isNew && !takeOver(tx, is) && (conflict == nil || is.Addr.Less(conflict.Addr)) {
+		if !isNew || takeOver(tx, is) {
+			continue
+		}
+		if conflict == nil || is.Addr.Less(conflict.Addr) { // the same error on all heads
 			conflict = is
 		}
 	}

@@ -3,6 +3,7 @@ package inventory
 import (
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -13,21 +14,10 @@ func movedSettings(before, after *Network, stated []string) []string {
 		return nil
 	}
 	var moved []string
-	for _, f := range []struct {
-		name    string
-		was, is any
-	}{
-		{"ns_ip", before.NSIP, after.NSIP},
-		{"gateway", before.Gateway, after.Gateway},
-		{"nameservers", before.DNS, after.DNS},
-		{"ntp_servers", before.NTP, after.NTP},
-		{"dhcp_range", before.Range, after.Range},
-		{"relays", before.Relays, after.Relays},
-		{"reservedips", before.Reserved, after.Reserved},
-	} {
-		was, is := settingText(f.was), settingText(f.is)
-		if was != is && !slices.Contains(stated, f.name) {
-			moved = append(moved, fmt.Sprintf("%s %s becomes %s", f.name, was, is))
+	for _, f := range fieldsOf(reflect.TypeFor[NetworkSettings]()).fields {
+		was, is := settingText(before, f), settingText(after, f)
+		if was != is && f.Name != "network" && !slices.Contains(stated, f.Name) {
+			moved = append(moved, fmt.Sprintf("%s %s becomes %s", f.Name, was, is))
 		}
 	}
 	if moved == nil {
@@ -36,7 +26,12 @@ func movedSettings(before, after *Network, stated []string) []string {
 	return []string{fmt.Sprintf("settings move with network '%s': %s", after.Name, strings.Join(moved, "; "))}
 }
 
-func settingText(value any) string {
+func settingText(n *Network, f Field) string {
+	field := reflect.Indirect(reflect.ValueOf(n.NetworkSettings).FieldByIndex(f.index))
+	if !field.IsValid() {
+		return "none"
+	}
+	value := field.Interface()
 	list, isList := value.([]netip.Addr)
 	if !isList {
 		return fmt.Sprint(value)
