@@ -81,6 +81,8 @@ type backend struct {
 	*web.Page
 	*redeploy.Steps
 	logs
+
+	recordAddresses func(context.Context)
 }
 
 var (
@@ -103,6 +105,12 @@ func (b backend) Status(ctx context.Context) (api.ClusterStatus, error) {
 	s, err := b.Reporter.Status(ctx)
 	s.Advice = append(s.Advice, b.MissingKernels(ctx)...)
 	return s, err
+}
+
+// Prepare completes a command, after the inventory has got the present addresses of the local head.
+func (b backend) Prepare(ctx context.Context, c inventory.Command) (inventory.Command, error) {
+	b.recordAddresses(ctx)
+	return b.Checker.Prepare(ctx, c)
 }
 
 // Notices returns warnings about a valid command, also from the tables of the switches.
@@ -159,6 +167,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		m.images, images.NewTrees(m.images), m.power, exports.New(m.mesh), m.switches, m.events, registry, m.console, nil, nil, m.page,
 		redeployments,
 		logs{m.mesh, &a.log},
+		m.mesh.RecordAddresses,
 	}
 	m.doctor = doctor.New(m.mesh, b)
 	b.Doctor = m.doctor

@@ -36,13 +36,6 @@ func TestWiringFaults(t *testing.T) {
 	runOn(ctx, t, router, "ip address add 10.98.0.254/24 dev eth0")
 	intruder := host("intruder", h.Addr.String())
 	runOn(ctx, t, h.Host, "ip address add 10.97.0.1/16 dev eth0")
-	must(t, site.Until(ctx, time.Minute, "the head has recorded its new address", func() error {
-		out, err := h.Luna(ctx, "head", "show", h.Name, "-o", "json")
-		if err == nil && !strings.Contains(out, "10.97.0.1/16") {
-			err = fmt.Errorf("the address is missing: %s", out)
-		}
-		return err
-	}))
 	tree := t.TempDir()
 	runOn(ctx, t, h.Host, fmt.Sprintf("mkdir -p %[1]s/boot %[1]s/lib/modules/6.1.0", tree))
 	runOn(ctx, t, h.Host, fmt.Sprintf("touch %[1]s/boot/vmlinuz-6.1.0 %[1]s/lib/modules/6.1.0/modules.dep", tree))

@@ -178,16 +178,36 @@ func (m *Mesh) update() inventory.UpdateHead {
 func (m *Mesh) register(ctx context.Context) {
 	for {
 		changed := m.PresentChanged()
-		h, listed := m.View().Head(m.Name)
-		if c := m.update(); listed && !recorded(h, &c) {
-			if _, err := m.Propose(ctx, m.Self(), c); err != nil && ctx.Err() == nil {
-				m.Log.Warn("the other heads do not know the addresses of this head yet", "err", err)
-			}
+		if err := m.record(ctx); err != nil && ctx.Err() == nil {
+			m.Log.Warn("the other heads do not know the addresses of this head yet", "err", err)
 		}
 		if !Wait(ctx, changed, 2*time.Second) {
 			return
 		}
 	}
+}
+
+// record proposes the local head's entry if the inventory has a different one.
+func (m *Mesh) record(ctx context.Context) error {
+	h, listed := m.View().Head(m.Name)
+	c := m.update()
+	if !listed || recorded(h, &c) {
+		return nil
+	}
+	_, err := m.Propose(ctx, m.Self(), c)
+	return err
+}
+
+// RecordAddresses brings the addresses of the local head in the inventory up to date, so that a command can rely on an address
+// that an administrator has added just before.
+func (m *Mesh) RecordAddresses(ctx context.Context) {
+	m.ReadAddresses()
+	if m.State().IsCutOff() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	_ = m.record(ctx) // register tries again, and logs the error
 }
 
 func recorded(h *inventory.Head, c *inventory.UpdateHead) bool {

@@ -95,9 +95,10 @@ func TestSingleHead(t *testing.T) {
 	if file := c.boot("10.30.0.1/16").Lease.File; !strings.HasPrefix(file, "tftp://10.30.255.255/") {
 		t.Errorf("with the right netmask, iPXE loads %s", file)
 	}
-	c.shell(h, "ip address add 10.97.0.1/16 dev eth0")
-	c.await(h, "luna head show h1", "10.97.0.1")
-	c.await(h, "luna network add rack network=10.97.0.0/24 dhcp=yes", "10.97.0.1/16, but network 'rack' is 10.97.0.0/24")
+	out := c.shell(h, "ip address add 10.97.0.1/16 dev eth0; luna network add rack network=10.97.0.0/24 dhcp=yes")
+	if !strings.Contains(out, "10.97.0.1/16, but network 'rack' is 10.97.0.0/24") {
+		t.Errorf("no warning about the netmask:\n%s", out)
+	}
 }
 
 // TestFloatingAddress moves addresses between heads that meet in a different network than that of the nodes.
