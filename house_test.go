@@ -63,7 +63,7 @@ var mayImport = map[string][]string{
 	"agent/nodes":               {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "internal/node/hardware", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "inventory", "netguard"},
 	"diagnosis":                 {"internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "inventory"},
 	"internal/node/reach":       {"boot", "internal/node/boothistory", "internal/node/nodestate", "internal/settings/render", "inventory"},
-	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "inventory"},
+	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "internal/settings/faults", "inventory"},
 	"agent/why":                 {"api", "diagnosis", "inventory"},
 	"agent/status":              {"internal/node/reserved", "internal/node/canary", "internal/node/nodeconfig", "agent/mesh", "api", "boot", "consensus", "dns", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/node/nodestate", "inventory"},
 	"agent/leader":              {"agent/mesh", "agent/status", "consensus", "inventory"},

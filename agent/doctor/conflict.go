@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -81,16 +82,10 @@ func holdersOf(inv *inventory.Inventory, network *inventory.Network, names []str
 
 // takenByHead returns a problem for each address of a head that belongs to a node or a device.
 func takenByHead(inv *inventory.Inventory, self *inventory.Head) (list []result) {
-	for _, p := range self.Addresses {
-		o, isOwned := inv.Owner(p.Addr())
-		if !isOwned {
-			continue
-		}
-		if h, ok := holderOf(inv, o); ok {
-			r := h.conflict(self.Name, p.Addr())
-			r.Problem = fmt.Sprintf("the address %s of %s is also an address of this head", r.Addr, r.Holder)
-			list = append(list, r)
-		}
+	for _, t := range faults.TakenBy(inv, self) {
+		r := holder{object: t.Object, name: t.Name}.conflict(self.Name, t.Addr)
+		r.Problem = fmt.Sprintf("the address %s of %s is also an address of this head", r.Addr, r.Holder)
+		list = append(list, r)
 	}
 	return list
 }

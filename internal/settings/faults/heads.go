@@ -26,15 +26,29 @@ func ofNetmasks(inv *inventory.Inventory, s scope) []fault {
 // ofHeadAddresses returns the nodes and devices whose address a head has taken. Commands cannot give them such an address.
 func ofHeadAddresses(inv *inventory.Inventory, s scope) []fault {
 	return each(s.zones, inv.Heads(), func(h *inventory.Head) (all []fault) {
-		for _, p := range h.Addresses {
-			if object, name := machineAt(inv, p.Addr()); name != "" {
-				text := fmt.Sprintf("head '%s' has the address %s, which belongs to %s '%s'. DHCP does not give out this address: change the address of the head or of the %[3]s",
-					h.Name, p.Addr(), object, name)
-				all = append(all, fault{object, name, text, fmt.Sprint("head address ", h.ID, p.Addr()), warning})
-			}
+		for _, t := range TakenBy(inv, h) {
+			text := fmt.Sprintf("head '%s' has the address %s, which belongs to %s '%s'. DHCP does not give out this address: change the address of the head or of the %[3]s",
+				h.Name, t.Addr, t.Object, t.Name)
+			all = append(all, fault{t.Object, t.Name, text, fmt.Sprint("head address ", h.ID, t.Addr), warning})
 		}
 		return all
 	})
+}
+
+// Taken is an address of a head that belongs to a node or a device.
+type Taken struct {
+	Addr         netip.Addr
+	Object, Name string // of the owner
+}
+
+// TakenBy returns the addresses that a head has taken from nodes and devices.
+func TakenBy(inv *inventory.Inventory, h *inventory.Head) (all []Taken) {
+	for _, p := range h.Addresses {
+		if object, name := machineAt(inv, p.Addr()); name != "" {
+			all = append(all, Taken{p.Addr(), object, name})
+		}
+	}
+	return all
 }
 
 // machineAt returns the type and the name of the node or the device with the address, or "".
