@@ -141,7 +141,7 @@ func matches(cfg *Config, id *identity.Identity) error {
 }
 
 // temporary matches half-written files of a killed agent.
-var temporary = regexp.MustCompile(`^(` + images.WorkDir + `|(identity\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
+var temporary = regexp.MustCompile(`^(` + images.WorkDir + `|(identity\.json|addresses\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
 
 // removeTemporary removes temporary files of a former run.
 func removeTemporary(cfg *Config) {

@@ -13,7 +13,7 @@ import (
 func TestRemoveTemporary(t *testing.T) {
 	dir := t.TempDir()
 	kept := []string{"identity.json", "confirmed", "join.key", "restore.snap", "artifacts", "raft", "raft.before2", "identity.json.2026-11-29", "initrd-mine"}
-	removed := []string{"initrd-123", "identity.json.42", "join.key.42", "restore.snap.42"}
+	removed := []string{"initrd-123", "identity.json.42", "addresses.json.42", "join.key.42", "restore.snap.42"}
 	for _, name := range append(kept, removed...) {
 		if err := os.MkdirAll(filepath.Join(dir, name, "upper"), 0o700); err != nil {
 			t.Fatal(err)

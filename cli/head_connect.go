@@ -24,8 +24,9 @@ command as root on one head. The heads recognize each other by their keys, and k
 all data. An ADDRESS can be a host name, and can end with the gossip port.
 
 --address selects the address at which the other heads reach this head. A head whose
-interface gets one new address in place of the old one follows automatically. If bind
-is set in agent.yaml, change bind and restart the agent instead.`,
+interface gets one new address in place of the old one follows automatically, and returns
+when the old address is back. A choice with --address is final. If bind is set in
+agent.yaml, change bind and restart the agent instead.`,
 		Example: `  luna head connect 10.40.255.253 10.40.255.252
   luna head connect --address 10.40.255.254`,
 		Args: cobra.ArbitraryArgs,

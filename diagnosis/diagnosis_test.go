@@ -280,6 +280,7 @@ var scenes = []scene{
 	{rule: "head-failed", state: api.NodeUp, facts: warning("h2: does not answer since 2026-01-02 14:00:00")},
 	{rule: "head-cut-off", state: api.NodeUp, facts: warning("h2: has no contact to a leader for 70 s: it accepts no changes, and still boots known nodes")},
 	{rule: "head-address", state: api.NodeUp, facts: warning("h2: address: no active interface has the address 10.30.255.252 of this head")},
+	{rule: "head-moved", state: api.NodeUp, facts: warning("h2: address: this head has moved from 10.30.255.252 to 10.40.255.252, and has found no leader since")},
 	{rule: "head-clock", state: api.NodeUp, facts: warning("h2: its clock is 2h0m0s ahead of the other heads: synchronize it (NTP)")},
 	{rule: "head-disk", state: api.NodeUp, facts: warning("h2: the disk of /var/lib/luna is 97 % full, 812 MiB are free: make room")},
 	{rule: "image-lost", state: api.NodeUp, facts: func(f *Facts) {

@@ -37,7 +37,14 @@ var warningRules = []rule{
 		cause: "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
 		remedies: try(
 			"ip address", "find the interface, on {head}, and restore the address",
-			"luna head connect --help", "if the head has a new address: read how to use it"),
+			"luna head connect --address ADDRESS", "on {head}, if the head has a new address"),
+	},
+	{
+		name: "head-moved", warning: regexp.MustCompile(`^(?P<head>\S+): address: this head has moved from (?P<old>\S+) to (?P<address>\S+),`),
+		cause: "head {head} has moved from {old} to {address}, and does not find the other heads from there",
+		remedies: try(
+			"luna head connect --address ADDRESS", "on {head}, if {address} is the wrong address",
+			"luna head connect ADDRESS", "on {head}, if the other heads have new addresses too"),
 	},
 	{
 		name: "head-clock", warning: regexp.MustCompile(`^(?P<head>\S+): (its clock is|the clocks of)`),

@@ -136,14 +136,14 @@ func (id *Identity) Save(dir string) error {
 	return nil
 }
 
-// Remove deletes the identity, the join key and the Raft log. The identity is deleted first: with an
+// Remove deletes the identity, the join key, the earlier addresses and the Raft log. The identity is deleted first: with an
 // identity and without a log, the head would not start again.
 func Remove(dir string) error {
 	err := os.RemoveAll(filepath.Join(dir, fileName))
 	if err == nil {
 		err = disk.SyncDir(dir)
 	}
-	for _, name := range []string{keyFile, RaftDir} {
+	for _, name := range []string{keyFile, historyFile, RaftDir} {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	if err != nil {

@@ -34,11 +34,14 @@ func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api
 	reply.Warnings = append(reply.Warnings, failures...)
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	for !m.Votes().NoMajority() && !isSettled(m) && mesh.Sleep(ctx, 100*time.Millisecond) {
+	for !isSettled(m) && mesh.Sleep(ctx, 100*time.Millisecond) {
 	}
 	if !isSettled(m) {
-		reply.Warnings = append(reply.Warnings, "the new addresses are not recorded yet: "+m.WhyNoChange())
-		return reply, nil
+		reason := m.WhyNoChange()
+		if len(m.Votes().Away) > 0 { // they are listed below
+			reason = "too few heads answer"
+		}
+		reply.Warnings = append(reply.Warnings, fmt.Sprintf("head '%s' uses %s, but the new addresses are not recorded yet: %s", m.Name, m.Describe().Address, reason))
 	}
 	for h := range m.View().Heads() {
 		if !m.IsAlive(h.Name) {
@@ -48,7 +51,8 @@ func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api
 	return reply, nil
 }
 
-// withAddress returns the local head as a member with the given main address. The zero address keeps the present one.
+// withAddress returns the local head as a member with the given main address, which ends all provisional moves. The zero
+// address keeps the present one.
 func (l *Lifecycle) withAddress(ctx context.Context, a netip.Addr) (*mesh.Mesh, error) {
 	m := l.host.Mesh()
 	if m == nil {
@@ -57,15 +61,16 @@ func (l *Lifecycle) withAddress(ctx context.Context, a netip.Addr) (*mesh.Mesh, 
 	if err := m.Monitor.Excluded(); err != nil {
 		return nil, l.refuse("%v", err)
 	}
-	switch _, isLocal := identity.Interfaces()[a]; {
-	case !a.IsValid(), a == m.Describe().Address:
+	device, isLocal := identity.Interfaces()[a]
+	switch {
+	case !a.IsValid(), l.cfg.Specific() && a == m.Describe().Address:
 		return m, nil
 	case l.cfg.Specific():
 		return nil, l.refuse("head '%s' listens only on %s: set bind to %s in its agent.yaml, and restart its agent", m.Name, l.cfg.Bind, a)
 	case !isLocal || !a.IsGlobalUnicast():
 		return nil, l.refuse("no active interface of head '%s' has the address %s for other machines: add the address to the interface first", m.Name, a)
 	}
-	if err := l.move(ctx, m, a); err != nil {
+	if err := l.move(ctx, m, a, history{{Addr: a, Device: device.Name}}); err != nil {
 		return nil, err
 	}
 	return l.withAddress(ctx, netip.Addr{})

@@ -141,14 +141,14 @@ func (m *Mesh) ReadAddresses() {
 	}
 }
 
-// watchAddresses reads the addresses of the machine, and warns while the main address is missing. Open sockets get no error
-// in this case.
+// watchAddresses reads the addresses of the machine, and warns while the main address is missing or may be wrong. Open sockets
+// get no error in these cases.
 func (m *Mesh) watchAddresses(ctx context.Context) {
 	for ok := true; ok; ok = Sleep(ctx, AddressInterval) {
 		m.ReadAddresses()
 		err := m.checkAddress()
 		if m.Warnings.Set("address", err) && err != nil {
-			m.Log.Warn("this head has lost its address", "err", err)
+			m.Log.Warn("the other heads may not reach this head", "err", err)
 		}
 	}
 }
@@ -158,12 +158,15 @@ func (m *Mesh) checkAddress() error {
 	if a.IsLoopback() { // all of 127.0.0.0/8 is local
 		return nil
 	}
-	if _, ok := identity.Interfaces()[a]; ok {
-		return nil
-	}
 	remedy := "run `luna head connect --address NEW` there"
 	if m.Config.Specific() {
 		remedy = "change bind in its agent.yaml, and restart its agent"
 	}
-	return fmt.Errorf("no active interface has the address %s of this head. If the head has a new address, %s", a, remedy)
+	if _, ok := identity.Interfaces()[a]; !ok {
+		return fmt.Errorf("no active interface has the address %s of this head. If the head has a new address, %s", a, remedy)
+	}
+	if h, listed := m.View().Head(m.Name); listed && h.Address != a && m.State().IsCutOff() {
+		return fmt.Errorf("this head has moved from %s to %s, and has found no leader since. If this address is wrong, %s", h.Address, a, remedy)
+	}
+	return nil
 }

@@ -1,0 +1,131 @@
+package membership
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/inventory"
+)
+
+// localAddress is an address on an active interface of the machine.
+type localAddress struct {
+	netip.Prefix
+	device string
+}
+
+func localAddresses(main netip.Addr) (all []localAddress) {
+	interfaces := identity.Interfaces()
+	for _, p := range identity.LocalAddresses(main) {
+		if i, up := interfaces[p.Addr()]; up {
+			all = append(all, localAddress{p, i.Name})
+		}
+	}
+	return all
+}
+
+// history has the main addresses of a head since an administrator has last chosen one, the oldest first.
+type history []identity.UsedAddress
+
+func (h history) index(a netip.Addr) int {
+	return slices.IndexFunc(h, func(u identity.UsedAddress) bool { return u.Addr == a })
+}
+
+// moved returns the history after an automatic move. A return keeps the later addresses, because the head may need them again.
+func (h history) moved(from, to netip.Addr) history {
+	kept := h[:h.index(from)+1]
+	if kept.index(to) >= 0 {
+		return h
+	}
+	return append(slices.Clone(kept), identity.UsedAddress{Addr: to})
+}
+
+// situation has all that decides about the main address of the local head.
+type situation struct {
+	name    string
+	main    netip.Addr
+	known   []netip.Prefix // the addresses of the machine at the start of the agent, or else before the loss of main
+	present []localAddress
+	heads   []*inventory.Head // as recorded in the inventory
+}
+
+func (s situation) find(a netip.Addr) (localAddress, bool) {
+	i := slices.IndexFunc(s.present, func(p localAddress) bool { return p.Addr() == a })
+	if i < 0 {
+		return localAddress{}, false
+	}
+	return s.present[i], true
+}
+
+// update returns the history with the main address and its device, and without the addresses that remote heads have taken.
+func (s situation) update(stored history) history {
+	isTaken := func(u identity.UsedAddress) bool {
+		return u.Addr != s.main && slices.ContainsFunc(s.heads, func(h *inventory.Head) bool { return h.Name != s.name && h.Has(u.Addr) })
+	}
+	h := slices.DeleteFunc(slices.Clone(stored), isTaken)
+	if h.index(s.main) < 0 {
+		h = history{{Addr: s.main}}
+	}
+	if p, ok := s.find(s.main); ok {
+		h[h.index(s.main)].Device = p.device
+	}
+	return h
+}
+
+// next returns the address to which the head moves, if any. h is a result of update.
+//
+// The agent cannot tell a new address from a floating one, so each automatic move is provisional: an earlier address wins when
+// it is back. If no head is left in its subnet, the site has moved, and the remote heads may not reach that address.
+func (s situation) next(h history) (netip.Addr, bool) {
+	_, hasMain := s.find(s.main)
+	current := h.index(s.main)
+	for _, earlier := range h[:current] {
+		p, isBack := s.find(earlier.Addr)
+		hasHeads := slices.ContainsFunc(s.heads, func(head *inventory.Head) bool { return p.Contains(head.Address) })
+		if isBack && !p.IsSingleIP() && (hasHeads || !hasMain) {
+			return earlier.Addr, true
+		}
+	}
+	if hasMain {
+		return netip.Addr{}, false
+	}
+	return s.successor(h, h[current].Device)
+}
+
+// successor returns the address that replaces a lost main address: the only new address of its device, or else the only
+// address in its subnet. The remaining addresses belong to other networks, in which the remote heads may not be.
+func (s situation) successor(h history, device string) (netip.Addr, bool) {
+	var near, added, both []netip.Addr
+	for _, p := range s.present {
+		a := p.Addr()
+		isRecorded := slices.ContainsFunc(s.heads, func(head *inventory.Head) bool { return head.Name == s.name && head.Address == a })
+		if isRecorded { // such as an earlier value of bind
+			return a, true
+		}
+		if p.IsSingleIP() || a.Is4() != s.main.Is4() {
+			continue
+		}
+		isNear := p.Contains(s.main)
+		isNew := !hasAddress(s.known, a) || h.index(a) >= 0
+		isAdded := isNew && p.device == device
+		if isNear {
+			near = append(near, a)
+		}
+		if isAdded {
+			added = append(added, a)
+		}
+		if isNear && isAdded {
+			both = append(both, a)
+		}
+	}
+	for _, candidates := range [][]netip.Addr{both, added, near} {
+		if len(candidates) > 0 {
+			return candidates[0], len(candidates) == 1
+		}
+	}
+	return netip.Addr{}, false
+}
+
+func hasAddress(list []netip.Prefix, a netip.Addr) bool {
+	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.Addr() == a })
+}
