@@ -152,14 +152,36 @@ func (inv *Inventory) PresentAddress(n *Node, iface string, wanted netip.Addr) n
 	return wanted
 }
 
-// EarlierMachine returns the record of an address of the node at which another machine answers pings.
+// EarlierMachine returns the record of an address of the node that another machine has, if that machine answers pings. It answers at
+// the boot address of the node, or it is another node now and answers at an old address.
 func (inv *Inventory) EarlierMachine(n *Node) (*UsedAddress, bool) {
+	if u, ok := inv.UsedByOther(n, inv.addressOfBootIF(n)); ok && inv.StoredStatus(n.ID).Up {
+		return u, true
+	}
+	for iface, a := range inv.AddressesOf(n) {
+		u, isContested := inv.UsedByOther(n, a)
+		if !isContested || iface == BMC {
+			continue
+		}
+		if other, isNode := inv.NodeByMAC(u.MAC); isNode && inv.runsAtOldAddress(other) {
+			return u, true
+		}
+	}
+	return nil, false
+}
+
+func (inv *Inventory) runsAtOldAddress(n *Node) bool {
+	wanted := inv.addressOfBootIF(n)
+	return inv.StoredStatus(n.ID).Up && inv.PresentAddress(n, BootIF, wanted) != wanted
+}
+
+func (inv *Inventory) addressOfBootIF(n *Node) netip.Addr {
 	g, ok := inv.GroupByID(n.Group)
-	if !ok || !inv.StoredStatus(n.ID).Up {
-		return nil, false
+	if !ok {
+		return netip.Addr{}
 	}
 	i, _ := g.Interface(BootIF)
-	return inv.UsedByOther(n, n.Interfaces[i.ID].V4)
+	return n.Interfaces[i.ID].V4
 }
 
 // EarlierBMC returns the record of the address of a BMC if this BMC was that of the [Inventory.EarlierMachine] of the node.
