@@ -127,7 +127,9 @@ func (s Site) Menu(mac inventory.MAC, ticket string, list bool) string {
 // first group existed, or from dhcpd.
 func (s Site) turnsAway(mac inventory.MAC) bool {
 	n, ok := s.Inventory.NetworkOf(s.At.Addr())
-	return ok && mac != "" && n.ServesDHCP() && !mayBoot(s.Inventory, mac, n.ID)
+	inServedNetwork := ok && n.ServesDHCP()
+	isMachine := mac != "" // people read the menu without a MAC address
+	return inServedNetwork && isMachine && !mayBoot(s.Inventory, mac, n.ID)
 }
 
 // BootScript returns the iPXE script that boots the node from its own disk, or with the kernel and the initrd of its
