@@ -69,15 +69,22 @@ func (s *site) explain(n *node) {
 	explained := isUp && !s.RefusesSSH[n.Name] || !s.selected[n.Name] && (n.state.State == api.NodeBooted || n.state.State == api.NodeOff)
 	for i := range rules {
 		r := &rules[i]
-		if r.node == nil || !r.further && (explained || (isUp || n.isLocal) && !r.system) {
+		fitsState := r.system || !isUp && !n.isLocal
+		applies := r.alone || r.further || !explained && fitsState
+		if r.node == nil || !applies {
 			continue
 		}
-		if m := r.node(n); m != nil {
-			if r.name != ruleBooting || !n.isRejected() {
-				s.add(r, n, m)
-			}
-			explained = explained || !r.further
+		m := r.node(n)
+		if m == nil {
+			continue
 		}
+		if r.name != ruleBooting || !n.isRejected() {
+			s.add(r, n, m)
+		}
+		if r.alone {
+			return
+		}
+		explained = explained || !r.further
 	}
 }
 

@@ -32,6 +32,7 @@ a warning.
 		title string
 		rules []rule
 	}{
+		{"Another machine at the address of a node", waitRules},
 		{"Settings that stop each boot", settingRules},
 		{"Images from an older release", installerRules},
 		{"Secure Boot", secureBootRules},

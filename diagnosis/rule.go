@@ -21,6 +21,9 @@ type rule struct {
 	node func(*node) *match
 	// further marks a rule for problems that do not stop a boot. Explain also checks running nodes.
 	further bool
+	// alone marks a rule that applies in each state of a node, and hides all later rules, because their commands would reach another
+	// machine or none.
+	alone bool
 	// system marks a rule that applies to a node with a local boot, and to a node that answers pings. The remaining causes are in the
 	// network boot and in the installation.
 	system bool

@@ -153,6 +153,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 		}
 	}
 	s.Warnings = append(s.Warnings, fullPools(inv)...)
+	s.Warnings = append(s.Warnings, reserved.Waits(inv)...)
 	s.Warnings = append(s.Warnings, failedChanges(inv, now)...)
 	s.Warnings = append(s.Warnings, failedRedeployments(inv)...)
 	s.Settings = settingsOf(inv, nodes.states)

@@ -33,6 +33,8 @@ func remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
 		return "change the network settings on the node, or install it again without localboot"
 	case inv.IsInstalled(n):
 		return "run `luna node adopt NAME`, which keeps the installation, and restart the node"
+	case !u.IsBMC() && isEntangled(inv, n, u):
+		return "switch off NAME, and wait a minute before the next start"
 	}
 	return "restart the node, for example with `luna node redeploy NAME`"
 }

@@ -1,0 +1,56 @@
+package diagnosis
+
+import (
+	"regexp"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/inventory"
+)
+
+// waitRules recognize a node whose address another machine still has.
+var waitRules = []rule{
+	{
+		name: "earlier-machine", alone: true, node: func(n *node) *match { return n.waitsFor(false) },
+		warning: regexp.MustCompile(`while an earlier machine runs \(.* answers at (?P<address>\S+), the address of node '(?P<node>[^']+)'`),
+		cause:   "the node has a new MAC address, but its earlier machine still runs. DHCP gives the node no address until a minute after the last answer of that machine",
+		remedies: try(
+			"ssh {node} poweroff", "when no job runs: switch off the earlier machine, which answers under this name. Or disconnect it",
+			"luna address release {address}", "only if it is the same machine with another network card: end the wait"),
+	},
+	{
+		name: "exchanged-machines", alone: true, node: func(n *node) *match { return n.waitsFor(true) },
+		warning: regexp.MustCompile(`while the machine of another node has it \(.* the address of node '(?P<node>[^']+)'`),
+		cause: "a MAC address has moved to another node, but its machine still runs with the old address, so DHCP cannot give out this address. " +
+			"After an exchange, switch off both machines, and wait a minute before the next start",
+		remedies: try(
+			"ssh {node} poweroff", "when no job runs: switch off the machine that answers under this name",
+			"luna address list", "show the old addresses of all machines"),
+	},
+}
+
+// waitsFor returns a match if the node waits for the machine of another node, or for a replaced machine.
+func (n *node) waitsFor(otherNode bool) *match {
+	w, waits := reserved.WaitOf(n.site.Inventory, n.Node)
+	if !waits || otherNode != (w.Other != nil) {
+		return nil
+	}
+	return because(w.String()).with("address", w.At.Addr.String())
+}
+
+// oldAddressNotes returns the advice of the status about the old addresses of the selected nodes.
+func oldAddressNotes(f Facts) (notes []api.Finding) {
+	var nodes []*inventory.Node
+	for _, name := range f.Selected {
+		if n, exists := f.Inventory.Node(name); exists {
+			nodes = append(nodes, n)
+		}
+	}
+	r := &rule{name: "old-address", cause: "{text}", remedies: try("luna address list", "show the old addresses of all machines")}
+	for _, text := range reserved.OfNodes(f.Inventory, nodes) {
+		note := finish(r, because().with("text", text), text)
+		note.Note = true
+		notes = append(notes, note)
+	}
+	return notes
+}
