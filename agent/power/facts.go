@@ -3,6 +3,7 @@ package power
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -185,7 +186,7 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 			s.Only = o.Redfish
 		}
 		if o.Err == nil && o.Redfish { // the next operation starts with the accepted login
-			s.Refused = nil
+			s.Refused = slices.DeleteFunc(s.Refused, g.isOutdated)
 		}
 		if g.retry {
 			s.SSH.Refused = inventory.RefusedLogin{}

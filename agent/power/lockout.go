@@ -67,6 +67,7 @@ func (g *guard) Login(ctx context.Context, l bmc.Login, try func() error) error 
 	switch {
 	case err == nil: // the BMC resets the count of the user
 		g.forgive(l)
+		g.outdated = g.state(g.node.ID).Refused
 	case errors.Is(err, bmc.ErrLogin):
 		refusal := inventory.RefusedLogin{Login: sum.own.Login, Count: sum.own.Count + 1, At: g.mesh.Clocks.Now().UTC()}
 		if g.mesh.View().Format() >= inventory.FormatBMCSetup {
@@ -89,6 +90,11 @@ func (g *guard) forgive(l bmc.Login) {
 	g.update(g.node.ID, func(s *inventory.RedfishState) {
 		s.Refused = slices.DeleteFunc(s.Refused, func(r inventory.RefusedLogin) bool { return r.Login == hash || r.User == l.User })
 	})
+}
+
+// isOutdated reports whether the BMC has accepted the login of the operation after a refusal.
+func (g *guard) isOutdated(r inventory.RefusedLogin) bool {
+	return slices.ContainsFunc(g.outdated, func(old inventory.RefusedLogin) bool { return old.Login == r.Login && old.At.Equal(r.At) })
 }
 
 // permit returns an error if the BMC must not get a login now.

@@ -112,6 +112,8 @@ type guard struct {
 	background bool            // never send a refused login again
 	presented  string          // fingerprint of the certificate of the BMC
 
+	outdated []inventory.RefusedLogin // the refusals from before the accepted login
+
 	// Of a setup.
 	guesses []bmc.Login // improbable logins, which never risk a lock
 	written bmc.Login   // the BMC has got this login just now, so its earlier refusal causes no pause

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -69,4 +70,43 @@ func TestSharedBMC(t *testing.T) {
 	r.fails(0, "lpower node002 status", "another certificate")
 	r.ok(0, "luna node bmc node002 --accept-certificate --yes")
 	r.ok(0, "lpower %compute status")
+}
+
+// TestRefusalDuringOperation: an operation that has logged in before a refusal does not end the pause.
+func TestRefusalDuringOperation(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfpause", 1, "node001")
+	var holds atomic.Bool
+	held, resume := make(chan struct{}), make(chan struct{})
+	s := r.bmc(0, redfishsim.Config{Intercept: func(w http.ResponseWriter, q *http.Request, next http.Handler) bool {
+		if q.URL.Path != redfishsim.System || !holds.Swap(false) {
+			return false
+		}
+		answer := httptest.NewRecorder()
+		next.ServeHTTP(answer, q)
+		close(held)
+		select {
+		case <-resume:
+		case <-q.Context().Done():
+		}
+		_, _ = answer.Body.WriteTo(w)
+		return true
+	}})
+	r.ok(0, "lpower node001 status")
+	holds.Store(true)
+	slow := r.command(0, "lpower node001 status --timeout 1m")
+	must(t, slow.Start())
+	select {
+	case <-held:
+	case <-time.After(time.Minute):
+		t.Fatal("lpower does not read the system")
+	}
+	s.SetLogin(r.logins[0].User, "another")
+	r.fails(0, "lpower node001 status", "HTTP status 401")
+	close(resume)
+	must(t, slow.Wait())
+	r.fails(0, "lpower node001 status", "--retry")
+	if got := s.State().Failures; got != 1 {
+		t.Errorf("the BMC got %d wrong passwords", got)
+	}
 }
