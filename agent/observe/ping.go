@@ -56,12 +56,12 @@ func pingUntilEnd(ctx context.Context, m *mesh.Mesh, p *pinger) error {
 	p.view = m.View
 	p.responsible = func(n *inventory.Network) bool { return isResponsible(m, n) }
 	for {
-		err := p.run(ctx, m.Clocks.Now)
-		if ctx.Err() != nil {
-			return nil
+		pause := refreshInterval
+		if err := p.run(ctx, m.Clocks.Now); err != nil && ctx.Err() == nil {
+			m.Log.Warn("cannot ping nodes", "err", err)
+			pause = openInterval
 		}
-		m.Log.Warn("cannot ping nodes", "err", err)
-		if !mesh.Sleep(ctx, openInterval) {
+		if !mesh.Sleep(ctx, pause) {
 			return nil
 		}
 	}
@@ -119,8 +119,13 @@ type target struct {
 	missed    int       // consecutive pings without an answer
 }
 
-// run sends pings and receives the answers until ctx ends, or until the socket fails.
+// run sends pings and receives the answers until ctx ends, the socket fails, or no target is left. Without a target, it opens no socket.
 func (p *pinger) run(ctx context.Context, now func() time.Time) error {
+	refreshed := now()
+	p.refresh(refreshed)
+	if p.isIdle() {
+		return nil
+	}
 	conn, raw, err := openICMP()
 	if err != nil {
 		return err
@@ -129,8 +134,7 @@ func (p *pinger) run(ctx context.Context, now func() time.Time) error {
 	p.send = func(to netip.Addr) error { return sendPing(conn, raw, to) }
 	received := make(chan error, 1)
 	go func() { received <- p.receive(conn, now) }()
-	var refreshed time.Time
-	for mesh.Sleep(ctx, sendInterval) {
+	for !p.isIdle() && mesh.Sleep(ctx, sendInterval) {
 		select {
 		case err := <-received:
 			return err
@@ -145,6 +149,12 @@ func (p *pinger) run(ctx context.Context, now func() time.Time) error {
 	conn.Close()
 	<-received
 	return nil
+}
+
+func (p *pinger) isIdle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.queue) == 0
 }
 
 // openICMP opens a socket for pings. A raw socket needs CAP_NET_RAW. Without CAP_NET_RAW, the kernel may permit a datagram socket
