@@ -94,7 +94,8 @@ func (s *site) warnings(pattern *regexp.Regexp) []*match {
 // lacksRoute finds a machine that waits for a head without a route. A TFTP server sees the error. A request by HTTP leaves no event.
 func lacksRoute(n *node) *match {
 	last, waits := n.waits(requestTimeout)
-	if !waits || isOff(n) != nil || n.network == nil || last.Type == api.EventReport {
+	awaitsAnswer := waits && last.Type != api.EventReport
+	if !awaitsAnswer || n.network == nil || isOff(n) != nil {
 		return nil
 	}
 	m := n.request(last).with("head", last.Head).with("prefix", n.network.Prefix.String())

@@ -98,7 +98,9 @@ func readReplies(conn *packet.Conn, addresses []netip.Addr) (map[netip.Addr][]in
 		mac := inventory.MAC(net.HardwareAddr(buf[8:14]).String())
 		sender := netip.AddrFrom4([4]byte(buf[14:18]))
 		known, isAsked := answers[sender]
-		if isAsked && !own[mac] && !slices.Contains(known, mac) && len(known) < maxAnswers {
+		isNewMachine := !own[mac] && !slices.Contains(known, mac)
+		hasRoom := len(known) < maxAnswers
+		if isAsked && isNewMachine && hasRoom {
 			answers[sender] = append(known, mac)
 		}
 	}

@@ -24,16 +24,12 @@ type holder struct {
 
 // holderOf returns the node or the device with an address.
 func holderOf(inv *inventory.Inventory, o *inventory.Owner) (holder, bool) {
+	var h holder
+	h.object, h.name = faults.MachineAt(inv, o.Addr)
 	if n, ok := inv.NodeByID(o.ID); ok && o.Type == inventory.OwnerNode {
-		return holder{"node", n.Name, awaitedAt(inv, n, o.Iface)}, true
+		h.awaited = awaitedAt(inv, n, o.Iface)
 	}
-	if w, ok := inv.SwitchByID(o.ID); ok && o.Type == inventory.OwnerSwitch {
-		return holder{object: "switch", name: w.Name}, true
-	}
-	if d, ok := inv.OtherDevByID(o.ID); ok && o.Type == inventory.OwnerOtherDev {
-		return holder{object: "otherdev", name: d.Name}, true
-	}
-	return holder{}, false
+	return h, h.name != ""
 }
 
 // awaitedAt returns holder.awaited for an interface of a node.
@@ -43,7 +39,9 @@ func awaitedAt(inv *inventory.Inventory, n *inventory.Node, iface inventory.ID) 
 	isMember := slices.ContainsFunc(g.Interfaces, func(i inventory.Interface) bool { return slices.Contains(i.Members, inventory.BootIF) })
 	s := inv.StoredStatus(n.ID)
 	ranBefore := s.Up && s.Machine == 0 // another provisioner has installed the system
-	if boot.ID != iface || isMember || len(s.Boots) > 0 || ranBefore {
+	hasRun := len(s.Boots) > 0 || ranBefore
+	answersWithBootCard := boot.ID == iface && !isMember
+	if hasRun || !answersWithBootCard {
 		return ""
 	}
 	return n.MAC
@@ -136,10 +134,12 @@ func conflictsOn(ctx context.Context, device *net.Interface, head string, own ne
 		h, macs := holders[a], answers[a]
 		slices.Sort(macs)
 		r := h.conflict(head, a)
+		lacksAwaited := h.awaited != "" && !slices.Contains(macs, h.awaited)
+		isUnexpected := a == own || lacksAwaited
 		switch {
 		case len(macs) > 1:
 			r.Problem = fmt.Sprintf("several machines answer for the address %s of %s: %s", a, r.Holder, joined(macs))
-		case len(macs) == 1 && (a == own || h.awaited != "" && h.awaited != macs[0]):
+		case len(macs) == 1 && isUnexpected:
 			r.Problem = fmt.Sprintf("another machine answers for the address %s of %s: %s", a, r.Holder, macs[0])
 		default:
 			continue
@@ -160,7 +160,9 @@ func joined(macs []inventory.MAC) string {
 // isFirstIn reports whether no live head with a lower name has an address in a network. One head is enough to ask for all addresses.
 func isFirstIn(inv *inventory.Inventory, n *inventory.Network, self string, alive map[string]bool) bool {
 	for h := range inv.Heads() {
-		if _, on := h.AddressIn(n.Prefix); on && alive[h.Name] && !h.Witness && h.Name < self {
+		_, isOnWire := h.AddressIn(n.Prefix)
+		canAsk := isOnWire && alive[h.Name] && !h.Witness
+		if canAsk && h.Name < self {
 			return false
 		}
 	}

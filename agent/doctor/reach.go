@@ -35,7 +35,9 @@ func netmasks(inv *inventory.Inventory, self *inventory.Head) (list []result) {
 // relayedNetworks returns the networks that a head serves through a DHCP relay.
 func relayedNetworks(inv *inventory.Inventory, self *inventory.Head) (list []*inventory.Network) {
 	for n := range inv.Networks() {
-		if _, on := self.AddressIn(n.Prefix); !on && n.Prefix.Addr().Is4() && n.ServesDHCP() && n.IsRouted(inv) {
+		_, isOnWire := self.AddressIn(n.Prefix)
+		hasDHCP := n.Prefix.Addr().Is4() && n.ServesDHCP()
+		if hasDHCP && !isOnWire && n.IsRouted(inv) {
 			list = append(list, n)
 		}
 	}
