@@ -42,14 +42,16 @@ func ofOldAddresses(inv *inventory.Inventory, s scope) (all []fault) {
 		all = append(all, past.search("group", g.Name, g)...)
 	}
 	for f := range inv.Files() {
-		all = append(all, past.search("file", f.Name, f.FileSettings)...)
+		if past.isInFile(f) {
+			all = append(all, past.search("file", f.Name, f.FileSettings)...)
+		}
 	}
 	nodes := s.nodes
 	if s.addresses && !past.isEmpty() {
 		nodes = inv.Nodes()
 	}
 	for n := range nodes {
-		if n.KernOpts != "" || len(n.Vars) > 0 {
+		if past.isInNode(n) {
 			all = append(all, past.search("node", n.Name, n.NodeSettings)...)
 		}
 	}
@@ -114,6 +116,26 @@ func (p past) formerOwner(a netip.Addr) string {
 	return ""
 }
 
+// isIn reports whether a text has an old address.
+func (p past) isIn(text string) bool {
+	return slices.ContainsFunc(addressesIn(text), func(a netip.Addr) bool { return p.formerOwner(a) != "" })
+}
+
+// isInFile and isInNode avoid [past.search], which is too slow for thousands of objects.
+func (p past) isInFile(f *inventory.File) bool {
+	isInOptional := func(text *string) bool { return text != nil && p.isIn(*text) }
+	return p.isIn(f.Content) || isInOptional(f.Link) || isInOptional(f.Reload)
+}
+
+func (p past) isInNode(n *inventory.Node) bool {
+	for _, value := range n.Vars {
+		if p.isIn(value) {
+			return true
+		}
+	}
+	return p.isIn(n.KernOpts)
+}
+
 // search returns one fault with all fields of an object that have an old address.
 func (p past) search(object, name string, settings any) []fault {
 	var fields map[string]any
@@ -143,16 +165,26 @@ func (p past) search(object, name string, settings any) []fault {
 }
 
 // addressesIn returns the IP addresses in a text, such as those in "nfs://10.30.0.1:2049" and "[fd00::1]:514".
-func addressesIn(text string) (all []netip.Addr) {
-	for _, letters := range []string{"0123456789.", "0123456789abcdefABCDEF:"} {
-		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !strings.ContainsRune(letters, r) }) {
-			if strings.Count(word, letters[len(letters)-1:]) < 2 {
-				continue
-			}
-			if a, err := netip.ParseAddr(strings.Trim(word, ".")); err == nil {
-				all = append(all, a)
-			}
+func addressesIn(text string) []netip.Addr {
+	return append(addressesWith(text, ".", "0123456789."), addressesWith(text, ":", "0123456789abcdefABCDEF:")...)
+}
+
+// addressesWith returns the addresses of one family. It reads only the words around the separators.
+func addressesWith(text, separator, letters string) (all []netip.Addr) {
+	for {
+		before, after, found := strings.Cut(text, separator)
+		if !found {
+			return all
+		}
+		begin := len(strings.TrimRight(before, letters))
+		rest := strings.TrimLeft(after, letters)
+		word := text[begin : len(text)-len(rest)]
+		text = rest
+		if strings.Count(word, separator) < 2 {
+			continue
+		}
+		if a, err := netip.ParseAddr(strings.Trim(word, ".")); err == nil {
+			all = append(all, a)
 		}
 	}
-	return all
 }
