@@ -13,11 +13,14 @@ func recordBMCs(tx *inventory.Tx, c inventory.RecordBMCs) error {
 		if !ok {
 			continue
 		}
-		if seen, ok := c.Revisions[name]; ok && seen != tx.BMCChanges(n).Revision {
+		seen, isFromHead := c.Revisions[name]
+		if isFromHead && seen != tx.BMCChanges(n).Revision {
 			continue
 		}
 		tx.RecordLogin(n, c.Logins[name])
-		forgetRefusals(tx, tx.BMCOwner(n))
+		if !isFromHead || tx.Format() < inventory.FormatLateLogins { // a head has forgotten the refusals before its login already
+			forgetRefusals(tx, tx.BMCOwner(n))
+		}
 	}
 	return nil
 }

@@ -39,3 +39,22 @@ func TestStepsOfBMCSetups(t *testing.T) {
 		}
 	}
 }
+
+// TestRefusalAfterLogin: the record of an accepted login arrives late, so it says nothing about the refusals in the meantime.
+func TestRefusalAfterLogin(t *testing.T) {
+	s := basicSite(t)
+	s.must(t, kit.AddNodes{Names: []string{"delivered"}, Group: "compute"})
+	n, _ := s.View().Node("delivered")
+	logins := map[string]inventory.BMCLogin{n.Name: {User: "ladmin", Password: "a"}}
+	refused := []inventory.RefusedLogin{{Login: "hash", User: "ladmin", Count: 1}}
+	s.must(t, inventory.RecordRedfish{States: []inventory.RedfishState{{Node: n.ID, Certificate: "c", Refused: refused}}})
+
+	s.must(t, inventory.RecordBMCs{Logins: logins, Revisions: map[string]int{n.Name: 0}})
+	if len(s.View().Redfish(n.ID).Refused) != 1 {
+		t.Error("the login of a head has ended a later refusal")
+	}
+	s.must(t, inventory.RecordBMCs{Logins: logins})
+	if len(s.View().Redfish(n.ID).Refused) != 0 {
+		t.Error("the refusal remains after the node has written the login")
+	}
+}
