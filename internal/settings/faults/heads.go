@@ -44,15 +44,15 @@ type Taken struct {
 // TakenBy returns the addresses that a head has taken from nodes and devices.
 func TakenBy(inv *inventory.Inventory, h *inventory.Head) (all []Taken) {
 	for _, p := range h.Addresses {
-		if object, name := machineAt(inv, p.Addr()); name != "" {
+		if object, name := MachineAt(inv, p.Addr()); name != "" {
 			all = append(all, Taken{p.Addr(), object, name})
 		}
 	}
 	return all
 }
 
-// machineAt returns the type and the name of the node or the device with the address, or "".
-func machineAt(inv *inventory.Inventory, a netip.Addr) (object, name string) {
+// MachineAt returns the type and the name of the node or the device with the address, or "".
+func MachineAt(inv *inventory.Inventory, a netip.Addr) (object, name string) {
 	o, owned := inv.Owner(a)
 	if !owned {
 		return "", ""
