@@ -38,8 +38,8 @@ func TestWaitIsExplained(t *testing.T) {
 	a.luna("node set n1 mac=")
 	a.luna("node set n2 mac=52:54:00:00:00:01")
 	a.luna("node set n1 mac=52:54:00:00:00:02")
-	says("why n2", "switch off both machines")
-	says("why", "switch off both machines")
+	says("why n2", "both machines after an exchange")
+	says("why", "both machines after an exchange")
 	says("cluster status", "switch off n[1-2]")
 
 	a.luna("node set n2 mac=52:54:00:00:00:77")

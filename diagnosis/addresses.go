@@ -8,23 +8,25 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
+const powerOff = "ssh {node} poweroff"
+
 // waitRules recognize a node whose address another machine still has.
 var waitRules = []rule{
 	{
 		name: "earlier-machine", alone: true, node: func(n *node) *match { return n.waitsFor(false) },
-		warning: regexp.MustCompile(`while an earlier machine runs \(.* answers at (?P<address>\S+), the address of node '(?P<node>[^']+)'`),
+		warning: regexp.MustCompile(`while an earlier machine runs \(.* still has (?P<address>\S+), an address of node '(?P<node>[^']+)'`),
 		cause:   "the node has a new MAC address, but its earlier machine still runs. DHCP gives the node no address until a minute after the last answer of that machine",
 		remedies: try(
-			"ssh {node} poweroff", "when no job runs: switch off the earlier machine, which answers under this name. Or disconnect it",
+			powerOff, "when no job runs: switch off the earlier machine, which answers under this name. Or disconnect it",
 			"luna address release {address}", "only if it is the same machine with another network card: end the wait"),
 	},
 	{
 		name: "exchanged-machines", alone: true, node: func(n *node) *match { return n.waitsFor(true) },
-		warning: regexp.MustCompile(`while the machine of another node has it \(.* the address of node '(?P<node>[^']+)'`),
+		warning: regexp.MustCompile(`while the machine of another node has it \(.* an address of node '(?P<node>[^']+)'`),
 		cause: "a MAC address has moved to another node, but its machine still runs with the old address, so DHCP cannot give out this address. " +
-			"After an exchange, switch off both machines, and wait a minute before the next start",
+			"Switch that machine off, or both machines after an exchange, and wait a minute before the next start",
 		remedies: try(
-			"ssh {node} poweroff", "when no job runs: switch off the machine that answers under this name",
+			powerOff, "when no job runs: switch off the machine that answers under this name",
 			"luna address list", "show the old addresses of all machines"),
 	},
 }
@@ -35,7 +37,12 @@ func (n *node) waitsFor(otherNode bool) *match {
 	if !waits || otherNode != (w.Other != nil) {
 		return nil
 	}
-	return because(w.String()).with("address", w.At.Addr.String())
+	m := because(w.String()).with("address", w.At.Addr.String())
+	isBootAddress := n.network != nil && n.network.Prefix.Contains(w.At.Addr)
+	if !isBootAddress || !n.site.Inventory.StoredStatus(n.ID).Up { // the machine answers under another name
+		m.useless = powerOff
+	}
+	return m
 }
 
 // oldAddressNotes returns the advice of the status about the old addresses of the selected nodes.

@@ -7,7 +7,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Wait is a node that gets no address by DHCP, because another machine answers at this address.
+// Wait is a node that gets no address by DHCP, because another machine runs with one of its addresses.
 type Wait struct {
 	Node *inventory.Node
 	At   *inventory.UsedAddress // of the other machine
@@ -32,7 +32,7 @@ func (w Wait) String() string {
 	if w.Other != nil {
 		machine += " of node '" + w.Other.Name + "'"
 	}
-	return fmt.Sprintf("%s answers at %s, the address of node '%s'", machine, w.At.Addr, w.Node.Name)
+	return fmt.Sprintf("%s still has %s, an address of node '%s'", machine, w.At.Addr, w.Node.Name)
 }
 
 // Waits returns a warning about the nodes that wait for replaced machines, and a warning about those that wait for other nodes.
