@@ -86,9 +86,6 @@ func New(ctx context.Context, dir, labName string) (*Lab, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lab: %w", err)
 	}
-	if err := sweep(ctx); err != nil {
-		return nil, err
-	}
 	l := &Lab{
 		dir:      dir,
 		prefix:   "luna-" + labName + "-" + strconv.Itoa(os.Getpid()),
@@ -97,7 +94,7 @@ func New(ctx context.Context, dir, labName string) (*Lab, error) {
 		machines: map[string]*Machine{},
 		taps:     map[string]*link{},
 	}
-	if l.lock, err = takeLock(l.prefix); err != nil {
+	if l.lock, err = sweepAndLock(ctx, l.prefix); err != nil {
 		return nil, err
 	}
 	err = ip(ctx, "", "netns add "+l.bridges())
@@ -174,12 +171,29 @@ func (l *Lab) Close() error {
 	return errors.Join(err, l.lock.Close())
 }
 
-// takeLock creates and locks the lock file of a lab. A different process can remove the file between open and lock.
-// Then takeLock creates the file again.
-func takeLock(prefix string) (*os.File, error) {
+// sweepAndLock removes the remains of dead labs, and returns the locked file of a new lab. Only one lab does so at a time, because a
+// sweep would take a new file without its lock for the remains of a lab.
+func sweepAndLock(ctx context.Context, prefix string) (*os.File, error) {
 	if err := os.MkdirAll(locks, 0o750); err != nil {
 		return nil, fmt.Errorf("lab: %w", err)
 	}
+	dir, err := os.Open(locks)
+	if err != nil {
+		return nil, fmt.Errorf("lab: %w", err)
+	}
+	defer dir.Close()
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, fmt.Errorf("lab: lock %s: %w", locks, err)
+	}
+	if err := sweep(ctx); err != nil {
+		return nil, err
+	}
+	return takeLock(prefix)
+}
+
+// takeLock creates and locks the lock file of a lab. A closing lab of the same name can remove the file between open and lock.
+// Then takeLock creates the file again.
+func takeLock(prefix string) (*os.File, error) {
 	path := filepath.Join(locks, prefix)
 	for {
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
