@@ -16,7 +16,8 @@ import (
 // services has the states of the Redfish services. A change stays in memory until the inventory has the change. So a head
 // also protects passwords and accounts without a leader, and during an upgrade.
 type services struct {
-	mesh *mesh.Mesh
+	mesh   *mesh.Mesh
+	saving chan struct{} // has an element while save runs
 
 	mu      sync.Mutex
 	unsaved map[inventory.ID]*inventory.RedfishState
@@ -24,7 +25,7 @@ type services struct {
 }
 
 func newServices(m *mesh.Mesh) *services {
-	return &services{mesh: m, unsaved: map[inventory.ID]*inventory.RedfishState{}, logins: map[inventory.ID]chan struct{}{}}
+	return &services{mesh: m, saving: make(chan struct{}, 1), unsaved: map[inventory.ID]*inventory.RedfishState{}, logins: map[inventory.ID]chan struct{}{}}
 }
 
 func (s *services) state(node inventory.ID) inventory.RedfishState {
@@ -50,24 +51,36 @@ func (s *services) update(node inventory.ID, change func(*inventory.RedfishState
 	return after
 }
 
-// save stores the changed states. After a failure, the next call stores the states.
+// save stores the changed states. After a failure, the next call stores the states. The calls take turns, because an older state
+// that arrives last would lack a refusal.
 func (s *services) save(ctx context.Context) {
+	if len(s.changed()) == 0 || s.mesh.View().Format() < inventory.FormatRedfish {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
+	defer cancel()
+	select {
+	case s.saving <- struct{}{}:
+		s.store(ctx, s.changed())
+		<-s.saving
+	case <-ctx.Done():
+	}
+}
+
+func (s *services) changed() map[inventory.ID]*inventory.RedfishState {
 	s.mu.Lock()
-	states := maps.Clone(s.unsaved)
-	s.mu.Unlock()
-	s.store(ctx, states)
+	defer s.mu.Unlock()
+	return maps.Clone(s.unsaved)
 }
 
 func (s *services) store(ctx context.Context, states map[inventory.ID]*inventory.RedfishState) {
-	if len(states) == 0 || s.mesh.View().Format() < inventory.FormatRedfish {
+	if len(states) == 0 {
 		return
 	}
 	var c inventory.RecordRedfish
 	for _, node := range slices.Sorted(maps.Keys(states)) {
 		c.States = append(c.States, *states[node])
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
-	defer cancel()
 	if err := s.mesh.Do(ctx, s.mesh.Self(), c); err != nil {
 		s.mesh.Log.Warn("certificates and facts of BMCs not stored yet", "nodes", len(states), "err", err)
 		return
@@ -120,13 +133,13 @@ type guard struct {
 	inSetup bool        // a refusal is stored before the next attempt
 }
 
-// saveOwn stores the state of the BMC.
+// saveOwn calls save if the state of the BMC has changed.
 func (g *guard) saveOwn(ctx context.Context) {
 	g.mu.Lock()
-	state, changed := g.unsaved[g.node.ID]
+	_, changed := g.unsaved[g.node.ID]
 	g.mu.Unlock()
 	if changed {
-		g.store(ctx, map[inventory.ID]*inventory.RedfishState{g.node.ID: state})
+		g.save(ctx)
 	}
 }
 
