@@ -95,7 +95,7 @@ func (s situation) next(h history) (netip.Addr, bool) {
 // successor returns the address that replaces a lost main address: the only new address of its device, or else the only
 // address in its subnet. The remaining addresses belong to other networks, in which the remote heads may not be.
 func (s situation) successor(h history, device string) (netip.Addr, bool) {
-	var near, added, both []netip.Addr
+	var near, added []netip.Addr
 	for _, p := range s.present {
 		a := p.Addr()
 		isRecorded := slices.ContainsFunc(s.heads, func(head *inventory.Head) bool { return head.Name == s.name && head.Address == a })
@@ -114,11 +114,8 @@ func (s situation) successor(h history, device string) (netip.Addr, bool) {
 		if isAdded {
 			added = append(added, a)
 		}
-		if isNear && isAdded {
-			both = append(both, a)
-		}
 	}
-	for _, candidates := range [][]netip.Addr{both, added, near} {
+	for _, candidates := range [][]netip.Addr{added, near} {
 		if len(candidates) > 0 {
 			return candidates[0], len(candidates) == 1
 		}

@@ -30,6 +30,7 @@ func TestSuccessor(t *testing.T) {
 		"beside a new floating address":    {"eth0", "10.40.0.9/16@eth0 10.40.0.1/32@eth0", "10.40.0.9"},
 		"beside an old floating address":   {"eth0", "10.30.0.1/16@eth0 10.30.0.8/16@eth0", "10.30.0.8"},
 		"the main address was floating":    {"eth0", "10.30.0.1/16@eth0", "10.30.0.1"},
+		"a floating address stays behind":  {"eth0", "10.30.0.2/16@eth0 10.40.0.9/16@eth0", ""},
 		"only IPv6":                        {"eth0", "fd00::9/64@eth0", ""},
 		"another device and subnet":        {"eth0", "10.40.0.9/16@bond0 192.0.2.9/24@eth1", ""},
 		"another device in the subnet":     {"eth0", "10.30.0.8/16@bond0 172.17.0.1/16@docker0", "10.30.0.8"},
