@@ -63,6 +63,16 @@ func TestMachineGetsItsAddressesBack(t *testing.T) {
 	}
 }
 
+func TestFullNetworkNamesReservations(t *testing.T) {
+	t.Parallel()
+	a := newSmallSite(t, nil)
+	a.luna("network set far network=10.2.0.0/29 ns_ip=10.2.0.6 reservedips=10.2.0.3,10.2.0.4,10.2.0.5")
+	n1, _ := a.head.View().Node("n1")
+	report(t, a.head, n1, boot.Report{Stage: boot.StageSuccess})
+	a.luna("node delete n1", "stay reserved")
+	a.refused("node add n3 -g g", "has none left", "luna address list")
+}
+
 func TestNewPrefixNamesSettings(t *testing.T) {
 	t.Parallel()
 	a := newSmallSite(t, nil)

@@ -27,7 +27,7 @@ var waitRules = []rule{
 			"Switch that machine off, or both machines after an exchange, and wait a minute before the next start",
 		remedies: try(
 			powerOff, "when no job runs: switch off the machine that answers under this name",
-			"luna address list", "show the old addresses of all machines"),
+			"luna address list", "show the old addresses, and release them if the machines already have their new ones"),
 	},
 }
 

@@ -155,7 +155,7 @@ func (d *document) setInterfaceNetwork(g *inventory.Group, i *inventory.Interfac
 func (a *allocator) assign(node *inventory.Node, i inventory.Interface, n *inventory.Network) error {
 	addr, ok := a.allocate(n, inventory.Owner{Type: inventory.OwnerNode, ID: node.ID, Iface: i.ID})
 	if !ok {
-		return inventory.Errorf(inventory.KindInvalid, "node", node.Name, "Unable to allocate IP address for interface '%s': network '%s' (%s) has none left", i.Name, n.Name, n.Prefix)
+		return inventory.Errorf(inventory.KindInvalid, "node", node.Name, "Unable to allocate IP address for interface '%s': network '%s' (%s) has none left%s", i.Name, n.Name, n.Prefix, a.adviseRelease(n))
 	}
 	node.Interfaces[i.ID] = with(node.Interfaces[i.ID], n, addr)
 	return nil

@@ -48,11 +48,21 @@ func (a *allocator) checkDemand(d demand) error {
 		}
 		if free := a.free(n); free < d[id].count {
 			return inventory.Errorf(inventory.KindInvalid, "network", n.Name,
-				"Unable to allocate IP address for interface '%s': network '%s' (%s) has none left for all nodes: %d addresses are needed and %d are free",
-				d[id].iface, n.Name, n.Prefix, d[id].count, free)
+				"Unable to allocate IP address for interface '%s': network '%s' (%s) has none left for all nodes: %d addresses are needed and %d are free%s",
+				d[id].iface, n.Name, n.Prefix, d[id].count, free, a.adviseRelease(n))
 		}
 	}
 	return nil
+}
+
+// adviseRelease returns the end of the error about a full network.
+func (a *allocator) adviseRelease(n *inventory.Network) string {
+	for u := range a.tx.ReservedAddresses() {
+		if n.Prefix.Contains(u.Addr) {
+			return ". Machines may still use old addresses there: `luna address list` shows how to free them"
+		}
+	}
+	return ""
 }
 
 // free returns the number of free addresses for allocate.

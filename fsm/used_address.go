@@ -221,18 +221,29 @@ func releaseAddresses(tx *inventory.Tx, c inventory.ReleaseAddresses) {
 	}
 }
 
-// releaseUsed deletes a record. A machine that has left its old address probably has the new one.
+// releaseUsed deletes a record. A machine that has left its old address probably has the new one, and a node that answers pings has the
+// released address if that is its own.
 func releaseUsed(tx *inventory.Tx, u *inventory.UsedAddress) {
 	tx.Delete(u)
-	n, exists := tx.NodeByID(u.Holder)
-	if !exists || !u.Reserved || !u.IsOf(n) {
+	if n, exists := tx.NodeByID(u.Holder); exists && u.Reserved && u.IsOf(n) {
+		useSuccessor(tx, n, u)
+	}
+	o, isOwned := tx.Owner(u.Addr)
+	if !isOwned || o.Type != inventory.OwnerNode || u.IsBMC() {
 		return
 	}
+	if n, _ := tx.NodeByID(o.ID); !u.IsOf(n) && tx.StoredStatus(n.ID).Up {
+		useSuccessor(tx, n, u)
+	}
+}
+
+// useSuccessor records that the machine of a node has the address of the inventory on the interface of a released record.
+func useSuccessor(tx *inventory.Tx, n *inventory.Node, released *inventory.UsedAddress) {
 	for iface, a := range tx.AddressesOf(n) {
-		if _, isKnown := tx.Used(a); iface == u.Interface && !isKnown {
+		if _, isKnown := tx.Used(a); iface == released.Interface && !isKnown {
 			use(tx, n, iface, a, func(next *inventory.UsedAddress) {
-				next.Seen = u.Seen
-				next.Stored = u.Stored && !u.IsBMC()
+				next.Seen = released.Seen
+				next.Stored = released.Stored && !released.IsBMC()
 			})
 		}
 	}

@@ -184,14 +184,21 @@ func (inv *Inventory) addressOfBootIF(n *Node) netip.Addr {
 	return n.Interfaces[i.ID].V4
 }
 
-// EarlierBMC returns the record of the address of a BMC if this BMC was that of the [Inventory.EarlierMachine] of the node.
+// EarlierBMC returns the record of the address of a BMC if the node had this BMC with an earlier machine, which still runs or is another
+// node now. The BMC may be in either machine.
 func (inv *Inventory) EarlierBMC(n *Node, a netip.Addr) (*UsedAddress, bool) {
-	running, runs := inv.EarlierMachine(n)
 	u, isUsed := inv.Used(a)
-	if !runs || !isUsed || u.MAC != running.MAC {
+	if !isUsed || !u.IsBMC() {
 		return nil, false
 	}
-	return u, true
+	running, runs := inv.EarlierMachine(n)
+	return u, inv.IsLeftBMC(u) || runs && u.MAC == running.MAC
+}
+
+// IsLeftBMC reports whether the address of a BMC has stayed with a node whose earlier machine is another node now.
+func (inv *Inventory) IsLeftBMC(u *UsedAddress) bool {
+	other, isNode := inv.NodeByMAC(u.MAC)
+	return u.IsBMC() && !u.Reserved && isNode && inv.BMCOwner(other).ID != u.Holder
 }
 
 // UsedByOther returns the record of an address if another machine than that of the node may have the address.

@@ -35,8 +35,8 @@ func possibleAddresses(inv *inventory.Inventory, owner *inventory.Node, wanted n
 	return all, nil
 }
 
-// checkMachine refuses to stop a machine if the BMC may belong to the earlier machine of the node, which still runs. That is harmless
-// if the command also selects the present node of this machine.
+// checkMachine refuses to stop a machine if the BMC may belong to the earlier machine of the node. That is harmless if
+// the command also selects the present node of this machine.
 func checkMachine(inv *inventory.Inventory, t target, op bmc.Op, selected []string) error {
 	stops := slices.Contains([]bmc.Op{bmc.Off, bmc.Shutdown, bmc.Reset, bmc.Cycle}, op)
 	u, isOfEarlier := inv.EarlierBMC(t.node, t.Addr.Addr())
@@ -46,8 +46,8 @@ func checkMachine(inv *inventory.Inventory, t target, op bmc.Op, selected []stri
 	if other, isNode := inv.NodeByMAC(u.MAC); isNode && slices.Contains(selected, other.Name) {
 		return nil
 	}
-	return fmt.Errorf("the BMC at %s may belong to the machine %s, which still runs, but the node has another MAC address now: "+
-		"correct the address of the BMC, or run `luna address release %[1]s` to use this BMC anyway", u.Addr, u.MAC)
+	return fmt.Errorf("the BMC at %s may belong to the machine %s, but the node has another MAC address now: "+
+		"run `luna address release %[1]s` if this BMC is right. Otherwise correct its address, for two nodes with one `luna apply`", u.Addr, u.MAC)
 }
 
 // locate selects the address of each BMC that has several possible addresses. It asks all of them for the power state.
@@ -103,7 +103,7 @@ func choose(possible []netip.Addr, results []error) (netip.Addr, error) {
 		return found, nil
 	case len(accepted) > 1:
 		return netip.Addr{}, fmt.Errorf("BMCs answer at %s, so Luna cannot tell which one belongs to the node: "+
-			"run `luna address release %s` if this old address belongs to another machine", strings.Join(accepted, " and "), accepted[len(accepted)-1])
+			"run `luna address release %s` if this old address belongs to another machine. Otherwise give the node another address for its BMC", strings.Join(accepted, " and "), accepted[len(accepted)-1])
 	case failure != nil:
 		return netip.Addr{}, failure
 	}

@@ -23,9 +23,9 @@ func TestExchangedMachines(t *testing.T) {
 		r.change(document(nodes, first, second))
 		answer := func(name string) {
 			n, _ := r.View().Node(name)
-			r.report(n.ID, nodestate.Ping(true, r.now))
 			at := targetOf(r.View(), n, inventory.BMC).Addr.Addr()
 			_ = r.do(inventory.RecordStatus{Sightings: []inventory.Sighting{{Node: n.ID, MAC: n.MAC, Interface: inventory.BMC, Addr: at, At: r.now}}})
+			r.report(n.ID, nodestate.Ping(true, r.now))
 		}
 		off := func(selected ...string) (netip.Addr, error) {
 			n, _ := r.View().Node("n3")
@@ -45,7 +45,11 @@ func TestExchangedMachines(t *testing.T) {
 		if got := change(document(nodes, second, first)); !strings.Contains(got, "10.3.0.5 of node 'n4', 10.3.0.4 of node 'n3'") {
 			t.Errorf("the warnings do not name the BMCs:\n%s", got)
 		}
-		answer("n3") // lpower n3 status
+		for _, name := range []string{"n3", "n4"} {
+			n, _ := r.View().Node(name)
+			r.report(n.ID, nodestate.Ping(false, r.now))
+		}
+		answer("n3") // lpower n3 on
 		if _, err := off("n3"); err == nil {
 			t.Error("lpower may stop the machine of n4")
 		}
@@ -53,12 +57,40 @@ func TestExchangedMachines(t *testing.T) {
 			t.Errorf("lpower does not stop both machines: %v", err)
 		}
 
+		if pick(r, true, false) {
+			change(inventory.ReleaseAddresses{Addresses: []netip.Addr{netip.MustParseAddr("10.3.0.4")}})
+			if a, err := off("n3"); err != nil || a.String() != "10.3.0.4" {
+				t.Errorf("after the confirmation, lpower n3 uses %s (%v)", a, err)
+			}
+			return
+		}
 		got := change(document(`{"nodes": {"n3": {"interfaces": {"BMC": {"4": "10.3.0.5"}}}, "n4": {"interfaces": {"BMC": {"4": "10.3.0.4"}}}}}`))
 		if a, err := off("n3"); err != nil || a.String() != "10.3.0.5" || got != "" {
 			t.Errorf("after the exchange of the BMCs, lpower n3 uses %s (%v), with the warnings %q", a, err, got)
 		}
 		if slices.ContainsFunc(slices.Collect(r.View().ReservedAddresses()), (*inventory.UsedAddress).IsBMC) {
 			t.Error("the address of a BMC stays reserved")
+		}
+	})
+}
+
+// TestReleaseAfterExchange: the machines of two running nodes have got their new addresses by hand, which are then protected.
+func TestReleaseAfterExchange(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := newRoom(t)
+		r.ping()
+		if err := r.do(document(`{"nodes": {"n0": {"mac": %q}, "n1": {"mac": %q}}}`, r.servers[1].mac, r.servers[0].mac)); err != nil {
+			t.Fatal(err)
+		}
+		for _, u := range rapid.Permutation(slices.Collect(r.View().ReservedAddresses())).Draw(t, "order") {
+			_ = r.do(inventory.ReleaseAddresses{Addresses: []netip.Addr{u.Addr}})
+		}
+		for _, name := range []string{"n0", "n1"} {
+			n, _ := r.View().Node(name)
+			a, _ := r.bootAddress(n)
+			if u, isUsed := r.View().Used(a); !isUsed || !u.IsOf(n) {
+				t.Errorf("the record of %s, the address of %s, is %+v", a, name, u)
+			}
 		}
 	})
 }

@@ -32,7 +32,7 @@ func replacedMachines(inv *inventory.Inventory, replaced []*inventory.Node) []st
 func contested(inv *inventory.Inventory, n *inventory.Node) (found *inventory.UsedAddress, _ bool) {
 	for _, a := range inv.AddressesOf(n) {
 		u, ok := inv.UsedByOther(n, a)
-		if ok && !isLeftBMC(inv, u) && (found == nil || found.IsBMC()) {
+		if ok && !inv.IsLeftBMC(u) && (found == nil || found.IsBMC()) {
 			found = u
 		}
 	}
@@ -44,7 +44,7 @@ func leftBMCs(inv *inventory.Inventory, replaced []*inventory.Node) []string {
 	var left []*inventory.UsedAddress
 	for _, n := range replaced {
 		for u := range inv.UsedByMAC(n.MAC) {
-			if isLeftBMC(inv, u) {
+			if inv.IsLeftBMC(u) {
 				left = append(left, u)
 			}
 		}
@@ -54,13 +54,7 @@ func leftBMCs(inv *inventory.Inventory, replaced []*inventory.Node) []string {
 	}
 	holderOf := func(u *inventory.UsedAddress) string { return "node '" + u.Name + "'" }
 	return []string{fmt.Sprintf("the addresses of BMCs do not move with the MAC addresses, because Luna cannot tell which machine has these BMCs: %s. "+
-		"Before you use `lpower`, give each of these addresses to the node of its machine", list(left, holderOf))}
-}
-
-// isLeftBMC reports whether the address of a BMC has stayed with a node whose earlier machine is another node now.
-func isLeftBMC(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
-	other, isNode := inv.NodeByMAC(u.MAC)
-	return u.IsBMC() && !u.Reserved && isNode && inv.BMCOwner(other).ID != u.Holder
+		"`lpower` stops their nodes only together, until you exchange these addresses with one `luna apply`, or confirm them with `luna address release ADDRESS`", list(left, holderOf))}
 }
 
 // withNewMAC returns the nodes that have got another MAC address.

@@ -56,7 +56,8 @@ func Waits(inv *inventory.Inventory) (warnings []string) {
 			others = append(others, w.Other.Name)
 		}
 		inventory.SortNames(others)
-		warnings = append(warnings, fmt.Sprintf("DHCP gives no address to %s while the machine of another node has it (%s): switch off %s, and wait a minute before the next start",
+		warnings = append(warnings, fmt.Sprintf("DHCP gives no address to %s while the machine of another node has it (%s): switch off %s, and wait a minute before the next start. "+
+			"If these machines already have their new addresses, run `luna address release %[3]s`",
 			waiting(exchanged), exchanged[0], inventory.CompressHostlist(others)))
 	}
 	return warnings

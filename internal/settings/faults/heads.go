@@ -31,8 +31,20 @@ func ofHeadAddresses(inv *inventory.Inventory, s scope) []fault {
 				h.Name, t.Addr, t.Object, t.Name)
 			all = append(all, fault{t.Object, t.Name, text, fmt.Sprint("head address ", h.ID, t.Addr), warning})
 		}
-		return all
+		return append(all, ofReservedAddresses(inv, h)...)
 	})
+}
+
+// ofReservedAddresses returns the old addresses of nodes that a head has taken.
+func ofReservedAddresses(inv *inventory.Inventory, h *inventory.Head) (all []fault) {
+	for _, p := range h.Addresses {
+		if u, isUsed := inv.Used(p.Addr()); isUsed && u.Reserved {
+			text := fmt.Sprintf("head '%s' has the address %s, but %s may still use it: change the address of the head, or run `luna address release %[2]s` if no other machine has it",
+				h.Name, u.Addr, inv.UserOf(u))
+			all = append(all, fault{"head", h.Name, text, fmt.Sprint("head address ", h.ID, u.Addr), warning})
+		}
+	}
+	return all
 }
 
 // Taken is an address of a head that belongs to a node or a device.

@@ -40,6 +40,16 @@ func TestOldAddressesInFilesAndNodes(t *testing.T) {
 	}
 }
 
+func TestHeadAtReservedAddress(t *testing.T) {
+	tx := largeSite().Begin()
+	tx.Put(&inventory.Head{ID: 30_001, Name: "h1", Addresses: []netip.Prefix{netip.MustParsePrefix("10.30.0.1/16")}})
+	inv := tx.Commit(2)
+	got := listed(ofHeadAddresses(inv, everything(inv)))
+	if len(got) != 1 || !strings.Contains(got[0], "head 'h1' has the address 10.30.0.1, but node 'n0' may still use it") {
+		t.Errorf("the status has %q", got)
+	}
+}
+
 // largeSite has 10,000 nodes with a variable, 1,000 files of 2 kB, and a reserved address.
 func largeSite() *inventory.Inventory {
 	tx := inventory.Empty().Begin()
