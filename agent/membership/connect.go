@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
+	"github.com/clustervision/luna/inventory"
 )
 
 // connectTimeout bounds the wait until the heads have elected a leader and recorded their addresses.
@@ -32,10 +33,7 @@ func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api
 		return reply, l.refuse("%s", strings.Join(failures, "\n"))
 	}
 	reply.Warnings = append(reply.Warnings, failures...)
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	for !isSettled(m) && mesh.Sleep(ctx, 100*time.Millisecond) {
-	}
+	silent := awaitHeads(ctx, m)
 	if !isSettled(m) {
 		reason := m.WhyNoChange()
 		if len(m.Votes().Away) > 0 { // they are listed below
@@ -43,10 +41,9 @@ func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api
 		}
 		reply.Warnings = append(reply.Warnings, fmt.Sprintf("head '%s' uses %s, but the new addresses are not recorded yet: %s", m.Name, m.Describe().Address, reason))
 	}
-	for h := range m.View().Heads() {
-		if !m.IsAlive(h.Name) {
-			reply.Warnings = append(reply.Warnings, fmt.Sprintf("head '%s' does not answer at %s: if it has a new address, run `luna head connect ADDRESS`", h.Name, h.Address))
-		}
+	for _, h := range silent {
+		reply.Warnings = append(reply.Warnings, fmt.Sprintf("head '%s' does not answer at %s: if it has a new address, run `luna head connect ADDRESS`. "+
+			"If that does not help, run `luna cluster status` on that head", h.Name, h.Address))
 	}
 	return reply, nil
 }
@@ -85,6 +82,26 @@ func contact(ctx context.Context, m *mesh.Mesh, addresses []string) (failures []
 		}
 	}
 	return failures
+}
+
+// awaitHeads waits until the addresses are recorded and all live heads answer, at most for connectTimeout. It returns the silent heads.
+// Gossip is no proof, because it also reaches a head that has lost its recorded address.
+func awaitHeads(ctx context.Context, m *mesh.Mesh) []*inventory.Head {
+	waiting, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	for !isSettled(m) && mesh.Sleep(waiting, 100*time.Millisecond) {
+	}
+	for {
+		answers := m.AskAll(ctx)
+		silent := slices.DeleteFunc(slices.Collect(m.View().Heads()), func(h *inventory.Head) bool {
+			_, hasAnswered := answers[h.Name]
+			return hasAnswered
+		})
+		mayAnswerSoon := slices.ContainsFunc(silent, func(h *inventory.Head) bool { return m.IsAlive(h.Name) })
+		if !mayAnswerSoon || !mesh.Sleep(waiting, 100*time.Millisecond) {
+			return silent
+		}
+	}
 }
 
 // isSettled reports whether the local head has the newest inventory, with the present address of each live head.

@@ -172,3 +172,27 @@ func TestNetworkWithoutGroup(t *testing.T) {
 		t.Error("no boot file or no menu in the boot network of a group")
 	}
 }
+
+// TestFloatingAddressStaysBehind moves a site while one head keeps a floating address in the old network.
+func TestFloatingAddressStaysBehind(t *testing.T) {
+	t.Parallel()
+	c := cluster{Site: sitetest.UnboundMesh(t, labtest.New(t, "behind"), 3), t: t}
+	h1, h3 := c.Heads[0], c.Heads[2]
+	c.shell(h3, "sysctl -w net.ipv4.conf.eth0.promote_secondaries=1; ip address add 10.30.255.100/16 dev eth0")
+	for _, h := range c.Heads {
+		old := h.Addr.String()
+		h.Addr = netip.MustParseAddr(strings.Replace(old, "10.30.", "10.40.", 1))
+		c.shell(h, "ip address add "+h.Addr.String()+"/16 dev eth0; ip address del "+old+"/16 dev eth0")
+	}
+	c.await(h3, "luna cluster status", "no active interface has the address 10.30.255.252.*luna head connect --address")
+	for _, h := range c.Heads[:2] {
+		c.await(h, "luna head list", h.Addr.String())
+	}
+
+	const connect = "luna head connect 10.40.255.253 10.40.255.252"
+	if out := c.shell(h1, connect+" 2>&1"); !strings.Contains(out, "head 'h3' does not answer") {
+		t.Errorf("the command does not miss h3:\n%s", out)
+	}
+	c.shell(h3, "luna head connect --address 10.40.255.252")
+	c.await(h1, connect+" 2>&1", "all heads are connected")
+}
