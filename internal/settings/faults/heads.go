@@ -29,35 +29,30 @@ func ofHeadAddresses(inv *inventory.Inventory, s scope) []fault {
 		for _, t := range TakenBy(inv, h) {
 			text := fmt.Sprintf("head '%s' has the address %s, which belongs to %s '%s'. DHCP does not give out this address: change the address of the head or of the %[3]s",
 				h.Name, t.Addr, t.Object, t.Name)
+			if t.IsOld {
+				text = fmt.Sprintf("head '%s' has the address %s, which belongs to node '%s' until its machine has another one: "+
+					"change the address of the head, or run `luna address release %[2]s` if no other machine has it", h.Name, t.Addr, t.Name)
+			}
 			all = append(all, fault{t.Object, t.Name, text, fmt.Sprint("head address ", h.ID, t.Addr), warning})
 		}
-		return append(all, ofReservedAddresses(inv, h)...)
+		return all
 	})
-}
-
-// ofReservedAddresses returns the old addresses of nodes that a head has taken.
-func ofReservedAddresses(inv *inventory.Inventory, h *inventory.Head) (all []fault) {
-	for _, p := range h.Addresses {
-		if u, isUsed := inv.Used(p.Addr()); isUsed && u.Reserved {
-			text := fmt.Sprintf("head '%s' has the address %s, but %s may still use it: change the address of the head, or run `luna address release %[2]s` if no other machine has it",
-				h.Name, u.Addr, inv.UserOf(u))
-			all = append(all, fault{"head", h.Name, text, fmt.Sprint("head address ", h.ID, u.Addr), warning})
-		}
-	}
-	return all
 }
 
 // Taken is an address of a head that belongs to a node or a device.
 type Taken struct {
 	Addr         netip.Addr
 	Object, Name string // of the owner
+	IsOld        bool   // the address is reserved, because a machine of the node may still have it
 }
 
 // TakenBy returns the addresses that a head has taken from nodes and devices.
 func TakenBy(inv *inventory.Inventory, h *inventory.Head) (all []Taken) {
 	for _, p := range h.Addresses {
 		if object, name := MachineAt(inv, p.Addr()); name != "" {
-			all = append(all, Taken{p.Addr(), object, name})
+			all = append(all, Taken{p.Addr(), object, name, false})
+		} else if u, isUsed := inv.Used(p.Addr()); isUsed && u.Interface != "" {
+			all = append(all, Taken{p.Addr(), "node", u.Name, true})
 		}
 	}
 	return all

@@ -45,7 +45,7 @@ func TestHeadAtReservedAddress(t *testing.T) {
 	tx.Put(&inventory.Head{ID: 30_001, Name: "h1", Addresses: []netip.Prefix{netip.MustParsePrefix("10.30.0.1/16")}})
 	inv := tx.Commit(2)
 	got := listed(ofHeadAddresses(inv, everything(inv)))
-	if len(got) != 1 || !strings.Contains(got[0], "head 'h1' has the address 10.30.0.1, but node 'n0' may still use it") {
+	if len(got) != 1 || !strings.Contains(got[0], "head 'h1' has the address 10.30.0.1, which belongs to node 'n0' until its machine") {
 		t.Errorf("the status has %q", got)
 	}
 }
