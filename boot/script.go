@@ -212,7 +212,7 @@ func (in installation) completeScript(data script) (_ script, err error) {
 // may still give the address to that machine. Withheld returns "" if the node may use the address.
 func Withheld(inv *inventory.Inventory, n *inventory.Node, address netip.Addr) string {
 	if u, ok := inv.EarlierMachine(n); ok {
-		return fmt.Sprintf("another machine runs with an address of the node: %s still has %s. Switch that machine off, or run `luna address release %[2]s`", u.MAC, address)
+		return fmt.Sprintf("another machine runs at the address of the node: %s still has %s. Switch that machine off, or run `luna address release %[2]s`", u.MAC, address)
 	}
 	switch had, ok := inv.RetiredFrom(address, n.MAC); {
 	case !ok:
