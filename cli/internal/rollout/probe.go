@@ -45,22 +45,30 @@ func (r *rollout) probe(ctx context.Context, nodes []*node) {
 			continue
 		}
 		n.access = access{state: s.State, reported: s.Reported}
-		if s.State == api.NodeOff || s.State == api.NodeNew || nodestate.NeedsHead(s) {
-			continue
+		switch {
+		case s.State == api.NodeOff, nodestate.NeedsHead(s):
+		case s.State != api.NodeNew:
+			all.Go(func() { n.access = r.tryAccess(ctx, n) })
+		case r.Force: // a node is also new after a change of its MAC address, while the earlier machine may run
+			all.Go(func() { n.access.stranger = r.tryAccess(ctx, n).stranger })
 		}
-		all.Go(func() {
-			n.access.reach = r.cluster.Reach(ctx, n.api)
-			if !n.access.hasSSH() {
-				return
-			}
-			err := r.cluster.LogIn(ctx, n.api)
-			n.access.hasLogin = err == nil
-			if errors.Is(err, nodesync.ErrOtherMachine) {
-				n.access.stranger = err
-			}
-		})
 	}
 	all.Wait()
+}
+
+// tryAccess returns the access to a node with the answers of its SSH server.
+func (r *rollout) tryAccess(ctx context.Context, n *node) access {
+	a := n.access
+	a.reach = r.cluster.Reach(ctx, n.api)
+	if !a.hasSSH() {
+		return a
+	}
+	err := r.cluster.LogIn(ctx, n.api)
+	a.hasLogin = err == nil
+	if errors.Is(err, nodesync.ErrOtherMachine) {
+		a.stranger = err
+	}
+	return a
 }
 
 // peers remembers which peers have an SSH server, and which admit the rollout.

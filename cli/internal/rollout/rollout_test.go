@@ -26,7 +26,7 @@ type machine struct {
 	version string    // of this boot
 	fault   string    // of this boot
 
-	noPings, noSSH, noLogin, noKexecTools, hangsAfterKexec, dead, off, noNetboot bool
+	noPings, noSSH, noLogin, noKexecTools, hangsAfterKexec, dead, off, noNetboot, replaced bool
 }
 
 // site is a simulated Cluster with heads that store no results. See world for the other heads.
@@ -169,6 +169,9 @@ func (s *site) Reach(_ context.Context, d api.Deployment) (reach nodesync.Reach)
 
 func (s *site) LogIn(_ context.Context, d api.Deployment) error {
 	return s.on(d.State.Name, func(m *machine) error {
+		if m.replaced {
+			return nodesync.ErrOtherMachine
+		}
 		if !m.hasSSH() || m.noLogin {
 			return errors.New("no login")
 		}
@@ -352,6 +355,19 @@ func TestScenarios(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestForceSparesTheEarlierMachineOfANewNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newSite(1), defaults
+		s.machines[0].State = api.NodeState{Name: "n1", State: api.NodeNew}
+		s.machines[0].replaced = true
+		o.Force = true
+		report, _ := Run(t.Context(), s, "all", o, func(line string) { t.Log(line) }) // the report has the error
+		if got := summary(report); len(s.restarts) > 0 || !strings.Contains(got, "missed") {
+			t.Errorf("restarts %v, report %s", s.restarts, got)
+		}
+	})
 }
 
 func TestRepetitionAfterInterruption(t *testing.T) {
