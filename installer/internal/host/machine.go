@@ -126,7 +126,7 @@ func (m *machine) CheckStart(ctx context.Context, programs ...string) error {
 }
 
 func (m *machine) Leave() {
-	if err := m.network.Down(m.booted.Name); err != nil {
+	if err := system.HandOverNetwork(m.target.Path, m.network, m.booted); err != nil {
 		m.Log.Warn("cannot remove the addresses of the installation", "err", err)
 	}
 }

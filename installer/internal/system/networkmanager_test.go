@@ -22,6 +22,7 @@ func TestNoAutomaticProfiles(t *testing.T) {
 		{"boot interface by name", "eth0", "*", nil},
 		{"ifcfg", "BOOTIF", "*", []string{ifcfgPlugin, "etc/sysconfig/network-scripts/"}},
 		{"drop-in of the site", "BOOTIF", "eth7", []string{"etc/NetworkManager/conf.d/00-a.conf" + own}},
+		{"switched off by a setting", "BOOTIF", "", []string{"etc/NetworkManager/conf.d/site.conf = [main]\nno-auto-default=\n"}},
 		{"switched off", "BOOTIF", "", []string{"etc/NetworkManager/conf.d/00-luna.conf"}},
 		{"main file of the site", "BOOTIF", "eth7", []string{"etc/NetworkManager/NetworkManager.conf" + own}},
 		{"grabbed, and no profile for the boot interface", "ib0", "", []string{"usr/lib/NetworkManager/conf.d/00-luna.conf" + own}},
