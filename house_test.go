@@ -96,7 +96,7 @@ var mayImport = map[string][]string{
 	"internal/image/artifact":   {},
 	"internal/image/squashfs":   {"internal/image/artifact"},
 	"internal/image/sandbox":    {},
-	"internal/image/imagecheck": {"internal/image/kmod", "internal/image/oci", "internal/install/netconf", "internal/install/plan"},
+	"internal/image/imagecheck": {"internal/image/kmod", "internal/image/oci", "internal/install/bootfiles", "internal/install/netconf", "internal/install/plan"},
 	"internal/image/source":     {"internal/image/artifact", "internal/image/sandbox", "internal/install/nodefiles", "internal/text/textfile"},
 	"internal/image/oci":        {"internal/image/sandbox", "internal/text/textfile"},
 	"internal/image/qemu":       {},

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/inventory"
@@ -182,4 +184,26 @@ func TestChrootWarnsOfOlderTree(t *testing.T) {
 		t.Errorf("lchroot warns of the newest tree:\n%s", out)
 	}
 	s.on(0).luna("lchroot --dry-run compute", "head 'h2'", "luna osimage unpack compute")
+}
+
+// TestPackNamesOmissionsAndLeftovers also packs an unchanged tree, whose files the head does not read again.
+func TestPackNamesOmissionsAndLeftovers(t *testing.T) {
+	imagetest.NeedRoot(t)
+	s := newPackSite(t)
+	h1 := s.on(0)
+	s.write("opt/hidden", "")
+	s.write("etc/fstab", "UUID=AB12-CD34 /boot/efi vfat umask=0077 0 2\n")
+	noError(t, unix.Mount("tmpfs", s.tree+"/opt", "tmpfs", 0, ""))
+	t.Cleanup(func() { noError(t, unix.Unmount(s.tree+"/opt", unix.MNT_DETACH)) })
+	const mounted, foreign = "warning: a file system is mounted at /opt in the tree", "warning: /etc/fstab needs disks that Luna does not create"
+	h1.luna(packCompute, mounted, foreign)
+	h1.luna(packCompute, mounted, foreign)
+	h1.luna("osimage clone compute --to copy --path "+s.tree+"2", mounted+", so the copy lacks its content")
+
+	h1.luna("network add cluster -N 10.30.0.0/16")
+	h1.luna("group add installed -o compute -N cluster")
+	h1.luna("group set installed root=disk")
+	if out := h1.luna(packCompute, mounted); strings.Contains(out, foreign) {
+		t.Errorf("the pack warns of an entry that the installer replaces:\n%s", out)
+	}
 }

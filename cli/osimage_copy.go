@@ -29,7 +29,7 @@ changes, --verbose the changes.`,
 			head.DryRun = false // GrabRequest has its own DryRun
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "grab "+s.name)
 			err := head.Grab(ctx, s.name, r, func(e api.JobEvent) {
-				if (r.DryRun || r.Verbose) && e.Message != "" {
+				if (r.DryRun || r.Verbose) && e.Message != "" && e.Phase != "warning" {
 					fmt.Fprintln(s.stdout(), terminal.Printable(e.Message))
 					return
 				}

@@ -2,9 +2,12 @@ package images
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
+	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagecheck"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -12,6 +15,7 @@ import (
 func (p *packer) check() error {
 	o := p.osimage
 	image := imagecheck.Image{Name: o.Name, Tree: o.Path, KernelVersion: p.kernel.Version, Kernel: p.kernel.Image, KernelOptions: o.KernOpts, HasKeys: p.hasKeys}
+	image.Groups = groupsForCheck(p.start, p.groups)
 	var err error
 	if p.arch, err = imagecheck.Architecture(image); err != nil {
 		return err
@@ -22,6 +26,36 @@ func (p *packer) check() error {
 	warnings, err := imagecheck.Check(image)
 	p.warnings = append(p.warnings, warnings...)
 	return err
+}
+
+// groupsForCheck returns the settings with which the groups replace files of a tree, or create disks.
+func groupsForCheck(inv *inventory.Inventory, groups []*inventory.Group) (all []imagecheck.Group) {
+	for _, g := range groups {
+		scripts := bootpath.Work(g).Scripts()
+		group := imagecheck.Group{Root: bootpath.Root(g.GroupSettings), Scripts: scripts.Pre + "\n" + scripts.Part + "\n" + scripts.Post}
+		sets, _ := bootpath.DiskSets(g.GroupSettings) // ignored disks get no entries
+		for _, set := range sets {
+			for _, v := range set.Volumes {
+				group.Mounts = append(group.Mounts, v.Mount)
+			}
+		}
+		for f := range inv.Files() {
+			if scope, path := inventory.SplitFileName(f.Name); scope == "" || scope == "%"+g.Name {
+				group.Files = append(group.Files, path)
+			}
+		}
+		all = append(all, group)
+	}
+	return all
+}
+
+// omissions returns the warnings about the parts of a tree that a version or a copy lacks.
+func omissions(ctx context.Context, tree, result string) []string {
+	found, err := artifact.FindOmissions(ctx, tree)
+	if err != nil {
+		return []string{fmt.Sprintf("cannot find out whether %s lacks parts of the tree: %v", result, err)}
+	}
+	return found.Warnings(result)
 }
 
 // hasKeys reports whether the nodes get SSH keys from an account.

@@ -55,6 +55,9 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	if err != nil {
 		return inventory.Errorf(inventory.KindInternal, "osimage", name, "clone osimage '%s': %v", name, err)
 	}
+	for _, w := range omissions(ctx, from.Path, "the copy") {
+		progress(api.JobEvent{Phase: "warning", Message: w})
+	}
 	return i.finish(ctx, by, add, progress, api.JobEvent{Message: "osimage '" + r.To + "' must be packed before nodes can boot it"})
 }
 
@@ -134,10 +137,11 @@ func (i *Images) Grab(ctx context.Context, name string, r api.GrabRequest, progr
 		return err
 	}
 	log := &lineWriter{line: func(l string) { progress(api.JobEvent{Phase: "grab", Message: l}) }}
+	warn := func(text string) { progress(api.JobEvent{Phase: "warning", Message: text}) }
 	err = source.GrabWithout(ctx, source.GrabSpec{
 		Host: r.Host, Tree: o.Path, Filesystems: strings.FieldsFunc(o.GrabFilesystems, func(c rune) bool { return c == ',' || c == ' ' }),
 		Never: []string{i.mesh.Config.DataDir, config.Defaults().DataDir}, Exclude: o.GrabExcludeList, DryRun: r.DryRun, Verbose: r.Verbose || r.DryRun, Log: log,
-	}, source.Secrets{Paths: secretPaths(i.mesh.View()), Contents: secretContents(i.mesh.View())})
+	}, source.Secrets{Paths: secretPaths(i.mesh.View()), Contents: secretContents(i.mesh.View())}, warn)
 	if err != nil {
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, "%v", err)
 	}

@@ -330,12 +330,16 @@ func (p *packer) addsDracutModules() bool {
 
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
 	p.progress(api.JobEvent{Phase: "tree", Message: "packing " + p.osimage.Path})
+	lacking := make(chan []string, 1)
+	go func() { lacking <- omissions(ctx, p.osimage.Path, "the version") }()
 	s, err := p.store.Pack(ctx, p.osimage.Name, p.osimage.Path, func(done, total int64) {
 		p.progress(api.JobEvent{Phase: "tree", Done: done, Total: total})
 	})
+	warnings := <-lacking
 	if err != nil {
 		return err
 	}
+	p.warnings = append(p.warnings, warnings...)
 	v.UnpackedSize, v.NetworkManagers = s.Unpacked, imagecheck.NetworkManagers(p.osimage.Path)
 	v.UIDs, v.GIDs = imagecheck.IDs(p.osimage.Path, "/etc/passwd"), imagecheck.IDs(p.osimage.Path, "/etc/group")
 	v.Modules = moduleFingerprints(p.osimage.Path)

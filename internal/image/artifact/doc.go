@@ -15,6 +15,7 @@
 // An artifact contains modes, numeric owners, modification times in nanoseconds, hard links, symbolic links, devices,
 // FIFOs, POSIX ACLs and the extended attributes user.*, security.capability, security.selinux and security.ima. ACLs are
 // written twice: in the kernel's format for Unpack, and as text for the option --acls of tar. Sockets are left out.
+// FindOmissions lists what an artifact of a tree lacks.
 //
 // # Small changes
 //

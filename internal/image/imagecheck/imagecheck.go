@@ -24,6 +24,7 @@ type Image struct {
 	Kernel        string // path of the kernel file on this machine
 	KernelOptions string
 	HasKeys       bool // the nodes get SSH keys from the accounts of the cluster
+	Groups        []Group
 }
 
 // Check returns an error if no node can boot the image. The warnings are problems that may not affect all nodes, or that
@@ -34,13 +35,13 @@ func Check(image Image) (warnings []string, err error) {
 	if _, err := Architecture(image); err != nil {
 		return nil, err
 	}
-	checks := []func() string{c.initProgram, c.networkDrivers, c.vendorModules, c.firmware, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel}
+	checks := []func() string{c.initProgram, c.networkDrivers, c.vendorModules, c.firmware, c.microcode, c.maskedNetwork, c.container, c.login, c.manyIDs, c.selinuxFiles, c.selinuxKernel}
 	for _, check := range append(checks, c.permissionChecks()...) {
 		if warning := check(); warning != "" {
 			warnings = append(warnings, warning)
 		}
 	}
-	return warnings, nil
+	return append(warnings, c.leftovers()...), nil
 }
 
 // NetworkManagers returns the names of the programs that configure the network of a node with the tree.
@@ -130,6 +131,18 @@ func (c checker) firmware() string {
 	}
 	return fmt.Sprintf("/lib/firmware has no files for %s, so network cards with these drivers will not work correctly: install %s%s in the image",
 		strings.Join(drivers, ", "), strings.Join(cure, " "), c.packages.firmwareSource)
+}
+
+// microcode finds a tree of the RHEL family with the updates for only one vendor. Up to version 9, linux-firmware has those of AMD.
+func (c checker) microcode() string {
+	_, intel := c.tree.find("/usr/share/microcode_ctl")
+	hasAMD := slices.ContainsFunc(kmod.FirmwareDirs(c.KernelVersion), func(dir string) bool {
+		return len(c.tree.withPrefix(filepath.Join("/lib/firmware", dir, "amd-ucode")+"/")) > 0
+	})
+	if intel == nil || hasAMD {
+		return ""
+	}
+	return "the tree has microcode only for Intel, so nodes with AMD processors get no updates: install amd-ucode-firmware in the image (linux-firmware before version 10)"
 }
 
 // modulesFiles returns the possible paths of a file in the directory of the kernel's modules.

@@ -42,6 +42,16 @@ func (t tree) hasSystemd() bool {
 	return t.hasProgram("/usr/lib/systemd/systemd", "/lib/systemd/systemd")
 }
 
+// unitIs asks a function of netconf about a unit of systemd.
+func (t tree) unitIs(state func(fs.FS, string) bool, unit string) bool {
+	root, err := os.OpenRoot(string(t))
+	if err != nil {
+		return false
+	}
+	defer root.Close()
+	return state(root.FS(), unit)
+}
+
 // hasCommand reports whether one of the commands is in a usual directory of programs.
 func (t tree) hasCommand(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {

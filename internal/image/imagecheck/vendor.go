@@ -12,9 +12,6 @@ import (
 	"github.com/clustervision/luna/internal/image/kmod"
 )
 
-// namedModules is the number of modules that a warning names.
-const namedModules = 10
-
 var moduleFile = regexp.MustCompile(`\.ko(\.gz|\.xz|\.zst)?$`)
 
 // vendorModules finds the drivers that a kernel update has left behind. A directory without a kernel counts too: a kmod package
@@ -35,11 +32,7 @@ func (c checker) vendorModules() string {
 	if len(missing) == 0 {
 		return ""
 	}
-	names := slices.Sorted(maps.Keys(missing))
-	list := strings.Join(names[:min(len(names), namedModules)], ", ")
-	if more := len(names) - namedModules; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
+	list := listed(slices.Sorted(maps.Keys(missing)))
 	others := strings.Join(slices.Sorted(maps.Keys(kernels)), " or ")
 	return fmt.Sprintf("the vendor modules %s exist for the kernel %s, but not for %[3]s, so nodes will run without them: "+
 		"install the modules for %[3]s in the image (dkms autoinstall -k %[3]s), or change the kernver of the osimage", list, others, c.KernelVersion)

@@ -29,7 +29,7 @@ func TestGrabCopiesPackagedLoaders(t *testing.T) {
 		t.Helper()
 		spec := h.spec(imagetest.Plant(t, "boot/efi/EFI/"+own))
 		change(&spec)
-		must(t, source.GrabWithout(t.Context(), spec, source.Secrets{Contents: [][]byte{[]byte(secretMark)}}))
+		must(t, source.GrabWithout(t.Context(), spec, source.Secrets{Contents: [][]byte{[]byte(secretMark)}}, unexpected(t)))
 		if _, err := os.Stat(spec.Tree + "/etc/passwd"); err != nil && !spec.DryRun {
 			t.Errorf("%s: %v", name, err)
 		}

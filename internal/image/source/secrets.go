@@ -30,8 +30,8 @@ type Secrets struct {
 // GrabWithout is [Grab] without secret files. A file is secret if the heads or the record of the host say so, or if it has the content
 // of a secret file. So links, copies and moved files need no rules of their own. If the host cannot be examined, nothing is copied.
 //
-// GrabWithout also copies the boot loaders that rpm packages have in the EFI system partition.
-func GrabWithout(ctx context.Context, spec GrabSpec, secrets Secrets) error {
+// GrabWithout also copies the boot loaders that rpm packages have in the EFI system partition, and calls warn for each mount that it passes over.
+func GrabWithout(ctx context.Context, spec GrabSpec, secrets Secrets, warn func(string)) error {
 	if err := spec.check(); err != nil {
 		return fmt.Errorf("grab host '%s': %w", spec.Host, err)
 	}
@@ -46,6 +46,9 @@ func GrabWithout(ctx context.Context, spec GrabSpec, secrets Secrets) error {
 	err := Grab(ctx, spec)
 	if err == nil {
 		err = grabLoaders(ctx, spec, s.loaders)
+	}
+	if err == nil {
+		spec.warnOfMounts(ctx, warn)
 	}
 	if spec.DryRun {
 		return err

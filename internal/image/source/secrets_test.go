@@ -96,7 +96,7 @@ copy'; mv etc/linked opt/target; ln -s /opt/target etc/linked`)
 	spec.Exclude = "+ *\n"
 	spec.Log = &log
 	spec.DryRun = true
-	must(t, source.GrabWithout(t.Context(), spec, secrets))
+	must(t, source.GrabWithout(t.Context(), spec, secrets, unexpected(t)))
 	imagetest.OnlyIn(t, spec.Tree)
 	if !strings.Contains(log.String(), `secret file "/etc/hard"`) || strings.Contains(log.String(), "\netc/hard") {
 		t.Errorf("the dry run says:\n%s", &log)
@@ -104,7 +104,7 @@ copy'; mv etc/linked opt/target; ln -s /opt/target etc/linked`)
 
 	spec.DryRun = false
 	imagetest.Write(t, spec.Tree, map[string]string{"etc/replaced": "of the image"})
-	must(t, source.GrabWithout(t.Context(), spec, secrets))
+	must(t, source.GrabWithout(t.Context(), spec, secrets, unexpected(t)))
 	if found := secretsIn(t, spec.Tree); found != nil {
 		t.Errorf("the tree has %q", found)
 	}
@@ -124,7 +124,7 @@ func TestGrabOfHostWithoutRecord(t *testing.T) {
 	for _, filesystem := range []string{"/", "/opt/now", "/opt/v1/etc"} {
 		spec := h.spec(t.TempDir())
 		spec.Filesystems = []string{filesystem}
-		must(t, source.GrabWithout(t.Context(), spec, source.Secrets{Paths: []string{"/opt/now/etc/key"}}))
+		must(t, source.GrabWithout(t.Context(), spec, source.Secrets{Paths: []string{"/opt/now/etc/key"}}, unexpected(t)))
 		if found := secretsIn(t, spec.Tree); found != nil {
 			t.Errorf("%s: the tree has %q", filesystem, found)
 		}
@@ -146,7 +146,7 @@ func TestGrabStopsWhenUnsure(t *testing.T) {
 		h.write(t, record, `{"files":{"/etc/key":{"path":"/etc/key","secret":true}}}`) // as release 0b8a2b7 writes it
 		h.shell(t, script)
 		spec := h.spec(t.TempDir())
-		if err := source.GrabWithout(t.Context(), spec, source.Secrets{}); err == nil || !strings.Contains(err.Error(), want) {
+		if err := source.GrabWithout(t.Context(), spec, source.Secrets{}, unexpected(t)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", script, err, want)
 		}
 		imagetest.OnlyIn(t, spec.Tree)
