@@ -203,6 +203,8 @@ func TestBrokenImages(t *testing.T) {
 		{"fstab-option", "echo tmpfs /scratch tmpfs sice=1G 0 0 >>$TREE/etc/fstab", "/etc/fstab.*/scratch"},
 		{"fstab-device", "echo LABEL=none /data ext4 defaults 0 2 >>$TREE/etc/fstab", "/etc/fstab.*none"},
 		{"fstab-syntax", "echo nonsense >>$TREE/etc/fstab", "/etc/fstab: parse error at line"},
+		{"nfs", "echo 10.30.255.250:/home /home nfs defaults 0 0 >>$TREE/etc/fstab", "home.mount.*mount.nfs is missing"},
+		{"automount", "echo server:/fs /fs lustre noauto,x-systemd.automount 0 0 >>$TREE/etc/fstab", "fs.mount.*mount.lustre is missing"},
 		{"unit", unitIn("health", "ExecStart=/usr/bin/helth"), "health.service.*helth"},
 		{"unit-file", unitIn("typo", "ExecStrat=/bin/true"), "typo.service.*ExecStrat"},
 		{"blocked", unitIn("sssd", `Type=oneshot\nExecStart=/bin/false`) + unitIn("slurmd", `ExecStart=/usr/sbin/slurmd\n[Unit]\nRequires=sssd.service\nAfter=sssd.service`), "/usr/sbin/slurmd is missing"},

@@ -124,7 +124,9 @@ func (t Test) runMachine(ctx context.Context, s subject, v inventory.ImageVersio
 	if err != nil {
 		return m, err
 	}
-	h.selectCPU(ctx)
+	if err := h.selectCPU(ctx, v.KernVer); err != nil {
+		return m, err
+	}
 	j, err := t.newJob(s, v, h)
 	if err != nil {
 		return m, err

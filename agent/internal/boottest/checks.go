@@ -181,14 +181,13 @@ func rootChecks(root, found string) []api.TestCheck {
 	return nil
 }
 
+// fstabChecks fails for each line that findmnt has written to stderr.
 func fstabChecks(f facts) (checks []api.TestCheck) {
 	if f.text("findmnt") == "" {
 		return []api.TestCheck{notChecked("fstab", "the image has no program findmnt")}
 	}
 	for _, line := range f["fstab"] {
-		if strings.Contains(line, "parse error") {
-			checks = append(checks, failed("fstab", strings.TrimPrefix(line, "findmnt: ")))
-		}
+		checks = append(checks, failed("fstab", strings.TrimPrefix(line, "findmnt: ")))
 	}
 	return checks
 }

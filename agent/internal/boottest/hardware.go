@@ -130,13 +130,21 @@ func volumeText(v plan.Volume) string {
 }
 
 // selectCPU selects KVM if it works. The emulated CPU has the level x86-64-v3, which RHEL 10 needs.
-func (h *hardware) selectCPU(ctx context.Context) {
+func (h *hardware) selectCPU(ctx context.Context, kernel string) error {
 	h.Cores = min(2, runtime.NumCPU())
 	h.KVM = h.HasKVM(ctx)
-	if !h.KVM && h.Arch == qemu.AMD64 {
-		h.CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt"
+	if h.KVM || h.Arch != qemu.AMD64 {
+		return nil
 	}
+	h.CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt"
+	if needsAVX.MatchString(kernel) && h.LacksAVX(ctx) {
+		return fmt.Errorf("the image with the kernel %s needs a CPU with AVX, which QEMU emulates only since version 7.2: test on a head with KVM or with a newer QEMU", kernel)
+	}
+	return nil
 }
+
+// needsAVX matches the kernels of the RHEL family since version 10. The builds of AlmaLinux for older CPUs end with _v2.
+var needsAVX = regexp.MustCompile(`\.el[1-9]\d.*\.x86_64($|\+)`)
 
 func (h hardware) describe(root string) string {
 	firmware, speed := "BIOS", "emulation"

@@ -12,10 +12,10 @@ import (
 )
 
 var (
-	// isBroken matches the errors that a unit has on each machine.
-	isBroken = regexp.MustCompile(`(?i)status=(126|127|200|203|216|217)/|Failed at step (EXEC|USER|GROUP|CHDIR)|error while loading shared|syntax error|pars(e|ing) error|unrecognized key|bad configuration|` +
-		`unknown (directive|filesystem type)|mount\.<type> helper|Key was rejected|Exec format error|Failed to find module|Module \S+ not found|` +
-		`/SEGV|in @INC|ModuleNotFoundError|Failed to load environment|incorrect mount option|not in 'host:dir' format`)
+	// isBroken matches the faults that only a program can see in its own settings, modules or scripts. Such a message withdraws the
+	// excuse of a unit. All faults that a fact can show are in faults.go.
+	isBroken = regexp.MustCompile(`(?i)syntax error|pars(e|ing) error|unrecognized key|bad configuration|unknown directive|incorrect mount option|` +
+		`error while loading shared|in @INC|ModuleNotFoundError|Key was rejected|Exec format error|Failed to find module|Module \S+ not found`)
 	// lacksSite matches the errors of a program that misses a server or a device.
 	lacksSite = regexp.MustCompile(`(?i)no route to host|(network|host) is unreachable|connection refused|(connection|request) timed out|name or service not known|failure in name resolution|` +
 		`(could not|couldn't|cannot|can't|unable to|failed to) (resolve|connect|contact|reach)|no such device|no devices? (were )?found|cannot find device|` +
@@ -28,7 +28,7 @@ var (
 
 	brokenCycle = regexp.MustCompile(`deleted to break ordering cycle`)
 	// ignored matches the faults after which systemd continues without a failed unit.
-	ignored     = regexp.MustCompile(`Timed out waiting for device|modules-load\S* Failed to find module|/etc/systemd/\S+ Unknown (key|lvalue)`)
+	ignored     = regexp.MustCompile(`Timed out waiting for device|/etc/systemd/\S+ Unknown (key|lvalue)`)
 	unitFailure = regexp.MustCompile(`systemd\[1\]: (\S+): Failed with result`)
 )
 
@@ -40,11 +40,8 @@ func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 	}
 	started := state == "running" || state == "degraded"
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(f["units"]))) {
-		u := unit{name, map[string]string{}, append(aboutUnit(console, name), f["journal "+name]...)}
-		for _, line := range f["unit "+name] {
-			key, value, _ := strings.Cut(line, "=")
-			u.properties[key] = value
-		}
+		u := f.unit(name)
+		u.journal = append(aboutUnit(console, name), u.journal...)
 		if problem := u.problem(started); problem != "" {
 			checks = append(checks, u.judge(problem, allowed))
 		}
@@ -52,7 +49,7 @@ func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 	if !started && checks == nil {
 		checks = append(checks, failed("units", "the start has not ended: the state of systemd is "+state))
 	}
-	checks = append(checks, absentUnits(f, allowed)...)
+	checks = append(checks, absentUnits(f, allowed, checks)...)
 	for _, name := range failedUnits(console) {
 		name = "unit " + name
 		if !slices.ContainsFunc(checks, func(c api.TestCheck) bool { return c.Name == name }) {
@@ -61,6 +58,9 @@ func unitChecks(f facts, console, allowed []string) (checks []api.TestCheck) {
 	}
 	for _, line := range matching(console, brokenCycle) {
 		checks = append(checks, failed("units", line))
+	}
+	for _, line := range f["missing modules"] {
+		checks = append(checks, warning("units", line+", which the kernel does not have"))
 	}
 	for _, line := range matching(console, ignored) {
 		checks = append(checks, warning("units", line))
@@ -90,14 +90,23 @@ func aboutUnit(console []string, name string) (lines []string) {
 	return lines
 }
 
-// absentUnits returns the checks for the units that have never started.
-func absentUnits(f facts, allowed []string) (checks []api.TestCheck) {
+// absentUnits returns the checks for the units that have no check yet, because they wait for a dependency, a timer or an access.
+func absentUnits(f facts, allowed []string, done []api.TestCheck) (checks []api.TestCheck) {
+	names := slices.Concat(f["blocked"], f["later"])
+	for _, m := range f.wantedMounts() {
+		names = append(names, m.unit)
+	}
 	var blocked []string
-	for _, line := range f["blocked"] {
-		name, program, isMissing := strings.Cut(line, " ")
-		if isMissing && !isAllowed(name, allowed) {
-			checks = append(checks, failed("unit "+name, "cannot start: "+program+" is missing"))
-		} else {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		switch obstacles := f.obstacles(name); {
+		case slices.ContainsFunc(done, func(c api.TestCheck) bool { return c.Name == "unit "+name }):
+		case obstacles != nil && !isAllowed(name, allowed):
+			c := failed("unit "+name, "cannot start: "+obstacles[0])
+			c.Remedies = allowRemedy(name)
+			checks = append(checks, c)
+		case obstacles != nil:
+			checks = append(checks, warning("unit "+name, "cannot start, as allowed: "+obstacles[0]))
+		case slices.Contains(f["blocked"], name):
 			blocked = append(blocked, name)
 		}
 	}
@@ -122,6 +131,27 @@ type unit struct {
 	name       string
 	properties map[string]string
 	journal    []string
+	faults     []string // that the unit has on each machine
+	hasFailed  bool     // at any time
+}
+
+func (f facts) unit(name string) unit {
+	u := unit{name: name, properties: map[string]string{}, journal: f["journal "+name], faults: f.obstacles(name)}
+	for _, line := range f["unit "+name] {
+		key, value, _ := strings.Cut(line, "=")
+		u.properties[key] = value
+	}
+	for _, e := range exitsOf(u.properties, f["exits "+name]) {
+		u.hasFailed = u.hasFailed || e.status != "0"
+		if fault := fatalExits[e]; fault != "" {
+			u.faults = append(u.faults, fault+programOf(u.properties))
+		}
+	}
+	if u.properties["Result"] == "resources" {
+		u.faults = append(u.faults, "systemd cannot prepare the start, as without a file of EnvironmentFile=")
+	}
+	u.hasFailed = u.hasFailed || strings.Contains(f.text("exits "+name), "UNIT_RESULT=")
+	return u
 }
 
 // problem returns "" for a unit that a timer or a login has just started.
@@ -134,7 +164,7 @@ func (u unit) problem(started bool) string {
 		return "has failed"
 	case strings.HasPrefix(p["SubState"], "auto-restart") && p["Result"] != "success":
 		return "fails and restarts"
-	case restarts > 1 && strings.Contains(strings.Join(u.journal, "\n"), "Failed with result"), restarts == 1 && matching(u.journal, isBroken) != nil:
+	case restarts > 1 && u.hasFailed, restarts == 1 && (u.faults != nil || matching(u.journal, isBroken) != nil):
 		return "fails and restarts"
 	case !started && p["ActiveState"] == "activating":
 		return "does not finish its start"
@@ -146,21 +176,26 @@ func (u unit) judge(problem string, allowed []string) api.TestCheck {
 	own := slices.DeleteFunc(slices.Clone(u.journal), ofSystemd.MatchString)
 	c := warning("unit "+u.name, problem)
 	c.Output = lastLines(matching(own, regexp.MustCompile("")))
-	broken := matching(own, isBroken)
+	broken := slices.Concat(u.faults, matching(own, isBroken))
 	switch {
 	case isAllowed(u.name, allowed):
 		c.Detail += ", as allowed"
-	case broken == nil && u.properties["LoadState"] == "loaded" && u.mayNeedSite(own):
+	case len(broken) == 0 && u.properties["LoadState"] == "loaded" && u.mayNeedSite(own):
 		c.Detail += ", and may need the servers or the hardware of the site"
 	default:
 		c.Result = api.TestFailed
 		c.Detail += ": " + cmp.Or(slices.Concat(broken, c.Output, []string{"the journal has no reason"})...)
-		c.Remedies = []api.Remedy{{Command: "--allow-failed " + quote(u.name), Effect: "if the unit works only on real nodes"}}
+		c.Remedies = allowRemedy(u.name)
 	}
 	return c
 }
 
-// mayNeedSite decides by the messages of a unit. Many local services start after the network, too. So this order counts only for a
+func allowRemedy(name string) []api.Remedy {
+	return []api.Remedy{{Command: "--allow-failed " + quote(name), Effect: "if the unit works only on real nodes"}}
+}
+
+// mayNeedSite guesses why a unit without a known fault has failed, because no fact shows what a program has looked for.
+// Many local services start after the network, too. So this order counts only for a
 // mount, for a unit that waits, and for a program without messages.
 func (u unit) mayNeedSite(messages []string) bool {
 	if forSite.MatchString(u.name) || matching(messages, lacksSite) != nil {

@@ -126,3 +126,15 @@ func (m Machine) HasKVM(ctx context.Context) bool {
 	probe.Stdin = strings.NewReader("quit\n")
 	return probe.Run() == nil
 }
+
+// LacksAVX reports whether QEMU is known to be older than 7.2, the first version that emulates AVX.
+func (m Machine) LacksAVX(ctx context.Context) bool {
+	program, err := m.program()
+	if err != nil {
+		return false
+	}
+	out, _ := exec.CommandContext(ctx, program, "-version").Output() // the start of the machine reports an error
+	var major, minor int
+	_, err = fmt.Sscanf(string(out), "QEMU emulator version %d.%d", &major, &minor)
+	return err == nil && (major < 7 || major == 7 && minor < 2)
+}

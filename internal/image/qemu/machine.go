@@ -78,7 +78,7 @@ func (m Machine) board() ([]string, error) {
 	}
 	board, cpu := "q35,graphics=off", "qemu64" // graphics=off sends the output of firmware and loader to the serial line
 	if m.Arch == ARM64 {
-		board, cpu = "virt", "cortex-a72"
+		board, cpu = "virt", "cortex-a57" // the QEMU of RHEL has no cortex-a72
 	}
 	accelerator := "tcg,thread=multi,tb-size=256" // by default, the translated code can be larger than the memory of a guest
 	// In QEMU 7.2, a second emulated core can run old code while Linux patches that code. The kernel then stops with "Oops: int3".
