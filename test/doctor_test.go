@@ -20,6 +20,7 @@ type checkup struct {
 	Problems []struct {
 		Problem  string
 		Evidence []string
+		Remedies []struct{ Command, Effect string }
 	}
 	Unknown, Passed []string
 }

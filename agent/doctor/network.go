@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -218,7 +219,11 @@ func (d *Doctor) readLoader(ctx context.Context, r *result) error {
 	if name == "" {
 		return errors.New("no boot loader is installed on the head: " + boot.ArchX64.InstallHint())
 	}
-	r.setProblem(tftp.Fetch(ctx, netip.AddrPortFrom(r.Addr, uint16(r.Port)), name))
+	err := tftp.Fetch(ctx, netip.AddrPortFrom(r.Addr, uint16(r.Port)), name)
+	if errors.Is(err, os.ErrPermission) { // says nothing about the tested head
+		return fmt.Errorf("its own firewall forbids a request to head %s: %w", r.To, err)
+	}
+	r.setProblem(err)
 	return nil
 }
 

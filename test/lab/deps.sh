@@ -52,6 +52,7 @@ set -eu
 # chromium                      shows the web page (test/browser)
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 # sbsigntool, openssl           sign UEFI programs with test keys
+# nftables                      firewalls of heads
 # mkdocs, python3-markdown-it   build the site of the manual
 docs="mkdocs python3-markdown-it"
 build="make git ca-certificates"
@@ -62,12 +63,13 @@ bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server dock
 e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl"
 packages="$test $docs flake8 mypy shellcheck gcc libc6-dev procps dnsmasq-base attr lz4 bind9-dnsutils
 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
-systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light"
+systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light nftables"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware
 # qemu-user-static, arch-test   run the programs of arm64 trees; mmdebstrap needs arch-test
-soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test"
+# firewalld, dbus-daemon        the firewall of RHEL, in the namespaces of heads
+soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test firewalld dbus-daemon"
 
 case ${1:-} in
 --soak) packages="$packages $soak" ;;
@@ -108,7 +110,7 @@ if [ "$(id -u)" != 0 ]; then
 	exit 1
 fi
 
-# Mask the services of new packages, because they would use the ports 22, 53 and 67, or configure network cards.
+# Mask the services of new packages, because they would use the ports 22, 53 and 67, or configure network cards or a firewall.
 mask() { mkdir -p /etc/systemd/system && ln -sfn /dev/null "/etc/systemd/system/$1.service"; }
 case "$missing " in *" bind9 "*) mask named ;; esac
 case "$missing " in *" openssh-server "*) mask ssh ;; esac
@@ -119,6 +121,8 @@ case "$missing " in *" docker-registry "*) mask docker-registry ;; esac
 case "$missing " in *" snmpd "*) mask snmpd ;; esac
 case "$missing " in *" nginx-light "*) mask nginx ;; esac
 case "$missing " in *" prometheus "*) mask prometheus ;; esac
+case "$missing " in *" nftables "*) mask nftables ;; esac
+case "$missing " in *" firewalld "*) mask firewalld ;; esac
 
 # Wait for the lock if a different apt process runs.
 apt="apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3"
