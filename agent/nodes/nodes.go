@@ -307,6 +307,12 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 func (s *Server) openTFTP(h *boot.Handler, addr netip.Addr, answers func() bool) (runner, error) {
 	return tftp.New(tftp.Config{
 		Addr: netip.AddrPortFrom(addr, uint16(s.mesh.Config.TFTPPort)).String(), Open: s.events.WatchTFTP(h.OpenTFTP), Answers: answers, Logger: s.mesh.Log,
+		MTU: func(machine netip.Addr) int {
+			if n, ok := s.mesh.View().NetworkOf(machine); ok && n.MTU != nil {
+				return *n.MTU
+			}
+			return 0
+		},
 	})
 }
 

@@ -8,26 +8,11 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"strings"
 	"time"
 )
 
-// Opcodes of RFC 1350.
-const (
-	opRead  = 1
-	opData  = 3
-	opAck   = 4
-	opError = 5
-)
-
-const (
-	// header is the length of the opcode and the number of a block.
-	header = 4
-	// defaultBlock is the size of a block without the option blksize.
-	defaultBlock = 512
-	// attempts is the number of times that Fetch sends a packet, at intervals of a second.
-	attempts = 3
-)
+// attempts is the number of times that Fetch sends a packet, at intervals of a second.
+const attempts = 3
 
 // Fetch reads a file from a server, and discards the content. Without an answer for three seconds, and after the deadline of ctx,
 // the error is a net.Error. With CAP_NET_RAW, Fetch receives the answers like firmware, whatever the local firewall does with them.
@@ -95,26 +80,18 @@ func (d *download) await(block uint16) (size int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		from = netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
+		from = unmapped(from)
 		opcode, number := binary.BigEndian.Uint16(buf), binary.BigEndian.Uint16(buf[2:])
 		switch {
 		case n < header || from.Addr() != d.server.Addr():
 		case d.started && from != d.server: // a repeated request has started a second transfer
-			_, _ = d.out.WriteToUDPAddrPort(append(packetOf(opError, 5), "unknown transfer\x00"...), from)
+			_, _ = d.out.WriteToUDPAddrPort(errorPacket(codeUnknownTransfer, "unknown transfer"), from)
 		case opcode == opError:
-			return 0, errors.New(strings.TrimRight(string(buf[header:n]), "\x00"))
+			return 0, errors.New(errorText(buf[:n]))
 		case opcode == opData && number == block:
 			d.server = from
 			d.started = true
 			return n - header, nil
 		}
 	}
-}
-
-// packetOf returns the beginning of a packet.
-func packetOf(words ...uint16) (b []byte) {
-	for _, w := range words {
-		b = binary.BigEndian.AppendUint16(b, w)
-	}
-	return b
 }

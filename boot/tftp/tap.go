@@ -11,12 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lengths of headers without options.
-const (
-	ipv4Header = 20
-	udpHeader  = 8
-)
-
 // tap is a packet socket that receives the datagrams for one UDP socket. A TFTP server answers from a new port, so a stateful
 // firewall does not recognize the answer, and no service of firewalld can admit it. A packet socket gets its packets earlier.
 type tap struct{ *packet.Conn }
