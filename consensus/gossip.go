@@ -115,6 +115,7 @@ func openGossip(cfg *Config, raftAddr netip.AddrPort, limit *limiter) (*gossip, 
 	conf.Keyring = g.keys
 	conf.GossipVerifyIncoming, conf.GossipVerifyOutgoing = true, true
 	conf.EnableCompression = false // messages are small, because clusters have few heads
+	conf.UDPBufferSize = min(conf.UDPBufferSize, mtuAt(cfg.Advertise)-packetHeaders)
 	conf.TCPTimeout = gossipTCPTimeout
 	conf.ProbeInterval = cfg.Timing.Probe
 	conf.ProbeTimeout = cfg.Timing.ProbeTimeout

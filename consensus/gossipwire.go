@@ -39,6 +39,10 @@ const (
 	// packetMax is larger than the longest packet of memberlist (UDPBufferSize and the
 	// overhead of encryption).
 	packetMax = 2 << 10
+	// packetHeaders is the length of the headers that memberlist does not count: IPv6, UDP, and its own checksum.
+	packetHeaders = 40 + 8 + 5
+	// minMTU is the size of packets that every network must carry.
+	minMTU = 576
 	// packetMin is the length of an empty encrypted packet: version, nonce and tag.
 	packetMin = 1 + 12 + 16
 	// packetVersion is the first byte of packets encrypted with AES-GCM without padding.
@@ -49,6 +53,20 @@ const (
 	// retryPause is the delay after an error of the socket, for example too many open files.
 	retryPause = 50 * time.Millisecond
 )
+
+// mtuAt returns the MTU of the interface with an address. Without such an interface, the result is that of Ethernet.
+func mtuAt(a netip.Addr) int {
+	interfaces, _ := net.Interfaces() // none after an error
+	for _, i := range interfaces {
+		addresses, _ := i.Addrs()
+		for _, own := range addresses {
+			if p, ok := own.(*net.IPNet); ok && p.IP.Equal(a.AsSlice()) {
+				return max(i.MTU, minMTU)
+			}
+		}
+	}
+	return 1500
+}
 
 // listenGossip opens the same port for TCP and UDP. If any port will do, and the free TCP port is in
 // use for UDP, listenGossip tries another port.

@@ -109,6 +109,15 @@ func (d *device) frame(etherType uint16, packet []byte, to net.HardwareAddr) err
 	return unix.Sendto(d.raw, packet, 0, &address)
 }
 
+// mtu returns the present MTU of the device with the name, or 0 after an error.
+func (d *device) mtu(name string) int {
+	request, err := unix.NewIfreq(name)
+	if err != nil || unix.IoctlIfreq(d.raw, unix.SIOCGIFMTU, request) != nil {
+		return 0
+	}
+	return int(request.Uint32())
+}
+
 func (d *device) interrupt() { _ = d.udp.SetReadDeadline(time.Unix(1, 0)) } // fails only if the socket is closed
 
 func (d *device) close() error { return errors.Join(d.udp.Close(), unix.Close(d.raw)) }

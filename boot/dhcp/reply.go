@@ -38,7 +38,7 @@ func (x exchange) leaseReply(kind dhcpv4.MessageType, l lease) response {
 	}
 	p.Options[dhcpv4.OptionIPAddressLeaseTime.Code()] = binary.BigEndian.AppendUint32(nil, uint32(l.duration/time.Second))
 	x.configure(p, l.addr)
-	return response{exchange: x, reply: p, to: x.destination(l.addr), problem: x.noTicket}
+	return response{exchange: x, reply: x.fit(p), to: x.destination(l.addr), problem: x.noTicket}
 }
 
 // inform returns the ACK for a machine with a manually configured address.
@@ -49,7 +49,7 @@ func (x exchange) inform() response {
 	p := x.newReply(dhcpv4.MessageTypeAck)
 	p.ClientIPAddr = x.packet.ClientIPAddr
 	x.configure(p, x.client)
-	return response{exchange: x, reply: p, to: x.destination(x.client)}
+	return response{exchange: x, reply: x.fit(p), to: x.destination(x.client)}
 }
 
 // nak returns a NAK. The machine must give up its address, so the NAK is sent by broadcast. The broadcast flag tells
@@ -66,7 +66,7 @@ func (x exchange) nak(why string) response {
 	case x.isRouted(x.request):
 		to = destination{addr: netip.AddrPortFrom(x.client, clientPort)}
 	}
-	return response{exchange: x, reply: p, to: to, problem: "refused an address: " + why}
+	return response{exchange: x, reply: x.fit(p), to: to, problem: "refused an address: " + why}
 }
 
 // newReply returns a reply with the common fields.
@@ -144,9 +144,12 @@ func (x exchange) configure(p *dhcpv4.DHCPv4, own netip.Addr) {
 	}
 	// All firmware reads the file name in the BOOTP header, which holds 127 characters. Some firmware also requests
 	// options 66 and 67, and a few machines read only the options.
-	p.BootFileName = x.spec.File
+	fitsField := len(x.spec.File) <= maxFileField
+	if fitsField {
+		p.BootFileName = x.spec.File
+	}
 	requested := x.packet.ParameterRequestList()
-	if requested.Has(dhcpv4.OptionBootfileName) {
+	if requested.Has(dhcpv4.OptionBootfileName) || !fitsField {
 		p.Options[dhcpv4.OptionBootfileName.Code()] = x.text(x.spec.File)
 	}
 	if requested.Has(dhcpv4.OptionTFTPServerName) {

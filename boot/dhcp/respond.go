@@ -43,6 +43,7 @@ type state struct {
 	addresses []netip.Addr // of this head on the device
 	dutyOn    func(network inventory.ID) Duty
 	live      func(head string) bool // nil: all heads are alive
+	wireMTU   func() int             // of the device; nil: unknown
 	loaders   boot.Loaders
 	leaseTime time.Duration // of pool addresses
 	now       time.Time     // for boot tickets; leases expire by the clock of the inventory

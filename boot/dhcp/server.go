@@ -77,6 +77,7 @@ type Server struct {
 	link      link
 	addresses []netip.Addr     // Address and MoreAddresses
 	hardware  net.HardwareAddr // of the device
+	mtu       func() int       // of the device
 	leases    *leaser
 	now       func() time.Time
 	warnings  rate.Sometimes // limits the log messages of limited
@@ -99,7 +100,9 @@ func New(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newServer(c, d, iface.HardwareAddr), nil
+	s := newServer(c, d, iface.HardwareAddr)
+	s.mtu = func() int { return d.mtu(c.Device) }
+	return s, nil
 }
 
 func newServer(c Config, l link, hardware net.HardwareAddr) *Server {
@@ -185,6 +188,7 @@ func (s *Server) handle(r request, committed lease) {
 	r.machine.Reloaded = s.reloads.useless(r.machine.MAC, s.now())
 	v := state{
 		inv: inv, self: self, addresses: s.addresses, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
+		wireMTU: s.mtu,
 	}.respond(r, committed)
 	if o, ok := v.observation(); ok {
 		s.observe(o)
