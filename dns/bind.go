@@ -19,7 +19,8 @@ type File struct {
 }
 
 // Files returns the files for BIND: a file ZONE.luna.zone in zoneDir for each zone, and last the file that named.conf
-// must include, with a stanza for each zone. Updates and zone transfers are forbidden.
+// must include, with a stanza for each zone. Updates and zone transfers are forbidden. No reverse zone is wider than its
+// network.
 //
 // Without a network, the error has the kind "refused". Paths and records that BIND would not accept cause an error of
 // the kind "invalid". The notices list every invalid record of an include or rev_include.
@@ -41,7 +42,8 @@ func Files(inv *inventory.Inventory, includeFile, zoneDir string) ([]File, []Not
 			return nil, notices, inventory.Errorf(inventory.KindInvalid, "network", n.Network, "%s", n.Text)
 		}
 	}
-	return bindFiles(zones, includeFile, zoneDir), notices, nil
+	zones, wide := narrowZones(inv, zones)
+	return bindFiles(zones, includeFile, zoneDir), append(notices, wide...), nil
 }
 
 func bindFiles(zones []Zone, includeFile, zoneDir string) []File {

@@ -53,6 +53,7 @@ func loads(t testing.TB, inv *inventory.Inventory) {
 	include := export(t, t.TempDir(), inv)
 	out, err := exec.Command(tool(t, "named-checkconf"), "-z", include).CombinedOutput()
 	zones, _ := Zones(inv)
+	zones, _ = narrowZones(inv, zones)
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	if err != nil || len(lines) != len(zones) || slices.ContainsFunc(lines, func(l string) bool { return !strings.Contains(l, ": loaded serial ") }) {
 		t.Errorf("named-checkconf -z: %v\n%s", err, out)

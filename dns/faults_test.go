@@ -197,3 +197,23 @@ func TestNetworkWithoutZone(t *testing.T) {
 		t.Errorf("exported zones: %v", zones)
 	}
 }
+
+// TestNameOfAHead: only an object with another address takes the name of a head.
+func TestNameOfAHead(t *testing.T) {
+	for _, c := range []struct {
+		node, address string
+		want          int
+	}{{"h1", "10.30.0.1", 1}, {"H1.cluster", "10.30.0.1", 1}, {"h1", "10.30.0.9", 0}, {"h2", "10.30.0.1", 0}} {
+		n := &inventory.Node{ID: 51, Name: c.node, Group: 40, Interfaces: addresses{1: {V4: ip(c.address)}}}
+		inv := state(n,
+			&inventory.Head{ID: 31, Name: "h1.site", Address: ip("10.30.0.9"), Addresses: []netip.Prefix{prefix("10.30.0.9/24")}},
+			&inventory.Network{ID: 10, Name: "cluster", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("10.30.0.0/24"), NSHostname: "master", NSIP: ip("10.30.0.254")}},
+			&inventory.Group{ID: 40, Name: "compute", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: 10}}},
+		)
+		for _, notices := range [][]Notice{Faults(inv), FaultsAround(inv, []*inventory.Node{n})} {
+			if len(notices) != c.want || c.want > 0 && !strings.Contains(notices[0].Text, "head 'h1.site' has no name") {
+				t.Errorf("%+v: %v", c, notices)
+			}
+		}
+	}
+}

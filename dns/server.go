@@ -187,8 +187,8 @@ func (s *Server) answer(ctx context.Context, w miekg.ResponseWriter, q *miekg.Ms
 	}
 	if opt != nil {
 		m.SetEdns0(udpSize, opt.Do())
-		if c.network == "udp" {
-			size = min(int(opt.UDPSize()), udpSize)
+		if c.network == "udp" && t != nil {
+			size = min(int(opt.UDPSize()), t.udpLimit(c.addr))
 		}
 	}
 	m.Truncate(size)

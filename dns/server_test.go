@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -433,5 +434,41 @@ func BenchmarkTable(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		new(updater).update(r.inv)
+	}
+}
+
+// TestSmallMTU: an answer fits into one packet of the client's network.
+func TestSmallMTU(t *testing.T) {
+	s, r := newServer(included("$GENERATE 1-200 many A 10.30.0.$\n", ""), inventory.ClusterSettings{})
+	n, _ := r.view().Network("cluster")
+	small := *n
+	small.MTU = new(1000)
+	r.put(&small)
+	s.refresh()
+	m := s.answerTo("10.30.0.1", query("many.cluster.", miekg.TypeA).SetEdns0(4096, false))
+	if size := m.Len() + 28; !m.Truncated || size > 1000 || size < 980 {
+		t.Errorf("a packet of %d bytes, truncated: %t", size, m.Truncated)
+	}
+}
+
+// TestRoundRobin: each address of a name comes first in some answers.
+func TestRoundRobin(t *testing.T) {
+	lines, err := os.ReadFile("testdata/round-robin.zone")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, _ := newServer(included(string(lines)+"ssh CNAME login\n", ""), inventory.ClusterSettings{})
+	for name, aliases := range map[string]int{"login.cluster.": 0, "ssh.cluster.": 1} {
+		first := map[string]bool{}
+		for range 200 {
+			addresses := s.answerTo("10.30.0.1", query(name, miekg.TypeA)).Answer[aliases:]
+			if got := texts(addresses); got != "login.cluster. 10.97.0.31; login.cluster. 10.97.0.32; login.cluster. 10.97.0.33" {
+				t.Fatalf("%s: %s", name, got)
+			}
+			first[data(addresses[0])] = true
+		}
+		if len(first) != 3 {
+			t.Errorf("%s: the first addresses are %v", name, first)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package dns
 
 import (
 	"encoding/hex"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ type table struct {
 	zones       map[string]*zoneTable // by canonical name
 	clients     []netip.Prefix        // networks of the cluster, and addresses of heads
 	withZone    []netip.Prefix        // networks whose reverse names belong to the heads
+	mtus        map[netip.Prefix]int  // of the networks with this setting
 	forwarders  []netip.Addr
 	secondaries []netip.Addr
 }
@@ -111,6 +113,20 @@ func (t *table) isClient(a netip.Addr) bool {
 	return a.IsLoopback() || contains(t.clients, a)
 }
 
+// udpLimit returns the length of the longest answer that reaches an address in one packet.
+func (t *table) udpLimit(a netip.Addr) int {
+	headers := 20 + 8 // of IP and UDP
+	if a.Is6() {
+		headers = 40 + 8
+	}
+	for network, mtu := range t.mtus {
+		if network.Contains(a) {
+			return min(udpSize, mtu-headers)
+		}
+	}
+	return udpSize
+}
+
 func contains(networks []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(a) })
 }
@@ -169,7 +185,7 @@ func (t *table) resolve(m *miekg.Msg, name string) remainder {
 			rrtype = records[0].Header().Rrtype
 		}
 		found := ofType(records, rrtype)
-		m.Answer = append(m.Answer, found...)
+		m.Answer = append(m.Answer, rotated(found)...)
 		if len(found) > 0 {
 			return remainder{}
 		}
@@ -270,6 +286,16 @@ func (t *zoneTable) find(name string) (records []miekg.RR, exists bool) {
 		records = append(records, rr)
 	}
 	return records, exists
+}
+
+// rotated returns addresses from a random start, because most clients use the first one. A counter would fall in step with
+// clients that ask for several names or types in turn.
+func rotated(records []miekg.RR) []miekg.RR {
+	if len(records) < 2 || !isAddress(records[0]) {
+		return records
+	}
+	start := rand.N(len(records))
+	return slices.Concat(records[start:], records[:start])
 }
 
 // ofType returns the records of the type.

@@ -93,6 +93,7 @@ func (u *updater) updateNodes(inv *inventory.Inventory, next namings, newNamings
 func (u *updater) build() *table {
 	c, _ := u.inv.Cluster()
 	t := &table{zones: map[string]*zoneTable{}, forwarders: Forwarders(u.inv), secondaries: c.DNSSecondaries}
+	t.mtus = map[netip.Prefix]int{}
 	u.asked = map[string]bool{}
 	b := &builder{nodes: u.nodes, asked: u.asked}
 	zones, _ := b.build(u.inv, hostsWith(u.inv, nil), slices.Collect(u.inv.Heads()))
@@ -101,6 +102,9 @@ func (u *updater) build() *table {
 	}
 	for n := range u.inv.Networks() {
 		t.clients = append(t.clients, n.Prefix)
+		if n.MTU != nil {
+			t.mtus[n.Prefix] = *n.MTU
+		}
 		if n.HasZone() {
 			t.withZone = append(t.withZone, n.Prefix)
 		}

@@ -355,8 +355,24 @@ func (b *builder) addHead(s served, h *inventory.Head) {
 	if b.addIfFree(s.zone, s, address(name, addr)) {
 		owner, zone := cut(addr, s.Prefix.Bits())
 		b.addIfFree(zone, s, &miekg.PTR{Hdr: header(owner, miekg.TypePTR), Ptr: name})
+		return
+	}
+	b.noteTakenName(s, h, address(name, addr))
+}
+
+// noteTakenName makes a notice if a node or a device has the name of a head with another address.
+func (b *builder) noteTakenName(s served, h *inventory.Head, own miekg.RR) {
+	d, _ := b.open(s.zone, s)
+	from, taken := d.first[keyOf(own)]
+	isObject := taken && from.line == 0 && from.what != s.ns.what && from.what != aHead
+	if isObject && !slices.ContainsFunc(d.records, func(r record) bool { return miekg.IsDuplicate(r.rr, own) }) {
+		b.notice(s.Network, "%s leads to %s, so head '%s' has no name and no reverse name in network '%s': give the %s another name",
+			own.Header().Name, from, h.Name, s.Name, strings.Fields(from.what)[0])
 	}
 }
+
+// aHead is the source of the records of heads.
+const aHead = "a head"
 
 // addIfFree adds a record if the zone has no record with the same name, and reports whether the record was added.
 func (b *builder) addIfFree(zone string, s served, rr miekg.RR) bool {
@@ -365,7 +381,7 @@ func (b *builder) addIfFree(zone string, s served, rr miekg.RR) bool {
 		slices.ContainsFunc(d.records, func(r record) bool { return strings.EqualFold(r.rr.Header().Name, rr.Header().Name) }) {
 		return false
 	}
-	b.add(d, rr, source{network: s.Name, what: "a head"})
+	b.add(d, rr, source{network: s.Name, what: aHead})
 	return true
 }
 
@@ -373,10 +389,7 @@ func (b *builder) addIfFree(zone string, s served, rr miekg.RR) bool {
 // each complete octet of the network's prefix (IPv6: for each complete nibble). The minimum is one label, because a
 // zone without labels would contain the whole Internet.
 func cut(a netip.Addr, bits int) (owner, zone string) {
-	each := 8 // bits of a label
-	if a.Is6() {
-		each = 4
-	}
+	each := labelBits(a)
 	owner, _ = miekg.ReverseAddr(a.String()) // the address is valid
 	if a.Is4In6() {                          // ReverseAddr has returned the name of an IPv4 address
 		owner = "ip6.arpa."
@@ -386,4 +399,12 @@ func cut(a netip.Addr, bits int) (owner, zone string) {
 	}
 	labels := strings.SplitAfter(owner, ".")
 	return owner, strings.Join(labels[a.BitLen()/each-max(1, bits/each):], "")
+}
+
+// labelBits returns the number of bits of an address that a label of a reverse name has.
+func labelBits(a netip.Addr) int {
+	if a.Is6() {
+		return 4
+	}
+	return 8
 }
