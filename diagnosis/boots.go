@@ -58,17 +58,18 @@ var bootRules = []rule{
 	},
 	{
 		name: "no-request", manual: setBootOrder, node: hasLinkOnly,
-		cause: "the machine is connected to switch {switch}, port {port}, and has sent no DHCP request: the network is not in the boot order of the firmware, or the machine does not restart",
+		cause: "the machine is connected to switch {switch}, port {port}, and has sent no DHCP request: the network is not in the boot order of the firmware, the machine does not restart, or the port drops packets without a VLAN tag or without LACP",
 		remedies: try(
 			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
-			"lpower {nodes} cycle", "restart the machine"),
+			"lpower {nodes} cycle", "restart the machine",
+			"luna cluster listmacs", "find the switch port. "+portSettings),
 	},
 	{
 		name: "no-connection", fields: "mac", node: isMissing,
 		cause: "no head has seen a request of the machine: the machine is off, the cable or the VLAN of the switch port is wrong, the network is not in the boot order of the firmware, or the MAC address {wrong} is wrong",
 		remedies: try(
 			"lpower {nodes} status", "check whether the machine is on",
-			"luna cluster listmacs", "check whether a switch has the MAC address",
+			"luna cluster listmacs", "check whether a switch has the MAC address. "+portSettings,
 			"luna node list --unknown", "check whether the machine has a different MAC address"),
 	},
 	{

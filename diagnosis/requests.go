@@ -111,12 +111,16 @@ var requestRules = []rule{
 	},
 	{
 		name: "installer-silent", fields: softwareFields, node: waitsForInstaller,
-		cause: "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, or the kernel stops",
+		cause: "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, the kernel stops, or the switch port drops the packets of the installer, which have no VLAN tag and no LACP",
 		remedies: try(
 			"luna osimage show {image}", "check the kernel modules and the kernel options of the osimage",
-			"luna osimage pack {image}", "make a new initrd"),
+			"luna osimage pack {image}", "make a new initrd",
+			"luna cluster listmacs", "find the switch port. "+portSettings),
 	},
 }
+
+// portSettings is the remedy for a switch port that drops plain packets.
+const portSettings = "The boot network must be the native VLAN of the port, because Luna cannot boot in a tagged VLAN. A port of a bond needs LACP fallback"
 
 // isOff also applies to a machine that was switched off during a boot.
 func isOff(n *node) *match {
