@@ -34,6 +34,8 @@ type faultExample struct {
 
 var faultExamples = []faultExample{
 	{rule: "network", exported: [3]string{"network", "far", `{"network":"10.9.0.0/16","search":"a..b","ns_ip":"10.9.0.9"}`}, problem: true},
+	{rule: "long search list", commands: "network set far dhcp=yes search=" + strings.Repeat("compute.hpc.physics.example-university.edu~", 5) + "edu"},
+	{rule: "zones", head: "10.2.9.9/16", commands: "otherdev add h2 -N far -i 10.2.9.8", problem: true},
 	{rule: "netmasks", head: "10.2.9.9/24", commands: "network set far dhcp=yes", problem: true},
 	{rule: "addresses of heads", head: "10.2.0.1/16", commands: "node set n1 comment=a", problem: true, silent: true},
 	{rule: "interfaces", commands: "group set g ib0.routes=10.50.0.0/16=10.2.0.9; network set far network=10.3.0.0/16", problem: true},
@@ -45,6 +47,7 @@ var faultExamples = []faultExample{
 	{rule: "files of tags", commands: "file add @a:/f content=a; file add @b:/f content=b; node set n1 tags=a,b", problem: true},
 	{rule: "accounts", commands: "account add nosuch gid=5000; account set nosuch gid=", problem: true},
 	{rule: "password hashes", commands: "account add ann uid=2000 password=$y$j9T$salt$hash", version: func(v *inventory.ImageVersion) { v.MissingHashes = []string{"$y$"} }},
+	{rule: "secrets", exported: [3]string{"node", "n1", `{"bmc_user":"root/password","interfaces":{}}`}, problem: true},
 	{rule: "homes", commands: "account add ann uid=2000; account add bob uid=2001 home=/home/ann", problem: true},
 	{rule: "owners of files", commands: "file add /f content=a owner=nosuch", problem: true},
 	{rule: "zones", commands: "network set far include=www~CNAME~web", problem: true},

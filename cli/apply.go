@@ -371,5 +371,12 @@ func readDocument(s *session, file string) (*input.Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	return input.ParseDocument(name, b)
+	d, err := input.ParseDocument(name, b)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range d.Warnings[:min(len(d.Warnings), 5)] {
+		s.warn("%s", warning)
+	}
+	return d, nil
 }

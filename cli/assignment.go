@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -85,6 +86,9 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 			ch.warnings = append(ch.warnings, complaint)
 		}
 	}
+	if field.Secret && namesFile(value) {
+		return nil, input.BadFile("%s cannot be read from a file with @, and nothing was changed: write the secret into a document for luna apply", key)
+	}
 	if field.Type == reflect.TypeFor[netip.Addr]() {
 		value = ch.address(value)
 	}
@@ -93,6 +97,16 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 		return nil, inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: %v", key, err)
 	}
 	return v, nil
+}
+
+// namesFile reports whether a value is @FILE for stdin or an existing file. A password can begin with @, too.
+func namesFile(value string) bool {
+	file, ok := strings.CutPrefix(value, "@")
+	if !ok {
+		return false
+	}
+	info, err := os.Stat(file)
+	return file == "-" || err == nil && !info.IsDir()
 }
 
 // inside returns the interfaces, the connections or the variables of the request.

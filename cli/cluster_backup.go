@@ -26,7 +26,7 @@ import (
 const restoreTime = 15 * time.Minute
 
 func clusterBackup(a *app) *cobra.Command {
-	var passphrase string
+	var passphraseFile string
 	c := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Back up the cluster to a file, without the images",
@@ -41,16 +41,19 @@ can make a backup. luna cluster restore restores the backup.`,
   luna cluster backup --passphrase-file /root/secret - | ssh elsewhere 'cat >luna.backup'`,
 		Args: oneArgument("FILE"),
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
-			secret, err := readPassphrase(s, passphrase)
+			secret, err := readPassphrase(s, passphraseFile)
 			if err != nil {
 				return err
 			}
-			if len(secret) > maxPassphrase {
-				return input.BadFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphrase, maxPassphrase)
+			if len(secret.raw) > maxPassphrase {
+				return input.BadFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphraseFile, maxPassphrase)
+			}
+			if oddity := secret.oddity(); oddity != "" {
+				s.warn("the passphrase in %s has %s. A restore needs exactly the same passphrase: keep a copy of the file", passphraseFile, oddity)
 			}
 			backup, err := s.within(restoreTime).Backup(ctx)
-			if err == nil && secret != "" {
-				backup, err = encrypt(backup, secret)
+			if err == nil && secret.text != "" {
+				backup, err = encrypt(backup, secret.text)
 			}
 			if err != nil {
 				return err
@@ -69,12 +72,12 @@ can make a backup. luna cluster restore restores the backup.`,
 			return nil
 		})),
 	}
-	c.Flags().StringVar(&passphrase, "passphrase-file", "", "file with the passphrase in the first line; - reads stdin")
+	c.Flags().StringVar(&passphraseFile, "passphrase-file", "", "file with the passphrase in the first line; - reads stdin")
 	return c
 }
 
 func clusterRestore(a *app) *cobra.Command {
-	var passphrase string
+	var passphraseFile string
 	c := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore a cluster from a backup on this new head",
@@ -91,7 +94,7 @@ old head stops its services when it detects the restored cluster.`,
 		Example: "  luna cluster restore /root/luna.backup",
 		Args:    oneArgument("FILE"),
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
-			backup, err := readBackup(s, s.name, passphrase)
+			backup, err := readBackup(s, s.name, passphraseFile)
 			if err != nil {
 				return err
 			}
@@ -117,7 +120,7 @@ old head stops its services when it detects the restored cluster.`,
 			return nil
 		})),
 	}
-	c.Flags().StringVar(&passphrase, "passphrase-file", "", "file with the passphrase in the first line; - reads stdin")
+	c.Flags().StringVar(&passphraseFile, "passphrase-file", "", "file with the passphrase in the first line; - reads stdin")
 	return c
 }
 
@@ -208,20 +211,18 @@ func readBackup(s *session, file, passphraseFile string) ([]byte, error) {
 		return nil, err
 	case !encrypted:
 		return io.ReadAll(backup.Limit(content))
-	case secret == "":
+	case secret.text == "":
 		return nil, refusef("cluster", "general", "the backup is encrypted: name the file of its passphrase with --passphrase-file")
 	}
-	if len(secret) > maxPassphrase {
+	if len(secret.raw) > maxPassphrase {
 		s.warn("only the first %d bytes of the passphrase count, because earlier releases have encrypted backups without the rest", maxPassphrase)
-		secret = strings.TrimRight(secret[:maxPassphrase], "\r")
 	}
-	identity, err := age.NewScryptIdentity(secret)
+	identities, err := secret.identities()
 	if err != nil {
 		return nil, err
 	}
-	identity.SetMaxWorkFactor(workFactor)
 	limited := &io.LimitedReader{R: content, N: 1 << 20} // for the header of age
-	plain, err := age.Decrypt(limited, identity)
+	plain, err := age.Decrypt(limited, identities...)
 	limited.N = math.MaxInt64
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
 		return nil, inventory.Errorf(inventory.KindDenied, "cluster", "general", "the passphrase is not that of the backup")
@@ -252,32 +253,4 @@ func encrypt(backup []byte, secret string) ([]byte, error) {
 		return nil, fmt.Errorf("encrypt the backup: %w", err)
 	}
 	return out.Bytes(), nil
-}
-
-// maxPassphrase limits a passphrase, in bytes.
-const maxPassphrase = 4096
-
-// readPassphrase returns the first line of a file, or "" without a file name. A result above maxPassphrase is incomplete.
-func readPassphrase(s *session, file string) (string, error) {
-	in := s.cmd.InOrStdin()
-	switch file {
-	case "":
-		return "", nil
-	case "-":
-	default:
-		f, err := os.Open(file)
-		if err != nil {
-			return "", fmt.Errorf("read the passphrase: %w", err)
-		}
-		defer f.Close()
-		in = f
-	}
-	line, err := bufio.NewReader(io.LimitReader(in, maxPassphrase+1)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) { // io.EOF: the line has no newline
-		return "", fmt.Errorf("read the passphrase: %w", err)
-	}
-	if line = strings.TrimRight(line, "\r\n"); line == "" {
-		return "", refusef("cluster", "general", "there is no passphrase in the first line of %s", file)
-	}
-	return line, nil
 }

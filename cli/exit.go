@@ -102,6 +102,9 @@ func report(cmd *cobra.Command, err error) int {
 	if len(e.Users) > 0 && terminal.Is(cmd.ErrOrStderr()) {
 		lines = []string{view.UsersText(e)}
 	}
+	if hint := inventory.RangeHint(e.Name); hint != "" && e.Kind == inventory.KindNotFound {
+		lines = append(lines, hint)
+	}
 	for _, line := range lines {
 		fmt.Fprintf(cmd.ErrOrStderr(), "ERROR:%s:%s\n", name, terminal.Printable(line))
 	}

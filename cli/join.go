@@ -1,11 +1,8 @@
 package cli
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -37,14 +34,14 @@ has the newest inventory. The command waits for one minute, or for the time in
 		Args:    oneArgument("ADDRESS"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if token == "-" {
-				line, err := bufio.NewReader(io.LimitReader(s.cmd.InOrStdin(), maxCredential+1)).ReadString('\n')
-				if err != nil && !errors.Is(err, io.EOF) {
+				line, raw, err := textfile.FirstLine(s.cmd.InOrStdin(), maxCredential+1)
+				if err != nil {
 					return fmt.Errorf("read the token from stdin: %w", err)
 				}
-				if len(line) > maxCredential {
+				if len(raw) > maxCredential {
 					return input.BadFile("the token on stdin is longer than %d MB: give the line that luna head invite prints", maxCredential>>20)
 				}
-				token = string(textfile.Decode([]byte(line)))
+				token = line
 			}
 			if token = strings.TrimSpace(token); token == "" {
 				return inventory.Errorf(inventory.KindInvalid, "", "", "there is no token: luna head invite on the head at %s prints one", s.name)

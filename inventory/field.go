@@ -201,6 +201,8 @@ func (f Field) check(object, name string, v reflect.Value) error {
 			return invalid(object, name, "the %s is %d bytes long: at most %d are possible", f.Name, len(text), f.Max)
 		case f.Text != "long" && hasBreak(text):
 			return invalid(object, name, "the %s must be one line without control characters", f.Name)
+		case f.Secret && strings.HasPrefix(text, Masked) && text != Masked && text != maskedOther:
+			return invalid(object, name, "the %s cannot begin with %s, which stands for the present value", f.Name, Masked)
 		case f.Choices != nil && !slices.Contains(f.Choices, text) && (text != "" || f.Type.Kind() != reflect.Pointer):
 			return invalid(object, name, "the %s must be %s, not '%.40s'", f.Name, strings.Join(f.Choices, " or "), text)
 		case f.Ref != "" && text == "" && f.Type.Kind() != reflect.Pointer:

@@ -160,6 +160,8 @@ func parseRange(r string) (numbers, error) {
 	switch {
 	case len(first) > MaxName || len(last) > MaxName:
 		return numbers{}, errTooLong
+	case !ok && hostlistOfRange(r) != "" && isDigit(r[0]):
+		return numbers{}, fmt.Errorf("'%s' is no number and no range of numbers: write %s", r, strings.TrimPrefix(hostlistOfRange(r), "node"))
 	case !isNumber(first) || !isNumber(last):
 		return numbers{}, fmt.Errorf("'%s' is no number and no range of numbers", r)
 	case compareNumbers(last, first) < 0:

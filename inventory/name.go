@@ -41,6 +41,8 @@ func CheckName(object, name string) error {
 		return checkAccountName(name, name)
 	case len(name) > longest:
 		return invalid(object, shorten(name), "'%s' is too long for a %s name: at most %d characters", shorten(name), object, longest)
+	case !nameRE.MatchString(name) && RangeHint(name) != "":
+		return invalid(object, name, "'%s' cannot name %s. %s", name, withArticle(object), RangeHint(name))
 	case !nameRE.MatchString(name):
 		return invalid(object, name, "'%s' cannot name %s: use letters, digits, '.', '_' and '-', and begin with a letter or digit", name, withArticle(object))
 	case slices.Contains(hostnames, object) && !hasValidLabels(name):

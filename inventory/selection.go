@@ -71,6 +71,9 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 		case err != nil:
 			return bad("%v", err)
 		}
+		if hint := rangeAmong(inv, names); hint != "" && t.op != ',' && !mayBeEmpty { // would select too many nodes in silence
+			return bad("%s", hint)
+		}
 		if total += len(names); total > MaxHostlist {
 			return bad("%v", errTooMany)
 		}
@@ -80,6 +83,14 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 		return bad("it leaves no %s", object)
 	}
 	return slices.SortedFunc(maps.Keys(selected), func(a, b string) int { return selected[a] - selected[b] }), nil
+}
+
+// rangeAmong returns the [RangeHint] for a name that no node has, or "".
+func rangeAmong(inv *Inventory, names []string) string {
+	if len(names) != 1 || inv != nil && inv.Named(tNode, names[0]) != nil {
+		return ""
+	}
+	return RangeHint(names[0])
 }
 
 // applyTerm adds the names of a term to the selected names, or removes names. end is higher than the position of

@@ -78,3 +78,20 @@ func TestModeWithoutQuotes(t *testing.T) {
 		}
 	}
 }
+
+// TestSecretsWithoutQuotes: a module cannot know how a number or a truth value was written.
+func TestSecretsWithoutQuotes(t *testing.T) {
+	s, p := newSite(t, "anss", 1)
+	tasks := []map[string]any{
+		{"luna_cluster": map[string]any{"frontend_address": s.Heads[0].Addr.String()}},
+		{"luna_bmcsetup": map[string]any{"name": "quoted", "password": "0123"}},
+		{"luna_bmcsetup": map[string]any{"name": "a", "password": 0o123}},
+		{"luna_switch": map[string]any{"name": "a", "read": true}},
+		{"luna_document": map[string]any{"document": map[string]any{"bmcsetups": map[string]any{"a": map[string]any{"initial_password": 1.10}}}}},
+	}
+	for i, r := range p.playTasks(tasks) {
+		if refused := r.Failed && strings.Contains(r.words(), "quotes"); refused != (i > 1) || !refused && r.Failed {
+			t.Errorf("%v: %s", tasks[i], r.words())
+		}
+	}
+}

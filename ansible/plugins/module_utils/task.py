@@ -9,7 +9,7 @@ import ipaddress
 import json
 import re
 
-from ansible.module_utils.basic import AnsibleModule, env_fallback
+from ansible.module_utils.basic import AnsibleModule, _load_params, env_fallback
 
 from ansible_collections.clustervision.luna.plugins.module_utils.fields import FIELDS
 from ansible_collections.clustervision.luna.plugins.module_utils.head import Client, Refused, url
@@ -28,6 +28,22 @@ EXACT = ("account", "file")
 # Parameters that an empty text unsets. For all other parameters, an empty text has no effect, as in Luna 1.2.
 CLEARABLE = frozenset(name for noun, fields in FIELDS.items() if noun not in EXACT
                       for name, (_, unset, _) in fields.items() if unset and name != "switch") | {"kernopts"} | set(FIELDS["interface"])
+
+SECRETS = frozenset(name for fields in FIELDS.values() for name, (_, _, secret) in fields.items() if secret) | {
+    "registry_password", "secret_content"}
+
+
+def converted_secrets(params):
+    """Yield the names of the secrets that are no texts. YAML has made 83 of 0123, and True of yes, before a module gets them."""
+    if isinstance(params, list):
+        for item in params:
+            yield from converted_secrets(item)
+    elif isinstance(params, dict):
+        for name, value in params.items():
+            if name in SECRETS and isinstance(value, (bool, int, float)):
+                yield name
+            elif name != "vars":
+                yield from converted_secrets(value)
 
 
 def options_of(noun):
@@ -92,6 +108,8 @@ class Task:
             spec["name"] = dict(required=True)
         spec.update(options)
         self.module = AnsibleModule(argument_spec=spec, supports_check_mode=True, **rules)
+        for name in converted_secrets(_load_params()):  # AnsibleModule has converted its own parameters to texts
+            self.module.fail_json(msg="YAML has read %s as a number or a truth value, which can change the secret: put it into quotes" % name)
         self.params = stated(self.module.params)
         if noun in EXACT:
             self.params.update({name: self.module.params[name] for name in FIELDS[noun]})

@@ -45,9 +45,6 @@ const (
 	passwordWords = `password|passwd|passwort|pass|pwd|pw`
 )
 
-// passwordKey is the column whose values no message may quote.
-const passwordKey = "bmc_password"
-
 // usualTitles are the titles in the sheets of vendors, in lower case, without blanks and punctuation.
 var usualTitles = []struct {
 	pattern *regexp.Regexp
@@ -62,7 +59,7 @@ var usualTitles = []struct {
 	{regexp.MustCompile(`^` + cardWords + `mac(address|id)?[0-9]*$|^mac(address)?` + cardWords + `$`), "mac", likely},
 	{regexp.MustCompile(`^(` + bootWords + `)?(ip|ipv4)(address)?$|^bootif$`), inventory.BootIF, certain},
 	{regexp.MustCompile(`^` + cardWords + `(ip|ipv4)(address)?$`), inventory.BootIF, likely},
-	{regexp.MustCompile(`^` + loginOf + `(` + userWords + `)$`), "bmc_user", certain},
+	{regexp.MustCompile(`^` + loginOf + `(` + userWords + `)$`), userKey, certain},
 	{regexp.MustCompile(`^` + loginOf + `(` + passwordWords + `)$`), passwordKey, certain},
 	{regexp.MustCompile(`^switchname$`), "switch", certain},
 	{regexp.MustCompile(`^switchport$`), "port", certain},

@@ -23,6 +23,8 @@ type Document struct {
 	// Lines has the line number of each object. The key is the section and the name, for example
 	// "nodes/node001".
 	Lines map[string]int
+	// Warnings name the values that may not be what the user has meant.
+	Warnings []string
 	// unknown has the line numbers of unknown fields, and addresses has the line numbers of
 	// addresses.
 	unknown, addresses map[string]int

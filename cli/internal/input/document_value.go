@@ -24,13 +24,17 @@ type documentReader struct {
 	size    int                                      // total size of the texts in bytes
 	atOnce  int                                      // number of values in the current part
 	structs map[reflect.Type]map[string]reflect.Type // types of the fields, by name
+	secrets map[reflect.Type]map[string]bool         // names of the secret fields
 	depth   int                                      // nesting depth of the current value
 	merged  int                                      // number of fields from merge keys
 	all     map[string]any                           // the sections of the parts so far
 }
 
 func newDocumentReader(name string) *documentReader {
-	return &documentReader{Document: newDocument(name), structs: map[reflect.Type]map[string]reflect.Type{}, all: map[string]any{}}
+	return &documentReader{
+		Document: newDocument(name), all: map[string]any{},
+		structs: map[reflect.Type]map[string]reflect.Type{}, secrets: map[reflect.Type]map[string]bool{},
+	}
 }
 
 func (r *documentReader) bad(n *yaml.Node, format string, args ...any) (any, error) {
@@ -92,6 +96,7 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 	case t != nil:
 		if r.structs[t] == nil {
 			r.structs[t] = map[string]reflect.Type{}
+			r.secrets[t] = secretFields(t)
 			for _, f := range reflect.VisibleFields(t) {
 				tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 				r.structs[t][tag] = f.Type
@@ -121,6 +126,11 @@ func (r *documentReader) fields(n *yaml.Node, t reflect.Type) (any, error) {
 		of, known := types(key.Value)
 		if _, noted := r.unknown[key.Value]; !known && !noted {
 			r.unknown[key.Value] = key.Line // a newer head may know the field
+		}
+		if r.secrets[t][key.Value] {
+			if err := r.checkSecret(key, n.Content[i+1]); err != nil {
+				return nil, err
+			}
 		}
 		v, err := r.value(n.Content[i+1], of)
 		if err != nil {

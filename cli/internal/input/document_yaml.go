@@ -83,6 +83,9 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 	if strings.Contains(err.Error(), "exceeded max depth") {
 		return nil, BadFile("%s is too deep: at most %d levels are possible", name, maxDepth)
 	}
+	if strings.Contains(err.Error(), "unknown anchor") { // the error of the library would quote a password
+		return nil, BadFile("%s: this is no YAML: a value begins with '*', and names an unknown anchor: put the value into quotes", name)
+	}
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line, _ := strconv.Atoi(m[1]) // digits
 		return nil, BadFile("%s:%d: this is no YAML: %s", name, line+shift, m[2])

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
@@ -23,16 +25,25 @@ type row struct {
 	line  int
 	// columns has the position of each cell in its line. A workbook has no positions.
 	columns []int
+	// indented has the indexes of the cells that follow blanks in their line.
+	indented []int
+	// kinds has the cells of a workbook that are no plain text, by index.
+	kinds map[int]cellKind
 	// marked reports whether the row begins with #. heading marks a row whose first value spans several columns.
 	marked, heading bool
 }
 
 // cell returns a cell without the blanks around it, or "" beyond the end of the row.
 func (r row) cell(i int) string {
+	return strings.Trim(strings.TrimSpace(r.rawCell(i)), " \u200b\ufeff") // invisible characters from web pages
+}
+
+// rawCell is like cell, but keeps the blanks.
+func (r row) rawCell(i int) string {
 	if i >= len(r.cells) {
 		return ""
 	}
-	return strings.Trim(strings.TrimSpace(r.cells[i]), " \u200b\ufeff") // invisible characters from web pages
+	return r.cells[i]
 }
 
 // blank reports whether all cells are empty. Spreadsheets write such rows.
@@ -211,6 +222,7 @@ func (r *csvReader) firstRows(n int) (rows []row) {
 
 func (r *csvReader) next() (row, error) {
 	marked := r.Comment == 0 && bytes.HasPrefix(bytes.TrimLeft(r.text[r.InputOffset():], "\n"), []byte("#"))
+	start := r.InputOffset()
 	cells, err := r.Read()
 	positions := r.Reader
 	malformed, isMalformed := errors.AsType[*csv.ParseError](err)
@@ -231,11 +243,27 @@ func (r *csvReader) next() (row, error) {
 		return row{}, err
 	}
 	next := row{cells: cells, marked: marked, columns: make([]int, len(cells))}
+	lines := bytes.Split(bytes.TrimSuffix(r.text[start:r.InputOffset()], []byte("\n")), []byte("\n"))
+	last := lines[len(lines)-1]
+	lastLine, _ := positions.FieldPos(len(cells) - 1)
 	for i := range cells {
-		_, next.columns[i] = positions.FieldPos(i)
+		line, column := positions.FieldPos(i)
+		next.columns[i] = column
+		if line == lastLine && r.followsBlank(last, column-1) {
+			next.indented = append(next.indented, i)
+		}
 	}
 	if next.line, _ = positions.FieldPos(0); isMalformed {
 		next.line = malformed.Line
 	}
 	return next, nil
+}
+
+// followsBlank reports whether the reader has skipped blanks before the cell without quotes at an offset of a line.
+func (r *csvReader) followsBlank(line []byte, offset int) bool {
+	if offset >= len(line) || line[offset] == '"' || !r.TrimLeadingSpace {
+		return false
+	}
+	before, _ := utf8.DecodeLastRune(line[:offset])
+	return unicode.IsSpace(before)
 }

@@ -2,6 +2,7 @@ package input
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -92,7 +93,7 @@ func sheetOf(file string, rows []row, at int) *sheet {
 
 // workbookRows returns the rows of a sheet up to the last row with a value. room is the number of cells that may still be read.
 func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
-	merged, formulas, err := specialCells(book, name)
+	merged, kinds, err := specialCells(book, name)
 	if err != nil {
 		return nil, err
 	}
@@ -116,13 +117,13 @@ func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
 		if err := spend(len(cells)); err != nil {
 			return nil, err
 		}
-		for _, column := range formulas[line] {
-			if column < len(cells) {
+		for column, kind := range kinds[line] {
+			if kind == uncomputedCell && column < len(cells) {
 				cells[column] = uncomputed
 			}
 		}
 		if len(cells) > 0 {
-			rows = append(rows, row{cells: cells, line: line, marked: strings.HasPrefix(cells[0], "#")})
+			rows = append(rows, row{cells: cells, line: line, kinds: kinds[line], marked: strings.HasPrefix(cells[0], "#")})
 		}
 	}
 	// A cell that spans several rows, such as the switch of a rack, has its value in each row.
@@ -137,7 +138,8 @@ func workbookRows(book *excelize.File, name string, room *int) ([]row, error) {
 				return nil, err
 			}
 			rows[i].cells = append(rows[i].cells, make([]string, missing)...)
-			rows[i].cells[m.column] = rows[first].cell(m.column)
+			rows[i].cells[m.column] = rows[first].rawCell(m.column)
+			rows[i].setKind(m.column, rows[first].kinds[m.column])
 		}
 	}
 	return rows, stream.Error()
@@ -152,9 +154,73 @@ type span struct {
 // uncomputed is the text of a cell whose formula has no stored result. Programs that write workbooks do not compute formulas.
 const uncomputed = "\x00formula"
 
-// specialCells returns the merged cells of a sheet, and the columns of formulas without a result by line. GetMergeCells of the library
+// cellKind is the type of a cell in a workbook.
+type cellKind int
+
+const (
+	textCell       cellKind = iota
+	valueCell               // a number, a date, a truth value or an error
+	formulaCell             // with its result
+	uncomputedCell          // a formula without a result
+)
+
+func (r *row) setKind(i int, kind cellKind) {
+	if r.kinds == nil {
+		r.kinds = map[int]cellKind{}
+	}
+	r.kinds[i] = kind
+}
+
+// storedCell is a cell in the XML of a sheet.
+type storedCell struct {
+	Ref     string    `xml:"r,attr"`
+	Type    string    `xml:"t,attr"`
+	Formula *struct{} `xml:"f"`
+	Value   string    `xml:"v"`
+}
+
+func (c storedCell) kind() cellKind {
+	switch {
+	case c.Formula != nil && c.Value == "" && c.Type != "str": // "str": the result is an empty text
+		return uncomputedCell
+	case c.Formula != nil:
+		return formulaCell
+	case c.Value == "" || c.Type == "s" || c.Type == "str" || c.Type == "inlineStr":
+		return textCell
+	}
+	return valueCell
+}
+
+// storedRow is a row in the XML of a sheet. Rows and cells without a position follow their predecessors.
+type storedRow struct {
+	Line  int          `xml:"r,attr"`
+	Cells []storedCell `xml:"c"`
+}
+
+// kindsOf returns the cells that are no plain text, by line and column.
+func kindsOf(rows []storedRow) map[int]map[int]cellKind {
+	kinds, line := map[int]map[int]cellKind{}, 0
+	for _, stored := range rows {
+		line = cmp.Or(stored.Line, line+1)
+		var r row
+		column := 0
+		for _, c := range stored.Cells {
+			column++
+			if stated, _, err := excelize.CellNameToCoordinates(c.Ref); err == nil {
+				column = stated
+			}
+			if kind := c.kind(); kind != textCell {
+				r.setKind(column-1, kind)
+			}
+		}
+		kinds[line] = r.kinds
+	}
+	return kinds
+}
+
+// specialCells returns the merged cells of a sheet, and the result of kindsOf. GetMergeCells of the library
 // allocates all cells up to the last cell with a format, which can be billions. The library also ignores damaged XML.
-func specialCells(book *excelize.File, name string) (spans []span, formulas map[int][]int, _ error) {
+func specialCells(book *excelize.File, name string) (spans []span, kinds map[int]map[int]cellKind, _ error) {
 	part := func(file string, v any) error {
 		content, _ := book.Pkg.Load(file)
 		b, _ := content.([]byte)
@@ -173,12 +239,7 @@ func specialCells(book *excelize.File, name string) (spans []span, formulas map[
 		Merged []struct {
 			Ref string `xml:"ref,attr"`
 		} `xml:"mergeCells>mergeCell"`
-		All []struct {
-			Ref     string    `xml:"r,attr"`
-			Type    string    `xml:"t,attr"`
-			Formula *struct{} `xml:"f"`
-			Value   string    `xml:"v"`
-		} `xml:"sheetData>row>c"`
+		Rows []storedRow `xml:"sheetData>row"`
 	}
 	for _, s := range book.WorkBook.Sheets.Sheet {
 		for _, r := range relations.All {
@@ -197,14 +258,5 @@ func specialCells(book *excelize.File, name string) (spans []span, formulas map[
 			spans = append(spans, span{column - 1, top, bottom, right > column})
 		}
 	}
-	formulas = map[int][]int{}
-	for _, c := range cells.All {
-		if c.Formula == nil || c.Value != "" || c.Type == "str" { // "str": the result is an empty text
-			continue
-		}
-		if column, line, err := excelize.CellNameToCoordinates(c.Ref); err == nil {
-			formulas[line] = append(formulas[line], column-1)
-		}
-	}
-	return spans, formulas, nil
+	return spans, kindsOf(cells.Rows), nil
 }

@@ -92,6 +92,7 @@ type tableReader struct {
 	filled    map[int]bool // the skipped columns with values
 	skipped   []string     // the numbers of the skipped lines with values
 	bare      []string     // the nodes whose rows have only a name
+	numeric   []int        // the lines whose passwords are numbers
 	converted int          // the first line with a value that is not in UTF-8
 }
 
@@ -101,6 +102,9 @@ func (t *tableReader) notes() (notes []string) {
 	}
 	if len(t.bare) > 0 && len(t.bare) < len(t.nodes) {
 		notes = append(notes, fmt.Sprintf("rows with only a name are nodes, too: %.200s. Begin a heading with #", inventory.CompressHostlist(t.bare)))
+	}
+	if len(t.numeric) > 0 {
+		notes = append(notes, t.numericNote())
 	}
 	if t.converted > 0 {
 		notes = append(notes, fmt.Sprintf("line %d is not in UTF-8, and is read as Windows-1252. If the letters are wrong, save the table as xlsx or as CSV UTF-8", t.converted))
@@ -216,7 +220,11 @@ func (t *tableReader) readRow(r row) (name string, n inventory.Patch[inventory.N
 		if !utf8.ValidString(v) {
 			t.converted = cmp.Or(t.converted, r.line)
 		}
-		switch v, err = cellValue(c.key, v); {
+		v, err = cellValue(c.key, v)
+		if err == nil {
+			err = t.checkLogin(r, i)
+		}
+		switch {
 		case err != nil, v == "":
 		case c.key == "name":
 			name, err = v, inventory.CheckName("node", v)
@@ -238,7 +246,6 @@ var (
 	formulaError = regexp.MustCompile(`^#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|#+)$`)
 	noValue      = regexp.MustCompile(`(?i)^([-–—]+|n/a)$`)
 	forcedText   = regexp.MustCompile(`^="(.*)"$`)
-	exponent     = regexp.MustCompile(`^[0-9][.,][0-9]+E\+[0-9]+$`)
 	wholeNumber  = regexp.MustCompile(`^([0-9]+)\.0$`)
 	// A spreadsheet converts the port 1/1 to a date, and a MAC address of digits to a number.
 	date       = regexp.MustCompile(`(?i)^([0-9]{1,2}[-. ]+)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-. ]+[0-9]{1,4})?$|^[0-9]{1,2}[-./][0-9]{1,2}[-./](19|20)[0-9]{2}$|^(20)?[0-9]{2}-[0-9]{2}-[0-9]{2}$`)
@@ -265,9 +272,6 @@ func cellValue(key, cell string) (string, error) {
 		return norm.NFC.String(strings.ReplaceAll(cell, "\u00a0", " ")), nil
 	}
 	if key == passwordKey && !noValue.MatchString(cell) {
-		if exponent.MatchString(cell) {
-			return "", errors.New("the spreadsheet has made a number of the password: format the column as text, and type the password again")
-		}
 		return cell, nil
 	}
 	switch cell = norm.NFKC.String(cell); {

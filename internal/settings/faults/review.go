@@ -8,6 +8,10 @@ import (
 
 // Review returns the faults that a command adds: an error if the command must be refused, and otherwise warnings.
 func Review(c inventory.Command, before, after *inventory.Inventory) (warnings []string, err error) {
+	warnings, err = ofRanges(c, before)
+	if err != nil {
+		return nil, err
+	}
 	now := list(rules, after, scopeOf(after, before, after))
 	known := map[string]bool{}
 	if slices.ContainsFunc(now, func(f fault) bool { return f.key != alwaysNew }) {
@@ -22,7 +26,7 @@ func Review(c inventory.Command, before, after *inventory.Inventory) (warnings [
 				return nil, f.refusal()
 			}
 		}
-		warnings = optionWarnings(apply.Document, before, after)
+		warnings = append(warnings, optionWarnings(apply.Document, before, after)...)
 	}
 	if rename, ok := c.(inventory.Rename); ok && rename.Object == "account" { // files and members would go to a user of the osimage
 		for _, f := range now {
@@ -58,6 +62,10 @@ func (f fault) refuses(a inventory.Apply, before, after *inventory.Inventory) bo
 		given = a.Document.OSImages[f.name].Names()
 	case "group":
 		given = a.Document.Groups[f.name].Names()
+	case "bmcsetup":
+		given = a.Document.BMCSetups[f.name].Names()
+	case "switch":
+		given = a.Document.Switches[f.name].Names()
 	case "node":
 		given = a.Document.Nodes[f.name].Names()
 	case "account":

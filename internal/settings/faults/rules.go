@@ -19,6 +19,7 @@ type finder func(*inventory.Inventory, scope) []fault
 // in agent.TestWarningsAppearInStatus.
 var rules = []rule{
 	{"network", ofNetworks},
+	{"long search list", ofSearch},
 	{"netmasks", ofNetmasks},
 	{"addresses of heads", ofHeadAddresses},
 	{"interfaces", eachGroup(ofInterfaces)},
@@ -31,6 +32,7 @@ var rules = []rule{
 	{"files of tags", ofTags},
 	{"accounts", ofAccounts},
 	{"password hashes", ofHashes},
+	{"secrets", ofSecrets},
 	{"homes", ofHomes},
 	{"owners of files", ofOwners},
 	{"zones", ofZones},

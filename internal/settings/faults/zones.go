@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/inventory"
 )
@@ -28,6 +29,21 @@ func ofZones(inv *inventory.Inventory, s scope) (all []fault) {
 		all = append(all, f)
 	}
 	return all
+}
+
+// ofSearch returns the search domains that DHCP cannot give to all machines.
+func ofSearch(inv *inventory.Inventory, s scope) []fault {
+	return each(s.settings, inv.Networks(), func(n *inventory.Network) []fault {
+		if !n.ServesDHCP() {
+			return nil
+		}
+		omitted := strings.Join(dhcp.OmittedSearch(inv, n), " ")
+		if omitted == "" {
+			return nil
+		}
+		text := fmt.Sprintf("the search list of network '%s' does not fit into a DHCP reply of 576 bytes, so machines that accept no larger reply miss %s: shorten the list", n.Name, omitted)
+		return []fault{{"network", n.Name, text, fmt.Sprint("search ", n.ID, omitted), advice}}
+	})
 }
 
 // linesOf returns the additional lines of both zones of a network.

@@ -1,0 +1,51 @@
+package input
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// gluedComment matches a comment without a blank after the sign. Such a comment is probably the rest of a password.
+var gluedComment = regexp.MustCompile(`^#\S`)
+
+// checkSecret returns an error if YAML has taken a part of a secret for its own syntax. Numbers and words such as yes need no
+// check, because a text field gets them as they are written.
+func (r *documentReader) checkSecret(key, value *yaml.Node) error {
+	const quoted = yaml.SingleQuotedStyle | yaml.DoubleQuotedStyle | yaml.LiteralStyle | yaml.FoldedStyle
+	isJSON := value.Column == 0
+	if isJSON || value.Kind != yaml.ScalarNode {
+		return nil
+	}
+	isPlain := value.Style&quoted == 0
+	var syntax string
+	switch {
+	case value.Style&yaml.TaggedStyle != 0 && value.Tag != "!!str", value.Tag == "!!str" && isPlain && value.Value == "":
+		syntax = "'!' begins a tag"
+	case isPlain && value.Anchor != "" && value.Value == "":
+		syntax = "'&' begins an anchor"
+	case isPlain && gluedComment.MatchString(cmp.Or(value.LineComment, key.LineComment)):
+		syntax = "'#' begins a comment"
+	case value.Tag == "!!null" && value.Value != "":
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s:%d: %s gets no value, because YAML takes the word for null: if the word is the secret, put it into quotes", r.name, key.Line, key.Value))
+		return nil
+	default:
+		return nil
+	}
+	return BadFile("%s:%d: %s would lose characters, because %s in YAML: put the secret into single quotes", r.name, key.Line, key.Value, syntax)
+}
+
+// secretFields returns the names of the secret fields of a struct.
+func secretFields(t reflect.Type) map[string]bool {
+	names := map[string]bool{}
+	for _, f := range reflect.VisibleFields(t) {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); f.Tag.Get("secret") == "true" {
+			names[name] = true
+		}
+	}
+	return names
+}

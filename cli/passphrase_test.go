@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/spf13/cobra"
+)
+
+// TestPassphrasesOfEditors: a backup opens with each spelling of its passphrase, also if a release has encrypted it with the bytes of
+// the file.
+func TestPassphrasesOfEditors(t *testing.T) {
+	withMark, err := os.ReadFile("testdata/passphrase-with-bom")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wide := "\xff\xfe" + strings.Join(strings.Split("correct horse\r\n", ""), "\x00") + "\x00"
+	files := []string{"correct horse\n", string(withMark), wide}
+	read := func(file string) passphrase {
+		s := &session{cmd: &cobra.Command{}}
+		s.cmd.SetIn(strings.NewReader(file))
+		p, err := readPassphrase(s, "-")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	for _, used := range files {
+		if got := read(used).text; got != "correct horse" {
+			t.Errorf("%q gives the passphrase %q", used, got)
+		}
+		line, _, _ := strings.Cut(used, "\n")
+		backup := encryptQuickly(t, strings.TrimRight(line, "\r"))
+		for _, given := range append(files, "correct horse \n") {
+			identities, err := read(given).identities()
+			if err == nil {
+				_, err = age.Decrypt(bytes.NewReader(backup), identities...)
+			}
+			if isWrong := given == "correct horse \n"; (err != nil) != isWrong {
+				t.Errorf("a backup with %q, opened with %q: %v", used, given, err)
+			}
+		}
+	}
+}
+
+func encryptQuickly(t *testing.T, secret string) []byte {
+	t.Helper()
+	recipient, err := age.NewScryptRecipient(secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recipient.SetWorkFactor(1)
+	var out bytes.Buffer
+	w, err := age.Encrypt(&out, recipient)
+	if err == nil {
+		_, err = io.WriteString(w, "backup")
+	}
+	if err != nil || w.Close() != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}

@@ -1,0 +1,35 @@
+package faults
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// ofRanges returns the names that a command introduces, and that are ranges in xCAT. The status does not list such names, because
+// they work. Only a node is refused: rack1-rack4 is a good name for a group, and 12-34 can be a rack with a slot.
+func ofRanges(c inventory.Command, before *inventory.Inventory) (warnings []string, err error) {
+	check := func(object, name string, exported bool) {
+		hint := inventory.RangeHint(name)
+		if hint == "" || before.Named(object, name) != nil {
+			return
+		}
+		beginsWithNumber := name[0] <= '9'
+		if object == "node" && !exported && !beginsWithNumber && err == nil {
+			err = inventory.Errorf(inventory.KindInvalid, object, name, "%s for several nodes, or choose another name for one node", hint)
+		}
+		warnings = append(warnings, fmt.Sprintf("%s for several objects. This name makes one %s", hint, object))
+	}
+	switch c := c.(type) {
+	case inventory.Rename:
+		check(c.Object, c.NewName, false)
+	case inventory.Apply:
+		for _, object := range []string{"network", "osimage", "bmcsetup", "group", "switch", "otherdev", "node"} {
+			for _, name := range slices.DeleteFunc(c.Document.Names(object), func(name string) bool { return inventory.RangeHint(name) == "" }) {
+				check(object, name, c.Mode != inventory.ModeAdd && isExport("node", c.Document.Nodes[name].Names()))
+			}
+		}
+	}
+	return warnings[:min(len(warnings), maxWarnings)], err
+}
