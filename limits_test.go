@@ -72,10 +72,10 @@ func TestLimits(t *testing.T) {
 // mayCut lists the files that may use a reader which ends in silence at a limit, with the reason why no input is lost.
 var mayCut = map[string]string{
 	"internal/text/bounded/bounded.go":     "refuses longer input",
-	"cli/cluster_backup.go":                "refuses a longer passphrase, and age refuses an incomplete header",
+	"cli/cluster_backup.go":                "age refuses an incomplete header",
 	"cli/internal/input/file.go":           "refuses longer input",
 	"cli/internal/local/file.go":           "refuses a longer file",
-	"cli/join.go":                          "refuses a longer line",
+	"internal/text/textfile/secret.go":     "the callers refuse a longer line",
 	"consensus/recover.go":                 "refuses another size",
 	"internal/formats/backup/backup.go":    "Open refuses a longer backup",
 	"internal/image/initrd/kernel.go":      "refuses a longer kernel",

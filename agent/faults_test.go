@@ -34,7 +34,7 @@ type faultExample struct {
 
 var faultExamples = []faultExample{
 	{rule: "network", exported: [3]string{"network", "far", `{"network":"10.9.0.0/16","search":"a..b","ns_ip":"10.9.0.9"}`}, problem: true},
-	{rule: "long search list", commands: "network set far dhcp=yes search=" + strings.Repeat("compute.hpc.physics.example-university.edu~", 5) + "edu"},
+	{rule: "long search list", commands: "network set far dhcp=yes gateway=10.2.0.254 search=" + strings.Repeat("compute.hpc.physics.example-university.edu~", 5) + "edu"},
 	{rule: "zones", head: "10.2.9.9/16", commands: "otherdev add h2 -N far -i 10.2.9.8", problem: true},
 	{rule: "netmasks", head: "10.2.9.9/24", commands: "network set far dhcp=yes", problem: true},
 	{rule: "addresses of heads", head: "10.2.0.1/16", commands: "node set n1 comment=a", problem: true, silent: true},
