@@ -165,6 +165,7 @@ type Node struct {
 	Name       string                         `json:"name"`
 	Group      string                         `json:"group"`
 	MAC        inventory.MAC                  `json:"mac"`
+	OtherMACs  []inventory.MAC                `json:"other_macs" doc:"hardware addresses of further cards from which the machine can boot"`
 	Interfaces map[string]inventory.Addresses `json:"interfaces"`
 	Hostname   string                         `json:"hostname"`
 	Switch     string                         `json:"switch"`
@@ -426,6 +427,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 		Name: n.Name, Group: g.name, MAC: n.MAC, Hostname: inventory.FullName(n.Name, g.domain), OSImage: g.osimage, OSImageVersion: wanted, WantedVersion: wanted,
 		Interfaces: make(map[string]inventory.Addresses, len(g.interfaces)), Switch: nameOf(r.inv.SwitchByID(n.Switch)), NodeSettings: n.NodeSettings,
 	}
+	out.OtherMACs = append([]inventory.MAC{}, n.OtherMACs...)
 	out.BMCPassword = masked(n.BMCPassword, false) // only an export has the password
 	out.BMC = r.inv.Redfish(n.ID).Facts
 	out.Disks = disksOf(r.inv, n, g.disks)

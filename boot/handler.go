@@ -237,7 +237,7 @@ func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inven
 func isOtherMachine(inv *inventory.Inventory, n *inventory.Node, from netip.Addr) bool {
 	lease, isLeased := inv.LeaseAt(from)
 	hasFixedAddress := n.MAC != "" && Site{Inventory: inv}.bootAddress(n).IsValid()
-	return isLeased && hasFixedAddress && lease.MAC != n.MAC
+	return isLeased && hasFixedAddress && !n.HasMAC(lease.MAC)
 }
 
 // mayFetch reports whether the request may have artifacts, and refuses the request if not. Heads and booting nodes

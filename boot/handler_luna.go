@@ -184,7 +184,7 @@ func (h *Handler) bind(w http.ResponseWriter, r *http.Request, mac inventory.MAC
 func claim(ctx context.Context, h *Handler, n *inventory.Node, mac inventory.MAC, from netip.Addr) (code int, _ error) {
 	lease, leased := h.View().LeaseAt(from)
 	switch {
-	case n.MAC == mac:
+	case n.HasMAC(mac):
 		return 0, nil
 	case n.MAC != "":
 		h.Logger.Warn("a machine selected the name of another machine in the boot menu", "node", n.Name, "mac", mac, "addr", from)

@@ -54,5 +54,6 @@ func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 	if v, _ := s.Inventory.Version(data.Version); !v.TokenInInitrd {
 		return Kexec{}, fmt.Errorf("version %s was packed with --copy_boot, or by an early release of Luna", v.ID)
 	}
-	return Kexec{data.Version, data.Args, data.SmallInitrd, tokenArchive(newToken(s.Inventory, n, NodeToken))}, nil
+	small := data.SmallInitrd && n.OtherMACs == nil // clients select the driver of one card, which may have no link
+	return Kexec{data.Version, data.Args, small, tokenArchive(newToken(s.Inventory, n, NodeToken))}, nil
 }

@@ -44,7 +44,7 @@ func (in installation) unsupported(optional bool) problem.Problem {
 	var missing []string
 	var lack problem.Topic
 	for _, f := range planFeatures {
-		if f.used != nil && f.optional == optional && !slices.Contains(has, f.name) && f.used(in.plan()) {
+		if f.optional == optional && !slices.Contains(has, f.name) && f.isUsedBy(in) {
 			missing = append(missing, f.what)
 			lack = cmp.Or(lack, f.lack)
 		}

@@ -18,7 +18,9 @@ type planFeature struct {
 	name   string          // stored in image versions: never change a name
 	fields string          // JSON paths in the plan. Each field of the plan belongs to one feature
 	used   func(Plan) bool // nil: no plan needs the feature
-	what   string          // continues the sentence "the installer cannot"
+	// usedBy replaces used for a feature of the kernel command line.
+	usedBy func(*inventory.Node) bool
+	what   string // continues the sentence "the installer cannot"
 	// optional marks a feature that a node does not need to be reachable. The node boots without the feature, and its status
 	// has a problem.
 	optional bool
@@ -130,6 +132,18 @@ var planFeatures = []planFeature{
 		name: plan.FeatureEraseOthers, fields: "disks.erase_others", what: "erase the kept file systems of another node or cluster alone",
 		used: func(p Plan) bool { return p.Disks != nil && p.Disks.EraseOthers },
 	},
+	{
+		name: "other-macs", optional: true, what: "use the cards in other_macs",
+		usedBy: func(n *inventory.Node) bool { return n.OtherMACs != nil },
+	},
+}
+
+// isUsedBy reports whether an installation needs the feature.
+func (f planFeature) isUsedBy(in installation) bool {
+	if f.usedBy != nil {
+		return f.usedBy(in.node)
+	}
+	return f.used != nil && f.used(in.plan())
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
@@ -61,14 +62,15 @@ type script struct {
 	Heads          []string // "address:port", in the order in which the machine asks them
 	Ticket         string
 	MAC            inventory.MAC
-	Node           string // "": the machine is no known node
-	Image, Version string // what the node boots
-	Args           string // kernel command line
-	Reason         string // why the node cannot boot
-	SmallInitrd    bool   // the head may send the small initrd
-	Microcode      string // the CPUs whose microcode the initrd has; "": all
-	Shim           string // path of the shim with which iPXE verifies the kernel; "": none
-	Failed         bool   // the last boot of the node did not finish
+	Booted         inventory.MAC // the card of the request, if the node lacks it
+	Node           string        // "": the machine is no known node
+	Image, Version string        // what the node boots
+	Args           string        // kernel command line
+	Reason         string        // why the node cannot boot
+	SmallInitrd    bool          // the head may send the small initrd
+	Microcode      string        // the CPUs whose microcode the initrd has; "": all
+	Shim           string        // path of the shim with which iPXE verifies the kernel; "": none
+	Failed         bool          // the last boot of the node did not finish
 
 	ShowList, HasList bool   // the menu opens with the list of nodes, or contains the list
 	Items             string // the list of nodes
@@ -152,6 +154,7 @@ func (s Site) BootScript(n *inventory.Node, ticket string) string {
 func (s Site) OtherNICScript(n *inventory.Node, ticket string) string {
 	data := s.script(n.MAC, ticket, s.networkOf(n))
 	data.Node, data.Path = n.Name, menuPath("", ticket)
+	data.Booted = cardOf(ticket)
 	return render("othernic.ipxe", data)
 }
 
@@ -259,6 +262,9 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 		}
 	} else {
 		args = append(args, "luna.bootproto=dhcp")
+		if n.OtherMACs != nil && !s.isOutline { // an older installer would not notice another machine
+			args = append(args, "luna.mac="+string(n.MAC))
+		}
 	}
 	service := 0
 	if n.Service {
@@ -273,6 +279,7 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 		"initrd=initrd.img", // a kernel with an EFI stub finds the initrd by the name that the script gave to iPXE
 		"luna.version="+version.ID)
 	args = append(args, gateway...)
+	args = append(args, s.cardArgs(n, ticket)...)
 	if !version.TokenInInitrd {
 		token := masked
 		if ticket != masked {
@@ -288,4 +295,17 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 			"the kernel command line of node '%s' would be %d bytes long and the kernel takes %d: shorten the kernel options of osimage '%s', of the group or of the node", n.Name, len(line), maxCmdline, image.Name)
 	}
 	return line, nil
+}
+
+// cardArgs returns the kernel options for a node with several boot cards. Older installers ignore them, and use luna.mac. An outline
+// lacks them, because they change nothing in a system that runs.
+func (s Site) cardArgs(n *inventory.Node, ticket string) []string {
+	if n.OtherMACs == nil || s.isOutline {
+		return nil
+	}
+	args := []string{"luna.macs=" + inventory.JoinMACs(n.MACs())}
+	if booted := cardOf(ticket); slices.Contains(n.OtherMACs, booted) {
+		args = append(args, "luna.bootmac="+string(booted))
+	}
+	return args
 }

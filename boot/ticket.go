@@ -68,6 +68,15 @@ func CheckTicket(s inventory.Secrets, ticket string, now time.Time) (inventory.M
 	return inventory.ParseMAC(net.HardwareAddr(b[1:7]).String())
 }
 
+// cardOf returns the MAC address in a ticket that has passed CheckTicket, or "" for a masked ticket.
+func cardOf(ticket string) inventory.MAC {
+	b, err := base64.RawURLEncoding.DecodeString(ticket)
+	if err != nil || len(b) != ticketSize {
+		return ""
+	}
+	return inventory.MAC(net.HardwareAddr(b[1:7]).String())
+}
+
 // Prefixes of signed messages. They prevent that a ticket is accepted as a token.
 const (
 	ticketWord = "luna boot ticket\x00"

@@ -62,6 +62,9 @@ func learnPorts(results []api.PowerResult, nodes []api.Node, machines []api.Mach
 	has, owners, booted := map[string]inventory.MAC{}, map[inventory.MAC]string{}, map[inventory.MAC]bool{}
 	for _, n := range nodes {
 		has[n.Name], owners[n.MAC] = n.MAC, n.Name
+		for _, mac := range n.OtherMACs {
+			owners[mac] = n.Name
+		}
 	}
 	for _, m := range machines {
 		booted[m.MAC] = m.Firmware != ""

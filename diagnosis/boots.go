@@ -190,7 +190,7 @@ func hasLinkOnly(n *node) *match {
 	if !ok || n.isSeen() || n.hasFallenSilent() {
 		return nil
 	}
-	return n.withGroup(because("the switch has the MAC address "+string(n.MAC))).with("switch", p.Switch).with("port", p.PortName)
+	return n.withGroup(because("the switch has the MAC address "+string(p.MAC))).with("switch", p.Switch).with("port", p.PortName)
 }
 
 // isMissing leaves the nodes of a silent network to networkIsSilent.
@@ -405,7 +405,9 @@ func sharesPort(n *node) *match {
 
 func hasWrongPort(n *node) *match {
 	p, ok := n.site.ports[n.Name]
-	if !ok || p.ConfPort || n.Switch == 0 || n.Port == nil {
+	hasPort := n.Switch != 0 && n.Port != nil
+	isOtherCard := p.MAC != n.MAC // its cable goes to another port
+	if !ok || !hasPort || p.ConfPort || isOtherCard {
 		return nil
 	}
 	w, _ := n.site.Inventory.SwitchByID(n.Switch)

@@ -71,7 +71,7 @@ func newSite(f Facts) *site {
 		s.bootingIn[m.Network] = append(s.bootingIn[m.Network], m)
 	}
 	for _, p := range f.Ports {
-		if p.Node != "" && p.Uplink == "" {
+		if p.Node != "" && p.Uplink == "" && !s.ports[p.Node].ConfPort { // a node with several cards names one of its ports
 			s.ports[p.Node] = p
 		}
 	}

@@ -51,7 +51,7 @@ func (d *document) nodes() error {
 		p.IntoFormat(&n.NodeSettings, d.tx.Format())
 		d.putNode(n)
 	}
-	return nil
+	return d.otherMACs()
 }
 
 // withoutMasked lets a node keep its bmc_password if the document masks the password.
@@ -113,21 +113,6 @@ func (d *document) putNode(n *inventory.Node) {
 	}
 }
 
-// claimNode assigns a MAC address to a node. The node must have no MAC address except the replaced one.
-func claimNode(tx *inventory.Tx, c inventory.ClaimNode) error {
-	old, ok := tx.Node(c.Node)
-	if !ok {
-		return inventory.NotFound("node", c.Node)
-	}
-	if old.MAC != "" && old.MAC != c.Replaces && old.MAC != c.MAC {
-		return inventory.Errorf(inventory.KindRefused, "node", c.Node, "node '%s' is the machine with %s", c.Node, old.MAC)
-	}
-	n := *old
-	setMAC(tx, &n, c.MAC)
-	tx.Put(&n)
-	return nil
-}
-
 // assignAll assigns an address for each interface and family without an address.
 func (a *allocator) assignAll(node *inventory.Node, g *inventory.Group) error {
 	for _, i := range addressed(node, g) {
@@ -144,20 +129,6 @@ func (a *allocator) assignAll(node *inventory.Node, g *inventory.Group) error {
 		}
 	}
 	return nil
-}
-
-// setMAC sets the MAC address of a node and deletes the address from the former node. A machine has moved to a new
-// place, or a mainboard was replaced.
-func setMAC(tx *inventory.Tx, n *inventory.Node, mac inventory.MAC) {
-	n.MAC = mac
-	if mac == "" {
-		return
-	}
-	if had, ok := tx.NodeByMAC(mac); ok && had.ID != n.ID {
-		o := *had
-		o.MAC = ""
-		tx.Put(&o)
-	}
 }
 
 // assignMissing assigns the missing addresses of the named nodes. The caller has released the old addresses before.

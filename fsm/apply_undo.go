@@ -193,8 +193,10 @@ func restore(tx *inventory.Tx, restored []any, duties map[inventory.ID]inventory
 		case *inventory.Switch:
 			o.Duty = duties[o.ID]
 		case *inventory.Node:
-			if has, ok := tx.NodeByMAC(o.MAC); ok && o.MAC != "" {
-				return fmt.Errorf("%s is the MAC address of node '%s' now", o.MAC, has.Name)
+			for _, mac := range o.MACs() {
+				if has, ok := tx.NodeByMAC(mac); ok {
+					return fmt.Errorf("%s is the MAC address of node '%s' now", mac, has.Name)
+				}
 			}
 		}
 		tx.Put(o)

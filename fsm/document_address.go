@@ -28,9 +28,7 @@ func (d *documentAddresses) free() error {
 		}
 		n := *old
 		d.freeNode(&n, p)
-		if p.Has("mac") && (p.Value.MAC == nil || *p.Value.MAC != n.MAC) {
-			n.MAC = ""
-		}
+		freeMACs(&n, p)
 		d.putNode(&n)
 	}
 	d.pruned = nil // new objects can get the addresses now

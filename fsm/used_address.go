@@ -97,8 +97,13 @@ func touchedAddresses(tx *inventory.Tx) (all []*inventory.UsedAddress) {
 		} else {
 			all = slices.AppendSeq(all, tx.UsedBy(is.ID)) // after an undo
 		}
-		if is != nil && is.MAC != "" && (was == nil || was.MAC != is.MAC) {
-			all = slices.AppendSeq(all, tx.UsedByMAC(is.MAC))
+		if is == nil {
+			continue
+		}
+		for _, mac := range is.MACs() {
+			if was == nil || !was.HasMAC(mac) {
+				all = slices.AppendSeq(all, tx.UsedByMAC(mac))
+			}
 		}
 	}
 	return all

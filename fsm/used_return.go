@@ -18,7 +18,8 @@ func returnAddresses(tx *inventory.Tx, name string) *inventory.Node {
 	for _, u := range addressesOfMachine(tx, n) {
 		i, hasInterface := g.Interface(u.Interface)
 		network, hasNetwork := tx.NetworkOf(u.Addr)
-		if !hasInterface || !hasNetwork || u.IsBMC() && n.BMCOf != 0 {
+		hasNoOwnBMC := u.IsBMC() && n.BMCOf != 0
+		if !hasInterface || !hasNetwork || hasNoOwnBMC {
 			continue
 		}
 		has := n.Interfaces[i.ID]

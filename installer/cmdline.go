@@ -1,6 +1,7 @@
 package installer
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -24,6 +25,10 @@ type Boot struct {
 	Hostname string
 	// MAC is the hardware address of the boot interface (luna.mac, or BOOTIF from PXELINUX); nil: unknown.
 	MAC net.HardwareAddr
+	// MACs are the hardware addresses of a node with several boot cards (luna.macs). The first one identifies the machine.
+	MACs []net.HardwareAddr
+	// BootMAC is the one of MACs from which the firmware has booted (luna.bootmac); nil: the first one, or unknown.
+	BootMAC net.HardwareAddr
 	// Address is the address of the boot interface (luna.ip). The zero value means DHCP.
 	Address netip.Prefix
 	// Gateway is the router to heads in other networks (luna.gateway). The zero value means none.
@@ -85,6 +90,9 @@ func ParseCmdline(line string) (Boot, error) {
 		return Boot{}, fmt.Errorf("kernel command line: %w", err)
 	}
 	if b.MAC, err = parseMAC(args["luna.mac"], args["BOOTIF"]); err != nil {
+		return Boot{}, fmt.Errorf("kernel command line: %w", err)
+	}
+	if b.MACs, b.BootMAC, err = parseCards(args["luna.macs"], args["luna.bootmac"]); err != nil {
 		return Boot{}, fmt.Errorf("kernel command line: %w", err)
 	}
 	switch proto := args["luna.bootproto"]; proto {
@@ -150,4 +158,28 @@ func parseMAC(mac, bootif string) (net.HardwareAddr, error) {
 		return nil, fmt.Errorf("%s: %q is not a hardware address of six octets", name, mac)
 	}
 	return hw, nil
+}
+
+// parseCards parses luna.macs and luna.bootmac.
+func parseCards(list, booted string) (all []net.HardwareAddr, bootMAC net.HardwareAddr, _ error) {
+	if list == "" {
+		return nil, nil, nil
+	}
+	for text := range strings.SplitSeq(list, ",") {
+		mac, err := net.ParseMAC(text)
+		if err != nil || len(mac) != 6 {
+			return nil, nil, fmt.Errorf("luna.macs: %q is not a hardware address of six octets", text)
+		}
+		all = append(all, mac)
+		if text == booted {
+			bootMAC = mac
+		}
+	}
+	return all, bootMAC, nil
+}
+
+// preferredCards returns MACs with the card of the firmware first, because this card has reached a head.
+func (b Boot) preferredCards() []net.HardwareAddr {
+	at := max(0, slices.IndexFunc(b.MACs, func(mac net.HardwareAddr) bool { return bytes.Equal(mac, b.BootMAC) }))
+	return slices.Concat(b.MACs[at:], b.MACs[:at])
 }

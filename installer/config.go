@@ -84,7 +84,7 @@ func (c Config) host() (host.Host, error) {
 	}
 	cfg := host.Config{
 		Root: c.Root, KernelOptions: c.Boot.Options, Terminal: c.Boot.Console, Console: c.Console, Log: c.Logger,
-		Network: network.Config{MAC: c.Boot.MAC, Address: c.Boot.Address, Gateway: c.Boot.Gateway},
+		Network: network.Config{MAC: c.Boot.MAC, Cards: c.Boot.preferredCards(), Address: c.Boot.Address, Gateway: c.Boot.Gateway},
 	}
 	switch c.Environment {
 	case Simulation:

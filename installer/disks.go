@@ -195,6 +195,6 @@ func (in diskSteps) protectsSystem(ctx context.Context) bool {
 func (in diskSteps) system() bootloader.System {
 	return bootloader.System{
 		Boot: in.layout.Boot(), Root: in.target.Path, WorkDir: host.WorkDir, Kernel: in.plan.KernVer, Options: in.cfg.Boot.Options,
-		UEFI: disks.Local(in.log).UEFI, Log: in.log,
+		UEFI: disks.Local(in.log).UEFI, Cards: in.cfg.Boot.MACs, Log: in.log,
 	}
 }

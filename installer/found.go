@@ -57,7 +57,8 @@ func (in diskSteps) updateFound(ctx context.Context) error {
 	if d := in.plan.Disks; !d.Moved && !d.KeepSystem {
 		return nil
 	}
-	problems, err := system.Move(in.target.Path, in.plan, in.host.Interface(), in.log)
+	p, bootIF := in.systemNetwork()
+	problems, err := system.Move(in.target.Path, p, bootIF, in.log)
 	if err != nil {
 		return err
 	}

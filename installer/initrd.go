@@ -17,9 +17,12 @@ const initrdTimeout = 10 * time.Minute
 
 // needsCompleteInitrd reports whether the installation must begin again in the complete initrd. Scripts need its shell, and
 // declared disks need its tools. After a failure, its shell and its drivers may help. A torrent_if needs its driver, and its name from udev.
+// So does a boot card with another driver than the boot interface.
 func (in *Installer) needsCompleteInitrd() bool {
 	_, noTorrent := torrentInterface(in.plan)
-	return !in.host.HasTools() && (in.plan.Scripts().Names() != nil || in.plan.Disks != nil || (in.hasFailed || noTorrent == nil) && in.plan.Initrd != nil)
+	needsTools := in.plan.Scripts().Names() != nil || in.plan.Disks != nil
+	wantsDrivers := in.hasFailed || noTorrent == nil || in.lacksFirstCard()
+	return !in.host.HasTools() && (needsTools || wantsDrivers && in.plan.Initrd != nil)
 }
 
 // installCompleteInitrd makes the complete initrd the system on the target.

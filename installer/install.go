@@ -149,6 +149,7 @@ func (in *Installer) attempt(ctx context.Context) error {
 		}
 		in.stage(plan.StageRequest)
 		if err := in.request(ctx); err != nil {
+			in.host.PreferNextCard()
 			return &stageError{stage: plan.StageRequest, err: err}
 		}
 		in.planned = true
@@ -168,6 +169,9 @@ func (in *Installer) attempt(ctx context.Context) error {
 			return &stageError{stage: plan.StageRequest, err: err}
 		}
 		return nil
+	}
+	if err := in.checkMachine(); err != nil {
+		return &stageError{stage: plan.StageCheckDisks, err: err}
 	}
 	steps := in.steps()
 	stage := plan.StageRequest

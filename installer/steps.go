@@ -184,7 +184,8 @@ func (in *installation) configure(ctx context.Context) error {
 		return err
 	}
 	in.host.SetHostname(in.plan.Hostname)
-	problems, err := system.Configure(in.target.Path, in.plan, in.host.Interface(), in.log)
+	p, bootIF := in.systemNetwork()
+	problems, err := system.Configure(in.target.Path, p, bootIF, in.log)
 	for _, p := range problems {
 		in.log.Warn("a setting has no effect", "problem", p.Text)
 		in.begun.problem(shortened(p, script.MaxProblem))

@@ -74,8 +74,9 @@ type OtherDevSpec struct {
 
 // NodeSpec is a node in a Document.
 type NodeSpec struct {
-	Group string `json:"group" ref:"group" doc:"group of the node"`
-	MAC   *MAC   `json:"mac" doc:"hardware address; if a different node has the address, the address is removed there"`
+	Group     string `json:"group" ref:"group" doc:"group of the node"`
+	MAC       *MAC   `json:"mac" doc:"hardware address; if a different node has the address, the address is removed there"`
+	OtherMACs []MAC  `json:"other_macs" since:"10" doc:"hardware addresses of further cards from which the same machine can boot, as in a bond; a new mac removes them"`
 	// An interface without an address in the document keeps the address, or gets the lowest free address.
 	Interfaces map[string]Addresses `json:"interfaces" doc:"addresses, by interface and family"`
 	Switch     *string              `json:"switch" ref:"switch" doc:"switch that the node is connected to"`
@@ -335,6 +336,7 @@ func (n *Node) spec(inv *Inventory) NodeSpec {
 	s := NodeSpec{
 		Group: nameOf(inv, tGroup, n.Group), Interfaces: make(map[string]Addresses, len(n.Interfaces)),
 		Switch: ref(inv, tSwitch, n.Switch), BMCOf: ref(inv, tNode, n.BMCOf), NodeSettings: n.NodeSettings,
+		OtherMACs: n.OtherMACs,
 	}
 	if n.MAC != "" {
 		s.MAC = new(n.MAC)

@@ -111,6 +111,7 @@ func (i Intent) Losses(changes []Change, now *Inventory) []string {
 		}
 		if n, ok := before.(*Node); ok {
 			l.mac(n, after.(*Node))
+			l.otherMACs(n, after.(*Node), i.undo)
 		}
 		l.addresses(change, addressesOf(before), addressesOf(after), i.addresses[change.Object][change.Name])
 	}
@@ -188,6 +189,7 @@ type losses struct {
 	now     *Inventory
 	macs    []string            // warnings about single MAC addresses
 	noMAC   []string            // nodes that lose their MAC address
+	cards   []string            // warnings about further boot cards
 	without map[string][]string // objects that lose an address, by "type network"
 	moved   map[string][]string // objects with a changed address, by type
 	example map[string]string   // first address for each key of without and moved
@@ -200,6 +202,41 @@ func (l *losses) mac(before, after *Node) {
 	if has, ok := l.now.NodeByMAC(before.MAC); ok { // otherwise an administrator removed the address
 		l.noMAC = append(l.noMAC, after.Name)
 		l.macs = append(l.macs, fmt.Sprintf("%s was the MAC address of %s and goes to %s: %s has none now", before.MAC, after.Name, has.Name, after.Name))
+	}
+}
+
+// otherMACs warns about the further boot cards that a node loses without being asked, or that it keeps with another machine.
+func (l *losses) otherMACs(before, after *Node, isUndo bool) {
+	isOtherMachine := before.MAC != after.MAC && !isUndo
+	var lost, kept []MAC
+	for _, mac := range before.OtherMACs {
+		has, isOwned := l.now.NodeByMAC(mac)
+		switch {
+		case !isOwned:
+			lost = append(lost, mac)
+		case has.ID != after.ID && has.MAC == mac && !isOtherMachine:
+			l.cards = append(l.cards, fmt.Sprintf("%s was in the other_macs of %s and goes to %s", mac, after.Name, has.Name))
+		case has.ID == after.ID && mac != after.MAC:
+			kept = append(kept, mac)
+		}
+	}
+	if !isOtherMachine {
+		return
+	}
+	if lost != nil {
+		heir := after // of the cards
+		if moved, ok := l.now.NodeByMAC(before.MAC); ok {
+			heir = moved
+		}
+		text := fmt.Sprintf("%s loses the other_macs of its earlier machine", after.Name)
+		if heir.MAC != "" {
+			text += fmt.Sprintf(": if %s has these cards, run `luna node set %[1]s other_macs+=%s`", heir.Name, JoinMACs(lost))
+		}
+		l.cards = append(l.cards, text)
+	}
+	if kept != nil && !after.HasMAC(before.MAC) {
+		l.cards = append(l.cards, fmt.Sprintf("%s has a new mac, but the other_macs of its earlier machine: unless the new machine has these cards, run `luna node set %[1]s other_macs-=%s`",
+			after.Name, JoinMACs(kept)))
 	}
 }
 
@@ -244,6 +281,10 @@ func (l *losses) text() []string {
 	list := l.macs
 	if len(list) > macsShown {
 		list = []string{fmt.Sprintf("%d nodes have no MAC address now, for other nodes have theirs: %s", len(l.noMAC), hostlist(l.noMAC))}
+	}
+	list = append(list, l.cards[:min(len(l.cards), macsShown)]...)
+	if more := len(l.cards) - macsShown; more > 0 {
+		list = append(list, fmt.Sprintf("%d further %s about other_macs: `luna log` shows the changes", more, plural(more, "warning", "warnings")))
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.without)) {
 		object, in, _ := strings.Cut(key, " ")

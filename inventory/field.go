@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"net/netip"
@@ -162,12 +163,14 @@ func (f Field) Parse(text string) (any, error) {
 		}
 		return n, nil
 	case kind == "list":
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;|", r) }), nil
+		return strings.FieldsFunc(text, isListSeparator), nil
 	case kind == "object":
 		return nil, fmt.Errorf("'%s' is an object with fields: name one of them, such as %s.NAME", f.Name, f.Name)
 	}
 	return text, nil
 }
+
+func isListSeparator(r rune) bool { return strings.ContainsRune(" ,;|", r) }
 
 // ParseBool converts yes, no and common synonyms to a bool.
 func ParseBool(text string) (bool, error) {
@@ -191,6 +194,8 @@ func (f Field) check(object, name string, v reflect.Value) error {
 	switch {
 	case f.Type == reflect.TypeFor[Vars]():
 		return v.Interface().(Vars).check(object, name)
+	case f.Type == reflect.TypeFor[[]MAC]():
+		return checkMACs(name, v.Interface().([]MAC))
 	case v.Kind() == reflect.Int:
 		if n := int(v.Int()); f.Max > 0 && (n < f.Min || n > f.Max) {
 			return invalid(object, name, "%s should be in the range [%d..%d], not %d", f.Name, f.Min, f.Max, n)
@@ -242,11 +247,17 @@ func (f Field) normal(v reflect.Value) reflect.Value {
 	if v.Kind() == reflect.Slice && v.Len() == 0 {
 		return reflect.Zero(v.Type())
 	}
-	if words, ok := v.Interface().([]string); ok {
-		words = slices.Compact(slices.Sorted(slices.Values(words)))
-		return reflect.ValueOf(slices.Clip(words))
+	switch list := v.Interface().(type) {
+	case []string:
+		return reflect.ValueOf(sortedSet(list))
+	case []MAC:
+		return reflect.ValueOf(sortedSet(list))
 	}
 	return v
+}
+
+func sortedSet[T cmp.Ordered](list []T) []T {
+	return slices.Clip(slices.Compact(slices.Sorted(slices.Values(list))))
 }
 
 // isWritable reports whether a document can contain the value. A document cannot set a number below the minimum, an

@@ -86,8 +86,14 @@ func (s *store) replace(table string, o, after any) (before any) {
 		if was != "" && was != is {
 			s.writable(i.position).Delete(item{key: was})
 		}
+		for _, alias := range i.aliasesOf(old.object) {
+			s.writable(i.position).Delete(item{key: string(alias)})
+		}
 		if is != "" {
 			s.writable(i.position).Set(item{is, after})
+		}
+		for _, alias := range i.aliasesOf(after) {
+			s.writable(i.position).Set(item{string(alias), after})
 		}
 	}
 	m, key := mutation{table, old.object, after}, changedKey{primary.position, id}

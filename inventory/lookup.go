@@ -145,7 +145,7 @@ func (inv *Inventory) Node(name string) (*Node, bool) {
 // NodeByID returns the node with the given ID.
 func (inv *Inventory) NodeByID(id ID) (*Node, bool) { return get[Node](inv, tNode, "id", idKey(id)) }
 
-// NodeByMAC returns the node with the hardware address.
+// NodeByMAC returns the node that has a boot card with the hardware address.
 func (inv *Inventory) NodeByMAC(mac MAC) (*Node, bool) {
 	return get[Node](inv, tNode, "mac", nameKey(string(mac)))
 }

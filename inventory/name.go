@@ -1,8 +1,6 @@
 package inventory
 
 import (
-	"encoding/json"
-	"net"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -87,58 +85,6 @@ func ShortName(name, domain string) string {
 		return name
 	}
 	return name[:cut]
-}
-
-// MAC is a hardware address in lower case with colons, or empty.
-type MAC string
-
-// ParseMAC parses the address of a network card: six octets in any common notation.
-func ParseMAC(s string) (MAC, error) {
-	m, err := normalizeMAC(s)
-	if err != nil {
-		return "", err
-	}
-	return m, m.check("")
-}
-
-// normalizeMAC returns six octets in the canonical notation.
-func normalizeMAC(s string) (MAC, error) {
-	hw, err := net.ParseMAC(strings.TrimSpace(s))
-	if err != nil || len(hw) != 6 {
-		return "", invalid("node", "", "Invalid MAC address '%s'", shorten(s))
-	}
-	return MAC(hw.String()), nil
-}
-
-// check returns an error if no network card can have the address: zeros and group addresses, including broadcast
-// (IEEE 802, §8.2.2). An empty address is accepted.
-func (m MAC) check(node string) error {
-	switch {
-	case m == "":
-		return nil
-	case m == "00:00:00:00:00:00":
-		return invalid("node", node, "Invalid MAC address '%s': no network card has an address of zeros", m)
-	case strings.IndexByte("13579bdf", m[1]) >= 0:
-		return invalid("node", node, "Invalid MAC address '%s': it is the address of a group (broadcast or multicast), not of a network card", m)
-	}
-	return nil
-}
-
-// UnmarshalJSON accepts any common notation, and stores the canonical notation. UnmarshalJSON also accepts
-// addresses that no network card can have, because a stored inventory can contain them. Commands refuse these
-// addresses.
-func (m *MAC) UnmarshalJSON(b []byte) error {
-	var s string
-	if err := json.Unmarshal(b, &s); err != nil {
-		return err
-	}
-	if s == "" {
-		*m = ""
-		return nil
-	}
-	p, err := normalizeMAC(s)
-	*m = p
-	return err
 }
 
 // Hosts returns the first and the last assignable address of a network. The lowest and the highest address are not

@@ -270,8 +270,9 @@ type Node struct {
 	ID         ID               `json:"id"`
 	Name       string           `json:"name"`
 	Group      ID               `json:"group"`
-	MAC        MAC              `json:"mac,omitempty"`
-	Interfaces map[ID]Addresses `json:"interfaces"` // by the ID of the group's interface
+	MAC        MAC              `json:"mac,omitempty"`                   // identifies the machine
+	OtherMACs  []MAC            `json:"other_macs,omitempty" since:"10"` // further boot cards of the same machine, sorted
+	Interfaces map[ID]Addresses `json:"interfaces"`                      // by the ID of the group's interface
 	Switch     ID               `json:"switch,omitempty"`
 	BMCOf      ID               `json:"bmc_of,omitempty" since:"9"` // see [Inventory.BMCOwner]
 	Reinstall  Reinstallation   `json:"reinstall,omitzero" since:"8"`

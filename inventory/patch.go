@@ -71,11 +71,20 @@ func (p Patch[T]) Has(name string) bool {
 func (p Patch[T]) Names() []string {
 	var names []string
 	for i, f := range p.table().fields {
-		if p.given&(1<<i) != 0 || slices.ContainsFunc(p.lists, func(l listChange) bool { return l.field == i }) {
+		if p.changes(i) {
 			names = append(names, f.Name)
 		}
 	}
 	return names
+}
+
+// Changes reports whether the patch sets the field, or adds or removes elements.
+func (p Patch[T]) Changes(name string) bool {
+	return p.Has(name) || p.changes(p.table().byName[name])
+}
+
+func (p Patch[T]) changes(field int) bool {
+	return p.given&(1<<field) != 0 || slices.ContainsFunc(p.lists, func(l listChange) bool { return l.field == field })
 }
 
 // Drop returns the patch without the named fields.
@@ -145,6 +154,8 @@ func (l listChange) apply(f Field, list any) any {
 		return changed(list, l.items.([]string), l.remove)
 	case []netip.Addr:
 		return changed(list, l.items.([]netip.Addr), l.remove)
+	case []MAC:
+		return changed(list, l.items.([]MAC), l.remove)
 	case Vars:
 		return list.with(l.items.(Vars), l.remove)
 	case *string:

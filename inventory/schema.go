@@ -18,6 +18,7 @@ type index struct {
 	position    int // in store.trees
 	unique      bool
 	key         func(o any) []byte
+	aliases     func(o any) [][]byte // further keys of an object in a unique index; may be nil
 }
 
 // tDerived has the indexes that Commit derives from other tables. Snapshots do not contain these indexes.
@@ -46,6 +47,14 @@ func (i *index) keyOf(o any, id string) string {
 		return string(key)
 	}
 	return string(key) + id
+}
+
+// aliasesOf returns the further keys of an object, which may be nil.
+func (i *index) aliasesOf(o any) [][]byte {
+	if o == nil || i.aliases == nil {
+		return nil
+	}
+	return i.aliases(o)
 }
 
 func idKey(id ID) []byte      { return binary.BigEndian.AppendUint64(nil, uint64(id)) }
@@ -97,7 +106,7 @@ func table[T any](name string, indexers map[string]indexer[T]) (all []*index) {
 }
 
 func nodeIndexes() []*index {
-	return table(tNode, map[string]indexer[Node]{
+	all := table(tNode, map[string]indexer[Node]{
 		"id":     {func(o *Node) []byte { return idKey(o.ID) }},
 		"name":   {func(o *Node) []byte { return nameKey(o.Name) }},
 		"folded": {func(o *Node) []byte { return foldedKey(o.Name) }},
@@ -109,6 +118,9 @@ func nodeIndexes() []*index {
 		"switch": {switchKey},
 		"bmc":    {guestKey},
 	})
+	byMAC := all[slices.IndexFunc(all, func(i *index) bool { return i.name == "mac" })]
+	byMAC.aliases = func(o any) [][]byte { return otherMACKeys(o.(*Node)) }
+	return all
 }
 
 // setupIndexes returns the indexes of accounts and files.
@@ -210,6 +222,13 @@ func macKey(n *Node) []byte {
 		return nil
 	}
 	return nameKey(string(n.MAC))
+}
+
+func otherMACKeys(n *Node) (keys [][]byte) {
+	for _, mac := range n.OtherMACs {
+		keys = append(keys, nameKey(string(mac)))
+	}
+	return keys
 }
 
 // deviceKey returns the key of a BMC or an otherdev in the index "device", or nil without a MAC address.

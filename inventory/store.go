@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -213,7 +214,8 @@ func (inv *Inventory) Doubles() error {
 				continue
 			}
 			for o := range inv.scan(table, "id", nil) {
-				if key := i.key(o); key != nil && inv.first(table, i.name, key) != o {
+				isTaken := func(key []byte) bool { return key != nil && inv.first(table, i.name, key) != o }
+				if isTaken(i.key(o)) || slices.ContainsFunc(i.aliasesOf(o), isTaken) {
 					return fmt.Errorf("two objects of type %s would have the same %s", table, i.name)
 				}
 			}

@@ -29,7 +29,7 @@ func (u *UsedAddress) IsBMC() bool { return u.Interface == BMC }
 
 // IsOf reports whether the present machine of the node has the address.
 func (u *UsedAddress) IsOf(n *Node) bool {
-	return u.Holder == n.ID && (u.MAC == "" || u.MAC == n.MAC)
+	return u.Holder == n.ID && (u.MAC == "" || n.HasMAC(u.MAC))
 }
 
 func usedIndexes() []*index {

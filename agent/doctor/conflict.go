@@ -17,9 +17,9 @@ import (
 // holder is the machine to which an address belongs.
 type holder struct {
 	object, name string
-	// awaited is the MAC address of a node whose machine has not booted yet. Any other answer is then a conflict. A system that
+	// awaited has the MAC addresses of a node whose machine has not booted yet. Any other answer is then a conflict. A system that
 	// runs may have given its card another address.
-	awaited inventory.MAC
+	awaited []inventory.MAC
 }
 
 // holderOf returns the node or the device with an address.
@@ -33,7 +33,7 @@ func holderOf(inv *inventory.Inventory, o *inventory.Owner) (holder, bool) {
 }
 
 // awaitedAt returns holder.awaited for an interface of a node.
-func awaitedAt(inv *inventory.Inventory, n *inventory.Node, iface inventory.ID) inventory.MAC {
+func awaitedAt(inv *inventory.Inventory, n *inventory.Node, iface inventory.ID) []inventory.MAC {
 	g, _ := inv.GroupByID(n.Group)
 	boot, _ := g.Interface(inventory.BootIF)
 	isMember := slices.ContainsFunc(g.Interfaces, func(i inventory.Interface) bool { return slices.Contains(i.Members, inventory.BootIF) })
@@ -42,9 +42,9 @@ func awaitedAt(inv *inventory.Inventory, n *inventory.Node, iface inventory.ID) 
 	hasRun := len(s.Boots) > 0 || ranBefore
 	answersWithBootCard := boot.ID == iface && !isMember
 	if hasRun || !answersWithBootCard {
-		return ""
+		return nil
 	}
-	return n.MAC
+	return n.MACs()
 }
 
 // holdersIn returns the addresses of the nodes and devices in a network.
@@ -134,7 +134,8 @@ func conflictsOn(ctx context.Context, device *net.Interface, head string, own ne
 		h, macs := holders[a], answers[a]
 		slices.Sort(macs)
 		r := h.conflict(head, a)
-		lacksAwaited := h.awaited != "" && !slices.Contains(macs, h.awaited)
+		hasAnswered := func(mac inventory.MAC) bool { return slices.Contains(macs, mac) }
+		lacksAwaited := h.awaited != nil && !slices.ContainsFunc(h.awaited, hasAnswered)
 		isUnexpected := a == own || lacksAwaited
 		switch {
 		case len(macs) > 1:

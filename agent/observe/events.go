@@ -65,7 +65,7 @@ func selectNodes(inv *inventory.Inventory, q api.EventQuery) (nodes map[inventor
 			return nil, false
 		}
 		for _, name := range names {
-			if n, ok := inv.Node(name); ok && (q.MAC == "" || n.MAC == q.MAC) {
+			if n, ok := inv.Node(name); ok && (q.MAC == "" || n.HasMAC(q.MAC)) {
 				nodes[n.ID] = n
 			}
 		}
@@ -105,8 +105,10 @@ func (o *Observer) local(inv *inventory.Inventory, q api.EventQuery, nodes map[i
 		}
 	default:
 		for _, n := range nodes {
-			if m := cmp.Or(o.nodes[n.MAC], o.unknown[n.MAC]); m != nil {
-				add(m)
+			for _, mac := range n.MACs() {
+				if m := cmp.Or(o.nodes[mac], o.unknown[mac]); m != nil {
+					add(m)
+				}
 			}
 		}
 	}

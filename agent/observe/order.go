@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -37,17 +38,18 @@ func stepOf(e *api.Event) int {
 
 // inOrder returns the events by time. If a rounded time leaves the order open, the order of the steps decides.
 func inOrder(list []api.Event) []api.Event {
-	exact := map[inventory.MAC][]*api.Event{}
+	machineOf := func(e *api.Event) string { return cmp.Or(e.Node, string(e.MAC)) } // a node can have several cards
+	exact := map[string][]*api.Event{}
 	for i := range list {
 		e := &list[i]
 		if step := stepOf(e); step == stepDHCP || step == stepKernel {
-			exact[e.MAC] = append(exact[e.MAC], e)
+			exact[machineOf(e)] = append(exact[machineOf(e)], e)
 		}
 	}
 	times := make([]time.Time, len(list))
 	order := make([]int, len(list))
 	for i := range list {
-		times[i] = sortTime(&list[i], exact[list[i].MAC])
+		times[i] = sortTime(&list[i], exact[machineOf(&list[i])])
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return times[a].Compare(times[b]) })

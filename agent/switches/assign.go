@@ -94,13 +94,15 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 	}
 	cluster, _ := inv.Cluster()
 	status, reported := inv.Status(n.ID)
+	isOnSwitch := slices.ContainsFunc(n.MACs(), func(own inventory.MAC) bool { return len(t.places[own]) > 0 })
+	hasReported := reported && now.Sub(status.Time) < activeTimeout
 	switch doubt := t.doubt(inv, n, mac, d.place); {
 	case d.place.Uplink != "":
 		return refuse("this is the port of node %s, but not the port of a machine: %s", n.Name, d.place.Uplink)
 	case doubt != "":
 		return refuse("this is the port of node %s, but %s. If the machine is the node: luna node change %s --mac %s", n.Name, doubt, n.Name, mac)
 	case n.MAC == "":
-	case len(t.places[n.MAC]) > 0 || reported && now.Sub(status.Time) < activeTimeout:
+	case isOnSwitch || hasReported:
 		return refuse("this is the port of node %s, but the machine of the node is still running (%s)", n.Name, n.MAC)
 	case !cluster.ReplaceMAC:
 		return refuse("this is the port of node %s, which has the MAC address %s. If the mainboard was replaced: luna node change %s --mac %s", n.Name, n.MAC, n.Name, mac)

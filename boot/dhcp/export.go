@@ -187,7 +187,7 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 		return "", refused("no network has a range of addresses for DHCP: set one with luna cluster makedhcp -N NETWORK -s FIRST -e LAST")
 	}
 	for n := range inv.Nodes() {
-		if h, ok := hostOf(inv, n, data.Subnets); ok {
+		for _, h := range hostsOf(inv, n, data.Subnets) {
 			data.Hosts, data.Signed = append(data.Hosts, h), data.Signed || h.Signed
 		}
 		if n.BMCMAC != nil {
@@ -220,9 +220,9 @@ func subnetOf(inv *inventory.Inventory, n *inventory.Network, head *inventory.He
 	}
 }
 
-// hostOf returns the reservation of a node. It is a single declaration with the addresses in all subnets, because dhcpd
+// hostsOf returns the reservations of a node. Each card has a single declaration with the addresses in all subnets, because dhcpd
 // accepts each name only once.
-func hostOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet) (dhcpdHost, bool) {
+func hostsOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet) (hosts []dhcpdHost) {
 	var addresses []string
 	name := n.Name
 	for _, s := range subnets {
@@ -235,17 +235,26 @@ func hostOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet) 
 			name = inventory.ShortName(name, s.Name)
 		}
 	}
-	h := dhcpdHost{Declared: n.Name, Name: name, MAC: n.MAC, Addresses: strings.Join(addresses, ", ")}
-	if c, ok := inv.Cluster(); ok {
-		h.Ticket = boot.NewTicket(c.Secrets, n.MAC, time.Time{})
+	c, hasCluster := inv.Cluster()
+	if !hasCluster || len(addresses) == 0 {
+		return nil
 	}
+	h := dhcpdHost{Declared: n.Name, Name: name, Addresses: strings.Join(addresses, ", ")}
 	if g, ok := inv.GroupByID(n.Group); ok {
 		h.Signed = g.Chain() != ""
 	}
 	if strings.Contains(n.Name, "..") { // a syntax error for dhcpd
 		h.Declared = fmt.Sprintf("node-%d", n.ID)
 	}
-	return h, n.MAC != "" && len(addresses) > 0
+	for i, mac := range n.MACs() {
+		if i > 0 {
+			h.Declared = fmt.Sprintf("node-%d-card-%d", n.ID, i+1)
+		}
+		h.MAC = mac
+		h.Ticket = boot.NewTicket(c.Secrets, mac, time.Time{})
+		hosts = append(hosts, h)
+	}
+	return hosts
 }
 
 //go:embed dhcpd.conf.tmpl

@@ -120,6 +120,9 @@ func NodeTable(n api.Node, now time.Time, none string) *Table {
 		"localboot": n.LocalBoot, "setupbmc": n.SetupBMC, "service": n.Service,
 		"switch": Ref(n.Switch), "port": n.Port,
 	}
+	if len(n.OtherMACs) > 0 {
+		fields["other_macs"] = inventory.JoinMACs(n.OtherMACs)
+	}
 	if len(n.Tags) > 0 {
 		fields["tags"] = strings.Join(n.Tags, ",")
 	}

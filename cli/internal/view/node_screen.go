@@ -127,6 +127,7 @@ func settingsText(n api.Node) string {
 	}
 	add("tags", strings.Join(n.Tags, ","))
 	add("MAC", string(n.MAC))
+	add("other_macs", inventory.JoinMACs(n.OtherMACs))
 	add("switch", strings.TrimSpace(n.Switch+" "+Deref(n.Port)))
 	add("bmc_of", n.BMCOf)
 	add("bmc_system", n.BMCSystem)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path"
 	"path/filepath"
@@ -27,6 +28,7 @@ type System struct {
 	Kernel  string // version
 	Options string // kernel options of the node
 	UEFI    bool
+	Cards   []net.HardwareAddr // see efi.BootOrder
 	Log     *slog.Logger
 }
 

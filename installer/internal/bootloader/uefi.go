@@ -142,7 +142,7 @@ var ownEntry = regexp.MustCompile(`(?m)^Boot([0-9A-F]{4})\*? +Luna disk \d`)
 
 // addEntries replaces the boot entries of earlier installations. The network stays first in the boot order.
 func (s System) addEntries(ctx context.Context, loader string) error {
-	order := efi.BootOrder{WorkDir: s.WorkDir, Log: s.Log}
+	order := efi.BootOrder{WorkDir: s.WorkDir, Cards: s.Cards, Log: s.Log}
 	order.Remember()
 	defer order.Restore()
 	list, err := s.run(ctx, "efibootmgr")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -134,6 +135,41 @@ func keepFirst(before, now efiBoot) []uint16 {
 	return append([]uint16{first}, rest...)
 }
 
+// withCards moves the entries behind the first one that boot in the same way from the other cards of the node. Entries for other
+// protocols stay, because each of them would delay a boot from the disk.
+func withCards(order []uint16, entries map[uint16][]byte, cards []net.HardwareAddr) []uint16 {
+	if len(order) == 0 {
+		return order
+	}
+	wanted := protocolOf(entries[order[0]], cards)
+	if wanted == nil {
+		return order
+	}
+	var front, rest []uint16
+	for _, n := range order {
+		if slices.Equal(protocolOf(entries[n], cards), wanted) {
+			front = append(front, n)
+		} else {
+			rest = append(rest, n)
+		}
+	}
+	return append(front, rest...)
+}
+
+// protocolOf returns the kinds of the nodes from the MAC address on, or nil if the entry boots from none of the cards.
+func protocolOf(entry []byte, cards []net.HardwareAddr) (kinds []uint16) {
+	for _, n := range nodesOf(entry) {
+		isCard := func(mac net.HardwareAddr) bool { return n.kind == macNode && bytes.HasPrefix(n.data, mac) }
+		if kinds != nil || slices.ContainsFunc(cards, isCard) {
+			kinds = append(kinds, n.kind)
+		}
+	}
+	return kinds
+}
+
+// macNode is the kind of a node with a MAC address.
+const macNode = 0x030b
+
 // Types and subtypes of device path nodes (UEFI 2.10, section 10.3).
 func isDisk(entry []byte) bool {
 	return hasNode(entry, 0x0401, 0x0301, 0x0302, 0x0312, 0x0317) && // hard drive partition, ATAPI, SCSI, SATA, NVMe
@@ -141,14 +177,24 @@ func isDisk(entry []byte) bool {
 }
 
 func isNetwork(entry []byte) bool {
-	return hasNode(entry, 0x030b, 0x030c, 0x030d, 0x0318) // MAC address, IPv4, IPv6, URI
+	return hasNode(entry, macNode, 0x030c, 0x030d, 0x0318) // IPv4, IPv6, URI
 }
 
-// hasNode reports whether the device path of a boot entry has a node of one of the kinds. A kind has the type
-// and the subtype. The format of an entry is EFI_LOAD_OPTION (UEFI 2.10, section 3.1.3).
+// hasNode reports whether the device path of a boot entry has a node of one of the kinds.
 func hasNode(entry []byte, kinds ...uint16) bool {
+	return slices.ContainsFunc(nodesOf(entry), func(n node) bool { return slices.Contains(kinds, n.kind) })
+}
+
+// node is a part of a device path. Its kind has the type and the subtype.
+type node struct {
+	kind uint16
+	data []byte
+}
+
+// nodesOf returns the device path of a boot entry, whose format is EFI_LOAD_OPTION (UEFI 2.10, section 3.1.3).
+func nodesOf(entry []byte) (nodes []node) {
 	if len(entry) < 8 {
-		return false
+		return nil
 	}
 	size := int(binary.LittleEndian.Uint16(entry[4:]))
 	at := 6
@@ -156,24 +202,23 @@ func hasNode(entry []byte, kinds ...uint16) bool {
 		at += 2
 	}
 	if at += 2; at > len(entry) {
-		return false
+		return nil
 	}
 	for path := entry[at:min(len(entry), at+size)]; len(path) >= 4; {
-		length := int(binary.LittleEndian.Uint16(path[2:]))
-		if slices.Contains(kinds, binary.BigEndian.Uint16(path)) {
-			return true
-		}
+		kind, length := binary.BigEndian.Uint16(path), int(binary.LittleEndian.Uint16(path[2:]))
 		if length < 4 || length > len(path) {
-			return false
+			return append(nodes, node{kind: kind})
 		}
+		nodes = append(nodes, node{kind, path[4:length]})
 		path = path[length:]
 	}
-	return false
+	return nodes
 }
 
 // BootOrder protects the boot order of the firmware from the scripts of a group.
 type BootOrder struct {
-	WorkDir string // for a mount point
+	WorkDir string             // for a mount point
+	Cards   []net.HardwareAddr // of a node with several boot cards, which all stay before the disks
 	Log     *slog.Logger
 	before  efiBoot // the settings before the first script
 }
@@ -204,7 +249,7 @@ func (b *BootOrder) Restore() {
 		if err != nil {
 			return fmt.Errorf("read the boot order of the firmware: %w", err)
 		}
-		order := keepFirst(b.before, now)
+		order := withCards(keepFirst(b.before, now), now.entries, b.Cards)
 		if slices.Equal(order, now.order) {
 			return nil
 		}

@@ -20,7 +20,7 @@ type dracut struct {
 // NewDracut returns the host for the complete initrd.
 func NewDracut(cfg Config) (Host, error) {
 	m, err := newMachine(cfg)
-	return &dracut{machine: m, order: efi.BootOrder{WorkDir: WorkDir, Log: cfg.Log}}, err
+	return &dracut{machine: m, order: efi.BootOrder{WorkDir: WorkDir, Cards: cfg.Network.Cards, Log: cfg.Log}}, err
 }
 
 func (d *dracut) HasTools() bool { return true }

@@ -32,6 +32,11 @@ type Host interface {
 	ConnectAlso(context.Context, plan.Interface) error
 	// Interface returns the boot interface. After Prepare, the interface has its name in the installed system.
 	Interface() network.Interface
+	// Cards returns the cards of a node with several boot cards, as far as the machine has them. The boot interface is first.
+	// After Prepare, they have their names in the installed system.
+	Cards() []network.Card
+	// PreferNextCard lets the next Connect of such a node begin with another card.
+	PreferNextCard()
 	// SetHostname sets the host name, which only scripts and logs show.
 	SetHostname(string)
 	// Run runs a script of the group.

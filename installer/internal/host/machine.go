@@ -37,6 +37,8 @@ func newMachine(cfg Config) (*machine, error) {
 
 func (m *machine) Target() *root.Target            { return m.target }
 func (m *machine) Interface() network.Interface    { return m.booted }
+func (m *machine) Cards() []network.Card           { return m.network.Cards() }
+func (m *machine) PreferNextCard()                 { m.network.PreferNextCard() }
 func (m *machine) MountTmpfs(options string) error { return m.target.MountTmpfs(options) }
 func (m *machine) CheckRoot() error                { return m.target.CheckMounted() }
 func (m *machine) ReleaseRoot()                    { m.target.ForgetMounts() }

@@ -38,6 +38,8 @@ func (*simulated) Begin() error                                                 
 func (*simulated) Connect(context.Context) error                                { return nil }
 func (*simulated) ConnectAlso(context.Context, plan.Interface) error            { return nil }
 func (*simulated) Interface() network.Interface                                 { return network.Interface{} }
+func (*simulated) Cards() []network.Card                                        { return nil }
+func (*simulated) PreferNextCard()                                              {}
 func (*simulated) SetHostname(string)                                           {}
 func (*simulated) Shell(context.Context, string, []string) error                { return errors.ErrUnsupported }
 func (*simulated) SetupBMC(context.Context, plan.BMC) (bool, error)             { return false, nil }

@@ -1,13 +1,16 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 
 	"github.com/clustervision/luna/installer/internal/bmc"
+	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/script"
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/plan"
@@ -16,7 +19,8 @@ import (
 // small is the small initrd. It has no shell, no udev, and only few drivers. Other programs come from the unpacked tree.
 type small struct {
 	*machine
-	linkFailures int // attempts without a network
+	linkFailures int               // attempts without a network
+	names        map[string]string // of interfaces in the installed system, by their present names
 }
 
 // maxLinkFailures is the number of attempts without a network until the small initrd restarts the machine.
@@ -25,7 +29,7 @@ const maxLinkFailures = 5
 // NewSmall returns the host for the small initrd.
 func NewSmall(cfg Config) (Host, error) {
 	m, err := newMachine(cfg)
-	return &small{machine: m}, err
+	return &small{machine: m, names: map[string]string{}}, err
 }
 
 func (s *small) HasTools() bool { return false }
@@ -57,26 +61,46 @@ func (s *small) SetupBMC(ctx context.Context, p plan.BMC) (login bool, err error
 	return login, err
 }
 
-// Prepare asks the udev of the system at the target for the name of the boot interface. The kernel has named the interface
+func (s *small) Cards() []network.Card {
+	cards := s.network.Cards()
+	for i, c := range cards {
+		cards[i].Name = cmp.Or(s.names[c.Name], c.Name)
+	}
+	return cards
+}
+
+// Prepare asks the udev of the system at the target for the names of the boot cards. The kernel has named the boot interface
 // eth0. Linux before 6.2 cannot rename an active interface, so the udev of the system could not change the name later. Leave
 // renames the interface.
 func (s *small) Prepare(ctx context.Context) error {
+	present := []string{s.network.Name()}
+	for _, c := range s.network.Cards() {
+		present = append(present, c.Name)
+	}
+	for _, name := range slices.Compact(present) {
+		if err := s.askUdev(ctx, name); err != nil {
+			return fmt.Errorf("get the name of the interface %s from udev: %w", name, err)
+		}
+	}
+	s.booted.Name = cmp.Or(s.names[present[0]], s.booted.Name)
+	return nil
+}
+
+// askUdev stores the name that the system at the target gives to an interface.
+func (s *small) askUdev(ctx context.Context, present string) error {
 	var out []byte
 	err := tree.WithSystemMounts(s.target.Path, func() (err error) {
-		out, err = tree.Command(ctx, s.target.Path, "udevadm", "test", "--action=add", "/sys/class/net/"+s.network.Name()).CombinedOutput()
+		out, err = tree.Command(ctx, s.target.Path, "udevadm", "test", "--action=add", "/sys/class/net/"+present).CombinedOutput()
 		return err
 	})
 	if errors.Is(err, exec.ErrNotFound) {
 		return nil // a system without udev keeps the name
 	}
-	if err != nil {
-		return fmt.Errorf("get the name of the interface %s from udev: %w", s.booted.Name, err)
+	if name := udevName(out); err == nil && name != "" {
+		s.Log.Info("the operating system renames the interface", "interface", present, "name", name)
+		s.names[present] = name
 	}
-	if name := udevName(out); name != "" {
-		s.Log.Info("the operating system renames the interface", "interface", s.booted.Name, "name", name)
-		s.booted.Name = name
-	}
-	return nil
+	return err
 }
 
 var (

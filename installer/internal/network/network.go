@@ -27,9 +27,11 @@ type Interface struct {
 
 // Config has the settings of the boot interface from the kernel command line.
 type Config struct {
-	MAC     net.HardwareAddr // nil: unknown
-	Address netip.Prefix     // zero: DHCP
-	Gateway netip.Addr       // zero: none
+	MAC net.HardwareAddr // nil: unknown
+	// Cards replace MAC if the node has several boot cards. The preferred card is first.
+	Cards   []net.HardwareAddr
+	Address netip.Prefix // zero: DHCP
+	Gateway netip.Addr   // zero: none
 }
 
 // Network configures the boot interface. Up may be called several times, because cables, drivers and leases can
@@ -41,12 +43,14 @@ type Network struct {
 	appear  time.Duration // timeout for the interface to appear, because some drivers load slowly
 	carrier time.Duration // timeout for the link: some switches need a minute
 	dhcp    time.Duration // timeout for DHCP: spanning tree blocks packets for 30 s to 50 s
+	lead    time.Duration // time for the link of the preferred card, before other cards count
 	poll    time.Duration
 
-	index   int            // of the boot interface
-	used    map[int]bool   // indexes of interfaces with our addresses
-	route   *netlink.Route // the default route; nil: none
-	release func()         // ends the renewal of a lease; nil: no lease
+	cards   []net.HardwareAddr // Config.Cards, in the present order of preference
+	index   int                // of the boot interface
+	used    map[int]bool       // indexes of interfaces with our addresses
+	route   *netlink.Route     // the default route; nil: none
+	release func()             // ends the renewal of a lease; nil: no lease
 }
 
 // New returns the network of a machine.
@@ -54,7 +58,7 @@ func New(b Config, log *slog.Logger) *Network {
 	return &Network{
 		boot: b, log: log,
 		appear: 60 * time.Second, carrier: 70 * time.Second, dhcp: 70 * time.Second, poll: 50 * time.Millisecond,
-		used: map[int]bool{},
+		lead: 5 * time.Second, cards: b.Cards, used: map[int]bool{},
 	}
 }
 
@@ -65,18 +69,22 @@ func (n *Network) Up(ctx context.Context) (Interface, error) {
 	if lo, err := netlink.LinkByName("lo"); err == nil {
 		_ = netlink.LinkSetUp(lo) // some scripts need lo
 	}
-	if n.boot.MAC == nil {
+	find := n.find
+	if n.cards != nil {
+		find = n.chooseCard
+	} else if n.boot.MAC == nil {
 		return n.anyByDHCP(ctx)
 	}
-	link, err := n.find(ctx)
+	link, err := find(ctx)
 	if err != nil {
 		return Interface{}, err
 	}
-	if link == nil {
-		return Interface{}, fmt.Errorf("no interface has the MAC address %s of the node, so nothing is installed: "+
-			"this is another machine, or the osimage lacks the driver or the firmware of the card", n.boot.MAC)
-	}
 	return n.configure(ctx, link)
+}
+
+func errNoCard(mac string) error {
+	return fmt.Errorf("no interface has the MAC address %s of the node, so nothing is installed: "+
+		"this is another machine, or the osimage lacks the driver or the firmware of the card", mac)
 }
 
 // Name returns the present name of the boot interface, or "". udev can rename the interface after Up.
@@ -88,13 +96,16 @@ func (n *Network) Name() string {
 	return link.Attrs().Name
 }
 
-// find waits for the interface with the MAC. After a timeout it returns nil.
+// find waits for the interface with the MAC.
 func (n *Network) find(ctx context.Context) (link netlink.Link, err error) {
 	_, err = wait.For(ctx, n.appear, n.poll, func() (bool, error) {
 		links, err := listLinks()
 		link = withMAC(links, n.boot.MAC)
 		return link != nil, err
 	})
+	if err == nil && link == nil {
+		err = errNoCard(n.boot.MAC.String())
+	}
 	return link, err
 }
 

@@ -42,7 +42,7 @@ const (
 	StageRequest    = "install.request"
 	StagePreScript  = "install.prescript"
 	StageSetupBMC   = "install.setupbmc"   // only if the plan has a BMC
-	StageCheckDisks = "install.checkdisks" // only if the plan has declared disks
+	StageCheckDisks = "install.checkdisks" // only if the plan has declared disks, or as a refusal of the machine
 	StageFound      = "install.found"      // the disks have a finished installation, so the machine restarts without the following stages
 	StagePartScript = "install.partscript"
 	StageDownload   = "install.download"

@@ -27,7 +27,9 @@ func ofMACs(inv *inventory.Inventory, s scope) (all []fault) {
 		}
 	}
 	for n := range s.nodes {
-		check(&n.MAC)
+		for _, mac := range n.MACs() {
+			check(&mac)
+		}
 		check(n.BMCMAC)
 	}
 	if s.zones {

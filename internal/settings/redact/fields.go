@@ -23,7 +23,7 @@ var publicFields = strings.Fields(`
 	4 6 arch asked bios bios_version bmc_mac bmc_of bmc_system bmc_version bmcsetup by cpu dhcp_holder dhcp_net digest domain
 	dracutmodules duty erase erases fact failed_on firmware group head heads health holder hostname id kernmodules kernver kind leader mac
 	manufacturer members microcode missing mode model name network networks node nodes ns_hostname objects oid on options osimage osimage_version
-	others outdated owner packed_by parent path pinned_groups pinned_nodes places port result role root routes rule running scope secureboot
+	other_macs others outdated owner packed_by parent path pinned_groups pinned_nodes places port result role root routes rule running scope secureboot
 	service settings snmp_auth_type snmp_priv_type stage state switch tags torrent_if type uefi_cas verb version voters wanted wanted_version`)
 
 // publicOptions are the kernel options that are harmless with each value.
