@@ -41,7 +41,7 @@ func TestEachFieldOfThePlanHasAFeature(t *testing.T) {
 	for _, f := range planFeatures {
 		covered, names = append(covered, strings.Fields(f.fields)...), append(names, f.name)
 		fmt.Fprintln(&released, f.name, strings.Fields(f.fields))
-		if (f.used == nil || f.what == "") && f.name != InstallerBase && f.name != InstallerSmallInitrd && f.name != installerRootType {
+		if (f.used == nil && f.usedBy == nil || f.what == "") && f.name != InstallerBase && f.name != InstallerSmallInitrd && f.name != installerRootType {
 			t.Errorf("feature %s does not say which plans need it", f.name)
 		}
 	}

@@ -62,15 +62,14 @@ type script struct {
 	Heads          []string // "address:port", in the order in which the machine asks them
 	Ticket         string
 	MAC            inventory.MAC
-	Booted         inventory.MAC // the card of the request, if the node lacks it
-	Node           string        // "": the machine is no known node
-	Image, Version string        // what the node boots
-	Args           string        // kernel command line
-	Reason         string        // why the node cannot boot
-	SmallInitrd    bool          // the head may send the small initrd
-	Microcode      string        // the CPUs whose microcode the initrd has; "": all
-	Shim           string        // path of the shim with which iPXE verifies the kernel; "": none
-	Failed         bool          // the last boot of the node did not finish
+	Node           string // "": the machine is no known node
+	Image, Version string // what the node boots
+	Args           string // kernel command line
+	Reason         string // why the node cannot boot
+	SmallInitrd    bool   // the head may send the small initrd
+	Microcode      string // the CPUs whose microcode the initrd has; "": all
+	Shim           string // path of the shim with which iPXE verifies the kernel; "": none
+	Failed         bool   // the last boot of the node did not finish
 
 	ShowList, HasList bool   // the menu opens with the list of nodes, or contains the list
 	Items             string // the list of nodes
@@ -154,7 +153,6 @@ func (s Site) BootScript(n *inventory.Node, ticket string) string {
 func (s Site) OtherNICScript(n *inventory.Node, ticket string) string {
 	data := s.script(n.MAC, ticket, s.networkOf(n))
 	data.Node, data.Path = n.Name, menuPath("", ticket)
-	data.Booted = cardOf(ticket)
 	return render("othernic.ipxe", data)
 }
 

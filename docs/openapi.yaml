@@ -3053,6 +3053,13 @@ components:
         osimage_version:
           description: version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown
           type: string
+        other_macs:
+          description: hardware addresses of further cards from which the machine can boot
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         port:
           description: name or number of the switch port
           maxLength: 255
@@ -3107,6 +3114,7 @@ components:
         - name
         - group
         - mac
+        - other_macs
         - interfaces
         - hostname
         - switch
@@ -3502,6 +3510,13 @@ components:
           type:
             - string
             - "null"
+        other_macs:
+          description: hardware addresses of further cards from which the same machine can boot, as in a bond; a new mac removes them
+          items:
+            type: string
+          type:
+            - array
+            - "null"
         port:
           description: name or number of the switch port
           maxLength: 255
@@ -3540,6 +3555,7 @@ components:
       required:
         - group
         - mac
+        - other_macs
         - interfaces
         - switch
         - bmc_of

@@ -31,6 +31,8 @@ func objectStories() []string {
 		"bmcs factory console bmc-address bmc-mac login bmc-step stale-step next-step stale-login next-login accept redfish delete add bmc-step",
 		"bmcs redfish other-keys accept other-keys login delete bmc-step accept add bmc-address bmc-step card next-step new-address delete undo",
 		"bmcs redfish login delete accept-key add accept-key redfish delete",
+		// Further boot cards.
+		"fixed other-card taken-card take-card undo swap-cards undo card undo delete taken-card undo:1 undo undo:3 no-card other-card",
 		// Accounts and kernel options.
 		"accounts dates no-key add-key add-keys remove-key rename-user rename-group rename-root undo undo:2 undo:4",
 		"kernopts more-kernopts fewer-kernopts more-kernopts undo",
@@ -66,6 +68,10 @@ var objectDocuments = map[string]string{
 	"same-address":   `{"nodes": {"n2": {"interfaces": {"BMC": {"4": "10.31.0.9"}}}}}`,
 	"guest-address":  `{"nodes": {"n2": {"bmc_of": "n1", "interfaces": {"BMC": {"4": "10.31.0.7"}}}}}`,
 	"new-address":    `{"nodes": {"n1": {"interfaces": {"BMC": {"4": "10.31.0.8"}}}, "n2": {"interfaces": {"BMC": {"4": "10.31.0.8"}}}}}`,
+	"other-card":     `{"nodes": {"n1": {"other_macs+": ["52:54:00:00:02:01"]}}}`,
+	"taken-card":     `{"nodes": {"n2": {"mac": "52:54:00:00:00:02", "other_macs": ["52:54:00:00:02:01"]}}}`,
+	"take-card":      `{"nodes": {"n2": {"mac": "52:54:00:00:02:01"}}}`,
+	"swap-cards":     `{"nodes": {"n1": {"mac": "52:54:00:00:02:01", "other_macs": ["52:54:00:00:00:01"]}}}`,
 	"bmc-mac":        `{"nodes": {"n1": {"bmc_mac": "52:54:00:00:01:01"}}}`,
 	"same-bmc-mac":   `{"nodes": {"n2": {"bmc_mac": "52:54:00:00:01:01"}}}`,
 	"guest-bmc-mac":  `{"nodes": {"n2": {"bmc_mac": "52:54:00:00:01:02"}}}`,

@@ -37,6 +37,12 @@ func TestParseCmdline(t *testing.T) {
 			line: "root=/dev/sda1 luna.node=a luna.heads=1.1.1.1:1 root=luna luna.node=b",
 			want: Boot{Node: "b", Hostname: "b", Heads: []string{"1.1.1.1:1"}, Console: "/dev/console"},
 		},
+		{
+			name: "several cards",
+			line: "root=luna luna.node=a luna.heads=1.1.1.1:1 luna.macs=52:54:00:00:00:02,52:54:00:00:00:01 luna.bootmac=52:54:00:00:00:01",
+			want: Boot{Node: "a", Hostname: "a", Heads: []string{"1.1.1.1:1"}, Console: "/dev/console", MACs: []net.HardwareAddr{{0x52, 0x54, 0, 0, 0, 2}, mac}, BootMAC: mac},
+		},
+		{name: "bad card", line: "root=luna luna.node=n luna.heads=1.1.1.1:1 luna.macs=52:54:00:00:00:01,", refusal: "six octets"},
 		{name: "another root", line: "root=/dev/sda1", refusal: "no boot script of Luna"},
 		{name: "empty", line: "", refusal: "no boot script of Luna"},
 		{name: "no node", line: "root=luna luna.heads=1.1.1.1:1", refusal: "luna.node is missing"},

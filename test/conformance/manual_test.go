@@ -31,6 +31,7 @@ var pages = []struct {
 	{"inventory.md", 7},
 	{"import.md", 3},
 	{"networks.md", 13},
+	{"boot-cards.md", 4},
 	{"addresses.md", 7},
 	{"power.md", 2},
 	{"consoles.md", 3},

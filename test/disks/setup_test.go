@@ -126,8 +126,14 @@ type machine struct {
 // the serial number.
 func (c cluster) switchOn(firmware lab.Firmware, disks ...string) machine {
 	c.t.Helper()
-	board := fmt.Sprint("board", c.mac[5]) // each mainboard has its own variables of UEFI
-	config := lab.MachineConfig{Name: board, MAC: c.mac, Firmware: firmware, Life: life}
+	return c.switchOnWith(lab.MachineConfig{Firmware: firmware}, disks...)
+}
+
+// switchOnWith is switchOn for a machine with further hardware.
+func (c cluster) switchOnWith(config lab.MachineConfig, disks ...string) machine {
+	c.t.Helper()
+	config.Name = fmt.Sprint("board", c.mac[5]) // each mainboard has its own variables of UEFI
+	config.MAC, config.Life = c.mac, life
 	for i, name := range disks {
 		config.Drives = append(config.Drives, fmt.Sprintf("if=none,id=%s,format=raw,cache=unsafe,file=%s", name, filepath.Join(c.dir, name)))
 		if name == "usb" {

@@ -57,6 +57,10 @@ type MachineConfig struct {
 	SecureBoot bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
+	// SecondMAC gives the second card an address and a boot ROM. The firmware tries this card before the first one.
+	SecondMAC net.HardwareAddr
+	// Unplugged is the number of a card without a cable: 1 or 2. It needs Monitor.
+	Unplugged int
 	// Monitor allows [Machine.SetCarrier] and [Machine.PressPowerButton].
 	Monitor bool
 	// NVMe has the serial numbers of NVMe disks with 4 GiB. A new disk is empty, and keeps its content for a later machine with the same name.
@@ -107,6 +111,9 @@ func (l *Lab) Machine(ctx context.Context, config MachineConfig) (*Machine, erro
 	m.link, err = l.tap(ctx, config)
 	if err == nil {
 		err = m.switchOn(config)
+	}
+	if err == nil && config.Unplugged > 0 {
+		err = m.unplug(ctx, config.Unplugged)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lab: machine %s: %w", m.name, err)
@@ -183,8 +190,14 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	args = append(args, "-pidfile", m.file("pid"))
 	if config.SecondCard {
 		port := m.name + ".1"
-		args = append(args, "-netdev", "tap,id=n1,script=no,downscript=no,ifname="+port,
-			"-device", "virtio-net-pci,netdev=n1,romfile=,addr=0x10,mac="+generateMAC(port).String())
+		options := "romfile=,mac=" + generateMAC(port).String()
+		if config.SecondMAC != nil {
+			options = "bootindex=0,mac=" + config.SecondMAC.String()
+		}
+		args = append(args, "-netdev", "tap,id=n1,script=no,downscript=no,ifname="+port, "-device", "virtio-net-pci,netdev=n1,addr=0x10,"+options)
+	}
+	if config.Unplugged > 0 {
+		args = append(args, "-S") // see unplug
 	}
 	if config.Monitor {
 		args = append(args, "-qmp", "unix:"+m.file("qmp")+",server=on,wait=off")

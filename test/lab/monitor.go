@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 )
 
 // SetCarrier switches the link of the first network card. Unlike [Machine.Cut], the driver of the machine detects the change.
@@ -16,6 +17,21 @@ func (m *Machine) SetCarrier(ctx context.Context, up bool) error {
 		return fmt.Errorf("lab: set the link of machine %s: %w", m.name, err)
 	}
 	return nil
+}
+
+// unplug removes the link of a card before the first instruction of the machine, and starts the machine.
+func (m *Machine) unplug(ctx context.Context, card int) error {
+	command := fmt.Sprintf(`{"execute": "set_link", "arguments": {"name": "n%d", "up": false}}`, card-1)
+	for {
+		err := m.monitor(ctx, command)
+		if err == nil {
+			return m.monitor(ctx, `{"execute": "cont"}`)
+		}
+		if ctx.Err() != nil || !m.Running() {
+			return fmt.Errorf("%w%s", err, m.qemuErrors())
+		}
+		time.Sleep(20 * time.Millisecond) // QEMU has not opened its socket yet
+	}
 }
 
 // PressPowerButton sends the ACPI event of the power button. The machine needs [MachineConfig.Monitor].

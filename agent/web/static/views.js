@@ -161,7 +161,7 @@ const nodePanel = name => panel("Settings", "/v1/nodes/" + encodeURIComponent(na
 	const addresses = Object.entries(n.interfaces).map(([i, a]) => `${i} ${Object.values(a).filter(Boolean).join(" ")}`);
 	const fields = {
 		"Last report": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "none",
-		"Message": n.status?.message, "Group": n.group, "MAC": n.mac, "Addresses": addresses.join(", "), "Image": imageOf(n),
+		"Message": n.status?.message, "Group": n.group, "MAC": [n.mac, ...n.other_macs ?? []].join(", "), "Addresses": addresses.join(", "), "Image": imageOf(n),
 		"Wanted version": n.wanted_version !== n.osimage_version && n.wanted_version, "Kernel options of the node": n.kernopts,
 		"Switch": [n.switch, n.port].filter(Boolean).join(" "), "Tags": n.tags.join(", "), "Comment": n.comment,
 	};

@@ -329,6 +329,10 @@ options:
   mac:
     description: "Hardware address; if a different node has the address, the address is removed there. An empty text unsets it."
     type: str
+  other_macs:
+    description: "Hardware addresses of further cards from which the same machine can boot, as in a bond; a new mac removes them."
+    type: list
+    elements: str
   switch:
     description: "Switch that the node is connected to. An empty text unsets it."
     type: str

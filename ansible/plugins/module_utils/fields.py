@@ -124,6 +124,7 @@ FIELDS = {
     "node": {
         "group": ("str", False, False),
         "mac": ("str", True, False),
+        "other_macs": ("list", False, False),
         "switch": ("str", True, False),
         "bmc_of": ("str", True, False),
         "port": ("str", True, False),

@@ -127,6 +127,7 @@ type node struct {
 	image   value
 	storage storage
 	mac     inventory.MAC
+	cards   []inventory.MAC // further boot cards
 	bmcMAC  inventory.MAC
 	links   []*link
 	options []value // kernel options, one in each value
@@ -200,6 +201,15 @@ func (s *site) parseMask(v value) int {
 		s.fail(v.line, "%s: '%.60s' is no netmask", v.key, v.text)
 	}
 	return bits
+}
+
+// addCard gives a node a further boot card.
+func (s *site) addCard(n *node, v value) {
+	v.use()
+	mac := s.parseMAC(v)
+	if mac != "" && n.mac != "" && mac != n.mac {
+		n.cards = append(n.cards, mac)
+	}
 }
 
 // parseMAC parses the address of an Ethernet card. A missing value gives "".

@@ -133,7 +133,12 @@ func (w *warewulf) bootFrom(n *node, boot *netdev, devices []*netdev) {
 	if hwaddr != boot.hwaddr {
 		w.drop(n.name, hwaddr, "the file does not say which card has this address. Luna assumes "+boot.name+", and calls it BOOTIF")
 	}
+	isBootBond := func(upper *netdev) bool { return upper.kind() == inventory.TypeBond && slices.Contains(stack, upper) }
 	for _, d := range devices {
+		isOtherCard := d != boot && d.kind() == inventory.TypeEthernet && d.hwaddr.text != ""
+		if isOtherCard && slices.ContainsFunc(d.stack(devices), isBootBond) {
+			w.addCard(n, d.hwaddr)
+		}
 		if slices.Contains(stack, d) && d.kind() != inventory.TypeVLAN {
 			d.primary.use()
 		} else {

@@ -194,7 +194,7 @@ func (x *xcat) device(o *stanza, isSwitch bool) {
 	}
 	d := &device{name: o.name, line: o.line, isSwitch: isSwitch, address: address{Addr: x.parseAddr(ip), from: ip}}
 	if !isSwitch {
-		d.mac = x.macOf(o, value{})
+		d.mac = x.macOf(o)
 	} else if !strings.Contains(o.attributes["snmpversion"].text, "3") { // before version 3, the password is the community
 		d.community = o.take("snmppassword")
 	}
@@ -255,9 +255,19 @@ func (x *xcat) kernelOptions(n *node, o *stanza) (options []value) {
 	return options
 }
 
-// macOf returns the boot MAC address from a list such as MAC!node1|MAC!*NOIP*. preferred can be one of the addresses.
-func (x *xcat) macOf(o *stanza, preferred value) inventory.MAC {
-	var boot value
+// macOf returns the MAC address of a device.
+func (x *xcat) macOf(o *stanza) inventory.MAC {
+	first, others := x.cardsOf(o, value{})
+	for _, other := range others {
+		x.drop(o.name, other.named("further addresses in mac"), "a device has one MAC address")
+	}
+	return x.parseMAC(first)
+}
+
+// cardsOf returns the boot card from a list such as MAC!node1|MAC!*NOIP*, and the other cards to which xCAT gives the address
+// of the object. preferred can be one of the addresses.
+func (x *xcat) cardsOf(o *stanza, preferred value) (boot value, others []value) {
+	var all []value
 	entries, best := o.take("mac").words("|"), -1
 	for _, e := range entries {
 		text, host, _ := strings.Cut(e.use(), "!")
@@ -277,11 +287,15 @@ func (x *xcat) macOf(o *stanza, preferred value) inventory.MAC {
 		if rank > best {
 			boot, best = e.withText(text), rank
 		}
+		if host == "" || host == o.name {
+			all = append(all, e.withText(text))
+		}
 	}
-	if len(entries) > 1 {
-		x.drop(o.name, value{key: "further addresses in mac", line: boot.line}, "a node has one MAC address, and does not boot from the other cards")
+	others = slices.DeleteFunc(all, func(v value) bool { return v.text == boot.text })
+	if len(entries) > 1+len(others) {
+		x.drop(o.name, value{key: "further addresses in mac", line: boot.line}, "the node boots only from cards that have its address in xCAT")
 	}
-	return x.parseMAC(boot)
+	return boot, others
 }
 
 // bmc reads the login and the address of the BMC. The attribute bmc can be a host name.
@@ -293,7 +307,7 @@ func (x *xcat) bmc(n *node, o *stanza) {
 	host := o.take("bmc")
 	candidates := []value{host, o.take("nicips.bmc")}
 	if object := x.objects["node"][host.text]; object != nil && object != o {
-		candidates, n.bmcMAC = append(candidates, object.take("ip")), x.macOf(object, value{})
+		candidates, n.bmcMAC = append(candidates, object.take("ip")), x.macOf(object)
 	}
 	for _, v := range o.take("otherinterfaces").ifUnused(xcatReasons["otherinterfaces"]).words(",") {
 		if name, ip, _ := strings.Cut(strings.Replace(v.text, "!", ":", 1), ":"); name == host.text || o.name+name == host.text {

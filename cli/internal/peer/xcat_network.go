@@ -18,7 +18,11 @@ func (x *xcat) links(n *node, o *stanza) {
 	if nic.text == "mac" {
 		nic.use()
 	}
-	n.mac = x.macOf(o, nic)
+	first, others := x.cardsOf(o, nic)
+	n.mac = x.parseMAC(first)
+	for _, other := range others {
+		x.addCard(n, other)
+	}
 	links := x.nics(o)
 	ip := o.take("ip")
 	bootIP := x.parseAddr(ip)

@@ -1,7 +1,9 @@
 package efi
 
 import (
+	"bytes"
 	"encoding/binary"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +36,32 @@ var (
 	usb     = loadOption("USB stick", 0x0201, 0x0101, 0x0305, 0x0401)
 	another = loadOption("rocky", 0x0401, 0x0404)
 )
+
+func TestWithCards(t *testing.T) {
+	t.Parallel()
+	// The data of the nodes of loadOption stands for the MAC address.
+	ofCard := func(last byte, entry []byte) []byte {
+		return bytes.ReplaceAll(entry, []byte{1, 2, 3, 4}, []byte{1, 2, 3, last})
+	}
+	entries := map[uint16][]byte{1: pxe4, 2: http4, 3: ofCard(5, pxe4), 4: ofCard(5, http4), 5: ofCard(6, pxe4), 6: debian, 7: vendor}
+	cards := []net.HardwareAddr{{1, 2, 3, 4}, {1, 2, 3, 5}}
+	for _, c := range []struct {
+		name        string
+		cards       []net.HardwareAddr
+		order, want []uint16
+	}{
+		{"PXE", cards, []uint16{3, 6, 2, 1, 4, 5}, []uint16{3, 1, 6, 2, 4, 5}},
+		{"HTTP", cards, []uint16{2, 6, 1, 3, 4}, []uint16{2, 4, 6, 1, 3}},
+		{"one card", nil, []uint16{1, 6, 3}, []uint16{1, 6, 3}},
+		{"switched off in the firmware", cards, []uint16{1, 6}, []uint16{1, 6}},
+		{"an entry of the vendor", cards, []uint16{7, 6, 1}, []uint16{7, 6, 1}},
+		{"no order", cards, nil, nil},
+	} {
+		if got := withCards(c.order, entries, c.cards); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
 
 func TestKeepFirst(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,73 @@
+package installer
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/clustervision/luna/installer/internal/host"
+	"github.com/clustervision/luna/installer/internal/network"
+	"github.com/clustervision/luna/internal/install/plan"
+)
+
+var (
+	firstCard  = network.Card{Name: "eno1", MAC: "52:54:00:00:00:01"}
+	secondCard = network.Card{Name: "eno2", MAC: "52:54:00:00:00:02"}
+)
+
+// hostWithCards is a machine whose first card is the boot interface.
+type hostWithCards struct {
+	host.Host
+	cards []network.Card
+}
+
+func (h hostWithCards) Cards() []network.Card { return h.cards }
+
+func installationOn(p plan.Plan, cards ...network.Card) *installation {
+	macs := []net.HardwareAddr{{0x52, 0x54, 0, 0, 0, 1}, {0x52, 0x54, 0, 0, 0, 2}}
+	return &installation{cfg: Config{Environment: CompleteInitrd, Boot: Boot{MACs: macs}}, host: hostWithCards{cards: cards}, plan: p}
+}
+
+func TestCardOfBootIF(t *testing.T) {
+	for _, c := range []struct {
+		name, member string
+		cards        []network.Card
+		want         network.Card
+	}{
+		{"bond, first cable", "eno2", []network.Card{firstCard, secondCard}, firstCard},
+		{"bond, second cable", "eno2", []network.Card{secondCard, firstCard}, firstCard},
+		{"the bond names the card in mac", "eno1", []network.Card{firstCard, secondCard}, secondCard},
+		{"bond without its first card", "eno2", []network.Card{secondCard}, secondCard},
+		{"no bond", "", []network.Card{secondCard, firstCard}, secondCard},
+	} {
+		p := plan.Plan{Interfaces: []plan.Interface{{Name: "BOOTIF", MAC: firstCard.MAC}}}
+		if c.member != "" {
+			p.Interfaces = append(p.Interfaces, plan.Interface{Name: "bond0", Members: []string{"BOOTIF", c.member}})
+		}
+		system, card := installationOn(p, c.cards...).systemNetwork()
+		if got := (network.Card{Name: card.Name, MAC: system.Interfaces[0].MAC}); got != c.want {
+			t.Errorf("%s: BOOTIF is %v, want %v", c.name, got, c.want)
+		}
+		if p.Interfaces[0].MAC != firstCard.MAC {
+			t.Errorf("%s: the plan of the heads has changed, so each retry would repeat the step", c.name)
+		}
+	}
+}
+
+func TestOnlyTheMachineWritesToDisks(t *testing.T) {
+	for name, p := range map[string]plan.Plan{
+		"declared disks": {RootType: plan.RootTmpfs, Disks: &plan.Disks{}},
+		"partscript":     {RootType: plan.RootScript, PartScript: "mkfs /dev/sda"},
+		"prescript":      {RootType: plan.RootTmpfs, PreScript: "wipefs -a /dev/sda"},
+	} {
+		if err := installationOn(p, secondCard).checkMachine(); err == nil || !strings.Contains(err.Error(), "other_macs-="+secondCard.MAC) {
+			t.Errorf("%s without the first card: %v", name, err)
+		}
+		if err := installationOn(p, secondCard, firstCard).checkMachine(); err != nil {
+			t.Errorf("%s with both cards: %v", name, err)
+		}
+	}
+	if err := installationOn(plan.Plan{RootType: plan.RootTmpfs, PartScript: "for older installers"}, secondCard).checkMachine(); err != nil {
+		t.Errorf("diskless without the first card: %v", err)
+	}
+}
