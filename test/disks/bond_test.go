@@ -40,24 +40,23 @@ func TestEitherCard(t *testing.T) {
 	key := filepath.Join(c.dir, "key")
 	must(t, exec.CommandContext(t.Context(), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key).Run())
 	c.luna("account", "add", "root", "uid=", "ssh_keys=@"+key+".pub")
-	c.luna("group", "set", "compute", "postscript=") // the node stays in the small initrd
+	c.luna("group", "set", "compute", "postscript=") // both settings would need the complete initrd
+	c.luna("osimage", "set", "compute", "kernopts-=rd.retry=60")
 
-	m := c.switchOnWith(twoCards(lab.BIOS, 2))
-	m.installed()
-	c.hasBond(m, "enp0s1")
-	m.Kill()
-
-	m = c.switchOnWith(twoCards(lab.BIOS, 1))
+	m := c.switchOnWith(twoCards(lab.BIOS, 1))
+	m.wait(`renames the interface.* name=enp0s16`) // only the small initrd does
 	m.installed()
 	c.hasBond(m, "enp0s16")
-	if strings.Contains(m.Console(), "complete initrd") {
-		t.Error("two equal cards have needed the complete initrd")
-	}
 	m.expect("systemctl start ssh")
 	c.await("node show "+node, node+` is up`)
 	c.says("by kexec", "node", "redeploy", node, "--kexec", "--force", "-i", key)
 	m.installed()
 	c.hasBond(m, "enp0s16")
+	m.Kill()
+
+	m = c.switchOnWith(twoCards(lab.BIOS, 2))
+	m.installed()
+	c.hasBond(m, "enp0s1")
 }
 
 // TestDisksWithEitherCard installs a node over one card, and boots and reinstalls it over the other one. Another machine with an
