@@ -22,9 +22,8 @@ func (s *size) add(inv *Inventory, o any, sign int) {
 	var fields any
 	if n, ok := o.(*Node); ok {
 		spec := n.spec(inv) // has the JSON of the patch, and is much faster
-		if spec.Tags == nil {
-			spec.Tags = []string{}
-		}
+		spec.Tags = append([]string{}, spec.Tags...) // an export has [] for an empty list
+		spec.OtherMACs = append([]MAC{}, spec.OtherMACs...)
 		fields = &spec
 	} else if fields = patchOf(inv, o); fields == nil {
 		return
