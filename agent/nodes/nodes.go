@@ -307,13 +307,27 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 func (s *Server) openTFTP(h *boot.Handler, addr netip.Addr, answers func() bool) (runner, error) {
 	return tftp.New(tftp.Config{
 		Addr: netip.AddrPortFrom(addr, uint16(s.mesh.Config.TFTPPort)).String(), Open: s.events.WatchTFTP(h.OpenTFTP), Answers: answers, Logger: s.mesh.Log,
-		MTU: func(machine netip.Addr) int {
-			if n, ok := s.mesh.View().NetworkOf(machine); ok && n.MTU != nil {
-				return *n.MTU
-			}
-			return 0
+		Networks: func() ([]tftp.Network, <-chan struct{}) {
+			changed := s.mesh.Changed()
+			return networksAt(s.mesh.View(), addr), changed
 		},
 	})
+}
+
+// networksAt returns the networks whose machines may send requests to an address of this head.
+func networksAt(inv *inventory.Inventory, addr netip.Addr) (all []tftp.Network) {
+	for n := range inv.Networks() {
+		isReached := n.Prefix.Contains(addr) || n.IsRouted(inv)
+		if !isReached || !n.ServesDHCP() {
+			continue
+		}
+		network := tftp.Network{Prefix: n.Prefix}
+		if n.MTU != nil {
+			network.MTU = *n.MTU
+		}
+		all = append(all, network)
+	}
+	return all
 }
 
 // firstScriptByTFTP reports whether iPXE gets the first script by a TFTP broadcast. iPXE supports broadcasts

@@ -8,7 +8,18 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"time"
+)
+
+// Opcodes and the code of an error in RFC 1350.
+const (
+	opRead  = 1
+	opData  = 3
+	opAck   = 4
+	opError = 5
+
+	codeUnknownTransfer = 5
 )
 
 // attempts is the number of times that Fetch sends a packet, at intervals of a second.
@@ -80,18 +91,26 @@ func (d *download) await(block uint16) (size int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		from = unmapped(from)
+		from = netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
 		opcode, number := binary.BigEndian.Uint16(buf), binary.BigEndian.Uint16(buf[2:])
 		switch {
 		case n < header || from.Addr() != d.server.Addr():
 		case d.started && from != d.server: // a repeated request has started a second transfer
-			_, _ = d.out.WriteToUDPAddrPort(errorPacket(codeUnknownTransfer, "unknown transfer"), from)
+			_, _ = d.out.WriteToUDPAddrPort(append(packetOf(opError, codeUnknownTransfer), "unknown transfer\x00"...), from)
 		case opcode == opError:
-			return 0, errors.New(errorText(buf[:n]))
+			return 0, errors.New(strings.TrimRight(string(buf[header:n]), "\x00"))
 		case opcode == opData && number == block:
 			d.server = from
 			d.started = true
 			return n - header, nil
 		}
 	}
+}
+
+// packetOf returns the beginning of a packet.
+func packetOf(words ...uint16) (b []byte) {
+	for _, w := range words {
+		b = binary.BigEndian.AppendUint16(b, w)
+	}
+	return b
 }

@@ -15,16 +15,17 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
+
+	"github.com/pin/tftp/v3"
 
 	"github.com/clustervision/luna/netguard"
 )
 
 // Config configures a Server.
 type Config struct {
-	// Addr is the UDP address to listen on, for example "10.30.255.254:69". The answers come from its IP address.
+	// Addr is the UDP address to listen on, for example "0.0.0.0:69".
 	Addr string
 	// Open returns the file with the name, without leading slashes, for the machine with the address. The error is
 	// fs.ErrNotExist if the file does not exist. The name comes from the network, so Open must not use the name as a
@@ -35,8 +36,9 @@ type Config struct {
 	// only one server may answer. Otherwise requests are dropped, because a client accepts an error as the answer.
 	// Nil: always.
 	Answers func() bool
-	// MTU returns the MTU of the network of a machine, or 0. Blocks also fit the route to the machine. Nil: always 0.
-	MTU func(machine netip.Addr) int
+	// Networks returns the networks of the clients, and a channel that is closed when they may have changed. Blocks fit the MTU of
+	// each network and of the route to it. Nil: blocks have the size that the client wants.
+	Networks func() (_ []Network, changed <-chan struct{})
 	// Timeout is the time after which a block is sent again if it was not acknowledged. Default: 1 s.
 	Timeout time.Duration
 	// Retries is the number of times that a block is sent again. The default of 10 covers a short link failure.
@@ -50,7 +52,7 @@ const (
 	// maxName is the longest name that is passed to Open.
 	maxName = 255
 	// maxTransfers is the number of concurrent transfers, a quarter of them to one address.
-	// Each uses a socket and a file, until the last retry if the client does not acknowledge. Firmware
+	// Each uses about 130 KB, until the last retry if the client does not acknowledge. Firmware
 	// has one transfer at a time, but a rack may be behind one address.
 	maxTransfers = 2048
 )
@@ -92,69 +94,66 @@ func (s *Server) Close() error {
 // next read fails, which ends them.
 func (s *Server) Run(ctx context.Context) error {
 	defer s.Close()
-	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
 	stop := make(chan struct{}) // when closed, the reads of all transfers fail
-	defer close(stop)
-	var running sync.WaitGroup
-	err := s.serve(&running, stop)
-	if ctx.Err() == nil {
+	server := tftp.NewServer(func(name string, rf io.ReaderFrom) error { return s.transfer(stop, name, rf) }, nil)
+	server.SetTimeout(s.Timeout)
+	server.SetRetries(s.Retries)
+	// By default, the library adds a random delay of up to 1 s before it sends a block again. This is useful on the
+	// Internet, but slows down a boot.
+	server.SetBackoff(func(int) time.Duration { return 0 })
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.limitBlocks(ctx, server)
+
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(s.requests()) }()
+	select {
+	case err := <-served:
 		return fmt.Errorf("serve TFTP on %s: %w", s.conn.LocalAddr(), err)
+	case <-ctx.Done():
 	}
 	finished := make(chan struct{})
 	go func() {
-		running.Wait()
+		server.Shutdown()
 		close(finished)
 	}()
 	select {
 	case <-finished:
 	case <-time.After(grace):
 	}
+	close(stop)
 	return nil
 }
 
-// serve starts a transfer for each request, until the socket fails.
-func (s *Server) serve(running *sync.WaitGroup, stop <-chan struct{}) error {
-	for packet := make([]byte, header+defaultBlock); ; {
-		n, from, err := s.conn.ReadFromUDPAddrPort(packet)
-		if err != nil {
-			return err
+// requests returns the connection from which the library reads requests. If the connection is a *net.UDPConn, the
+// library sends replies from the destination address of the request. A broadcast address cannot send replies, so with
+// Answers the connection has a different type.
+func (s *Server) requests() net.PacketConn {
+	if s.Answers == nil {
+		return s.conn
+	}
+	return filtered{s.conn, s.Answers}
+}
+
+// filtered is a connection that drops packets while answers returns false.
+type filtered struct {
+	net.PacketConn
+	answers func() bool
+}
+
+func (f filtered) ReadFrom(b []byte) (int, net.Addr, error) {
+	for {
+		n, from, err := f.PacketConn.ReadFrom(b)
+		if err != nil || f.answers() {
+			return n, from, err
 		}
-		r, ok := parseRequest(packet[:n])
-		if !ok || s.Answers != nil && !s.Answers() {
-			continue
-		}
-		conn, err := net.ListenUDP("udp", s.source())
-		if err != nil {
-			s.Logger.Debug("no port for a TFTP transfer", "addr", from, "err", err)
-			continue
-		}
-		running.Go(func() {
-			defer conn.Close()
-			to := &sender{Config: &s.Config, conn: conn, client: unmapped(from)}
-			err := s.transfer(stop, r, to)
-			if _, byClient := errors.AsType[*abortError](err); err != nil && !byClient {
-				_, _ = conn.WriteToUDPAddrPort(errorPacket(codeNotFound, err.Error()), to.client) // the client has a timeout, too
-			}
-		})
 	}
 }
 
-// source returns the address from which transfers are sent. A broadcast address cannot send, so the kernel chooses then.
-func (s *Server) source() *net.UDPAddr {
-	if s.Answers != nil {
-		return nil
-	}
-	own := *s.conn.LocalAddr().(*net.UDPAddr)
-	own.Port = 0
-	return &own
-}
-
-// transfer answers one request.
-func (s *Server) transfer(stop <-chan struct{}, r request, to *sender) error {
-	if r.isWrite {
-		return errReadOnly
-	}
-	name, from := r.name, to.client.Addr()
+// transfer answers one read request.
+func (s *Server) transfer(stop <-chan struct{}, name string, rf io.ReaderFrom) error {
+	from := remote(rf)
 	// Some PXE ROMs append the byte after the name in the DHCP reply, which is the end option (0xff).
 	for strings.HasSuffix(name, "\xff") {
 		name = name[:len(name)-1]
@@ -174,7 +173,7 @@ func (s *Server) transfer(stop <-chan struct{}, r request, to *sender) error {
 		return errNotFound // the reason may be confidential
 	}
 	defer file.Close()
-	n, err := to.sendFile(r, stoppable{file, stop})
+	n, err := rf.ReadFrom(stoppable{file, stop})
 	if err != nil {
 		s.Logger.Debug("TFTP transfer aborted", "name", name, "addr", from, "bytes", n, "err", err)
 		// UEFI requests the size of the file first, and then aborts the transfer with an error packet.
@@ -192,11 +191,10 @@ func (s *Server) transfer(stop <-chan struct{}, r request, to *sender) error {
 var (
 	errBusy     = errors.New("too many transfers at once, try again")
 	errNotFound = errors.New("file not found")
-	errReadOnly = errors.New("server does not support write requests")
 	errStopped  = errors.New("the server stops")
 )
 
-// stoppable is a file whose reads fail after stop is closed.
+// stoppable is a file whose reads fail after stop is closed. The library seeks to determine the size of the file.
 type stoppable struct {
 	io.ReadSeeker
 	stop <-chan struct{}
@@ -209,4 +207,14 @@ func (s stoppable) Read(b []byte) (int, error) {
 	default:
 		return s.ReadSeeker.Read(b)
 	}
+}
+
+// remote returns the address of the client.
+func remote(rf io.ReaderFrom) netip.Addr {
+	t, ok := rf.(tftp.OutgoingTransfer)
+	if !ok {
+		return netip.Addr{}
+	}
+	a := t.RemoteAddr()
+	return a.AddrPort().Addr().Unmap()
 }

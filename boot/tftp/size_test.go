@@ -15,9 +15,15 @@ import (
 
 // TestBlockSize: a block has the size that the client wants, unless the packet would exceed the MTU of its network.
 func TestBlockSize(t *testing.T) {
-	for _, c := range []struct{ mtu, wanted, want int }{{0, 1468, 1468}, {1500, 1468, 1468}, {1500, 8192, 1468}, {1400, 1468, 1368}, {576, 1468, 544}, {1500, 100, 100}} {
-		mtu := func(netip.Addr) int { return c.mtu }
-		s := startWith(t, &content{files: map[string][]byte{"f": random(9000)}}, Config{Addr: "127.0.0.1:0", MTU: mtu})
+	for _, c := range []struct{ mtu, wanted, want int }{{0, 1468, 1468}, {1500, 1468, 1468}, {1500, 8192, 1468}, {1400, 1468, 1368}, {576, 1468, 544}, {68, 1468, 544}} {
+		networks := func() ([]Network, <-chan struct{}) {
+			return []Network{{netip.MustParsePrefix("127.0.0.0/8"), c.mtu}}, nil
+		}
+		s := startWith(t, &content{files: map[string][]byte{"f": random(9000)}}, Config{Addr: "127.0.0.1:0", Networks: networks})
+		// A request that waits in the socket at the start of the library gets the default size.
+		if err := Fetch(t.Context(), netip.MustParseAddrPort(s.Addr().String()), "f"); err != nil {
+			t.Fatal(err)
+		}
 		conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -33,13 +39,13 @@ func TestBlockSize(t *testing.T) {
 			peer = from
 			return buf[:n]
 		}
-		if got := exchange(fmt.Appendf(packetOf(opRead), "f\x00octet\x00BLKSIZE\x00%d\x00", c.wanted)); string(got) != fmt.Sprintf("\x00\x06blksize\x00%d\x00", c.want) {
+		if got := exchange(fmt.Appendf(packetOf(opRead), "f\x00octet\x00blksize\x00%d\x00", c.wanted)); string(got) != fmt.Sprintf("\x00\x06blksize\x00%d\x00", c.want) {
 			t.Errorf("%+v: the server accepts %q", c, got)
 		}
 		if got := exchange(packetOf(opAck, 0)); len(got) != header+c.want {
 			t.Errorf("%+v: the first block has %d bytes", c, len(got)-header)
 		}
-		_, _ = conn.WriteTo(errorPacket(0, "enough"), peer)
+		_, _ = conn.WriteTo(append(packetOf(opError, 0), 0), peer)
 		conn.Close()
 	}
 }
@@ -57,18 +63,10 @@ func TestMTUOfInterfaceAndRoute(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for _, local := range []net.IP{nil, {10, 1, 0, 1}} {
-		conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: local})
-		if err != nil {
-			t.Fatal(err)
+	for network, want := range map[string]int{"10.1.0.0/24": 1418, "10.2.0.0/24": 1268, "10.3.0.0/24": 8968} {
+		if got := largestBlock([]Network{{netip.MustParsePrefix(network), 9000}}); got != want {
+			t.Errorf("%s: got %d, want %d", network, got, want)
 		}
-		for client, want := range map[string]int{"10.1.0.9:9": 1418, "10.2.0.9:9": 1268, "10.3.0.9:9": 512} {
-			s := sender{Config: &Config{MTU: func(netip.Addr) int { return 9000 }}, conn: conn, client: netip.MustParseAddrPort(client)}
-			if got := s.largestBlock(); got != want {
-				t.Errorf("from %s to %s: got %d, want %d", local, client, got, want)
-			}
-		}
-		conn.Close()
 	}
 }
 

@@ -1,0 +1,82 @@
+package tftp
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/pin/tftp/v3"
+	"golang.org/x/sys/unix"
+)
+
+// Lengths in bytes.
+const (
+	ipv4Header = 20
+	udpHeader  = 8
+	header     = 4 // the opcode, and the number of a block or an error
+	// defaultBlock is the size of a block without the option blksize. It fits into minMTU.
+	defaultBlock = 512
+	minMTU       = 576
+	maxMTU       = 65492 // for the largest block of RFC 2348
+)
+
+// Network is an IPv4 network whose machines use a server.
+type Network struct {
+	Prefix netip.Prefix
+	MTU    int // 0: unknown
+}
+
+// limitBlocks keeps the blocks of the library small enough for all networks until ctx ends, because many PXE ROMs cannot join
+// fragments. The library has one limit for all clients, and its own limit by the interface forgets the header of TFTP.
+func (s *Server) limitBlocks(ctx context.Context, server *tftp.Server) {
+	if s.Networks == nil {
+		return
+	}
+	update := func() <-chan struct{} {
+		networks, changed := s.Networks()
+		server.SetBlockSize(largestBlock(networks))
+		return changed
+	}
+	changed := update() // before the first request
+	go func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-changed:
+			case <-time.After(time.Second): // for interfaces and routes
+			}
+			changed = update()
+		}
+	}()
+}
+
+// largestBlock returns the size of blocks that reach each network in one piece.
+func largestBlock(networks []Network) int {
+	smallest := maxMTU
+	for _, n := range networks {
+		for _, mtu := range []int{n.MTU, routeMTU(n.Prefix)} {
+			if mtu > 0 {
+				smallest = min(smallest, mtu)
+			}
+		}
+	}
+	return max(smallest, minMTU) - ipv4Header - udpHeader - header
+}
+
+// routeMTU returns the MTU of the interface or the route to a network, or 0 without a route.
+func routeMTU(network netip.Prefix) (mtu int) {
+	// The first address of a network is never that of this head, whose route would be the loopback device.
+	conn, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(network.Masked().Addr(), 9))) // sends nothing
+	if err != nil {
+		return 0
+	}
+	defer conn.Close()
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return 0
+	}
+	_ = raw.Control(func(fd uintptr) { mtu, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MTU) })
+	return mtu
+}
