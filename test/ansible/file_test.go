@@ -87,10 +87,11 @@ func TestSecretsWithoutQuotes(t *testing.T) {
 		{"luna_bmcsetup": map[string]any{"name": "quoted", "password": "0123"}},
 		{"luna_bmcsetup": map[string]any{"name": "a", "password": 0o123}},
 		{"luna_switch": map[string]any{"name": "a", "read": true}},
-		{"luna_document": map[string]any{"document": map[string]any{"bmcsetups": map[string]any{"a": map[string]any{"initial_password": 1.10}}}}},
+		{"luna_bmcsetup": map[string]any{"name": "a", "initial_password": 1.10}},
 	}
 	for i, r := range p.playTasks(tasks) {
-		if refused := r.Failed && strings.Contains(r.words(), "quotes"); refused != (i > 1) || !refused && r.Failed {
+		isNamed := strings.Contains(r.Msg+strings.Join(r.Warnings, " "), "quotes")
+		if isNamed != (i > 1) || r.Failed != (i == 3) {
 			t.Errorf("%v: %s", tasks[i], r.words())
 		}
 	}

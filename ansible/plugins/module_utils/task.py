@@ -34,14 +34,14 @@ SECRETS = frozenset(name for fields in FIELDS.values() for name, (_, _, secret) 
 
 
 def converted_secrets(params):
-    """Yield the names of the secrets that are no texts. YAML has made 83 of 0123, and True of yes, before a module gets them."""
+    """Yield the secrets that are no texts, with their names. YAML has made 83 of 0123, and True of yes, before a module gets them."""
     if isinstance(params, list):
         for item in params:
             yield from converted_secrets(item)
     elif isinstance(params, dict):
         for name, value in params.items():
             if name in SECRETS and isinstance(value, (bool, int, float)):
-                yield name
+                yield name, value
             elif name != "vars":
                 yield from converted_secrets(value)
 
@@ -108,8 +108,11 @@ class Task:
             spec["name"] = dict(required=True)
         spec.update(options)
         self.module = AnsibleModule(argument_spec=spec, supports_check_mode=True, **rules)
-        for name in converted_secrets(_load_params()):  # AnsibleModule has converted its own parameters to texts
-            self.module.fail_json(msg="YAML has read %s as a number or a truth value, which can change the secret: put it into quotes" % name)
+        for name, value in converted_secrets(_load_params()):  # AnsibleModule has converted its own parameters to texts
+            if isinstance(value, bool):
+                self.module.fail_json(msg="YAML has read %s as a truth value, which changes the secret: put it into quotes" % name)
+            # Most numbers are unchanged, and playbooks with them must keep working.
+            self.module.warn("YAML has read %s as a number, which changes a secret such as 0123 or 1.10: put it into quotes" % name)
         self.params = stated(self.module.params)
         if noun in EXACT:
             self.params.update({name: self.module.params[name] for name in FIELDS[noun]})
