@@ -48,7 +48,7 @@ func TestEitherCard(t *testing.T) {
 	m.installed()
 	c.hasBond(m, "enp0s16")
 	m.expect("systemctl start ssh")
-	c.await("node show "+node, node+` is up`)
+	c.await("node list up", node)
 	c.says("by kexec", "node", "redeploy", node, "--kexec", "--force", "-i", key)
 	m.installed()
 	c.hasBond(m, "enp0s16")
