@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -92,14 +93,14 @@ func (a *Accounts) Had(user string) bool {
 	return a.redfish != nil && user != a.Login.User && a.redfish.named(user) != nil
 }
 
-// Set creates or changes the account with the name, and makes the account an administrator. Only a new login proves the
-// change. After any error, the BMC can have the old or the new password: a BMC can decline the repetition of a request
-// whose answer was lost.
-func (a *Accounts) Set(ctx context.Context, want Account) error {
+// Set creates or changes the account with the name, makes the account an administrator, and adds the [Accounts.Types]. Only a
+// new login proves the change. After any error, the BMC can have the old or the new password: a BMC can decline the repetition of a
+// request whose answer was lost.
+func (a *Accounts) Set(ctx context.Context, want Account, types ...string) error {
 	if a.redfish == nil {
 		return a.ipmi.setAccount(ctx, want)
 	}
-	err := a.redfish.set(ctx, want)
+	err := a.redfish.set(ctx, want, types)
 	if a.ipmi == nil || err != nil {
 		return err
 	}
@@ -109,20 +110,23 @@ func (a *Accounts) Set(ctx context.Context, want Account) error {
 	return nil
 }
 
-// Disable disables the account of another user, and reads the account back. A missing user is no error.
-func (a *Accounts) Disable(ctx context.Context, user string) error {
-	if user == a.Login.User || user == "" {
-		return fmt.Errorf("the session of user %q does not disable user %q", a.Login.User, user)
+// LacksTypes reports whether the account of the session lacks one of the types, and so a protocol or the console.
+func (a *Accounts) LacksTypes(types []string) bool {
+	own := a.Types()
+	isMissing := func(t string) bool { return slices.Contains(neededTypes, t) && !slices.Contains(own, t) }
+	return len(own) > 0 && slices.ContainsFunc(types, isMissing)
+}
+
+// Types returns the AccountTypes of Redfish that the account of the session has, and that another account can get.
+func (a *Accounts) Types() []string {
+	if a.redfish == nil {
+		return nil
 	}
-	if a.redfish != nil {
-		if err := a.redfish.disable(ctx, user); err != nil {
-			return err
-		}
+	own := a.redfish.named(a.Login.User)
+	if own == nil {
+		return nil
 	}
-	if a.ipmi != nil {
-		return a.ipmi.disableUser(ctx, user)
-	}
-	return nil
+	return slices.DeleteFunc(slices.Clone(own.AccountTypes), func(t string) bool { return !slices.Contains(copiedTypes, t) })
 }
 
 // Close ends the session. Further calls do nothing.

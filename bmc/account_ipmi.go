@@ -17,7 +17,8 @@ const (
 	changeAccess, linkAccess, ipmiMessaging              = 0x80, 0x20, 0x10
 	disableUser, enableUser, storePassword, testPassword = 0, 1, 2, 3
 	longPassword                                         = 0x80 // with the number of the user: 20 bytes instead of 16
-	firstNamedUser                                       = 2    // user 1 is the anonymous user
+	firstFreeUser                                        = 2    // user 1 is the anonymous user, or the first user of OpenBMC
+	hiddenUser                                           = 1    // a user that logs in but is not listed: some BMCs never report the name of user 1
 )
 
 // setAccount creates or changes an administrator.
@@ -25,6 +26,9 @@ func (s *session) setAccount(ctx context.Context, want Account) error {
 	id, exists, err := s.findUser(ctx, want.User, want.ID)
 	if err != nil {
 		return err
+	}
+	if !exists && want.User == s.target.User {
+		id, exists = hiddenUser, true
 	}
 	if id == 0 {
 		return fmt.Errorf("%w: %s has no room for another user: delete a user, or give the bmcsetup the name of an existing user", ErrDeclined, s.addr())
@@ -73,41 +77,27 @@ func declinedByIPMI(err error) error {
 	return err
 }
 
-// disableUser disables a user, and reads the state back. Older BMCs do not report the state.
-func (s *session) disableUser(ctx context.Context, name string) error {
-	id, exists, err := s.findUser(ctx, name, 0)
-	if err != nil || !exists {
-		return err
-	}
-	if _, err := s.app(ctx, setUserPassword, padded("", maxUser, id, disableUser)...); err != nil {
-		return err
-	}
-	const enabled = 1
-	access, err := s.userAccess(ctx, id)
-	if err == nil && access[1]>>6 == enabled {
-		return fmt.Errorf("%s %w", s.addr(), errDiscarded)
-	}
-	return err
-}
-
 // findUser returns the number of the user with the name. Without such a user, the result is a free number, or 0.
 func (s *session) findUser(ctx context.Context, name string, preferred int) (found byte, exists bool, _ error) {
-	access, err := s.userAccess(ctx, firstNamedUser)
+	access, err := s.userAccess(ctx, firstFreeUser)
 	if err != nil {
 		return 0, false, err
 	}
-	for id := byte(firstNamedUser); id <= access[0]&0x3f; id++ {
+	for id := byte(1); id <= access[0]&0x3f; id++ {
 		answer, err := s.app(ctx, getUserName, id)
 		const invalidField = 0xcc // the answer of many BMCs for a user without a name
-		if refused, ok := errors.AsType[*refusal](err); err != nil && (!ok || refused.code != invalidField) {
+		refused, isRefused := errors.AsType[*refusal](err)
+		hasNoName := isRefused && (refused.code == invalidField || id < firstFreeUser)
+		if err != nil && !hasNoName {
 			return 0, false, err
 		}
 		text, _, _ := bytes.Cut(answer, []byte{0})
 		if string(text) == name {
 			return id, true, nil
 		}
-		free := len(text) == 0 || string(text) == "(Empty User)" // the name in an iLO
-		if free && (found == 0 || int(id) == preferred) {
+		isEmpty := len(text) == 0 || string(text) == "(Empty User)" // the name in an iLO
+		isFree := isEmpty && id >= firstFreeUser
+		if isFree && (found == 0 || int(id) == preferred) {
 			found = id
 		}
 	}

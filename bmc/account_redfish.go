@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -20,6 +21,13 @@ const (
 	standardAccounts = common.DefaultServiceRoot + "AccountService/Accounts"
 )
 
+var (
+	// neededTypes are the AccountTypes for IPMI and for consoles over SSH.
+	neededTypes = []string{"IPMI", "ManagerConsole", "HostConsole"}
+	// copiedTypes lacks SNMP and OEM, which need further properties. OpenBMC accepts Redfish only together with WebUI.
+	copiedTypes = append([]string{"Redfish", "WebUI", "KVMIP", "VirtualMedia"}, neededTypes...)
+)
+
 var errNoAccounts = errors.New("has no accounts in Redfish")
 
 // accountProperties are the properties of accounts, and the links that lead to the accounts.
@@ -28,6 +36,7 @@ type accountProperties struct {
 	UserName                       string
 	Role                           string `json:"RoleId"`
 	Enabled                        *bool
+	AccountTypes                   []string
 	Locked, PasswordChangeRequired bool
 }
 
@@ -126,12 +135,24 @@ func (r *redfishAccounts) named(user string) *resource {
 	return nil
 }
 
-func (r *redfishAccounts) set(ctx context.Context, want Account) (err error) {
+func (r *redfishAccounts) set(ctx context.Context, want Account, added []string) error {
 	r.target = r.target.With(append(r.target.logins(), want.Login)...) // errors then mask the new password
-	if account := r.named(want.User); account != nil {
-		err = r.patch(ctx, account, map[string]any{"Password": want.Password})
-	} else {
-		err = r.create(ctx, want)
+	account := r.named(want.User)
+	properties := map[string]any{"Password": want.Password}
+	send := func() error {
+		if account == nil {
+			return r.create(ctx, want, properties)
+		}
+		return r.patch(ctx, account, properties)
+	}
+	types := widerTypes(account, added)
+	if types != nil {
+		properties["AccountTypes"] = types // XClarity adds IPMI only together with a password
+	}
+	err := send()
+	if types != nil && (declined(err) || errors.Is(err, ErrPrivilege)) { // many BMCs choose the types themselves
+		delete(properties, "AccountTypes")
+		err = send()
 	}
 	if declined(err) || errors.Is(err, errTaskFailed) {
 		return fmt.Errorf("%w: %w", ErrDeclined, err)
@@ -142,10 +163,24 @@ func (r *redfishAccounts) set(ctx context.Context, want Account) (err error) {
 	return r.activate(ctx, want.User)
 }
 
+// widerTypes returns the types of an account together with the wanted types, or nil if the account has them all. The account can be nil.
+func widerTypes(account *resource, wanted []string) []string {
+	has := []string{"Redfish"} // the default of the schema
+	if account != nil && len(account.AccountTypes) > 0 {
+		has = account.AccountTypes
+	}
+	missing := slices.DeleteFunc(slices.Clone(wanted), func(t string) bool { return slices.Contains(has, t) })
+	if len(missing) == 0 {
+		return nil
+	}
+	return slices.Concat(has, missing)
+}
+
 // create adds an account. Some BMCs have a fixed list, in which the free accounts have no name. The first account of such a
 // list is the anonymous user of IPMI.
-func (r *redfishAccounts) create(ctx context.Context, want Account) error {
-	properties := map[string]any{"UserName": want.User, "Password": want.Password, "RoleId": administrator, "Enabled": true}
+func (r *redfishAccounts) create(ctx context.Context, want Account, given map[string]any) error {
+	properties := map[string]any{"UserName": want.User, "RoleId": administrator, "Enabled": true}
+	maps.Copy(properties, given)
 	var free *resource
 	for _, a := range r.all {
 		if a.UserName == "" && a.ID != "1" && (free == nil || a.ID == strconv.Itoa(want.ID)) {
@@ -179,6 +214,15 @@ func (r *redfishAccounts) activate(ctx context.Context, user string) error {
 	if account == nil {
 		return fmt.Errorf("%s %w", r.addr, errDiscarded)
 	}
+	properties := corrections(account)
+	if len(properties) == 0 {
+		return nil
+	}
+	_, err := r.change(ctx, account, properties, func(now *resource) bool { return len(corrections(now)) == 0 })
+	return err
+}
+
+func corrections(account *resource) map[string]any {
 	properties := map[string]any{}
 	if account.Role != administrator && account.Role != "" {
 		properties["RoleId"] = administrator
@@ -189,17 +233,5 @@ func (r *redfishAccounts) activate(ctx context.Context, user string) error {
 	if account.Locked {
 		properties["Locked"] = false
 	}
-	if len(properties) == 0 {
-		return nil
-	}
-	return r.patch(ctx, account, properties)
-}
-
-func (r *redfishAccounts) disable(ctx context.Context, user string) error {
-	account := r.named(user)
-	if account == nil || account.disabled() {
-		return nil
-	}
-	_, err := r.change(ctx, account, map[string]any{"Enabled": false}, (*resource).disabled)
-	return err
+	return properties
 }

@@ -138,9 +138,9 @@ func ParseOp(name string) (Op, error) {
 type Result struct {
 	// Power is the last known power state, "on" or "off". It is "" after [Identify], [NoIdentify] and [NextBoot].
 	Power string
-	// Verified reports that the power state shows the effect of the operation. Otherwise the BMC has only accepted
+	// Verified reports that the BMC shows the effect of the operation. Otherwise the BMC has only accepted
 	// the command. Successful [Status], [On] and [Off] are always verified. [Cycle] is verified if the machine was
-	// seen to be off in between. The effect of the other operations is not visible.
+	// seen to be off in between. Some BMCs with IPMI do not report the lamp, or a part of [Boot]. A [Reset] is not visible.
 	Verified bool
 	// Other reports that the BMC accepted only the second login of the [Target].
 	Other bool
@@ -224,7 +224,8 @@ func execute(ctx context.Context, t Target, op Op, c connection) (Result, error)
 		power, err := c.power(ctx)
 		return Result{Power: power, Verified: err == nil}, err
 	case Identify, NoIdentify:
-		return Result{}, c.identify(ctx)
+		verified, err := c.identify(ctx)
+		return Result{Verified: verified}, err
 	case Shutdown:
 		return c.shutdown(ctx)
 	case Reset:
@@ -232,7 +233,8 @@ func execute(ctx context.Context, t Target, op Op, c connection) (Result, error)
 	case Cycle:
 		return c.cycle(ctx)
 	case NextBoot:
-		return Result{}, c.nextBoot(ctx, t.Boot)
+		verified, err := c.nextBoot(ctx, t.Boot)
+		return Result{Verified: verified}, err
 	case Inspect, ListPorts:
 		return inspect(ctx, t, op, c)
 	case ReadBIOS, ReadLog, ReadHealth:

@@ -63,31 +63,47 @@ const (
 
 var deviceSelectors = map[Device]byte{NoDevice: 0, PXE: 1 << 2, Disk: 2 << 2, CD: 5 << 2, Setup: 6 << 2}
 
-// nextBoot sets the boot flags, and reads the device back. Many BMCs do not return the other flags.
-func (s *session) nextBoot(ctx context.Context, b Boot) error {
-	flags, _, err := s.bootFlags(ctx)
+// nextBoot sets the boot flags, and reads them back. Many BMCs return only the device, or lack the boot mode.
+func (s *session) nextBoot(ctx context.Context, b Boot) (verified bool, _ error) {
+	present, _, err := s.bootFlags(ctx)
 	if err != nil && !errors.As(err, new(*refusal)) {
-		return err
+		return false, err
 	}
-	if flags &= flagsEFI; b.Firmware == UEFI {
-		flags = flagsEFI
-	} else if b.Firmware == BIOS {
-		flags = 0
-	}
-	if flags |= flagsValid; b.Persistent {
-		flags |= flagsPersistent
-	}
+	flags := b.flags(present)
 	if _, err := s.chassis(ctx, setBootOptions, validBitClearing, keepAfterTimeout); err != nil && !errors.As(err, new(*refusal)) { // optional
-		return err
+		return false, err
 	}
 	if _, err := s.chassis(ctx, setBootOptions, bootFlags, flags, deviceSelectors[b.Device], 0, 0, 0); err != nil {
-		return err
+		return false, err
 	}
-	_, selector, err := s.bootFlags(ctx)
-	if err == nil && selector != deviceSelectors[b.Device] {
-		err = fmt.Errorf("%s %w: change the boot order in the setup of the firmware", s.addr(), errDiscarded)
+	shown, selector, err := s.bootFlags(ctx)
+	if err != nil {
+		return false, err
 	}
-	return err
+	wrong := (shown ^ flags) & (flagsValid | flagsPersistent | flagsEFI)
+	unreported := flags & flagsEFI
+	if shown == 0 {
+		unreported = flags
+	}
+	if b.Device == NoDevice { // the flags have no effect
+		wrong = 0
+	}
+	if selector != deviceSelectors[b.Device] || wrong&^unreported != 0 {
+		return false, fmt.Errorf("%s %w: change the boot order in the setup of the firmware", s.addr(), errDiscarded)
+	}
+	return wrong&^flagsValid == 0, nil
+}
+
+// flags returns the first byte of the boot flags.
+func (b Boot) flags(present byte) byte {
+	flags := byte(flagsValid)
+	if b.Firmware == UEFI || b.Firmware == "" && present&flagsEFI != 0 {
+		flags |= flagsEFI
+	}
+	if b.Persistent {
+		flags |= flagsPersistent
+	}
+	return flags
 }
 
 func (s *session) bootFlags(ctx context.Context) (flags, selector byte, _ error) {

@@ -26,8 +26,8 @@ type controller interface {
 	shutdown(ctx context.Context) (Result, error)
 	reset(ctx context.Context) (Result, error)
 	cycle(ctx context.Context) (Result, error)
-	identify(ctx context.Context) error
-	nextBoot(ctx context.Context, b Boot) error
+	identify(ctx context.Context) (verified bool, _ error)
+	nextBoot(ctx context.Context, b Boot) (verified bool, _ error)
 	close()
 }
 

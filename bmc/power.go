@@ -68,7 +68,24 @@ func (s *session) command(ctx context.Context) error {
 	})
 }
 
-func (s *session) identify(ctx context.Context) error { return s.command(ctx) }
+// identify switches the lamp, and reads its state, which is optional in Get Chassis Status (§28.2).
+func (s *session) identify(ctx context.Context) (verified bool, _ error) {
+	const getChassisStatus, reportsLamp, lampMask = 0x01, 1 << 6, 3 << 4
+	if err := s.command(ctx); err != nil {
+		return false, err
+	}
+	for _, pause := range readBackPauses {
+		_ = sleep(ctx, pause) // after the end of ctx, the request fails
+		status, err := s.chassis(ctx, getChassisStatus)
+		if err != nil || len(status) < 3 || status[2]&reportsLamp == 0 {
+			return false, err
+		}
+		if isLit := status[2]&lampMask != 0; isLit == (s.op == Identify) {
+			return true, nil
+		}
+	}
+	return false, fmt.Errorf("%s %w: look at the light of the machine", s.addr(), errDiscarded)
+}
 
 // try sends a command, and repeats the command while the BMC answers that it is busy.
 func (s *session) try(ctx context.Context, send func() error) error {

@@ -36,8 +36,9 @@ type quirky struct {
 
 	// control answers Chassis Control, and status what the machine is.
 	control func(m *machine, what byte) types.CompletionCode
-	lost    func(packet []byte, in bool) bool // of packets
-	forged  func(packet []byte) []byte        // returns a packet that arrives before each packet of the BMC, many times
+	lost    func(packet []byte, in bool) bool   // of packets
+	forged  func(packet []byte) []byte          // returns a packet that arrives before each packet of the BMC, many times
+	prepare func(*ipmi.BMC, *handlers.Registry) // adds users, and replaces commands
 }
 
 // machine is the machine of a quirky BMC.
@@ -92,6 +93,9 @@ func (q quirky) start(t *testing.T) (bmc.Target, *machine) {
 		m.mu.Unlock()
 		return nil, q.control(m, req[0]), nil
 	})
+	if q.prepare != nil {
+		q.prepare(b, reg)
+	}
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(loopback))
 	if err != nil {
 		t.Fatal(err)

@@ -66,8 +66,13 @@ var (
 	futureState = regexp.MustCompile(`FutureState URI ?\(([^)]+)\)`)
 )
 
-// nextBoot sets the override in the computer system. If the system declines, nextBoot uses the resource for future settings.
-func (r *redfish) nextBoot(ctx context.Context, b Boot) error {
+func (r *redfish) nextBoot(ctx context.Context, b Boot) (verified bool, _ error) {
+	err := r.overrideBoot(ctx, b)
+	return err == nil, err
+}
+
+// overrideBoot sets the override in the computer system. If the system declines, overrideBoot uses the resource for future settings.
+func (r *redfish) overrideBoot(ctx context.Context, b Boot) error {
 	system, err := r.system(ctx)
 	if err != nil {
 		return err
@@ -120,8 +125,13 @@ func (r *redfish) setOverride(ctx context.Context, at *resource, want override, 
 	return err
 }
 
-// identify switches the light of the computer system, or of its chassis.
-func (r *redfish) identify(ctx context.Context) error {
+func (r *redfish) identify(ctx context.Context) (verified bool, _ error) {
+	err := r.switchLight(ctx)
+	return err == nil, err
+}
+
+// switchLight switches the light of the computer system, or of its chassis.
+func (r *redfish) switchLight(ctx context.Context) error {
 	system, err := r.system(ctx)
 	if err != nil {
 		return err

@@ -171,7 +171,23 @@ func (p *power) run(ctx context.Context, s *session, selection string) error {
 		p.printFinished(s)
 	}
 	p.all.Flush()
+	p.warnOfUnverified(s)
 	return p.failures()
+}
+
+// warnOfUnverified counts the BMCs that have accepted a setting, but do not report it.
+func (p *power) warnOfUnverified(s *session) {
+	const light = "the state of the light"
+	setting := map[bmc.Op]string{bmc.Identify: light, bmc.NoIdentify: light, bmc.NextBoot: "the boot mode or the duration"}[bmc.Op(p.Do)]
+	count := 0
+	for _, r := range p.results {
+		if r.Error == "" && !r.Verified {
+			count++
+		}
+	}
+	if setting != "" && count > 0 && !p.DryRun {
+		s.warn("the change is not verified for %d of %d nodes: their BMCs have accepted it, but do not report %s", count, len(p.nodes), setting)
+	}
 }
 
 // printFinished prints the results of finished nodes in the order of the selection, up to the first

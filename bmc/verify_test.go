@@ -1,0 +1,139 @@
+package bmc_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	ipmi "github.com/bougou/go-ipmi/pkg/bmc"
+	"github.com/bougou/go-ipmi/pkg/handlers"
+	"github.com/bougou/go-ipmi/pkg/types"
+
+	"github.com/clustervision/luna/bmc"
+)
+
+// answers has the fixed answers of a BMC to some commands, which have no effect.
+type answers map[types.Command][]byte
+
+// start starts a BMC that has the factory user root with the number 1, like OpenBMC. The answers can hide its name.
+func (a answers) start(t *testing.T) bmc.Target {
+	t.Helper()
+	to, _ := quirky{suites: both, prepare: func(b *ipmi.BMC, commands *handlers.Registry) {
+		err := b.Users.Upsert(1, func(u *ipmi.User) error {
+			u.Name, u.Enabled = "root", true
+			u.SetPassword([]byte("0penBmc"))
+			u.ChannelAccess = map[uint8]ipmi.UserChannelAccess{1: {MaxPrivilege: ipmi.PrivilegeLevelAdministrator, Enabled: true}}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		commands.RegisterFunc(types.CommandGetUsername, func(_ context.Context, _ *handlers.HandlerContext, request []byte) ([]byte, types.CompletionCode, error) {
+			return []byte(map[byte]string{1: "root", 2: user}[request[0]]), types.CodeOK, nil
+		})
+		for command, answer := range a {
+			commands.RegisterFunc(command, func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
+				return answer, types.CodeOK, nil
+			})
+		}
+	}}.start(t)
+	return to
+}
+
+func TestDisableOverIPMI(t *testing.T) {
+	t.Parallel()
+	set, get := types.CommandSetUserPassword, types.CommandGetUserAccess
+	silent, lying := []byte{4, 0x02, 0, 0x14}, []byte{4, 0x82, 0, 0x14} // no state, and disabled
+	for name, tt := range map[string]struct {
+		bmc                  answers
+		user, password, want string
+	}{
+		"user 1":                    {nil, "root", "0penBmc", "<nil>"},
+		"reports no state":          {answers{get: silent}, "root", "0penBmc", "<nil>"},
+		"hides the name":            {answers{types.CommandGetUsername: nil}, "root", "0penBmc", "<nil>"},
+		"missing user":              {nil, "ADMIN", "0penBmc", `has no user "ADMIN"`},
+		"discards":                  {answers{set: nil}, "root", "0penBmc", "has not stored it"},
+		"discards, and is silent":   {answers{set: nil, get: silent}, "root", "0penBmc", "can still log in over IPMI"},
+		"discards, and lies":        {answers{set: nil, get: lying}, "root", "0penBmc", "can still log in over IPMI"},
+		"silent, with another word": {answers{set: nil, get: silent}, "root", "wrong", "no login proves it"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			to := tt.bmc.start(t)
+			session, err := bmc.OpenAccounts(t.Context(), to)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer session.Close()
+			err = session.Disable(t.Context(), tt.user, tt.password)
+			if !strings.Contains(fmt.Sprint(err), tt.want) {
+				t.Errorf("got %v, want %s", err, tt.want)
+			}
+			_, refused := bmc.Do(t.Context(), to.With(bmc.Login{User: "root", Password: "0penBmc"}), bmc.Status)
+			if (err == nil) != (refused != nil) {
+				t.Errorf("the result is %v, and that of a login %v", err, refused)
+			}
+		})
+	}
+}
+
+// TestPasswordOfUserOne: the change creates no second user with the name.
+func TestPasswordOfUserOne(t *testing.T) {
+	t.Parallel()
+	for _, a := range []answers{nil, {types.CommandGetUsername: nil}} {
+		to := a.start(t)
+		session, err := bmc.OpenAccounts(t.Context(), to.With(bmc.Login{User: "root", Password: "0penBmc"}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := bmc.Login{User: "root", Password: "another"}
+		err = session.Set(t.Context(), bmc.Account{Login: next, ID: 3})
+		session.Close()
+		if _, refused := bmc.Do(t.Context(), to.With(next), bmc.Status); err != nil || refused != nil {
+			t.Errorf("with the answers %v: %v, and the login gives %v", a, err, refused)
+		}
+	}
+}
+
+// TestSettingsOverIPMI: the BMC accepts each change, and always shows the same state.
+func TestSettingsOverIPMI(t *testing.T) {
+	t.Parallel()
+	const verified, accepted, discarded = "true <nil>", "false <nil>", "has not stored it"
+	light := func(state byte) answers {
+		return answers{types.CommandChassisIdentify: nil, types.CommandGetChassisStatus: {0, 0, state}}
+	}
+	pxe := func(flags byte) answers {
+		return answers{types.CommandSetSystemBootOptions: nil, types.CommandGetSystemBootOptions: {1, 5, flags, 4, 0, 0, 0}}
+	}
+	for name, tt := range map[string]struct {
+		bmc  answers
+		op   bmc.Op
+		boot bmc.Boot
+		want string
+	}{
+		"light on":           {light(0x50), bmc.Identify, bmc.Boot{}, verified},
+		"light stays off":    {light(0x40), bmc.Identify, bmc.Boot{}, discarded},
+		"light stays on":     {light(0x60), bmc.NoIdentify, bmc.Boot{}, discarded},
+		"light not reported": {light(0), bmc.Identify, bmc.Boot{}, accepted},
+		"all flags":          {pxe(0xe0), bmc.NextBoot, bmc.Boot{Device: bmc.PXE, Persistent: true, Firmware: bmc.UEFI}, verified},
+		"only the device":    {pxe(0), bmc.NextBoot, bmc.Boot{Device: bmc.PXE}, verified},
+		"no flags":           {pxe(0), bmc.NextBoot, bmc.Boot{Device: bmc.PXE, Persistent: true}, accepted},
+		"no mode":            {pxe(0x80), bmc.NextBoot, bmc.Boot{Device: bmc.PXE, Firmware: bmc.UEFI}, accepted},
+		"another device":     {pxe(0x80), bmc.NextBoot, bmc.Boot{Device: bmc.Disk}, discarded},
+		"not persistent":     {pxe(0x80), bmc.NextBoot, bmc.Boot{Device: bmc.PXE, Persistent: true}, discarded},
+		"stays persistent":   {pxe(0xc0), bmc.NextBoot, bmc.Boot{Device: bmc.PXE}, discarded},
+		"stays UEFI":         {pxe(0xa0), bmc.NextBoot, bmc.Boot{Device: bmc.PXE, Firmware: bmc.BIOS}, discarded},
+		"not valid":          {pxe(0x20), bmc.NextBoot, bmc.Boot{Device: bmc.PXE}, discarded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			to := tt.bmc.start(t)
+			to.Boot = tt.boot
+			result, err := bmc.Do(t.Context(), to, tt.op)
+			if got := fmt.Sprint(result.Verified, err); !strings.Contains(got, tt.want) {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
