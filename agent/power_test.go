@@ -229,3 +229,17 @@ func TestPowerByTheHeadThatIsNear(t *testing.T) {
 		return strings.Contains(all, `"head":"h1"`) && strings.Contains(all, `"power":"off"`)
 	})
 }
+
+// TestReportedVLAN: the heads remember the VLAN of a BMC until the node reports its removal.
+func TestReportedVLAN(t *testing.T) {
+	t.Parallel()
+	h := agenttest.Start(t, "h1")
+	agenttest.Init(t, h)
+	bmcs(t, h, "127.252.47.0/24")
+	h.Do(t, inventory.Apply{Document: kit.Document(`{"nodes": {"node001": {"mac": "52:54:00:00:00:01"}}}`)})
+	n, _ := h.View().Node("node001")
+	for _, id := range []int{11, 0} {
+		report(t, h, n, boot.Report{Stage: boot.StageSetupBMC, BMCVLAN: &id})
+		agenttest.Eventually(t, 10*time.Second, fmt.Sprint("the record of VLAN ", id), func() bool { return h.View().RecordedVLAN(n) == id })
+	}
+}

@@ -266,7 +266,7 @@ func TestReadersSeeNoOutputOfScripts(t *testing.T) {
 func TestOperatorsChangeOnlyLocalbootAndService(t *testing.T) {
 	for _, f := range inventory.FieldsOf("node") {
 		name := f.Name
-		value, ok := map[string]string{"text": "null", "yes or no": "true", "list": "[]", "object": "{}"}[f.Kind()]
+		value, ok := map[string]string{"text": "null", "number": "1", "yes or no": "true", "list": "[]", "object": "{}"}[f.Kind()]
 		if !ok {
 			t.Fatalf("field %s is a %s", name, f.Kind())
 		}

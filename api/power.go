@@ -39,7 +39,7 @@ type PowerResult struct {
 	Address  netip.Addr `json:"address,omitzero" doc:"address of the BMC"`
 	Head     string     `json:"head,omitempty" doc:"head with the connection to the BMC"`
 	Power    string     `json:"power,omitempty" enum:"on,off" doc:"last reported power state"`
-	Verified bool       `json:"verified,omitempty" doc:"the power state shows the effect of the operation; false if the BMC has only accepted the operation"`
+	Verified bool       `json:"verified,omitempty" doc:"the BMC shows the effect of the operation; false if the BMC has only accepted the operation"`
 	Error    string     `json:"error,omitempty" doc:"reason of the failure"`
 	Silent   bool       `json:"silent,omitempty" doc:"the operation failed because the BMC did not answer"`
 	Slow     bool       `json:"slow,omitempty" doc:"with silent: the BMC has answered at first, and the time has run out"`

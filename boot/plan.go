@@ -1,6 +1,8 @@
 package boot
 
 import (
+	"strconv"
+
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
@@ -22,6 +24,17 @@ type (
 	// Report is a progress report of the installer.
 	Report plan.ReportOf[inventory.BMCLogin]
 )
+
+// VLANArgument returns the argument of "ipmitool lan set CHANNEL vlan id", or "" if the VLAN stays.
+func (p PlanBMC) VLANArgument() string {
+	switch {
+	case p.VLAN != nil && *p.VLAN != 0:
+		return strconv.Itoa(*p.VLAN)
+	case p.VLAN != nil || p.FormerVLAN != 0:
+		return "off"
+	}
+	return ""
+}
 
 // Login returns the user and the password that the BMC gets.
 func (p PlanBMC) Login() inventory.BMCLogin { return inventory.BMCLogin(plan.BMC(p).Login()) }

@@ -136,6 +136,10 @@ var planFeatures = []planFeature{
 		name: "other-macs", optional: true, what: "use the cards in other_macs",
 		usedBy: func(n *inventory.Node) bool { return n.OtherMACs != nil },
 	},
+	{
+		name: "bmc-vlan", fields: "bmc.vlan bmc.former_vlan", optional: true, what: "set the VLAN of the BMC",
+		used: func(p Plan) bool { return p.BMC != nil && (p.BMC.VLAN != nil || p.BMC.FormerVLAN != 0) },
+	},
 }
 
 // isUsedBy reports whether an installation needs the feature.

@@ -121,7 +121,23 @@ func (s Site) planBMC(n *inventory.Node, g *inventory.Group) *PlanBMC {
 		p.Address = netip.PrefixFrom(address, network.Prefix.Bits())
 		p.Gateway = s.NetworkConfig(network, n.MAC).Gateway
 	}
+	keepsAddress := !address.IsValid() && s.Inventory.BMCAddresses(n).V4.IsValid() // which works only in the present VLAN
+	if !keepsAddress {
+		p.VLAN, p.FormerVLAN = s.planVLAN(n, g)
+	}
 	return p
+}
+
+// planVLAN returns the VLAN of a BMC, or else the VLAN that the BMC should leave. Without the interface BMC, Luna does not know the
+// network of the BMC, and leaves the BMC where it is.
+func (s Site) planVLAN(n *inventory.Node, g *inventory.Group) (vlan *int, former int) {
+	if id, isSet := s.Inventory.BMCVLAN(n); isSet {
+		return &id, 0
+	}
+	if _, hasInterface := g.Interface(inventory.BMC); !hasInterface || s.isOutline {
+		return nil, 0
+	}
+	return nil, s.Inventory.RecordedVLAN(n)
 }
 
 func setsUpBMC(inv *inventory.Inventory, n *inventory.Node, g *inventory.Group) bool {

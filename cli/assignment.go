@@ -29,7 +29,7 @@ func (ch *fieldChanges) assign(text string) error {
 	}
 	base := strings.TrimRight(key, "+-")
 	sign := key[len(base):]
-	field, ok := findField(ch.object, base)
+	field, ok := findField(ch.object, fieldOfKey(ch.object, base))
 	if name, isVar := strings.CutPrefix(key, "vars."); isVar && slices.Contains(fieldNames(ch.object), "vars") {
 		ch.inside("vars+")[name] = value // an empty value deletes the variable
 		return nil
@@ -38,6 +38,14 @@ func (ch *fieldChanges) assign(text string) error {
 		return ch.assignInside(base, sign, value)
 	}
 	return ch.put(ch.fields, field, base, sign, value)
+}
+
+// fieldOfKey returns the name of the field that a key stands for. A node has the same key for the VLAN of its BMC as its group.
+func fieldOfKey(object, key string) string {
+	if object == "node" && strings.TrimPrefix(key, "interfaces.") == inventory.BMC+".vlan" {
+		return "bmc_vlan"
+	}
+	return key
 }
 
 func findField(object, name string) (inventory.Field, bool) {

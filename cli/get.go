@@ -57,7 +57,7 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 		rows[i] = map[string]any{"name": o["name"]}
 		cells := []any{o["name"]}
 		for _, key := range keys {
-			v, ok := valueAt(object, o, key)
+			v, ok := valueAt(object, o, fieldOfKey(object, key))
 			known[key] = known[key] || ok
 			rows[i][key] = v
 			if key == "vars" {

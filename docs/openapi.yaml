@@ -1988,7 +1988,7 @@ components:
           description: ethernet, infiniband, bond, bridge or vlan; by default, the name determines the type, as in bond0, br0, eno1.100 (VLAN 100 of eno1) and ib0.80a1 (partition of ib0)
           type: string
         vlan:
-          description: ID of the VLAN
+          description: ID of the VLAN; for BMC, the tag that the BMC uses
           format: int64
           maximum: 4094
           minimum: 0
@@ -2577,7 +2577,7 @@ components:
           description: ethernet, infiniband, bond, bridge or vlan; by default, the name determines the type, as in bond0, br0, eno1.100 (VLAN 100 of eno1) and ib0.80a1 (partition of ib0)
           type: string
         vlan:
-          description: ID of the VLAN
+          description: ID of the VLAN; for BMC, the tag that the BMC uses
           format: int64
           maximum: 4094
           minimum: 0
@@ -3009,6 +3009,14 @@ components:
           description: factory user of the BMC; the initial_user of the bmcsetup by default
           maxLength: 16
           type: string
+        bmc_vlan:
+          description: "ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default"
+          format: int64
+          maximum: 4094
+          minimum: 0
+          type:
+            - integer
+            - "null"
         boots:
           description: last ten boots, the newest last; only in the answer for a single node
           items:
@@ -3136,6 +3144,7 @@ components:
         - bmc_system
         - bmc_user
         - bmc_password
+        - bmc_vlan
       type: object
     NodeCounts:
       additionalProperties: false
@@ -3486,6 +3495,14 @@ components:
           description: factory user of the BMC; the initial_user of the bmcsetup by default
           maxLength: 16
           type: string
+        bmc_vlan:
+          description: "ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default"
+          format: int64
+          maximum: 4094
+          minimum: 0
+          type:
+            - integer
+            - "null"
         comment:
           description: comment
           type:
@@ -3572,6 +3589,7 @@ components:
         - bmc_system
         - bmc_user
         - bmc_password
+        - bmc_vlan
       type: object
     NodeState:
       additionalProperties: false
@@ -4040,7 +4058,7 @@ components:
           description: "with silent: the BMC has answered at first, and the time has run out"
           type: boolean
         verified:
-          description: the power state shows the effect of the operation; false if the BMC has only accepted the operation
+          description: the BMC shows the effect of the operation; false if the BMC has only accepted the operation
           type: boolean
       required:
         - node

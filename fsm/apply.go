@@ -68,7 +68,7 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 	case inventory.ChangeHead:
 		return nil, changeHead(tx, c)
 	case inventory.AdoptCluster:
-		return adoptCluster(tx, c)
+		return adoptCluster(tx, c, e.At)
 	case inventory.RotateKeys:
 		return nil, rotateKeys(tx, c)
 	case inventory.Advance:

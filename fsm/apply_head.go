@@ -162,7 +162,7 @@ func changeHead(tx *inventory.Tx, c inventory.ChangeHead) error {
 }
 
 // adoptCluster removes every head except c.Head. Image versions without a copy on this head are not ready any more.
-func adoptCluster(tx *inventory.Tx, c inventory.AdoptCluster) (any, error) {
+func adoptCluster(tx *inventory.Tx, c inventory.AdoptCluster, at time.Time) (any, error) {
 	h := c.Head
 	old, known := tx.Head(h.Name)
 	switch {
@@ -197,6 +197,7 @@ func adoptCluster(tx *inventory.Tx, c inventory.AdoptCluster) (any, error) {
 	next := *cluster
 	next.Generation++
 	tx.Put(&next)
+	tx.SkipPasswordNumbers(at)
 	updateNameServers(tx)
 	return h, nil
 }

@@ -187,6 +187,7 @@ func restore(tx *inventory.Tx, restored []any, duties map[inventory.ID]inventory
 		case *inventory.Cluster:
 			now, _ := tx.Cluster()
 			o.Secrets, o.Generation = now.Secrets, now.Generation
+			o.BMCNumbers = now.BMCNumbers
 		case *inventory.Network:
 			o.Duty = duties[o.ID]
 			dropLeases(tx, o, func(l *inventory.Lease) bool { return !o.Range.Contains(l.Addr) })

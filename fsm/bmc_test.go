@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/clustervision/luna/inventory"
@@ -56,5 +57,25 @@ func TestRefusalAfterLogin(t *testing.T) {
 	s.must(t, inventory.RecordBMCs{Logins: logins})
 	if len(s.View().Redfish(n.ID).Refused) != 0 {
 		t.Error("the refusal remains after the node has written the login")
+	}
+}
+
+// TestDerivedPasswordDoesNotReturn: only boots change the password, and the bmcsetup has a fixed password in between.
+func TestDerivedPasswordDoesNotReturn(t *testing.T) {
+	s := basicSite(t)
+	s.must(t, kit.AddNodes{Names: []string{"n1"}, Group: "compute"})
+	n, _ := s.View().Node("n1")
+	var had []string
+	for _, fixed := range []string{"", "one", "", "two", "three", ""} {
+		s.must(t, inventory.Apply{Document: kit.Document(`{"bmcsetups": {"base": {"password": "` + fixed + `"}}, "groups": {"compute": {"bmcsetup": "base"}}}`)})
+		login, _ := s.View().SetupLogin(n)
+		if slices.Contains(had, login.Password) {
+			t.Errorf("the BMC gets %q after %q", login.Password, had)
+		}
+		had = append(had, login.Password)
+		s.must(t, inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{n.Name: login}})
+		if next, _ := s.View().SetupLogin(n); next != login {
+			t.Errorf("the next boot would change the password %q", login.Password)
+		}
 	}
 }

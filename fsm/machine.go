@@ -100,6 +100,9 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	if before < inventory.FormatUsedAddresses && tx.Format() >= inventory.FormatUsedAddresses {
 		useKnownAddresses(tx)
 	}
+	if before < inventory.FormatNewPasswords && wasRestored(tx) { // a backup of an earlier format is restored in that format
+		tx.SkipPasswordNumbers(e.At)
+	}
 	value, err := dispatch(tx, e)
 	if err == nil {
 		err = followAddresses(tx)

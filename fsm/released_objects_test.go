@@ -31,6 +31,7 @@ func objectStories() []string {
 		"bmcs factory console bmc-address bmc-mac login bmc-step stale-step next-step stale-login next-login accept redfish delete add bmc-step",
 		"bmcs redfish other-keys accept other-keys login delete bmc-step accept add bmc-address bmc-step card next-step new-address delete undo",
 		"bmcs redfish login delete accept-key add accept-key redfish delete",
+		"bmcs derived-login bmc-password login login group-vlan node-vlan tagged undo untagged numbered-init numbered-setup",
 		// Further boot cards.
 		"fixed other-card taken-card take-card undo swap-cards undo card undo delete taken-card undo:1 undo undo:3 no-card other-card",
 		// Accounts and kernel options.
@@ -54,6 +55,9 @@ func objectStories() []string {
 
 var objectDocuments = map[string]string{
 	"bmcs":           `{"bmcsetups": {"base": {}}, "groups": {"compute": {"bmcsetup": "base", "interfaces": {"BMC": {"4": "ipmi"}}}}}`,
+	"group-vlan":     `{"groups": {"compute": {"interfaces": {"BMC": {"vlan": 11}}}}}`,
+	"node-vlan":      `{"nodes": {"n1": {"bmc_vlan": 12}}}`,
+	"bmc-password":   `{"bmcsetups": {"base": {"password": "other"}}}`,
 	"no-bmcs":        `{"groups": {"compute": {"interfaces": {"BMC": null}}}}`,
 	"factory":        `{"nodes": {"n1": {"bmc_user": "ADMIN", "bmc_password": "label"}}}`,
 	"console":        `{"bmcsetups": {"base": {"console_command": "console {system}", "console_port": 2200}}}`,
@@ -125,17 +129,24 @@ func (a *storyActor) objectCommands(version string) map[string]inventory.Command
 	status.Name = "n2" // the ID has priority
 	status.Node = n.ID
 	status.Time = a.now
+	numbered := inventory.Cluster{ClusterSettings: kit.Settings("10.0.0.1"), BMCNumbers: filled[inventory.PasswordNumbers]()}
+	numbered.Secrets = inventory.Secrets{CAKey: "k", GossipKey: make([]byte, 32), BootKey: make([]byte, 32)}
 	oldAnswer := inventory.Status{Up: true, UpSince: a.now.Add(-time.Minute), Time: a.now, Head: "h1"}
 	return map[string]inventory.Command{
-		"delete-blades": kit.Delete("node", "n1", "n2"),
-		"bmc-step":      bmcStep(n.ID, revision+1, "first"),
-		"next-step":     bmcStep(n.ID, revision+1, "second"),
-		"stale-step":    bmcStep(n.ID, revision, "stale"),
-		"login":         bmcLogin(revision, "other"),
-		"next-login":    bmcLogin(revision, "second"),
-		"stale-login":   bmcLogin(revision-1, "stale"),
-		"redfish":       redfishContact(n.ID, "a"),
-		"other-keys":    redfishContact(n.ID, "b"),
+		"delete-blades":  kit.Delete("node", "n1", "n2"),
+		"bmc-step":       bmcStep(n.ID, revision+1, "first"),
+		"next-step":      bmcStep(n.ID, revision+1, "second"),
+		"stale-step":     bmcStep(n.ID, revision, "stale"),
+		"login":          bmcLogin(revision, "other"),
+		"tagged":         inventory.RecordBMCs{VLANs: map[string]int{"n1": 11}},
+		"untagged":       inventory.RecordBMCs{VLANs: map[string]int{"n1": 0}},
+		"derived-login":  inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{"n1": {User: "ladmin", Password: inv.DerivedPassword(n, 0)}}},
+		"next-login":     bmcLogin(revision, "second"),
+		"numbered-init":  inventory.InitCluster{Cluster: numbered, Head: inventory.Head{Name: "h1"}},
+		"numbered-setup": inventory.SetUpCluster{Cluster: numbered},
+		"stale-login":    bmcLogin(revision-1, "stale"),
+		"redfish":        redfishContact(n.ID, "a"),
+		"other-keys":     redfishContact(n.ID, "b"),
 		"accept": inventory.AcceptCertificates{
 			Certificates: map[string]string{"n1": strings.Repeat("c", 64)},
 			HostKeys:     map[string]string{"n1": "SHA256:" + strings.Repeat("c", 43)},

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/moby/sys/mountinfo"
 
+	"github.com/clustervision/luna/installer/internal/bmc"
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/internal/install/plan"
@@ -110,12 +111,12 @@ func TestInstallSetsUpBMC(t *testing.T) {
 			t.Fatal(err)
 		}
 		sets := 0
-		in.host = hostWith{Host: in.host, bmc: func(got plan.BMC) (bool, error) {
+		in.host = hostWith{Host: in.host, bmc: func(got plan.BMC) (bmc.Result, error) {
 			if got != p {
 				t.Errorf("%s: got %+v, want %+v", tt.name, got, p)
 			}
 			sets++
-			return tt.login, tt.err
+			return bmc.Result{Login: tt.login, VLAN: new(11)}, tt.err
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 		if err := in.Run(ctx); err != nil {
@@ -129,6 +130,9 @@ func TestInstallSetsUpBMC(t *testing.T) {
 		last := s.reports[len(s.reports)-1]
 		if tt.login != (last.BMC != nil) || tt.login && *last.BMC != p.Login() {
 			t.Errorf("%s: the last report has the login %+v", tt.name, last.BMC)
+		}
+		if last.BMCVLAN == nil || *last.BMCVLAN != 11 {
+			t.Errorf("%s: the last report lacks the VLAN", tt.name)
 		}
 		if diff := cmp.Diff(tt.want, last.Problems); diff != "" {
 			t.Errorf("%s: problems (-want +got):\n%s", tt.name, diff)
@@ -147,7 +151,7 @@ func TestInstallLeavesBMC(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if login, err := in.host.SetupBMC(t.Context(), p); login || err != nil {
+	if got, err := in.host.SetupBMC(t.Context(), p); got.Login || err != nil {
 		t.Fatalf("a simulated node has a BMC: %v", err)
 	}
 	if err := install(t, cfg); err != nil {
@@ -162,12 +166,12 @@ func TestInstallLeavesBMC(t *testing.T) {
 type hostWith struct {
 	host.Host
 	shell func(ctx context.Context, env []string) error
-	bmc   func(plan.BMC) (bool, error)
+	bmc   func(plan.BMC) (bmc.Result, error)
 }
 
 func (h hostWith) Shell(ctx context.Context, _ string, env []string) error { return h.shell(ctx, env) }
 
-func (h hostWith) SetupBMC(_ context.Context, p plan.BMC) (bool, error) { return h.bmc(p) }
+func (h hostWith) SetupBMC(_ context.Context, p plan.BMC) (bmc.Result, error) { return h.bmc(p) }
 
 // smallNode returns the heads and the configuration of a node without scripts that has booted the small initrd.
 func smallNode(t *testing.T) (*site, Config) {

@@ -32,6 +32,7 @@ type installation struct {
 	torrent  bool          // the download uses the torrent_if
 	unpacked bool          // the tree is complete
 	bmc      *plan.BMC     // the user and the password of the BMC are as in this setup; nil: not configured
+	bmcVLAN  *int          // for the reports
 	layout   *disks.Layout // nil without declared disks
 	written  bool          // an attempt has written to the declared disks
 
@@ -163,9 +164,12 @@ func (in *installation) setupBMC(ctx context.Context) error {
 		return nil
 	}
 	in.stage(plan.StageSetupBMC)
-	login, err := in.host.SetupBMC(ctx, *in.plan.BMC)
-	if login {
+	confirmed, err := in.host.SetupBMC(ctx, *in.plan.BMC)
+	if confirmed.Login {
 		in.bmc = in.plan.BMC
+	}
+	if confirmed.VLAN != nil {
+		in.bmcVLAN = confirmed.VLAN
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -249,6 +253,7 @@ func (in *installation) report(r plan.Report) {
 			r.Disks.Order = in.layout.Order
 		}
 	}
+	r.BMCVLAN = in.bmcVLAN
 	if in.bmc != nil {
 		login := in.bmc.Login()
 		r.BMC = &login

@@ -30,6 +30,7 @@ type BMCRecord struct {
 	BMCLogin
 	Changes BMCChanges      `json:"changes,omitzero" since:"9"`
 	Refused *[]RefusedLogin `json:"refused,omitempty" since:"9"` // only with a key of [Inventory.refusalsKey]; a pointer keeps the type comparable
+	VLAN    int             `json:"vlan,omitempty" since:"10"`   // only with a key of [vlanKey]
 }
 
 // BMCRecords returns all records, including those of deleted nodes.
@@ -108,14 +109,22 @@ func (inv *Inventory) RotatedLogin(n *Node, rotation int) (BMCLogin, bool) {
 		return BMCLogin{}, false
 	}
 	login := BMCLogin{User: b.User, Password: b.Password}
-	switch c, ok := inv.Cluster(); {
-	case !ok || b.Password != "":
-	case rotation == 0:
-		login.Password = c.Secrets.bmcPassword(inv.BMCOwner(n).ID)
-	default:
-		login.Password = c.Secrets.derivedPassword(fmt.Sprintf("luna bmc rotation %d %d", inv.BMCOwner(n).ID, rotation), true)
+	if login.Password == "" {
+		login.Password = inv.DerivedPassword(n, rotation)
 	}
 	return login, true
+}
+
+// DerivedPassword returns the password with a number for the BMC of a node. It is empty without a cluster.
+func (inv *Inventory) DerivedPassword(n *Node, rotation int) string {
+	switch c, ok := inv.Cluster(); {
+	case !ok:
+		return ""
+	case rotation == 0:
+		return c.Secrets.bmcPassword(inv.BMCOwner(n).ID)
+	default:
+		return c.Secrets.derivedPassword(fmt.Sprintf("luna bmc rotation %d %d", inv.BMCOwner(n).ID, rotation), true)
+	}
 }
 
 // bmcPassword returns the first password for the BMC of a node.
@@ -158,11 +167,13 @@ func (s Secrets) derivedPassword(label string, symbol bool) string {
 	}
 }
 
-// RecordBMCs stores the logins of the BMCs of nodes. Unknown nodes are ignored.
+// RecordBMCs stores the logins and the VLANs of the BMCs of nodes. Unknown nodes are ignored.
 type RecordBMCs struct {
 	Logins map[string]BMCLogin `json:"logins"` // by the name of the node
 	// Revisions has [BMCChanges].Revision at the start of the contact. After a newer setup, the login is ignored.
 	Revisions map[string]int `json:"revisions,omitempty" since:"9"`
+	// VLANs has the VLAN IDs that installers have set, by the name of the node.
+	VLANs map[string]int `json:"vlans,omitempty" since:"10"`
 }
 
 func (c RecordBMCs) Validate() error { return nil }

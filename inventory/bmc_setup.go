@@ -129,8 +129,8 @@ func (inv *Inventory) FactoryLogin(n *Node) BMCLogin {
 	return BMCLogin{User: cmp.Or(n.BMCUser, b.InitialUser), Password: cmp.Or(n.BMCPassword, b.InitialPassword)}
 }
 
-// ForcedPassword returns a password for a BMC that demands a change for another user than that of the bmcsetup. Each
-// number gives another password.
+// ForcedPassword returns a password for a BMC that demands a change for another user than that of the bmcsetup, or a temporary
+// password. Each number gives another password.
 func (inv *Inventory) ForcedPassword(n *Node, number int) string {
 	c, _ := inv.Cluster()
 	return c.Secrets.derivedPassword(fmt.Sprintf("luna bmc forced password %d %d", inv.BMCOwner(n).ID, number), true)

@@ -17,7 +17,7 @@ type InterfaceSettings struct {
 	Type    string   `json:"type,omitempty" doc:"ethernet, infiniband, bond, bridge or vlan; by default, the name determines the type, as in bond0, br0, eno1.100 (VLAN 100 of eno1) and ib0.80a1 (partition of ib0)"`
 	Members []string `json:"members,omitempty" doc:"interfaces of the bond or bridge, such as BOOTIF,eno2"`
 	Parent  string   `json:"parent,omitempty" doc:"interface that carries the VLAN"`
-	VLAN    int      `json:"vlan,omitempty" minimum:"0" maximum:"4094" doc:"ID of the VLAN"`
+	VLAN    int      `json:"vlan,omitempty" minimum:"0" maximum:"4094" doc:"ID of the VLAN; for BMC, the tag that the BMC uses"`
 	Options string   `json:"options,omitempty" words:" " doc:"options of the bond or bridge, such as mode=802.3ad miimon=100"`
 	MTU     int      `json:"mtu,omitempty" minimum:"0" maximum:"65535" doc:"largest packet in bytes; 0: the MTU of the network"`
 	Routes  []string `json:"routes,omitempty" doc:"static routes with their routers, such as 10.50.0.0/16=10.30.0.1"`
@@ -68,7 +68,7 @@ func (s InterfaceSettings) Resolve(name string) InterfaceSettings {
 	id, err := strconv.ParseUint(suffix, base, 31)
 	switch {
 	case s.Type != "":
-	case err == nil || s.Parent != "" || s.VLAN != 0:
+	case err == nil || s.isStacked(name):
 		s.Type = TypeVLAN
 	case bondRE.MatchString(name):
 		s.Type = TypeBond
@@ -83,14 +83,21 @@ func (s InterfaceSettings) Resolve(name string) InterfaceSettings {
 	return s
 }
 
+// isStacked reports whether an interface sends through another interface. A BMC adds the tag of its VLAN itself.
+func (s InterfaceSettings) isStacked(name string) bool {
+	return s.Parent != "" || s.VLAN != 0 && name != BMC
+}
+
 // check returns an error if the resolved settings are not valid for an interface with the name.
 func (s InterfaceSettings) check(name string) error {
 	_, grouped := LinkOptions[s.Type]
-	stacked := s.Parent != "" || s.VLAN != 0
+	stacked := s.isStacked(name)
 	switch {
 	case !slices.Contains(interfaceTypes, s.Type):
 		return fmt.Errorf("'%s' is no type: choose from %s", s.Type, strings.Join(interfaceTypes, ", "))
-	case (name == BootIF || name == BMC) && (grouped || stacked):
+	case name == BMC && (grouped || stacked || s.Type == TypeVLAN):
+		return fmt.Errorf("%s is a network card and cannot be a bond, a bridge or a VLAN of another interface: for a tagged BMC, set only BMC.vlan", name)
+	case name == BootIF && (grouped || stacked):
 		return fmt.Errorf("%s is a network card and cannot be a bond, a bridge or a VLAN: add an interface with another name", name)
 	case !grouped && len(s.Members) > 0:
 		return fmt.Errorf("only a bond or a bridge has members: set its type")

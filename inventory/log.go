@@ -54,6 +54,7 @@ func recorded(o any) any {
 	case *Cluster:
 		c := *o
 		c.Secrets, c.Generation = Secrets{}, 0
+		c.BMCNumbers = PasswordNumbers{}
 		return c
 	case *Network:
 		n := *o

@@ -22,6 +22,8 @@ type Cluster struct {
 	// Generation counts how often a head continued the cluster alone, after recover or restore. Heads of an earlier
 	// generation do not belong to the cluster.
 	Generation uint64 `json:"generation,omitempty"`
+	// BMCNumbers keeps the derived passwords of BMCs from repeating in a later generation.
+	BMCNumbers PasswordNumbers `json:"bmc_numbers,omitzero" since:"10"`
 	// Deleted is set by "luna cluster delete" until the next init. The heads and the secrets remain.
 	Deleted bool `json:"deleted,omitempty"`
 }
@@ -295,6 +297,8 @@ type NodeSettings struct {
 
 	BMCUser     string `json:"bmc_user" maxLength:"16" since:"9" doc:"factory user of the BMC; the initial_user of the bmcsetup by default"`
 	BMCPassword string `json:"bmc_password" maxLength:"20" secret:"true" since:"9" doc:"factory password of the BMC; the initial_password of the bmcsetup by default"`
+
+	BMCVLAN *int `json:"bmc_vlan" minimum:"0" maximum:"4094" since:"10" doc:"ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default"`
 }
 
 // DefaultNodeSettings are the settings of a new node.

@@ -115,6 +115,9 @@ func (r *reports) take(n *inventory.Node, report boot.Report) {
 	if report.BMC != nil {
 		r.logins.Add(n, *report.BMC)
 	}
+	if report.BMCVLAN != nil {
+		r.logins.AddVLAN(n, *report.BMCVLAN)
+	}
 	if report.Hardware != nil {
 		r.hardware.add(n, *report.Hardware)
 	}

@@ -47,24 +47,36 @@ func guesses(inv *inventory.Inventory, n *inventory.Node) []bmc.Login {
 	if _, known := inv.RecordedLogin(n); !known && factory.User == "" {
 		return nil
 	}
-	rotated := func(ahead int) inventory.BMCLogin {
-		login, _ := inv.RotatedLogin(n, max(0, changes.Rotation+ahead))
+	rotated := func(number int) inventory.BMCLogin {
+		login, _ := inv.RotatedLogin(n, number)
 		return login
 	}
-	all := []inventory.BMCLogin{rotated(1), changes.Abandoned, factory}
+	lost := lostNumbers(inv, changes.Rotation)
+	all := []inventory.BMCLogin{rotated(lost[0]), changes.Abandoned, factory}
 	switch {
 	case changes.FactoryPassword != "": // after a restore, this password would have worked
 		all = slices.Insert(all, 0, factory, inventory.BMCLogin{User: factory.User, Password: changes.FactoryPassword})
 	case factory.User == rotated(0).User: // the user has only one safe attempt left
 		all = slices.Insert(all, 0, factory)
 	}
-	all = append(all, inventory.BMCLogin{User: factory.User, Password: inv.ForcedPassword(n, 0)})
-	for ahead := 2; ahead <= rotationsAhead; ahead++ {
-		all = append(all, rotated(ahead))
+	all = append(all, inventory.BMCLogin{User: factory.User, Password: inv.ForcedPassword(n, inv.PasswordNumbers().Former)})
+	for _, number := range lost[1:] {
+		all = append(all, rotated(number))
 	}
-	all = append(all, rotated(-1)) // from a node that has booted during a rotation
+	all = append(all, rotated(max(0, changes.Rotation-1))) // from a node that has booted during a rotation
 	likely := candidates(inv, n)
 	return slices.DeleteFunc(distinct(all...), func(l bmc.Login) bool { return l.User == "" || slices.Contains(likely, l) })
+}
+
+// lostNumbers returns the numbers of the passwords that a BMC may have got after the last number in a backup, the most probable first.
+// The BMC can also have a password from before an earlier restore.
+func lostNumbers(inv *inventory.Inventory, last int) (numbers []int) {
+	for _, first := range slices.Compact([]int{max(last+1, inv.PasswordNumbers().Former), last + 1}) {
+		for ahead := range rotationsAhead {
+			numbers = append(numbers, first+ahead)
+		}
+	}
+	return numbers
 }
 
 // distinct returns the logins without empty logins and repetitions.

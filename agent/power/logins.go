@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/inventory"
 )
@@ -11,10 +13,11 @@ import (
 // loginDelay is the time to collect the logins of several nodes for a command.
 const loginDelay = time.Second
 
-// Logins records the present logins of BMCs in the inventory.
+// Logins records the present logins and VLANs of BMCs in the inventory.
 type Logins struct {
 	mesh  *mesh.Mesh
 	batch *mesh.Batch[sighting]
+	vlans *mesh.Batch[int]
 }
 
 // sighting is a login that a BMC has had.
@@ -26,7 +29,8 @@ type sighting struct {
 // NewLogins returns Logins.
 func NewLogins(m *mesh.Mesh) *Logins {
 	newest := func(_, newer sighting) sighting { return newer }
-	return &Logins{mesh: m, batch: mesh.NewBatch("BMC logins", newest)}
+	newestVLAN := func(_, newer int) int { return newer }
+	return &Logins{mesh: m, batch: mesh.NewBatch("BMC logins", newest), vlans: mesh.NewBatch("BMC VLANs", newestVLAN)}
 }
 
 // Add records the login of a node's BMC, unless the inventory has the same login.
@@ -38,8 +42,30 @@ func (l *Logins) add(n *inventory.Node, s sighting) {
 	}
 }
 
-// Run records the logins until ctx ends.
+// AddVLAN records the VLAN ID that an installer has set in a node's BMC, unless the inventory has the same ID.
+func (l *Logins) AddVLAN(n *inventory.Node, id int) {
+	inv := l.mesh.View()
+	if inv.Format() >= inventory.FormatBMCVLANs && inv.RecordedVLAN(n) != id {
+		l.vlans.Add(n.Name, id, loginDelay)
+	}
+}
+
+// Run records the logins and the VLANs until ctx ends.
 func (l *Logins) Run(ctx context.Context) error {
+	running, ctx := errgroup.WithContext(ctx)
+	running.Go(func() error { return l.recordLogins(ctx) })
+	running.Go(func() error { return l.recordVLANs(ctx) })
+	return running.Wait()
+}
+
+func (l *Logins) recordVLANs(ctx context.Context) error {
+	return l.vlans.Run(ctx, l.mesh.Log, func(ctx context.Context, ids map[string]int) error {
+		_, err := l.mesh.Propose(ctx, l.mesh.Self(), inventory.RecordBMCs{VLANs: ids})
+		return err
+	})
+}
+
+func (l *Logins) recordLogins(ctx context.Context) error {
 	return l.batch.Run(ctx, l.mesh.Log, func(ctx context.Context, sightings map[string]sighting) error {
 		c := inventory.RecordBMCs{Logins: map[string]inventory.BMCLogin{}, Revisions: map[string]int{}}
 		for name, s := range sightings {

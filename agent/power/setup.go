@@ -1,32 +1,17 @@
 package power
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file gives one BMC the login of its bmcsetup. DESIGN.md has the rules.
-
-const (
-	// maxChanges limits the passwords of a setup: for the factory user, for the user of the bmcsetup, after a demand for
-	// that user, and after a declined password.
-	maxChanges = 5
-	// changeTimeout leaves time for the proof if a BMC does not complete a change.
-	changeTimeout = 90 * time.Second
-	// proofPause is the time for a BMC that applies a new password late.
-	proofPause = 3 * time.Second
-	// lateProofs is the number of proofs for a change without a result.
-	lateProofs = 5
-)
 
 // setup is the setup of one BMC.
 type setup struct {
@@ -36,6 +21,10 @@ type setup struct {
 	settings inventory.BMCSettings
 	target   bmc.Target
 	guard    *guard
+
+	// The user of the bmcsetup needs the protocols of all earlier sessions, and the types of accounts of the first one.
+	protocols []bmc.Protocol
+	types     []string
 
 	session *bmc.Accounts
 	changes inventory.BMCChanges // for the next record
@@ -76,6 +65,7 @@ func (s *setup) run(ctx context.Context) error {
 	}
 	defer func() { s.session.Close() }()
 	s.guard.guesses, s.guard.retry = nil, false
+	s.types = s.session.Types()
 	if user := s.session.Login.User; user != s.settings.User && user != s.inv.FactoryLogin(s.node).User {
 		s.report.Former = user
 	}
@@ -125,138 +115,21 @@ func (s *setup) open(ctx context.Context, logins ...bmc.Login) error {
 	return err
 }
 
-// wantedRotation returns the number of the password that the BMC should get.
-func (s *setup) wantedRotation() int {
-	if !s.isDerived() {
-		return s.changes.Rotation
-	}
-	interrupted := bmc.Login(s.changes.Next) == s.login(s.changes.Rotation)
-	for ahead := range rotationsAhead + 1 { // after a restore
-		if s.session.Login == s.login(s.changes.Rotation+ahead) {
-			s.changes.Rotation += ahead
-			break
-		}
-	}
-	if s.Rotate && !interrupted {
-		return s.changes.Rotation + 1
-	}
-	return s.changes.Rotation
-}
-
-// converge changes passwords until the session has the login of the bmcsetup, and the BMC demands no change. A BMC that
-// declines a password of Luna gets a second password, because the rules for passwords differ.
-func (s *setup) converge(ctx context.Context) error {
-	rotation, forced, declined := s.wantedRotation(), 0, false
-	for range maxChanges {
-		have, want := s.session.Login, s.login(rotation)
-		own := s.isDerived() // Luna has chosen the password
-		switch demanded := s.session.MustChange(); {
-		case !demanded && have == want:
-			return nil
-		case demanded && have == want && s.isDerived():
-			rotation++
-			want = s.login(rotation)
-		case demanded && (have == want || have.User != want.User):
-			want = bmc.Login{User: have.User, Password: s.inv.ForcedPassword(s.node, forced)}
-			own = true
-			forced++
-		}
-		s.report.Forced = s.report.Forced || s.session.MustChange()
-		err := s.change(ctx, want, rotation)
-		if err == nil {
-			declined = false
-			continue
-		}
-		if !errors.Is(err, bmc.ErrDeclined) {
-			return err
-		}
-		if declined || !own {
-			return fmt.Errorf("%w. The login of user %q stays in use: check the rules of the BMC for passwords, and its free accounts", err, have.User)
-		}
-		declined = true
-		if want == s.login(rotation) {
-			rotation++
-		}
-	}
-	if s.session.MustChange() || s.session.Login != s.login(rotation) {
-		return fmt.Errorf("the BMC still demands a new password for user %q: check its rules for passwords", s.session.Login.User)
-	}
-	return nil
-}
-
-// change stores a login, sends the login to the BMC, and proves the login with a new session. After [bmc.ErrDeclined], the
-// new session has the old login.
-func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error {
-	old, oldRotation := s.session, s.changes.Rotation
-	s.changes.Rotation = rotation
-	if err := s.store(ctx, want); err != nil {
-		return err
-	}
-	sameUser, existed := want.User == old.Login.User, old.Had(want.User)
-	limited, cancel := context.WithTimeout(ctx, changeTimeout)
-	failed := old.Set(limited, bmc.Account{Login: want, ID: s.settings.UserID})
-	cancel()
-	s.guard.written = want
-	var err error
-	switch {
-	case failed == nil:
-		if !sameUser && !existed { // a new account has no failures
-			s.guard.forgive(want)
-		}
-		err = s.prove(ctx, want, 2, want, old.Login)
-	case sameUser && !errors.Is(failed, bmc.ErrDeclined): // the change can take effect at any moment
-		err = s.prove(ctx, want, lateProofs, old.Login, want)
-	case !s.isDerived() && existed: // a BMC with a history declines the password that the other user has already
-		err = s.open(ctx, want, old.Login)
-	default:
-		err = s.open(ctx, old.Login, want)
-	}
-	switch {
-	case err != nil:
-		return fmt.Errorf("the new login of user %q is not proven: %w. Luna keeps both logins: repeat the command", want.User, err)
-	case s.session.Login == want:
-		s.report.Changed = true
-		return s.checkProtocols(old, failed)
-	case errors.Is(failed, bmc.ErrDeclined):
-		s.changes.Rotation = oldRotation
-		return cmp.Or(s.store(ctx, bmc.Login{}), failed)
-	}
-	if failed == nil && refusalsOf(want, s.guard.state(s.node.ID).Refused).ofUser >= safeRefusals {
-		return fmt.Errorf("the BMC has accepted the change, but a proof could lock user %q after failed logins: repeat the command in %.0f minutes", want.User, quietTime.Minutes())
-	}
-	if failed == nil {
-		failed = fmt.Errorf("the BMC has accepted the change, but refuses the new login of user %q", want.User)
-	}
-	return fmt.Errorf("%w. Luna keeps both logins: repeat the command", failed)
-}
-
-// prove opens sessions until the BMC accepts the wanted login. Each accepted login resets the failures of its user in the BMC.
-func (s *setup) prove(ctx context.Context, want bmc.Login, attempts int, logins ...bmc.Login) error {
-	for attempt := 1; ; attempt++ {
-		err := s.open(ctx, logins...)
-		if err != nil || s.session.Login == want || attempt == attempts {
-			return err
-		}
-		mesh.Wait(ctx, nil, proofPause)
-	}
-}
-
-// checkProtocols returns an error if the new login lacks a protocol of the old login. A demand can block IPMI.
-func (s *setup) checkProtocols(old *bmc.Accounts, cause error) error {
-	lost := slices.DeleteFunc([]bmc.Protocol{bmc.IPMI, bmc.Redfish}, func(p bmc.Protocol) bool { return !old.Uses(p) || s.session.Uses(p) })
-	if len(lost) == 0 || s.session.MustChange() {
-		return nil
-	}
-	reason := "check the privileges of the user in the BMC"
-	if cause != nil {
-		reason = cause.Error()
-	}
-	return fmt.Errorf("the new login of user %q does not work over %s: %s", s.session.Login.User, lost[0], reason)
-}
-
+// disable disables the factory user. The proof is a failed login, so a repeated setup does not repeat it.
 func (s *setup) disable(ctx context.Context, factory inventory.BMCLogin) error {
-	if err := s.session.Disable(ctx, factory.User); err != nil {
+	passwords := []string{factory.Password}
+	isRecorded := s.changes.Factory == factory
+	switch {
+	case isRecorded && s.changes.FactoryPassword != "":
+		passwords = slices.Compact([]string{s.changes.FactoryPassword, factory.Password})
+	case isRecorded && s.session.ShowsDisabled(factory.User):
+		passwords = nil
+	}
+	if err := s.session.Disable(ctx, factory.User, passwords...); err != nil {
 		return fmt.Errorf("user %q works, but user %q is not disabled: %w", s.settings.User, factory.User, err)
+	}
+	if err := s.open(ctx, s.session.Login); err != nil { // also ends the count of failed logins
+		return fmt.Errorf("user %q is disabled, but the next login of user %q has failed: %w", factory.User, s.settings.User, err)
 	}
 	s.report.Disabled = factory.User
 	s.changes.Factory, s.changes.FactoryPassword = factory, ""

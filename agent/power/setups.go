@@ -74,10 +74,8 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 	if err := s.run(ctx); err != nil {
 		return nil, err
 	}
-	for _, protocol := range []bmc.Protocol{bmc.IPMI, bmc.Redfish} {
-		if s.session.Uses(protocol) {
-			s.report.Protocols = append(s.report.Protocols, string(protocol))
-		}
+	for _, protocol := range protocolsOf(s.session) {
+		s.report.Protocols = append(s.report.Protocols, string(protocol))
 	}
 	p.remember(g, bmc.Outcome{Result: bmc.Result{Redfish: !s.session.Uses(bmc.IPMI)}})
 	p.store(ctx, inventory.RecordStatus{Sightings: p.sightings(t)})

@@ -18,6 +18,9 @@ heads=({{range $i, $h := .Heads}}{{if $i}} {{end}}{{$h}}{{end}})
 
 # --- install.setupbmc
 modprobe -a ipmi_devintf ipmi_si ipmi_msghandler
+{{- if .VLANArgument}}
+ipmitool lan set {{.NetChannel}} vlan id {{.VLANArgument}}
+{{- end}}
 {{- if .Address.IsValid}}
 ipmitool lan set {{.NetChannel}} ipsrc static
 ipmitool lan set {{.NetChannel}} ipaddr {{.Address.Addr}}

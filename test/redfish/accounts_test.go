@@ -306,12 +306,18 @@ func TestSetupAfterRestore(t *testing.T) {
 	r.ok(0, "luna node bmc node[001,002,004] --setup --rotate")
 	r.ok(0, "luna node bmc node[001,004] --setup --rotate")
 
-	h := r.Heads[0]
-	h.Agent.Kill9()
-	must(t, os.RemoveAll(h.Dir()))
-	must(t, h.Start(t.Context()))
-	r.ok(0, "luna cluster restore "+file)
+	r.restore(file)
 	r.fails(0, "lpower %compute status")
 	r.ok(0, "luna node bmc %compute --setup")
 	r.ok(0, "lpower %compute on")
+}
+
+// restore replaces the state of the only head with a backup.
+func (r *rack) restore(file string) {
+	r.tb.Helper()
+	h := r.Heads[0]
+	h.Agent.Kill9()
+	must(r.tb, os.RemoveAll(h.Dir()))
+	must(r.tb, h.Start(r.tb.Context()))
+	r.ok(0, "luna cluster restore "+file)
 }

@@ -379,6 +379,9 @@ options:
   bmc_password:
     description: "Factory password of the BMC; the initial_password of the bmcsetup by default."
     type: str
+  bmc_vlan:
+    description: "ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default."
+    type: int
 """
 
     ACCOUNT = r"""

@@ -140,6 +140,7 @@ FIELDS = {
         "bmc_system": ("str", False, False),
         "bmc_user": ("str", False, False),
         "bmc_password": ("str", False, True),
+        "bmc_vlan": ("int", True, False),
     },
     "account": {
         "uid": ("int", True, False),

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/inventory"
@@ -57,4 +58,15 @@ func (l *link) canHaveMembers() bool {
 // isAbove reports whether an interface has the named interface as a member or as its parent.
 func (l *link) isAbove(name string) bool {
 	return slices.Contains(l.settings.Members, name) || l.settings.Resolve(l.name).Parent == name
+}
+
+// setTag sets the VLAN ID of a BMC.
+func (l *link) setTag(v value) {
+	id, err := strconv.Atoi(v.text)
+	if err != nil || id < 1 || id > 4094 {
+		v.ifUnused("only an ID from 1 to 4094 is imported, so the BMC keeps its VLAN: BMC.vlan=0 for the node removes a tag")
+		return
+	}
+	v.use()
+	l.settings.VLAN = id
 }

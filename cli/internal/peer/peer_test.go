@@ -154,3 +154,15 @@ nodes:
 		t.Error(got)
 	}
 }
+
+func TestVLANOfTheBMC(t *testing.T) {
+	const xcat = "net:\n  objtype=network\n  net=10.0.0.0/24\nn1:\n  objtype=node\n  bmc=10.0.0.1\n  bmcvlantag=%s\n"
+	const warewulf = "nodes:\n  n1:\n    ipmi: {ipaddr: 10.0.0.1/24, tags: {vlan: %s}}\n"
+	for _, file := range []string{xcat, warewulf} {
+		for tag, want := range map[string]string{"11": `"vlan":11`, "off": "the BMC keeps its VLAN", "4095": "the BMC keeps its VLAN"} {
+			if got := describe(t, "f", fmt.Appendf(nil, file, tag), Options{}); !strings.Contains(got, want) {
+				t.Errorf("the tag %s gives no %s:\n%s", tag, want, got)
+			}
+		}
+	}
+}

@@ -10,7 +10,7 @@ const (
 	noAlias         = "these host names do not resolve: add aliases to the field include of the network"
 	noBuild         = "Luna does not build images, so the node has only what the imported tree has"
 	noServer        = "the heads serve the node in place of this server"
-	noBMCVLAN       = "Luna does not set the VLAN of the BMC: set it in the BMC"
+	noBMCVLAN       = "the BMC has no address in the file: set BMC.vlan for the node or its group"
 	noState         = "this is a state of xCAT, which has no effect on the node"
 )
 

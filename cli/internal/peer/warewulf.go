@@ -131,7 +131,9 @@ func (w *warewulf) bmc(n *node, f nodeFields) {
 	n.password = f.take("ipmi", "password")
 	n.setupBMC = f.take("ipmi", "write")
 	if a, ok := w.address(f.take("ipmi", "ipaddr"), f.take("ipmi", "netmask"), f.take("ipmi", "gateway")); ok {
-		n.links = append(n.links, &link{name: inventory.BMC, network: "ipmi", addresses: []address{a}})
+		l := &link{name: inventory.BMC, network: "ipmi", addresses: []address{a}}
+		l.setTag(f.take("ipmi", "tags", "vlan"))
+		n.links = append(n.links, l)
 	}
 }
 

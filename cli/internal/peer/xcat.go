@@ -321,6 +321,7 @@ func (x *xcat) bmc(n *node, o *stanza) {
 		}
 		l := &link{name: inventory.BMC, addresses: []address{{Addr: a, from: v}}}
 		n.links = append(n.links, l)
+		l.setTag(o.take("bmcvlantag"))
 		x.nicNetworks(o, "bmc", l)
 		if kind := o.take("nictypes.bmc"); strings.EqualFold(kind.text, "bmc") {
 			kind.use()

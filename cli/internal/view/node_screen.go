@@ -131,6 +131,9 @@ func settingsText(n api.Node) string {
 	add("switch", strings.TrimSpace(n.Switch+" "+Deref(n.Port)))
 	add("bmc_of", n.BMCOf)
 	add("bmc_system", n.BMCSystem)
+	if n.BMCVLAN != nil {
+		add("bmc_vlan", fmt.Sprint(*n.BMCVLAN))
+	}
 	add("version", Deref(n.Version))
 	add("kernopts", n.KernOpts)
 	if n.LocalBoot {

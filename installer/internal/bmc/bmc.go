@@ -36,9 +36,14 @@ type bmcSetup struct {
 	log                *slog.Logger
 }
 
+// Result has the settings that the BMC has confirmed, also after an error.
+type Result struct {
+	Login bool // the BMC has the user and the password of the plan
+	VLAN  *int // see [plan.ReportOf].BMCVLAN
+}
+
 // Setup configures the BMC as far as possible, with the programs of the system in the directory root, or of this system for "".
-// It reports whether the BMC has the user and the password of the plan.
-func Setup(ctx context.Context, root string, p plan.BMC, log *slog.Logger) (login bool, _ error) {
+func Setup(ctx context.Context, root string, p plan.BMC, log *slog.Logger) (Result, error) {
 	b := newBMCSetup(log)
 	b.root = root
 	return b.run(ctx, p)
@@ -52,27 +57,27 @@ func newBMCSetup(log *slog.Logger) bmcSetup {
 	}
 }
 
-// run configures the BMC as far as possible. It reports whether the BMC has the user and the password of the
-// plan. The error has the errors of all settings.
-func (b bmcSetup) run(ctx context.Context, p plan.BMC) (login bool, _ error) {
+// run configures the BMC as far as possible. The error has the errors of all settings.
+func (b bmcSetup) run(ctx context.Context, p plan.BMC) (Result, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, bmcTimeout, fmt.Errorf("the BMC took more than %s", bmcTimeout))
 	defer cancel()
 	if err := b.load(ctx); err != nil {
-		return false, err
+		return Result{}, err
 	}
+	vlan, tagged, vlanErr := b.vlan(ctx, p) // first, because a BMC can lose its address in a new VLAN
 	lan, lanErr := b.lan(ctx, p)
 	p.UserID = b.userID(ctx, p)
 	user, userErr := b.user(ctx, p)
-	errs := []error{lanErr, userErr}
+	errs := []error{vlanErr, lanErr, userErr}
 	if !p.KeepIPMI {
 		errs = append(errs, b.remoteAccess(ctx, p))
 	}
-	if lan || user {
+	if tagged || lan || user {
 		b.log.Info("resetting the BMC, which takes a minute")
 		_, err := b.execute(ctx, "", b.ipmitool, "mc", "reset", "cold") // only once: a BMC may restart without an answer
 		errs = append(errs, err)
 	}
-	return userErr == nil, errors.Join(errs...)
+	return Result{Login: userErr == nil, VLAN: vlan}, errors.Join(errs...)
 }
 
 // load makes the kernel find the BMC.
@@ -124,8 +129,11 @@ func (b bmcSetup) callWithInput(ctx context.Context, input string, args ...strin
 // isFinal reports whether another attempt would fail, too. Release 1.8.19 of ipmitool ends "lan print" with an error at the first
 // optional parameter that the BMC lacks.
 func isFinal(output string, err error) bool {
-	return strings.Contains(output, "IP Address") || answered(err, codesUnsupported...)
+	return strings.Contains(output, "IP Address") || answered(err, codesUnsupported...) || answered(err, wrongPasswordSize)
 }
+
+// wrongPasswordSize is the answer to the test of a password in the other form (22.30).
+const wrongPasswordSize = "0x81"
 
 // codesUnsupported are the completion codes for an unknown parameter and an unknown command (IPMI 2.0, table 5-2).
 var codesUnsupported = []string{"0x80", "0xc1", "0xc9", "0xcc"}

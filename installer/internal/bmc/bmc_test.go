@@ -28,6 +28,7 @@ cd '%s' || exit 1
 echo "$*" >>calls
 [ ! -e hook ] || . ./hook
 get() { cat "$1" 2>/dev/null || echo "$2"; }
+refuse() { echo "Unable to send RAW command (rsp=$1)" >&2; exit 1; }
 parameter() { printf ' %%02x' 17 $(get "$1" 0.0.0.0 | tr . ' '); }
 case "$*" in
 "lan print 1")
@@ -51,7 +52,17 @@ case "$*" in
 	echo "Privilege Level      : $(get privilege 'NO ACCESS')" ;;
 "user set name 3 "*) echo "$5" >name ;;
 "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4") echo enabled >ipmi; echo ADMINISTRATOR >privilege ;;
-"exec "*) cat >>input ;;
+"exec "*)
+	read -r _ _ _ id operation password
+	echo "raw 0x06 0x47 $id $operation $password" >>input
+	if [ $operation = 0x03 ]; then
+		[ -e lenient -o "$password" = "$(get password)" ] || refuse 0x80
+	elif [ -e refuses ]; then
+		refuse 0xcc
+	elif [ ! -e discards ]; then
+		echo "$password" >password
+	fi ;;
+"raw 0x0c 0x02 0x01 0x14 "*) echo " 11 00 00" ;;
 "user enable 3") ;;
 "-c user list 1") echo "3,$(get name ''),true,true,true,ADMINISTRATOR" ;;
 "raw 0x0c 0x02 0x01 0x04 "*) [ -e ipsrc ] && echo " 11 01" || echo " 11 02" ;;
@@ -128,7 +139,7 @@ func TestSetupBMC(t *testing.T) {
 	const lan, user, sol, payload = "lan print 1", "channel getaccess 1 3", "raw 0x0c 0x22 0x01 0x01 0x00 0x00", "raw 0x06 0x4d 0x01 0x03"
 	const stored, active = "raw 0x06 0x41 0x01 0x40", "raw 0x06 0x41 0x01 0x80"
 	const list = "-c user list 1"
-	unchanged := []string{lan, list, user, password, "user enable 3", user, stored, active, sol, payload}
+	unchanged := []string{lan, list, user, password, password, "user enable 3", user, stored, active, sol, payload}
 	for _, step := range []struct {
 		name   string
 		change func()
@@ -136,7 +147,7 @@ func TestSetupBMC(t *testing.T) {
 	}{
 		{"a new machine", func() {}, append(load,
 			lan, "lan set 1 ipsrc static", "lan set 1 ipaddr 10.148.0.1", "lan set 1 netmask 255.255.0.0", "lan set 1 defgw ipaddr 10.148.255.254", lan,
-			list, user, "user set name 3 ladmin", user, password, "user enable 3", user, "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4", user,
+			list, user, "user set name 3 ladmin", user, password, password, "user enable 3", user, "channel setaccess 1 3 link=on ipmi=on callin=on privilege=4", user,
 			stored, active, "lan set 1 access on", stored, active, sol, "sol set enabled true 1", sol, payload, "sol payload enable 1 3", payload,
 			"mc reset cold")},
 		{"again", func() {}, unchanged},
@@ -146,8 +157,8 @@ func TestSetupBMC(t *testing.T) {
 		{"no BMC interface", func() { p.Address = netip.Prefix{} }, unchanged[1:]},
 	} {
 		step.change()
-		if login, err := b.run(t.Context(), p); err != nil || !login {
-			t.Errorf("%s: login %t, error %v", step.name, login, err)
+		if got, err := b.run(t.Context(), p); err != nil || !got.Login {
+			t.Errorf("%s: login %t, error %v", step.name, got.Login, err)
 		}
 		if diff := cmp.Diff(step.want, told(t, dir)); diff != "" {
 			t.Errorf("%s: calls (-want +got):\n%s", step.name, diff)
@@ -159,6 +170,8 @@ func TestSetupBMC(t *testing.T) {
 	}
 	want := "raw 0x06 0x47 0x03 0x02 0x69 0x74 0x27 0x73 0x20 0x22 0x53 0x33 0x63 0x72 0x65 0x74 0x22 0x00 0x00 0x00\n"
 	long := "raw 0x06 0x47 0x83 0x02 0x32 0x30 0x20 0x62 0x79 0x74 0x65 0x73 0x20 0x6f 0x66 0x20 0x70 0x61 0x73 0x73 0x77 0x6f 0x72 0x64\n"
+	want += strings.Replace(want, " 0x02 ", " 0x03 ", 1) // the test
+	long += strings.Replace(long, " 0x02 ", " 0x03 ", 1)
 	if diff := cmp.Diff(want+want+strings.Repeat(long, 4), string(input)); diff != "" {
 		t.Errorf("secret input (-want +got):\n%s", diff)
 	}
@@ -171,10 +184,10 @@ func TestUserWithAnotherNumber(t *testing.T) {
 	writeProgram(t, filepath.Join(dir, "name"), "ladmin\n")
 	p := planBMC()
 	p.UserID = 5
-	login, err := b.run(t.Context(), p)
+	got, err := b.run(t.Context(), p)
 	calls := strings.Join(told(t, dir), "\n")
-	if err != nil || !login || strings.Contains(calls, "user set name") || !strings.Contains(calls, "sol payload enable 1 3") {
-		t.Errorf("login %t, error %v, calls:\n%s", login, err, calls)
+	if err != nil || !got.Login || strings.Contains(calls, "user set name") || !strings.Contains(calls, "sol payload enable 1 3") {
+		t.Errorf("login %t, error %v, calls:\n%s", got.Login, err, calls)
 	}
 }
 
@@ -184,10 +197,10 @@ func TestKeepIPMI(t *testing.T) {
 	b, dir := fakeBMC(t)
 	p := planBMC()
 	p.KeepIPMI = true
-	login, err := b.run(t.Context(), p)
+	got, err := b.run(t.Context(), p)
 	calls := strings.Join(told(t, dir), "\n")
-	if err != nil || !login || !strings.Contains(calls, "lan set 1 ipaddr") || strings.Contains(calls, "access on") || strings.Contains(calls, "sol ") {
-		t.Errorf("login %t, error %v, calls:\n%s", login, err, calls)
+	if err != nil || !got.Login || !strings.Contains(calls, "lan set 1 ipaddr") || strings.Contains(calls, "access on") || strings.Contains(calls, "sol ") {
+		t.Errorf("login %t, error %v, calls:\n%s", got.Login, err, calls)
 	}
 }
 
@@ -263,6 +276,50 @@ func TestSetupBMCFails(t *testing.T) {
 			login: true,
 		},
 		{
+			name: "ignores the password",
+			hook: ": >discards",
+			want: []string{"has accepted the password of user 3, but does not confirm it"},
+		},
+		{
+			name:   "refuses its present password",
+			hook:   `: >refuses; echo 0x61 $(printf '0x00 %.0s' {1..15}) >password`,
+			change: func(_ *bmcSetup, p *plan.BMC) { p.Password = "a" },
+			login:  true,
+		},
+		{
+			name: "refuses the password, and accepts each test",
+			hook: ": >refuses; : >lenient",
+			want: []string{"set the password of the BMC's user 3"},
+		},
+		{
+			name: "ignores the name",
+			hook: `[ "$3" != name ] || exit 0`,
+			want: []string{`accepted "ladmin" for "User Name", but still has ""`},
+		},
+		{
+			name: "ignores the privilege",
+			hook: `[ "$2" != setaccess ] || exit 0`,
+			want: []string{`but still has "NO ACCESS, IPMI disabled"`},
+		},
+		{
+			name: "leaves the user disabled",
+			hook: `[ "$2" != getaccess ] || echo "Enable Status        : disabled"`,
+			want: []string{"user 3 is still disabled"},
+		},
+		{
+			name:  "does not show the gateway",
+			hook:  `[ "$2" != print ] || { echo "IP Address : $(cat ipaddr)"; exit 1; }; [ "$5" != 0x0c ] || exit 1`,
+			want:  []string{`"Default Gateway IP", but does not show the value`},
+			login: true,
+		},
+		{
+			name:   "ignores the VLAN",
+			change: func(_ *bmcSetup, p *plan.BMC) { p.VLAN = new(11) },
+			want:   []string{`accepted "11" for "802.1q VLAN ID", but still has "off"`},
+			calls:  []string{"lan set 1 ipaddr 10.148.0.1"},
+			login:  true,
+		},
+		{
 			name:  "ignores the access",
 			hook:  `[ "$4" != access -a "$1" != sol ] || exit 0`,
 			want:  []string{`"IPMI over LAN", but still has "off"`, `"serial over LAN", but still has "off"`},
@@ -291,9 +348,9 @@ func TestSetupBMCFails(t *testing.T) {
 			if tt.change != nil {
 				tt.change(&b, &p)
 			}
-			login, err := b.run(t.Context(), p)
-			if (err != nil) != (tt.want != nil) || login != tt.login {
-				t.Fatalf("got login %t and error %v", login, err)
+			got, err := b.run(t.Context(), p)
+			if (err != nil) != (tt.want != nil) || got.Login != tt.login {
+				t.Fatalf("got login %t and error %v", got.Login, err)
 			}
 			for _, want := range tt.want {
 				if !strings.Contains(err.Error(), want) {
@@ -397,5 +454,41 @@ func TestSetupRealBMC(t *testing.T) {
 	}
 	if resets != 1 {
 		t.Errorf("the BMC was reset %d times in two setups, of which the second changed nothing but the password:\n%s", resets, strings.Join(calls, "\n"))
+	}
+}
+
+// TestVLAN gives ipmi_sim a sequence of plans, with the real ipmitool.
+func TestVLAN(t *testing.T) {
+	t.Parallel()
+	nodetest.Needs(t, "ipmitool", "ipmi_sim")
+	sim := bmcsim.Start(t, netip.MustParseAddrPort("127.0.0.1:0"), "factory", "default")
+	b := newBMCSetup(slog.New(slog.NewTextHandler(nodetest.Log(t), nil)))
+	b.ipmitool = filepath.Join(t.TempDir(), "ipmitool")
+	writeProgram(t, b.ipmitool, fmt.Sprintf("#!/bin/sh\nexec ipmitool -I lanplus -C 3 -H %s -p %d -U factory -P default \"$@\"\n", sim.Addr().Addr(), sim.Addr().Port()))
+	for _, step := range []struct {
+		name      string
+		plan      plan.BMC
+		bytes     string // of the LAN parameter
+		changed   bool
+		confirmed *int
+	}{
+		{"set", plan.BMC{VLAN: new(11)}, "0b 80", true, new(11)},
+		{"again", plan.BMC{VLAN: new(11)}, "0b 80", false, new(11)},
+		{"changed", plan.BMC{VLAN: new(4094)}, "fe 8f", true, new(4094)},
+		{"not managed", plan.BMC{}, "fe 8f", false, nil},
+		{"changed by hand, and removed in Luna", plan.BMC{FormerVLAN: 11}, "fe 8f", false, new(0)},
+		{"removed", plan.BMC{FormerVLAN: 4094}, "fe 0f", true, new(0)},
+		{"removed again", plan.BMC{FormerVLAN: 4094}, "fe 0f", false, new(0)},
+		{"the same ID again", plan.BMC{VLAN: new(4094)}, "fe 8f", true, new(4094)},
+		{"untagged", plan.BMC{VLAN: new(0)}, "fe 0f", true, new(0)},
+	} {
+		step.plan.NetChannel = bmcsim.Channel
+		confirmed, changed, err := b.vlan(t.Context(), step.plan)
+		if diff := cmp.Diff(step.confirmed, confirmed); err != nil || changed != step.changed || diff != "" {
+			t.Errorf("%s: changed %t, error %v, confirmed (-want +got):\n%s", step.name, changed, err, diff)
+		}
+		if out, err := b.call(t.Context(), "raw", "0x0c", "2", "1", "20", "0", "0"); strings.TrimSpace(out) != "11 "+step.bytes {
+			t.Errorf("%s: the parameter is %q, want %s: %v", step.name, out, step.bytes, err)
+		}
 	}
 }

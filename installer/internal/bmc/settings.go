@@ -17,7 +17,6 @@ import (
 // Section numbers refer to the IPMI specification, version 2.0.
 const (
 	privilegeAdministrator = 4
-	maxBMCPassword         = 20 // bytes (22.30)
 	// maxWrites is the number of writes until a value must show. Some BMCs apply a value in the background, or forget their
 	// address when its source changes.
 	maxWrites = 3
@@ -33,8 +32,8 @@ type setting struct {
 // values has the present settings by name. A setting that the BMC does not show is missing.
 type values map[string]string
 
-// ensure writes the settings that differ, until the BMC shows them. A setting that the BMC does not show is written once.
-// ensure reports whether a value has changed.
+// ensure writes the settings that differ, until the BMC shows them. A setting that the BMC does not show is written once, and is
+// an error. ensure reports whether a value has changed.
 func (b bmcSetup) ensure(ctx context.Context, read func() (values, error), settings ...setting) (changed bool, _ error) {
 	for round := 0; ; round++ {
 		have, err := read()
@@ -42,9 +41,14 @@ func (b bmcSetup) ensure(ctx context.Context, read func() (values, error), setti
 			return changed, err
 		}
 		written := false
+		var unverified error
 		for _, s := range settings {
 			old, known := have[s.name]
-			if old == s.want || !known && round > 0 {
+			if old == s.want {
+				continue
+			}
+			if !known && round > 0 {
+				unverified = fmt.Errorf("the BMC has accepted %q for %q, but does not show the value: check it in the setup of the firmware", s.want, s.name)
 				continue
 			}
 			if round == maxWrites {
@@ -57,7 +61,7 @@ func (b bmcSetup) ensure(ctx context.Context, read func() (values, error), setti
 			changed, written = changed || known, true
 		}
 		if !written {
-			return changed, nil
+			return changed, unverified
 		}
 		if round > 0 {
 			_ = wait.Sleep(ctx, b.pause) // after the end of ctx, read fails
@@ -169,8 +173,10 @@ func (b bmcSetup) userID(ctx context.Context, p plan.BMC) int {
 // user sets the administrator of the BMC, and reports whether a setting has changed.
 func (b bmcSetup) user(ctx context.Context, p plan.BMC) (changed bool, err error) {
 	channel, id := strconv.Itoa(p.MgmtChannel), strconv.Itoa(p.UserID)
+	var isDisabled bool
 	read := func() (values, error) {
 		have, err := b.read(ctx, "channel", "getaccess", channel, id)
+		isDisabled = have["Enable Status"] == "disabled"
 		// Only the settings for a login are compared, because some BMCs do not store the rest.
 		have["access of the user"] = have["Privilege Level"] + ", IPMI " + have["IPMI Messaging"]
 		return have, err
@@ -192,34 +198,10 @@ func (b bmcSetup) user(ctx context.Context, p plan.BMC) (changed bool, err error
 		name: "access of the user", want: "ADMINISTRATOR, IPMI enabled",
 		set: fmt.Sprint("channel setaccess ", channel, " ", id, " link=on ipmi=on callin=on privilege=", privilegeAdministrator),
 	})
+	if err == nil && isDisabled {
+		err = fmt.Errorf("the BMC has accepted the change, but user %s is still disabled: enable the user in the setup of the firmware", id)
+	}
 	return renamed || changed, err
-}
-
-// password sets the password of the user. Any user of this machine can read arguments, so ipmitool reads the
-// command from its standard input. The command has the password as bytes, because ipmitool has its own rules to
-// split a line into words.
-//
-// Set User Password: network function 6, command 47h, user, operation 2, and 16 bytes; or 20 bytes, with bit 7
-// of the user set.
-func (b bmcSetup) password(ctx context.Context, p plan.BMC) error {
-	id, data := p.UserID, make([]byte, 16)
-	if len(p.Password) > maxBMCPassword {
-		return fmt.Errorf("the password of the BMC's user %q has %d characters, but IPMI supports %d", p.User, len(p.Password), maxBMCPassword)
-	}
-	if len(p.Password) > len(data) {
-		id, data = id|0x80, make([]byte, maxBMCPassword)
-	}
-	copy(data, p.Password)
-	var line strings.Builder
-	fmt.Fprintf(&line, "raw 0x06 0x47 0x%02x 0x02", id)
-	for _, c := range data {
-		fmt.Fprintf(&line, " 0x%02x", c)
-	}
-	line.WriteByte('\n')
-	if _, err := b.callWithInput(ctx, line.String(), "exec", "/proc/self/fd/0"); err != nil {
-		return fmt.Errorf("set the password of the BMC's user %d: %w", p.UserID, err)
-	}
-	return nil
 }
 
 // read runs ipmitool and parses output lines of the form "name : value", also after an error.

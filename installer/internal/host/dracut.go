@@ -70,7 +70,7 @@ func (d *dracut) Shell(ctx context.Context, hint string, env []string) error {
 	return script.Shell(ctx, d.Terminal, env)
 }
 
-func (d *dracut) SetupBMC(ctx context.Context, p plan.BMC) (bool, error) {
+func (d *dracut) SetupBMC(ctx context.Context, p plan.BMC) (bmc.Result, error) {
 	return bmc.Setup(ctx, "", p, d.Log)
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/clustervision/luna/installer/internal/bmc"
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
@@ -43,8 +44,8 @@ type Host interface {
 	Run(context.Context, Script) (script.Result, error)
 	// Shell prints the hint and runs a shell on the console. A host without a shell returns errors.ErrUnsupported.
 	Shell(ctx context.Context, hint string, env []string) error
-	// SetupBMC configures the BMC, and reports whether the BMC has the login. A host without tools needs the unpacked tree.
-	SetupBMC(context.Context, plan.BMC) (login bool, _ error)
+	// SetupBMC configures the BMC, and returns what the BMC has confirmed. A host without tools needs the unpacked tree.
+	SetupBMC(context.Context, plan.BMC) (bmc.Result, error)
 
 	// MountTmpfs mounts a tmpfs on the target, with mount options.
 	MountTmpfs(options string) error

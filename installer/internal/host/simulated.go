@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 
+	"github.com/clustervision/luna/installer/internal/bmc"
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/root"
 	"github.com/clustervision/luna/installer/internal/script"
@@ -42,7 +43,7 @@ func (*simulated) Cards() []network.Card                                        
 func (*simulated) PreferNextCard()                                              {}
 func (*simulated) SetHostname(string)                                           {}
 func (*simulated) Shell(context.Context, string, []string) error                { return errors.ErrUnsupported }
-func (*simulated) SetupBMC(context.Context, plan.BMC) (bool, error)             { return false, nil }
+func (*simulated) SetupBMC(context.Context, plan.BMC) (bmc.Result, error)       { return bmc.Result{}, nil }
 func (*simulated) MountTmpfs(string) error                                      { return nil }
 func (*simulated) LoadModules(context.Context, []string) error                  { return errors.ErrUnsupported }
 func (*simulated) CheckRoot() error                                             { return nil }

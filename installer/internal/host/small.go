@@ -53,12 +53,12 @@ func (s *small) Run(context.Context, Script) (script.Result, error) {
 
 func (s *small) Shell(context.Context, string, []string) error { return errors.ErrUnsupported }
 
-func (s *small) SetupBMC(ctx context.Context, p plan.BMC) (login bool, err error) {
+func (s *small) SetupBMC(ctx context.Context, p plan.BMC) (result bmc.Result, err error) {
 	err = tree.WithSystemMounts(s.target.Path, func() (err error) {
-		login, err = bmc.Setup(ctx, s.target.Path, p, s.Log)
+		result, err = bmc.Setup(ctx, s.target.Path, p, s.Log)
 		return err
 	})
-	return login, err
+	return result, err
 }
 
 func (s *small) Cards() []network.Card {

@@ -9,7 +9,7 @@ const TokenFile = "/luna.token"
 
 // InstallerMark lists the features of the installer of this release: see boot/planfeature.go. Heads find the text in the
 // program luna-install.
-const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type ntp torrent setup compressed-root keep-ipmi disks disk-orders disk-record microcode account-dates disk-others other-macs\n"
+const InstallerMark = "luna-install features: base small-initrd identity search mtu gateway6 links routes router root-type ntp torrent setup compressed-root keep-ipmi disks disk-orders disk-record microcode account-dates disk-others other-macs bmc-vlan\n"
 
 // FeatureTorrent is the feature of an installer that can use Plan.TorrentIF.
 const FeatureTorrent = "torrent"

@@ -133,6 +133,10 @@ type BMC struct {
 	Address     netip.Prefix `json:"address,omitzero"`    // IPv4; zero: do not change the address
 	Gateway     netip.Addr   `json:"gateway,omitzero"`    // IPv4; zero: do not change the gateway
 	KeepIPMI    bool         `json:"keep_ipmi,omitempty"` // do not enable IPMI over LAN and serial over LAN
+	// VLAN is the ID of the 802.1Q tag, or 0 for untagged. Nil: do not change the VLAN, unless it is FormerVLAN.
+	VLAN *int `json:"vlan,omitempty"`
+	// FormerVLAN is an ID that an earlier boot has set. A BMC that still has this ID becomes untagged.
+	FormerVLAN int `json:"former_vlan,omitempty"`
 }
 
 // Login returns the user and the password that the BMC gets.

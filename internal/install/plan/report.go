@@ -21,6 +21,8 @@ type ReportOf[BMCLogin any] struct {
 	// BMC is the login that the installation has written into the BMC. Later reports repeat the login, because a
 	// report can be lost. Nil: the BMC was not configured.
 	BMC *BMCLogin `json:"bmc,omitempty"`
+	// BMCVLAN is the VLAN ID that the BMC has from Luna, or 0 for none. Later reports repeat it. Nil: no news.
+	BMCVLAN *int `json:"bmc_vlan,omitempty"`
 	// Hardware is only in the reports of a success, of a failure and of a changed CPU.
 	Hardware *Hardware `json:"hardware,omitempty"`
 	// Disks is only in the report of a success with declared disks, and of StageFound.

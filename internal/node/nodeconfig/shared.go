@@ -27,6 +27,7 @@ type standIns struct {
 type shape struct {
 	group    inventory.ID
 	setupBMC bool
+	bmcVLAN  bool
 	tags     []string // that select files
 	vars     []string
 	options  []string
@@ -45,7 +46,7 @@ func GroupPart(shared string) string {
 }
 
 func (s *Settings) shapeOf(n *inventory.Node) shape {
-	own := shape{group: n.Group, setupBMC: n.SetupBMC, vars: slices.Sorted(maps.Keys(n.Vars))}
+	own := shape{group: n.Group, setupBMC: n.SetupBMC, bmcVLAN: n.BMCVLAN != nil, vars: slices.Sorted(maps.Keys(n.Vars))}
 	for _, tag := range n.Tags {
 		for range s.inv.FilesIn("@" + tag) {
 			own.tags = append(own.tags, tag)
@@ -64,7 +65,7 @@ func (s *Settings) shapeOf(n *inventory.Node) shape {
 }
 
 func (s *Settings) standInDigest(own shape) string {
-	text := fmt.Sprintf("%d %t %q %q %q %q", own.group, own.setupBMC, own.tags, own.vars, own.options, own.files)
+	text := fmt.Sprintf("%d %t %t %q %q %q %q", own.group, own.setupBMC, own.bmcVLAN, own.tags, own.vars, own.options, own.files)
 	return remember(&s.standIns.digests, text, func() string {
 		n := s.standIn(own)
 		o := boot.OutlineOf(s.inv, n)
@@ -79,6 +80,9 @@ func (s *Settings) standIn(own shape) *inventory.Node {
 		Name: "-", MAC: "02:00:00:00:00:00", Group: own.group, Interfaces: map[inventory.ID]inventory.Addresses{},
 	}
 	n.SetupBMC = own.setupBMC
+	if own.bmcVLAN {
+		n.BMCVLAN = new(1)
+	}
 	n.Tags = own.tags
 	n.KernOpts = strings.Join(own.options, " ")
 	n.Vars = inventory.Vars{}

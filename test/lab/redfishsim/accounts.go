@@ -33,12 +33,19 @@ type AccountQuirks struct {
 	NeedsSymbol bool
 	// EndsSessions ends the sessions of an account with a new password.
 	EndsSessions bool
+	// Types are the AccountTypes of the first user. A new account has only Redfish, and gets other types only in a PATCH that also
+	// has the password (XClarity).
+	Types []string
+	// Discards lists the properties that the BMC accepts for an existing account, but does not store.
+	Discards []string
+	// AdmitsDisabled lets a disabled account log in.
+	AdmitsDisabled bool
 }
 
 type account struct {
 	path, user, password, role string
 	enabled, mustChange        bool
-	history                    []string
+	history, types             []string
 }
 
 func (s *Sim) addAccount() *account {
@@ -57,7 +64,7 @@ func (s *Sim) FactoryReset() {
 		s.addAccount()
 	}
 	a := s.addAccount()
-	*a = account{path: a.path, user: c.User, password: c.Password, role: "Administrator", enabled: true, mustChange: c.Demand != "", history: []string{c.Password}}
+	*a = account{path: a.path, user: c.User, password: c.Password, role: "Administrator", enabled: true, mustChange: c.Demand != "", history: []string{c.Password}, types: c.Types}
 	for c.Slots && len(s.accounts) < 4 {
 		s.addAccount()
 	}
@@ -73,6 +80,20 @@ func (s *Sim) Password(user string) string {
 	return ""
 }
 
+// Types returns the AccountTypes of a user that exists.
+func (s *Sim) Types(user string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.named(user).types)
+}
+
+// Written returns all passwords that the BMC has stored for any user, also before a reset.
+func (s *Sim) Written() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.written)
+}
+
 func (s *Sim) named(user any) *account {
 	if i := slices.IndexFunc(s.accounts, func(a *account) bool { return a.user != "" && a.user == user }); i >= 0 {
 		return s.accounts[i]
@@ -84,7 +105,7 @@ func (s *Sim) named(user any) *account {
 func (s *Sim) accepts(user, password any) *account {
 	s.state.Passwords++
 	a := s.named(user)
-	if a == nil || !a.enabled || password != a.password || s.state.Failures >= LockAfter {
+	if a == nil || !a.enabled && !s.config.AdmitsDisabled || password != a.password || s.state.Failures >= LockAfter {
 		s.state.Failures++
 		return nil
 	}
@@ -122,10 +143,15 @@ func (s *Sim) serveAccounts(w http.ResponseWriter, method, path string, by *acco
 		s.createAccount(w, by, body)
 	case method == http.MethodGet && i >= 0:
 		a := s.accounts[i]
-		reply(w, http.StatusOK, resource(path, "ManagerAccount.v1_8_0", object{
-			"UserName": a.user, "Password": nil, "RoleId": a.role, "Enabled": a.enabled, "Locked": false, "PasswordChangeRequired": a.mustChange,
-		}))
+		properties := object{"UserName": a.user, "Password": nil, "RoleId": a.role, "Enabled": a.enabled, "Locked": false, "PasswordChangeRequired": a.mustChange}
+		if a.types != nil {
+			properties["AccountTypes"] = a.types
+		}
+		reply(w, http.StatusOK, resource(path, "ManagerAccount.v1_8_0", properties))
 	case method == http.MethodPatch && (i > 0 || i == 0 && !s.config.Slots):
+		for _, name := range s.config.Discards {
+			delete(body, name)
+		}
 		if s.changeAccount(w, s.accounts[i], by, body) {
 			w.WriteHeader(http.StatusNoContent)
 		}
@@ -140,6 +166,10 @@ func (s *Sim) createAccount(w http.ResponseWriter, by *account, body object) {
 		return
 	}
 	created := account{enabled: true}
+	if s.config.Types != nil {
+		created.types = []string{"Redfish"}
+	}
+	delete(body, "AccountTypes")
 	if !s.changeAccount(w, &created, by, body) {
 		return
 	}
@@ -163,6 +193,13 @@ func (s *Sim) changeAccount(w http.ResponseWriter, a, by *account, body object) 
 			return false
 		}
 		a.password, a.history, a.mustChange = password, append(a.history, password), c.DemandsAgain && a != by
+		s.written = append(s.written, password)
+		if types, ok := body["AccountTypes"].([]any); ok {
+			a.types = nil
+			for _, t := range types {
+				a.types = append(a.types, fmt.Sprint(t))
+			}
+		}
 		for token, session := range s.sessions {
 			if c.EndsSessions && session.account == a {
 				delete(s.sessions, token)

@@ -120,6 +120,7 @@ type Sim struct {
 	sessions map[string]*session // by token
 	lastID   int
 	accounts []*account
+	written  []string  // passwords
 	offUntil time.Time // end of the pause of a power cycle
 }
 

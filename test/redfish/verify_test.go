@@ -1,0 +1,104 @@
+package redfish
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/clustervision/luna/test/lab/redfishsim"
+)
+
+// TestNoPasswordReturns: no sequence of commands gives a BMC a password twice, whether the BMC has a history or not.
+func TestNoPasswordReturns(t *testing.T) {
+	t.Parallel()
+	const setup, rotate = "luna node bmc %compute --setup", "luna node bmc %compute --setup --rotate"
+	r := newRack(t, "rfnew", 1, "node[001-003]")
+	var sims []*redfishsim.Sim
+	for node, quirks := range []redfishsim.AccountQuirks{{History: true}, {}, {Demand: redfishsim.InSession}} {
+		sims = append(sims, r.delivered(node, redfishsim.Config{AccountQuirks: quirks}))
+	}
+	run := func(lines ...string) {
+		t.Helper()
+		for _, line := range lines {
+			r.ok(0, line)
+		}
+		for node, l := range r.present() {
+			written := sims[node].Written()
+			distinct := slices.Compact(slices.Sorted(slices.Values(written)))
+			if len(distinct) < len(written) || l.User != "ladmin" || l.Password != sims[node].Password(l.User) {
+				t.Fatalf("after %q, BMC %d has had %q, and the record has %+v", lines, node, written, l)
+			}
+		}
+	}
+	first, second := filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "second")
+	run(r.sheet(nil), setup, "luna cluster backup "+first)
+	run(slices.Repeat([]string{rotate}, 7)...)
+	for range 2 {
+		r.restore(first)
+		run(setup, rotate, rotate)
+	}
+	run("luna bmcsetup set base password=Fixed-1", setup, "luna undo", setup)
+	run("luna node delete %compute", r.sheet(nil), setup, "luna node delete %compute", "luna undo", rotate)
+	sims[2].FactoryReset()
+	r.fails(0, setup, "--setup --retry")
+	run(setup + " --retry")
+
+	// Without the factory user, Luna must find the password that follows a backup from after a restore.
+	run(setup+" --disable-factory", "luna cluster backup "+second, rotate)
+	r.restore(second)
+	run(setup, rotate)
+}
+
+// TestXClarity: the BMC demands a change of each password from another user, has a history, and gives a new account only Redfish.
+func TestXClarity(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfxcc", 1, "node[001-004]")
+	all := []string{"Redfish", "IPMI", "ManagerConsole", "WebUI", "SNMP"}
+	var sims []*redfishsim.Sim
+	for node := range 4 {
+		quirks := redfishsim.AccountQuirks{DemandsAgain: node%2 == 0, History: true, NeedsSymbol: node == 2, Types: all}
+		sims = append(sims, r.delivered(node, redfishsim.Config{AccountQuirks: quirks}))
+	}
+	r.ok(0, r.sheet(nil))
+	r.ok(0, "luna node bmc node004 --setup")
+	r.ok(0, "luna bmcsetup set base password=Fixed1")
+	r.fails(0, "luna node bmc node003 --setup", "stays in use")
+	r.ok(0, "lpower node003 status")
+	r.ok(0, "luna bmcsetup set base password=Fixed-1")
+	backup := filepath.Join(t.TempDir(), "backup")
+	r.ok(0, "luna cluster backup "+backup)
+	check := func(password string) {
+		t.Helper()
+		r.ok(0, "luna node bmc %compute --setup")
+		for node, s := range sims {
+			if s.Password("ladmin") != password || !slices.Equal(s.Types("ladmin"), all[:4]) {
+				t.Errorf("BMC %d has the password %q and the types %q", node, s.Password("ladmin"), s.Types("ladmin"))
+			}
+		}
+	}
+	check("Fixed-1")
+	r.restore(backup) // the user exists, and has the fixed password
+	check("Fixed-1")
+}
+
+// TestDiscardedAccountChanges: a BMC that answers OK and changes nothing gives an error.
+func TestDiscardedAccountChanges(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rfdrop", 1, "node[001-004]")
+	honest := r.delivered(0, redfishsim.Config{})
+	r.delivered(1, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Discards: []string{"Enabled"}}})
+	r.delivered(2, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: true}})
+	r.delivered(3, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: []string{"Redfish", "IPMI"}, Discards: []string{"AccountTypes"}}})
+	r.ok(0, r.sheet(nil))
+	r.fails(0, "luna node bmc node004 --setup --disable-factory", "AccountTypes [Redfish] instead of [Redfish IPMI]")
+	for range 2 {
+		r.ok(0, "luna node bmc node001 --setup --disable-factory", "user ADMIN disabled")
+		r.fails(0, "luna node bmc node002 --setup --disable-factory", "has not stored it")
+		r.fails(0, "luna node bmc node003 --setup --disable-factory", "can still log in over Redfish")
+	}
+	if state := honest.State(); state.Failures > 0 || state.Sessions > 0 {
+		t.Errorf("the proof has left %+v", state)
+	}
+	r.ok(0, "luna node set node001 bmc_user=admin")
+	r.fails(0, "luna node bmc node001 --setup --disable-factory", `has no user "admin"`)
+}
