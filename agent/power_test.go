@@ -141,8 +141,8 @@ func TestPowerWithPasswords(t *testing.T) {
 	none, user := "", "root"
 	h.Do(t, kit.ChangeBMCSetup{Name: "own", Password: &none, User: &user})
 	now, _ := login(t, h, "node001")
-	if now.Password != one.Password {
-		t.Errorf("the password of the node is %q now, and was %q", now.Password, one.Password)
+	if now.Password == one.Password || now.Password == second {
+		t.Errorf("the node gets the earlier password %q again", now.Password)
 	}
 	n, _ := h.View().Node("node001")
 	report(t, h, n, boot.Report{Stage: boot.StageSuccess, BMC: &now})
