@@ -179,6 +179,10 @@ var scenes = []scene{
 	{rule: "disks-not-permitted", state: api.NodeFailed, reports: refusedDisks("2 disks match for /, but the count is 1. To permit this: luna node reinstall node001 --wipe")},
 	{rule: "disks-old-advice", state: api.NodeFailed, reports: refusedDisks(otherOwner + toAdopt + ". To permit this: luna node reinstall node001 --wipe --erase-kept=/data")},
 	{rule: "disks-of-another-node", state: api.NodeFailed, reports: refusedDisks(otherOwner + toAdopt + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
+	{
+		rule: "disks-other-card", state: api.NodeFailed, document: `{"nodes": {"node001": {"other_macs": ["52:54:00:00:01:01"]}}}`,
+		reports: failed("install.checkdisks", "the machine has the card 52:54:00:00:01:01 of other_macs, but not the mac of the node"),
+	},
 	{rule: "disks-used-before", state: api.NodeFailed, reports: refusedDisks(otherOwner + ". To permit this: luna node reinstall node001 --wipe --erase-others")},
 	{rule: "disks-installed", state: api.NodeFailed, reports: refusedDisks("sda has a finished installation. To permit this: luna node reinstall node001")},
 	{rule: "disks-unsuitable", state: api.NodeFailed, reports: refusedDisks("2 of 3 disks for / were found")},

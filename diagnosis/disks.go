@@ -25,6 +25,13 @@ var diskRules = []rule{
 			"luna osimage pack {image}", "make a version with the tools, on the head with the tree"),
 	},
 	{
+		name: "disks-other-card", fields: "mac other_macs", node: lacksFirstCard, apart: true,
+		cause: "the machine has booted from the card {mac} in other_macs, but lacks the card {first} in mac, so the installer leaves its disks unchanged",
+		remedies: try(
+			"luna node set {node} other_macs-={mac}", "if this is another machine. Switch that machine off, because it has the address of the node",
+			"luna node set {node} mac={mac}", "if the card in mac is defective or removed"),
+	},
+	{
 		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
 		cause: "the installer has found a kept file system in its way: {reason}",
 		remedies: try(
@@ -96,6 +103,16 @@ func refusesDisks(option string) func(*node) *match {
 		}
 		return n.withGroup(m).with("reason", reason).with("options", options).with("effect", effectOf(options))
 	}
+}
+
+// lacksFirstCard matches the refusal of a machine that may not be the node, as long as the node has its card.
+func lacksFirstCard(n *node) *match {
+	rest, isRefused := strings.CutPrefix(refusalOf(n), plan.OtherCard)
+	card, _, _ := strings.Cut(rest, " ")
+	if !n.status.Failed || !isRefused || !n.HasMAC(inventory.MAC(card)) {
+		return nil
+	}
+	return because().with("mac", card).with("first", string(n.MAC))
 }
 
 // refusalOf returns the last line of the message of a node. A head of an earlier release may have stored the message.

@@ -28,9 +28,8 @@ func (in *installation) checkMachine() error {
 		return nil
 	}
 	booted := in.host.Cards()[0].MAC
-	return fmt.Errorf("the machine has the card %[1]s of other_macs, but not the mac %[2]s of the node, so its disks stay unchanged. "+
-		"If this is another machine: luna node set %[3]s other_macs-=%[1]s. If the card %[2]s is defective or removed: luna node set %[3]s mac=%[1]s",
-		booted, in.cfg.Boot.MACs[0], in.plan.Node)
+	return fmt.Errorf("%s%s of other_macs, but not the mac %s of the node, so its disks stay unchanged: luna why %s",
+		plan.OtherCard, booted, in.cfg.Boot.MACs[0], in.plan.Node)
 }
 
 // systemNetwork returns the plan for the installed system, and the card that is BOOTIF there. This is the boot interface, unless the

@@ -60,7 +60,7 @@ func TestOnlyTheMachineWritesToDisks(t *testing.T) {
 		"partscript":     {RootType: plan.RootScript, PartScript: "mkfs /dev/sda"},
 		"prescript":      {RootType: plan.RootTmpfs, PreScript: "wipefs -a /dev/sda"},
 	} {
-		if err := installationOn(p, secondCard).checkMachine(); err == nil || !strings.Contains(err.Error(), "other_macs-="+secondCard.MAC) {
+		if err := installationOn(p, secondCard).checkMachine(); err == nil || !strings.Contains(err.Error(), plan.OtherCard+secondCard.MAC) {
 			t.Errorf("%s without the first card: %v", name, err)
 		}
 		if err := installationOn(p, secondCard, firstCard).checkMachine(); err != nil {

@@ -9,6 +9,9 @@ const (
 	DiskLine     = "disk "
 )
 
+// OtherCard begins the refusal of a machine without the card in the mac of its node. The address of its boot card follows.
+const OtherCard = "the machine has the card "
+
 // OtherOwner is in the line of a disk whose partitions Luna has created for another node.
 const OtherOwner = "a different node or cluster"
 
