@@ -66,11 +66,14 @@ func Explain(f Facts) []api.Finding {
 // installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off.
 func (s *site) explain(n *node) {
 	isUp := n.state.State == api.NodeUp
-	explained := isUp && !s.RefusesSSH[n.Name] || !s.selected[n.Name] && (n.state.State == api.NodeBooted || n.state.State == api.NodeOff)
+	works := isUp && !s.RefusesSSH[n.Name]
+	isQuiet := n.state.State == api.NodeBooted || n.state.State == api.NodeOff
+	explained := works || isQuiet && !s.selected[n.Name]
 	for i := range rules {
 		r := &rules[i]
 		fitsState := r.system || !isUp && !n.isLocal
-		applies := r.alone || r.further || !explained && fitsState
+		inEachState := r.alone || r.further
+		applies := inEachState || !explained && fitsState
 		if r.node == nil || !applies {
 			continue
 		}

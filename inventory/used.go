@@ -198,7 +198,9 @@ func (inv *Inventory) EarlierBMC(n *Node, a netip.Addr) (*UsedAddress, bool) {
 // IsLeftBMC reports whether the address of a BMC has stayed with a node whose earlier machine is another node now.
 func (inv *Inventory) IsLeftBMC(u *UsedAddress) bool {
 	other, isNode := inv.NodeByMAC(u.MAC)
-	return u.IsBMC() && !u.Reserved && isNode && inv.BMCOwner(other).ID != u.Holder
+	isPresentBMC := u.IsBMC() && !u.Reserved
+	hasMoved := isNode && inv.BMCOwner(other).ID != u.Holder
+	return isPresentBMC && hasMoved
 }
 
 // UsedByOther returns the record of an address if another machine than that of the node may have the address.

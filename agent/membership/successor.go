@@ -82,7 +82,9 @@ func (s situation) next(h history) (netip.Addr, bool) {
 	for _, earlier := range h[:current] {
 		p, isBack := s.find(earlier.Addr)
 		hasHeads := slices.ContainsFunc(s.heads, func(head *inventory.Head) bool { return p.Contains(head.Address) })
-		if isBack && !p.IsSingleIP() && (hasHeads || !hasMain) {
+		isUsable := isBack && !p.IsSingleIP()
+		isNeeded := hasHeads || !hasMain
+		if isUsable && isNeeded {
 			return earlier.Addr, true
 		}
 	}

@@ -32,7 +32,9 @@ func replacedMachines(inv *inventory.Inventory, replaced []*inventory.Node) []st
 func contested(inv *inventory.Inventory, n *inventory.Node) (found *inventory.UsedAddress, _ bool) {
 	for _, a := range inv.AddressesOf(n) {
 		u, ok := inv.UsedByOther(n, a)
-		if ok && !inv.IsLeftBMC(u) && (found == nil || found.IsBMC()) {
+		isContested := ok && !inv.IsLeftBMC(u)
+		isBetter := found == nil || found.IsBMC()
+		if isContested && isBetter {
 			found = u
 		}
 	}
