@@ -86,7 +86,7 @@ var requestRules = []rule{
 		remedies: try(
 			"luna doctor", "check TFTP and the firewalls between the heads",
 			"luna cluster listmacs", "find the switch port of the machine",
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head"),
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
 	},
 	{
 		name: "file-refused", fields: softwareFields, node: isFileRefused,
@@ -106,7 +106,7 @@ var requestRules = []rule{
 		name: "script-not-requested", node: waitsForScript,
 		cause: "iPXE received an address, and has not requested its boot script: the port {port} of the heads must be open",
 		remedies: try(
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head",
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head",
 			"lpower {nodes} reset", "try again"),
 	},
 	{

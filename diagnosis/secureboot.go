@@ -83,7 +83,7 @@ var secureBootRules = []rule{
 		name: "grub-script-not-requested", node: stopsAt("/grub.cfg"),
 		cause: "GRUB has started, and no live head has a request for its boot script: the port 7050/tcp of the heads is closed, or GRUB waits for a head that has failed",
 		remedies: try(
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes, on each head",
+			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head",
 			"lpower {nodes} reset", "try again"),
 	},
 }

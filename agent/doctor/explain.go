@@ -151,7 +151,7 @@ func showHead(head string) api.Remedy {
 }
 
 func openPorts(head string) api.Remedy {
-	return api.Remedy{Command: "firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", Effect: "open the ports for nodes, on head " + head}
+	return api.Remedy{Command: "firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", Effect: "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on head " + head}
 }
 
 // wait returns the time in seconds after link up in which a switch with the spanning tree protocol drops packets: the forward delay

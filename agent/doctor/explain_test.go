@@ -203,3 +203,13 @@ func TestDelay(t *testing.T) {
 		}
 	}
 }
+
+// TestFirewallZone: firewall-cmd changes only the default zone, unless it gets another one.
+func TestFirewallZone(t *testing.T) {
+	for _, test := range []string{testRequests, testTFTP, testHTTP} {
+		remedy := describe(result{Test: test, Head: "h1", To: "h2"}).Remedies[0]
+		if !strings.Contains(remedy.Effect, "--zone") {
+			t.Errorf("the remedy for %s names no zone: %+v", test, remedy)
+		}
+	}
+}
