@@ -23,6 +23,8 @@ type BMCSetupReport struct {
 	Changed   bool     `json:"changed" doc:"the setup has written a password"`
 	Forced    bool     `json:"forced,omitempty" doc:"the BMC has demanded a new password"`
 	Disabled  string   `json:"disabled,omitempty" doc:"factory user that is disabled now"`
+	Unchecked bool     `json:"unchecked,omitempty" doc:"the BMC shows the factory user as disabled, but this setup has not confirmed it with a login"`
+	Kept      string   `json:"kept,omitempty" doc:"factory user that was not disabled, because it is the user of the bmcsetup"`
 	Former    string   `json:"former,omitempty" doc:"earlier user of Luna, which stays enabled"`
 }
 

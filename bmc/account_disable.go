@@ -7,32 +7,48 @@ import (
 	"slices"
 )
 
-// This file disables a user, and proves that the user cannot log in.
+// This file disables a user, and checks that the user cannot log in.
 
-// Disable disables the account of another user in each protocol, and reads the account back. It then tries to log in with the
-// passwords that the user may have, the most probable one first. Redfish gets only the first password, because it counts failed
-// logins. A user that no protocol knows is an error.
+// Disable is [Accounts.DisableAndCheck] without the result of the check.
 func (a *Accounts) Disable(ctx context.Context, user string, passwords ...string) error {
+	_, err := a.DisableAndCheck(ctx, user, passwords...)
+	return err
+}
+
+// DisableAndCheck disables the account of another user in each protocol, and reads the account back. It also tries to log in with the
+// passwords that the user may have, the most probable one first. Redfish gets only the first password, because it counts failed
+// logins. A login that still works is an error, and so is a user that no protocol knows.
+//
+// isChecked reports that each protocol has refused a login for another reason than a wrong password.
+func (a *Accounts) DisableAndCheck(ctx context.Context, user string, passwords ...string) (isChecked bool, err error) {
 	if user == a.Login.User || user == "" {
-		return fmt.Errorf("the session of user %q does not disable user %q", a.Login.User, user)
+		return false, fmt.Errorf("the session of user %q does not disable user %q", a.Login.User, user)
 	}
-	var inRedfish, inIPMI bool
-	var err error
+	var inRedfish, inIPMI evidence
 	if a.redfish != nil {
 		if inRedfish, err = a.redfish.disable(ctx, user, passwords); err != nil {
-			return err
+			return false, err
 		}
 	}
 	if a.ipmi != nil {
 		if inIPMI, err = a.ipmi.disableUser(ctx, user, passwords); err != nil {
-			return err
+			return false, err
 		}
 	}
-	if !inRedfish && !inIPMI {
-		return fmt.Errorf("the BMC has no user %q: compare the name with the users in the BMC", user)
+	if inRedfish == noUser && inIPMI == noUser {
+		return false, fmt.Errorf("the BMC has no user %q: compare the name with the users in the BMC", user)
 	}
-	return nil
+	return inRedfish != shownDisabled && inIPMI != shownDisabled, nil
 }
+
+// evidence is what a protocol shows about a user that it should have disabled.
+type evidence int
+
+const (
+	noUser        evidence = iota
+	shownDisabled          // only the BMC says so
+	loginRefused
+)
 
 // ShowsDisabled reports whether Redfish has listed the user as disabled.
 func (a *Accounts) ShowsDisabled(user string) bool {
@@ -43,25 +59,44 @@ func stillLogsIn(user string, p Protocol) error {
 	return fmt.Errorf("the BMC has accepted the change, but user %q can still log in over %s: disable the user in the BMC", user, p)
 }
 
-func (r *redfishAccounts) disable(ctx context.Context, user string, passwords []string) (exists bool, _ error) {
+// disable causes at most one failed login. Redfish refuses a wrong password and a disabled user alike, so a refusal counts
+// only for a password that has worked directly before the change.
+func (r *redfishAccounts) disable(ctx context.Context, user string, passwords []string) (evidence, error) {
 	account := r.named(user)
 	if account == nil {
-		return false, nil
+		return noUser, nil
 	}
+	var password string
+	if len(passwords) > 0 {
+		password = passwords[0]
+	}
+	target := r.target.With(Login{user, password})
+	mayWork, hasWorked := password != "", false
 	if !account.disabled() {
+		if mayWork {
+			err := tryRedfishLogin(ctx, target)
+			mayWork, hasWorked = !errors.Is(err, ErrLogin), err == nil
+		}
 		if _, err := r.change(ctx, account, map[string]any{"Enabled": false}, (*resource).disabled); err != nil {
-			return true, err
+			return 0, err
 		}
 	}
-	if len(passwords) == 0 {
-		return true, nil
+	if !mayWork {
+		return shownDisabled, nil
 	}
-	return true, proveRefusal(ctx, r.target.With(Login{user, passwords[0]}))
+	switch err := tryRedfishLogin(ctx, target); {
+	case err == nil:
+		return 0, stillLogsIn(user, Redfish)
+	case !errors.Is(err, ErrLogin):
+		return 0, err
+	case hasWorked:
+		return loginRefused, nil
+	}
+	return shownDisabled, nil
 }
 
-// proveRefusal returns nil if Redfish refuses the login of the target. The guard does not learn of the refusal, which would keep
-// the login from a BMC that is reset later.
-func proveRefusal(ctx context.Context, t Target) error {
+// tryRedfishLogin logs in and out. The guard does not learn of a refusal, which would keep the login from a BMC that is reset later.
+func tryRedfishLogin(ctx context.Context, t Target) error {
 	r := newRedfish(t, manageAccounts)
 	defer r.close()
 	if err := r.find(ctx); err != nil {
@@ -70,54 +105,50 @@ func proveRefusal(ctx context.Context, t Target) error {
 	if err := t.Redfish.Guard.Trust(r.certificate()); err != nil {
 		return err
 	}
-	err := r.authenticate(ctx, Login{t.User, t.Password})
-	switch {
-	case err == nil:
-		return stillLogsIn(t.User, Redfish)
-	case errors.Is(err, ErrLogin):
-		return nil
-	}
-	return err
+	return r.authenticate(ctx, Login{t.User, t.Password})
 }
 
 // The states of a user in Get User Access (§22.27). Older BMCs report neither.
 const userEnabled, userDisabled = 1, 2
 
-func (s *session) disableUser(ctx context.Context, name string, passwords []string) (exists bool, _ error) {
+func (s *session) disableUser(ctx context.Context, name string, passwords []string) (evidence, error) {
 	id, exists, err := s.findUser(ctx, name, 0)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	if !exists {
 		if !slices.ContainsFunc(passwords, func(password string) bool { return s.tryLogin(ctx, Login{name, password}) == nil }) {
-			return false, nil
+			return noUser, nil
 		}
 		id = hiddenUser
 	}
 	if _, err := s.app(ctx, setUserPassword, padded("", maxUser, id, disableUser)...); err != nil {
-		return true, err
+		return 0, err
 	}
 	access, err := s.userAccess(ctx, id)
 	if err != nil {
-		return true, err
+		return 0, err
 	}
 	state := access[1] >> 6
 	if state == userEnabled {
-		return true, fmt.Errorf("%s %w", s.addr(), errDiscarded)
+		return 0, fmt.Errorf("%s %w", s.addr(), errDiscarded)
 	}
-	isProven := state == userDisabled
+	isProven := false
 	for _, password := range passwords {
 		err = s.tryLogin(ctx, Login{name, password})
 		if err == nil {
-			return true, stillLogsIn(name, IPMI)
+			return 0, stillLogsIn(name, IPMI)
 		}
 		isRefused := errors.Is(err, ErrLogin) || errors.Is(err, ErrPrivilege)
 		isProven = isProven || isRefused && !errors.As(err, new(wrongPassword)) // an enabled user refuses a wrong password too
 	}
-	if !isProven {
-		return true, fmt.Errorf("%s does not report the state of user %q, and no login proves it: check the password of the user, or look in the BMC", s.addr(), name)
+	if isProven {
+		return loginRefused, nil
 	}
-	return true, nil
+	if state != userDisabled {
+		return 0, fmt.Errorf("%s does not report the state of user %q, and no login proves it: check the password of the user, or look in the BMC", s.addr(), name)
+	}
+	return shownDisabled, nil
 }
 
 // tryLogin logs in with the lowest privilege. Some BMCs do not answer for a disabled user.

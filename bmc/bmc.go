@@ -175,7 +175,8 @@ var (
 // connect logs in over IPMI, with the first login of the target that the BMC accepts. login is the index in
 // [Target.logins].
 func connect(ctx context.Context, t Target, op Op) (s *session, login int, err error) {
-	var wrong error
+	var wrong, first error
+	var users []string // refused
 	for i, l := range t.logins() {
 		t.User, t.Password = l.User, l.Password
 		if err := t.validate(); err != nil {
@@ -187,8 +188,15 @@ func connect(ctx context.Context, t Target, op Op) (s *session, login int, err e
 		if errors.As(err, new(wrongPassword)) {
 			wrong = err
 		}
+		first = cmp.Or(first, err)
+		if !slices.Contains(users, l.User) {
+			users = append(users, l.User)
+		}
 	}
-	return nil, 0, cmp.Or(wrong, err)
+	if len(users) > 1 {
+		first = fmt.Errorf("%w, and also refuses %s", first, strings.Trim(fmt.Sprintf("%q", users[1:]), "[]"))
+	}
+	return nil, 0, cmp.Or(wrong, first)
 }
 
 // Do executes an operation on a BMC, and waits until the BMC shows the effect: see [Result]. It stops when

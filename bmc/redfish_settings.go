@@ -55,39 +55,42 @@ type override struct {
 	Allowed []string `json:"BootSourceOverrideTarget@Redfish.AllowableValues,omitempty"`
 }
 
-// shownBy reports whether a resource has the values that are set in o.
+// shownBy reports whether a resource has the values that are set in o. The resource can lack the mode.
 func (o override) shownBy(r *resource) bool {
 	return cmp.Or(o.Target, r.Boot.Target) == r.Boot.Target && o.Enabled == r.Boot.Enabled && cmp.Or(o.Mode, r.Boot.Mode) == cmp.Or(r.Boot.Mode, o.Mode)
 }
 
 var (
 	overrideTargets = map[Device]string{PXE: "Pxe", Disk: "Hdd", CD: "Cd", Setup: "BiosSetup"}
+	overrideModes   = map[Firmware]string{UEFI: "UEFI", BIOS: "Legacy"}
 	// futureState finds the link in the error with which the firmware of AMI names the resource for the override.
 	futureState = regexp.MustCompile(`FutureState URI ?\(([^)]+)\)`)
 )
 
 func (r *redfish) nextBoot(ctx context.Context, b Boot) (verified bool, _ error) {
-	err := r.overrideBoot(ctx, b)
-	return err == nil, err
+	shown, err := r.overrideBoot(ctx, b)
+	hidesMode := overrideModes[b.Firmware] != "" && shown.Mode == ""
+	return err == nil && !hidesMode, err
 }
 
 // overrideBoot sets the override in the computer system. If the system declines, overrideBoot uses the resource for future settings.
-func (r *redfish) overrideBoot(ctx context.Context, b Boot) error {
+// The result is the override that the BMC shows.
+func (r *redfish) overrideBoot(ctx context.Context, b Boot) (override, error) {
 	system, err := r.system(ctx)
 	if err != nil {
-		return err
+		return override{}, err
 	}
 	want := override{Target: overrideTargets[b.Device], Enabled: "Once"}
 	switch allowed := system.Boot.Allowed; {
 	case b.Device == NoDevice:
 		want.Enabled = "Disabled"
 	case len(allowed) > 0 && !slices.Contains(allowed, want.Target):
-		return fmt.Errorf("%s cannot boot the machine from %q: it allows the targets %s", r.addr, b.Device, printable(fmt.Sprint(allowed)))
+		return override{}, fmt.Errorf("%s cannot boot the machine from %q: it allows the targets %s", r.addr, b.Device, printable(fmt.Sprint(allowed)))
 	case b.Persistent:
 		want.Enabled = "Continuous"
 	}
-	want.Mode = cmp.Or(map[Firmware]string{UEFI: "UEFI", BIOS: "Legacy"}[b.Firmware], system.Boot.Mode)
-	err = r.setOverride(ctx, system, want, system.Boot.Mode)
+	want.Mode = cmp.Or(overrideModes[b.Firmware], system.Boot.Mode)
+	shown, err := r.setOverride(ctx, system, want, system.Boot.Mode)
 	future := system.Settings.SettingsObject.String()
 	if f, ok := errors.AsType[*failure](err); ok && future == "" {
 		if m := futureState.FindStringSubmatch(f.message()); m != nil {
@@ -95,21 +98,21 @@ func (r *redfish) overrideBoot(ctx context.Context, b Boot) error {
 		}
 	}
 	if !declined(err) || future == "" {
-		return err
+		return shown, err
 	}
 	settings, failed := r.get(ctx, future)
 	if failed == nil {
-		failed = r.setOverride(ctx, settings, want, cmp.Or(settings.Boot.Mode, system.Boot.Mode))
+		shown, failed = r.setOverride(ctx, settings, want, cmp.Or(settings.Boot.Mode, system.Boot.Mode))
 	}
 	if failed != nil {
-		return fmt.Errorf("%w; %w", err, failed)
+		return shown, fmt.Errorf("%w; %w", err, failed)
 	}
-	return nil
+	return shown, nil
 }
 
 // setOverride sends only the necessary properties, because an iLO refuses others. Supermicro resets a mode that is not sent.
 // Such a BMC gets a second request with the mode.
-func (r *redfish) setOverride(ctx context.Context, at *resource, want override, mode string) error {
+func (r *redfish) setOverride(ctx context.Context, at *resource, want override, mode string) (override, error) {
 	minimal := want
 	if want.Mode == mode {
 		minimal.Mode = ""
@@ -119,10 +122,10 @@ func (r *redfish) setOverride(ctx context.Context, at *resource, want override, 
 		at, err = r.change(ctx, at, map[string]any{"Boot": want}, want.shownBy)
 	}
 	if errors.Is(err, errDiscarded) {
-		return fmt.Errorf("%w: the boot override is %s: change the boot order in the setup of the firmware", err,
+		return at.Boot, fmt.Errorf("%w: the boot override is %s: change the boot order in the setup of the firmware", err,
 			printable(fmt.Sprintf("%q, %q, %q", at.Boot.Target, at.Boot.Enabled, at.Boot.Mode)))
 	}
-	return err
+	return at.Boot, err
 }
 
 func (r *redfish) identify(ctx context.Context) (verified bool, _ error) {

@@ -3,7 +3,11 @@ package bmc_test
 import (
 	"context"
 	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	ipmi "github.com/bougou/go-ipmi/pkg/bmc"
@@ -11,6 +15,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/test/lab/bmcsim"
+	"github.com/clustervision/luna/test/lab/redfishsim"
 )
 
 // answers has the fixed answers of a BMC to some commands, which have no effect.
@@ -135,5 +141,89 @@ func TestSettingsOverIPMI(t *testing.T) {
 				t.Errorf("got %s, want %s", got, tt.want)
 			}
 		})
+	}
+}
+
+// TestDisableOverRedfish: only the refusal of a password that has worked is a check, and no check fails twice.
+func TestDisableOverRedfish(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		lies           bool
+		password, want string
+		logins         int32
+	}{
+		"right password":          {false, password, "true <nil>", 2},
+		"wrong password":          {false, "wrong", "false <nil>", 1},
+		"lies":                    {true, password, "can still log in over Redfish", 2},
+		"lies, with another word": {true, "wrong", "false <nil>", 1},
+		"lies, without password":  {true, "", "false <nil>", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var logins atomic.Int32
+			count := func(_ http.ResponseWriter, r *http.Request, _ http.Handler) bool {
+				if r.Method == http.MethodPost && strings.Contains(r.URL.Path, "Sessions") {
+					logins.Add(1)
+				}
+				return false
+			}
+			_, to := redfishBMC(t, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: tt.lies}, Intercept: count})
+			open := func(to bmc.Target) *bmc.Accounts {
+				session, err := bmc.OpenAccounts(t.Context(), to)
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(session.Close)
+				return session
+			}
+			second := bmc.Login{User: "second", Password: "Second-1"}
+			if err := open(to).Set(t.Context(), bmc.Account{Login: second, ID: 3}); err != nil {
+				t.Fatal(err)
+			}
+			session := open(to.With(second))
+			logins.Store(0)
+			got := fmt.Sprint(session.DisableAndCheck(t.Context(), to.User, tt.password))
+			if !strings.Contains(got, tt.want) || logins.Load() != tt.logins {
+				t.Errorf("got %s after %d logins, want %s after %d", got, logins.Load(), tt.want, tt.logins)
+			}
+		})
+	}
+}
+
+// TestHiddenBootMode: a mode is verified only if Redfish shows it.
+func TestHiddenBootMode(t *testing.T) {
+	t.Parallel()
+	hide := func(w http.ResponseWriter, r *http.Request, next http.Handler) bool {
+		answer := httptest.NewRecorder()
+		next.ServeHTTP(answer, r)
+		maps.Copy(w.Header(), answer.Header())
+		w.WriteHeader(answer.Code)
+		fmt.Fprint(w, strings.ReplaceAll(answer.Body.String(), "OverrideMode", "OverrideNone"))
+		return true
+	}
+	for name, tt := range map[string]struct {
+		bmc      redfishsim.Config
+		boot     bmc.Boot
+		verified bool
+	}{
+		"shown":             {redfishsim.Config{}, bmc.Boot{Device: bmc.PXE, Firmware: bmc.BIOS}, true},
+		"hidden":            {redfishsim.Config{Intercept: hide}, bmc.Boot{Device: bmc.PXE, Firmware: bmc.UEFI}, false},
+		"hidden, not asked": {redfishsim.Config{Intercept: hide}, bmc.Boot{Device: bmc.PXE}, true},
+	} {
+		_, to := redfishBMC(t, tt.bmc)
+		to.Boot = tt.boot
+		if result, err := bmc.Do(t.Context(), to, bmc.NextBoot); err != nil || result.Verified != tt.verified {
+			t.Errorf("%s: %+v, %v", name, result, err)
+		}
+	}
+}
+
+// TestUnknownUsers: the error names the most probable user first, and each other user once.
+func TestUnknownUsers(t *testing.T) {
+	t.Parallel()
+	to := target(bmcsim.Start(t, loopback, user, password)).With(bmc.Login{User: "factory", Password: "a"}, bmc.Login{User: "other", Password: "b"}, bmc.Login{User: "other", Password: "c"})
+	_, err := bmc.Do(t.Context(), to, bmc.Status)
+	if !strings.HasSuffix(fmt.Sprint(err), `has no user "factory", or has it disabled, and also refuses "other"`) {
+		t.Error(err)
 	}
 }

@@ -86,5 +86,11 @@ func describeSetup(r api.BMCSetupReport) string {
 	if r.Disabled != "" {
 		text += fmt.Sprintf(", user %s disabled", r.Disabled)
 	}
+	if r.Unchecked {
+		text += " (not checked with a login)"
+	}
+	if r.Kept != "" {
+		text += fmt.Sprintf(", no user disabled: the factory user %s is the user of the bmcsetup", r.Kept)
+	}
 	return text
 }

@@ -637,6 +637,9 @@ components:
         former:
           description: earlier user of Luna, which stays enabled
           type: string
+        kept:
+          description: factory user that was not disabled, because it is the user of the bmcsetup
+          type: string
         protocols:
           description: "protocols over which the BMC has accepted the login: IPMI, Redfish"
           items:
@@ -644,6 +647,9 @@ components:
           type:
             - array
             - "null"
+        unchecked:
+          description: the BMC shows the factory user as disabled, but this setup has not confirmed it with a login
+          type: boolean
         user:
           description: user of the bmcsetup
           type: string

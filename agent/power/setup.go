@@ -75,8 +75,8 @@ func (s *setup) run(ctx context.Context) error {
 	if err := s.store(ctx, bmc.Login{}); err != nil {
 		return err
 	}
-	if factory := s.inv.FactoryLogin(s.node); s.DisableFactory && factory.User != s.settings.User {
-		return s.disable(ctx, factory)
+	if s.DisableFactory {
+		return s.disable(ctx, s.inv.FactoryLogin(s.node))
 	}
 	return nil
 }
@@ -97,6 +97,9 @@ func (s *setup) advise(err error) error {
 	if !errors.Is(err, bmc.ErrLogin) {
 		return err
 	}
+	if s.changes.Revision > 0 && s.guard.retry {
+		return fmt.Errorf("%w. Give a working login as bmc_user and bmc_password of node '%s', or boot the node. After a restore, a newer backup can have the login. Over Redfish, the search continues only after a pause of %.0f minutes", err, s.node.Name, quietTime.Minutes())
+	}
 	if s.changes.Revision > 0 {
 		return fmt.Errorf("%w. After a reset of the BMC or a restore, `--setup --retry` tries further logins. Or give a working login as bmc_user and bmc_password of node '%s'", err, s.node.Name)
 	}
@@ -115,23 +118,27 @@ func (s *setup) open(ctx context.Context, logins ...bmc.Login) error {
 	return err
 }
 
-// disable disables the factory user. The proof is a failed login, so a repeated setup does not repeat it.
+// disable disables the factory user, unless Luna needs this user. The check is a failed login, so a repeated setup does not repeat it.
 func (s *setup) disable(ctx context.Context, factory inventory.BMCLogin) error {
+	if factory.User == s.settings.User {
+		s.report.Kept = factory.User
+		return nil
+	}
 	passwords := []string{factory.Password}
-	isRecorded := s.changes.Factory == factory
 	switch {
-	case isRecorded && s.changes.FactoryPassword != "":
+	case s.changes.Factory.User == factory.User && s.changes.FactoryPassword != "": // this password has worked
 		passwords = slices.Compact([]string{s.changes.FactoryPassword, factory.Password})
-	case isRecorded && s.session.ShowsDisabled(factory.User):
+	case s.changes.Factory == factory && s.session.ShowsDisabled(factory.User):
 		passwords = nil
 	}
-	if err := s.session.Disable(ctx, factory.User, passwords...); err != nil {
+	isChecked, err := s.session.DisableAndCheck(ctx, factory.User, passwords...)
+	if err != nil {
 		return fmt.Errorf("user %q works, but user %q is not disabled: %w", s.settings.User, factory.User, err)
 	}
 	if err := s.open(ctx, s.session.Login); err != nil { // also ends the count of failed logins
 		return fmt.Errorf("user %q is disabled, but the next login of user %q has failed: %w", factory.User, s.settings.User, err)
 	}
-	s.report.Disabled = factory.User
+	s.report.Disabled, s.report.Unchecked = factory.User, !isChecked
 	s.changes.Factory, s.changes.FactoryPassword = factory, ""
 	return s.store(ctx, bmc.Login{})
 }

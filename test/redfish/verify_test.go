@@ -3,6 +3,7 @@ package redfish
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/test/lab/redfishsim"
@@ -91,8 +92,8 @@ func TestDiscardedAccountChanges(t *testing.T) {
 	r.delivered(3, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: []string{"Redfish", "IPMI"}, Discards: []string{"AccountTypes"}}})
 	r.ok(0, r.sheet(nil))
 	r.fails(0, "luna node bmc node004 --setup --disable-factory", "AccountTypes [Redfish] instead of [Redfish IPMI]")
-	for range 2 {
-		r.ok(0, "luna node bmc node001 --setup --disable-factory", "user ADMIN disabled")
+	for _, note := range []string{"\n", " (not checked with a login)"} {
+		r.ok(0, "luna node bmc node001 --setup --disable-factory", "user ADMIN disabled"+note)
 		r.fails(0, "luna node bmc node002 --setup --disable-factory", "has not stored it")
 		r.fails(0, "luna node bmc node003 --setup --disable-factory", "can still log in over Redfish")
 	}
@@ -101,4 +102,15 @@ func TestDiscardedAccountChanges(t *testing.T) {
 	}
 	r.ok(0, "luna node set node001 bmc_user=admin")
 	r.fails(0, "luna node bmc node001 --setup --disable-factory", `has no user "admin"`)
+	r.ok(0, "luna node set node001 bmc_user=ladmin")
+	r.ok(0, "luna node bmc node001 --setup --disable-factory", "no user disabled")
+	for _, password := range []string{"typo1234", ""} { // Luna knows the password that has worked
+		r.ok(0, "luna node set node003 bmc_password="+password)
+		r.fails(0, "luna node bmc node003 --setup --disable-factory", "can still log in over Redfish")
+	}
+
+	honest.SetLogin("ladmin", "Unknown-1")
+	if out := r.fails(0, "luna node bmc node001 --setup --retry", "a newer backup"); strings.Contains(out, "--setup --retry") {
+		t.Error("the error advises the command that has failed")
+	}
 }
