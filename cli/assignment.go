@@ -107,14 +107,16 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 	return v, nil
 }
 
-// namesFile reports whether a value is @FILE for stdin or an existing file. A password can begin with @, too.
+// namesFile reports whether a value is @FILE for stdin, a path or an existing file. A password can begin with @, too.
 func namesFile(value string) bool {
 	file, ok := strings.CutPrefix(value, "@")
 	if !ok {
 		return false
 	}
 	info, err := os.Stat(file)
-	return file == "-" || err == nil && !info.IsDir()
+	exists := err == nil && !info.IsDir()
+	isPath := strings.HasPrefix(file, "/") || strings.HasPrefix(file, "./")
+	return file == "-" || exists || isPath
 }
 
 // inside returns the interfaces, the connections or the variables of the request.

@@ -48,6 +48,9 @@ can make a backup. luna cluster restore restores the backup.`,
 			if len(secret.raw) > maxPassphrase {
 				return input.BadFile("the passphrase in the first line of %s is too long: at most %d bytes are possible", passphraseFile, maxPassphrase)
 			}
+			if secret.isCut {
+				s.warn("only the first line of %s is the passphrase, and protects the backup: check that this line is secret", passphraseFile)
+			}
 			if oddity := secret.oddity(); oddity != "" {
 				s.warn("the passphrase in %s has %s. A restore needs exactly the same passphrase: keep a copy of the file", passphraseFile, oddity)
 			}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"slices"
@@ -19,6 +20,8 @@ const maxPassphrase = 4096
 type passphrase struct {
 	text string
 	raw  string // with the marks and the encoding of the editor; incomplete above maxPassphrase
+	// isCut means that the file has text in further lines.
+	isCut bool
 }
 
 // readPassphrase returns the first line of a file. Without a file name, the text is "".
@@ -35,6 +38,7 @@ func readPassphrase(s *session, file string) (p passphrase, err error) {
 		}
 		defer f.Close()
 		in = f
+		p.isCut = hasSeveralLines(f)
 	}
 	p.text, p.raw, err = textfile.FirstLine(in, maxPassphrase+1)
 	if err != nil {
@@ -45,6 +49,13 @@ func readPassphrase(s *session, file string) (p passphrase, err error) {
 		return p, refusef("cluster", "general", "there is no passphrase in the first line of %s", file)
 	}
 	return p, nil
+}
+
+// hasSeveralLines reads a regular file without moving its position.
+func hasSeveralLines(f *os.File) bool {
+	start := make([]byte, maxPassphrase)
+	n, _ := f.ReadAt(start, 0) // a pipe gives nothing
+	return bytes.Contains(bytes.TrimSpace(textfile.Decode(start[:n])), []byte("\n"))
 }
 
 // oddity describes a part of the passphrase that a person would miss on the screen, or returns "".

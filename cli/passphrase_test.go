@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -43,6 +44,19 @@ func TestPassphrasesOfEditors(t *testing.T) {
 			if isWrong := given == "correct horse \n"; (err != nil) != isWrong {
 				t.Errorf("a backup with %q, opened with %q: %v", used, given, err)
 			}
+		}
+	}
+}
+
+func TestPassphraseWithFurtherLines(t *testing.T) {
+	for text, want := range map[string]bool{"secret\r\n\r\n": false, "-----BEGIN KEY-----\nsecret\n": true} {
+		file := filepath.Join(t.TempDir(), "passphrase")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, err := readPassphrase(&session{cmd: &cobra.Command{}}, file)
+		if err != nil || p.isCut != want || !strings.HasPrefix(text, p.text) {
+			t.Errorf("%q gives %+v, %v", text, p, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package input
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"reflect"
@@ -13,6 +14,32 @@ import (
 // gluedComment matches a comment without a blank after the sign. Such a comment is probably the rest of a password.
 var gluedComment = regexp.MustCompile(`^#\S`)
 
+// yamlMarks has the syntax in a file that the nodes of the parser do not show.
+type yamlMarks struct {
+	bareTags map[int]bool    // the lines whose value follows "! "
+	aliases  map[string]bool // the words after a '*', which may use an anchor
+}
+
+func marksOf(text []byte) yamlMarks {
+	m := yamlMarks{map[int]bool{}, map[string]bool{}}
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		if _, value, ok := bytes.Cut(line, []byte(": ")); ok && bytes.HasPrefix(bytes.TrimSpace(value), []byte("! ")) {
+			m.bareTags[number] = true
+		}
+		if bytes.IndexByte(line, '*') < 0 {
+			continue
+		}
+		for _, alias := range aliasRE.FindAllSubmatch(line, -1) {
+			m.aliases[string(alias[1])] = true
+		}
+	}
+	return m
+}
+
+var aliasRE = regexp.MustCompile(`\*([\w-]+)`)
+
 // checkSecret returns an error if YAML has taken a part of a secret for its own syntax. Numbers and words such as yes need no
 // check, because a text field gets them as they are written.
 func (r *documentReader) checkSecret(key, value *yaml.Node) error {
@@ -24,10 +51,12 @@ func (r *documentReader) checkSecret(key, value *yaml.Node) error {
 	isPlain := value.Style&quoted == 0
 	var syntax string
 	switch {
-	case value.Style&yaml.TaggedStyle != 0 && value.Tag != "!!str", value.Tag == "!!str" && isPlain && value.Value == "":
+	case value.Style&yaml.TaggedStyle != 0 && value.Tag != "!!str", value.Tag == "!!str" && isPlain && value.Value == "", r.marks.bareTags[key.Line]:
 		syntax = "'!' begins a tag"
-	case isPlain && value.Anchor != "" && value.Value == "":
+	case isPlain && value.Anchor != "" && !r.marks.aliases[value.Anchor]:
 		syntax = "'&' begins an anchor"
+	case value.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 && value.Value == "":
+		syntax = "'>' and '|' begin a text of several lines"
 	case isPlain && gluedComment.MatchString(cmp.Or(value.LineComment, key.LineComment)):
 		syntax = "'#' begins a comment"
 	case value.Tag == "!!null" && value.Value != "":

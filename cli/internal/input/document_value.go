@@ -25,9 +25,10 @@ type documentReader struct {
 	atOnce  int                                      // number of values in the current part
 	structs map[reflect.Type]map[string]reflect.Type // types of the fields, by name
 	secrets map[reflect.Type]map[string]bool         // names of the secret fields
-	depth   int                                      // nesting depth of the current value
-	merged  int                                      // number of fields from merge keys
-	all     map[string]any                           // the sections of the parts so far
+	marks   yamlMarks
+	depth   int            // nesting depth of the current value
+	merged  int            // number of fields from merge keys
+	all     map[string]any // the sections of the parts so far
 }
 
 func newDocumentReader(name string) *documentReader {

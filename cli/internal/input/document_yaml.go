@@ -29,20 +29,22 @@ func parseYAMLDocument(name string, b []byte, size int) (*Document, error) {
 	if whole.values > maxValues {
 		return nil, BadFile("%s has more than %d values", name, maxValues)
 	}
-	d, malformed, err := parseParts(name, parts)
+	marks := marksOf(b)
+	d, malformed, err := parseParts(name, parts, marks)
 	switch {
 	case !malformed || len(parts) == 1:
 	case whole.values > maxAtOnce:
 		err = BadFile("%v (with more than %d values, each object must be valid YAML on its own, without aliases)", err, maxAtOnce)
 	default:
-		d, _, err = parseParts(name, []yamlPart{whole})
+		d, _, err = parseParts(name, []yamlPart{whole}, marks)
 	}
 	return d, err
 }
 
 // parseParts converts the parts of a document to JSON. malformed reports an error that a wrong cut can cause.
-func parseParts(name string, parts []yamlPart) (_ *Document, malformed bool, err error) {
+func parseParts(name string, parts []yamlPart, marks yamlMarks) (_ *Document, malformed bool, err error) {
 	r := newDocumentReader(name)
+	r.marks = marks
 	for i, p := range parts {
 		root, err := parseYAML(name, p)
 		if err != nil {

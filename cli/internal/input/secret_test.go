@@ -93,10 +93,11 @@ func TestLoginInOneCell(t *testing.T) {
 func TestSecretsInDocuments(t *testing.T) {
 	for written, want := range map[string]string{
 		"0123": "0123", "1e5": "1e5", "yes": "yes", "0x1F": "0x1F", "1_000": "1_000", "1.10": "1.10", "12:30": "12:30", "2024-03-01": "2024-03-01",
-		"a#b": "a#b", "ab # a remark": "ab", "'#a !b' #c": "#a !b", "'null'": "null", "&shared ab": "ab", "!!str 12": "12", "": "",
+		"a#b": "a#b", "ab # a remark": "ab", "'#a !b' #c": "#a !b", "'null'": "null", "&shared ab\n    rw: *shared": "ab", "!!str 12": "12", "": "",
 		"null": "warning", "~": "warning", "NULL": "warning",
 		"#Kq7": "refused", "a #Kq7": "refused", "!Kq7": "refused", "!Kq7 b": "refused", "!!Kq7": "refused", "&Kq7": "refused",
 		"{Kq7}": "refused", "[Kq7]": "refused", "*Kq7": "refused", "@Kq7": "refused",
+		"&Kq7 ab": "refused", "! Kq7": "refused", ">2": "refused", "|-": "refused", ">-\n      ab": "ab", "'a: ! b'": "a: ! b",
 	} {
 		got := "refused"
 		d, err := ParseDocument("f", []byte("luna: 1\nswitches:\n  s:\n    read: "+written+"\n    comment: c\n"))

@@ -260,7 +260,10 @@ func cellValue(key, cell string) (string, error) {
 	if !isWestern(cell) {
 		return "", errors.New("the text is not in UTF-8: save the table as xlsx or as CSV UTF-8")
 	}
-	cell = forcedText.ReplaceAllString(western(cell), "$1")
+	cell = western(cell)
+	if m := forcedText.FindStringSubmatch(cell); m != nil {
+		cell = strings.ReplaceAll(m[1], `""`, `"`)
+	}
 	if formulaError.MatchString(cell) {
 		return "", fmt.Errorf("'%s' is an error of the spreadsheet: correct the cell", cell)
 	}
@@ -279,7 +282,7 @@ func cellValue(key, cell string) (string, error) {
 		return "", nil
 	case key == "port" && date.MatchString(cell):
 		return "", fmt.Errorf("'%s' is a date, which the spreadsheet has made of the port: format the column as text, and type the ports again", cell)
-	case strings.HasSuffix(key, "mac") && damagedMAC.MatchString(cell):
+	case strings.HasSuffix(strings.TrimSuffix(key, "s"), "mac") && damagedMAC.MatchString(cell):
 		return "", fmt.Errorf("Invalid MAC address '%s': the spreadsheet has made a number of it. Format the column as text, and type the addresses again", cell) //nolint:staticcheck // the message of Luna 1.2
 	case strings.HasSuffix(key, "mac") && len(strings.Fields(cell)) == 6:
 		return strings.Join(strings.Fields(cell), ":"), nil
