@@ -79,7 +79,9 @@ func (g Group) foreignMounts(text string) (found []string) {
 			point = kind
 		}
 		isNeeded := point == "/" || !optionalDisk.MatchString(options)
-		if isNeeded && kind != "tmpfs" && g.lacksDisk(source) {
+		isOfHypervisor := slices.Contains([]string{"virtiofs", "9p", "vboxsf", "vmhgfs", "fuse.vmhgfs-fuse"}, kind)
+		isMissing := isOfHypervisor || kind != "tmpfs" && g.lacksDisk(source)
+		if isNeeded && isMissing {
 			found = append(found, point+" on "+source)
 		}
 	}

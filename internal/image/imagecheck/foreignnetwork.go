@@ -118,29 +118,60 @@ func (c checker) foreignCards() (warnings []string) {
 	return warnings
 }
 
-var withoutResolver = regexp.MustCompile(`(?m)^\s*(dns\s*=\s*none|rc-manager\s*=\s*unmanaged)\s*$`)
+const (
+	resolvConf    = "/etc/resolv.conf"
+	noNameServers = "nodes do not get the name servers of their networks"
+	noAddresses   = "nodes may not get their addresses"
+)
 
-// nameServers finds the reasons why nothing would write resolv.conf. For the other managers, the installer replaces a regular file.
-func (c checker) nameServers() (warnings []string) {
-	const (
-		resolv = "/etc/resolv.conf"
-		effect = "so nodes do not get the name servers of their networks"
-	)
-	if c.isManaged(resolv) {
-		return nil
-	}
-	etc, _ := c.tree.find("/etc")
-	target, _ := os.Readlink(etc + "/resolv.conf") // "" for a regular file
-	if strings.Contains(target, "/systemd/resolve/") && !c.tree.unitIs(netconf.Enabled, "systemd-resolved.service") {
-		warnings = append(warnings, fmt.Sprintf("%s is a link to a file of systemd-resolved, which is not enabled, %s: rm %s", resolv, effect, c.onHead(resolv)))
-	}
-	if !runsNetworkManager(c.tree) {
-		return warnings
-	}
-	for _, name := range append(c.tree.files("/etc/NetworkManager/conf.d/*.conf"), "/etc/NetworkManager/NetworkManager.conf") {
-		if line := withoutResolver.FindString(c.settingsIn(name)); line != "" {
-			warnings = append(warnings, fmt.Sprintf("%s has %s, %s: remove the line from %s", name, strings.TrimSpace(line), effect, c.onHead(name)))
+var networkManagerSettings = []string{
+	"/etc/NetworkManager/NetworkManager.conf", "/etc/NetworkManager/conf.d/*.conf", "/usr/lib/NetworkManager/conf.d/*.conf",
+}
+
+// harmfulLines are the settings with which a network manager ignores a part of the files of the installer.
+var harmfulLines = []struct {
+	isRead       func(tree) bool
+	patterns     []string
+	line, effect string
+}{
+	{runsNetworkManager, networkManagerSettings, `dns\s*=\s*none|rc-manager\s*=\s*unmanaged|\[global-dns-domain-\*\]`, noNameServers},
+	{runsNetworkManager, networkManagerSettings[:2], `unmanaged-devices\s*=\s*(\*|(interface-name:)?(e[nt]|ib|bond)\S*|type:(ethernet|infiniband))|managed\s*=\s*0`, noAddresses},
+	{runsNetworkManager, []string{"/var/lib/NetworkManager/NetworkManager.state"}, `NetworkingEnabled=false`, noAddresses},
+	{uses(netconf.Wicked), []string{"/etc/sysconfig/network/config"}, `NETCONFIG_DNS_POLICY=(""|'')`, noNameServers},
+}
+
+func (c checker) managerSettings() (warnings []string) {
+	for _, h := range harmfulLines {
+		isIntended := h.effect == noNameServers && c.isManaged(resolvConf)
+		if isIntended || !h.isRead(c.tree) {
+			continue
+		}
+		harmful := regexp.MustCompile(`(?m)^\s*(` + h.line + `)\s*$`)
+		for _, pattern := range h.patterns {
+			for _, name := range c.tree.files(pattern) {
+				if line := harmful.FindString(c.settingsIn(name)); line != "" {
+					warnings = append(warnings, fmt.Sprintf("%s has %s, so %s: remove the setting from %s", name, strings.TrimSpace(line), h.effect, c.onHead(name)))
+				}
+			}
 		}
 	}
 	return warnings
+}
+
+// resolverLink finds a resolv.conf that leads to a program that does not run. The installer replaces only a regular file.
+func (c checker) resolverLink() []string {
+	etc, _ := c.tree.find("/etc")
+	target, _ := os.Readlink(etc + "/resolv.conf") // "" for a regular file
+	var program string
+	switch {
+	case c.isManaged(resolvConf):
+		return nil
+	case strings.Contains(target, "/systemd/resolve/") && !c.tree.unitIs(netconf.Enabled, "systemd-resolved.service"):
+		program = "systemd-resolved"
+	case strings.Contains(target, "/NetworkManager/") && !runsNetworkManager(c.tree):
+		program = "NetworkManager"
+	default:
+		return nil
+	}
+	return []string{fmt.Sprintf("%s is a link to a file of %s, which is not enabled, so %s: rm %s", resolvConf, program, noNameServers, c.onHead(resolvConf))}
 }

@@ -22,7 +22,7 @@ type Group struct {
 // leftovers finds the files that would defeat the settings of a node. They usually come from the machine on which the tree
 // was made. The installer itself replaces the host name, the machine-id, the SSH host keys, the storage names and the time servers.
 func (c checker) leftovers() []string {
-	return slices.Concat(c.foreignDisks(), c.foreignProfiles(), c.foreignCards(), c.nameServers(), c.cloudInit(), c.sshSettings(), c.blockedKeys())
+	return slices.Concat(c.foreignDisks(), c.foreignProfiles(), c.foreignCards(), c.managerSettings(), c.resolverLink(), c.cloudInit(), c.sshSettings(), c.blockedKeys())
 }
 
 func (c checker) groups() []Group {

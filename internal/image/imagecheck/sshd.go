@@ -83,6 +83,8 @@ var sshdRules = []sshdRule{
 	{"AllowUsers", true, not(namesRoot), refusesRoot},
 	{"DenyUsers", true, some(`root|\*`), refusesRoot},
 	{"DenyGroups", true, some(`root|\*`), refusesRoot},
+	{"Port", true, not(some(`22`)), "luna node sync and luna node redeploy need the option --port"},
+	{"ListenAddress", true, not(some(`(0\.0\.0\.0|::|\[::\])(:22)?`)), "sshd does not answer at the addresses of the nodes"},
 	{"PubkeyAuthentication", false, some(`(?i:no)`), refusesKeys},
 	{"AuthenticationMethods", false, not(some(`any|publickey`)), refusesKeys},
 	{"HostKey", true, not(some(`/etc/ssh/ssh_host_(ed25519|ecdsa)_key`)), "sshd does not use the host keys that Luna gives to each node"},

@@ -35,7 +35,8 @@ func Enabled(root fs.FS, unit string) bool {
 	}
 	scripts, _ := fs.Glob(root, "etc/rc.d/rc[2-5].d/S??"+strings.TrimSuffix(unit, ".service"))
 	links, _ := fs.Glob(root, "etc/systemd/system/*.wants/*") // the last wildcard lists absolute links without following them
-	return len(scripts) > 0 || slices.ContainsFunc(links, func(p string) bool { return path.Base(p) == unit })
+	required, _ := fs.Glob(root, "etc/systemd/system/*.requires/*")
+	return len(scripts) > 0 || slices.ContainsFunc(append(links, required...), func(p string) bool { return path.Base(p) == unit })
 }
 
 // MaskFault describes the masks that let services start without the network. The result is "" for a tree without such masks.
