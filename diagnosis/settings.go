@@ -30,7 +30,7 @@ var settingRules = []rule{
 	{
 		name: "no-boot-network", fields: "group interfaces", node: beforeInstaller(lacksNetwork),
 		cause:    "group {group} has no network for the interface BOOTIF",
-		remedies: try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot"),
+		remedies: try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot. It must be untagged on their switch ports"),
 	},
 	{
 		name: "unreachable-network", fields: networkFields, node: beforeInstaller(cannotReachHeads),

@@ -39,6 +39,11 @@ func hostlistOfRange(name string) string {
 	if first, last, ok := strings.Cut(name, ":"); ok {
 		return between(first, last)
 	}
+	if host, domain, ok := strings.Cut(name, "."); ok && !strings.Contains(domain, "-") {
+		if list := hostlistOfRange(host); list != "" {
+			return list + "." + domain
+		}
+	}
 	if strings.Count(name, "-")%2 == 0 {
 		return ""
 	}

@@ -2,7 +2,9 @@ package faults
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/inventory"
 )
@@ -11,12 +13,12 @@ import (
 // they work. Only a node is refused: rack1-rack4 is a good name for a group, and 12-34 can be a rack with a slot.
 func ofRanges(c inventory.Command, before *inventory.Inventory) (warnings []string, err error) {
 	check := func(object, name string, exported bool) {
-		hint := inventory.RangeHint(name)
+		hint := rangeHint(name)
 		if hint == "" || before.Named(object, name) != nil {
 			return
 		}
-		beginsWithNumber := name[0] <= '9'
-		if object == "node" && !exported && !beginsWithNumber && err == nil {
+		isCertain := inventory.RangeHint(name) != "" && name[0] > '9'
+		if object == "node" && !exported && isCertain && err == nil {
 			err = inventory.Errorf(inventory.KindInvalid, object, name, "%s for several nodes, or choose another name for one node", hint)
 		}
 		warnings = append(warnings, fmt.Sprintf("%s for several objects. This name makes one %s", hint, object))
@@ -26,10 +28,25 @@ func ofRanges(c inventory.Command, before *inventory.Inventory) (warnings []stri
 		check(c.Object, c.NewName, false)
 	case inventory.Apply:
 		for _, object := range []string{"network", "osimage", "bmcsetup", "group", "switch", "otherdev", "node"} {
-			for _, name := range slices.DeleteFunc(c.Document.Names(object), func(name string) bool { return inventory.RangeHint(name) == "" }) {
+			for _, name := range slices.DeleteFunc(c.Document.Names(object), func(name string) bool { return rangeHint(name) == "" }) {
 				check(object, name, c.Mode != inventory.ModeAdd && isExport("node", c.Document.Nodes[name].Names()))
 			}
 		}
 	}
 	return warnings[:min(len(warnings), maxWarnings)], err
 }
+
+// rangeHint is [inventory.RangeHint], and also finds a hostlist without its brackets, such as node001-004. Shorter numbers are
+// usually a chassis and a slot.
+func rangeHint(name string) string {
+	if !strings.Contains(name, "-") { // saves the pattern for most names
+		return inventory.RangeHint(name)
+	}
+	m := withoutBrackets.FindStringSubmatch(name)
+	if m == nil || len(m[2]) != len(m[3]) || m[2] >= m[3] {
+		return inventory.RangeHint(name)
+	}
+	return fmt.Sprintf("'%s' looks like a range: write %s[%s-%s]", name, m[1], m[2], m[3])
+}
+
+var withoutBrackets = regexp.MustCompile(`^(.*\D)(\d{3,})-(\d{3,})$`)

@@ -147,11 +147,34 @@ func ofInterfaces(inv *inventory.Inventory, of *inventory.Group) []fault {
 		}
 		g.checkMTU(l)
 		g.checkRoutes(l)
+		g.checkTag(l)
 	}
 	if v, err := inv.WantedVersion(of, nil); err == nil {
 		g.checkParams(v.NetworkManagers)
 	}
 	return g.faults
+}
+
+// checkTag finds a VLAN with the network from which the nodes boot. Without a network for BOOTIF, that is any network with DHCP.
+func (g *group) checkTag(l *link) {
+	if l.Type != inventory.TypeVLAN {
+		return
+	}
+	card, _ := g.Interface(inventory.BootIF)
+	for _, n := range l.networks {
+		isOnlyWay := card.Network4 == 0 && n.ServesDHCP() && !g.hasUntaggedDHCP()
+		if n.ID == card.Network4 || isOnlyWay {
+			g.add(l, advice, "tag", "the nodes boot from network '%s', and Luna cannot boot in a tagged VLAN: "+
+				"make this network the native (untagged) VLAN of their switch ports, and give it only to BOOTIF", n.Name)
+		}
+	}
+}
+
+func (g *group) hasUntaggedDHCP() bool {
+	return slices.ContainsFunc(g.links, func(l *link) bool {
+		isUntagged := l.Type != inventory.TypeVLAN && l.Name != inventory.BMC
+		return isUntagged && slices.ContainsFunc(l.networks, (*inventory.Network).ServesDHCP)
+	})
 }
 
 func (g *group) checkMTU(l *link) {
