@@ -104,8 +104,8 @@ func checkOtherMACs(tx *inventory.Tx, n *inventory.Node) error {
 	refuse := func(format string, args ...any) error {
 		return inventory.Errorf(inventory.KindInvalid, "node", n.Name, format, args...)
 	}
-	if len(n.OtherMACs) > inventory.MaxOtherMACs {
-		return refuse("node '%s' would have %d other_macs: at most %d are possible", n.Name, len(n.OtherMACs), inventory.MaxOtherMACs)
+	if len(n.OtherMACs) > maxOtherMACs {
+		return refuse("node '%s' would have %d other_macs: at most %d are possible", n.Name, len(n.OtherMACs), maxOtherMACs)
 	}
 	for _, mac := range n.OtherMACs {
 		if n.MAC == "" {

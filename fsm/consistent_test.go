@@ -583,6 +583,7 @@ func (s *state) objects() map[string]string {
 	if s.Cluster != nil {
 		c := *s.Cluster
 		c.Secrets, c.Generation = inventory.Secrets{}, 0
+		c.BMCNumbers = inventory.PasswordNumbers{}
 		put("cluster", 0, c)
 	}
 	for _, o := range s.Networks {

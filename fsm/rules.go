@@ -37,6 +37,7 @@ const (
 	maxNetworks      = 1000
 	maxAutomaticName = 63
 	maxKernopts      = 1700
+	maxOtherMACs     = 7 // the kernel command line names them
 )
 
 // checkAutomaticName returns an error if the number makes the name of a node too long.

@@ -38,7 +38,8 @@ func cutMACs(s string) (first, others string, isList bool) {
 		_, err := net.ParseMAC(word)
 		return err != nil
 	}
-	if len(words) < 2 || len(words) > 1+MaxOtherMACs || slices.ContainsFunc(words, isInvalid) {
+	const shown = 8 // limits the message
+	if len(words) < 2 || len(words) > shown || slices.ContainsFunc(words, isInvalid) {
 		return "", "", false
 	}
 	return words[0], strings.Join(words[1:], ","), true
@@ -74,9 +75,6 @@ func (m *MAC) UnmarshalJSON(b []byte) error {
 	*m = p
 	return err
 }
-
-// MaxOtherMACs limits the further boot cards of a node, because the kernel command line names them.
-const MaxOtherMACs = 7
 
 // MACs returns the addresses of all boot cards of the node. The first one identifies the machine.
 func (n *Node) MACs() []MAC {

@@ -42,7 +42,7 @@ func (c *converter) listLeftovers(members []*member) {
 // What the file of each program can have. listNewGateways has the gateways of Warewulf.
 var (
 	machines      = map[string][]string{Warewulf: {"node"}, XCAT: {"node", "switch", "otherdev"}}
-	nodeSettings  = map[string][]string{Warewulf: {"mac", "comment"}, XCAT: {"mac", "comment", "bmc_mac", "switch", "port"}}
+	nodeSettings  = map[string][]string{Warewulf: {"mac", "other_macs", "comment"}, XCAT: {"mac", "other_macs", "comment", "bmc_mac", "switch", "port"}}
 	networkFields = map[string][]string{Warewulf: {"nameservers", "search"}, XCAT: {"nameservers", "search", "gateway", "ntp_servers", "mtu", "dhcp_range"}}
 )
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,7 +54,7 @@ var samples = []string{
 	`"10.30.7.7"`, `"10.30.7.7,10.30.7.8"`, `"10.30.8.1-10.30.8.9"`, `"10.30.0.0/15"`, `"10.32.0.0/15"`, `"52:54:00:00:00:09"`, `"password"`, `".1.3.6.1.2.1.17.4.3.1.2"`,
 	`"0000000000000001"`, `"0000000000000002"`, `"y IN A 10.30.7.7"`, `"7.7 IN PTR y."`, `"$6$salt$` + strings.Repeat("a", 86) + `"`,
 	`"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGGXv1N1vQ0PQ6CZXfbUZq2X0R4mVXp1vJZJcZ8o0dTn"`, `"- partitions: [{mount: /scratch}]"`,
-	`["y"]`, `["eno4"]`, `["10.30.7.7"]`, `["10.99.7.7"]`, `["10.50.0.0/16=10.32.0.9"]`,
+	`["y"]`, `["eno4"]`, `["52:54:00:00:00:09"]`, `["10.30.7.7"]`, `["10.99.7.7"]`, `["10.50.0.0/16=10.32.0.9"]`,
 	`{"y": "1"}`, `{"x": "10.30.7.7"}`, `{"x": {"4": "10.32.7.7"}}`, `{"x": {"6": "six"}}`,
 }
 
@@ -67,7 +68,9 @@ func sentTo(inv *inventory.Inventory, name string) (script, plan, files string) 
 		b, _ := json.Marshal(v)
 		return string(b)
 	}
-	return heads.BootScript(n, "ticket"), text(p) + fmt.Sprint(err), text(setup)
+	// This option only lets the installer choose among the cards, and changes nothing in the system.
+	script = regexp.MustCompile(` luna\.macs=\S+`).ReplaceAllString(heads.BootScript(n, "ticket"), "")
+	return script, text(p) + fmt.Sprint(err), text(setup)
 }
 
 // TestEachField changes each field of each type of objects. A node that gets anything else needs a canary, and no other node does.
