@@ -40,7 +40,7 @@ var faultExamples = []faultExample{
 	{rule: "addresses of heads", head: "10.2.0.1/16", commands: "node set n1 comment=a", problem: true, silent: true},
 	{rule: "interfaces", commands: "group set g ib0.routes=10.50.0.0/16=10.2.0.9; network set far network=10.3.0.0/16", problem: true},
 	{rule: "interfaces", commands: "group set g eno1.100=cluster"},
-	{rule: "interfaces", commands: "network set far dhcp=yes gateway=10.2.200.1; group set g ib0=; group set g eno1.100=far; group set g BOOTIF="},
+	{rule: "interfaces", commands: "network set far dhcp=yes gateway=10.2.200.1; group set g ib0= BOOTIF=; group set g eno1.100=far"},
 	{rule: "pins and kernel options", exported: [3]string{"group", "g", `{"version":"2222222222222222"}`}, problem: true},
 	{rule: "withdrawn versions", exported: [3]string{"osimage", "compute", `{"path":"/other","withdrawn":"x"}`}, problem: true},
 	{rule: "fips", exported: [3]string{"osimage", "compute", `{"path":"/other","kernopts":"fips=1"}`}, problem: true},
