@@ -568,7 +568,7 @@ func (g generator) groupSpec() inventory.Patch[inventory.GroupSpec] {
 func (g generator) nodeSpec(name string) inventory.Patch[inventory.NodeSpec] {
 	n := fields[inventory.NodeSpec](g, "group", g.groupName(), "mac", g.mac(), "switch", "s1", "port", g.text(), "localboot", g.yes(),
 		"tags", g.names("new", "gpu"), "tags-", g.names("gpu", "old"))
-	if g.yes() && g.yes() {
+	if isChosen := g.yes(); isChosen && g.yes() { // in a quarter of the cases
 		kit.SetFields(&n, g.one("other_macs", "other_macs+", "other_macs-"), []string{g.one("52:54:00:00:00:02", "52:54:00:00:00:07")})
 	}
 	if g.yes() {

@@ -21,7 +21,7 @@ type size struct{ bytes, values, objects int }
 func (s *size) add(inv *Inventory, o any, sign int) {
 	var fields any
 	if n, ok := o.(*Node); ok {
-		spec := n.spec(inv) // has the JSON of the patch, and is much faster
+		spec := n.spec(inv)                          // has the JSON of the patch, and is much faster
 		spec.Tags = append([]string{}, spec.Tags...) // an export has [] for an empty list
 		spec.OtherMACs = append([]MAC{}, spec.OtherMACs...)
 		fields = &spec

@@ -128,6 +128,9 @@ var networkManagerSettings = []string{
 	"/etc/NetworkManager/NetworkManager.conf", "/etc/NetworkManager/conf.d/*.conf", "/usr/lib/NetworkManager/conf.d/*.conf",
 }
 
+// usualCards matches a list of devices that begins with all cards, or with a usual name or type of them.
+const usualCards = `(\*|(interface-name:)?(e[nt]|ib|bond)|type:(ethernet|infiniband))\S*`
+
 // harmfulLines are the settings with which a network manager ignores a part of the files of the installer.
 var harmfulLines = []struct {
 	isRead       func(tree) bool
@@ -135,7 +138,8 @@ var harmfulLines = []struct {
 	line, effect string
 }{
 	{runsNetworkManager, networkManagerSettings, `dns\s*=\s*none|rc-manager\s*=\s*unmanaged|\[global-dns-domain-\*\]`, noNameServers},
-	{runsNetworkManager, networkManagerSettings[:2], `unmanaged-devices\s*=\s*(\*|(interface-name:)?(e[nt]|ib|bond)\S*|type:(ethernet|infiniband))|managed\s*=\s*0`, noAddresses},
+	{uses(netconf.NetworkManager), networkManagerSettings, `unmanaged-devices\s*=\s*` + usualCards, noAddresses},
+	{uses(netconf.NetworkManager), networkManagerSettings, `match-device\s*=\s*` + usualCards + `\s+managed\s*=\s*(0|no|false)`, noAddresses},
 	{runsNetworkManager, []string{"/var/lib/NetworkManager/NetworkManager.state"}, `NetworkingEnabled=false`, noAddresses},
 	{uses(netconf.Wicked), []string{"/etc/sysconfig/network/config"}, `NETCONFIG_DNS_POLICY=(""|'')`, noNameServers},
 }
@@ -149,13 +153,22 @@ func (c checker) managerSettings() (warnings []string) {
 		harmful := regexp.MustCompile(`(?m)^\s*(` + h.line + `)\s*$`)
 		for _, pattern := range h.patterns {
 			for _, name := range c.tree.files(pattern) {
-				if line := harmful.FindString(c.settingsIn(name)); line != "" {
-					warnings = append(warnings, fmt.Sprintf("%s has %s, so %s: remove the setting from %s", name, strings.TrimSpace(line), h.effect, c.onHead(name)))
+				line := strings.Join(strings.Fields(harmful.FindString(c.settingsIn(name))), " ")
+				if line != "" && !c.isHidden(name) {
+					warnings = append(warnings, fmt.Sprintf("%s has %s, so %s: remove the setting from %s", name, line, h.effect, c.onHead(name)))
 				}
 			}
 		}
 	}
 	return warnings
+}
+
+// isHidden reports whether a file in /etc, or a link to /dev/null, replaces a file of a package.
+func (c checker) isHidden(name string) bool {
+	rest, isOfPackage := strings.CutPrefix(name, "/usr/lib/")
+	dir, _ := c.tree.find(path.Dir("/etc/" + rest))
+	_, err := os.Lstat(path.Join(dir, path.Base(name)))
+	return isOfPackage && err == nil
 }
 
 // resolverLink finds a resolv.conf that leads to a program that does not run. The installer replaces only a regular file.
