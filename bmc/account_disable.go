@@ -9,9 +9,9 @@ import (
 
 // This file disables a user, and checks that the user cannot log in.
 
-// Disable is [Accounts.DisableAndCheck] without the result of the check.
-func (a *Accounts) Disable(ctx context.Context, user string, passwords ...string) error {
-	_, err := a.DisableAndCheck(ctx, user, passwords...)
+// Disable is [Accounts.DisableAndCheck] without a login.
+func (a *Accounts) Disable(ctx context.Context, user string) error {
+	_, err := a.DisableAndCheck(ctx, user)
 	return err
 }
 

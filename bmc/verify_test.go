@@ -72,7 +72,7 @@ func TestDisableOverIPMI(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer session.Close()
-			err = session.Disable(t.Context(), tt.user, tt.password)
+			_, err = session.DisableAndCheck(t.Context(), tt.user, tt.password)
 			if !strings.Contains(fmt.Sprint(err), tt.want) {
 				t.Errorf("got %v, want %s", err, tt.want)
 			}

@@ -57,7 +57,7 @@ func TestXClarity(t *testing.T) {
 	all := []string{"Redfish", "IPMI", "ManagerConsole", "WebUI", "SNMP"}
 	var sims []*redfishsim.Sim
 	for node := range 4 {
-		quirks := redfishsim.AccountQuirks{DemandsAgain: node%2 == 0, History: true, NeedsSymbol: node == 2, Types: all}
+		quirks := redfishsim.AccountQuirks{DemandsAgain: node%2 == 0, History: true, NeedsSymbol: node == 2, Types: strings.Join(all, " ")}
 		sims = append(sims, r.delivered(node, redfishsim.Config{AccountQuirks: quirks}))
 	}
 	r.ok(0, r.sheet(nil))
@@ -87,9 +87,9 @@ func TestDiscardedAccountChanges(t *testing.T) {
 	t.Parallel()
 	r := newRack(t, "rfdrop", 1, "node[001-004]")
 	honest := r.delivered(0, redfishsim.Config{})
-	r.delivered(1, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Discards: []string{"Enabled"}}})
+	r.delivered(1, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Discards: "Enabled"}})
 	r.delivered(2, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: true}})
-	r.delivered(3, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: []string{"Redfish", "IPMI"}, Discards: []string{"AccountTypes"}}})
+	r.delivered(3, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: "Redfish IPMI", Discards: "AccountTypes"}})
 	r.ok(0, r.sheet(nil))
 	r.fails(0, "luna node bmc node004 --setup --disable-factory", "AccountTypes [Redfish] instead of [Redfish IPMI]")
 	for _, note := range []string{"\n", " (not checked with a login)"} {

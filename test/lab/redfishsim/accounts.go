@@ -33,11 +33,11 @@ type AccountQuirks struct {
 	NeedsSymbol bool
 	// EndsSessions ends the sessions of an account with a new password.
 	EndsSessions bool
-	// Types are the AccountTypes of the first user. A new account has only Redfish, and gets other types only in a PATCH that also
+	// Types are the AccountTypes of the first user, with blanks. A new account has only Redfish, and gets other types only in a PATCH that also
 	// has the password (XClarity).
-	Types []string
-	// Discards lists the properties that the BMC accepts for an existing account, but does not store.
-	Discards []string
+	Types string
+	// Discards lists the properties that the BMC accepts for an existing account, but does not store, with blanks.
+	Discards string
 	// AdmitsDisabled lets a disabled account log in.
 	AdmitsDisabled bool
 }
@@ -64,7 +64,7 @@ func (s *Sim) FactoryReset() {
 		s.addAccount()
 	}
 	a := s.addAccount()
-	*a = account{path: a.path, user: c.User, password: c.Password, role: "Administrator", enabled: true, mustChange: c.Demand != "", history: []string{c.Password}, types: c.Types}
+	*a = account{path: a.path, user: c.User, password: c.Password, role: "Administrator", enabled: true, mustChange: c.Demand != "", history: []string{c.Password}, types: strings.Fields(c.Types)}
 	for c.Slots && len(s.accounts) < 4 {
 		s.addAccount()
 	}
@@ -144,12 +144,12 @@ func (s *Sim) serveAccounts(w http.ResponseWriter, method, path string, by *acco
 	case method == http.MethodGet && i >= 0:
 		a := s.accounts[i]
 		properties := object{"UserName": a.user, "Password": nil, "RoleId": a.role, "Enabled": a.enabled, "Locked": false, "PasswordChangeRequired": a.mustChange}
-		if a.types != nil {
+		if len(a.types) > 0 {
 			properties["AccountTypes"] = a.types
 		}
 		reply(w, http.StatusOK, resource(path, "ManagerAccount.v1_8_0", properties))
 	case method == http.MethodPatch && (i > 0 || i == 0 && !s.config.Slots):
-		for _, name := range s.config.Discards {
+		for name := range strings.FieldsSeq(s.config.Discards) {
 			delete(body, name)
 		}
 		if s.changeAccount(w, s.accounts[i], by, body) {
@@ -166,7 +166,7 @@ func (s *Sim) createAccount(w http.ResponseWriter, by *account, body object) {
 		return
 	}
 	created := account{enabled: true}
-	if s.config.Types != nil {
+	if s.config.Types != "" {
 		created.types = []string{"Redfish"}
 	}
 	delete(body, "AccountTypes")
