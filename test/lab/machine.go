@@ -69,6 +69,8 @@ type MachineConfig struct {
 	Devices []string
 	// Drives are the media of Devices, as values of the option -drive.
 	Drives []string
+	// BMC is a Unix socket that leads to a BMC with the IPMI protocol of QEMU. The machine gets a KCS interface.
+	BMC string
 	// CPU replaces the default CPU, as a value of the option -cpu.
 	CPU string
 	// MemoryMiB is the size of the memory. The default 1024 is enough for an image of about 300 MB in tmpfs.
@@ -201,6 +203,10 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	}
 	if config.Monitor {
 		args = append(args, "-qmp", "unix:"+m.file("qmp")+",server=on,wait=off")
+	}
+	if config.BMC != "" {
+		args = append(args, "-chardev", "socket,id=ipmi0,reconnect=1,path="+config.BMC, // QEMU 7.2 crashes if it connects at once
+			"-device", "ipmi-bmc-extern,id=bmc0,chardev=ipmi0", "-device", "isa-ipmi-kcs,bmc=bmc0")
 	}
 	for _, drive := range config.Drives {
 		args = append(args, "-drive", drive)
