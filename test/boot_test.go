@@ -120,7 +120,7 @@ func (m bootingMachine) waitForSystem(t *testing.T) {
 	t.Helper()
 	checkMatches(t, m.wait(t, `OS-READY.*\n`), fmt.Sprintf(`hostname=%s\.cluster addr=10\.30\.0\.%d/16$`, m.Name(), m.number))
 	must(t, m.Send("\n")) // request a new prompt, the first prompt may already be gone
-	m.wait(t, m.Name()+` login: `)
+	m.wait(t, lab.LoginPrompt(m.Name()))
 }
 
 // killSender kills the head from which the only running node downloads its image, before the download is complete.
@@ -198,7 +198,7 @@ func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key string) {
 	if after := m.Console()[len(before):]; !strings.Contains(before, "SeaBIOS") || strings.Contains(after, "SeaBIOS") || !strings.Contains(after, "Linux version") {
 		t.Errorf("want a new kernel without a start of the firmware, got:\n%s", after)
 	}
-	_, err = m.WaitFor(ctx, regexp.MustCompile(node+` login: `))
+	_, err = m.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt(node)))
 	must(t, err)
 	checkNoSecrets(ctx, t, m, h.Addr, node)
 	checkBond(ctx, t, m)

@@ -162,7 +162,7 @@ func (d distribution) boot(ctx context.Context, t *testing.T, number int, config
 	machine, err := d.site.Lab.Machine(ctx, config)
 	must(t, err)
 	t.Cleanup(machine.Kill)
-	_, err = machine.WaitFor(ctx, regexp.MustCompile(config.Name+` login: `))
+	_, err = machine.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt(config.Name)))
 	must(t, err)
 	t.Logf("login prompt after %.0f s, %.0f s of CPU", time.Since(start).Seconds(), machine.CPU().Seconds())
 	for _, dialog := range [][2]string{{"root", `Password: `}, {labtest.FirstImagePassword, `root@` + config.Name + `:~# `}} {

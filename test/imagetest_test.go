@@ -40,7 +40,7 @@ func BenchmarkImageTest(b *testing.B) {
 		start := time.Now()
 		machine, err := s.Lab.Machine(ctx, lab.MachineConfig{Name: "node001", MAC: nodeMAC(1), MemoryMiB: 2560})
 		imagetest.Must(b, err)
-		_, err = machine.WaitFor(ctx, regexp.MustCompile(`node001 login: `))
+		_, err = machine.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt("node001")))
 		imagetest.Must(b, err)
 		boot := time.Since(start).Seconds()
 		machine.Kill()

@@ -279,7 +279,7 @@ func bootImported(t *testing.T, source string) string {
 	machine, err := s.Lab.Machine(ctx, d.addNode(t, 1, lab.BIOS, "", ""))
 	must(t, err)
 	defer machine.Kill()
-	_, err = machine.WaitFor(ctx, regexp.MustCompile(nodeName(1)+` login: `))
+	_, err = machine.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt(nodeName(1))))
 	must(t, err)
 	must(t, site.Until(ctx, 5*time.Minute, "sshd answers", func() error {
 		if keys, _ := d.head.Command(ctx, "ssh-keyscan", "-T", "60", "-t", "ed25519", nodeAddress(1)).Output(); len(keys) == 0 {

@@ -122,7 +122,7 @@ func (c cluster) boot(command string) string {
 	start := time.Now()
 	m := c.switchOn("arm", lab.ARM64, 2)
 	defer m.Kill()
-	c.wait(m, node+` login: `)
+	c.wait(m, lab.LoginPrompt(node))
 	c.Logf("login prompt after %.0f s, %.0f s of CPU", time.Since(start).Seconds(), m.CPU().Seconds())
 	for _, dialog := range [][2]string{{"root", `Password: `}, {labtest.FirstImagePassword, `root@` + node + `:~# `}} {
 		must(c.T, m.Send(dialog[0]+"\n"))

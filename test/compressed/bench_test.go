@@ -30,7 +30,7 @@ func (c cluster) measure(root, fstype string) (b boot) {
 	start := time.Now()
 	m := c.switchOn(6144)
 	defer m.Kill()
-	m.wait(node + ` login: `)
+	m.wait(lab.LoginPrompt(node))
 	b.time, b.cpu = time.Since(start).Seconds(), m.CPU().Seconds()
 	must(c.tb, m.Send("\n"))
 	must(c.tb, m.Login(c.tb.Context(), "root"))

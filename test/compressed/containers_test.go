@@ -50,7 +50,7 @@ func TestContainers(t *testing.T) {
 		c.luna(strings.Fields(command)[1:]...)
 	}
 	c.luna("osimage", "pack", "compute")
-	c.switchOn(2048).wait(node + " login: ")
+	c.switchOn(2048).wait(lab.LoginPrompt(node))
 
 	for _, user := range []string{"root", "carol"} {
 		check := func(t *testing.T, command, want string) {

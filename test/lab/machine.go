@@ -355,6 +355,13 @@ var (
 	shellPrompt = regexp.MustCompile(`\w@[\w.-]+:\S*[#$] `)
 )
 
+// LoginPrompt returns the pattern of the login prompt of a host. agetty writes the name, the blank and "login: " separately,
+// so the lines of systemd or the kernel can come between them.
+func LoginPrompt(host string) string {
+	const otherLines = `(?s:.*?\n)??`
+	return regexp.QuoteMeta(host) + otherLines + ` ` + otherLines + `login: `
+}
+
 // Login waits for the login prompt and logs in as a user without a password.
 func (m *Machine) Login(ctx context.Context, user string) error {
 	if _, err := m.WaitFor(ctx, loginPrompt); err != nil {

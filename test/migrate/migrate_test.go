@@ -168,7 +168,7 @@ func TestOldImageBoots(t *testing.T) {
 	_, err = m.WaitFor(ctx, regexp.MustCompile(`OS-READY.*hostname=real1`))
 	must(t, err)
 	must(t, m.Send("\n")) // the first prompt may be gone
-	_, err = m.WaitFor(ctx, regexp.MustCompile(`real1 login: `))
+	_, err = m.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt("real1")))
 	must(t, err)
 	c.shell(ctx, t, c.Heads[1], c.Bin, "luna node show real1 -o json | grep install.success")
 }

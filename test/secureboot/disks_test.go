@@ -20,7 +20,7 @@ func TestDisks(t *testing.T) {
 	t.Log(c.luna("osimage", "pack", "compute"))
 	finishBoot := func(m machine, command string) string {
 		defer m.Kill()
-		m.wait(node + ` login: `)
+		m.wait(lab.LoginPrompt(node))
 		for _, dialog := range [][2]string{{"root", `Password: `}, {labtest.FirstImagePassword, `root@` + node + `:~# `}} {
 			must(t, m.Send(dialog[0]+"\n"))
 			m.wait(dialog[1])

@@ -109,7 +109,7 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 		machine, err := m.Lab.Machine(ctx, lab.MachineConfig{Name: "node002", MAC: mac, Firmware: lab.BIOS})
 		must(t, err)
 		defer machine.Kill()
-		_, err = machine.WaitFor(ctx, regexp.MustCompile(`node002 login: `))
+		_, err = machine.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt("node002")))
 		must(t, err)
 		m.waitForSameState(ctx, t)
 	})
