@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
+	"sync"
 
+	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -16,6 +19,8 @@ func (p *packer) check() error {
 	o := p.osimage
 	image := imagecheck.Image{Name: o.Name, Tree: o.Path, KernelVersion: p.kernel.Version, Kernel: p.kernel.Image, KernelOptions: o.KernOpts, HasKeys: p.hasKeys}
 	image.Groups = groupsForCheck(p.start, p.groups)
+	addresses := sync.OnceValue(func() map[string][]netip.Addr { return dns.Addresses(p.start) })
+	image.Resolve = func(host string) []netip.Addr { return addresses()[host] }
 	var err error
 	if p.arch, err = imagecheck.Architecture(image); err != nil {
 		return err

@@ -6,6 +6,7 @@ package imagecheck
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,8 @@ type Image struct {
 	KernelOptions string
 	HasKeys       bool // the nodes get SSH keys from the accounts of the cluster
 	Groups        []Group
+	// Resolve returns the addresses that the cluster has for a host name in lower case. It can be nil.
+	Resolve func(host string) []netip.Addr
 }
 
 // Check returns an error if no node can boot the image. The warnings are problems that may not affect all nodes, or that

@@ -22,7 +22,7 @@ type Group struct {
 // leftovers finds the files that would defeat the settings of a node. They usually come from the machine on which the tree
 // was made. The installer itself replaces the host name, the machine-id, the SSH host keys, the storage names and the time servers.
 func (c checker) leftovers() []string {
-	return slices.Concat(c.foreignDisks(), c.foreignProfiles(), c.foreignCards(), c.managerSettings(), c.resolverLink(), c.cloudInit(), c.sshSettings(), c.blockedKeys())
+	return slices.Concat(c.foreignDisks(), c.foreignProfiles(), c.foreignCards(), c.managerSettings(), c.resolverLink(), c.hostsFile(), c.cloudInit(), c.sshSettings(), c.blockedKeys())
 }
 
 func (c checker) groups() []Group {
@@ -63,7 +63,9 @@ func (c checker) onHead(name string) string { return filepath.Join(c.Tree, name)
 func (c checker) cloudInit() []string {
 	const marker = "/etc/cloud/cloud-init.disabled"
 	_, disabled := c.tree.find(marker)
-	isOff := disabled != nil || c.isManaged(marker) || c.option("cloud-init") == "disabled" || c.tree.unitIs(netconf.Masked, "cloud-init-local.service")
+	hasMarker := disabled != nil || c.isManaged(marker)
+	isMasked := c.tree.unitIs(netconf.Masked, "cloud-init-local.service")
+	isOff := hasMarker || isMasked || c.option("cloud-init") == "disabled"
 	if isOff || !c.tree.hasCommand("cloud-init") {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package imagecheck
 
 import (
+	"net/netip"
 	"os"
 	"testing"
 
@@ -40,6 +41,7 @@ func TestLeftovers(t *testing.T) {
 		keyfile = "etc/NetworkManager/system-connections/"
 		scripts = "etc/sysconfig/network-scripts/"
 		sshd    = "etc/ssh/sshd_config"
+		lvmConf = "etc/lvm/lvm.conf"
 		include = "Include /etc/ssh/sshd_config.d/*.conf\n"
 		beside  = " configures the network beside Luna"
 	)
@@ -50,6 +52,7 @@ func TestLeftovers(t *testing.T) {
 	networkd := debian13.with(files{"usr/lib/systemd/systemd-networkd": "program"})
 	ubuntu := ubuntu24.with(files{"usr/lib/systemd/systemd-networkd": "program", "usr/sbin/netplan": "program", "etc/netplan/90-luna.yaml": "dhcp4: true"})
 	suse := suse15.with(files{"usr/sbin/wicked": "program", "etc/sysconfig/network/ifcfg-lo": "STARTMODE=nfsroot\n", "etc/sysconfig/network/ifcfg.template": "STARTMODE=auto\n"})
+	withLVM := Group{Scripts: "vgcreate vg /dev/sda"}
 	stub := files{"etc/resolv.conf": "-> ../run/systemd/resolve/stub-resolv.conf"}
 	for name, c := range map[string]struct {
 		base, changes files
@@ -58,17 +61,21 @@ func TestLeftovers(t *testing.T) {
 	}{
 		"harmless fstab": {base: rocky9, changes: files{"etc/fstab": "# UUID=1 / xfs\ntmpfs / tmpfs defaults\nhead:/home /home nfs defaults\n/dev/sdb /a xfs nofail\n" +
 			"/dev/gpfs0 /b gpfs rw,noauto\nUUID=2 /san xfs _netdev\n/dev/shm /tmp none bind\n/dev/zram0 none swap sw\n/x\n"}},
-		"labels of a cloud image":  {base: ubuntu, changes: files{"etc/fstab": "LABEL=UEFI\t/boot/efi\tvfat\tumask=0077\t0 1\r\n"}, want: "(/boot/efi on LABEL=UEFI)"},
-		"volume beside the root":   {rocky9, files{"etc/fstab": "/dev/mapper/rl-root / xfs\n/dev/mapper/rl-home /home xfs\n"}, Group{Root: plan.RootDisk, Mounts: []string{"/"}}, "(/home on /dev/mapper/rl-home)"},
-		"declared disk":            {rocky9, files{"etc/fstab": "UUID=1 /scratch xfs\n"}, Group{Mounts: []string{"/scratch"}}, ""},
-		"disk of a script":         {rocky9, files{"etc/fstab": "LABEL=local /local xfs\n"}, Group{Scripts: "mkfs.xfs -L local /dev/sdb"}, ""},
-		"swap file in memory":      {base: ubuntu, changes: files{"etc/fstab": "/swap.img none swap sw 0 0\n", "swap.img": "data"}, want: "the swap file /swap.img"},
-		"swap file on a disk":      {ubuntu, files{"etc/fstab": "/swap.img none swap sw 0 0\n", "swap.img": "data"}, Group{Root: plan.RootDisk}, ""},
-		"missing swap file":        {ubuntu, files{"etc/fstab": "/swap.img none swap sw 0 0\n"}, Group{Root: plan.RootDisk}, "the swap file /swap.img"},
-		"crypttab":                 {base: rocky9, changes: files{"etc/crypttab": "# name device\nluks-1 UUID=1 none discard\nusb UUID=2 none noauto\n"}, want: "/etc/crypttab needs disks that Luna does not create (luks-1 on UUID=1)"},
-		"mount unit":               {base: rocky9, changes: files{"etc/systemd/system/a.mount": "What=/dev/sdb\n", wants + "a.mount": "unit"}, want: "systemctl disable a.mount"},
-		"disabled mount unit":      {base: rocky9, changes: files{"etc/systemd/system/a.mount": "What=/dev/sdb\n"}},
-		"devices of LVM":           {rocky9, files{"etc/lvm/devices/system.devices": "IDTYPE=devname PVID=x\n"}, Group{Scripts: "vgcreate vg /dev/sda"}, "restricts LVM"},
+		"labels of a cloud image": {base: ubuntu, changes: files{"etc/fstab": "LABEL=UEFI\t/boot/efi\tvfat\tumask=0077\t0 1\r\n"}, want: "(/boot/efi on LABEL=UEFI)"},
+		"volume beside the root":  {rocky9, files{"etc/fstab": "/dev/mapper/rl-root / xfs\n/dev/mapper/rl-home /home xfs\n"}, Group{Root: plan.RootDisk, Mounts: []string{"/"}}, "(/home on /dev/mapper/rl-home)"},
+		"declared disk":           {rocky9, files{"etc/fstab": "UUID=1 /scratch xfs\n"}, Group{Mounts: []string{"/scratch"}}, ""},
+		"disk of a script":        {rocky9, files{"etc/fstab": "LABEL=local /local xfs\n"}, Group{Scripts: "mkfs.xfs -L local /dev/sdb"}, ""},
+		"swap file in memory":     {base: ubuntu, changes: files{"etc/fstab": "/swap.img none swap sw 0 0\n", "swap.img": "data"}, want: "the swap file /swap.img"},
+		"swap file on a disk":     {ubuntu, files{"etc/fstab": "/swap.img none swap sw 0 0\n", "swap.img": "data"}, Group{Root: plan.RootDisk}, ""},
+		"missing swap file":       {ubuntu, files{"etc/fstab": "/swap.img none swap sw 0 0\n"}, Group{Root: plan.RootDisk}, "the swap file /swap.img"},
+		"crypttab":                {base: rocky9, changes: files{"etc/crypttab": "# name device\nluks-1 UUID=1 none discard\nusb UUID=2 none noauto\n"}, want: "/etc/crypttab needs disks that Luna does not create (luks-1 on UUID=1)"},
+		"mount unit":              {base: rocky9, changes: files{"etc/systemd/system/a.mount": "What=/dev/sdb\n", wants + "a.mount": "unit"}, want: "systemctl disable a.mount"},
+		"disabled mount unit":     {base: rocky9, changes: files{"etc/systemd/system/a.mount": "What=/dev/sdb\n"}},
+		"devices of LVM":          {rocky9, files{"etc/lvm/devices/system.devices": "IDTYPE=devname PVID=x\n"}, withLVM, "restricts LVM"},
+		"filter of LVM":           {rocky9, files{lvmConf: "devices {\n\tfilter = [\"a|^/dev/disk/by-id/lvm-pv-uuid-Ab12-Cd34$|\", \"r|.*|\"]\n}\n"}, withLVM, "remove the setting filter from TREE/" + lvmConf},
+		"filter in several lines": {rocky9, files{"etc/lvm/lvmlocal.conf": "global_filter = [\n\"a%/dev/disk/by-id/wwn-0x5000[12]%\",\n\"r/.*/\" ]\n"}, withLVM, "the setting global_filter"},
+		"filters for all nodes": {rocky9, files{lvmConf: "# filter = [\"a|/dev/disk/by-id/x|\", \"r|.*|\"]\nfilter = [\"a|/dev/disk/by-id/nvme-.*|\"]\n" +
+			"global_filter = [\"a|/dev/sda|\", \"a|/dev/disk/by-id/nvme-.*|\", \"r|.*|\"]\n"}, withLVM, ""},
 		"what the installer fixes": {base: rocky8, changes: files{"etc/hostname": "vm", "etc/machine-id": "1", "etc/ssh/ssh_host_rsa_key": "key", "etc/resolv.conf": "nameserver 10.0.2.3", "etc/mdadm.conf": "ARRAY /dev/md0 UUID=1"}},
 
 		"keyfile":               {base: rocky9, changes: files{keyfile + "ens3.nmconnection": "[connection]\ntype=ethernet\n"}, want: "/ens3.nmconnection" + beside},
@@ -134,6 +141,22 @@ func TestLeftovers(t *testing.T) {
 			image.HasKeys = true
 			expect(t, image, c.want)
 		})
+	}
+}
+
+func TestHostsFile(t *testing.T) {
+	addresses := map[string][]netip.Addr{"node001": {netip.MustParseAddr("10.30.0.1"), netip.MustParseAddr("10.31.0.1")}}
+	for text, want := range map[string]string{
+		"127.0.0.1 localhost\n::1 ip6-localhost\n127.0.1.1 vm\n": "",
+		"10.31.0.1 node001\nfd00::1 node001\nnode001\nx node001": "",
+		"# 10.0.2.15 node001\n10.0.2.15 vm # node001\n":          "",
+		"127.0.1.1\tvm Node001.\r\n":                             "(Node001. at 127.0.1.1), so nodes do not reach these machines by name: remove the entries from TREE/etc/hosts",
+	} {
+		image := rhel9.with(files{"etc/hosts": text}).image(t)
+		image.Resolve = func(host string) []netip.Addr { return addresses[host] }
+		expect(t, image, want)
+		image.Groups = []Group{{Files: []string{"/etc/hosts"}}}
+		expect(t, image, "")
 	}
 }
 

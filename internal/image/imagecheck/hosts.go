@@ -1,0 +1,49 @@
+package imagecheck
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// hostsFile finds the entries that hide a name of the cluster, such as `127.0.1.1 node001` in a tree from this node.
+func (c checker) hostsFile() []string {
+	const name = "/etc/hosts"
+	if c.Resolve == nil {
+		return nil
+	}
+	var found []string
+	for line := range strings.Lines(c.settingsIn(name)) {
+		line, _, _ = strings.Cut(line, "#")
+		fields := strings.Fields(line)
+		if len(fields) < 2 {
+			continue
+		}
+		address, err := netip.ParseAddr(fields[0])
+		if err != nil {
+			continue // the resolver ignores the line too
+		}
+		for _, host := range fields[1:] {
+			if c.hides(host, address) {
+				found = append(found, host+" at "+fields[0])
+			}
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s has other addresses than Luna (%s), so nodes do not reach these machines by name: remove the entries from %s",
+		name, listed(found), c.onHead(name))}
+}
+
+// hides reports whether an entry replaces the addresses that the cluster has for a host in the same family.
+func (c checker) hides(host string, address netip.Addr) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if strings.HasPrefix(host, "localhost") || strings.HasPrefix(host, "ip6-") {
+		return false // most trees have no other names, and then need no zones
+	}
+	known := c.Resolve(host)
+	hasFamily := slices.ContainsFunc(known, func(a netip.Addr) bool { return a.Is4() == address.Is4() })
+	return hasFamily && !slices.Contains(known, address)
+}
