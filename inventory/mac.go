@@ -90,12 +90,15 @@ func (n *Node) HasMAC(mac MAC) bool {
 }
 
 // JoinMACs returns the addresses with commas, as the command line reads them.
-func JoinMACs(macs []MAC) string {
+func JoinMACs(macs []MAC) string { return strings.Join(MACTexts(macs), ",") }
+
+// MACTexts returns the addresses as strings.
+func MACTexts(macs []MAC) []string {
 	texts := make([]string, len(macs))
 	for i, mac := range macs {
 		texts[i] = string(mac)
 	}
-	return strings.Join(texts, ",")
+	return texts
 }
 
 // checkMACs returns an error if a list of further boot cards has an unusable address.

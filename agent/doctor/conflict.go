@@ -139,7 +139,7 @@ func conflictsOn(ctx context.Context, device *net.Interface, head string, own ne
 		isUnexpected := a == own || lacksAwaited
 		switch {
 		case len(macs) > 1:
-			r.Problem = fmt.Sprintf("several machines answer for the address %s of %s: %s", a, r.Holder, joined(macs))
+			r.Problem = fmt.Sprintf("several machines answer for the address %s of %s: %s", a, r.Holder, strings.Join(inventory.MACTexts(macs), ", "))
 		case len(macs) == 1 && isUnexpected:
 			r.Problem = fmt.Sprintf("another machine answers for the address %s of %s: %s", a, r.Holder, macs[0])
 		default:
@@ -148,14 +148,6 @@ func conflictsOn(ctx context.Context, device *net.Interface, head string, own ne
 		list = append(list, r)
 	}
 	return list
-}
-
-func joined(macs []inventory.MAC) string {
-	texts := make([]string, len(macs))
-	for i, mac := range macs {
-		texts[i] = string(mac)
-	}
-	return strings.Join(texts, ", ")
 }
 
 // isFirstIn reports whether no live head with a lower name has an address in a network. One head is enough to ask for all addresses.

@@ -17,7 +17,7 @@ var ErrOtherMachine = errors.New("another machine runs at the address of the nod
 func macsOf(inv *inventory.Inventory, n *inventory.Node) []string {
 	switch {
 	case n.MAC != "":
-		return strings.Split(inventory.JoinMACs(n.MACs()), ",")
+		return inventory.MACTexts(n.MACs())
 	case inv.StoredStatus(n.ID).Machine != 0:
 		return []string{}
 	}
