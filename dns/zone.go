@@ -364,8 +364,15 @@ func (b *builder) addHead(s served, h *inventory.Head) {
 func (b *builder) noteTakenName(s served, h *inventory.Head, own miekg.RR) {
 	d, _ := b.open(s.zone, s)
 	from, taken := d.first[keyOf(own)]
-	isObject := taken && from.line == 0 && from.what != s.ns.what && from.what != aHead
-	if isObject && !slices.ContainsFunc(d.records, func(r record) bool { return miekg.IsDuplicate(r.rr, own) }) {
+	if !taken {
+		return
+	}
+	isIncluded := from.line != 0
+	isOfServer := from.what == s.ns.what || from.what == aHead
+	if isIncluded || isOfServer {
+		return
+	}
+	if !slices.ContainsFunc(d.records, func(r record) bool { return miekg.IsDuplicate(r.rr, own) }) {
 		b.notice(s.Network, "%s leads to %s, so head '%s' has no name and no reverse name in network '%s': give the %s another name",
 			own.Header().Name, from, h.Name, s.Name, strings.Fields(from.what)[0])
 	}

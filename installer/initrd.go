@@ -22,7 +22,8 @@ func (in *Installer) needsCompleteInitrd() bool {
 	_, noTorrent := torrentInterface(in.plan)
 	needsTools := in.plan.Scripts().Names() != nil || in.plan.Disks != nil
 	wantsDrivers := in.hasFailed || noTorrent == nil || in.lacksFirstCard()
-	return !in.host.HasTools() && (needsTools || wantsDrivers && in.plan.Initrd != nil)
+	getsDrivers := wantsDrivers && in.plan.Initrd != nil
+	return !in.host.HasTools() && (needsTools || getsDrivers)
 }
 
 // installCompleteInitrd makes the complete initrd the system on the target.

@@ -122,16 +122,20 @@ func (m mount) obstacle(means []string) string {
 		needs.driver = "fuse"
 	}
 	hasNoType := slices.Contains([]string{"auto", "none", "bind", "autofs"}, m.kind) || strings.Contains(m.kind, ",")
+	isBind := slices.Contains(strings.Split(m.options, ","), "bind")
+	kernelSuffices := needs.direct != nil && needs.direct(m)
+	needsFUSE := isFUSE || m.kind == "fuse"
+	hasFUSE := has("program", "mount.fuse") || has("program", "mount.fuse3")
 	switch {
-	case hasNoType || slices.Contains(strings.Split(m.options, ","), "bind"):
-	case isKnown && !hasHelper && (needs.direct == nil || !needs.direct(m)):
+	case hasNoType || isBind:
+	case isKnown && !hasHelper && !kernelSuffices:
 		return fmt.Sprintf("the program mount.%s is missing or broken: install %s in the image", m.kind, needs.packages)
 	case needs.driver != "" && !has("driver", needs.driver):
 		return fmt.Sprintf("the kernel has no module for the file system %s: install it in the image", needs.driver)
 	case strings.HasPrefix(m.kind, "nfs") && !strings.Contains(m.source, ":"):
 		return fmt.Sprintf("the source '%s' is not SERVER:/PATH", m.source)
 	case hasHelper || isKnown:
-	case (isFUSE || m.kind == "fuse") && !has("program", "mount.fuse") && !has("program", "mount.fuse3"):
+	case needsFUSE && !hasFUSE:
 		return "the program mount.fuse is missing: install fuse3 in the image"
 	case isFUSE && !has("program", program):
 		return fmt.Sprintf("the program %s is missing or broken: install it in the image", program)

@@ -157,14 +157,17 @@ func (f facts) unit(name string) unit {
 // problem returns "" for a unit that a timer or a login has just started.
 func (u unit) problem(started bool) string {
 	restarts, _ := strconv.Atoi(u.properties["NRestarts"]) // only services have the property
-	switch p := u.properties; {
+	p := u.properties
+	isBrokenItself := u.faults != nil || matching(u.journal, isBroken) != nil
+	awaitsRestart := strings.HasPrefix(p["SubState"], "auto-restart") && p["Result"] != "success"
+	failsOften := restarts > 1 && u.hasFailed
+	willFailAgain := restarts == 1 && isBrokenItself
+	switch {
 	case p["LoadState"] == "bad-setting" || p["LoadState"] == "error":
 		return "has a wrong unit file"
 	case p["ActiveState"] == "failed":
 		return "has failed"
-	case strings.HasPrefix(p["SubState"], "auto-restart") && p["Result"] != "success":
-		return "fails and restarts"
-	case restarts > 1 && u.hasFailed, restarts == 1 && (u.faults != nil || matching(u.journal, isBroken) != nil):
+	case awaitsRestart, failsOften, willFailAgain:
 		return "fails and restarts"
 	case !started && p["ActiveState"] == "activating":
 		return "does not finish its start"

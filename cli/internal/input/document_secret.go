@@ -49,9 +49,11 @@ func (r *documentReader) checkSecret(key, value *yaml.Node) error {
 		return nil
 	}
 	isPlain := value.Style&quoted == 0
+	hasOtherTag := value.Style&yaml.TaggedStyle != 0 && value.Tag != "!!str"
+	isOnlyTag := value.Tag == "!!str" && isPlain && value.Value == ""
 	var syntax string
 	switch {
-	case value.Style&yaml.TaggedStyle != 0 && value.Tag != "!!str", value.Tag == "!!str" && isPlain && value.Value == "", r.marks.bareTags[key.Line]:
+	case hasOtherTag, isOnlyTag, r.marks.bareTags[key.Line]:
 		syntax = "'!' begins a tag"
 	case isPlain && value.Anchor != "" && !r.marks.aliases[value.Anchor]:
 		syntax = "'&' begins an anchor"

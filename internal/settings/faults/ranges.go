@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -36,17 +37,23 @@ func ofRanges(c inventory.Command, before *inventory.Inventory) (warnings []stri
 	return warnings[:min(len(warnings), maxWarnings)], err
 }
 
-// rangeHint is [inventory.RangeHint], and also finds a hostlist without its brackets, such as node001-004. Shorter numbers are
-// usually a chassis and a slot.
-func rangeHint(name string) string {
+// rangeHint returns the hostlist for a name that is probably meant as a range, or "".
+func rangeHint(name string) string { return cmp.Or(bracketHint(name), inventory.RangeHint(name)) }
+
+// bracketHint finds a hostlist without its brackets, such as node001-004. Shorter numbers are usually a chassis and a slot.
+func bracketHint(name string) string {
 	if !strings.Contains(name, "-") { // saves the pattern for most names
-		return inventory.RangeHint(name)
+		return ""
 	}
 	m := withoutBrackets.FindStringSubmatch(name)
-	if m == nil || len(m[2]) != len(m[3]) || m[2] >= m[3] {
-		return inventory.RangeHint(name)
+	if m == nil {
+		return ""
 	}
-	return fmt.Sprintf("'%s' looks like a range: write %s[%s-%s]", name, m[1], m[2], m[3])
+	prefix, first, last := m[1], m[2], m[3]
+	if len(first) != len(last) || first >= last {
+		return ""
+	}
+	return fmt.Sprintf("'%s' looks like a range: write %s[%s-%s]", name, prefix, first, last)
 }
 
 var withoutBrackets = regexp.MustCompile(`^(.*\D)(\d{3,})-(\d{3,})$`)
