@@ -21,17 +21,30 @@ func (a *Accounts) Disable(ctx context.Context, user string) error {
 //
 // isChecked reports that each protocol has refused a login for another reason than a wrong password.
 func (a *Accounts) DisableAndCheck(ctx context.Context, user string, passwords ...string) (isChecked bool, err error) {
+	return a.disable(ctx, user, passwords, passwords)
+}
+
+// DisableAgain is [Accounts.DisableAndCheck] for a user that has passed the check before. If Redfish still shows the user as
+// disabled, only IPMI gets the passwords: a refusal in Redfish would prove nothing, and would count as a failed login.
+func (a *Accounts) DisableAgain(ctx context.Context, user string, passwords ...string) (isChecked bool, err error) {
+	if a.Had(user) && a.redfish.named(user).disabled() {
+		return a.disable(ctx, user, nil, passwords)
+	}
+	return a.DisableAndCheck(ctx, user, passwords...)
+}
+
+func (a *Accounts) disable(ctx context.Context, user string, forRedfish, forIPMI []string) (isChecked bool, err error) {
 	if user == a.Login.User || user == "" {
 		return false, fmt.Errorf("the session of user %q does not disable user %q", a.Login.User, user)
 	}
 	var inRedfish, inIPMI evidence
 	if a.redfish != nil {
-		if inRedfish, err = a.redfish.disable(ctx, user, passwords); err != nil {
+		if inRedfish, err = a.redfish.disable(ctx, user, forRedfish); err != nil {
 			return false, err
 		}
 	}
 	if a.ipmi != nil {
-		if inIPMI, err = a.ipmi.disableUser(ctx, user, passwords); err != nil {
+		if inIPMI, err = a.ipmi.disableUser(ctx, user, forIPMI); err != nil {
 			return false, err
 		}
 	}
@@ -49,11 +62,6 @@ const (
 	shownDisabled          // only the BMC says so
 	loginRefused
 )
-
-// ShowsDisabled reports whether Redfish has listed the user as disabled.
-func (a *Accounts) ShowsDisabled(user string) bool {
-	return a.Had(user) && a.redfish.named(user).disabled()
-}
 
 func stillLogsIn(user string, p Protocol) error {
 	return fmt.Errorf("the BMC has accepted the change, but user %q can still log in over %s: disable the user in the BMC", user, p)

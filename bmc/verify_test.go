@@ -190,6 +190,50 @@ func TestDisableOverRedfish(t *testing.T) {
 	}
 }
 
+// TestDisableAgain: Redfish shows the user as disabled, which says nothing about IPMI. IPMI reports no state.
+func TestDisableAgain(t *testing.T) {
+	t.Parallel()
+	set, get, silent := types.CommandSetUserPassword, types.CommandGetUserAccess, []byte{4, 0x02, 0, 0x14}
+	for name, tt := range map[string]struct {
+		bmc            answers
+		password, want string
+	}{
+		"disabled":                   {answers{get: silent}, "0penBmc", "<nil>"},
+		"enabled":                    {answers{set: nil, get: silent}, "0penBmc", "can still log in over IPMI"},
+		"enabled, with another word": {answers{set: nil, get: silent}, "wrong", "no login proves it"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sim, redfish := redfishBMC(t, redfishsim.Config{})
+			open := func(to bmc.Target) *bmc.Accounts {
+				session, err := bmc.OpenAccounts(t.Context(), to)
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(session.Close)
+				return session
+			}
+			if err := open(redfish).Set(t.Context(), bmc.Account{Login: bmc.Login{User: "root", Password: "0penBmc"}}); err != nil {
+				t.Fatal(err)
+			}
+			if err := open(redfish).Disable(t.Context(), "root"); err != nil {
+				t.Fatal(err)
+			}
+			to := tt.bmc.start(t)
+			sim.SetLogin(to.User, to.Password)
+			to.Redfish = &bmc.RedfishService{Port: sim.Addr().Port(), Last: bmc.IPMI, Guard: pinned("")}
+			session := open(to)
+			if !session.Uses(bmc.IPMI) || !session.Uses(bmc.Redfish) {
+				t.Fatal("the session lacks a protocol")
+			}
+			_, err := session.DisableAgain(t.Context(), "root", tt.password)
+			if failures := sim.State().Failures; !strings.Contains(fmt.Sprint(err), tt.want) || failures > 0 {
+				t.Errorf("got %v after %d failed logins in Redfish, want %s", err, failures, tt.want)
+			}
+		})
+	}
+}
+
 // TestHiddenBootMode: a mode is verified only if Redfish shows it.
 func TestHiddenBootMode(t *testing.T) {
 	t.Parallel()

@@ -118,20 +118,20 @@ func (s *setup) open(ctx context.Context, logins ...bmc.Login) error {
 	return err
 }
 
-// disable disables the factory user, unless Luna needs this user. The check is a failed login, so a repeated setup does not repeat it.
+// disable disables the factory user, unless Luna needs this user.
 func (s *setup) disable(ctx context.Context, factory inventory.BMCLogin) error {
 	if factory.User == s.settings.User {
 		s.report.Kept = factory.User
 		return nil
 	}
-	passwords := []string{factory.Password}
+	disable, passwords := s.session.DisableAndCheck, []string{factory.Password}
 	switch {
 	case s.changes.Factory.User == factory.User && s.changes.FactoryPassword != "": // this password has worked
 		passwords = slices.Compact([]string{s.changes.FactoryPassword, factory.Password})
-	case s.changes.Factory == factory && s.session.ShowsDisabled(factory.User):
-		passwords = nil
+	case s.changes.Factory == factory:
+		disable = s.session.DisableAgain
 	}
-	isChecked, err := s.session.DisableAndCheck(ctx, factory.User, passwords...)
+	isChecked, err := disable(ctx, factory.User, passwords...)
 	if err != nil {
 		return fmt.Errorf("user %q works, but user %q is not disabled: %w", s.settings.User, factory.User, err)
 	}

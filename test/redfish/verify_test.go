@@ -114,3 +114,16 @@ func TestDiscardedAccountChanges(t *testing.T) {
 		t.Error("the error advises the command that has failed")
 	}
 }
+
+// TestRepeatedDisable: ipmi_sim does not report the state of a user, so each command needs the proof of a login.
+func TestRepeatedDisable(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, "rftwice", 1, "node[001-003]")
+	r.ipmiBMC(0, nil)
+	r.ipmiBMC(1, &redfishsim.Config{})
+	r.ipmiBMC(2, &redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Demand: redfishsim.InSession}})
+	r.ok(0, r.sheet(nil))
+	for range 2 {
+		r.ok(0, "luna node bmc %compute --setup --disable-factory", "user ADMIN disabled")
+	}
+}
