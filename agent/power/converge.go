@@ -38,13 +38,17 @@ func (s *setup) wantedRotation() int {
 
 	known := append([]int{stored}, lostNumbers(s.inv, stored)...)
 	at := slices.IndexFunc(known, func(number int) bool { return s.session.Login == s.login(number) })
-	if at >= 0 {
+	hasKnownPassword := at >= 0
+	hasLaterPassword := at > 0 // than the stored one, as after a restore
+	if hasKnownPassword {
 		s.changes.Rotation = known[at]
 	}
+	resumesChange := isCounted && isInterrupted && !hasLaterPassword
+	getsFirstPassword := isCounted && isUnused && !hasKnownPassword
 	switch {
-	case at >= 0 && !s.Rotate:
+	case hasKnownPassword && !s.Rotate:
 		return s.changes.Rotation
-	case at <= 0 && isCounted && isInterrupted, at < 0 && isCounted && isUnused:
+	case resumesChange, getsFirstPassword:
 		return stored
 	}
 	return numbers.After(s.changes.Rotation)
