@@ -123,15 +123,18 @@ func (a *Accounts) LacksTypes(types []string) bool {
 }
 
 // Types returns the AccountTypes of Redfish that the account of the session has, and that another account can get.
-func (a *Accounts) Types() []string {
-	if a.redfish == nil {
+func (a *Accounts) Types() []string { return a.TypesOf(a.Login.User) }
+
+// TypesOf is [Accounts.Types] for any user that Redfish has listed.
+func (a *Accounts) TypesOf(user string) []string {
+	if a.redfish == nil || user == "" { // free accounts have no name
 		return nil
 	}
-	own := a.redfish.named(a.Login.User)
-	if own == nil {
+	account := a.redfish.named(user)
+	if account == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(own.AccountTypes), func(t string) bool { return !slices.Contains(copiedTypes, t) })
+	return slices.DeleteFunc(slices.Clone(account.AccountTypes), func(t string) bool { return !slices.Contains(copiedTypes, t) })
 }
 
 // Close ends the session. Further calls do nothing.

@@ -32,7 +32,7 @@ func (s *setup) wantedRotation() int {
 	stored := s.changes.Rotation
 	recorded, _ := s.inv.RecordedLogin(s.node)
 	isCounted := stored >= numbers.First
-	isInterrupted := bmc.Login(s.changes.Next) == s.login(stored)
+	isInterrupted := bmc.Login(s.changes.Next) == s.login(stored) && !s.hasFailedWith(s.login(stored))
 	isFirstSetup := s.changes.Revision == 0 && !s.Rotate && !s.session.Had(s.settings.User)
 	isUnused := isFirstSetup && recorded.Password != s.inv.DerivedPassword(s.node, stored)
 
@@ -54,6 +54,12 @@ func (s *setup) wantedRotation() int {
 	return numbers.After(s.changes.Rotation)
 }
 
+// hasFailedWith reports whether the last setup has proven a login, but has not got the types for it.
+func (s *setup) hasFailedWith(l bmc.Login) bool {
+	recorded, _ := s.inv.RecordedLogin(s.node)
+	return bmc.Login(recorded) == l && bmc.Login(s.changes.Next) == l
+}
+
 // forced returns a login with a password that only the heads know. Each change raises the revision, so no password repeats.
 func (s *setup) forced(user string) bmc.Login {
 	return bmc.Login{User: user, Password: s.inv.ForcedPassword(s.node, s.inv.PasswordNumbers().First+s.changes.Revision)}
@@ -64,14 +70,14 @@ func (s *setup) forced(user string) bmc.Login {
 func (s *setup) converge(ctx context.Context) error {
 	numbers := s.inv.PasswordNumbers()
 	rotation := s.wantedRotation()
-	var declined, retyped bool
+	declined, retyped := false, s.hasFailedWith(s.login(rotation))
 	for range maxChanges {
 		have, want := s.session.Login, s.login(rotation)
 		demanded := s.session.MustChange()
 		getsTypes := s.session.LacksTypes(s.types) && s.isDerived() && !retyped // only together with a password
 		switch {
 		case have == want && !demanded && !getsTypes:
-			return s.checkAccess(nil)
+			return s.finish(ctx)
 		case have == want && s.isDerived():
 			retyped = !demanded
 			rotation = numbers.After(rotation)
@@ -102,7 +108,18 @@ func (s *setup) converge(ctx context.Context) error {
 	if s.session.MustChange() || s.session.Login != s.login(rotation) {
 		return fmt.Errorf("the BMC still demands a new password for user %q: check its rules for passwords", s.session.Login.User)
 	}
-	return s.checkAccess(nil)
+	return s.finish(ctx)
+}
+
+// finish checks the access of the last login. A login that lacks types is stored as both the present and the next login, so that a
+// repeated setup does not try further passwords.
+func (s *setup) finish(ctx context.Context) error {
+	if !s.session.LacksTypes(s.types) {
+		return s.checkProtocols(nil)
+	}
+	login := s.session.Login
+	lack := fmt.Errorf("the BMC has given user %q the AccountTypes %v instead of %v: add the missing types in the BMC, and repeat the command", login.User, s.session.Types(), s.types)
+	return errors.Join(lack, s.store(ctx, login))
 }
 
 // needsTemporary reports whether another user needs a temporary password before the fixed one. XClarity demands a change of each
@@ -173,7 +190,7 @@ func (s *setup) change(ctx context.Context, want bmc.Login, rotation int) error 
 		if s.session.MustChange() || s.session.LacksTypes(s.types) { // both can block IPMI until the next change
 			return nil
 		}
-		return s.checkAccess(failed)
+		return s.checkProtocols(failed)
 	case errors.Is(failed, bmc.ErrDeclined):
 		s.changes.Rotation = oldRotation
 		return cmp.Or(s.store(ctx, bmc.Login{}), failed)
@@ -198,8 +215,8 @@ func (s *setup) prove(ctx context.Context, want bmc.Login, attempts int, logins 
 	}
 }
 
-// checkAccess returns an error if the session lacks a protocol or a type of an earlier login.
-func (s *setup) checkAccess(cause error) error {
+// checkProtocols returns an error if the session lacks a protocol of an earlier login.
+func (s *setup) checkProtocols(cause error) error {
 	user := s.session.Login.User
 	reason := "check the privileges of the user in the BMC"
 	if cause != nil {
@@ -209,9 +226,6 @@ func (s *setup) checkAccess(cause error) error {
 		if !s.session.Uses(p) {
 			return fmt.Errorf("the new login of user %q does not work over %s: %s", user, p, reason)
 		}
-	}
-	if s.session.LacksTypes(s.types) {
-		return fmt.Errorf("the BMC has given user %q the AccountTypes %v instead of %v: %s", user, s.session.Types(), s.types, reason)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type setup struct {
 	target   bmc.Target
 	guard    *guard
 
-	// The user of the bmcsetup needs the protocols of all earlier sessions, and the types of accounts of the first one.
+	// The user of the bmcsetup needs the protocols and the types of accounts of all earlier sessions, and the types of the factory user.
 	protocols []bmc.Protocol
 	types     []string
 
@@ -65,7 +65,6 @@ func (s *setup) run(ctx context.Context) error {
 	}
 	defer func() { s.session.Close() }()
 	s.guard.guesses, s.guard.retry = nil, false
-	s.types = s.session.Types()
 	if user := s.session.Login.User; user != s.settings.User && user != s.inv.FactoryLogin(s.node).User {
 		s.report.Former = user
 	}
@@ -112,10 +111,17 @@ func (s *setup) open(ctx context.Context, logins ...bmc.Login) error {
 		s.session.Close()
 	}
 	session, err := bmc.OpenAccounts(ctx, s.target.With(logins...))
-	if err == nil {
-		s.session = session
+	if err != nil {
+		return err
 	}
-	return err
+	s.session = session
+	factory := s.inv.FactoryLogin(s.node)
+	for _, t := range slices.Concat(session.TypesOf(factory.User), session.Types()) {
+		if !slices.Contains(s.types, t) {
+			s.types = append(s.types, t)
+		}
+	}
+	return nil
 }
 
 // disable disables the factory user, unless Luna needs this user.

@@ -1,9 +1,14 @@
 package redfish
 
 import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/clustervision/luna/test/lab/redfishsim"
@@ -126,4 +131,53 @@ func TestRepeatedDisable(t *testing.T) {
 	for range 2 {
 		r.ok(0, "luna node bmc %compute --setup --disable-factory", "user ADMIN disabled")
 	}
+}
+
+// TestMissingTypes: the setup fails for as long as its user lacks a type of the factory user, and writes no further passwords.
+func TestMissingTypes(t *testing.T) {
+	t.Parallel()
+	const setup, lack = "luna node bmc node001 --setup", "AccountTypes [Redfish] instead of [Redfish HostConsole]"
+	r := newRack(t, "rftypes", 1, "node001")
+	var stores atomic.Bool
+	discardTypes := func(_ http.ResponseWriter, r *http.Request, _ http.Handler) bool {
+		var body map[string]any
+		if r.Method != http.MethodPatch || stores.Load() || json.NewDecoder(r.Body).Decode(&body) != nil {
+			return false
+		}
+		delete(body, "AccountTypes")
+		text, _ := json.Marshal(body)
+		r.Body = io.NopCloser(bytes.NewReader(text))
+		return false
+	}
+	s := r.delivered(0, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{Types: "Redfish HostConsole"}, Intercept: discardTypes})
+	keepsFailing := func(first string) {
+		t.Helper()
+		before := len(s.Written())
+		r.fails(0, first, lack)
+		written := s.Written()
+		if len(written) == before || r.present()[0].Password != s.Password("ladmin") {
+			t.Errorf("%s has written no password, or has not recorded it", first)
+		}
+		r.fails(0, setup, lack)
+		r.ok(0, "lpower node001 status")
+		r.fails(0, setup+" --disable-factory", lack)
+		if !slices.Equal(s.Written(), written) || s.Password("ADMIN") == "" || s.State().Failures > 0 {
+			t.Errorf("after %s, the repetitions have changed an account, or have sent a wrong password", first)
+		}
+	}
+	r.ok(0, r.sheet(nil))
+	keepsFailing(setup)
+	keepsFailing(setup + " --rotate")
+	s.FactoryReset()
+	keepsFailing(setup + " --retry")
+	if written := s.Written(); len(slices.Compact(slices.Sorted(slices.Values(written)))) < len(written) {
+		t.Errorf("the BMC has had a password twice: %q", written)
+	}
+	r.ok(0, "luna bmcsetup set base password=Fixed-1")
+	keepsFailing(setup)
+
+	stores.Store(true)
+	r.ok(0, "luna bmcsetup set base password=")
+	r.ok(0, setup, "new password")
+	r.ok(0, setup, "unchanged")
 }
