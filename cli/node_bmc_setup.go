@@ -39,7 +39,7 @@ func setUpBMCs(ctx context.Context, s *session, out *output, r api.PowerRequest)
 		return err
 	}
 	if out.isTable() {
-		printSetups(s, results)
+		printSetups(s, results, r.Setup)
 		return printFailures(s, results)
 	}
 	var value any = results
@@ -52,14 +52,14 @@ func setUpBMCs(ctx context.Context, s *session, out *output, r api.PowerRequest)
 	return printFailures(s, results)
 }
 
-func printSetups(s *session, results []api.PowerResult) {
+func printSetups(s *session, results []api.PowerResult, o api.BMCSetupOptions) {
 	var lines view.Results
 	changed := false
 	for _, r := range results {
 		switch {
 		case r.Error != "":
 		case r.Setup == nil:
-			lines.Add(s.stdout(), r.Node, r.Address, fmt.Sprint("would set up the BMC at ", r.Address))
+			lines.Add(s.stdout(), r.Node, r.Address, previewSetup(r, o))
 		default:
 			changed = changed || r.Setup.Changed
 			lines.Add(s.stdout(), r.Node, r.Address, describeSetup(*r.Setup))
@@ -69,6 +69,17 @@ func printSetups(s *session, results []api.PowerResult) {
 	if changed {
 		s.note("older backups lack the new passwords: make a backup with luna cluster backup")
 	}
+}
+
+func previewSetup(r api.PowerResult, o api.BMCSetupOptions) string {
+	text := fmt.Sprint("would set up the BMC at ", r.Address)
+	if o.Rotate {
+		text += ", rotate its password"
+	}
+	if o.DisableFactory {
+		text += ", disable the factory user"
+	}
+	return text
 }
 
 func describeSetup(r api.BMCSetupReport) string {

@@ -88,6 +88,9 @@ func (p *Controller) once(ctx context.Context, nodes string, r api.PowerRequest,
 		n, _ := inv.Node(name)
 		t := targetOf(inv, n, cmp.Or(r.Interface, inventory.BMC))
 		t.refusal = cmp.Or(t.refusal, checkMachine(inv, t, op, names))
+		if t.refusal == nil && r.Do == api.DoSetup {
+			t.refusal = newSetup(inv, n, r.Setup).check()
+		}
 		if t.refusal != nil || r.DryRun {
 			progress(event(t, bmc.Outcome{Err: t.refusal}, ""))
 			continue

@@ -31,6 +31,13 @@ type setup struct {
 	report  api.BMCSetupReport
 }
 
+// newSetup returns the setup of the BMC of a node, without a target and a guard.
+func newSetup(inv *inventory.Inventory, n *inventory.Node, o api.BMCSetupOptions) *setup {
+	owner := inv.BMCOwner(n)
+	b, _ := inv.BMCSetupOf(owner)
+	return &setup{BMCSetupOptions: o, inv: inv, node: owner, settings: b.BMCSettings}
+}
+
 // check returns an error if the settings prevent the setup.
 func (s *setup) check() error {
 	factory := s.inv.FactoryLogin(s.node)

@@ -62,12 +62,11 @@ func (p *Controller) setUpOne(ctx context.Context, name string, r api.PowerReque
 	if t.refusal != nil {
 		return nil, t.refusal
 	}
-	owner := inv.BMCOwner(n)
-	g := &guard{services: p.services, node: owner, machine: n, retry: r.Retry, inSetup: true}
+	s := newSetup(inv, n, r.Setup)
+	g := &guard{services: p.services, node: s.node, machine: n, retry: r.Retry, inSetup: true}
 	t.Redfish = p.redfish(g, api.DoSetup, r)
 	t.Redfish.Silence = cmp.Or(r.Timeout, bmc.DefaultTimeout)
-	b, _ := inv.BMCSetupOf(owner)
-	s := setup{BMCSetupOptions: r.Setup, inv: inv, node: owner, settings: b.BMCSettings, target: t.Target, guard: g}
+	s.target, s.guard = t.Target, g
 	if err := s.check(); err != nil {
 		return nil, err
 	}

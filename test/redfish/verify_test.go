@@ -181,3 +181,19 @@ func TestMissingTypes(t *testing.T) {
 	r.ok(0, setup, "new password")
 	r.ok(0, setup, "unchanged")
 }
+
+// TestSetupDryRun: the preview names each change, and refuses what the setup would refuse.
+func TestSetupDryRun(t *testing.T) {
+	t.Parallel()
+	const preview = "luna node bmc node001 --setup --dry-run"
+	r := newRack(t, "rfdry", 1, "node001")
+	start := "would set up the BMC at " + r.logins[0].Address
+	r.fails(0, preview+" --disable-factory", "the factory user is unknown")
+	r.ok(0, r.sheet(nil))
+	r.ok(0, preview, start+"\n")
+	r.ok(0, preview+" --rotate", start+", rotate its password\n")
+	r.ok(0, preview+" --disable-factory", start+", disable the factory user\n")
+	r.ok(0, preview+" --rotate --disable-factory", start+", rotate its password, disable the factory user\n")
+	r.ok(0, "luna bmcsetup set base password=Fixed-1")
+	r.fails(0, preview+" --rotate", "fixed password")
+}
