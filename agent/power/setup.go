@@ -22,7 +22,7 @@ type setup struct {
 	target   bmc.Target
 	guard    *guard
 
-	// The user of the bmcsetup needs the protocols and the types of accounts of all earlier sessions, and the types of the factory user.
+	// The user of the bmcsetup needs the protocols of all earlier sessions, and these types of accounts.
 	protocols []bmc.Protocol
 	types     []string
 
@@ -72,6 +72,7 @@ func (s *setup) run(ctx context.Context) error {
 	}
 	defer func() { s.session.Close() }()
 	s.guard.guesses, s.guard.retry = nil, false
+	s.types = s.neededTypes()
 	if user := s.session.Login.User; user != s.settings.User && user != s.inv.FactoryLogin(s.node).User {
 		s.report.Former = user
 	}
@@ -118,17 +119,26 @@ func (s *setup) open(ctx context.Context, logins ...bmc.Login) error {
 		s.session.Close()
 	}
 	session, err := bmc.OpenAccounts(ctx, s.target.With(logins...))
-	if err != nil {
-		return err
+	if err == nil {
+		s.session = session
 	}
-	s.session = session
+	return err
+}
+
+// neededTypes returns the types of the first session. After an unfinished setup, that session may have the new user, which
+// still lacks types of the factory user. After a finished setup, fewer types are the decision of an administrator.
+func (s *setup) neededTypes() []string {
+	types := s.session.Types()
+	if isFinished := s.changes.Next.User == ""; isFinished {
+		return types
+	}
 	factory := s.inv.FactoryLogin(s.node)
-	for _, t := range slices.Concat(session.TypesOf(factory.User), session.Types()) {
-		if !slices.Contains(s.types, t) {
-			s.types = append(s.types, t)
+	for _, t := range s.session.TypesOf(factory.User) {
+		if !slices.Contains(types, t) {
+			types = append(types, t)
 		}
 	}
-	return nil
+	return types
 }
 
 // disable disables the factory user, unless Luna needs this user.

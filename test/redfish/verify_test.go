@@ -180,6 +180,13 @@ func TestMissingTypes(t *testing.T) {
 	r.ok(0, "luna bmcsetup set base password=")
 	r.ok(0, setup, "new password")
 	r.ok(0, setup, "unchanged")
+
+	s.SetTypes("ladmin", "Redfish")
+	r.ok(0, setup, "unchanged")
+	r.ok(0, setup+" --rotate", "new password")
+	if got := s.Types("ladmin"); !slices.Equal(got, []string{"Redfish"}) {
+		t.Errorf("a type that the administrator has removed is back: %v", got)
+	}
 }
 
 // TestSetupDryRun: the preview names each change, and refuses what the setup would refuse.

@@ -87,6 +87,13 @@ func (s *Sim) Types(user string) []string {
 	return slices.Clone(s.named(user).types)
 }
 
+// SetTypes changes the AccountTypes of a user that exists, as an administrator does in the web page of the BMC.
+func (s *Sim) SetTypes(user string, types ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.named(user).types = types
+}
+
 // Written returns all passwords that the BMC has stored for any user, also before a reset.
 func (s *Sim) Written() []string {
 	s.mu.Lock()
