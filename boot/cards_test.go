@@ -1,6 +1,8 @@
 package boot
 
 import (
+	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -57,5 +59,81 @@ func TestOlderInstallerWithOtherCard(t *testing.T) {
 	}
 	if r := s.withIgnored(n, Report{Stage: StageSuccess}); !strings.Contains(strings.Join(r.Problems, " "), "other_macs") {
 		t.Errorf("the problems do not name the unused card: %q", r.Problems)
+	}
+}
+
+// tokensOf returns the tokens that a machine gets over a card, by their way to the machine.
+func (s *server) tokensOf(t *testing.T, card inventory.MAC) map[string]string {
+	t.Helper()
+	initrd := "boot/" + versionA + "/initrd/" + ticketOf(card)
+	byTFTP, err := signedFiles{s.Handler}.openKernel(initrd, "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer byTFTP.Close()
+	archive, err := io.ReadAll(byTFTP)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, _ := s.inv.Node("node001")
+	image, version, _ := Site{Inventory: s.inv}.version(n)
+	copied := *version
+	copied.TokenInInitrd = false
+	args, _ := Site{Inventory: s.inv}.kernelArgs(n, image, &copied, ticketOf(card))
+	tokens := map[string]string{
+		"TFTP":         string(archive),
+		"HTTP":         read(t, s.ask("GET", "/"+initrd, fromNode1, "", "")),
+		"command line": args,
+	}
+	for way, text := range tokens {
+		tokens[way] = regexp.MustCompile(`Ag[EI][\w-]{64,}`).FindString(text)
+		if tokens[way] == "" {
+			t.Fatalf("%s has no token: %q", way, text)
+		}
+	}
+	return tokens
+}
+
+// setOtherCards gives node001 further cards.
+func (s *server) setOtherCards(cards ...inventory.MAC) {
+	tx := s.inv.Begin()
+	old, _ := tx.Node("node001")
+	n := *old
+	n.OtherMACs = cards
+	tx.Put(&n)
+	s.inv = tx.Commit(s.inv.Index + 1)
+}
+
+// A token is valid while the node has the card from which the machine has booted. Another head has issued the tokens.
+func TestTokenOfACard(t *testing.T) {
+	const macThird = inventory.MAC("52:54:00:00:02:01")
+	for _, machine := range []uint64{0, 7} {
+		issuer, s := newServer(t), newServer(t)
+		tx := issuer.inv.Begin()
+		tx.Put(&inventory.Status{Node: 51, Machine: machine})
+		issuer.inv = tx.Commit(2)
+		s.inv = issuer.inv
+		issuer.setOtherCards(macOther, macThird)
+		tokens := map[inventory.MAC]map[string]string{}
+		for _, card := range []inventory.MAC{macOne, macOther, macThird} {
+			tokens[card] = issuer.tokensOf(t, card)
+		}
+		if machine == 0 && tokens[macOne]["HTTP"] != nodeToken {
+			t.Errorf("the token for the mac is %s, but released heads know only %s", tokens[macOne]["HTTP"], nodeToken)
+		}
+		for _, cards := range [][]inventory.MAC{{macOther, macThird}, {macThird}, {macOther, macThird}, nil, {macOther}} {
+			s.setOtherCards(cards...)
+			for card, byWay := range tokens {
+				stays := card == macOne || slices.Contains(cards, card)
+				for way, token := range byWay {
+					for path, method := range map[string]string{"/plan?node=node001": "GET", "/artifacts/" + hash("a"): "GET", "/status?node=node001": "POST"} {
+						r := s.ask(method, path, fromNode1, token, `{"stage":"install.success","run":"R","number":9}`)
+						if isAccepted := r.StatusCode/100 == 2; isAccepted != stays {
+							t.Errorf("machine %d with %v: %s with the token of %s (%s) is answered %s", machine, cards, path, card, way, r.Status)
+						}
+					}
+				}
+			}
+		}
 	}
 }

@@ -224,6 +224,8 @@ func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inven
 		return t, ErrTokenWrong
 	case t.Machine != inv.StoredStatus(n.ID).Machine: // also on a head with an older state, whose plan is for the earlier machine
 		return t, ErrTokenMachine
+	case t.Card != "" && !n.HasMAC(t.Card):
+		return t, ErrTokenCard
 	case isOtherMachine(inv, n, remote(r)):
 		return t, ErrTokenElsewhere
 	case t.Boots < inv.FinishedBoots(n.ID): // a higher number comes from a head with a newer state

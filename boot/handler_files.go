@@ -68,7 +68,7 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer initrd.Close()
-	archive := tokenArchive(newToken(inv, n, NodeToken))
+	archive := tokenArchive(newToken(inv, n, NodeToken, mac))
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(int64(len(archive))+initrd.Size, 10))
 	if r.Method == http.MethodHead {

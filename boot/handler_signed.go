@@ -159,7 +159,7 @@ func (h signedFiles) openKernel(name, card, cpus string) (io.ReadSeekCloser, err
 	if !ok || !isInitrd || err != nil || !isNode {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	token := tokenArchive(newToken(inv, n, NodeToken))
+	token := tokenArchive(newToken(inv, n, NodeToken, mac))
 	if f, err := h.artifact(v.SmallInitrd); err == nil {
 		if initrd, err := smallinitrd.OpenFor(f, card, cpus); err == nil {
 			return newStream(token, initrd), nil

@@ -119,14 +119,14 @@ const (
 )
 
 // nodeToken is a token of node001 before its first installation.
-var nodeToken = Token{NodeToken, 51, 0, 0}.String(secrets)
+var nodeToken = Token{NodeToken, 51, 0, 0, ""}.String(secrets)
 
 func ticketOf(mac inventory.MAC) string { return NewTicket(secrets, mac, clock) }
 
 func TestHandler(t *testing.T) {
 	const user = fromNode1 + ":40000"
-	other := Token{NodeToken, 52, 0, 0}.String(secrets)
-	older := Token{CmdlineToken, 51, 0, 0}.String(secrets)
+	other := Token{NodeToken, 52, 0, 0, ""}.String(secrets)
+	older := Token{CmdlineToken, 51, 0, 0, ""}.String(secrets)
 	head := Token{Kind: HeadToken}.String(secrets)
 	one, two, four, new := ticketOf(macOne), ticketOf(macTwo), ticketOf("52:54:00:00:00:04"), ticketOf(macNew)
 	late := NewTicket(secrets, macOne, clock.Add(-48*time.Hour))
@@ -266,7 +266,7 @@ func TestBind(t *testing.T) {
 	if got := strings.Join(s.reports, ", "); got != "node003 boot.mac_assigned 0, node003 boot.request 0" {
 		t.Errorf("reported %s", got)
 	}
-	if archive := read(t, s.ask("GET", "/boot/"+versionA+"/initrd/"+ticketOf(macNew), fromPool, "", "")); !strings.Contains(archive, Token{NodeToken, 53, 0, 0}.String(secrets)) {
+	if archive := read(t, s.ask("GET", "/boot/"+versionA+"/initrd/"+ticketOf(macNew), fromPool, "", "")); !strings.Contains(archive, Token{NodeToken, 53, 0, 0, ""}.String(secrets)) {
 		t.Error("a machine that has just become a node, and still uses its pool address, gets no token")
 	}
 }
@@ -375,7 +375,7 @@ func TestOverTheWire(t *testing.T) {
 	s := newServer(t)
 	web := httptest.NewServer(s)
 	defer web.Close()
-	token := "Bearer " + Token{CmdlineToken, 51, 0, 0}.String(secrets) // valid from any port
+	token := "Bearer " + Token{CmdlineToken, 51, 0, 0, ""}.String(secrets) // valid from any port
 	get := func(path string, header ...string) *http.Response {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), "GET", web.URL+path, nil)

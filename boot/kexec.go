@@ -55,5 +55,5 @@ func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 		return Kexec{}, fmt.Errorf("version %s was packed with --copy_boot, or by an early release of Luna", v.ID)
 	}
 	small := data.SmallInitrd && n.OtherMACs == nil // clients select the driver of one card, which may have no link
-	return Kexec{data.Version, data.Args, small, tokenArchive(newToken(s.Inventory, n, NodeToken))}, nil
+	return Kexec{data.Version, data.Args, small, tokenArchive(newToken(s.Inventory, n, NodeToken, n.MAC))}, nil
 }

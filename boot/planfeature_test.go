@@ -103,7 +103,7 @@ func serverWithInstaller(t *testing.T, features []string, name string, settings 
 
 func TestOldInstallerIsRefused(t *testing.T) {
 	const remedy = "luna osimage pack compute"
-	token := Token{CmdlineToken, 51, 0, 0}.String(secrets)
+	token := Token{CmdlineToken, 51, 0, 0, ""}.String(secrets)
 	for _, setting := range []struct {
 		name string
 		inventory.InterfaceSettings
@@ -151,7 +151,7 @@ func TestOldInstallerIsRefused(t *testing.T) {
 // The installer of release e94f7f4 gets its own fields. Its success names the parts of the plan that it has ignored.
 func TestOldestInstaller(t *testing.T) {
 	s := serverWithInstaller(t, nil, "eth1", inventory.InterfaceSettings{})
-	token := Token{CmdlineToken, 51, 0, 0}.String(secrets)
+	token := Token{CmdlineToken, 51, 0, 0, ""}.String(secrets)
 	for port, old := range map[string]bool{":40000": true, ":700": false} {
 		var plan Plan
 		if err := json.Unmarshal([]byte(read(t, s.ask("GET", "/plan?node=node001", fromNode1+port, token, ""))), &plan); err != nil {
@@ -180,7 +180,7 @@ func TestBehindRouter(t *testing.T) {
 
 // A node gets the compressed root only if the group wants one and the version has one. After a boot to a tmpfs, the status has a problem.
 func TestCompressedRoot(t *testing.T) {
-	token := Token{CmdlineToken, 51, 0, 0}.String(secrets)
+	token := Token{CmdlineToken, 51, 0, 0, ""}.String(secrets)
 	for _, tt := range []struct {
 		root, sum    string
 		gets, advice bool

@@ -24,7 +24,7 @@ func TestPlanHeadsFollowRacks(t *testing.T) {
 	}
 	headsOf := func(name string) []string {
 		n, _ := s.inv.Node(name)
-		text := read(t, s.ask("GET", "/plan?node="+name, fromNode1, Token{NodeToken, n.ID, 0, 0}.String(secrets), ""))
+		text := read(t, s.ask("GET", "/plan?node="+name, fromNode1, Token{NodeToken, n.ID, 0, 0, ""}.String(secrets), ""))
 		var p Plan
 		if err := json.Unmarshal([]byte(text), &p); err != nil {
 			t.Fatal(text)

@@ -24,7 +24,7 @@ func TestExpiryWithOldInstaller(t *testing.T) {
 		tx.Put(&inventory.Account{ID: 901, Name: "guest", AccountSettings: inventory.AccountSettings{Password: "$6$b", Expires: new("2999-01-01")}})
 		s.inv = tx.Commit(3)
 		var p plan.Plan
-		text := read(t, s.ask("GET", "/plan?node=node001", fromNode1+":700", Token{CmdlineToken, 51, 0, 0}.String(secrets), ""))
+		text := read(t, s.ask("GET", "/plan?node=node001", fromNode1+":700", Token{CmdlineToken, 51, 0, 0, ""}.String(secrets), ""))
 		if err := json.Unmarshal([]byte(text), &p); err != nil || p.Setup == nil {
 			t.Fatal(text, err)
 		}

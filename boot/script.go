@@ -281,7 +281,7 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 	if !version.TokenInInitrd {
 		token := masked
 		if ticket != masked {
-			token = newToken(s.Inventory, n, CmdlineToken)
+			token = newToken(s.Inventory, n, CmdlineToken, cardOf(ticket))
 		}
 		args = append(args, "luna.token="+token)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
+	"net"
 
 	"github.com/cavaliergopher/cpio"
 
@@ -15,16 +16,17 @@ import (
 
 // A boot token gives the installer of a node access to the install plan, the image and the status reports. The token
 // contains the number of installations that the node has finished, so it expires when the installation succeeds. It also names
-// the machine, so it expires when the node gets another MAC address.
+// the machine, so it expires when the node gets another MAC address. If the machine has booted from a further card, the token
+// names this card, and is valid only while the node has it.
 //
 // A token consists of a version (1 byte), the kind (1), the node's ID (8), the number of finished installations (8),
-// the machine (8) and an HMAC-SHA256 with the cluster's boot key (32), in base64url. The machine 0 is left out: heads before
-// inventory.FormatMachines know only this form, and their clusters have no other machine.
+// the machine (8), the further card (6) and an HMAC-SHA256 with the cluster's boot key (32), in base64url. Empty values at the end
+// are left out: heads before inventory.FormatMachines know only the shortest form, and their clusters have neither value.
 const (
 	tokenVersion = 2
 	tokenHeader  = 1 + 1 + 8 + 8
 	machineSize  = 8
-	tokenSize    = tokenHeader + sha256.Size // without the machine
+	tokenSize    = tokenHeader + sha256.Size // of the shortest form
 )
 
 // TokenKind determines who may use a token, and how.
@@ -46,9 +48,10 @@ const (
 // Token is the content of a boot token.
 type Token struct {
 	Kind    TokenKind
-	Node    inventory.ID // 0 for a HeadToken
-	Boots   uint64       // number of finished installations of the node: see Status.FinishedBoots
-	Machine uint64       // see Status.Machine
+	Node    inventory.ID  // 0 for a HeadToken
+	Boots   uint64        // number of finished installations of the node: see Status.FinishedBoots
+	Machine uint64        // see Status.Machine
+	Card    inventory.MAC // the card in Node.OtherMACs from which the machine has booted; "": none
 }
 
 // Errors of requests with a token.
@@ -57,6 +60,7 @@ var (
 	ErrTokenWrong     = errors.New("the boot token is not one of this node in this cluster: boot the node again")
 	ErrTokenExpired   = errors.New("the boot token has expired, because the node has finished the installation for which it was made: boot the node again")
 	ErrTokenMachine   = errors.New("the MAC address of the node has changed since this machine booted: boot the machine again")
+	ErrTokenCard      = errors.New("this machine has booted from a card that the node no longer has in other_macs: boot from a card of the node")
 	ErrTokenElsewhere = errors.New("the boot token belongs to another machine, because this one lacks the MAC address of the node")
 	ErrTokenPort      = errors.New("the boot token is valid only from a port below 1024, which only root can use")
 )
@@ -66,9 +70,11 @@ func (t Token) String(s inventory.Secrets) string {
 	b := append(make([]byte, 0, tokenSize), tokenVersion, byte(t.Kind))
 	b = binary.BigEndian.AppendUint64(b, uint64(t.Node))
 	b = binary.BigEndian.AppendUint64(b, t.Boots)
-	if t.Machine != 0 {
+	if t.Machine != 0 || t.Card != "" {
 		b = binary.BigEndian.AppendUint64(b, t.Machine)
 	}
+	card, _ := net.ParseMAC(string(t.Card)) // nil without a card
+	b = append(b, card...)
 	return base64.RawURLEncoding.EncodeToString(append(b, sign(s.BootKey, tokenWord, b)...))
 }
 
@@ -78,8 +84,7 @@ func ParseToken(s inventory.Secrets, token string) (Token, error) {
 		return Token{}, ErrTokenMissing
 	}
 	b, err := base64.RawURLEncoding.DecodeString(token)
-	hasMachine := len(b) == tokenSize+machineSize
-	if err != nil || len(b) != tokenSize && !hasMachine {
+	if err != nil || len(b) < tokenSize {
 		return Token{}, ErrTokenWrong
 	}
 	end := len(b) - sha256.Size
@@ -87,8 +92,9 @@ func ParseToken(s inventory.Secrets, token string) (Token, error) {
 		return Token{}, ErrTokenWrong
 	}
 	t := Token{Kind: TokenKind(b[1]), Node: inventory.ID(binary.BigEndian.Uint64(b[2:])), Boots: binary.BigEndian.Uint64(b[10:])}
-	if hasMachine {
-		t.Machine = binary.BigEndian.Uint64(b[tokenHeader:])
+	if rest := b[tokenHeader:end]; len(rest) >= machineSize {
+		t.Machine = binary.BigEndian.Uint64(rest)
+		t.Card = inventory.MAC(net.HardwareAddr(rest[machineSize:]).String())
 	}
 	return t, nil
 }
@@ -102,14 +108,18 @@ func (t Token) finish(r Report) Report {
 	return r
 }
 
-// newToken returns a token for the current boot of the node.
-func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind) string {
+// newToken returns a token for the current boot of the node. booted is the card from which the machine boots.
+func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind, booted inventory.MAC) string {
 	c, ok := inv.Cluster()
 	if !ok {
 		return masked
 	}
 	s := inv.StoredStatus(n.ID)
-	return Token{kind, n.ID, s.FinishedBoots, s.Machine}.String(c.Secrets)
+	t := Token{Kind: kind, Node: n.ID, Boots: s.FinishedBoots, Machine: s.Machine}
+	if booted != n.MAC { // Machine stands for the mac
+		t.Card = booted
+	}
+	return t.String(c.Secrets)
 }
 
 // TokenFile is the path of the token in the initrd.

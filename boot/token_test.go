@@ -63,7 +63,7 @@ func TestTicket(t *testing.T) {
 }
 
 func TestToken(t *testing.T) {
-	token := Token{NodeToken, 51, 7, 0}
+	token := Token{NodeToken, 51, 7, 0, ""}
 	text := token.String(secrets)
 	for name, test := range map[string]struct {
 		secrets inventory.Secrets
@@ -73,7 +73,7 @@ func TestToken(t *testing.T) {
 		"good":               {secrets, text, nil},
 		"after a rotation":   {rotated, text, nil},
 		"of another cluster": {other, text, ErrTokenWrong},
-		"without a key":      {inventory.Secrets{}, Token{NodeToken, 51, 7, 0}.String(inventory.Secrets{}), ErrTokenWrong},
+		"without a key":      {inventory.Secrets{}, Token{NodeToken, 51, 7, 0, ""}.String(inventory.Secrets{}), ErrTokenWrong},
 		"none":               {secrets, "", ErrTokenMissing},
 		"not base64":         {secrets, "?", ErrTokenWrong},
 		"truncated":          {secrets, text[:60], ErrTokenWrong},
@@ -113,7 +113,7 @@ func TestTokenOfABoot(t *testing.T) {
 	expect("after the boot", nodeToken, 401, 204)
 	finished(1, "")
 	expect("during the next boot", nodeToken, 401, 401)
-	next := Token{NodeToken, 51, 1, 0}.String(secrets)
+	next := Token{NodeToken, 51, 1, 0, ""}.String(secrets)
 	expect("the next boot", next, 200, 204)
 	finished(0, "")
 	expect("at a head with an older state", next, 200, 204)
@@ -155,11 +155,11 @@ func TestTokenOfAMachine(t *testing.T) {
 		tx.Put(&inventory.Status{Node: 51, Machine: present})
 		s.inv = tx.Commit(s.inv.Index + 1)
 		n, _ := s.inv.NodeByID(51)
-		if got, want := newToken(s.inv, n, NodeToken), (Token{NodeToken, 51, 0, present}).String(secrets); got != want {
+		if got, want := newToken(s.inv, n, NodeToken, macOne), (Token{NodeToken, 51, 0, present, ""}).String(secrets); got != want {
 			t.Errorf("machine %d gets the token %s, want %s", present, got, want)
 		}
 		for _, machine := range []uint64{0, 7, 9} {
-			token := Token{NodeToken, 51, 0, machine}.String(secrets)
+			token := Token{NodeToken, 51, 0, machine, ""}.String(secrets)
 			for path, method := range map[string]string{"/plan?node=node001": "GET", "/artifacts/" + hash("a"): "GET", "/status?node=node001": "POST"} {
 				r := s.ask(method, path, fromNode1, token, `{"stage":"install.success","run":"R","number":9}`)
 				if isRefused := r.StatusCode == 401; isRefused != (machine != present) {
