@@ -73,6 +73,13 @@ var bootRules = []rule{
 			"luna node list --unknown", "check whether the machine has a different MAC address"),
 	},
 	{
+		name: "boot-not-begun", node: hasOnlyRequested,
+		cause: "a head has seen a request of the machine, but the boot has not begun yet: the machine has only just started, or has stopped after the request",
+		remedies: try(
+			"luna node show {node}", "wait a moment, and show the progress",
+			"lpower {nodes} status", "check whether the machine is on"),
+	},
+	{
 		name: "network-silent", system: true, fields: networkFields, node: networkIsSilent,
 		cause: "no node in network {network} answers any longer: the head that answers DHCP has lost its link to the network, or the network or the power has failed",
 		remedies: try(
@@ -195,8 +202,7 @@ func hasLinkOnly(n *node) *match {
 
 // isMissing leaves the nodes of a silent network to networkIsSilent.
 func isMissing(n *node) *match {
-	hasBegun := n.hasMissedStart() && n.isSeen()
-	if !n.owesBoot() || hasBegun || networkIsSilent(n) != nil {
+	if !n.owesBoot() || n.isSeen() || networkIsSilent(n) != nil {
 		return nil
 	}
 	m := because()
@@ -204,6 +210,14 @@ func isMissing(n *node) *match {
 		m = because("the BMC reports that the machine is on")
 	}
 	return n.withGroup(m).with("wrong", string(n.MAC))
+}
+
+// hasOnlyRequested finds a request that is too young for the rules about requests, or from the time when the machine was unknown.
+func hasOnlyRequested(n *node) *match {
+	if !n.owesBoot() || !n.isSeen() {
+		return nil
+	}
+	return n.withGroup(because(n.lastSteps()...))
 }
 
 // networkIsSilent returns a match if several nodes of a network no longer answer, and no node answers.

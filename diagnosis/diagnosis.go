@@ -30,7 +30,8 @@ type Facts struct {
 	Console   map[string][]string        // last lines of the consoles, by node
 	Cluster   api.ClusterStatus          // heads and warnings
 
-	RefusesSSH map[string]bool // nodes that answer pings, and refuse connections to port 22
+	RefusesSSH map[string]bool        // nodes that answer pings, and refuse connections to port 22
+	CardEvents map[string][]api.Event // events of any age, by selected node with several boot cards
 }
 
 // Explain returns the problems of the selected nodes, or of the whole cluster. The worst problem is the first. Nodes with the

@@ -251,6 +251,9 @@ var scenes = []scene{
 		f.Ports = []api.PortMAC{{Switch: "sw1", Port: 7, PortName: "ge7", MAC: "52:54:00:00:00:01", Node: "node001"}}
 	}},
 	{rule: "no-connection", state: api.NodeNew},
+	{rule: "boot-not-begun", state: api.NodeNew, facts: func(f *Facts) {
+		f.Events = []api.Event{{Type: api.EventDHCP, Time: now.Add(-3 * time.Second), Node: "node001", Head: "h1", Network: "cluster", Address: address, Firmware: "PXE, BIOS", File: "undionly.kpxe"}}
+	}},
 	{rule: "boots-from-disk", state: api.NodeNew, facts: stranger("52:54:00:00:00:10"), events: []api.Event{{Type: api.EventDHCP, Network: "cluster", Address: address, Accepted: true}}},
 	{rule: "stopped-answering", state: api.NodeDown, reports: stages(boot.StageSuccess)},
 	{rule: "never-up", reports: stages(boot.StageSuccess)},

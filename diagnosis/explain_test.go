@@ -293,3 +293,29 @@ func TestAdviceThatErases(t *testing.T) {
 		t.Errorf("only %d commands lead to an installation", warned)
 	}
 }
+
+// TestOfferIsARequest verifies that no cause denies a request, however young or old the request is.
+func TestOfferIsARequest(t *testing.T) {
+	on := now.Add(-11 * time.Minute)
+	unaccepted := offer
+	unaccepted.Accepted = false
+	menu := api.Event{Type: api.EventFile, File: "/luna?step=boot", Sent: 9, Size: 9}
+	for _, state := range []api.NodeState{{State: api.NodeNew}, {State: api.NodeDown, Stage: nodestate.StagePowerOn, Since: on}} {
+		for _, e := range []api.Event{unaccepted, offer, menu} {
+			for _, age := range []time.Duration{0, 9 * time.Second, 30 * time.Second, 10 * time.Minute} {
+				c := newCluster(t)
+				if state.State == api.NodeDown {
+					c.report(t, 11*time.Minute, inventory.Status{UpSince: on, SwitchedOn: on})
+				}
+				e.Node, e.Head = "node001", "h1"
+				e.Time, e.Last = now.Add(-age), now.Add(-age)
+				c.facts.Events = []api.Event{e}
+				f := c.explain(state, "node001")[0]
+				namesRequest := slices.ContainsFunc(f.Evidence, func(text string) bool { return strings.Contains(text, "head h1") })
+				if f.Rule == "no-connection" || f.Rule == "unexplained" || !namesRequest {
+					t.Errorf("%s, %s after %s %s: %s %q", state.State, age, e.Type, e.File, f.Rule, f.Evidence)
+				}
+			}
+		}
+	}
+}

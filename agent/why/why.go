@@ -86,6 +86,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 	parts.Go(func() { f.Cluster, _ = status(ctx) }) // after an error, the findings have no heads
 	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
 	parts.Go(func() { f.Ports, _ = e.sources.MACs(ctx) }) // after an error, the findings have no switch ports
+	parts.Go(func() { f.CardEvents = e.cardEvents(ctx, f.Inventory, names) })
 	parts.Go(func() {
 		f.States = e.sources.States(ctx, related)
 		parts.Go(func() { f.Events = e.events(ctx, f.States, names != nil, f.Now.Add(-eventsAge)) })
@@ -119,6 +120,28 @@ func (e *Explainer) events(ctx context.Context, states []api.NodeState, selected
 	if len(nodes) <= inventory.MaxHostlist { // otherwise all nodes
 		q.Node = inventory.CompressHostlist(nodes)
 	}
+	return e.machineEvents(ctx, q)
+}
+
+// cardEvents returns the events of the first maxAsked selected nodes with several boot cards. Their last boot can have any age.
+func (e *Explainer) cardEvents(ctx context.Context, inv *inventory.Inventory, selected []string) map[string][]api.Event {
+	nodes := slices.DeleteFunc(slices.Clone(selected), func(name string) bool {
+		n, exists := inv.Node(name)
+		return !exists || n.OtherMACs == nil
+	})
+	if len(nodes) == 0 {
+		return nil
+	}
+	q := api.EventQuery{Node: inventory.CompressHostlist(nodes[:min(len(nodes), maxAsked)])}
+	byNode := map[string][]api.Event{}
+	for _, event := range e.machineEvents(ctx, q) {
+		byNode[event.Node] = append(byNode[event.Node], event)
+	}
+	return byNode
+}
+
+// machineEvents leaves out the changes of the inventory, if the sources can.
+func (e *Explainer) machineEvents(ctx context.Context, q api.EventQuery) []api.Event {
 	if narrow, ok := e.sources.(narrowSources); ok {
 		return narrow.MachineEvents(ctx, q)
 	}
