@@ -147,7 +147,7 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 	if err == nil && dry {
 		out.Describe(c, changes, then)
 		out.Changes = changesOf(ctx, now, then, changes, false)
-		out.Notice = strings.Join(append(lostKeys(changes, then), warnings...), "\n") // the command line prints no warnings of a dry run
+		out.Notice = strings.Join(append(lostKeys(changes, then), warnings...), "\n") // for confirmations, and for clients that print no warnings of a dry run
 	}
 	if err == nil && !dry && len(changes) > 0 {
 		out.Sync = unsynced(now, then)

@@ -209,6 +209,9 @@ func (p *applying) compare(ctx context.Context, s *session, d *input.Document) (
 func (p *applying) preview(ctx context.Context, s *session, d *input.Document) (api.Written, error) {
 	dry := s.dry()
 	dry.HTTP = clientFor(s, d).HTTP
+	if s.DryRun { // otherwise the change itself has the warnings
+		dry.Wrote = s.Wrote
+	}
 	w, err := dry.Apply(ctx, d.JSON, p.mode)
 	if err != nil {
 		return api.Written{}, d.Explain(err)

@@ -16,15 +16,17 @@ import (
 // tellChanges prints the changes of the command on stderr. Every command calls tellChanges at its
 // end. Warnings about losses of other objects are always printed, because the logs of scripts need
 // them. The summary and the undo command are printed only on terminals, because successful changes
-// of Luna 1.2 print nothing. A dry run shows the difference instead.
+// of Luna 1.2 print nothing. A dry run has the same warnings, and shows the difference instead of the summary.
 func (s *session) tellChanges() {
-	if s.DryRun {
-		return
-	}
 	for _, w := range s.wrote {
 		for _, text := range w.Warnings {
-			s.warn("%s", text)
+			if isTold := s.DryRun && strings.Contains(w.Notice, text); !isTold {
+				s.warn("%s", text)
+			}
 		}
+	}
+	if s.DryRun {
+		return
 	}
 	s.tellSync()
 	if !terminal.Is(s.cmd.ErrOrStderr()) {
