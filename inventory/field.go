@@ -148,12 +148,15 @@ func KindOf(t reflect.Type) string {
 	return "object"
 }
 
-// Parse converts text from a command line or a table to a value for JSON. Empty text unsets an optional field.
+// Parse converts text from a command line or a table to a value for JSON. Empty text unsets an optional field, and a number
+// for which 0 means no value.
 // Commas or blanks separate the elements of a list.
 func (f Field) Parse(text string) (any, error) {
 	switch kind := f.Kind(); {
 	case text == "" && (f.Optional() || kind == "list"):
 		return nil, nil
+	case text == "" && kind == "number" && f.Min == 0:
+		return 0, nil
 	case kind == "yes or no":
 		return ParseBool(text)
 	case kind == "number":
