@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
+	"slices"
 
 	"github.com/cavaliergopher/cpio"
 
@@ -116,7 +117,7 @@ func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind, boote
 	}
 	s := inv.StoredStatus(n.ID)
 	t := Token{Kind: kind, Node: n.ID, Boots: s.FinishedBoots, Machine: s.Machine}
-	if booted != n.MAC { // Machine stands for the mac
+	if slices.Contains(n.OtherMACs, booted) { // Machine stands for the mac
 		t.Card = booted
 	}
 	return t.String(c.Secrets)
