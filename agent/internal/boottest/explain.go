@@ -75,7 +75,7 @@ func unfinished(lines []string) string {
 const restarted = "the machine has restarted by itself"
 
 // vagueRules guess from the silence of a node. The test has seen more.
-var vagueRules = []string{"booting", "unexplained", "never-up", "disk-silent", "no-connection", "installer-stopped", "stopped-answering", "failed-command", "failed-setup"}
+var vagueRules = []string{"booting", "unexplained", "never-up", "disk-silent", "no-connection", "boot-not-begun", "installer-stopped", "stopped-answering", "failed-command", "failed-setup"}
 
 // explain returns a failed check with the cause by the rules of luna why, or else with the observed reason.
 func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
