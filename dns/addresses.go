@@ -2,6 +2,7 @@ package dns
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	miekg "github.com/miekg/dns"
@@ -10,7 +11,7 @@ import (
 )
 
 // Addresses returns the addresses in the zones of the cluster, by names in lower case with and without the zone. The
-// name of a head is also right for its addresses outside of these zones.
+// name of a head is also right for its addresses outside of these zones, and the short name of a node does not mean its BMC.
 func Addresses(inv *inventory.Inventory) map[string][]netip.Addr {
 	all := map[string][]netip.Addr{}
 	zones, _ := Zones(inv) // the status has the notices
@@ -26,6 +27,10 @@ func Addresses(inv *inventory.Inventory) map[string][]netip.Addr {
 			all[full] = append(all[full], address)
 			all[short] = append(all[short], address)
 		}
+	}
+	for n := range inv.Nodes() {
+		short, bmc := strings.ToLower(n.Name), inv.BMCAddresses(n)
+		all[short] = slices.DeleteFunc(all[short], func(a netip.Addr) bool { return a == bmc.V4 || a == bmc.V6 })
 	}
 	for h := range inv.Heads() {
 		short, _, _ := strings.Cut(strings.ToLower(h.Name), ".")

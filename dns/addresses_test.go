@@ -13,7 +13,7 @@ func TestAddresses(t *testing.T) {
 	head := &inventory.Head{ID: 90, Name: "H1.example.org", Addresses: []netip.Prefix{prefix("10.30.255.1/16"), prefix("192.0.2.1/24")}}
 	all := Addresses(changed(site(), head))
 	for host, want := range map[string]string{
-		"node001":             "[10.30.0.1 10.31.0.1]",
+		"node001":             "[10.30.0.1]",
 		"node001.ipmi":        "[10.31.0.1]",
 		"node001.example.org": "[]",
 		"mail":                "[10.30.200.1]",

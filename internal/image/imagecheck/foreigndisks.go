@@ -129,28 +129,3 @@ func (c checker) swapFiles() (warnings []string) {
 	}
 	return warnings
 }
-
-// filterOfMachine matches a filter of LVM that accepts disks by their serial numbers or UUIDs, and rejects all others. LVM
-// accepts any character as the delimiter of a pattern.
-var filterOfMachine = regexp.MustCompile(`(?m)^\s*((?:global_)?filter)\s*=\s*\[[^=]*"a.\^?/dev/disk/by-(?:id|uuid|partuuid)/[^"*]*"[^=]*"r.\.\*."`)
-
-// lvmDevices finds the lists to which LVM restricts itself: the devices file, by default since RHEL 9, and filters.
-func (c checker) lvmDevices() (warnings []string) {
-	const (
-		devices = "/etc/lvm/devices/system.devices"
-		effect  = " restricts LVM to the disks of another machine, so nodes do not find the volumes that the scripts create: "
-	)
-	usesLVM := slices.ContainsFunc(c.groups(), func(g Group) bool { return strings.Contains(g.Scripts, "vgcreate") })
-	if !usesLVM {
-		return nil
-	}
-	if strings.Contains(c.settingsIn(devices), "PVID=") {
-		warnings = append(warnings, devices+effect+"rm "+c.onHead(devices))
-	}
-	for _, name := range []string{"/etc/lvm/lvm.conf", "/etc/lvm/lvmlocal.conf"} {
-		if m := filterOfMachine.FindStringSubmatch(c.settingsIn(name)); m != nil {
-			warnings = append(warnings, fmt.Sprintf("%s%sremove the setting %s from %s", name, effect, m[1], c.onHead(name)))
-		}
-	}
-	return warnings
-}

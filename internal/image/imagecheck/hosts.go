@@ -14,6 +14,7 @@ func (c checker) hostsFile() []string {
 		return nil
 	}
 	var found []string
+	hasEntry := map[string]bool{}
 	for line := range strings.Lines(c.settingsIn(name)) {
 		line, _, _ = strings.Cut(line, "#")
 		fields := strings.Fields(line)
@@ -25,7 +26,10 @@ func (c checker) hostsFile() []string {
 			continue // the resolver ignores the line too
 		}
 		for _, host := range fields[1:] {
-			if c.hides(host, address) {
+			key := strings.ToLower(strings.TrimSuffix(host, "."))
+			isTriedFirst := !hasEntry[key] || address.IsLoopback()
+			hasEntry[key] = true
+			if isTriedFirst && c.hides(key, address) {
 				found = append(found, host+" at "+fields[0])
 			}
 		}
@@ -37,13 +41,12 @@ func (c checker) hostsFile() []string {
 		name, listed(found), c.onHead(name))}
 }
 
-// hides reports whether an entry replaces the addresses that the cluster has for a host in the same family.
+// hides reports whether an entry replaces the addresses that the cluster has for a host. With an entry of either family, the
+// resolver does not ask the name servers.
 func (c checker) hides(host string, address netip.Addr) bool {
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	if strings.HasPrefix(host, "localhost") || strings.HasPrefix(host, "ip6-") {
 		return false // most trees have no other names, and then need no zones
 	}
 	known := c.Resolve(host)
-	hasFamily := slices.ContainsFunc(known, func(a netip.Addr) bool { return a.Is4() == address.Is4() })
-	return hasFamily && !slices.Contains(known, address)
+	return len(known) > 0 && !slices.Contains(known, address)
 }

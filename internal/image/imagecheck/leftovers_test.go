@@ -73,7 +73,7 @@ func TestLeftovers(t *testing.T) {
 		"disabled mount unit":     {base: rocky9, changes: files{"etc/systemd/system/a.mount": "What=/dev/sdb\n"}},
 		"devices of LVM":          {rocky9, files{"etc/lvm/devices/system.devices": "IDTYPE=devname PVID=x\n"}, withLVM, "restricts LVM"},
 		"filter of LVM":           {rocky9, files{lvmConf: "devices {\n\tfilter = [\"a|^/dev/disk/by-id/lvm-pv-uuid-Ab12-Cd34$|\", \"r|.*|\"]\n}\n"}, withLVM, "remove the setting filter from TREE/" + lvmConf},
-		"filter in several lines": {rocky9, files{"etc/lvm/lvmlocal.conf": "global_filter = [\n\"a%/dev/disk/by-id/wwn-0x5000[12]%\",\n\"r/.*/\" ]\n"}, withLVM, "the setting global_filter"},
+		"filter in several lines": {rocky9, files{"etc/lvm/lvmlocal.conf": "global_filter = [\n\"a%/dev/disk/by-id/wwn-0x5000c500a1b2c3d[12]%\",\n\"r/.*/\" ]\n"}, withLVM, "the setting global_filter"},
 		"filters for all nodes": {rocky9, files{lvmConf: "# filter = [\"a|/dev/disk/by-id/x|\", \"r|.*|\"]\nfilter = [\"a|/dev/disk/by-id/nvme-.*|\"]\n" +
 			"global_filter = [\"a|/dev/sda|\", \"a|/dev/disk/by-id/nvme-.*|\", \"r|.*|\"]\n"}, withLVM, ""},
 		"what the installer fixes": {base: rocky8, changes: files{"etc/hostname": "vm", "etc/machine-id": "1", "etc/ssh/ssh_host_rsa_key": "key", "etc/resolv.conf": "nameserver 10.0.2.3", "etc/mdadm.conf": "ARRAY /dev/md0 UUID=1"}},
@@ -144,11 +144,39 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
+func TestFiltersOfLVM(t *testing.T) {
+	for text, isForeign := range map[string]bool{
+		`filter = ["a|/dev/disk/by-id/scsi-3600508b1001c7e5f.*|", "r|.*|"]`:                          true,
+		`filter = ["a|^/dev/mapper/3600a098038303053453f463045727a35$|", "r|^.*$|"]`:                 true,
+		`filter = ["a|/dev/disk/by-id/nvme-SAMSUNG_MZQL2960HCJR_S64FNE0R512345$|", "r|.*|"]`:         true,
+		`devices { filter = [ "r|/dev/sr0|", "a|/dev/disk/by-uuid/1a2b3c4d-0000-4000|", "r|.*|" ] }`: true,
+		`filter = ["a|/dev/disk/by-id/scsi-|", "a|/dev/disk/by-id/nvme-|", "r|.*|"]`:                 false,
+		`filter = ["a|/dev/disk/by-id/nvme-SAMSUNG_MZQL2960HCJR_.*|", "r|.*|"]`:                      false,
+		`filter = ["a|/dev/disk/by-id/lvm-pv-uuid-.*|", "r|.*|"]`:                                    false,
+		`filter = ["a|/dev/disk/by-id/wwn-0x5000c500a1b2c3d4|", "a|/dev/sd.*|", "r|.*|"]`:            false,
+		`filter = ["a|/dev/disk/by-id/wwn-0x5000c500a1b2c3d4|"]`:                                     false,
+	} {
+		t.Run(text, func(t *testing.T) {
+			image := rhel9.with(files{"etc/lvm/lvm.conf": text}).image(t)
+			image.Groups = []Group{{Scripts: "vgcreate vg /dev/sda"}}
+			want := ""
+			if isForeign {
+				want = "restricts LVM"
+			}
+			expect(t, image, want)
+		})
+	}
+}
+
 func TestHostsFile(t *testing.T) {
 	addresses := map[string][]netip.Addr{"node001": {netip.MustParseAddr("10.30.0.1"), netip.MustParseAddr("10.31.0.1")}}
 	for text, want := range map[string]string{
 		"127.0.0.1 localhost\n::1 ip6-localhost\n127.0.1.1 vm\n": "",
 		"10.31.0.1 node001\nfd00::1 node001\nnode001\nx node001": "",
+		"10.30.0.1 node001\n192.0.2.1 node001\n":                 "",
+		"192.0.2.1 node001\n10.30.0.1 node001\n":                 "(node001 at 192.0.2.1)",
+		"10.30.0.1 node001\n::1 localhost node001\n":             "(node001 at ::1)",
+		"fd00::1 node001\n":                                      "(node001 at fd00::1)",
 		"# 10.0.2.15 node001\n10.0.2.15 vm # node001\n":          "",
 		"127.0.1.1\tvm Node001.\r\n":                             "(Node001. at 127.0.1.1), so nodes do not reach these machines by name: remove the entries from TREE/etc/hosts",
 	} {
