@@ -253,9 +253,16 @@ func (s *session) done(w api.Written, err error) error {
 	return nil
 }
 
+// notice prints the notices of a change. Those of a dry run include warnings of the command.
 func (s *session) notice(w api.Written) {
-	if w.Notice != "" {
-		notices(s, strings.Split(w.Notice, "\n"))
+	for line := range strings.Lines(w.Notice) {
+		line = strings.TrimSuffix(line, "\n")
+		isWarning := slices.ContainsFunc(w.Warnings, func(text string) bool { return strings.HasSuffix(line, text) })
+		if s.DryRun && isWarning {
+			s.warn("%s", line)
+		} else {
+			notices(s, []string{line})
+		}
 	}
 }
 
