@@ -77,7 +77,7 @@ func previewSetup(r api.PowerResult, o api.BMCSetupOptions) string {
 		text += ", rotate its password"
 	}
 	if o.DisableFactory {
-		text += ", disable the factory user"
+		text += ", disable the factory user unless it is the user of the bmcsetup"
 	}
 	return text
 }

@@ -199,8 +199,8 @@ func TestSetupDryRun(t *testing.T) {
 	r.ok(0, r.sheet(nil))
 	r.ok(0, preview, start+"\n")
 	r.ok(0, preview+" --rotate", start+", rotate its password\n")
-	r.ok(0, preview+" --disable-factory", start+", disable the factory user\n")
-	r.ok(0, preview+" --rotate --disable-factory", start+", rotate its password, disable the factory user\n")
+	r.ok(0, preview+" --disable-factory", start+", disable the factory user unless it is the user of the bmcsetup\n")
+	r.ok(0, preview+" --rotate --disable-factory", start+", rotate its password, disable the factory user unless it is the user of the bmcsetup\n")
 	r.ok(0, "luna bmcsetup set base password=Fixed-1")
 	r.fails(0, preview+" --rotate", "fixed password")
 }
