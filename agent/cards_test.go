@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -65,4 +66,17 @@ func TestTokenFollowsItsCard(t *testing.T) {
 	expect("after the addition", http.StatusNoContent)
 	undo()
 	expect("after its undo", http.StatusUnauthorized)
+
+	// The node has booted, so the removal of a card warns about a wrong machine.
+	agenttest.Eventually(t, timeout, "the stored report", func() bool { return other.View().StoredStatus(n.ID).Stage != "" })
+	for _, step := range []struct {
+		key   string
+		warns bool
+	}{{"other_macs+", false}, {"other_macs-", true}} {
+		w, err := other.Client.Change(t.Context(), "node", "node001", map[string]any{step.key: []string{second}}, api.Edit{})
+		noError(t, err)
+		if warns := strings.Contains(strings.Join(w.Warnings, ""), "has booted as node001"); warns != step.warns {
+			t.Errorf("%s has the warnings %q", step.key, w.Warnings)
+		}
+	}
 }

@@ -29,7 +29,7 @@ func cardNotes(f Facts) []api.Finding {
 			field = "mac"
 		}
 		note.Nodes = append(note.Nodes, name)
-		note.Evidence = append(note.Evidence, fmt.Sprintf("%s last booted from the card %s in %s, %s", name, e.MAC, field, s.ago(s.end(e))))
+		note.Evidence = append(note.Evidence, fmt.Sprintf("%s last began a boot from the card %s in %s, %s", name, e.MAC, field, s.ago(s.end(e))))
 	}
 	if note.Nodes == nil {
 		return nil

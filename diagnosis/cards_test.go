@@ -28,8 +28,8 @@ func TestCardOfTheLastBoot(t *testing.T) {
 		events []api.Event
 		want   string
 	}{
-		"first card":      {[]api.Event{request(first, 5*time.Hour)}, "node001 last booted from the card " + first + " in mac, 5 hours ago"},
-		"both in turn":    {[]api.Event{request(first, 5*time.Hour), request(second, 4*time.Hour), ofSystem, unaccepted}, "node001 last booted from the card " + second + " in other_macs, 4 hours ago"},
+		"first card":      {[]api.Event{request(first, 5*time.Hour)}, "node001 last began a boot from the card " + first + " in mac, 5 hours ago"},
+		"both in turn":    {[]api.Event{request(first, 5*time.Hour), request(second, 4*time.Hour), ofSystem, unaccepted}, "node001 last began a boot from the card " + second + " in other_macs, 4 hours ago"},
 		"an earlier boot": {[]api.Event{request(second, 6*time.Hour)}, ""},
 		"no request":      {nil, ""},
 	} {

@@ -59,6 +59,28 @@ func leftBMCs(inv *inventory.Inventory, replaced []*inventory.Node) []string {
 		"`lpower` stops their nodes only together, until you exchange these addresses with one `luna apply`, or confirm them with `luna address release ADDRESS`", list(left, holderOf))}
 }
 
+// removedCards returns a warning about the nodes that keep their machine and lose a further card. If the card was a mistake,
+// another machine can have booted as the node.
+func removedCards(before, after *inventory.Inventory) []string {
+	var nodes []string
+	for _, n := range changedNodes(before, after) {
+		old, existed := before.NodeByID(n.ID)
+		if !existed || old.MAC != n.MAC {
+			continue
+		}
+		lostCard := slices.ContainsFunc(old.OtherMACs, func(card inventory.MAC) bool { return !n.HasMAC(card) })
+		hasBooted := after.StoredStatus(n.ID).Stage != ""
+		if lostCard && hasBooted {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	if nodes == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("a machine that has booted as %s from a removed card of other_macs still has the addresses of the node: "+
+		"if it is the wrong machine, switch it off", inventory.CompressHostlist(nodes))}
+}
+
 // withNewMAC returns the nodes that have got another MAC address.
 func withNewMAC(before, after *inventory.Inventory) []*inventory.Node {
 	return slices.DeleteFunc(changedNodes(before, after), func(n *inventory.Node) bool {

@@ -50,7 +50,7 @@ func Announce(before, after *inventory.Inventory) []string {
 		}
 	}
 	replaced := withNewMAC(before, after)
-	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced))
+	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced), removedCards(before, after))
 }
 
 func isDeleted(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
