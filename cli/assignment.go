@@ -188,12 +188,7 @@ func (ch *fieldChanges) assignInterface(key, sign, value string) error {
 		of = map[string]any{}
 	}
 	interfaces[iface] = of
-	field, isSetting := findField("interface", name)
-	if ch.hasValue == nil {
-		ch.hasValue = map[string]bool{}
-	}
-	ch.hasValue[iface] = ch.hasValue[iface] || value != "" || !isSetting
-	if isSetting {
+	if field, ok := findField("interface", name); ok {
 		return ch.put(of, field, key, sign, value)
 	}
 	if name = cmp.Or(name, "network"); !slices.Contains(interfaceKeys, name) {
@@ -213,7 +208,7 @@ func (ch *fieldChanges) send(ctx context.Context, s *session, method func(contex
 	if err := ch.splitFamilies(ctx, s); err != nil {
 		return api.Written{}, err
 	}
-	if err := ch.checkEmptied(ctx, s); err != nil {
+	if err := ch.dropEmptied(ctx, s); err != nil {
 		return api.Written{}, err
 	}
 	w, err := method(ctx, ch.object, s.name, ch.fields, ch.Edit)
@@ -224,37 +219,6 @@ func (ch *fieldChanges) send(ctx context.Context, s *session, method func(contex
 		s.warn("%s", warning)
 	}
 	return w, nil
-}
-
-// checkEmptied refuses INTERFACE.FIELD= for an interface that a group lacks, because the request would add the interface.
-func (ch *fieldChanges) checkEmptied(ctx context.Context, s *session) error {
-	var emptied []string
-	for iface, hasValue := range ch.hasValue {
-		if !hasValue {
-			emptied = append(emptied, iface)
-		}
-	}
-	if emptied == nil {
-		return nil
-	}
-	slices.Sort(emptied)
-	names, err := inventory.ExpandHostlist(s.name)
-	if err != nil {
-		return err
-	}
-	groups, err := s.Groups(ctx, false)
-	if err != nil {
-		return err
-	}
-	for _, g := range groups {
-		for _, iface := range emptied {
-			if _, exists := g.Interfaces[iface]; !exists && slices.Contains(names, g.Name) {
-				return inventory.Errorf(inventory.KindNotFound, "group", g.Name, "group '%s' has no interface '%s', and nothing was changed: "+
-					"`luna group show %[1]s` lists its interfaces", g.Name, iface)
-			}
-		}
-	}
-	return nil
 }
 
 // splitFamilies gives an interface both networks after INTERFACE=NETWORK4 INTERFACE=NETWORK6.

@@ -29,8 +29,6 @@ type fieldChanges struct {
 	editor editor
 	// networks has the networks in INTERFACE=NETWORK, by interface.
 	networks map[string][]string
-	// hasValue is false for an interface whose arguments only empty settings.
-	hasValue map[string]bool
 	warnings []string
 	stdin    io.Reader // for KEY=@-
 }
