@@ -146,6 +146,9 @@ func TestLeftovers(t *testing.T) {
 
 func TestFiltersOfLVM(t *testing.T) {
 	for text, isForeign := range map[string]bool{
+		"filter = [\n\"a|wwn-0x5000c500a1b2c3d4|\", # system disk\n\"r|.|\"\n]":                      true,
+		`filter = ["a|/dev/disk/by-id/nvme-Samsung_SSD_980_S64ANS0T123456.*|", "r|.*|"]`:             true,
+		`filter = ["a|^/dev/disk/by-id/dm-uuid-mpath-.*|", "r|.*|"]`:                                 false,
 		`filter = ["a|/dev/disk/by-id/scsi-3600508b1001c7e5f.*|", "r|.*|"]`:                          true,
 		`filter = ["a|^/dev/mapper/3600a098038303053453f463045727a35$|", "r|^.*$|"]`:                 true,
 		`filter = ["a|/dev/disk/by-id/nvme-SAMSUNG_MZQL2960HCJR_S64FNE0R512345$|", "r|.*|"]`:         true,

@@ -9,27 +9,23 @@ import (
 
 var (
 	// lvmFilter captures the name of a filter and its list of patterns.
-	lvmFilter = regexp.MustCompile(`(?:^|[\s{])((?:global_)?filter)\s*=\s*\[((?:"[^"]*"|[\s,])*)`)
+	lvmFilter = regexp.MustCompile(`(?:^|[\s{])((?:global_)?filter)\s*=\s*\[((?:"[^"]*"|[\s,]|#.*)*)`)
 	// lvmPattern captures the action and the expression of a pattern. LVM accepts any character as the delimiter.
 	lvmPattern = regexp.MustCompile(`"([ar])[^"]([^"]*)[^"]"`)
 	// diskID matches a UUID, a WWID or a serial number, but not the prefix that the disks of a vendor or a model share.
-	diskID = regexp.MustCompile(`uuid[-/][0-9A-Za-z]{4,}-|[0-9a-fA-F]{15}|/(?:ata|nvme|scsi|usb)-.*_[0-9A-Z-]*[0-9][0-9A-Z]{5,}(?:\$|-part|$)`)
+	diskID = regexp.MustCompile(`(?:pv-uuid-|uuid/)[0-9A-Za-z]{4,}-|[0-9a-fA-F]{15}|/(?:ata|nvme|scsi|usb)-.*_[0-9A-Z-]*[0-9][0-9A-Z]{5,}(?:\$|-part|\.\*$|$)`)
 )
 
-// isForOneMachine reports whether a filter accepts only disks with certain IDs. The first pattern that matches a device decides,
+// isForOneMachine reports whether a filter rejects all disks but those with certain IDs. The first pattern that matches a device decides,
 // and LVM accepts a device that matches none.
 func isForOneMachine(patterns string) bool {
-	acceptsDisks := false
 	for _, pattern := range lvmPattern.FindAllStringSubmatch(patterns, -1) {
 		action, expression := pattern[1], pattern[2]
-		matchesAll := slices.Contains([]string{".*", ".+", "/dev/.*"}, strings.Trim(expression, "^$"))
-		switch {
-		case action == "r" && matchesAll:
-			return acceptsDisks
-		case action == "r":
-		case diskID.MatchString(expression):
-			acceptsDisks = true
-		default:
+		matchesAll := slices.Contains([]string{".", ".*", ".+", "/dev/.*"}, strings.Trim(expression, "^$"))
+		if action == "r" && matchesAll {
+			return true
+		}
+		if action == "a" && !diskID.MatchString(expression) {
 			return false
 		}
 	}
