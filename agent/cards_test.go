@@ -68,15 +68,22 @@ func TestTokenFollowsItsCard(t *testing.T) {
 	expect("after its undo", http.StatusUnauthorized)
 
 	// The node has booted, so the removal of a card warns about a wrong machine.
-	agenttest.Eventually(t, timeout, "the stored report", func() bool { return other.View().StoredStatus(n.ID).Stage != "" })
+	agenttest.Eventually(t, timeout, "the stored report", func() bool { return h.View().StoredStatus(n.ID).Stage != "" })
+	h.Do(t, kit.AddNodes{Names: []string{"node002"}, Group: "compute"})
 	for _, step := range []struct {
-		key   string
-		warns bool
-	}{{"other_macs+", false}, {"other_macs-", true}} {
-		w, err := other.Client.Change(t.Context(), "node", "node001", map[string]any{step.key: []string{second}}, api.Edit{})
+		node, key string
+		value     any
+		warns     bool
+	}{
+		{"node001", "other_macs+", []string{second}, false},
+		{"node001", "other_macs-", []string{second}, true},
+		{"node001", "other_macs+", []string{second}, false},
+		{"node002", "mac", second, true},
+	} {
+		w, err := h.Client.Change(t.Context(), "node", step.node, map[string]any{step.key: step.value}, api.Edit{})
 		noError(t, err)
 		if warns := strings.Contains(strings.Join(w.Warnings, ""), "has booted as node001"); warns != step.warns {
-			t.Errorf("%s has the warnings %q", step.key, w.Warnings)
+			t.Errorf("%s of %s has the warnings %q", step.key, step.node, w.Warnings)
 		}
 	}
 }
