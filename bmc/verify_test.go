@@ -67,12 +67,7 @@ func TestDisableOverIPMI(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			to := tt.bmc.start(t)
-			session, err := bmc.OpenAccounts(t.Context(), to)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer session.Close()
-			_, err = session.DisableAndCheck(t.Context(), tt.user, tt.password)
+			_, err := openAccounts(t, to).DisableAndCheck(t.Context(), tt.user, tt.password)
 			if !strings.Contains(fmt.Sprint(err), tt.want) {
 				t.Errorf("got %v, want %s", err, tt.want)
 			}
@@ -168,19 +163,11 @@ func TestDisableOverRedfish(t *testing.T) {
 				return false
 			}
 			_, to := redfishBMC(t, redfishsim.Config{AccountQuirks: redfishsim.AccountQuirks{AdmitsDisabled: tt.lies}, Intercept: count})
-			open := func(to bmc.Target) *bmc.Accounts {
-				session, err := bmc.OpenAccounts(t.Context(), to)
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(session.Close)
-				return session
-			}
 			second := bmc.Login{User: "second", Password: "Second-1"}
-			if err := open(to).Set(t.Context(), bmc.Account{Login: second, ID: 3}); err != nil {
+			if err := openAccounts(t, to).Set(t.Context(), bmc.Account{Login: second, ID: 3}); err != nil {
 				t.Fatal(err)
 			}
-			session := open(to.With(second))
+			session := openAccounts(t, to.With(second))
 			logins.Store(0)
 			got := fmt.Sprint(session.DisableAndCheck(t.Context(), to.User, tt.password))
 			if !strings.Contains(got, tt.want) || logins.Load() != tt.logins {
@@ -205,24 +192,16 @@ func TestDisableAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sim, redfish := redfishBMC(t, redfishsim.Config{})
-			open := func(to bmc.Target) *bmc.Accounts {
-				session, err := bmc.OpenAccounts(t.Context(), to)
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(session.Close)
-				return session
-			}
-			if err := open(redfish).Set(t.Context(), bmc.Account{Login: bmc.Login{User: "root", Password: "0penBmc"}}); err != nil {
+			if err := openAccounts(t, redfish).Set(t.Context(), bmc.Account{Login: bmc.Login{User: "root", Password: "0penBmc"}}); err != nil {
 				t.Fatal(err)
 			}
-			if err := open(redfish).Disable(t.Context(), "root"); err != nil {
+			if err := openAccounts(t, redfish).Disable(t.Context(), "root"); err != nil {
 				t.Fatal(err)
 			}
 			to := tt.bmc.start(t)
 			sim.SetLogin(to.User, to.Password)
 			to.Redfish = &bmc.RedfishService{Port: sim.Addr().Port(), Last: bmc.IPMI, Guard: pinned("")}
-			session := open(to)
+			session := openAccounts(t, to)
 			if !session.Uses(bmc.IPMI) || !session.Uses(bmc.Redfish) {
 				t.Fatal("the session lacks a protocol")
 			}
@@ -270,4 +249,15 @@ func TestUnknownUsers(t *testing.T) {
 	if !strings.HasSuffix(fmt.Sprint(err), `has no user "factory", or has it disabled, and also refuses "other"`) {
 		t.Error(err)
 	}
+}
+
+// openAccounts returns a session that ends with the test.
+func openAccounts(t *testing.T, to bmc.Target) *bmc.Accounts {
+	t.Helper()
+	session, err := bmc.OpenAccounts(t.Context(), to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(session.Close)
+	return session
 }
