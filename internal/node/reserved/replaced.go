@@ -7,7 +7,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// This file has the warnings about nodes that get another machine.
+// This file has the warnings about nodes that get another machine, or lose a card.
 
 // replacedMachines returns a warning about the nodes that keep their addresses for another machine.
 func replacedMachines(inv *inventory.Inventory, replaced []*inventory.Node) []string {
@@ -61,9 +61,9 @@ func leftBMCs(inv *inventory.Inventory, replaced []*inventory.Node) []string {
 
 // removedCards returns a warning about the nodes that keep their machine and lose a further card. If the card was a mistake,
 // another machine can have booted as the node.
-func removedCards(before, after *inventory.Inventory) []string {
+func removedCards(before, after *inventory.Inventory, changed []*inventory.Node) []string {
 	var nodes []string
-	for _, n := range changedNodes(before, after) {
+	for _, n := range changed {
 		old, existed := before.NodeByID(n.ID)
 		if !existed || old.MAC != n.MAC {
 			continue
@@ -82,8 +82,8 @@ func removedCards(before, after *inventory.Inventory) []string {
 }
 
 // withNewMAC returns the nodes that have got another MAC address.
-func withNewMAC(before, after *inventory.Inventory) []*inventory.Node {
-	return slices.DeleteFunc(changedNodes(before, after), func(n *inventory.Node) bool {
+func withNewMAC(before *inventory.Inventory, changed []*inventory.Node) []*inventory.Node {
+	return slices.DeleteFunc(slices.Clone(changed), func(n *inventory.Node) bool {
 		old, existed := before.NodeByID(n.ID)
 		return n.MAC == "" || existed && old.MAC == n.MAC
 	})

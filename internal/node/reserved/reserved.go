@@ -49,8 +49,9 @@ func Announce(before, after *inventory.Inventory) []string {
 			}
 		}
 	}
-	replaced := withNewMAC(before, after)
-	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced), removedCards(before, after))
+	changed := changedNodes(before, after)
+	replaced := withNewMAC(before, changed)
+	return slices.Concat(describe(after, added), replacedMachines(after, replaced), leftBMCs(after, replaced), removedCards(before, after, changed))
 }
 
 func isDeleted(inv *inventory.Inventory, u *inventory.UsedAddress) bool {
