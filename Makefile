@@ -234,7 +234,7 @@ bench-import: deps build ## compare the import of a container image of 5 GB with
 bench-imagetest: deps build ## compare luna osimage test with a boot of the same image in the lab (root)
 	$(TEST) -run '^$$' -bench ImageTest -benchtime 3x -v ./test
 
-bench-repack: deps build ## compare a pack after one changed file with the first pack: CPU time, and bytes to other heads (root)
+bench-repack: deps build ## compare the first pack and packs after small changes with cpio and pigz (root)
 	$(TEST) -run '^$$' -bench Repack -benchtime 3x -v ./test
 
 bench-sync: deps build ## compare luna node sync with Ansible on 50 sshd processes, and a first sync with rsync (root)

@@ -52,7 +52,7 @@ var mayImport = map[string][]string{
 	"agent/mesh":                {"agent/config", "agent/disk", "agent/identity", "api", "consensus", "fsm", "inventory", "netguard", "pki"},
 	"agent/checks":              {"fsm", "image", "internal/image/imagecheck", "internal/settings/faults", "internal/text/textfile", "inventory"},
 	"agent/exports":             {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "dns", "inventory"},
-	"agent/images":              {"internal/node/canary", "agent/internal/boottest", "internal/install/uefica", "agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "dns", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "internal/node/topology", "inventory", "smallinitrd", "swarm"},
+	"agent/images":              {"internal/node/canary", "agent/internal/boottest", "internal/install/uefica", "agent/checks", "agent/config", "agent/disk", "agent/mesh", "api", "boot", "dns", "internal/node/boothistory", "internal/settings/bootpath", "internal/settings/erasure", "internal/settings/faults", "internal/settings/lineage", "internal/image/artifact", "internal/image/initrd", "internal/image/inputs", "internal/image/kmod", "internal/image/oci", "internal/image/sandbox", "internal/image/source", "internal/image/squashfs", "internal/image/imagecheck", "internal/install/plan", "internal/node/topology", "inventory", "smallinitrd", "swarm"},
 	"agent/power":               {"agent/mesh", "api", "bmc", "internal/node/nodestate", "inventory"},
 	"agent/redeploy":            {"agent/mesh", "agent/power", "api", "boot", "internal/node/boothistory", "internal/settings/bootpath", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "smallinitrd"},
 	"agent/console":             {"agent/mesh", "agent/power", "api", "bmc", "inventory"},
@@ -101,7 +101,8 @@ var mayImport = map[string][]string{
 	"internal/image/oci":        {"internal/image/sandbox", "internal/text/textfile"},
 	"internal/image/qemu":       {},
 	"internal/image/kmod":       {},
-	"internal/image/initrd":     {"internal/image/artifact", "internal/image/kmod", "internal/image/sandbox"},
+	"internal/image/inputs":     {"internal/image/artifact"},
+	"internal/image/initrd":     {"internal/image/artifact", "internal/image/inputs", "internal/image/kmod", "internal/image/sandbox"},
 	"internal/image/imagetest":  {"internal/image/artifact", "internal/image/initrd", "test/lab"},
 
 	"internal/install/bootfiles":  {},
@@ -167,6 +168,7 @@ var fences = map[string][]string{
 	"github.com/xuri/excelize":         {"cli/internal/input"},
 	"github.com/google/go-container":   {"internal/image/oci"},
 	"github.com/opencontainers/":       {"internal/image/oci"},
+	"github.com/hanwen/go-fuse":        {"internal/image/sandbox"},
 	"go.mongodb.org/":                  {"legacy"},
 	"github.com/spf13/cobra":           {"cli", "cli/internal/syntax12", "cmd/luna"},
 }

@@ -343,6 +343,8 @@ type PackRequest struct {
 	Boot     bool `json:"boot,omitempty" doc:"pack only the kernel and the initrd"`
 	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the osimage's tree instead of building an initrd"`
 	Force    bool `json:"force,omitempty" doc:"also pack a tree that lacks the changes of another head"`
+	Rebuild  bool `json:"rebuild,omitempty" doc:"build the initrds even if nothing that goes into them has changed"`
+	Verbose  bool `json:"verbose,omitempty" doc:"send the log of dracut also if the build succeeds"`
 
 	Test *TestOptions `json:"test,omitempty" doc:"options for the route tested-pack"`
 }

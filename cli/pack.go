@@ -33,6 +33,9 @@ func osimagePack(a *app) *cobra.Command {
 waits until enough heads have a copy and nodes can boot the version. Until then, nodes
 boot the previous version.
 
+The head builds an initrd again only if something that goes into it has changed, and
+names the reason. So a pack after a small change takes seconds.
+
 The command prints the ID of the new version on stdout, and the kernel version and
 the problems of the tree on stderr. With --image or --boot, the remaining
 files are copied from the newest version. Ctrl-C cancels the pack. After the pack,
@@ -41,7 +44,7 @@ Ctrl-C only ends the wait.
 If the tree does not stem from the newest version, the command warns. If another head
 has packed that version, the command publishes nothing without --force.`,
 		Example: `  luna osimage pack compute
-  luna osimage pack compute --boot
+  luna osimage pack compute --rebuild --verbose
   luna osimage pack compute --test`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
 			if r.Test, err = test.request(a, s); err != nil {
@@ -70,8 +73,10 @@ has packed that version, the command publishes nothing without --force.`,
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the tree instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
 	f.BoolVar(&r.Force, "force", false, "also pack a tree that lacks the changes of another head")
+	f.BoolVar(&r.Rebuild, "rebuild", false, "build the initrds even if they are up to date")
+	f.BoolVarP(&r.Verbose, "verbose", "v", false, "print the log of dracut also if the build succeeds")
 	test.declareOptional(c)
-	syntax12.Modern(c, "wait", "force")
+	syntax12.Modern(c, "wait", "force", "rebuild", "verbose")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
 	return c
 }

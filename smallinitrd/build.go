@@ -37,7 +37,11 @@ type Spec struct {
 	OmitDrivers []string
 	// AddDrivers are further kernel modules for [BuildPlain]: names, aliases, or directories such as "=drivers/net".
 	AddDrivers []string
+	// Observer, if not nil, learns what the build reads from the tree.
+	Observer kmod.Observer
 }
+
+func (spec Spec) tree() kmod.Tree { return kmod.Tree{Dir: spec.Tree, Observer: spec.Observer} }
 
 // builder selects the files of an initrd.
 type builder struct {
@@ -59,7 +63,7 @@ func newBuilder(spec Spec) (_ *builder, err error) {
 		}
 		b.omit = append(b.omit, pattern)
 	}
-	b.kernel, err = kmod.Open(spec.Tree, spec.KernelVersion)
+	b.kernel, err = kmod.Open(spec.tree(), spec.KernelVersion)
 	return b, err
 }
 
@@ -106,7 +110,7 @@ type zipBuilder struct {
 // Build writes the small initrd of an image to w. The same specification results in the same bytes.
 func Build(spec Spec, w io.Writer) error {
 	const names = "etc/udev/rules.d/70-persistent-net.rules"
-	if rules, _ := kmod.ReadFile(spec.Tree, names); len(rules) > 0 {
+	if rules, _ := spec.tree().ReadFile(names); len(rules) > 0 {
 		return fmt.Errorf("/%s of the image renames interfaces", names)
 	}
 	b, err := newBuilder(spec)
@@ -258,7 +262,7 @@ func (b *builder) base() (*archive, error) {
 	a.add("etc/initrd-release", cpio.TypeReg|0o644, []byte("NAME=Luna\n"))
 	a.add("etc/luna/ca.pem", cpio.TypeReg|0o644, []byte(b.CA))
 	for _, file := range []string{"etc/pki/tls/certs/ca-bundle.crt", "etc/ssl/certs/ca-certificates.crt"} {
-		if content, err := kmod.ReadFile(b.Tree, file); err == nil {
+		if content, err := b.tree().ReadFile(file); err == nil {
 			a.add(file, cpio.TypeReg|0o644, content)
 		}
 	}

@@ -1,9 +1,9 @@
 package test
 
 import (
-	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -11,42 +11,63 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/clustervision/luna/agent/agenttest"
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
 
-// BenchmarkRepack packs a Debian tree on one of three heads, restarts the head, adds a file of 6 bytes, and packs again. It
-// reports the medians of two ratios between the second and the first pack: the CPU time of the agent for the tar
-// artifact, and the bytes at the network interface of the other head that receives most. LUNA_BENCH_TREE selects another tree.
+// repackCases are the packs of a round. limit is for the CPU time, relative to cpio and pigz.
+var repackCases = []struct {
+	name, change string
+	limit        float64
+}{
+	{"first", "true", 1.1},
+	{"file", "echo hello >>/etc/motd", 0.15},
+	{"package", "apt-get update && apt-get install -y htop", 0.25},
+}
+
+// BenchmarkRepack runs luna osimage pack for the Debian 13 recipe on one of three heads, and compares it with cpio and pigz.
+// LUNA_BENCH_TREE selects another Debian tree.
 func BenchmarkRepack(b *testing.B) {
-	const maxCPU, maxBytes = 0.15, 0.05
-	tree := filepath.Join(b.TempDir(), "tree")
-	imagetest.Run(b, "cp", "-a", imagetest.BenchTree(b), tree)
-	var cpu, bytes []float64
-	for b.Loop() {
-		first, second := packTwice(b, fmt.Sprint("repack", len(cpu)), tree)
-		b.Logf("first pack: %.2f s, %.1f MB; second pack: %.2f s, %.2f MB", first.cpu, first.bytes/1e6, second.cpu, second.bytes/1e6)
-		cpu, bytes = append(cpu, second.cpu/first.cpu), append(bytes, second.bytes/first.bytes)
+	const maxBytes = 0.05 // after the changed file, relative to the first pack
+	tree := os.Getenv("LUNA_BENCH_TREE")
+	if tree == "" {
+		tree = labtest.FirstImageOf(b, recipesPage, "trixie")
 	}
-	slices.Sort(cpu)
-	slices.Sort(bytes)
-	c, n := cpu[len(cpu)/2], bytes[len(bytes)/2]
-	b.ReportMetric(c, "cpu-ratio")
-	b.ReportMetric(n, "bytes-ratio")
-	if c > maxCPU || n > maxBytes {
-		b.Errorf("the second pack needs %.3f of the CPU time and %.3f of the bytes, want at most %v and %v", c, n, maxCPU, maxBytes)
+	figures := map[string][]float64{}
+	note := func(unit string, value float64) { figures[unit] = append(figures[unit], value) }
+	for round := 0; b.Loop(); round++ {
+		copied := labtest.CopyTree(b, tree)
+		peer := commandCost(b, exec.CommandContext(b.Context(), "bash", "-o", "pipefail", "-ec",
+			`cd "$0"; find . -xdev | cpio -o -H newc --quiet | pigz >../tree.gz`, copied))
+		note("pigz-s", peer.seconds)
+		note("pigz-cpu-s", peer.cpu)
+		costs := packRound(b, fmt.Sprint("repack", round), copied)
+		for name, cost := range costs {
+			note(name+"-s", cost.seconds)
+			note(name+"-cpu-s", cost.cpu)
+			note(name+"-cpu-ratio", cost.cpu/peer.cpu)
+		}
+		note("bytes-ratio", costs["file"].bytes/costs["first"].bytes)
+	}
+	limits := map[string]float64{"bytes-ratio": maxBytes}
+	for _, c := range repackCases {
+		limits[c.name+"-cpu-ratio"] = c.limit
+	}
+	for unit, values := range figures {
+		middle := slices.Sorted(slices.Values(values))[len(values)/2]
+		b.ReportMetric(middle, unit)
+		if limit, limited := limits[unit]; limited && middle > limit {
+			b.Errorf("%s is %.3f, want at most %v. All rounds: %.3v", unit, middle, limit, figures)
+		}
 	}
 }
 
-// packCost has CPU seconds and bytes.
-type packCost struct{ cpu, bytes float64 }
+// packCost has the duration, the CPU seconds, and the bytes at the other head that receives most.
+type packCost struct{ seconds, cpu, bytes float64 }
 
-func packTwice(b *testing.B, name, tree string) (first, second packCost) {
+// packRound runs repackCases in a new cluster.
+func packRound(b *testing.B, name, tree string) map[string]packCost {
 	ctx := b.Context()
 	bin, err := site.Bin()
 	imagetest.Must(b, err)
@@ -62,32 +83,22 @@ func packTwice(b *testing.B, name, tree string) (first, second packCost) {
 	h := s.Heads[0]
 	_, err = h.Luna(ctx, "osimage", "add", "compute", "-p", tree)
 	imagetest.Must(b, err)
-	first = measurePack(ctx, b, s)
-
-	h.Agent.Kill9()
-	imagetest.Must(b, h.Start(ctx))
-	imagetest.Must(b, s.Settle(ctx))
-	added := filepath.Join(tree, "etc", "added")
-	imagetest.Must(b, os.WriteFile(added, []byte("hello\n"), 0o644))
-	defer os.Remove(added)
-	return first, measurePack(ctx, b, s)
+	costs := map[string]packCost{}
+	for _, c := range repackCases {
+		imagetest.Run(b, "chroot", tree, "sh", "-ec", c.change)
+		costs[c.name] = measurePack(b, s)
+	}
+	return costs
 }
 
-// measurePack packs the osimage on the first head, and waits until all heads hold the version.
-func measurePack(ctx context.Context, b *testing.B, s *site.Site) (cost packCost) {
+// measurePack packs the osimage on the first head. The CPU time is that of the command, of the agent, and of its children.
+func measurePack(b *testing.B, s *site.Site) packCost {
 	h := s.Heads[0]
 	before := []float64{receivedBytes(b, s.Heads[1]), receivedBytes(b, s.Heads[2])}
-	var start float64
-	_, err := agenttest.Client(h.Socket()).Pack(ctx, "compute", api.PackRequest{}, func(e api.JobEvent) {
-		switch {
-		case e.Phase == "tree" && start == 0:
-			start = cpuSeconds(b, h)
-		case e.Phase == "publish":
-			cost.cpu = cpuSeconds(b, h) - start
-		}
-	})
-	imagetest.Must(b, err)
-	_, err = h.Luna(ctx, "osimage", "sync", "compute")
+	start := cpuWithChildren(b, h)
+	cost := commandCost(b, h.Command(b.Context(), filepath.Join(s.Bin, "luna"), "--server", "unix://"+h.Socket(), "osimage", "pack", "compute"))
+	cost.cpu += cpuWithChildren(b, h) - start
+	_, err := h.Luna(b.Context(), "osimage", "sync", "compute")
 	imagetest.Must(b, err)
 	for i, other := range s.Heads[1:] {
 		cost.bytes = max(cost.bytes, receivedBytes(b, other)-before[i])
@@ -95,10 +106,24 @@ func measurePack(ctx context.Context, b *testing.B, s *site.Site) (cost packCost
 	return cost
 }
 
-func cpuSeconds(b *testing.B, h *site.Head) float64 {
-	var t unix.Timespec
-	imagetest.Must(b, unix.ClockGettime(int32(^h.Agent.Pid()<<3|2), &t)) // as clock_getcpuclockid(3)
-	return time.Duration(t.Nano()).Seconds()
+func commandCost(b *testing.B, cmd *exec.Cmd) packCost {
+	start := time.Now()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		b.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return packCost{seconds: time.Since(start).Seconds(), cpu: (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()}
+}
+
+// cpuWithChildren returns the CPU seconds of an agent and of its finished children.
+func cpuWithChildren(b *testing.B, h *site.Head) (seconds float64) {
+	stat, err := os.ReadFile(fmt.Sprint("/proc/", h.Agent.Pid(), "/stat"))
+	imagetest.Must(b, err)
+	for _, field := range strings.Fields(string(stat))[13:17] { // utime, stime, cutime and cstime
+		ticks, err := strconv.ParseFloat(field, 64)
+		imagetest.Must(b, err)
+		seconds += ticks / 100
+	}
+	return seconds
 }
 
 // receivedBytes returns the bytes that the network interfaces of a head have received, with all protocols and headers.

@@ -55,7 +55,7 @@ func (p *packer) cannotMount(v *inventory.ImageVersion) string {
 	if !slices.Contains(v.Features, plan.FeatureCompressedRoot) {
 		return "the installer in its initrd is too old: pack again without --image and --copy_boot"
 	}
-	kernel, err := kmod.Open(p.osimage.Path, v.KernVer)
+	kernel, err := kmod.Open(kmod.Tree{Dir: p.osimage.Path}, v.KernVer)
 	if err != nil {
 		return err.Error()
 	}

@@ -2,7 +2,6 @@ package images
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"debug/elf"
@@ -12,10 +11,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,7 +29,6 @@ import (
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/settings/lineage"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 	"github.com/clustervision/luna/swarm"
 )
 
@@ -42,6 +38,9 @@ const cleanupTime = 15 * time.Second
 // Pack makes a new version of an osimage from the tree on the local head. Published versions never change, and
 // nodes can boot during a pack.
 func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r api.PackRequest, progress func(api.JobEvent)) error {
+	if r.Rebuild && (r.Tree || r.CopyBoot) {
+		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "--image and --copy_boot build no initrd: leave out that option or --rebuild")
+	}
 	limited, cancel := context.WithTimeout(ctx, cleanupTime)
 	defer cancel()
 	if !i.lockPacking(limited, func(api.JobEvent) {}) { // after an event, a refusal would have the HTTP status 200
@@ -113,6 +112,8 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 	}
 	p.progress(api.JobEvent{Phase: "kernel", Message: message})
 	p.copyBoot = r.CopyBoot
+	p.rebuild = r.Rebuild
+	p.verbose = r.Verbose
 	if r.Tree || r.Boot {
 		if err := p.reuse(r); err != nil {
 			return err
@@ -191,6 +192,8 @@ type packer struct {
 	// arch is the architecture of the tree, or "". installer is the path of luna-install for this architecture.
 	arch, installer string
 	copyBoot        bool // use the initrd of the tree
+	rebuild         bool // use no result of an earlier pack: see step
+	verbose         bool // show the log of dracut
 	hasKeys         bool // an account has SSH keys
 	// storesSigned is set if the format of the cluster has signed boot loaders. chain is the setting secureboot of a group, or "".
 	storesSigned bool
@@ -281,7 +284,6 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 			"the installer %s is dynamically linked, and an initrd has no libraries for it: build luna-install with CGO_ENABLED=0", p.installer)
 	}
 	v.TokenInInitrd = true
-	p.progress(api.JobEvent{Phase: "initrd", Message: "building the initrd for kernel " + p.kernel.Version})
 	return p.packInitrds(ctx, v, name)
 }
 
@@ -289,43 +291,6 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 func isDynamic(program []byte) bool {
 	f, err := elf.NewFile(bytes.NewReader(program))
 	return err == nil && slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
-}
-
-// packInitrds builds the small initrd and the initrd with all drivers at the same time.
-func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, name string) (err error) {
-	withoutDracut, err := p.withoutDracut(ctx)
-	if err != nil {
-		return err
-	}
-	v.NoShell = withoutDracut != ""
-	if v.NoShell && bootpath.WantsFIPS(p.osimage.OSImageSettings) {
-		return inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name, "fips=1 needs dracut with its module fips: install dracut in the image, or remove the kernel option")
-	}
-	var small sync.WaitGroup
-	var smallErr error
-	// The hooks of added dracut modules run only in the complete initrd.
-	if v.NoShell || !p.addsDracutModules() {
-		small.Go(func() { v.SmallInitrd, smallErr = p.buildWithoutDracut(ctx, name+"-small", smallinitrd.Build) })
-	}
-	if !v.NoShell {
-		v.Initrd, err = p.buildInitrd(ctx, name)
-	} else if v.Initrd, err = p.buildWithoutDracut(ctx, name, smallinitrd.BuildPlain); err != nil {
-		err = fmt.Errorf("the image has no dracut, and an initrd without dracut cannot be built: %w", err)
-	} else {
-		p.warn(withoutDracut)
-	}
-	small.Wait()
-	if err != nil || smallErr == nil || ctx.Err() != nil || errors.Is(smallErr, unix.ENOSPC) {
-		return cmp.Or(err, smallErr)
-	}
-	p.warn("nodes download the complete initrd, because the small initrd cannot be built: " + smallErr.Error())
-	return nil
-}
-
-// addsDracutModules reports whether the osimage has dracut modules of its own.
-func (p *packer) addsDracutModules() bool {
-	added, _ := split(p.osimage.DracutModules)
-	return slices.ContainsFunc(added, func(module string) bool { return module != "luna" })
 }
 
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
@@ -348,56 +313,6 @@ func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error 
 	p.progress(api.JobEvent{Phase: "describe", Message: fmt.Sprintf("describing %d MiB for the swarm", s.Packed>>20)})
 	v.Root, err = p.describe(ctx, s.SHA256, p.osimage.Name+".tar.zst")
 	return err
-}
-
-// WorkDir is the prefix of the directories in DataDir where initrds are built.
-const WorkDir = "initrd-"
-
-// buildInitrd builds the initrd in the store.
-func (p *packer) buildInitrd(ctx context.Context, name string) (inventory.Artifact, error) {
-	cfg := p.mesh.Config
-	work, err := os.MkdirTemp(cfg.DataDir, WorkDir)
-	if err != nil {
-		return inventory.Artifact{}, err
-	}
-	defer os.RemoveAll(work)
-	addModules, omitModules := split(p.osimage.DracutModules)
-	addDrivers, omitDrivers := p.drivers()
-	var needed []string
-	if bootpath.WantsFIPS(p.osimage.OSImageSettings) {
-		needed = []string{"fips"}
-	}
-	out := filepath.Join(work, "initrd")
-	err = initrd.BuildInitrd(ctx, initrd.InitrdSpec{
-		Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.installer, CA: p.mesh.Keys.File.Get().CA, Out: out, WorkDir: work,
-		AddModules: slices.DeleteFunc(addModules, func(m string) bool { return m == "luna" }), OmitModules: omitModules,
-		NeedModules: needed, AddDrivers: addDrivers, OmitDrivers: omitDrivers,
-		Warn: p.warn,
-		Log:  &lineWriter{line: func(l string) { p.progress(api.JobEvent{Phase: "initrd", Message: l}) }},
-	})
-	if err != nil {
-		return inventory.Artifact{}, err
-	}
-	return p.file(ctx, out, name)
-}
-
-// drivers returns the kernel modules that the osimage adds and omits. The default modules do not count as added, because
-// kernels for virtual machines may lack them.
-func (p *packer) drivers() (add, omit []string) {
-	add, omit = split(p.osimage.KernModules)
-	defaults, _ := split(inventory.DefaultKernModules)
-	return slices.DeleteFunc(add, func(d string) bool { return slices.Contains(defaults, d) }), omit
-}
-
-// buildWithoutDracut builds an initrd of package smallinitrd in the store.
-func (p *packer) buildWithoutDracut(ctx context.Context, name string, build func(smallinitrd.Spec, io.Writer) error) (inventory.Artifact, error) {
-	addDrivers, omitDrivers := p.drivers()
-	return p.add(ctx, name, func(w io.Writer) error {
-		return build(smallinitrd.Spec{
-			Tree: p.osimage.Path, KernelVersion: p.kernel.Version, Installer: p.installer, CA: p.mesh.Keys.File.Get().CA,
-			Zstd: initrd.ReadsZstd(p.osimage.Path, p.kernel), AddDrivers: addDrivers, OmitDrivers: omitDrivers,
-		}, w)
-	})
 }
 
 // treeInitrd copies the initrd of the tree into the store. The features of its installer are nil if they are unknown.
@@ -432,20 +347,6 @@ func (p *packer) features(installer []byte, path string) ([]string, error) {
 		p.warn(fmt.Sprintf("the installer in %s lacks the features %s: replace it with luna-install of this release", path, strings.Join(missing, ", ")))
 	}
 	return has, nil
-}
-
-// split reads a comma separated list. Items with a leading '-' are to be omitted.
-func split(list string) (add, omit []string) {
-	for _, item := range strings.Split(list, ",") {
-		switch item = strings.TrimSpace(item); {
-		case item == "":
-		case item[0] == '-':
-			omit = append(omit, item[1:])
-		default:
-			add = append(add, item)
-		}
-	}
-	return add, omit
 }
 
 // file copies a file into the store and describes the copy.

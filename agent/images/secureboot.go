@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/image/imagecheck"
+	"github.com/clustervision/luna/internal/image/inputs"
 	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
@@ -42,25 +43,41 @@ func (p *packer) packSigned(ctx context.Context, v *inventory.ImageVersion) (err
 		return nil
 	}
 	p.checkShim(s)
-	s.UnsignedModules, err = p.unsignedModules(ctx, p.chain != "")
+	s.UnsignedModules, err = p.unsignedModules(ctx, v, p.chain != "")
 	// Without a setting, the warnings are those of the chain that needs only the shim.
 	p.warnings = append(p.warnings, bootpath.SecureBootFaults(cmp.Or(p.chain, inventory.ChainIPXE), p.osimage.Name, *s)...)
 	return err
 }
 
 // unsignedModules names the modules without a signature. See kmod.Kernel.Unsigned for all.
-func (p *packer) unsignedModules(ctx context.Context, all bool) (string, error) {
-	kernel, err := kmod.Open(p.osimage.Path, p.kernel.Version)
+func (p *packer) unsignedModules(ctx context.Context, v *inventory.ImageVersion, all bool) (string, error) {
+	s := step{name: "signatures", settings: []setting{{"the kernel", fmt.Sprint(p.kernel.Version, all)}}}
+	s.run = func(recorder *inputs.Recorder) (stepResult, error) {
+		names, err := p.findUnsigned(ctx, kmod.Tree{Dir: p.osimage.Path, Observer: recorder}, all)
+		return stepResult{Artifact: v.Kernel, Findings: names}, err
+	}
+	if kept, _ := p.keptResult(s); kept != nil {
+		return abridge(kept.Findings), nil
+	}
+	result, err := p.runStep(s, func(int64) {})
+	return abridge(result.Findings), err
+}
+
+func (p *packer) findUnsigned(ctx context.Context, tree kmod.Tree, all bool) ([]string, error) {
+	kernel, err := kmod.Open(tree, p.kernel.Version)
 	if err != nil {
-		return "", nil //nolint:nilerr // the build of the initrd reports a kernel without modules
+		return nil, nil //nolint:nilerr // the build of the initrd reports a kernel without modules
 	}
 	if all {
 		p.progress(api.JobEvent{Phase: "kernel", Message: fmt.Sprintf("checking the signatures of %d modules", len(kernel.Modules))})
 	}
-	names, err := kernel.Unsigned(ctx, all)
-	text := strings.Join(names[:min(len(names), namedModules)], ", ")
-	if more := len(names) - namedModules; more > 0 {
+	return kernel.Unsigned(ctx, all)
+}
+
+func abridge(modules []string) string {
+	text := strings.Join(modules[:min(len(modules), namedModules)], ", ")
+	if more := len(modules) - namedModules; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
-	return text, err
+	return text
 }

@@ -37,7 +37,8 @@ set -eu
 # squashfs-tools                reads the compressed roots that Luna writes
 # busybox                       a tree with a single file, to run commands in
 # curl, wget, bsdutils          programs in scripts and in test/conformance; bsdutils has script(1)
-# sqlite3, jq, nginx-light      programs that benchmarks compare with luna
+# sqlite3, jq,
+# nginx-light, pigz             programs that benchmarks compare with luna
 # bash-completion, zsh, fish    shells for the tests of completion
 # systemd-container             systemd-nspawn, for containers
 # openssh-client                SSH connections to containers
@@ -63,7 +64,7 @@ bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server dock
 e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl"
 packages="$test $docs flake8 mypy shellcheck gcc libc6-dev procps dnsmasq-base attr lz4 bind9-dnsutils
 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
-systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light nftables"
+systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light pigz nftables"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware

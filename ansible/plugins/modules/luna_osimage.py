@@ -69,6 +69,10 @@ options:
     description: Pack the initrd in the tree instead of building an initrd.
     type: bool
     default: false
+  rebuild:
+    description: With O(pack), build the initrds even if nothing that goes into them has changed.
+    type: bool
+    default: false
   rollback_to:
     description:
       - Let the nodes boot the version with this ID, and withdraw all newer versions. The first digits of the ID are enough.
@@ -255,7 +259,8 @@ def pack(task):
             task.changed = True
         task.messages.append("osimage %s would be packed" % task.name)
         return
-    made = run_job(task, "pack", dict(copy_boot=task.params["copy_boot"], force=task.params["force"]), packs=True).get("version")
+    request = {option: task.params[option] for option in ("copy_boot", "force", "rebuild")}
+    made = run_job(task, "pack", request, packs=True).get("version")
     if made not in [v["id"] for v in before["versions"]]:
         task.changed = True
     task.messages.append("osimage %s is packed: version %s" % (task.name, made))
@@ -325,6 +330,7 @@ def main():
             timeout=dict(type="int"),
         )),
         copy_boot=dict(type="bool", default=False),
+        rebuild=dict(type="bool", default=False),
         rollback_to=dict(type="str"),
         platform=dict(type="str"),
         registry_username=dict(type="str"),
@@ -360,7 +366,8 @@ def main():
             if before:
                 task.apply(fields)
             # The settings of a new osimage must be stored before its first pack.
-            packed = import_tree(task, before, p["pack"] and not p["copy_boot"] and bool(before or not fields))
+            plain_pack = p["pack"] and not p["copy_boot"] and not p["rebuild"]
+            packed = import_tree(task, before, plain_pack and bool(before or not fields))
             if not before and not task.check:
                 task.apply(fields)
         else:

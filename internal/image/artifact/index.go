@@ -181,19 +181,29 @@ func (x indexes) save(image, sum string, groups []group) {
 			b, _ = binary.Append(b, binary.LittleEndian, field) // fails only for types without a fixed size
 		}
 	}
-	path := filepath.Join(x.dir, sum+indexOwner(image))
+	x.write(image, sum, b)
+}
+
+// write writes a file about an artifact, with its seal.
+func (x indexes) write(owner, sum string, b []byte) {
+	path := filepath.Join(x.dir, sum+indexOwner(owner))
 	if os.MkdirAll(x.dir, 0o700) != nil || os.WriteFile(path, append(seal(sum, b), b...), 0o600) != nil {
 		_ = os.Remove(path)
 	}
 }
 
-// load returns the records of an index, or nil if the index is damaged or from another program.
-func (f indexFile) load() (records []record) {
+// read returns the content of a file, or nil if the file is damaged or from another program.
+func (f indexFile) read() []byte {
 	b, err := os.ReadFile(f.path)
 	if err != nil || len(b) < sha256.Size || !bytes.Equal(b[:sha256.Size], seal(f.sum, b[sha256.Size:])) {
 		return nil
 	}
-	for in := bytes.NewReader(b[sha256.Size:]); in.Len() > 0; {
+	return b[sha256.Size:]
+}
+
+// load returns the records of an index, or nil if it cannot be used.
+func (f indexFile) load() (records []record) {
+	for in := bytes.NewReader(f.read()); in.Len() > 0; {
 		var r record
 		var count uint32
 		if binary.Read(in, binary.LittleEndian, &r.groupRecord) != nil || binary.Read(in, binary.LittleEndian, &count) != nil {

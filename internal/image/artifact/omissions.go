@@ -49,7 +49,7 @@ func FindOmissions(ctx context.Context, tree string) (o Omissions, err error) {
 		}
 	}
 	if r.cloned {
-		o.Mounts, err = mountsBelow(tree)
+		o.Mounts, err = MountsBelow(tree)
 	}
 	return o, err
 }
@@ -79,8 +79,8 @@ func (o *Omissions) add(r *root, e *entry, onRootDevice bool) {
 	}
 }
 
-// mountsBelow returns the mount points in a tree. Only the table of mounts shows a bind mount of the same file system.
-func mountsBelow(tree string) (points []string, err error) {
+// MountsBelow returns the mount points in a tree. Only the table of mounts shows a bind mount of the same file system.
+func MountsBelow(tree string) (points []string, err error) {
 	if tree, err = filepath.Abs(tree); err == nil {
 		tree, err = filepath.EvalSymlinks(tree)
 	}

@@ -221,6 +221,7 @@ func (s *Store) Remove(sum string) error {
 		return nil
 	}
 	s.indexes.prune()
+	NotesOf(s).files.prune()
 	if err = errors.Join(err, SyncDir(s.dir)); err != nil {
 		return fmt.Errorf("remove an artifact: %w", err)
 	}

@@ -228,3 +228,12 @@ func Pack(t testing.TB, tree string) ([]byte, artifact.Summary) {
 type WriterFunc func(p []byte) (int, error)
 
 func (f WriterFunc) Write(p []byte) (int, error) { return f(p) }
+
+// Overlay returns a writable copy of a tree.
+func Overlay(t *testing.T, tree string) string {
+	t.Helper()
+	merged, upper, work := t.TempDir(), t.TempDir(), t.TempDir()
+	Must(t, unix.Mount("overlay", merged, "overlay", 0, "lowerdir="+tree+",upperdir="+upper+",workdir="+work))
+	t.Cleanup(func() { Must(t, unix.Unmount(merged, 0)) })
+	return merged
+}

@@ -17,6 +17,7 @@ import (
 	securejoin "github.com/cyphar/filepath-securejoin"
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/internal/image/inputs"
 	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/image/sandbox"
 )
@@ -62,6 +63,16 @@ type InitrdSpec struct {
 	Warn func(string)
 	// Log, if not nil, receives the output of dracut.
 	Log io.Writer
+	// Inputs, if not nil, records what the build reads from the tree, except for [ReadsZstd].
+	Inputs *inputs.Recorder
+}
+
+// observer returns nil if there is nothing to record.
+func (spec InitrdSpec) observer() sandbox.Observer {
+	if spec.Inputs == nil || !spec.Inputs.Complete() {
+		return nil
+	}
+	return spec.Inputs
 }
 
 // BuildInitrd builds an initrd with the dracut of the tree. Started with root=luna, the initrd runs luna-install. The same
@@ -76,6 +87,9 @@ func BuildInitrd(ctx context.Context, spec InitrdSpec) error {
 	if err := spec.build(ctx); err != nil {
 		return fmt.Errorf("build the initrd of '%s': %w", spec.Tree, err)
 	}
+	if spec.Inputs != nil && len(spec.AddModules) == 0 { // another module may search in any way
+		spec.Inputs.Narrow()
+	}
 	return nil
 }
 
@@ -88,7 +102,7 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	drivers, err := kmod.Open(spec.Tree, kernel.Version)
+	drivers, err := kmod.Open(kmod.Tree{Dir: spec.Tree, Observer: spec.observer()}, kernel.Version)
 	if err != nil {
 		return err
 	}
@@ -105,6 +119,10 @@ func (spec InitrdSpec) build(ctx context.Context) error {
 			return fmt.Errorf("the kernel options need the dracut module '%s', which the image cannot provide", strings.Join(lost, "', '"))
 		}
 		refused, err := spec.runDracut(ctx, drivers, dracut, compress)
+		if errors.Is(err, sandbox.ErrNotObserved) {
+			spec.Inputs.Doubt(err)
+			continue
+		}
 		if len(refused) == 0 {
 			return err
 		}
@@ -152,7 +170,9 @@ func (spec InitrdSpec) runDracut(ctx context.Context, drivers *kmod.Kernel, drac
 	if spec.Log != nil {
 		log = io.MultiWriter(&output, spec.Log)
 	}
-	err = isolated(spec.Tree, work).Run(ctx, log, spec.command(dracut, compress)...)
+	environment := isolated(spec.Tree, work)
+	environment.Observer = spec.observer() // dracut also looks up all that findTools and missingModules have seen
+	err = environment.Run(ctx, log, spec.command(dracut, compress)...)
 	text := output.String()
 	switch {
 	case noSpace.MatchString(text): // dracut may ignore the error
@@ -306,8 +326,8 @@ var tools = []struct{ command, debian, rhel string }{
 // HasDracut reports whether a tree has dracut, which [BuildInitrd] needs.
 func HasDracut(tree string) bool { return sandbox.CommandIn(tree, sandbox.BuildPath, "dracut") != "" }
 
-// findTools returns the path of dracut and the compressor of the initrd: zstd if the kernel and the tree support it,
-// else gzip. If a tool is missing, the error names its package.
+// findTools returns the path of dracut and its compressor: zstd if the kernel and the tree support it,
+// else none. If a tool is missing, the error names its package.
 func findTools(tree string, kernel Kernel) (dracut, compress string, err error) {
 	var missing []string
 	for _, t := range tools {
@@ -323,7 +343,7 @@ func findTools(tree string, kernel Kernel) (dracut, compress string, err error) 
 	if len(missing) > 0 {
 		return "", "", errors.New(strings.Join(missing, "; "))
 	}
-	compress = "gzip -n -6"
+	compress = "cat" // see moveResult
 	if sandbox.CommandIn(tree, sandbox.BuildPath, "zstd") != "" && ReadsZstd(tree, kernel) {
 		compress = "zstd -q -9 -T2" // the output is the same for any number of threads above one
 	}

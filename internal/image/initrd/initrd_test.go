@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/image/inputs"
 )
 
 func TestInitrdOfDebian(t *testing.T) {
@@ -38,11 +39,15 @@ func TestInitrdOfDebian(t *testing.T) {
 	t.Logf("built %.1f MB in %.1f s", float64(len(first))/1e6, time.Since(start).Seconds())
 
 	spec.WorkDir, spec.Log = t.TempDir(), nil
+	spec.Inputs = inputs.NewRecorder(tree, func(int64) {}) // must not change the result
 	must(t, initrd.BuildInitrd(t.Context(), spec))
 	again, err := os.ReadFile(spec.Out)
 	must(t, err)
 	if !bytes.Equal(first, again) {
 		t.Error("a second build gives other bytes")
+	}
+	if change := spec.Inputs.Finish().Change(tree); change != "" {
+		t.Errorf("the initrd is outdated at once: %s", change)
 	}
 	if after := run(t, "find", tree, "-printf", "%p %C@ %T@ %s\n"); after != before {
 		t.Error("the tree was changed")
@@ -64,7 +69,7 @@ func TestInitrdOfDebian(t *testing.T) {
 		t.Errorf("UnpackInitrd and cpio have different results (-cpio +UnpackInitrd):\n%s", diff)
 	}
 
-	copied := overlay(t, tree)
+	copied := imagetest.Overlay(t, tree)
 	must(t, os.WriteFile(filepath.Join(copied, "boot/initrd"), first, 0o600))
 	installer, err := os.ReadFile(filepath.Join(unpacked, "usr/bin/luna-install"))
 	must(t, err)
@@ -93,7 +98,7 @@ func TestInitrdOfDebian(t *testing.T) {
 func siteTree(t *testing.T) (tree, version string) {
 	t.Helper()
 	debian, version := imagetest.DebianTree(t)
-	tree = overlay(t, debian)
+	tree = imagetest.Overlay(t, debian)
 	modules := "usr/lib/modules/" + version
 	const card = "alias=pci:v0000ACDEd00000001sv*sd*bc*sc*i*"
 	imagetest.Write(t, tree, map[string]string{
@@ -288,7 +293,7 @@ func TestInitrdWithMissingModules(t *testing.T) {
 func TestInitrdIgnoresTheDracutConfigurationOfTheImage(t *testing.T) {
 	needRoot(t)
 	debian, kernel := imagetest.DebianTree(t)
-	tree := overlay(t, debian)
+	tree := imagetest.Overlay(t, debian)
 	spec := initrd.InitrdSpec{Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir()}
 	must(t, initrd.BuildInitrd(t.Context(), spec))
 	before, err := os.ReadFile(spec.Out)
@@ -307,13 +312,7 @@ func TestInitrdIgnoresTheDracutConfigurationOfTheImage(t *testing.T) {
 	if !bytes.Equal(before, after) {
 		t.Error("with a configuration of dracut in the image the initrd has other bytes")
 	}
-}
-
-// overlay returns a writable copy of a tree.
-func overlay(t *testing.T, tree string) string {
-	t.Helper()
-	merged, upper, work := t.TempDir(), t.TempDir(), t.TempDir()
-	must(t, unix.Mount("overlay", merged, "overlay", 0, "lowerdir="+tree+",upperdir="+upper+",workdir="+work))
-	t.Cleanup(func() { must(t, unix.Unmount(merged, 0)) })
-	return merged
+	if change := spec.Inputs.Finish().Change(tree); change != "" {
+		t.Errorf("the initrd is outdated at once: %s", change)
+	}
 }

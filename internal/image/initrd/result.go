@@ -1,13 +1,14 @@
 package initrd
 
 import (
-	"bytes"
+	"bufio"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/klauspost/compress/gzip"
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/image/artifact"
@@ -35,7 +36,8 @@ func openResult(dir, name string) (*os.File, error) {
 	return in, nil
 }
 
-// moveResult writes prefix and the result of a build, dir/name, to the path to, completely or not at all.
+// moveResult writes prefix and the result of a build, dir/name, to the path to, completely or not at all. An uncompressed
+// result is compressed with gzip, in a third of the time that the gzip of the tree would need.
 func moveResult(prefix []byte, dir, name, to string) error {
 	in, err := openResult(dir, name)
 	if err != nil {
@@ -43,7 +45,12 @@ func moveResult(prefix []byte, dir, name, to string) error {
 	}
 	defer in.Close()
 	part := to + ".part"
-	err = writeFile(io.MultiReader(bytes.NewReader(prefix), in), part, 0o644)
+	err = writeFile(part, 0o644, func(w io.Writer) error {
+		if _, err := w.Write(prefix); err != nil {
+			return err
+		}
+		return copyCompressed(w, bufio.NewReader(in))
+	})
 	if err == nil {
 		err = os.Rename(part, to)
 	}
@@ -53,6 +60,21 @@ func moveResult(prefix []byte, dir, name, to string) error {
 	return artifact.SyncDir(filepath.Dir(to))
 }
 
+func copyCompressed(w io.Writer, in *bufio.Reader) error {
+	const cpioMagic = "0707"
+	if start, _ := in.Peek(len(cpioMagic)); string(start) != cpioMagic {
+		_, err := io.Copy(w, in)
+		return err
+	}
+	buffered := bufio.NewWriterSize(w, 1<<20)
+	out, err := gzip.NewWriterLevel(buffered, 7)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	return errors.Join(err, out.Close(), buffered.Flush())
+}
+
 // copyFile copies a file to disk.
 func copyFile(from, to string, mode os.FileMode) error {
 	in, err := os.Open(from)
@@ -60,15 +82,17 @@ func copyFile(from, to string, mode os.FileMode) error {
 		return err
 	}
 	defer in.Close()
-	return writeFile(in, to, mode)
+	return writeFile(to, mode, func(w io.Writer) error {
+		_, err := io.Copy(w, in)
+		return err
+	})
 }
 
 // writeFile writes a file to disk.
-func writeFile(in io.Reader, to string, mode os.FileMode) error {
+func writeFile(to string, mode os.FileMode, write func(io.Writer) error) error {
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Chmod(mode), out.Sync(), out.Close())
+	return errors.Join(write(out), out.Chmod(mode), out.Sync(), out.Close())
 }

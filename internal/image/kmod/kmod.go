@@ -9,12 +9,9 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
-	"os"
 	"path"
 	"slices"
 	"strings"
-
-	securejoin "github.com/cyphar/filepath-securejoin"
 )
 
 // Kernel has the modules of a kernel in a tree.
@@ -24,7 +21,8 @@ type Kernel struct {
 	// Config has the files of modprobe.d that are in effect, by their names.
 	Config map[string][]byte
 
-	tree, version string
+	tree          Tree
+	version       string
 	dir           string // of the modules, in the tree
 	onlySupported bool   // SUSE's modprobe refuses modules that SUSE does not support
 }
@@ -48,10 +46,10 @@ type Module struct {
 }
 
 // Open reads the index files of a kernel and the configuration of modprobe.
-func Open(tree, version string) (*Kernel, error) {
+func Open(tree Tree, version string) (*Kernel, error) {
 	k := &Kernel{Modules: map[string]*Module{}, BuiltIn: map[string]bool{}, tree: tree, version: version}
-	k.dir = k.lib("modules/" + version)
-	dep, err := ReadFile(tree, k.dir+"/modules.dep")
+	k.dir = k.tree.lib("modules/" + version)
+	dep, err := tree.ReadFile(k.dir + "/modules.dep")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("kernel %[1]s has no modules.dep: run 'depmod %[1]s' in the image", version)
 	} else if err != nil {
@@ -82,17 +80,9 @@ func Open(tree, version string) (*Kernel, error) {
 	return k, k.configure()
 }
 
-// lib returns the path of a directory in /lib. In a tree without the link /lib, the directory may be in /usr/lib.
-func (k *Kernel) lib(dir string) string {
-	if len(list(k.tree, "lib/"+dir)) == 0 {
-		return "usr/lib/" + dir
-	}
-	return "lib/" + dir
-}
-
 // index returns the content of an optional index file.
 func (k *Kernel) index(name string) []byte {
-	content, _ := ReadFile(k.tree, k.dir+"/modules."+name)
+	content, _ := k.tree.ReadFile(k.dir + "/modules." + name)
 	return content
 }
 
@@ -140,31 +130,6 @@ func Matches(aliases []string, request string) bool {
 func Name(file string) string {
 	name, _, _ := strings.Cut(path.Base(file), ".ko")
 	return strings.ReplaceAll(name, "-", "_")
-}
-
-// ReadFile returns the content of a regular file in a tree. For other files, the error wraps [fs.ErrNotExist].
-func ReadFile(tree, name string) ([]byte, error) {
-	file, err := securejoin.SecureJoin(tree, name)
-	if err != nil {
-		return nil, err
-	}
-	if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("/%s of the image: %w", strings.TrimPrefix(name, "/"), fs.ErrNotExist)
-	}
-	return os.ReadFile(file)
-}
-
-// list returns the sorted names in a directory of a tree. A missing directory is empty.
-func list(tree, dir string) (names []string) {
-	dir, err := securejoin.SecureJoin(tree, dir)
-	if err != nil {
-		return nil
-	}
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	return names
 }
 
 // lines returns the words of each line that is not empty.

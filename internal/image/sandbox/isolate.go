@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -31,6 +32,14 @@ type Isolated struct {
 	Work  string   // gets the directories upper, with everything that the command writes, work and merged
 	Empty []string // directories of the tree that are empty and read-only for the command
 	Env   []string // further environment variables
+	// Observer, if not nil, learns what the command reads. The tree must have no mounts.
+	Observer Observer `json:"-"`
+}
+
+// isolatedJob is the input of the second stage.
+type isolatedJob struct {
+	Isolated
+	Observed bool
 }
 
 // buildCapabilities are the capabilities that dracut needs to set owners and modes, to create device files, and to run
@@ -51,10 +60,21 @@ func (c Isolated) Run(ctx context.Context, out io.Writer, command ...string) err
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS,
 		Setpgid:    true,
 	}
-	failure, err := runStage(cmd, isolatedStage, c, command, func(string) {})
+	job := isolatedJob{Isolated: c, Observed: c.Observer != nil}
+	if job.Observed {
+		layer, err := observe(c.Tree, c.Observer)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrNotObserved, err)
+		}
+		defer layer.Close()
+		cmd.ExtraFiles = []*os.File{layer}
+	}
+	failure, err := runStage(cmd, isolatedStage, job, command, func(string) {})
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
+	case failure.Error != "" && job.Observed:
+		return fmt.Errorf("%w: %s", ErrNotObserved, failure.Error)
 	case failure.Error != "":
 		return errors.New(failure.Error)
 	case err != nil:
@@ -66,7 +86,7 @@ func (c Isolated) Run(ctx context.Context, out io.Writer, command ...string) err
 // runIsolated is the second stage of [Isolated]. runIsolated prepares the namespaces and executes the
 // command. It returns only after an error.
 func runIsolated(job []byte, command []string, _ func(string)) (exitCode int, err error) {
-	var c Isolated
+	var c isolatedJob
 	if err := json.Unmarshal(job, &c); err != nil {
 		return exitFailed, err
 	}
@@ -84,7 +104,8 @@ func runIsolated(job []byte, command []string, _ func(string)) (exitCode int, er
 	return exitFailed, fmt.Errorf("run %s: %w", command[0], withAdvice(syscall.Exec(command[0], command, os.Environ())))
 }
 
-// enterRoot makes a mounted directory the root and detaches the mounts of this machine.
+// enterRoot makes a mounted directory the root and detaches the mounts of this machine. The working directory is empty, so
+// that an unquoted pattern in a script matches nothing.
 func enterRoot(dir string) error {
 	if err := unix.Chdir(dir); err != nil {
 		return fmt.Errorf("enter %s: %w", dir, err)
@@ -95,7 +116,7 @@ func enterRoot(dir string) error {
 	if err := unix.Unmount(".", unix.MNT_DETACH); err != nil {
 		return fmt.Errorf("detach the root of this machine: %w", err)
 	}
-	return unix.Chdir("/")
+	return unix.Chdir("/run")
 }
 
 // dropCapabilities drops the capabilities of this thread and its future children, except buildCapabilities.
@@ -118,7 +139,7 @@ func dropCapabilities() error {
 
 // mount mounts the overlay on the directory merged, and in it the file systems that programs expect: read-only /proc and
 // /sys, /dev with a few devices, and an empty /run.
-func (c Isolated) mount() error {
+func (c isolatedJob) mount() error {
 	if err := privateMounts(); err != nil {
 		return err
 	}
@@ -129,25 +150,8 @@ func (c Isolated) mount() error {
 			return err
 		}
 	}
-	// The options of an overlay have paths of descriptors, because they do not allow ':' and ',' in paths.
-	var fds [3]string
-	for i, dir := range []string{c.Tree, upper, filepath.Join(c.Work, "work")} {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return err
-		}
-		fd, err := unix.Open(dir, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
-		if err != nil {
-			return fmt.Errorf("open %s: %w", dir, err)
-		}
-		defer unix.Close(fd)
-		fds[i] = "/proc/self/fd/" + strconv.Itoa(fd)
-	}
-	if err := os.Mkdir(merged, 0o755); err != nil {
+	if err := c.mountOverlay(upper, merged); err != nil {
 		return err
-	}
-	options := fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s", fds[0], fds[1], fds[2])
-	if err := unix.Mount("overlay", merged, "overlay", unix.MS_NODEV, options); err != nil {
-		return fmt.Errorf("mount an overlay over the tree, with changes in %s (which must not be on an overlay or network file system): %w", c.Work, err)
 	}
 	const safe = unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC
 	type fs struct {
@@ -169,6 +173,38 @@ func (c Isolated) mount() error {
 		}
 	}
 	return makeDevices(filepath.Join(merged, "dev"))
+}
+
+func (c isolatedJob) mountOverlay(upper, merged string) error {
+	lower := []string{c.Tree}
+	if c.Observed {
+		layer := filepath.Join(c.Work, "observer")
+		if err := attachObserver(layer); err != nil {
+			return err
+		}
+		lower = []string{layer, c.Tree}
+	}
+	// The options of an overlay have paths of descriptors, because they do not allow ':' and ',' in paths.
+	var fds []string
+	for _, dir := range append([]string{upper, filepath.Join(c.Work, "work")}, lower...) {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+		fd, err := unix.Open(dir, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return fmt.Errorf("open %s: %w", dir, err)
+		}
+		defer unix.Close(fd)
+		fds = append(fds, "/proc/self/fd/"+strconv.Itoa(fd))
+	}
+	if err := os.Mkdir(merged, 0o755); err != nil {
+		return err
+	}
+	options := fmt.Sprintf("upperdir=%s,workdir=%s,lowerdir=%s", fds[0], fds[1], strings.Join(fds[2:], ":"))
+	if err := unix.Mount("overlay", merged, "overlay", unix.MS_NODEV, options); err != nil {
+		return fmt.Errorf("mount an overlay over the tree, with changes in %s (which must not be on an overlay or network file system): %w", c.Work, err)
+	}
+	return nil
 }
 
 // makeDevices creates the devices for a build. Then it makes the directory read-only, so a build cannot add

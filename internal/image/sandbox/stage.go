@@ -18,6 +18,9 @@ const (
 	isolatedStage = "luna-isolated"
 )
 
+// messagePipe is the file descriptor for the messages of a second stage: the first of exec.Cmd's ExtraFiles.
+const messagePipe = 3
+
 // waitDelay is how long a process may continue after SIGTERM.
 const waitDelay = 5 * time.Second
 
@@ -40,7 +43,7 @@ func runStage(cmd *exec.Cmd, name string, job any, args []string, warn func(stri
 	}
 	defer messages.Close()
 	cmd.Args = append([]string{name, string(text)}, args...)
-	cmd.ExtraFiles = []*os.File{theirs}
+	cmd.ExtraFiles = append([]*os.File{theirs}, cmd.ExtraFiles...)
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	cmd.WaitDelay = waitDelay
 	// The kernel sends Pdeathsig when the thread ends that started the process.
@@ -62,7 +65,6 @@ func runStage(cmd *exec.Cmd, name string, job any, args []string, warn func(stri
 // opens files or starts goroutines. In the second stage ChrootChild does not return. In the first stage
 // ChrootChild does nothing.
 func ChrootChild() {
-	const pipe = 3 // the first of exec.Cmd's ExtraFiles
 	var run func(job []byte, args []string, warn func(string)) (exitCode int, err error)
 	switch os.Args[0] {
 	case isolatedStage:
@@ -72,8 +74,8 @@ func ChrootChild() {
 	default:
 		return
 	}
-	unix.CloseOnExec(pipe)
-	out := json.NewEncoder(os.NewFile(pipe, "messages"))
+	unix.CloseOnExec(messagePipe)
+	out := json.NewEncoder(os.NewFile(messagePipe, "messages"))
 	send := func(m stageMessage) { _ = out.Encode(m) } // fails only if the first stage has ended
 	if len(os.Args) < 3 {
 		fmt.Fprintf(os.Stderr, "%s is started by luna only\n", os.Args[0])
