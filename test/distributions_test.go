@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -34,11 +35,17 @@ func TestSecureBootOnRAID(t *testing.T) {
 	d.onRAIDWithSecureBoot(t, 1)
 }
 
-// TestFirstImage packs the Debian 13 of the manual, and checks the microcode in its initrds.
+// TestFirstImage packs the Debian 13 of the manual, and checks the microcode in its initrds. Its dracut must not read
+// the files of an unrelated package.
 func TestFirstImage(t *testing.T) {
 	d := newUnchangedDistribution(t, labtest.FirstImageOf(t, recipesPage, "trixie"))
 	d.packWithoutWarning(t)
 	d.checkMicrocode(t)
+	imagetest.Run(t, "chroot", d.tree, "sh", "-ec", `echo exit 1 >/site.conf; cp /bin/true /usr/sbin/new
+		cd /usr/lib/*-linux-gnu; sed s/libanl.so.1/libnew.so.1/ libanl.so.1 >libnew.so.1; ldconfig`)
+	if out := d.pack(t); strings.Count(out, "initrd is up to date") != 2 {
+		t.Errorf("the second pack builds an initrd:\n%s", out)
+	}
 }
 
 // TestDistributions builds trees with the recipes of the manual, and boots each tree in every way: with BIOS and UEFI;

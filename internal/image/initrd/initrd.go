@@ -229,8 +229,8 @@ func (spec InitrdSpec) kernel() (Kernel, error) {
 }
 
 // dracutConf replaces the configuration of the distribution. dracut 049 does not find the directory of a current udev by
-// itself, and would build an initrd that loads no drivers.
-const dracutConf = "udevdir=/usr/lib/udev\n[ -d $udevdir/rules.d ] || udevdir=/lib/udev\n"
+// itself, and would build an initrd that loads no drivers. Without add_confdir, dracut 106 reads /*.conf as its configuration.
+const dracutConf = "udevdir=/usr/lib/udev\n[ -d $udevdir/rules.d ] || udevdir=/lib/udev\nadd_confdir=/etc/dracut.conf.d\n"
 
 // installModule writes the dracut module of luna into the upper directory of the overlay, with its input: luna-install,
 // the certificates, the lists of drivers, and the configuration of modprobe.
