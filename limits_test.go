@@ -89,6 +89,7 @@ var mayCut = map[string]string{
 	"smallinitrd/select.go":                "the size is known",
 	"internal/image/imagecheck/tree.go":    "examines the start of a file for warnings",
 	"internal/image/imagecheck/formats.go": "needs only the magic number",
+	"internal/image/inputs/record.go":      "the size is known",
 	"internal/image/source/origin.go":      "reads marks that Luna has written",
 }
 

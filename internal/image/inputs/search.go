@@ -1,10 +1,10 @@
 package inputs
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"os"
 	"path"
 	"regexp"
@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/text/bounded"
 )
 
 // libraryCache is the list of all libraries, which each program reads at its start.
@@ -43,7 +45,9 @@ func (r *Recorder) Narrow() {
 			continue
 		}
 		script, err := readScript(r.tree + name)
-		r.doubt(err)
+		if err != nil {
+			return // each name counts
+		}
 		patterns = append(patterns, patternsOf(string(script))...)
 	}
 	slices.Sort(patterns)
@@ -80,25 +84,32 @@ func (s *Search) matches(name string) bool {
 	})
 }
 
-// maxText is the number of bytes that are read from a script or from libraryCache.
+// maxText is the size of the largest script or libraryCache.
 const maxText = 16 << 20
 
 // readScript returns the content of a script, and nothing for another file.
 func readScript(file string) ([]byte, error) {
-	start, err := readStart(file, 2)
-	if string(start) != "#!" && path.Ext(file) != ".sh" {
-		return nil, err
-	}
-	return readStart(file, maxText)
-}
-
-func readStart(file string, limit int64) ([]byte, error) {
 	in, err := open(file, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	return io.ReadAll(io.LimitReader(in, limit))
+	buffered := bufio.NewReader(in)
+	if start, _ := buffered.Peek(2); string(start) != "#!" && path.Ext(file) != ".sh" {
+		return nil, nil
+	}
+	return bounded.ReadAll(buffered, maxText)
+}
+
+// readCache returns the content of libraryCache, or nothing after an error.
+func readCache(tree string) []byte {
+	in, err := open(tree+libraryCache, 0)
+	if err != nil {
+		return nil
+	}
+	defer in.Close()
+	cache, _ := bounded.ReadAll(in, maxText)
+	return cache
 }
 
 // findsSameLibraries reports whether libraryCache still gives the build the same answers.
@@ -117,9 +128,8 @@ func (r Record) libraries(tree string) (entries []string) {
 	for name := range r.Files {
 		wanted[path.Base(name)] = true
 	}
-	cache, _ := readStart(tree+libraryCache, maxText)
 	var dirs []string
-	for _, l := range parseLibraries(cache) {
+	for _, l := range parseLibraries(readCache(tree)) {
 		dirs = append(dirs, path.Dir(l.file))
 		if wanted[l.name] || wanted[path.Base(l.file)] {
 			entries = append(entries, fmt.Sprint(l))
