@@ -74,6 +74,10 @@ func join(separator string, list any) (string, error) {
 }
 
 func has(element string, list any) (bool, error) {
+	if nodes, ok := list.([]*Node); ok { // each list of nodes is in natural order
+		_, found := slices.BinarySearchFunc(nodes, element, func(n *Node, name string) int { return inventory.Natural(n.Name, name) })
+		return found, nil
+	}
 	all, err := texts(list)
 	return slices.Contains(all, element), err
 }

@@ -91,7 +91,7 @@ func (r *Renderer) Setup(n *inventory.Node) (setup plan.Setup, problems []string
 			continue
 		}
 		size += sizeOf(parts)
-		file.Content = joined(parts)
+		file.Content = r.source(f).join(parts)
 		setup.Files = append(setup.Files, file)
 	}
 	return setup, problems

@@ -120,6 +120,9 @@ func TestSegmentsEqualTheTemplate(t *testing.T) {
 		"text ", "{{- .Node.Name -}}", "{{.Vars.v}}", "{{$a}}", "{{$b}}", "{{$a := .Node.Name}}", "{{$a := len .Nodes}}", "{{$b := $a}}", "{{$b := .Vars.v}}",
 		"{{$a = .Node.IP}}", "{{range .Nodes}}{{.Name}}{{end}}", "{{range .Nodes}}{{$a}}{{end}}", "{{range .Nodes}}{{$.Vars.v}}{{end}}", "{{range $a := .Groups}}{{$a}}{{$b}}{{end}}",
 		"{{range .Nodes}}{{if eq .Name $.Node.Name}}me{{break}}{{end}}.{{end}}", "{{range .Nodes}}{{$b = .Name}}{{end}}", `{{if eq .Vars.v "2"}}{{.Node.Name}}{{else}}{{hostlist .Nodes}}{{end}}`,
+		`{{index .Vars "v"}}`, `{{index .Vars (lower "V")}}`, `{{"v" | index .Vars}}`, "{{.Vars.site}}", "{{range .Vars}}{{.}}{{end}}", "{{.Node.Vars.v}}", "{{.Node.Tags}}",
+		"{{($).Vars.v}}", "{{(.Node).IP}}", "{{range .Nodes}}{{with $}}{{.Vars.v}}{{end}}{{end}}", "{{range $n := .Nodes}}{{$n := $}}{{$n.Vars.v}}{{end}}",
+		`{{range nodes "@none"}}{{else}}{{.Vars.v}}{{end}}`, `{{range .Nodes}}{{template "t" $}}{{end}}`, "{{with .Node}}{{.Group}}{{.Name}}{{end}}",
 		`{{template "t" .}}`, `{{template "t" $b := .}}`, "{{print ($a := .Node.Group)}}", "{{$b := .}}", "{{with $b := .Node}}{{range .Tags}}{{$b}}{{end}}{{end}}",
 	}
 	rapid.Check(t, func(t *rapid.T) {

@@ -1,7 +1,7 @@
 package render
 
 import (
-	"cmp"
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"text/template"
 	"text/template/parse"
 	"time"
@@ -19,7 +20,9 @@ import (
 
 // A hosts file has a line for each node. Rendering the file for each node would need quadratic time, also if only its first
 // line names the node. So a template is cut into segments at the top level. A segment that has not read the node keeps its
-// result for all nodes. A segment that has read only the variables keeps its result for the nodes with these variables.
+// result for all nodes. Any other segment keeps its result for the nodes with the same inputs, such as a variable or the group.
+//
+// The stored digests of files depend on the cuts, so the cuts of a template must stay the same in later releases.
 
 // source is the content of a file: plain bytes, or the segments of a template.
 type source struct {
@@ -30,8 +33,26 @@ type source struct {
 	fileSum  func() sum // of the path and the attributes
 	segments []*segment
 	err      error
+	last     atomic.Pointer[whole]
 
 	missingKey string // the option of text/template with this name
+}
+
+// whole is a content with the parts from which it was joined.
+type whole struct {
+	parts   [][]byte
+	content []byte
+}
+
+// join returns the parts as one content. Successive nodes with equal parts share the content. A part that they share is equal by its
+// address, so the time does not depend on its size.
+func (s *source) join(parts [][]byte) []byte {
+	last := s.last.Load()
+	if last == nil || !slices.EqualFunc(last.parts, parts, bytes.Equal) {
+		last = &whole{parts, joined(parts)}
+		s.last.Store(last)
+	}
+	return last.content
 }
 
 // segment is a part of a template.
@@ -39,9 +60,13 @@ type segment struct {
 	source   *source
 	index    int // in source.segments
 	template *template.Template
-	mu       sync.Mutex
-	perNode  bool                    // a rendering has read the node, so other nodes do not wait for a common result
-	results  map[inventory.ID]result // by Node.varsOf; 0: for all nodes
+	inputs   inputs
+
+	mu      sync.Mutex
+	perNode bool              // no further result is kept, so other nodes do not wait for one
+	common  *result           // for all nodes
+	results map[string]result // by the values of the inputs
+	size    int               // of the results, in bytes
 }
 
 type result struct {
@@ -80,8 +105,14 @@ func compile(f *inventory.File, site *site, missingKey string) *source {
 		tree := *t.Tree
 		tree.Root = &parse.ListNode{NodeType: parse.NodeList, Nodes: nodes}
 		part, err := t.AddParseTree("\x00"+strconv.Itoa(i), &tree)
-		s.segments = append(s.segments, &segment{source: s, index: i, template: part, results: map[inventory.ID]result{}})
-		s.err = cmp.Or(s.err, err)
+		if err != nil {
+			s.err = err
+			return s
+		}
+		s.segments = append(s.segments, &segment{source: s, index: i, template: part, results: map[string]result{}})
+	}
+	for _, g := range s.segments {
+		g.inputs = inputsOf(g.template)
 	}
 	return s
 }
@@ -282,11 +313,9 @@ func (r result) culprit(n *Node) string {
 
 func (g *segment) render(d *Data, deadline time.Time) result {
 	g.mu.Lock()
-	for _, key := range []inventory.ID{0, d.node.varsOf} {
-		if r, ok := g.results[key]; ok {
-			g.mu.Unlock()
-			return r
-		}
+	if r, ok := g.kept(d.node); ok {
+		g.mu.Unlock()
+		return r
 	}
 	if g.perNode {
 		g.mu.Unlock()
@@ -294,19 +323,40 @@ func (g *segment) render(d *Data, deadline time.Time) result {
 	}
 	defer g.mu.Unlock()
 	r := g.execute(d, deadline)
+	isOwn := d.usedNode && g.inputs.identity
+	isFull := len(g.results) > maxKept && g.size > maxKeptSize
 	switch {
-	case d.usedNode, len(g.results) > maxKept, errors.Is(r.err, errTooSlow):
+	case isOwn, isFull, errors.Is(r.err, errTooSlow):
 		g.perNode = true
-	case d.usedVars:
-		g.results[d.node.varsOf] = r
+	case r.isCommon:
+		g.common = &r
 	default:
-		g.results[0] = r
+		key := g.inputs.of(d.node)
+		g.results[key] = r
+		g.size += max(len(key)+len(r.text), minKeptSize)
 	}
 	return r
 }
 
-// maxKept limits the results of a segment, because each node can have its own variables.
-const maxKept = 100
+// kept returns an earlier result that is valid for a node.
+func (g *segment) kept(n *Node) (result, bool) {
+	if g.common != nil {
+		return *g.common, true
+	}
+	if len(g.results) == 0 {
+		return result{}, false
+	}
+	r, ok := g.results[g.inputs.of(n)]
+	return r, ok
+}
+
+// Each node can have its own value of a variable, so the results of a segment are limited: to maxKept of any size, or to about a
+// thousand small ones, such as one for each rack.
+const (
+	maxKept     = 100
+	maxKeptSize = 2 << 20
+	minKeptSize = 2 << 10 // counts for a smaller result
+)
 
 func (g *segment) execute(d *Data, deadline time.Time) result {
 	w := output{deadline: deadline}
