@@ -1,6 +1,7 @@
 package nodesync
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"net/netip"
@@ -58,6 +59,7 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 	all := Setups{Nodes: make([]NodeSetup, 0, len(nodes)), Files: []SetupFile{}, Accounts: [][]SetupAccount{}}
 	renderer := render.New(inv)
 	indexes := map[attributes]map[string]int{}
+	last := map[attributes]int{} // spares the hash of a long list that the previous node has too
 	size := 0
 	var accounts []plan.Account // the last list
 	for _, n := range nodes {
@@ -68,7 +70,10 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 		node.Held = heldReloads(inv, n, setup.Unrendered)
 		for _, f := range setup.Files {
 			key := attributes{f.Path, f.Link, f.Owner, f.Group, f.Reload, f.Mode, f.Secret}
-			i, ok := indexes[key][string(f.Content)]
+			i, ok := last[key]
+			if !ok || !bytes.Equal(all.Files[i].Content, f.Content) {
+				i, ok = indexes[key][string(f.Content)]
+			}
 			if !ok {
 				size += len(f.Content)
 				if size > maxSetups {
@@ -81,6 +86,7 @@ func Collect(inv *inventory.Inventory, nodes []*inventory.Node) (Setups, error) 
 				all.Files = append(all.Files, SetupFile(f))
 				indexes[key][string(f.Content)] = i
 			}
+			last[key] = i
 			node.Files = append(node.Files, i)
 		}
 		if len(all.Accounts) == 0 || !reflect.DeepEqual(accounts, setup.Accounts) {
