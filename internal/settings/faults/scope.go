@@ -5,16 +5,18 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 
 // scope limits a list to the faults that a command can have changed.
 type scope struct {
-	settings bool // read all networks and osimages, and the pins and kernel options of all nodes
-	groups   bool // read all groups
-	zones    bool // read all names, switches and otherdevs
-	files    bool // render the files of all nodes
-	accounts bool // compare the accounts with the images
+	settings  bool // read all networks and osimages, and the pins and kernel options of all nodes
+	groups    bool // read all groups
+	zones     bool // read all names, switches and otherdevs
+	files     bool // render the files of all nodes
+	sameFiles bool // no node has other files than before
+	accounts  bool // compare the accounts with the images
 	// addresses is set if networks or heads may have left addresses.
 	addresses bool
 	// nodes have changed. Their MAC addresses and their names are read.
@@ -55,6 +57,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 		}
 	}
 	s.nodes = slices.Values(nodes)
+	s.sameFiles = !s.files && !render.MayDiffer(before, after)
 	return s
 }
 

@@ -17,6 +17,9 @@ import (
 
 // ofTemplates returns the files that nodes would not get.
 func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
+	if s.sameFiles { // the files of one node can list all nodes
+		return nil
+	}
 	files := func(func(*inventory.File) bool) {}
 	if s.files {
 		files = inv.Files()

@@ -28,6 +28,7 @@ func changed(before, after *inventory.Inventory, selected func(*inventory.Node) 
 		return nil
 	}
 	c := comparison{before: New(before), after: New(after), exactUntil: time.Now().Add(exact), similar: map[likeness]bool{}, equal: map[[2]*byte]bool{}}
+	c.deadline = time.Now().Add(maxSeconds * time.Second)
 	c.before.limit = maxCheckSeconds * time.Second
 	c.after.limit = c.before.limit
 	for n := range c.candidates() {
@@ -42,10 +43,23 @@ func changed(before, after *inventory.Inventory, selected func(*inventory.Node) 
 	return found
 }
 
+// MayDiffer reports whether the files of a node can differ in two inventories. It renders nothing.
+func MayDiffer(before, after *inventory.Inventory) bool {
+	if before.Count("file")+after.Count("file") == 0 {
+		return false
+	}
+	c := comparison{before: New(before), after: New(after)}
+	for range c.candidates() {
+		return true
+	}
+	return false
+}
+
 // comparison compares the files of nodes in two inventories.
 type comparison struct {
 	before, after *Renderer
 	exactUntil    time.Time
+	deadline      time.Time         // for all nodes together: a template can run its loop again for each changed node
 	similar       map[likeness]bool // one of these nodes has different files
 	equal         map[[2]*byte]bool // by their first bytes: large parts that many nodes share
 	tooSlow       bool              // a template has reached its time limit, so all further templates count as changed
@@ -72,7 +86,7 @@ func (c *comparison) candidates() iter.Seq[*inventory.Node] {
 	for _, id := range ids {
 		was, existed := before.NodeByID(id)
 		is, exists := after.NodeByID(id)
-		if existed && exists && reflect.DeepEqual(c.before.site.node(was), c.after.site.node(is)) {
+		if existed && exists && c.lookAlike(was, is) {
 			continue
 		}
 		visible = true
@@ -84,6 +98,11 @@ func (c *comparison) candidates() iter.Seq[*inventory.Node] {
 		return after.Nodes()
 	}
 	return slices.Values(nodes)
+}
+
+// lookAlike reports whether templates see no difference between the two forms of a node.
+func (c *comparison) lookAlike(was, is *inventory.Node) bool {
+	return reflect.DeepEqual(c.before.site.node(was), c.after.site.node(is))
 }
 
 // nodeLists matches the ways in which a template reads other nodes.
@@ -105,7 +124,7 @@ func (r *Renderer) listsNodes() bool {
 
 // differs reports whether a node has different files.
 func (c *comparison) differs(was, is *inventory.Node) bool {
-	if was != is || c.before.hasOwnFiles(was) || c.after.hasOwnFiles(is) {
+	if was != is && !c.lookAlike(was, is) || c.before.hasOwnFiles(was) || c.after.hasOwnFiles(is) {
 		return !c.sameFiles(was, is)
 	}
 	key := likeness{is.Group, is.Switch, strings.Join(is.Tags, ","), strings.Join(slices.Sorted(maps.Keys(is.Vars)), ",")}
@@ -132,7 +151,8 @@ func (c *comparison) sameFiles(was, is *inventory.Node) bool {
 		if a == b && !a.Template {
 			return true
 		}
-		if c.tooSlow || a != b && !sameAttributes(a, b) {
+		isLate := c.tooSlow || b.Template && time.Now().After(c.deadline)
+		if isLate || a != b && !sameAttributes(a, b) {
 			return false
 		}
 		start := time.Now()

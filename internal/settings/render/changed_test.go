@@ -50,6 +50,28 @@ func TestChangedReadsOneNode(t *testing.T) {
 	}
 }
 
+// A template that reads the name of its node in a loop needs quadratic time for all nodes.
+func TestChangedCommentsRenderFewNodes(t *testing.T) {
+	const nodes = 200
+	before := manyNodes(nodes, "{{range .Nodes}}{{$.Node.Name}}{{end}}")
+	tx := before.Begin()
+	tx.Put(&inventory.Group{ID: 4, Name: "new"})
+	for n := range before.Nodes() {
+		commented := *n
+		commented.Comment = new("x")
+		tx.Put(&commented)
+	}
+	after := tx.Commit(before.Index + 1)
+	allocations := testing.AllocsPerRun(1, func() {
+		if found := changed(before, after, anyNode, -time.Hour); found != nil {
+			t.Errorf("%d nodes have other files", len(found))
+		}
+	})
+	if allocations > nodes*nodes {
+		t.Errorf("%.0f allocations", allocations)
+	}
+}
+
 // BenchmarkChanged measures changes in a cluster with 100,000 running nodes.
 func BenchmarkChanged(b *testing.B) {
 	for name, content := range map[string]string{"own": "{{.Node.Name}}", "hosts": "{{.Node.Name}}{{range .Nodes}}{{.IP}} {{.Name}}\n{{end}}"} {
