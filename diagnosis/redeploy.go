@@ -88,12 +88,22 @@ func (n *node) othersRunning(version string) (count int) {
 	if !isAcquitted && n.hasStarted() {
 		return 0
 	}
-	for other := range inv.NodesOf(n.Group) {
-		if other.ID != n.ID && boothistory.RanWell(inv, other) == version {
-			count++
-		}
+	count = n.site.goodRuns(n.Group)[version]
+	if boothistory.RanWell(inv, n.Node) == version {
+		count--
 	}
 	return count
+}
+
+// goodRuns counts the nodes of a group by the version that they have run well.
+func (s *site) goodRuns(group inventory.ID) map[string]int {
+	if s.ranWell[group] == nil {
+		s.ranWell[group] = map[string]int{}
+		for n := range s.Inventory.NodesOf(group) {
+			s.ranWell[group][boothistory.RanWell(s.Inventory, n)]++
+		}
+	}
+	return s.ranWell[group]
 }
 
 // wasRejected reports whether a redeployment has failed with a boot of the node.

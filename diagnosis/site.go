@@ -27,9 +27,10 @@ type site struct {
 	ports     map[string]api.PortMAC   // place of each node in the bridge tables of the switches, by name
 	explained map[inventory.MAC]bool   // unknown machines that the finding of a node contains
 	changes   *reach.Log
-	undoErrs  map[uint64]error            // results of fsm.CheckUndo, by log entry
-	byPattern map[*regexp.Regexp][]*match // the warnings of the cluster
-	atPort    map[place][]string          // nodes with the switch port in the inventory
+	undos     map[uint64]undoFacts            // by log entry
+	ranWell   map[inventory.ID]map[string]int // results of goodRuns
+	byPattern map[*regexp.Regexp][]*match     // the warnings of the cluster
+	atPort    map[place][]string              // nodes with the switch port in the inventory
 
 	findings []*finding
 	byCause  map[string]*finding
@@ -63,7 +64,7 @@ type node struct {
 
 func newSite(f Facts) *site {
 	s := &site{
-		Facts: f, undoErrs: map[uint64]error{}, byName: map[string]*node{}, works: map[inventory.ID]bool{},
+		Facts: f, undos: map[uint64]undoFacts{}, ranWell: map[inventory.ID]map[string]int{}, byName: map[string]*node{}, works: map[inventory.ID]bool{},
 		explained: map[inventory.MAC]bool{}, byCause: map[string]*finding{}, atPort: map[place][]string{}, byPattern: map[*regexp.Regexp][]*match{},
 		booting: booting(f), bootingIn: map[string][]api.Machine{}, ports: map[string]api.PortMAC{}, answers: map[inventory.ID]bool{}, silent: map[inventory.ID]int{},
 	}

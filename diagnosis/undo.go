@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/fsm"
@@ -14,19 +15,20 @@ import (
 // the account of root or other objects, the command shows the earlier values.
 func (s *site) undo(c api.RelatedChange, entry *inventory.Entry) []api.Remedy {
 	show := because().with("object", c.Objects[0]).command("luna log {object} --diff")
+	facts := s.undoFactsOf(entry)
 	switch {
-	case slices.ContainsFunc(entry.Changes, createsObject):
+	case facts.createsObject:
 		return try(show, fmt.Sprintf("show the values before change %d. An undo would also delete the objects that the change has created", c.ID))
-	case slices.ContainsFunc(entry.Changes, createsRoot):
+	case facts.createsRoot:
 		return try(show, fmt.Sprintf("show change %d. An undo would remove the login of root", c.ID))
-	case s.checkUndo(c.ID) != nil:
+	case facts.isRefused():
 		return try(show, fmt.Sprintf("show the values before change %d. Later changes prevent an undo", c.ID))
 	}
 	effect := "revert the change of " + some(c.Objects)
 	if len(entry.Changes) > len(c.Objects) {
 		effect += fmt.Sprintf(". The change has %d objects: check them with --dry-run", len(entry.Changes))
 	}
-	if slices.ContainsFunc(entry.Changes, undoErases) {
+	if facts.erases() {
 		effect += erases
 	}
 	return try(fmt.Sprintf("luna undo %d", c.ID), effect)
@@ -40,11 +42,22 @@ func createsRoot(c inventory.Change) bool {
 	return c.Before == nil && c.Object == "account" && c.Name == "root"
 }
 
-func (s *site) checkUndo(entry uint64) error {
-	if _, known := s.undoErrs[entry]; !known {
-		s.undoErrs[entry] = fsm.CheckUndo(s.Inventory, entry)
+// undoFacts describes a log entry for all findings, because the entry can have a change for each node.
+type undoFacts struct {
+	createsObject, createsRoot bool
+	isRefused, erases          func() bool // about its undo
+}
+
+func (s *site) undoFactsOf(e *inventory.Entry) undoFacts {
+	if _, known := s.undos[e.ID]; !known {
+		s.undos[e.ID] = undoFacts{
+			createsObject: slices.ContainsFunc(e.Changes, createsObject),
+			createsRoot:   slices.ContainsFunc(e.Changes, createsRoot),
+			isRefused:     sync.OnceValue(func() bool { return fsm.CheckUndo(s.Inventory, e.ID) != nil }),
+			erases:        sync.OnceValue(func() bool { return slices.ContainsFunc(e.Changes, undoErases) }),
+		}
 	}
-	return s.undoErrs[entry]
+	return s.undos[e.ID]
 }
 
 // undoErases reports whether the undo of a change removes a protection of a disk, or restores a script that provides the root.

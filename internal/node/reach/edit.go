@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
@@ -68,10 +69,22 @@ func withoutID(record []byte) string {
 	return string(rest)
 }
 
+// knownFields has the results of fieldsOf.
+var knownFields sync.Map
+
+func fieldsOf(t reflect.Type) []reflect.StructField {
+	fields, ok := knownFields.Load(t)
+	if !ok {
+		fields = reflect.VisibleFields(t)
+		knownFields.Store(t, fields)
+	}
+	return fields.([]reflect.StructField)
+}
+
 // byField returns a copy of the edit for each field and each variable that differs.
 func (e Edit) byField(before, after reflect.Value) (all []Edit) {
 	label := e.Field
-	for _, f := range reflect.VisibleFields(before.Type()) {
+	for _, f := range fieldsOf(before.Type()) {
 		was := before.FieldByIndex(f.Index)
 		is := after.FieldByIndex(f.Index)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")

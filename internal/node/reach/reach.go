@@ -26,12 +26,13 @@ const (
 type Log struct {
 	inv      *inventory.Inventory
 	edits    map[*inventory.Change][]Edit
+	indexes  map[*inventory.Entry]index
 	deadline time.Time
 }
 
 // NewLog returns the Log of an inventory.
 func NewLog(inv *inventory.Inventory) *Log {
-	return &Log{inv: inv, edits: map[*inventory.Change][]Edit{}, deadline: time.Now().Add(patience)}
+	return &Log{inv: inv, edits: map[*inventory.Change][]Edit{}, indexes: map[*inventory.Entry]index{}, deadline: time.Now().Add(patience)}
 }
 
 // Query describes the changes that can have caused a problem.
@@ -51,18 +52,19 @@ func (q Query) names(field string) bool { return slices.Contains(q.Fields, field
 // Reached returns the edits that have led from the good settings to the bad settings, the oldest first.
 func (l *Log) Reached(q Query) []Edit {
 	period, later := l.entries(q)
-	isOtherNode := func(c *inventory.Change) bool { return c.Object == "node" && c.ID != q.Node.ID }
-	isRest := func(c *inventory.Change) bool { return !isOtherNode(c) && !q.addsNode(*c) }
-	bad := q.resultIn(without(l.inv, l.editsIn(later, isRest)))
+	ofOtherNodes := func(e *inventory.Entry) []int { return l.indexOf(e).ofOtherNodes(q.Node.ID) }
+	rest := func(e *inventory.Entry) []int { return l.indexOf(e).rest(q.Node.ID) }
+	bad := q.resultIn(without(l.inv, l.editsIn(later, rest)))
 	var others []Edit
-	if q.names(Files) && bad.setup.ListsNodes() {
-		bad = q.resultIn(without(bad.inv, l.editsIn(later, isOtherNode)))
-		others = l.withoutReturns(q, l.editsIn(q.sinceCreation(period), isOtherNode))
+	comparesTemplates := q.names(Files) && time.Now().Before(l.deadline)
+	if comparesTemplates && bad.setup.ListsNodes() {
+		bad = q.resultIn(without(bad.inv, l.editsIn(later, ofOtherNodes)))
+		others = l.withoutReturns(q, l.editsIn(q.sinceCreation(period), ofOtherNodes))
 		others = slices.DeleteFunc(others, func(e Edit) bool {
 			return e.field.Index != nil && bad.setup.LookAlike(e.before.(*inventory.Node), e.after.(*inventory.Node))
 		})
 	}
-	edits := l.editsIn(period, isRest)
+	edits := l.editsIn(period, rest)
 	all := q.packs(bad, edits)
 	var candidates []Edit
 	own := objectsOf(bad.inv, q.Node.ID)
@@ -106,13 +108,10 @@ func (q Query) sinceCreation(entries []*inventory.Entry) []*inventory.Entry {
 	return entries[1+slices.IndexFunc(entries, func(e *inventory.Entry) bool { return slices.ContainsFunc(e.Changes, q.addsNode) }):]
 }
 
-func (l *Log) editsIn(entries []*inventory.Entry, selected func(*inventory.Change) bool) (all []Edit) {
+func (l *Log) editsIn(entries []*inventory.Entry, selected func(*inventory.Entry) []int) (all []Edit) {
 	for _, entry := range entries {
-		for i := range entry.Changes {
+		for _, i := range selected(entry) {
 			c := &entry.Changes[i]
-			if !selected(c) {
-				continue
-			}
 			if l.edits[c] == nil {
 				l.edits[c] = editsOf(entry, c)
 			}

@@ -72,11 +72,25 @@ type search struct {
 	found    map[*inventory.Entry]int // number of edits
 }
 
-// find returns the newest edits that have an effect. It tries the last few edits first, because often each edit has an effect.
+// find returns the newest edits that have an effect.
 func (l *Log) find(q Query, with result, edits []Edit, limit int) []Edit {
 	s := search{q, l.deadline, limit, map[*inventory.Entry]int{}}
-	return s.effective(with, edits, max(len(edits)/2, len(edits)-limit))
+	return s.effective(with, edits, s.firstCut(edits))
 }
+
+// firstCut tries the last few edits first, because often each edit has an effect.
+func (s search) firstCut(edits []Edit) int { return max(len(edits)/2, len(edits)-s.limit) }
+
+// cutOf returns the cut for a part of the edits. The search in a single entry begins like the whole search, so the number of renderings
+// does not grow with the nodes that one command has changed.
+func (s search) cutOf(part, all []Edit) int {
+	if isOneEntry(part) && !isOneEntry(all) {
+		return s.firstCut(part)
+	}
+	return len(part) / 2
+}
+
+func isOneEntry(edits []Edit) bool { return edits[0].Entry == edits[len(edits)-1].Entry }
 
 // effective returns the newest edits that have an effect on a result, in the order of the log. It divides them near the
 // index cut.
@@ -92,10 +106,10 @@ func (s search) effective(with result, edits []Edit, cut int) []Edit {
 		return edits
 	}
 	older, newer := divide(edits, cut)
-	inNewer := s.effective(with, newer, len(newer)/2)
-	inOlder := s.effective(s.uncover(with, older, newer), older, len(older)/2)
+	inNewer := s.effective(with, newer, s.cutOf(newer, edits))
+	inOlder := s.effective(s.uncover(with, older, newer), older, s.cutOf(older, edits))
 	if inOlder == nil && inNewer == nil { // each half is enough for the effect, as with two nodes that break the same template
-		return s.effective(s.resultIn(without(with.inv, newer)), older, len(older)/2)
+		return s.effective(s.resultIn(without(with.inv, newer)), older, s.cutOf(older, edits))
 	}
 	return slices.Concat(inOlder, inNewer)
 }
@@ -122,7 +136,7 @@ func (s search) hasEnough(next *inventory.Entry) bool {
 
 // divide cuts between two entries if possible. The edits of one entry can cancel each other, as in a rename.
 func divide(edits []Edit, cut int) (older, newer []Edit) {
-	if first := edits[0].Entry; first != edits[len(edits)-1].Entry {
+	if first := edits[0].Entry; !isOneEntry(edits) {
 		cut = slices.IndexFunc(edits, func(e Edit) bool { return e.Entry != first && e.Entry.ID >= edits[cut].Entry.ID })
 	}
 	return edits[:cut], edits[cut:]
