@@ -1,19 +1,21 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sys/unix"
 
+	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/site"
 )
@@ -36,13 +38,14 @@ nodes:
 // cluster is a site with its measurements.
 type cluster struct {
 	*site.Site
-	nodes   int
-	token   string // boot token of the node "reporter"
-	current result // of the running operation
-	results []result
+	nodes    int
+	asked    *site.Head // gets the commands; with several heads, it forwards changes to the leader
+	reporter installer
+	current  result // of the running operation
+	results  []result
 }
 
-func measureCluster(ctx context.Context, bin string, nodes, rounds int) (_ []result, err error) {
+func measureCluster(ctx context.Context, bin string, p part, nodes int) (_ []result, err error) {
 	dir, err := os.MkdirTemp("", "scale")
 	if err != nil {
 		return nil, err
@@ -54,17 +57,15 @@ func measureCluster(ctx context.Context, bin string, nodes, rounds int) (_ []res
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
 	c := &cluster{nodes: nodes}
-	if c.Site, err = site.New(ctx, l, bin, 3); err != nil {
+	if c.Site, err = site.New(ctx, l, bin, p.heads); err != nil {
 		return nil, err
 	}
-	if err := c.setUp(ctx); err != nil {
-		return nil, err
-	}
-	err = c.operate(ctx, rounds)
+	c.asked = c.Heads[p.heads/2]
+	err = p.measure(c)
 	return c.results, err
 }
 
-func (c *cluster) setUp(ctx context.Context) (err error) {
+func (c *cluster) setUp(ctx context.Context) error {
 	for _, h := range c.Heads {
 		router := h.Command(ctx, "ip", "-batch", "-")
 		router.Stdin = strings.NewReader("link add sink type veth peer name drain\nlink set sink up\nlink set drain up\n" +
@@ -76,25 +77,78 @@ func (c *cluster) setUp(ctx context.Context) (err error) {
 	if err := c.Mesh(ctx); err != nil {
 		return err
 	}
-	if _, err := c.Heads[0].LunaIn(ctx, settings, "apply", "-f", "-"); err != nil {
+	if err := c.apply(ctx, settings); err != nil {
 		return err
 	}
+	inv, err := c.inventory(ctx)
+	if err != nil {
+		return err
+	}
+	n, _ := inv.Node("reporter")
+	c.reporter = newInstaller(c.asked, inv, n)
+	return nil
+}
+
+// inventory returns the inventory with its secrets, from a backup.
+func (c *cluster) inventory(ctx context.Context) (*inventory.Inventory, error) {
 	if err := c.luna(ctx, "cluster backup first.backup"); err != nil {
-		return err
+		return nil, err
 	}
-	c.token, err = bootToken(filepath.Join(c.Lab.Dir(), "first.backup"))
+	f, err := os.Open(filepath.Join(c.Lab.Dir(), "first.backup"))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	file := bufio.NewReader(f)
+	if _, err := file.ReadString('\n'); err != nil { // the header
+		return nil, err
+	}
+	snapshot, err := zstd.NewReader(file)
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Close()
+	return inventory.Read(snapshot)
+}
+
+func (c *cluster) apply(ctx context.Context, document string) error {
+	_, err := c.asked.LunaIn(ctx, document, "--timeout", "10m", "apply", "-f", "-")
 	return err
 }
 
-// luna runs a command on the second head, which forwards changes to the leader.
-func (c *cluster) luna(ctx context.Context, command string) error {
-	args := append([]string{"--server", "unix://" + c.Heads[1].Socket(), "--timeout", "10m"}, strings.Fields(command)...)
-	cmd := exec.CommandContext(ctx, filepath.Join(c.Bin, "luna"), args...)
+// luna runs commands that must succeed.
+func (c *cluster) luna(ctx context.Context, lines ...string) error {
+	for _, line := range lines {
+		if err := c.run(ctx, commandLine{line, 0}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// commandLine has the arguments of luna, or lpower with its arguments, and the expected exit status.
+type commandLine struct {
+	line   string
+	status int
+}
+
+// run runs a command in the network of the asked head, and adds its cost to the running operation.
+func (c *cluster) run(ctx context.Context, o commandLine) error {
+	program := filepath.Join(c.Bin, "luna")
+	args, isPower := strings.CutPrefix(o.line, "lpower ")
+	if isPower {
+		program = filepath.Join(c.Lab.Dir(), "lpower")
+	}
+	common := []string{program, "--server", "unix://" + c.asked.Socket(), "--timeout", "10m"}
+	cmd := c.asked.Command(ctx, append(common, strings.Fields(args)...)...)
 	var messages bytes.Buffer
 	cmd.Dir, cmd.Stderr = c.Lab.Dir(), &messages
-	err := cmd.Run()
-	if hasFindings := strings.HasPrefix(command, "why") && cmd.ProcessState.ExitCode() == 1; err != nil && !hasFindings {
-		return fmt.Errorf("luna %s: %w: %s", command, err, &messages)
+	cmd.Env = append(os.Environ(), "HOME="+c.Lab.Dir(), "SSH_AUTH_SOCK=")
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		return err
+	}
+	if cmd.ProcessState.ExitCode() != o.status {
+		return fmt.Errorf("%s: %s instead of %d: %.1000s", o.line, cmd.ProcessState, o.status, &messages)
 	}
 	c.current.cli += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	c.current.cliMB = max(c.current.cliMB, int(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss*1024/1e6))

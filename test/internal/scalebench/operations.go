@@ -1,20 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/site"
 )
 
@@ -52,6 +47,9 @@ var single = []struct{ name, command string }{
 
 // operate measures all operations.
 func (c *cluster) operate(ctx context.Context, rounds int) error {
+	if err := c.setUp(ctx); err != nil {
+		return err
+	}
 	if err := c.whole(ctx, "add all nodes", fmt.Sprintf("node add r1[000001-%06d] -g compute", c.nodes-1), 0, longPause); err != nil {
 		return err
 	}
@@ -140,54 +138,12 @@ func (c *cluster) do(ctx context.Context, command string) error {
 	case "":
 		return nil
 	case "report":
-		return c.report(ctx, "job."+number)
+		return c.reporter.report(ctx, boot.Report{Stage: "job." + number})
+	case "why":
+		return c.run(ctx, commandLine{command, 1}) // the node has never booted
 	case "restart":
 		c.Heads[2].Agent.Kill9()
 		return c.Heads[2].Launch()
 	}
 	return c.luna(ctx, command)
-}
-
-// report sends a report of the node "reporter".
-func (c *cluster) report(ctx context.Context, stage string) error {
-	h := c.Heads[1]
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+h.Addr.String()+":7050/status?node=reporter", strings.NewReader(`{"stage":"`+stage+`"}`))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Authorization", "Bearer "+c.token)
-	resp, err := h.HTTP().Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusNoContent {
-		return fmt.Errorf("the head answers a report with %s", resp.Status)
-	}
-	return nil
-}
-
-// bootToken returns the boot token of the node "reporter" in a backup.
-func bootToken(backup string) (string, error) {
-	f, err := os.Open(backup)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	file := bufio.NewReader(f)
-	if _, err := file.ReadString('\n'); err != nil { // the header
-		return "", err
-	}
-	snapshot, err := zstd.NewReader(file)
-	if err != nil {
-		return "", err
-	}
-	defer snapshot.Close()
-	inv, err := inventory.Read(snapshot)
-	if err != nil {
-		return "", err
-	}
-	cluster, _ := inv.Cluster()
-	n, _ := inv.Node("reporter")
-	return boot.Token{Kind: boot.CmdlineToken, Node: n.ID, Machine: inv.StoredStatus(n.ID).Machine}.String(cluster.Secrets), nil
 }

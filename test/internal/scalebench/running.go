@@ -1,0 +1,215 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/test/site"
+)
+
+// This file builds a cluster in use: its nodes have booted, and their settings have changed since.
+
+const (
+	rackSize = 40
+	// One of this number of nodes fails in its boot.
+	failureInterval = 100
+	// parallelBoots is high, because the last report of a boot waits for the next Raft entry.
+	parallelBoots = 250
+)
+
+// firstSettings are the settings with which the nodes boot.
+const firstSettings = `luna: 1
+cluster: {vars: {domain: example.org}}
+networks:
+  heads: {network: 10.30.0.0/16}
+  cluster: {network: 10.64.0.0/14, gateway: 10.67.255.1}
+  ipmi: {network: 10.68.0.0/14}
+bmcsetups:
+  bmc: {user: luna, password: only-for-the-lab}
+groups:
+  compute: {osimage: compute, bmcsetup: bmc, vars: {cpus: "64"}, interfaces: {BOOTIF: {network: cluster}, BMC: {network: ipmi}}}
+accounts:
+  alice: {uid: 2000}
+files:
+  /etc/motd: {content: Welcome}
+  /etc/asset: {template: true, content: "{{.Node.Name}} {{.Vars.serial}}"}
+`
+
+// lists are templates that list nodes. They come after the boots, because the plans of all nodes would have gigabytes.
+const lists = `luna: 1
+files:
+  /etc/hosts:
+    template: true
+    content: |
+      {{range .Heads}}{{.IP}} {{.Name}}
+      {{end}}{{range .Nodes}}{{.IP}} {{.Name}}.{{$.Vars.domain}} {{.Name}}
+      {{end}}
+  /etc/slurm/slurm.conf:
+    template: true
+    content: |
+      {{range nodes "%compute"}}NodeName={{.Name}} CPUs={{.Vars.cpus}} Comment={{.Vars.serial}}
+      {{end}}PartitionName=batch Nodes={{hostlist (nodes "%compute")}}
+  /etc/peers:
+    template: true
+    content: |
+      {{hostlist (nodes (print "%" .Node.Group))}} {{has .Node.Name (nodes "%compute")}}
+`
+
+// laterChanges fill the log after the boots.
+var laterChanges = []string{
+	"file set /etc/motd content=Maintenance",
+	"group set compute vars.cpus=128",
+	"node set %compute vars.owner=physics",
+	"node set n000007 vars.cpus=32",
+	"cluster set vars.domain=example.com",
+}
+
+func (c *cluster) setUpRunning(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{c.Mesh, c.addClient, c.addImage, c.addNodes} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	inv, err := c.inventory(ctx)
+	if err != nil {
+		return err
+	}
+	var good, bad []*inventory.Node
+	for n := range inv.Nodes() {
+		if (len(good)+len(bad)+1)%failureInterval == 0 {
+			bad = append(bad, n)
+		} else {
+			good = append(good, n)
+		}
+	}
+	success := boot.Report{Stage: boot.StageSuccess, Hardware: &plan.Hardware{Arch: "amd64", Sockets: 2, Cores: 64}}
+	if err := c.boot(ctx, inv, good, success); err != nil {
+		return err
+	}
+	if err := c.addMachines(ctx); err != nil {
+		return err
+	}
+	if err := c.awaitState(ctx, "up", len(good)); err != nil {
+		return err
+	}
+	sshIsDue := time.After(time.Minute) // from then on, luna why looks for the cause of the closed ports
+	if err := c.apply(ctx, lists); err != nil {
+		return err
+	}
+	if err := c.luna(ctx, laterChanges...); err != nil {
+		return err
+	}
+	if err := c.fail(ctx, inv, bad); err != nil {
+		return err
+	}
+	select {
+	case <-sshIsDue:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// fail lets nodes fail: one half with a common cause, and the other half with a cause that has a finding for each node.
+func (c *cluster) fail(ctx context.Context, inv *inventory.Inventory, nodes []*inventory.Node) error {
+	half := len(nodes) / 2
+	script := boot.Report{Stage: plan.StagePostScript, Failed: true, Message: "exit status 1"}
+	if err := c.boot(ctx, inv, nodes[:half], script); err != nil {
+		return err
+	}
+	disks := boot.Report{Stage: plan.StageCheckDisks, Failed: true}
+	disks.Message = plan.DisksRefused + "the kept /data is ext4" + plan.ToPermit + "luna node reinstall NODE --erase-kept=/data"
+	if err := c.boot(ctx, inv, nodes[half:], disks); err != nil {
+		return err
+	}
+	return c.awaitState(ctx, "failed", len(nodes))
+}
+
+// addMachines adds a host with the addresses of all nodes and BMCs. It answers pings, and refuses everything else at once.
+func (c *cluster) addMachines(ctx context.Context) error {
+	machines, err := c.Lab.Host(ctx, "machines", netip.MustParsePrefix("10.30.254.1/16"))
+	if err != nil {
+		return err
+	}
+	return runEach(
+		machines.Command(ctx, "ip", "route", "add", "local", "10.64.0.0/13", "dev", "lo"),
+		machines.Command(ctx, "sysctl", "net.ipv4.icmp_ratemask=0"),
+		c.asked.Command(ctx, "ip", "route", "add", "10.64.0.0/13", "via", "10.30.254.1"),
+	)
+}
+
+// addClient creates the SSH key of the administrator, and the program lpower.
+func (c *cluster) addClient(ctx context.Context) error {
+	if err := os.Symlink(filepath.Join(c.Bin, "luna"), filepath.Join(c.Lab.Dir(), "lpower")); err != nil {
+		return err
+	}
+	return runEach(c.asked.Command(ctx, "ssh-keygen", "-t", "ed25519", "-N", "", "-f", filepath.Join(c.Lab.Dir(), "key")))
+}
+
+func runEach(commands ...*exec.Cmd) error {
+	for _, cmd := range commands {
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w: %s", cmd, err, out)
+		}
+	}
+	return nil
+}
+
+func (c *cluster) addImage(ctx context.Context) error {
+	tree := filepath.Join(c.Lab.Dir(), "compute")
+	for _, name := range []string{"boot/vmlinuz-6.1.0", "lib/modules/6.1.0/modules.dep"} {
+		path := filepath.Join(tree, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, []byte("\n"), 0o644); err != nil {
+			return err
+		}
+	}
+	return c.luna(ctx, "osimage add compute -p "+tree, "osimage pack compute")
+}
+
+// addNodes gives each node a MAC address, a rack, and a variable with a value of its own.
+func (c *cluster) addNodes(ctx context.Context) error {
+	var nodes strings.Builder
+	for i := 1; i <= c.nodes; i++ {
+		mac := fmt.Sprintf("52:54:00:%02x:%02x:%02x", byte(i>>16), byte(i>>8), byte(i))
+		fmt.Fprintf(&nodes, "  n%06d: {group: compute, mac: %q, tags: [rack%d], vars: {serial: s%d}}\n", i, mac, i/rackSize, i)
+	}
+	return c.apply(ctx, firstSettings+"nodes:\n"+nodes.String())
+}
+
+// boot sends the requests of installers that end with the given report.
+func (c *cluster) boot(ctx context.Context, inv *inventory.Inventory, nodes []*inventory.Node, last boot.Report) error {
+	image, _ := inv.OSImage("compute")
+	version, _ := inv.BootVersion(image.ID)
+	last.Version = version.ID
+	boots, ctx := errgroup.WithContext(ctx)
+	boots.SetLimit(parallelBoots)
+	for _, n := range nodes {
+		boots.Go(func() error { return newInstaller(c.asked, inv, n).install(ctx, last) })
+	}
+	return boots.Wait()
+}
+
+func (c *cluster) awaitState(ctx context.Context, state string, nodes int) error {
+	return site.Until(ctx, 5*time.Minute, "the nodes are "+state, func() error {
+		time.Sleep(time.Second) // each list reads all nodes
+		names, err := c.asked.Luna(ctx, "node", "list", state, "-o", "names")
+		if found := len(strings.Fields(names)); err == nil && found < nodes {
+			return fmt.Errorf("%d of %d nodes", found, nodes)
+		}
+		return err
+	})
+}
