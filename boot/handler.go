@@ -84,9 +84,10 @@ type HandlerConfig struct {
 // proves nothing.
 type Handler struct {
 	HandlerConfig
-	mux    *http.ServeMux
-	setups setupCache
-	racks  topology.Cache
+	mux     *http.ServeMux
+	setups  setupCache
+	initrds initrdCache
+	racks   topology.Cache
 }
 
 // NewHandler returns a Handler.

@@ -9,12 +9,11 @@ import (
 	"net/netip"
 	"os"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/install/excerpt"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 )
 
 var sha256RE = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -63,42 +62,40 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	initrd, ok := openInitrd(h, w, v, r.URL.Query().Get("card"), r.URL.Query().Get("cpu"))
+	query := r.URL.Query()
+	initrd, ok := openInitrd(h, w, v, newToken(inv, n, NodeToken, mac), query.Get("card"), query.Get("cpu"))
 	if !ok {
 		return
 	}
 	defer initrd.Close()
-	archive := tokenArchive(newToken(inv, n, NodeToken, mac))
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(int64(len(archive))+initrd.Size, 10))
-	if r.Method == http.MethodHead {
-		return
-	}
-	if _, err := w.Write(archive); err == nil {
-		io.Copy(h.Queue.Response(w, r, inv), initrd.Reader) //nolint:errcheck // the machine has closed the connection, and asks again
-	}
+	queued := h.Queue.Response(excerpt.Response{ResponseWriter: w}, r, inv)
+	http.ServeContent(queued, r, "", time.Time{}, initrd)
 }
 
 // openInitrd opens the small initrd for a network card, or the complete initrd if the card is unknown. If the file is missing
 // on this head, openInitrd refuses the request.
-func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, card, cpus string) (*smallinitrd.Initrd, bool) {
+func openInitrd(h *Handler, w http.ResponseWriter, v *inventory.ImageVersion, token, card, cpus string) (*excerpt.File, bool) {
 	if card != "" && v.SmallInitrd.SHA256 != "" {
 		f, ok := h.open(w, v.SmallInitrd)
 		if !ok {
 			return nil, false
 		}
-		initrd, err := smallinitrd.OpenFor(f, card, cpus)
+		initrd, err := h.initrds.open(f, token, card, cpus)
 		if err == nil {
 			return initrd, true
 		}
-		f.Close()
 		h.Logger.Info("sending the complete initrd", "image", v.ID, "err", err)
 	}
 	f, ok := h.open(w, v.Initrd)
 	if !ok {
 		return nil, false
 	}
-	return completeInitrd(f, v.Initrd.Size, cpus), true
+	initrd, err := h.initrds.open(f, token, "", cpus)
+	if err != nil {
+		refuse(w, http.StatusNotFound, "this head cannot read that file: ask another head")
+	}
+	return initrd, err == nil
 }
 
 // bootFile serves loaders. It also serves kernels and initrds under their file names in Luna 1.2.

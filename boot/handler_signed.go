@@ -1,7 +1,6 @@
 package boot
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 )
 
 // signedFiles serves the chain for Secure Boot, with the same names by TFTP and by HTTP:
@@ -159,39 +157,21 @@ func (h signedFiles) openKernel(name, card, cpus string) (io.ReadSeekCloser, err
 	if !ok || !isInitrd || err != nil || !isNode {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	token := tokenArchive(newToken(inv, n, NodeToken, mac))
-	if f, err := h.artifact(v.SmallInitrd); err == nil {
-		if initrd, err := smallinitrd.OpenFor(f, card, cpus); err == nil {
-			return newStream(token, initrd), nil
+	token := newToken(inv, n, NodeToken, mac)
+	if card != "" {
+		if initrd, err := h.openInitrd(v.SmallInitrd, token, card, cpus); err == nil {
+			return initrd, nil
 		}
-		f.Close()
 	}
-	f, err := h.artifact(v.Initrd)
+	return h.openInitrd(v.Initrd, token, "", cpus)
+}
+
+func (h signedFiles) openInitrd(a inventory.Artifact, token, card, cpus string) (io.ReadSeekCloser, error) {
+	f, err := h.artifact(a)
 	if err != nil {
 		return nil, err
 	}
-	return newStream(token, completeInitrd(f, v.Initrd.Size, cpus)), nil
-}
-
-// stream is a file that can be read only in order. Seek serves to find the size before the first Read.
-type stream struct {
-	io.Reader
-	io.Closer
-	size int64
-}
-
-func newStream(token []byte, initrd *smallinitrd.Initrd) stream {
-	return stream{io.MultiReader(strings.NewReader(string(token)), initrd.Reader), initrd, int64(len(token)) + initrd.Size}
-}
-
-func (s stream) Seek(offset int64, whence int) (int64, error) {
-	switch {
-	case offset != 0:
-		return 0, errors.ErrUnsupported
-	case whence == io.SeekEnd:
-		return s.size, nil
-	}
-	return 0, nil
+	return h.initrds.open(f, token, card, cpus)
 }
 
 // openTFTP returns a file of signedFiles for a TFTP name, which can have a query like a URL.

@@ -1,13 +1,11 @@
 package boot
 
 import (
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/microcode"
 	"github.com/clustervision/luna/inventory"
-	"github.com/clustervision/luna/smallinitrd"
 )
 
 // installerMicrocode is a feature: the installer notices an initrd with the wrong microcode.
@@ -57,13 +55,4 @@ func (s script) InitrdQuery(card string) string {
 		return ""
 	}
 	return "?" + strings.Join(values, "&")
-}
-
-// completeInitrd returns the complete initrd in a file, with the microcode for a list of CPUs.
-func completeInitrd(f *os.File, size int64, cpus string) *smallinitrd.Initrd {
-	initrd := &smallinitrd.Initrd{Reader: f, Closer: f, Size: size}
-	if cpus != "" { // only a plain file can be sent without a copy
-		initrd.Reader, initrd.Size = microcode.Select(f, size, cpus)
-	}
-	return initrd
 }

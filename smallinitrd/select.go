@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/excerpt"
 	"github.com/clustervision/luna/internal/install/microcode"
 )
 
@@ -29,6 +30,15 @@ func Open(file *os.File, busID string) (*Initrd, error) { return OpenFor(file, b
 
 // OpenFor is like [Open], but the initrd has only the microcode for the CPUs of a hardware report. "" means all CPUs.
 func OpenFor(file *os.File, busID, cpus string) (*Initrd, error) {
+	parts, err := Parts(file, busID, cpus)
+	if err != nil {
+		return nil, err
+	}
+	return &Initrd{Reader: parts.Reader(file), Closer: file, Size: parts.Size()}, nil
+}
+
+// Parts returns the parts of the file that make the result of [OpenFor].
+func Parts(file *os.File, busID, cpus string) (excerpt.Parts, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err
@@ -60,36 +70,32 @@ func OpenFor(file *os.File, busID, cpus string) (*Initrd, error) {
 	if byName[microcodeEntry] != nil { // the files of earlier releases have no microcode
 		names = slices.Insert(names, 0, microcodeEntry)
 	}
-	all, initrd := []io.Reader{}, &Initrd{Closer: file}
+	var all excerpt.Parts
 	for _, name := range names {
 		part := byName[name]
 		if part == nil {
 			return nil, fmt.Errorf("the small initrd has no archive '%s'", name)
 		}
-		r, size, err := openPart(file, part, cpus)
+		selected, err := selectFrom(file, part, cpus)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, r)
-		initrd.Size += size
+		all = excerpt.Join(all, selected)
 	}
-	// With the MultiReader alone, io.Copy would copy each archive separately.
-	initrd.Reader = io.LimitReader(io.MultiReader(all...), initrd.Size)
-	return initrd, nil
+	return all, nil
 }
 
-// openPart returns an archive of the file with its size.
-func openPart(file *os.File, part *zip.File, cpus string) (io.Reader, int64, error) {
+// selectFrom returns what a machine with the CPUs needs from an archive of the file.
+func selectFrom(file *os.File, part *zip.File, cpus string) (excerpt.Parts, error) {
 	start, err := part.DataOffset()
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	whole := io.NewSectionReader(file, start, int64(part.CompressedSize64))
+	size := int64(part.CompressedSize64)
 	if part.Name != microcodeEntry {
-		return whole, whole.Size(), nil
+		return excerpt.Range(start, size), nil
 	}
-	selected, size := microcode.Select(whole, whole.Size(), cpus)
-	return selected, size, nil
+	return microcode.Parts(io.NewSectionReader(file, start, size), cpus), nil
 }
 
 // entries returns the names of the archives for a card, or nil if the table of the cards has no line for the card. A driver for

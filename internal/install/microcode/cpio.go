@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strconv"
+
+	"github.com/clustervision/luna/internal/install/excerpt"
 )
 
 // The cpio format "newc". A cpio library would read the content of all files to find their headers.
@@ -21,9 +23,9 @@ const (
 // entry is a file or a directory in a cpio archive.
 type entry struct {
 	name    string
-	header  []byte // with the name and its padding
-	content *io.SectionReader
-	end     int64 // position of the next entry
+	header  []byte            // with the name and its padding
+	content *io.SectionReader // of the file that has the archive
+	end     int64             // position of the next entry
 }
 
 func readEntry(archive *io.SectionReader, at int64) (entry, error) {
@@ -41,25 +43,22 @@ func readEntry(archive *io.SectionReader, at int64) (entry, error) {
 		return entry{}, err
 	}
 	start := at + int64(len(header))
+	file, offset, _ := archive.Outer()
 	return entry{
 		name:    string(bytes.TrimRight(header[cpioHeaderSize:], "\x00")),
 		header:  header,
-		content: io.NewSectionReader(archive, start, int64(size)),
+		content: io.NewSectionReader(file, offset+start, int64(size)),
 		end:     start + padded(int64(size)),
 	}, nil
 }
 
 // with returns the entry with another content.
-func (e entry) with(content parts) parts {
-	size := content.size()
+func (e entry) with(content excerpt.Parts) excerpt.Parts {
+	size := content.Size()
 	header := slices.Clone(e.header)
 	copy(header[fileSizeField:], fmt.Sprintf("%08X", size))
 	padding := make([]byte, padded(size)-size)
-	return slices.Concat(inMemory(header), content, inMemory(padding))
+	return excerpt.Join(excerpt.Bytes(header), content, excerpt.Bytes(padding))
 }
 
 func padded(size int64) int64 { return (size + 3) &^ 3 }
-
-func inMemory(b []byte) parts {
-	return parts{io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))}
-}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"io"
 	"slices"
+
+	"github.com/clustervision/luna/internal/install/excerpt"
 )
 
 // Intel's file is a sequence of updates. An update has a header, data, and an optional table of further CPUs. The format is that
@@ -27,7 +29,7 @@ type update struct {
 }
 
 // intelUpdates returns the updates for the named CPUs, in their order. The kernel selects the revision.
-func intelUpdates(file *io.SectionReader, names []string) (selected parts, _ error) {
+func intelUpdates(file *io.SectionReader, names []string) (selected excerpt.Parts, _ error) {
 	seen := map[update]bool{} // the files of several steppings can have the same update
 	for at := int64(0); at < file.Size(); {
 		u, err := readUpdate(io.NewSectionReader(file, at, file.Size()-at))
@@ -37,7 +39,7 @@ func intelUpdates(file *io.SectionReader, names []string) (selected parts, _ err
 		size := int64(u.header.TotalSize)
 		if !seen[u] && u.isFor(names) {
 			seen[u] = true
-			selected = append(selected, io.NewSectionReader(file, at, size))
+			selected = append(selected, rangeOf(file, at, size)...)
 		}
 		at += size
 	}

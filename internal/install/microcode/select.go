@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/install/excerpt"
 )
 
 // The files in which the kernel searches microcode.
@@ -16,58 +18,52 @@ const (
 var errFormat = errors.New("unknown format")
 
 // Select returns an initrd with only the microcode for a list of CPUs, and its size. The microcode is in the first archive of the
-// initrd. An initrd with an unknown format stays unchanged. Select reads only headers, so its result needs no cache.
+// initrd. An initrd with an unknown format stays unchanged.
 func Select(initrd io.ReaderAt, size int64, cpus string) (io.Reader, int64) {
-	whole := io.NewSectionReader(initrd, 0, size)
+	parts := Parts(io.NewSectionReader(initrd, 0, size), cpus)
+	return parts.Reader(initrd), parts.Size()
+}
+
+// Parts is like Select for an initrd in a section of a file, and returns parts of this file. It reads only headers.
+func Parts(initrd *io.SectionReader, cpus string) excerpt.Parts {
+	whole := rangeOf(initrd, 0, initrd.Size())
 	if MeansAll(cpus) {
-		return whole, size
+		return whole
 	}
-	selected, err := selectParts(whole, strings.Split(cpus, ","))
+	selected, err := selectParts(initrd, strings.Split(cpus, ","))
 	if err != nil {
-		return whole, size
+		return whole
 	}
-	return selected.reader(), selected.size()
+	return selected
 }
 
 // selectParts keeps all entries of the archive, so Intel's file stays aligned. The kernel ignores an empty file.
-func selectParts(initrd *io.SectionReader, names []string) (selected parts, _ error) {
+func selectParts(initrd *io.SectionReader, names []string) (selected excerpt.Parts, _ error) {
 	for at := int64(0); ; {
 		e, err := readEntry(initrd, at)
 		if err != nil {
 			return nil, err
 		}
-		content := parts{e.content}
+		kept := rangeOf(initrd, at, e.end-at)
 		switch {
 		case e.name == trailer:
-			return append(selected, io.NewSectionReader(initrd, at, initrd.Size()-at)), nil
+			return excerpt.Join(selected, rangeOf(initrd, at, initrd.Size()-at)), nil
 		case e.name == amdFile && !slices.Contains(names, AMD):
-			content = nil
+			kept = e.with(nil)
 		case e.name == intelFile:
-			content, err = intelUpdates(e.content, names)
+			updates, err := intelUpdates(e.content, names)
+			if err != nil {
+				return nil, err
+			}
+			kept = e.with(updates)
 		}
-		if err != nil {
-			return nil, err
-		}
-		selected = append(selected, e.with(content)...)
+		selected = append(selected, kept...)
 		at = e.end
 	}
 }
 
-// parts are the consecutive parts of a file.
-type parts []*io.SectionReader
-
-func (p parts) size() (total int64) {
-	for _, part := range p {
-		total += part.Size()
-	}
-	return total
-}
-
-func (p parts) reader() io.Reader {
-	readers := make([]io.Reader, len(p))
-	for i, part := range p {
-		readers[i] = part
-	}
-	// With the MultiReader alone, io.Copy would copy each part separately.
-	return io.LimitReader(io.MultiReader(readers...), p.size())
+// rangeOf converts a range of a section to a range of its file.
+func rangeOf(section *io.SectionReader, at, size int64) excerpt.Parts {
+	_, start, _ := section.Outer()
+	return excerpt.Range(start+at, size)
 }

@@ -1,0 +1,62 @@
+// Package excerpt describes content that consists of ranges of one file and of bytes in memory, such as the initrd for one node. It
+// sends the ranges with sendfile(2).
+package excerpt
+
+import "slices"
+
+// Parts are the consecutive parts of an excerpt. They hold no open file and never change, so requests can share them.
+type Parts []part
+
+type part struct {
+	data   []byte // nil: the part is in the file
+	offset int64  // in the file
+	size   int64
+}
+
+// Range returns a range of the file.
+func Range(offset, size int64) Parts { return Parts{{offset: offset, size: size}} }
+
+// Bytes returns bytes that are not in the file.
+func Bytes(data []byte) Parts { return Parts{{data: data, size: int64(len(data))}} }
+
+// Join concatenates parts. It merges adjacent ranges, because each part costs a system call and a packet.
+func Join(all ...Parts) (joined Parts) {
+	for _, p := range slices.Concat(all...) {
+		last := len(joined) - 1
+		if last >= 0 && p.continues(joined[last]) {
+			joined[last].size += p.size
+		} else if p.size > 0 {
+			joined = append(joined, p)
+		}
+	}
+	return joined
+}
+
+func (p part) continues(previous part) bool {
+	inFile := p.data == nil && previous.data == nil
+	return inFile && p.offset == previous.offset+previous.size
+}
+
+// Size returns the number of bytes.
+func (all Parts) Size() (total int64) {
+	for _, p := range all {
+		total += p.size
+	}
+	return total
+}
+
+// at returns up to limit bytes of the part at a position. After the end, the part is empty.
+func (all Parts) at(position, limit int64) part {
+	for _, p := range all {
+		if position >= p.size {
+			position -= p.size
+			continue
+		}
+		size := min(p.size-position, limit)
+		if p.data != nil {
+			return part{data: p.data[position:][:size], size: size}
+		}
+		return part{offset: p.offset + position, size: size}
+	}
+	return part{}
+}

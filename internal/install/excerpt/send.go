@@ -1,0 +1,70 @@
+package excerpt
+
+import (
+	"io"
+	"net/http"
+	"os"
+)
+
+// File is an excerpt of an open file.
+type File struct {
+	*io.SectionReader
+	parts Parts
+	file  *os.File
+}
+
+// Open returns the excerpt of a file. The result owns the file and its position.
+func (all Parts) Open(file *os.File) *File { return &File{all.Reader(file), all, file} }
+
+// Close closes the file.
+func (f *File) Close() error { return f.file.Close() }
+
+// sendNext writes up to limit bytes of the next part. The result is 0 after the last part.
+func (f *File) sendNext(w io.Writer, limit int64) (int64, error) {
+	position, _ := f.Seek(0, io.SeekCurrent) // fails only for a negative position
+	n, err := f.send(w, f.parts.at(position, limit))
+	_, _ = f.Seek(n, io.SeekCurrent)
+	return n, err
+}
+
+func (f *File) send(w io.Writer, p part) (int64, error) {
+	if p.data != nil {
+		n, err := w.Write(p.data)
+		return int64(n), err
+	}
+	if _, err := f.file.Seek(p.offset, io.SeekStart); err != nil {
+		return 0, err
+	}
+	n, err := io.CopyN(w, f.file, p.size)
+	return n, unexpected(err)
+}
+
+// Response is a response that sends a [File] part by part. Package net uses sendfile only for an os.File, and would copy a File
+// through a buffer.
+type Response struct{ http.ResponseWriter }
+
+// Unwrap supports Flush of http.ResponseController.
+func (w Response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// ReadFrom recognizes a File in the LimitedReader from io.CopyN and http.ServeContent.
+func (w Response) ReadFrom(body io.Reader) (int64, error) {
+	if rest, ok := body.(*io.LimitedReader); ok {
+		if f, ok := rest.R.(*File); ok {
+			n, err := w.send(f, rest.N)
+			rest.N -= n
+			return n, err
+		}
+	}
+	return io.Copy(w.ResponseWriter, body)
+}
+
+func (w Response) send(f *File, limit int64) (sent int64, _ error) {
+	for sent < limit {
+		n, err := f.sendNext(w.ResponseWriter, limit-sent)
+		sent += n
+		if n == 0 || err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
