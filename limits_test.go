@@ -82,6 +82,7 @@ var mayCut = map[string]string{
 	"cli/apply.go":                         "reads only yes or no",
 	"agent/status/machines.go":             "scans the short lines of a large list of the IEEE",
 	"boot/queue.go":                        "sends a file in parts",
+	"netguard/unsent.go":                   "sends a file in parts",
 	"internal/install/excerpt/send.go":     "sends a file in parts",
 	"internal/image/artifact/pack.go":      "the size is known",
 	"internal/image/artifact/walk.go":      "the size is known",

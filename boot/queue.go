@@ -34,8 +34,10 @@ const (
 	// keepAlive is the interval in which a waiting node receives a byte. iPXE cancels a download after 8 s without
 	// progress: see boot.ipxe.
 	keepAlive = time.Second
-	// blockSize is the number of bytes between two updates of the load.
+	// blockSize is the smallest number of bytes between two updates of the load.
 	blockSize = 64 << 10
+	// blockTime is the time between two updates of the load by a fast download. Small blocks would double its CPU time.
+	blockTime = 50 * time.Millisecond
 	// busyTime is the time after the start of a storm in which images wait for kernels. A machine with endless downloads must not
 	// stop the images.
 	busyTime = 2 * time.Minute
@@ -145,15 +147,23 @@ func (r *queuedResponse) ReadFrom(body io.Reader) (int64, error) {
 		defer func() { <-slots }()
 	}
 	r.queue.admit(r.node)
+	began := time.Now()
 	for err == nil && rest.N > 0 {
 		var n int64
-		n, err = r.send(rest, blockSize)
+		n, err = r.send(rest, nextBlock(size-rest.N, time.Since(began)))
 		r.queue.load.add(n, size-rest.N)
 	}
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
 	return size - rest.N, err
+}
+
+// nextBlock returns the size of the next block of a download that has reached the position in the elapsed time.
+func nextBlock(position int64, elapsed time.Duration) int64 {
+	const shortest = blockTime / 10 // a shorter time shows only a burst
+	rate := float64(position-bufferedSize) / max(elapsed, shortest).Seconds()
+	return max(blockSize, int64(rate*blockTime.Seconds()))
 }
 
 // wait sends single bytes until the node has a slot. It returns the channel of the slot, or nil if the download is over.

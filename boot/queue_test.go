@@ -88,3 +88,20 @@ func TestFullQueue(t *testing.T) {
 		})
 	}
 }
+
+func TestNextBlock(t *testing.T) {
+	for name, tt := range map[string]struct {
+		position int64
+		elapsed  time.Duration
+		want     int64
+	}{
+		"only the buffer is filled": {bufferedSize, 0, blockSize},
+		"10 Mbit/s":                 {bufferedSize + gigabit/100, time.Second, blockSize},
+		"1 Gbit/s":                  {bufferedSize + gigabit, time.Second, gigabit / 20},
+		"a burst":                   {bufferedSize + blockSize, 0, 10 * blockSize},
+	} {
+		if got := nextBlock(tt.position, tt.elapsed); got != tt.want {
+			t.Errorf("%s: got %d, want %d", name, got, tt.want)
+		}
+	}
+}

@@ -23,9 +23,6 @@ import (
 const (
 	// writeTimeout is the time after which the kernel closes a connection if the client accepts no data.
 	writeTimeout = 30 * time.Second
-	// maxUnsent limits the data that the kernel accepts before it can send the data. So a server can measure the rate of a
-	// connection, and thousands of downloads do not need gigabytes of buffers.
-	maxUnsent = 256 << 10
 	// samples is the number of connections that closeIdle compares.
 	samples = 16
 )
@@ -61,7 +58,7 @@ func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener,
 		controlErr := c.Control(func(fd uintptr) { // accepted connections inherit the options
 			err = errors.Join(
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(writeTimeout.Milliseconds())),
-				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent),
+				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, minUnsent),
 			)
 		})
 		if controlErr != nil {
@@ -97,6 +94,13 @@ func (l *Listener) Accept() (net.Conn, error) {
 	defer l.mu.Unlock()
 	l.open[c] = struct{}{}
 	return c, nil
+}
+
+// countOpen returns the number of connections that count.
+func (l *Listener) countOpen() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.open)
 }
 
 // closeIdle compares some random connections and closes the connection with the longest idle time. If

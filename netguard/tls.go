@@ -27,12 +27,14 @@ func (l *optionalTLS) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &optionalTLSConn{Conn: c.(*Conn), config: l.config}, nil
+	conn := c.(*Conn)
+	return &optionalTLSConn{Conn: conn, config: l.config, files: fileSender{conn: conn, limit: minUnsent}}, nil
 }
 
 type optionalTLSConn struct {
 	*Conn
 	config *tls.Config
+	files  fileSender
 	first  sync.Once
 	tls    atomic.Pointer[tls.Conn] // nil before the first Read, and if the client does not use TLS
 }
@@ -49,7 +51,12 @@ func (c *optionalTLSConn) Read(b []byte) (int, error) {
 func (c *optionalTLSConn) Write(b []byte) (int, error) { return c.inner().Write(b) }
 
 // ReadFrom lets the kernel copy a file to the client (sendfile), if the client does not use TLS.
-func (c *optionalTLSConn) ReadFrom(r io.Reader) (int64, error) { return io.Copy(c.inner(), r) }
+func (c *optionalTLSConn) ReadFrom(r io.Reader) (int64, error) {
+	if secure := c.tls.Load(); secure != nil {
+		return io.Copy(secure, r)
+	}
+	return c.files.send(r)
+}
 
 func (c *optionalTLSConn) Close() error { return c.inner().Close() }
 
