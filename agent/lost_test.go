@@ -44,18 +44,24 @@ func publish(t *testing.T, h *agenttest.Head) published {
 	}{{&p.Kernel, "compute-vmlinuz-6.1", 100_000}, {&p.Initrd, "compute-initramfs-6.1", 300_000}, {&p.Root, "compute.tar.zst", 3_000_001}} {
 		b := make([]byte, f.size)
 		_, _ = rand.Read(b) // never fails
-		tmp := filepath.Join(h.Config.DataDir, "artifacts", "tmp")
-		noError(t, os.WriteFile(tmp, b, 0o600))
-		d, err := swarm.Describe(t.Context(), tmp, f.name)
-		noError(t, err)
-		noError(t, os.Rename(tmp, file(h, d.SHA256)))
-		text, err := json.Marshal(d)
-		noError(t, err)
-		*f.artifact = inventory.Artifact{SHA256: d.SHA256, Size: d.Size, Descriptor: text}
-		p.content[d.SHA256] = b
+		*f.artifact = storeArtifact(t, h, f.name, b)
+		p.content[f.artifact.SHA256] = b
 	}
 	h.Do(t, inventory.PublishVersion{OSImage: "compute", Version: p.ImageVersion, Head: h.Name})
 	return p
+}
+
+// storeArtifact writes a file into the store of a head.
+func storeArtifact(t *testing.T, h *agenttest.Head, name string, content []byte) inventory.Artifact {
+	t.Helper()
+	tmp := filepath.Join(h.Config.DataDir, "artifacts", "tmp")
+	noError(t, os.WriteFile(tmp, content, 0o600))
+	d, err := swarm.Describe(t.Context(), tmp, name)
+	noError(t, err)
+	noError(t, os.Rename(tmp, file(h, d.SHA256)))
+	text, err := json.Marshal(d)
+	noError(t, err)
+	return inventory.Artifact{SHA256: d.SHA256, Size: d.Size, Descriptor: text}
 }
 
 func noError(t testing.TB, err error) {
