@@ -13,7 +13,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages release generate check test race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
+.PHONY: help deps build build-native install install-client install-head packages release generate check test race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -242,6 +242,9 @@ bench-sync: deps build ## compare luna node sync with Ansible on 50 sshd process
 
 bench-redfish: deps build ## ask 1,000 simulated BMCs for the power state, and compare with sushy and redfishtool (root)
 	$(TEST) -run '^$$' -bench PowerState -benchtime 1x -v ./test/redfish
+
+bench-kernel: deps build-native ## compare the CPU time of a head for kernels and initrds with nginx (root)
+	$(TEST) -run '^$$' -bench SendKernel -benchtime 3x -v ./test
 
 bench-root: deps build ## compare memory and boot time of root=compressed and root=tmpfs, with a tree of 2 GB; RUNS=1 is shorter (root)
 	$(TEST) -timeout 3h -run '^$$' -bench Root -benchtime 1x ./test/compressed -runs $(RUNS)
