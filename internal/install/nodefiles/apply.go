@@ -79,12 +79,13 @@ type run struct {
 // Apply gives a node the files and accounts of a setup, and takes back those of earlier setups. A fault of one file or account is
 // a problem in the result. An error means that Apply has stopped: the next call continues the work.
 func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
+	previewer, _ := sys.(Previewer)
 	if o.DryRun {
 		sys = dryRun{sys, map[string]Put{}}
 	}
 	r := &run{Options: o, setup: setup, placed: map[string]bool{}, refused: map[string]error{}, keys: map[string][]string{}}
 	r.hasDirectory = sync.OnceValue(func() bool { return hasDirectory(r) })
-	r.disk = &disk{sys: sys, known: map[string]Info{}, targets: map[string]string{}, made: map[string]bool{}, guard: r.login.guard}
+	r.disk = &disk{sys: sys, previewer: previewer, known: map[string]Info{}, targets: map[string]string{}, made: map[string]bool{}, guard: r.login.guard}
 	var err error
 	if r.mounts, err = sys.Mounts(); err != nil {
 		return Result{}, fmt.Errorf("list the file systems: %w", err)
@@ -96,7 +97,7 @@ func Apply(sys System, setup plan.Setup, o Options) (Result, error) {
 	if o.LoginKey != "" {
 		paths = append(paths, "/root"+keyFile) // the usual place
 	}
-	r.prefetch(nil, paths)
+	r.prefetch(nil, paths, false)
 	if r.record, err = readRecord(r.disk); err != nil {
 		return Result{}, err
 	}

@@ -23,10 +23,12 @@ type disk struct {
 	known   map[string]Info
 	targets map[string]string // of links
 	mounts  map[string]string // see System.Mounts
-	made    map[string]bool   // directories of this run, which have no unknown files
+	made    map[string]bool   // the paths that this run has written; such a directory has no unknown files
 	lost    error             // the System has failed
 	// guard returns the write that takes the place of a wanted write, or refuses it. A removal is a Put of the kind Missing.
 	guard func(Put) (Put, error)
+
+	previewer Previewer // nil: the System is none
 }
 
 // check remembers the failure of the System.
@@ -97,17 +99,18 @@ func (d *disk) resolveWith(planned map[string]string, p string, last bool) (stri
 	}
 }
 
-// prefetch describes all parts of paths, with one request for each level.
-func (d *disk) prefetch(planned map[string]string, paths []string) {
+// prefetch describes all parts of paths, with one request for each level. See resolveWith for the arguments.
+func (d *disk) prefetch(planned map[string]string, paths []string, last bool) {
 	for len(paths) > 0 && d.lost == nil {
 		var ask, open []string
 		for _, p := range paths {
-			if at, known, _ := d.walk(planned, p, false); !known {
+			if at, known, _ := d.walk(planned, p, last); !known {
 				ask = append(ask, at)
 				open = append(open, p)
 			}
 		}
 		d.look(ask...)
+		d.previewLinks(ask)
 		paths = open
 	}
 }
@@ -235,9 +238,7 @@ func (d *disk) own(dir string, info Info) error {
 
 // remember puts the result of a write into the cache.
 func (d *disk) remember(p Put) {
-	if p.Kind == Directory {
-		d.made[p.Path] = true
-	}
+	d.made[p.Path] = true
 	p.Size = int64(len(p.Content))
 	if p.CopyOf != "" {
 		p.Info = d.stat(p.CopyOf)

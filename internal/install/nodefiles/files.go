@@ -18,11 +18,12 @@ const maxDiff = 4 << 20
 // writeFiles writes the files that differ.
 func (r *run) writeFiles() {
 	at := map[string]string{} // the resolved paths
+	previews := previewFiles(r)
 	for _, f := range r.setup.Files {
 		p, err := r.resolve(f.Path, false)
 		if err == nil {
 			at[f.Path] = p
-			err = r.writeFile(f, p)
+			err = r.writeFile(f, p, previews)
 		}
 		if err != nil {
 			r.fail(f, err)
@@ -38,7 +39,7 @@ func (r *run) fail(f plan.File, err error) {
 }
 
 // writeFile queues a file for its resolved path.
-func (r *run) writeFile(f plan.File, p string) error {
+func (r *run) writeFile(f plan.File, p string, previews filePreviews) error {
 	old := r.stat(p)
 	switch {
 	case r.placed[p]:
@@ -53,7 +54,7 @@ func (r *run) writeFile(f plan.File, p string) error {
 	if err != nil {
 		return err
 	}
-	details, content, err := r.compare(old, want)
+	details, content, err := r.compare(old, want, previews.sums)
 	if err != nil {
 		return err
 	}
@@ -62,7 +63,7 @@ func (r *run) writeFile(f plan.File, p string) error {
 	ours := entry != nil && !entry.Gone
 	// A file of the image that only some users can read may have secrets.
 	if public := !f.Secret && (ours && !entry.Secret || !ours && (old.Kind == Missing || old.Mode&0o004 != 0)); content && public {
-		change.Diff = r.diff(old, want)
+		change.Diff = r.diff(old, want, previews.texts)
 	}
 	if !ours {
 		if entry, err = r.adopt(p); err != nil {
@@ -117,7 +118,7 @@ func (r *run) wanted(f plan.File, p string) (Put, error) {
 }
 
 // compare names the attributes in which an existing file differs, and reports whether the content is new.
-func (d *disk) compare(old Info, want Put) (details []string, content bool, err error) {
+func (d *disk) compare(old Info, want Put, sums preview) (details []string, content bool, err error) {
 	has := ""
 	switch {
 	case old.Kind == Missing:
@@ -130,7 +131,7 @@ func (d *disk) compare(old Info, want Put) (details []string, content bool, err 
 		}
 	default:
 		if old.Size == int64(len(want.Content)) {
-			has, err = d.sys.Sum(want.Path)
+			has, err = d.sumWith(sums, want.Path)
 		}
 		content = has != sum(want.Content)
 		if content {
@@ -146,11 +147,11 @@ func (d *disk) compare(old Info, want Put) (details []string, content bool, err 
 	return details, content, d.check(err)
 }
 
-func (r *run) diff(old Info, want Put) string {
+func (r *run) diff(old Info, want Put, texts preview) string {
 	if r.Diff == nil || old.Size > maxDiff {
 		return ""
 	}
-	text, err := r.read(want.Path, maxDiff)
+	text, err := r.readWith(texts, want.Path, maxDiff)
 	if err != nil {
 		return ""
 	}

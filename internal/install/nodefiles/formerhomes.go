@@ -19,6 +19,7 @@ func (r homes) leave() {
 		wanted[u.home] = append(wanted[u.home], u.keys...)
 	}
 	unreached := maps.Clone(r.record.Keys)
+	texts := r.preview(Previewer.Contents, further(sortedKeys(r.keys), sortedKeys(r.record.Keys)))
 	dirs := map[string]bool{}
 	for _, key := range sortedKeys(r.record.Homes) {
 		home := r.record.Homes[key]
@@ -48,7 +49,7 @@ func (r homes) leave() {
 		}
 		if r.record.hasFile(p) {
 			next[name+":"+home] = home // the saved file may have keys of Luna
-		} else if err := r.dropKeys(name, p); err != nil {
+		} else if err := r.dropKeys(name, p, texts); err != nil {
 			r.problem(problem.Keys, name, "keys of %s: %v", name, err)
 			next[name+":"+home] = home
 		}
@@ -73,7 +74,7 @@ func (r homes) leaveFile(p string) {
 	if now, _ := r.resolve(p, true); now != p {
 		return // a mount hides the file
 	}
-	if err := r.dropKeys(p, p); err != nil {
+	if err := r.dropKeys(p, p, nil); err != nil {
 		r.problem(problem.Keys, p, "keys of %s: %v", p, err)
 	}
 }

@@ -47,8 +47,8 @@ func (r homes) locateAll() {
 	for _, home := range r.record.Homes {
 		paths = append(paths, home+keyFile)
 	}
-	r.prefetch(nil, paths)     // the present homes
-	r.prefetch(r.links, paths) // the homes after the run
+	r.prefetch(nil, paths, true)     // the present homes
+	r.prefetch(r.links, paths, true) // the homes after the run
 	for i := range r.users {
 		r.users[i].err = r.locate(&r.users[i])
 	}

@@ -22,6 +22,7 @@ const (
 // mergeKeys writes the keys of the users. A file of the setup at the place of the keys already has them.
 func (r homes) mergeKeys() {
 	done := map[string]bool{}
+	texts := r.preview(Previewer.Contents, sortedKeys(r.keys))
 	for _, u := range r.users {
 		if r.placed[u.keyFile] && !u.canUse(r.stat(u.keyFile)) {
 			r.Notes = append(r.Notes, fmt.Sprintf("user %s cannot log in by key, because sshd ignores %s: set owner=%[1]s and mode=0600 for this file", u.name, u.keyFile))
@@ -31,7 +32,7 @@ func (r homes) mergeKeys() {
 		}
 		done[u.keyFile] = true
 		u.keys = r.keys[u.keyFile]
-		p, change, err := r.wantedKeys(u)
+		p, change, err := r.wantedKeys(u, texts)
 		report := func(err error) {
 			if err != nil {
 				r.problem(problem.Keys, u.name, "keys of %s: %v", u.name, err)
@@ -60,8 +61,8 @@ func (u *user) canUse(info Info) bool {
 }
 
 // dropKeys removes the keys of Luna from the file of a former user.
-func (r homes) dropKeys(name, file string) error {
-	p, change, err := r.wantedKeys(user{name: name, keyFile: file})
+func (r homes) dropKeys(name, file string, texts preview) error {
+	p, change, err := r.wantedKeys(user{name: name, keyFile: file}, texts)
 	if p == nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (r homes) dropKeys(name, file string) error {
 }
 
 // wantedKeys returns the write for the key file of a user, or nil if the file is correct. It records the keys of a correct file.
-func (r homes) wantedKeys(u user) (*Put, Change, error) {
+func (r homes) wantedKeys(u user, texts preview) (*Put, Change, error) {
 	info := r.stat(u.keyFile)
 	if len(u.keys) == 0 && (info.Kind != Regular || info.Size > maxKeyFile) {
 		if info.Kind == Regular && len(r.record.Keys[u.keyFile]) > 0 {
@@ -82,7 +83,8 @@ func (r homes) wantedKeys(u user) (*Put, Change, error) {
 		delete(r.record.Keys, u.keyFile)
 		return nil, Change{}, nil
 	}
-	old, err := r.read(u.keyFile, maxKeyFile)
+	_, isPreviewed := texts[u.keyFile]
+	old, err := r.readWith(texts, u.keyFile, maxKeyFile)
 	if err != nil {
 		return nil, Change{}, err
 	}
@@ -112,6 +114,9 @@ func (r homes) wantedKeys(u user) (*Put, Change, error) {
 		return nil, Change{}, nil
 	}
 	if text == "" {
+		if isPreviewed && !r.DryRun { // a removal has no Put.Was, and the user may have added a key since the preview
+			return r.wantedKeys(u, nil)
+		}
 		p = Put{Path: u.keyFile}
 	}
 	change := Change{Action: Update, Type: "keys", Name: u.name}

@@ -44,6 +44,7 @@ func findLogin(r *run) login {
 	}
 	_, passwd := follow(r.disk, tablePaths[tPasswd])
 	l := login{run: r, home: parseTable("", passwd, nil, nil).get(rootUser, fHome)}
+	cached := r.targets
 	r.targets = map[string]string{} // collects the links of the next path
 	file, text := follow(r.disk, l.home+keyFile)
 	for _, line := range authkeys.Find(text, r.LoginKey) {
@@ -59,6 +60,7 @@ func findLogin(r *run) login {
 		l.info = r.stat(file)
 		l.links = maps.Clone(r.targets)
 	}
+	maps.Copy(r.targets, cached)
 	return l
 }
 

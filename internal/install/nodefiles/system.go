@@ -41,6 +41,20 @@ type Creator interface {
 	Create([]Put) (created map[string]bool, _ error)
 }
 
+// Previewer is a System that reads many files faster than by a call for each file. A result may lack any path. The caller then reads
+// this path alone, which gives the reason of a failure. The only error is [ErrLost].
+//
+// If a user replaces a directory with a link at the same time, a result can be that of a file with the same name in another
+// directory. So a write that depends on a content needs Put.Was.
+type Previewer interface {
+	// Contents is Read for regular files, which are given with their sizes.
+	Contents(sizes map[string]int64) (map[string]string, error)
+	// Sums is Sum for such files.
+	Sums(sizes map[string]int64) (map[string]string, error)
+	// Targets is Readlink for many links.
+	Targets(links []string) (map[string]string, error)
+}
+
 // ReadOnly is the type of every local file system without write access.
 const ReadOnly = "read-only"
 

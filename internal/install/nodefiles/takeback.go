@@ -51,7 +51,7 @@ func (r *run) takeBack(selected func(string, *fileRecord) bool) {
 	}
 	r.flush()
 	paths := sortedKeys(files)
-	r.prefetch(nil, paths)
+	r.prefetch(nil, paths, false)
 	for _, p := range slices.Backward(paths) {
 		if err := r.restore(p, files[p]); err != nil {
 			r.held[files[p].Reload] = files[p].Path
@@ -124,7 +124,7 @@ func (r *run) prune(selected func(string) bool) {
 		}
 	}
 	dirs := sortedKeys(unused)
-	r.prefetch(nil, dirs)
+	r.prefetch(nil, dirs, false)
 	for _, dir := range slices.Backward(dirs) {
 		now, err := r.resolve(dir, false)
 		stays := err == nil && now == dir && r.stat(dir).Kind == Directory && r.remove(dir) != nil

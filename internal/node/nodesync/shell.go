@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"maps"
 	mathrand "math/rand/v2"
 	"path"
 	"slices"
@@ -25,8 +27,8 @@ import (
 var operations string
 
 const (
-	maxOutput    = 80 << 20 // bytes of one call
-	pathsPerCall = 400      // keeps the arguments of stat below the limit of the kernel
+	maxOutput = 80 << 20 // bytes of one call
+	longLine  = 4 << 10  // bytes from which callLong is faster than call
 )
 
 // shell is the [nodefiles.System] of a running node: a POSIX shell with the functions of node.sh. Contents travel only through
@@ -36,13 +38,14 @@ type shell struct {
 	out  *bufio.Reader
 	mark string // begins the last line of each reply
 
-	progress func() // is called after each reply; may be nil
-	loginKey string // see nodefiles.Options
+	progress    func()        // is called after each reply; may be nil
+	loginKey    string        // see nodefiles.Options
+	copyTimeout time.Duration // of a preview
 }
 
 // startShell defines the functions in a shell. It also returns what the login has printed.
 func startShell(in io.Writer, out io.Reader) (_ *shell, noise []byte, err error) {
-	s := &shell{in: in, out: bufio.NewReader(out), mark: rand.Text()}
+	s := &shell{in: in, out: bufio.NewReader(out), mark: rand.Text(), copyTimeout: longestCopy}
 	// A write fails if the login has ended. Its output has the reason.
 	_, _ = fmt.Fprintf(in, "mark=%s temp=.luna-%s\n%s\nreply 0\n", s.mark, rand.Text()[:10], operations)
 	noise, _, err = s.reply()
@@ -99,6 +102,15 @@ func (s *shell) call(commands string, contents ...[]byte) ([]byte, error) {
 	return nil, fmt.Errorf("%w: the node asks for more content", nodefiles.ErrLost)
 }
 
+// callLong is call for commands that can be long. They travel as a content, because bash reads its input with a system call for each byte.
+func (s *shell) callLong(commands string) ([]byte, error) {
+	if len(commands) < longLine {
+		return s.call(commands)
+	}
+	script := "{ " + commands + "; }" // a part of it is a syntax error
+	return s.call(command("evaluate", len(script)), []byte(script))
+}
+
 // command quotes the arguments of a function.
 func command(function string, args ...any) string {
 	words := []string{function}
@@ -106,6 +118,15 @@ func command(function string, args ...any) string {
 		words = append(words, "'"+strings.ReplaceAll(fmt.Sprint(a), "'", `'\''`)+"'")
 	}
 	return strings.Join(words, " ")
+}
+
+// onPaths is command for a list of paths.
+func onPaths(function string, paths []string) string {
+	args := make([]any, len(paths))
+	for i, p := range paths {
+		args[i] = p
+	}
+	return command(function, args...)
 }
 
 // at is command for a function whose first arguments are the directory and the name of a file.
@@ -143,28 +164,44 @@ func (s *shell) watch(silence time.Duration) error {
 
 func (s *shell) Stat(paths []string) (map[string]nodefiles.Info, error) {
 	found := map[string]nodefiles.Info{}
-	for part := range slices.Chunk(paths, pathsPerCall) {
-		args := make([]any, len(part))
-		for i, p := range part {
-			args[i] = p
-		}
-		output, err := s.call(command("describe", args...))
+	for _, batch := range batches(paths, nil) {
+		output, err := s.callLong(onPaths("describe", batch))
 		if err != nil {
 			return nil, err
 		}
-		for line := range strings.SplitSeq(string(output), "\x00") {
-			var mode, uid, gid uint32
-			var size int64
-			numbers, name, _ := strings.Cut(line, "/")
-			if _, err := fmt.Sscanf(numbers, "%x %d %d %d", &mode, &uid, &gid, &size); err == nil {
-				found["/"+name] = nodefiles.InfoOf(mode, uid, gid, size)
-			}
-		}
+		maps.Insert(found, described(string(output)))
 	}
 	if _, ok := found["/"]; !ok && slices.Contains(paths, "/") {
 		return nil, errors.New("stat on the node has no option --printf: the image needs coreutils")
 	}
 	return found, nil
+}
+
+// described returns the files in an output of the function describe.
+func described(output string) iter.Seq2[string, nodefiles.Info] {
+	return func(yield func(string, nodefiles.Info) bool) {
+		for line := range strings.SplitSeq(output, "\x00") {
+			numbers, name, _ := strings.Cut(line, "/")
+			if info, ok := parseInfo(numbers); ok && !yield("/"+name, info) {
+				return
+			}
+		}
+	}
+}
+
+// parseInfo parses the mode in hex, the uid, the gid and the size.
+func parseInfo(text string) (_ nodefiles.Info, ok bool) {
+	var numbers [4]int64
+	for i, base := range [...]int{16, 10, 10, 10} {
+		word, rest, _ := strings.Cut(text, " ")
+		number, err := strconv.ParseInt(word, base, 64)
+		if err != nil {
+			return nodefiles.Info{}, false
+		}
+		numbers[i] = number
+		text = rest
+	}
+	return nodefiles.InfoOf(uint32(numbers[0]), uint32(numbers[1]), uint32(numbers[2]), numbers[3]), true
 }
 
 func (s *shell) Readlink(p string) (string, error) {

@@ -118,6 +118,7 @@ func syncNode(ctx context.Context, setups Setups, n NodeSetup, login *Login, r S
 	}
 	if err == nil {
 		sh.progress = func() { silence.Reset(r.Timeout) }
+		sh.copyTimeout = min(longestCopy, r.Timeout/4)
 		result, err = nodefiles.Apply(sh, setup, optionsOf(sh, n, r))
 	}
 	if errors.Is(err, nodefiles.ErrLost) && ctx.Err() != nil { // keeps the name of the step
