@@ -237,7 +237,7 @@ bench-imagetest: deps build ## compare luna osimage test with a boot of the same
 bench-repack: deps build ## compare the first pack and packs after small changes with cpio and pigz (root)
 	$(TEST) -run '^$$' -bench Repack -benchtime 3x -v ./test
 
-bench-sync: deps build ## compare luna node sync with Ansible on 50 sshd processes, and a first sync with rsync (root)
+bench-sync: deps build ## compare luna node sync with Ansible on 50 sshd processes, and first and further syncs with rsync (root)
 	$(TEST) -run '^$$' -bench Sync -benchtime 1x ./test/sync
 
 bench-redfish: deps build ## ask 1,000 simulated BMCs for the power state, and compare with sushy and redfishtool (root)
