@@ -123,7 +123,7 @@ func (d *disk) walk(planned map[string]string, p string, last bool) (_ string, k
 	links := 0
 	given := len(rest) // given counts the names in rest that are from p, and not from a link
 	for len(rest) > 0 {
-		next := path.Join(at, rest[0])
+		next := child(at, rest[0])
 		fromLink := len(rest) > given
 		rest = rest[1:]
 		given = min(given, len(rest))
@@ -168,6 +168,17 @@ func (d *disk) walk(planned map[string]string, p string, last bool) (_ string, k
 		at = next
 	}
 	return at, true, nil
+}
+
+// child is a faster path.Join for a clean directory and one name.
+func child(dir, name string) string {
+	switch name {
+	case "", ".":
+		return dir
+	case "..":
+		return path.Dir(dir)
+	}
+	return strings.TrimSuffix(dir, "/") + "/" + name
 }
 
 // isReadOnly reports whether a resolved path is on a local file system without write access, for example after an error of the disk.

@@ -47,6 +47,7 @@ func (r homes) locateAll() {
 	for _, home := range r.record.Homes {
 		paths = append(paths, home+keyFile)
 	}
+	paths = further(nil, paths)
 	r.prefetch(nil, paths, true)     // the present homes
 	r.prefetch(r.links, paths, true) // the homes after the run
 	for i := range r.users {

@@ -57,6 +57,9 @@ func (s keySums) withoutMoved(text string) string {
 		return text
 	}
 	before, block, after := splitKeys(text)
+	if before+after == "" {
+		return joinKeys("", block, "")
+	}
 	ours := s.with(sumsOf(beginKeys + endKeys))
 	ours = slices.DeleteFunc(ours, bareSums(block).has) // a different second line for a key is the user's own
 	others := func(part string) string {
