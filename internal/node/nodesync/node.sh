@@ -73,23 +73,26 @@ checksum() { enter "$1" && dd if="./$2" iflag=nofollow,nonblock bs=65536 status=
 # evaluate SIZE receives commands and runs them.
 evaluate() { reply send && eval "$(head -c "$1")"; }
 
-# preview PROGRAM SECONDS BLOCKS ./PATH... describes private copies of files, and then runs a program on the copies. A user can replace
+# preview JOB PROGRAM SECONDS BLOCKS ./PATH... describes private copies of files, and then runs a program on the copies. A user can replace
 # a file at any time, and cp is the only program of coreutils that opens many files without following a link. The limits of time and size
-# stop it at a FIFO and at a huge file.
+# stop it at a FIFO and at a huge file. The jobs form a pipeline, so they copy at the same time and print one after the other.
 preview() {
-	program=$1 seconds=$2 blocks=$3 copies=/run/$temp
-	shift 3
+	copies=/run/$temp.$1 program=$2 seconds=$3 blocks=$4
+	shift 4
+	exec 2>/dev/null
 	trap 'exit 1' HUP PIPE TERM
 	mkdir -m 700 "$copies" || exit
-	trap 'trap "" HUP PIPE TERM; cd / && rm -rf "$copies"' EXIT
-	(trap '' XFSZ && ulimit -f "$blocks" && cd / && exec timeout --foreground "$seconds" cp -P --parents -t "$copies" "$@") >/dev/null 2>&1
+	trap 'trap "" HUP PIPE TERM; exec >/dev/null; cd / && rm -rf "$copies"' EXIT
+	(trap '' XFSZ && ulimit -f "$blocks" && cd / && exec timeout --foreground "$seconds" cp -P --parents -t "$copies" "$@")
 	cd "$copies" || exit
 	for file; do
 		[ ! -L "$file" ] || rm -f "$file" || exit
 	done
+	cat
+	printf %s "$mark"
 	describe "$@"
 	printf '\0'
-	"$program" "$@" 2>/dev/null || true # a copy may be missing
+	"$program" "$@" || true # a copy may be missing
 }
 
 remove() { enter "$1" && rm -df "./$2"; }

@@ -18,6 +18,9 @@ const (
 	pageSize      = 4 << 10
 	// maxPreview is the size of the largest file in a preview.
 	maxPreview = 1 << 20
+	// The concurrent jobs of a preview.
+	previewJobs    = 4
+	minFilesPerJob = 250
 	// longestCopy limits the wait for a file that a user has just replaced with a FIFO.
 	longestCopy = 5 * time.Second
 )
@@ -67,20 +70,31 @@ func (s *shell) preview(program string, sizes map[string]int64, cut cutter) (map
 	paths = slices.DeleteFunc(paths, func(p string) bool { return sizes[p] > maxPreview })
 	found := map[string]string{}
 	for _, batch := range batches(paths, sizes) {
-		var largest int64
-		names := make([]string, len(batch))
-		for i, p := range batch {
-			largest = max(largest, sizes[p])
-			names[i] = "." + p
-		}
-		function := command("preview", program, s.copyTimeout.Seconds(), largest/512+1)
-		output, err := s.callLong(onPaths(function, names))
+		output, err := s.callLong(s.previewPipeline(program, batch, sizes))
 		if errors.Is(err, nodefiles.ErrLost) {
 			return nil, err
 		}
-		maps.Copy(found, parsePreview(string(output), sizes, cut))
+		for part := range strings.SplitSeq(string(output), s.mark) {
+			maps.Copy(found, parsePreview(part, sizes, cut))
+		}
 	}
 	return found, nil
+}
+
+// previewPipeline returns a command that divides files among concurrent calls of the function preview.
+func (s *shell) previewPipeline(program string, paths []string, sizes map[string]int64) string {
+	jobs := []string{"true"} // the first job must not read the input of the shell
+	for part := range slices.Chunk(paths, max(len(paths)/previewJobs+1, minFilesPerJob)) {
+		var largest int64
+		names := make([]string, len(part))
+		for i, p := range part {
+			largest = max(largest, sizes[p])
+			names[i] = "." + p
+		}
+		function := command("preview", len(jobs), program, s.copyTimeout.Seconds(), largest/512+1)
+		jobs = append(jobs, "("+onPaths(function, names)+")")
+	}
+	return strings.Join(jobs, " | ")
 }
 
 // parsePreview returns the results for the copies with the expected size. Other copies may be incomplete.

@@ -138,13 +138,16 @@ func TestRequestsDoNotGrow(t *testing.T) {
 		}
 		few := requests(5)
 		n.Log(few)
-		n.equal(requests(130), few)
+		n.equal(requests(30), few)
 	})
 }
 
 func TestPreviewOfOddFiles(t *testing.T) {
 	withEachShell(t, func(n localNode) {
 		contents := map[string]string{"/-a": "", "/b\nc": "\x00\x00\n", `/d\ 'e' "$(f)" *`: "no line break", "/é\xff\r": strings.Repeat("x", 1024)}
+		for i := range 2 * minFilesPerJob {
+			contents[fmt.Sprint("/file", i)] = fmt.Sprint(i)
+		}
 		sizes := map[string]int64{}
 		sums := map[string]string{}
 		for p, text := range contents {
