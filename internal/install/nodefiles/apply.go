@@ -134,6 +134,7 @@ func (r *run) save() {
 // finish writes the record, or removes its directory.
 func (r *run) finish() {
 	r.save()
+	r.record.removeUnusedCopies(r.disk)
 	if r.record.stored == "" {
 		_ = r.remove(r.record.dir) // may have files of others
 	}

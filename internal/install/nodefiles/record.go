@@ -6,12 +6,16 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 )
 
 // RecordDir is the directory on a node with the record and the replaced files of the image. Only root can read it.
 const RecordDir = "/var/lib/luna-node"
 
 const recordFile = RecordDir + "/record.json"
+
+// savedPrefix begins the names of the saved files of the image.
+const savedPrefix = "saved-"
 
 // record has what Luna has changed on a node. A change is recorded before it is made, so an interrupted run loses nothing.
 // Later releases read the records of earlier installers: only add fields.
@@ -95,6 +99,26 @@ func (r *record) makeDir(d *disk) error {
 func (r *record) hasFile(p string) bool { return r.Files[p] != nil && !r.Files[p].Gone }
 
 // savedPath returns the place for the file that the image has at a resolved path.
-func (r *record) savedPath(p string) string { return path.Join(r.dir, "saved-"+sum([]byte(p))[:32]) }
+func (r *record) savedPath(p string) string { return path.Join(r.dir, savedPrefix+sum([]byte(p))[:32]) }
+
+// removeUnusedCopies removes the saved files that an interrupted run has left without an entry.
+func (r *record) removeUnusedCopies(d *disk) {
+	if d.lost != nil || d.stat(r.dir).Kind != Directory {
+		return
+	}
+	names, err := d.sys.List(r.dir)
+	if d.check(err) != nil {
+		return
+	}
+	var used []string
+	for p := range r.Files {
+		used = append(used, path.Base(r.savedPath(p)))
+	}
+	for _, name := range further(used, names) {
+		if strings.HasPrefix(name, savedPrefix) {
+			_ = d.remove(path.Join(r.dir, name)) // the next run tries again
+		}
+	}
+}
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
