@@ -1,7 +1,9 @@
 package images
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"debug/elf"
@@ -370,7 +372,9 @@ func (p *packer) add(ctx context.Context, name string, write func(io.Writer) err
 	}
 	defer p.store.Discard(draft) //nolint:errcheck // does nothing after Commit; before it, the first error counts
 	sum := ""
-	if err = write(draft); err == nil {
+	// After large writes, the page cache has the file in large folios, which sendfile sends with less CPU time.
+	buffered := bufio.NewWriterSize(struct{ io.Writer }{draft}, 2<<20)
+	if err = cmp.Or(write(buffered), buffered.Flush()); err == nil {
 		sum, err = p.store.Commit(ctx, draft)
 	}
 	if err != nil {

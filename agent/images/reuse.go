@@ -45,6 +45,9 @@ func (p *packer) reuse(r api.PackRequest) error {
 // checkKernel refuses a version whose kernel may not fit its modules.
 // The check reads the tree, so a second call finds a kernel that was replaced during the pack.
 func checkKernel(p *packer, v *inventory.ImageVersion) error {
+	if p.oldBoot == nil && p.oldTree == nil && v.Kernel.SHA256 == "" {
+		return nil // nothing to compare yet
+	}
 	h := sha256.New()
 	if err := p.kernel.WriteImage(h); err != nil {
 		return fmt.Errorf("read the kernel: %w", err)

@@ -24,7 +24,7 @@
 //
 // Store.Pack copies these frames instead of compressing them again. An index of each artifact (index.go) has two keys for
 // the frames. The first key is the state of the inodes of a group of files: if the state is unchanged, the files are not
-// read. The second key is the SHA-256 of the chunk: it finds frames after a copy of the tree, and within a changed large
+// read. The second key is the BLAKE3 hash of the chunk: it finds frames after a copy of the tree, and within a changed large
 // file. An index is only a cache. It has checksums of itself and of each frame, and is valid only for the program that wrote it.
 //
 // A head with a similar artifact builds a new artifact from parts (parts.go). Parts do not depend on the format of an

@@ -21,7 +21,7 @@ import (
 
 const (
 	// indexFormat must be raised if the bytes of an artifact or the fields of an index change.
-	indexFormat = 1
+	indexFormat = 2
 	// indexSuffix is appended to the directory of a store to get the directory of the indexes.
 	indexSuffix = ".index"
 	// maxIndexes is the number of earlier artifacts from which a pack copies frames.

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zeebo/blake3"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 )
@@ -147,7 +148,7 @@ func (p *packer) encode(f frame, compress func(chunk, buf []byte) []byte) (_ fra
 	chunk, buf := f.data, p.encoded.get()
 	if chunk != nil {
 		defer p.buffers.put(chunk)
-		f.Chunk = sha256.Sum256(chunk)
+		f.Chunk = blake3.Sum256(chunk)
 	}
 	if stored, ok := p.earlier.frames[f.Chunk]; ok {
 		f.frameRecord = stored.frameRecord

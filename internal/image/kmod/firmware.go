@@ -2,7 +2,6 @@ package kmod
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"io/fs"
 	"path"
@@ -107,7 +106,7 @@ func (k *Kernel) microcode(vendorDir string) (all []byte, err error) {
 		dirs = append(dirs, path.Join(k.tree.lib("firmware"), dir, vendorDir))
 	}
 	dirs = append(dirs, "usr/share/microcode_ctl/ucode_with_caveats/intel/"+vendorDir) // RHEL family
-	found, added := map[string]bool{}, map[[sha256.Size]byte]bool{}
+	found, added := map[string]bool{}, map[string]bool{}
 	for _, dir := range dirs {
 		for _, file := range k.tree.list(dir) {
 			name := strings.TrimSuffix(strings.TrimSuffix(file, ".xz"), ".zst")
@@ -119,8 +118,9 @@ func (k *Kernel) microcode(vendorDir string) (all []byte, err error) {
 				return nil, err
 			}
 			found[name] = err == nil
-			if sum := sha256.Sum256(content); !added[sum] { // Debian has a copy of an update for each CPU model
-				all, added[sum] = append(all, content...), true
+			if !added[string(content)] { // Debian has a copy of an update for each CPU model
+				all = append(all, content...)
+				added[string(content)] = true
 			}
 		}
 	}
