@@ -2,6 +2,7 @@ package test
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,14 +17,17 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// repackCases are the packs of a round. limit is for the CPU time, relative to cpio and pigz.
+// repackCases are the packs of a round. The limit is for the CPU time, relative to cpio and pigz. The ratio of the first pack
+// depends too much on the processor for a limit.
 var repackCases = []struct {
 	name, change string
 	limit        float64
+	grows        bool // the tree becomes much larger, so cpio and pigz run again
 }{
-	{"first", "true", 1.1},
-	{"file", "echo hello >>/etc/motd", 0.15},
-	{"package", "apt-get update && apt-get install -y htop", 0.25},
+	{"first", "true", math.Inf(1), true},
+	{"file", "echo hello >>/etc/motd", 0.15, false},
+	{"package", "apt-get update; apt-get install -y htop; apt-get clean; rm -r /var/lib/apt/lists/*", 0.25, false},
+	{"lists", "apt-get update; apt-get install -y tmux", math.Inf(1), true},
 }
 
 // BenchmarkRepack runs luna osimage pack for the Debian 13 recipe on one of three heads, and compares it with cpio and pigz.
@@ -37,16 +41,12 @@ func BenchmarkRepack(b *testing.B) {
 	figures := map[string][]float64{}
 	note := func(unit string, value float64) { figures[unit] = append(figures[unit], value) }
 	for round := 0; b.Loop(); round++ {
-		copied := labtest.CopyTree(b, tree)
-		peer := commandCost(b, exec.CommandContext(b.Context(), "bash", "-o", "pipefail", "-ec",
-			`cd "$0"; find . -xdev | cpio -o -H newc --quiet | pigz >../tree.gz`, copied))
-		note("pigz-s", peer.seconds)
-		note("pigz-cpu-s", peer.cpu)
-		costs := packRound(b, fmt.Sprint("repack", round), copied)
+		costs := packRound(b, fmt.Sprint("repack", round), labtest.CopyTree(b, tree))
 		for name, cost := range costs {
 			note(name+"-s", cost.seconds)
 			note(name+"-cpu-s", cost.cpu)
-			note(name+"-cpu-ratio", cost.cpu/peer.cpu)
+			note(name+"-cpu-ratio", cost.cpu/cost.peerCPU)
+			note(name+"-pigz-cpu-s", cost.peerCPU)
 		}
 		note("bytes-ratio", costs["file"].bytes/costs["first"].bytes)
 	}
@@ -58,13 +58,13 @@ func BenchmarkRepack(b *testing.B) {
 		middle := slices.Sorted(slices.Values(values))[len(values)/2]
 		b.ReportMetric(middle, unit)
 		if limit, limited := limits[unit]; limited && middle > limit {
-			b.Errorf("%s is %.3f, want at most %v. All rounds: %.3v", unit, middle, limit, figures)
+			b.Errorf("%s is %.3f, want at most %v", unit, middle, limit)
 		}
 	}
 }
 
-// packCost has the duration, the CPU seconds, and the bytes at the other head that receives most.
-type packCost struct{ seconds, cpu, bytes float64 }
+// packCost has the duration, the CPU seconds of Luna and of cpio with pigz, and the bytes at the other head that receives most.
+type packCost struct{ seconds, cpu, peerCPU, bytes float64 }
 
 // packRound runs repackCases in a new cluster.
 func packRound(b *testing.B, name, tree string) map[string]packCost {
@@ -84,19 +84,28 @@ func packRound(b *testing.B, name, tree string) map[string]packCost {
 	_, err = h.Luna(ctx, "osimage", "add", "compute", "-p", tree)
 	imagetest.Must(b, err)
 	costs := map[string]packCost{}
+	var peer packCost
 	for _, c := range repackCases {
 		imagetest.Run(b, "chroot", tree, "sh", "-ec", c.change)
-		costs[c.name] = measurePack(b, s)
+		if c.grows {
+			const script = `cd "$0"; find . -xdev | cpio -o -H newc --quiet | pigz >../tree.gz`
+			peer = commandCost(b, exec.CommandContext(ctx, "bash", "-o", "pipefail", "-ec", script, tree))
+		}
+		cost := measurePack(b, s)
+		cost.peerCPU = peer.cpu
+		b.Logf("%s: %+v", c.name, cost)
+		costs[c.name] = cost
 	}
 	return costs
 }
 
-// measurePack packs the osimage on the first head. The CPU time is that of the command, of the agent, and of its children.
+// measurePack packs the osimage on the first head. The CPU time is that of the command, of the agent, and of its children,
+// without the transfer to the other heads.
 func measurePack(b *testing.B, s *site.Site) packCost {
 	h := s.Heads[0]
 	before := []float64{receivedBytes(b, s.Heads[1]), receivedBytes(b, s.Heads[2])}
 	start := cpuWithChildren(b, h)
-	cost := commandCost(b, h.Command(b.Context(), filepath.Join(s.Bin, "luna"), "--server", "unix://"+h.Socket(), "osimage", "pack", "compute"))
+	cost := commandCost(b, h.Command(b.Context(), filepath.Join(s.Bin, "luna"), "--server", "unix://"+h.Socket(), "osimage", "pack", "compute", "--wait=false"))
 	cost.cpu += cpuWithChildren(b, h) - start
 	_, err := h.Luna(b.Context(), "osimage", "sync", "compute")
 	imagetest.Must(b, err)
