@@ -27,7 +27,7 @@ var repackCases = []struct {
 	{"first", "true", math.Inf(1), true},
 	{"file", "echo hello >>/etc/motd", 0.15, false},
 	{"package", "apt-get update; apt-get install -y htop; apt-get clean; rm -r /var/lib/apt/lists/*", 0.25, false},
-	{"lists", "apt-get update; apt-get install -y tmux", math.Inf(1), true},
+	{"lists", "apt-get update; apt-get install -y tmux", 0.25, true},
 }
 
 // BenchmarkRepack runs luna osimage pack for the Debian 13 recipe on one of three heads, and compares it with cpio and pigz.

@@ -57,6 +57,10 @@ func groupsForCheck(inv *inventory.Inventory, groups []*inventory.Group) (all []
 // omissions returns the warnings about the parts of a tree that a version or a copy lacks.
 func omissions(ctx context.Context, tree, result string) []string {
 	found, err := artifact.FindOmissions(ctx, tree)
+	return omissionWarnings(found, err, result)
+}
+
+func omissionWarnings(found artifact.Omissions, err error, result string) []string {
 	if err != nil {
 		return []string{fmt.Sprintf("cannot find out whether %s lacks parts of the tree: %v", result, err)}
 	}

@@ -23,8 +23,10 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/imagecheck"
 	"github.com/clustervision/luna/internal/image/initrd"
+	"github.com/clustervision/luna/internal/image/inputs"
 	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -267,7 +269,7 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 		return err
 	}
 	kernel, name := v.BootFiles(p.osimage.Name)
-	if v.Kernel, err = p.add(ctx, kernel, p.kernel.WriteImage); err != nil {
+	if v.Kernel, err = p.packKernel(ctx, kernel); err != nil {
 		return err
 	}
 	if p.copyBoot { // TokenInInitrd stays false: the installer in the tree may be old
@@ -289,6 +291,23 @@ func (p *packer) packBoot(ctx context.Context, v *inventory.ImageVersion) (err e
 	return p.packInitrds(ctx, v, name)
 }
 
+// packKernel copies the kernel into the store, unless an earlier pack has done so.
+func (p *packer) packKernel(ctx context.Context, name string) (inventory.Artifact, error) {
+	sum, err := hashFile(p.kernel.Image)
+	if err != nil {
+		return inventory.Artifact{}, fmt.Errorf("read the kernel: %w", err)
+	}
+	run := func(recorder *inputs.Recorder) (stepResult, error) {
+		stored, err := p.add(ctx, name, p.kernel.WriteImage)
+		if now, _ := hashFile(p.kernel.Image); now != sum {
+			recorder.Doubt(errors.New("the kernel has changed during the last pack"))
+		}
+		return stepResult{Artifact: stored}, err
+	}
+	result, err := p.quietResult(step{name: "kernel", settings: []setting{{"the kernel", name + sum}}, run: run})
+	return result.Artifact, err
+}
+
 // isDynamic reports whether a program needs the dynamic linker.
 func isDynamic(program []byte) bool {
 	f, err := elf.NewFile(bytes.NewReader(program))
@@ -297,12 +316,10 @@ func isDynamic(program []byte) bool {
 
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
 	p.progress(api.JobEvent{Phase: "tree", Message: "packing " + p.osimage.Path})
-	lacking := make(chan []string, 1)
-	go func() { lacking <- omissions(ctx, p.osimage.Path, "the version") }()
-	s, err := p.store.Pack(ctx, p.osimage.Name, p.osimage.Path, func(done, total int64) {
-		p.progress(api.JobEvent{Phase: "tree", Done: done, Total: total})
-	})
-	warnings := <-lacking
+	var warnings []string
+	examined := func(found artifact.Omissions, err error) { warnings = omissionWarnings(found, err, "the version") }
+	progress := func(done, total int64) { p.progress(api.JobEvent{Phase: "tree", Done: done, Total: total}) }
+	s, err := artifact.PackAndExamine(ctx, p.store, p.osimage.Name, p.osimage.Path, progress, examined)
 	if err != nil {
 		return err
 	}

@@ -56,10 +56,7 @@ func (p *packer) unsignedModules(ctx context.Context, v *inventory.ImageVersion,
 		names, err := p.findUnsigned(ctx, kmod.Tree{Dir: p.osimage.Path, Observer: recorder}, all)
 		return stepResult{Artifact: v.Kernel, Findings: names}, err
 	}
-	if kept, _ := p.keptResult(s); kept != nil {
-		return abridge(kept.Findings), nil
-	}
-	result, err := p.runStep(s, func(int64) {})
+	result, err := p.quietResult(s)
 	return abridge(result.Findings), err
 }
 

@@ -82,6 +82,14 @@ func (p *packer) keptResult(s step) (kept *stepResult, reason string) {
 	return &last.Result, ""
 }
 
+// quietResult returns the kept or the new result of a step, without telling the user which.
+func (p *packer) quietResult(s step) (stepResult, error) {
+	if kept, _ := p.keptResult(s); kept != nil {
+		return *kept, nil
+	}
+	return p.runStep(s, func(int64) {})
+}
+
 // runStep runs a step, and keeps its result. progress receives the size of each file that the step reads.
 func (p *packer) runStep(s step, progress func(bytes int64)) (stepResult, error) {
 	recorder := inputs.NewRecorder(p.osimage.Path, progress)

@@ -43,6 +43,10 @@ func FindOmissions(ctx context.Context, tree string) (o Omissions, err error) {
 	if err != nil {
 		return o, err
 	}
+	return r.omissions(tree, entries)
+}
+
+func (r *root) omissions(tree string, entries []entry) (o Omissions, err error) {
 	for i := range entries {
 		if e := &entries[i]; !IsVolatile(e.path) {
 			o.add(r, e, entries[0].stat.Dev == e.stat.Dev)
@@ -52,6 +56,11 @@ func FindOmissions(ctx context.Context, tree string) (o Omissions, err error) {
 		o.Mounts, err = MountsBelow(tree)
 	}
 	return o, err
+}
+
+// PackAndExamine is [Store.Pack] and [FindOmissions] with one scan of the tree. found gets the result of the latter.
+func PackAndExamine(ctx context.Context, s *Store, name, tree string, progress Progress, found func(Omissions, error)) (Summary, error) {
+	return s.repack(ctx, name, tree, progress, func(r *root, entries []entry) { found(r.omissions(tree, entries)) })
 }
 
 // add ignores errors, because the pack reports a file that it cannot read.

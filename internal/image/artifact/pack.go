@@ -11,6 +11,7 @@ import (
 	"hash"
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -54,6 +55,7 @@ func Pack(ctx context.Context, tree string, w io.Writer, progress Progress) (Sum
 type packer struct {
 	progress meter
 	earlier  *earlier
+	examine  func(*root, []entry) // runs beside the pack; may be nil
 	root     *root
 	groups   []group
 	buffers  *chunks // for the tar
@@ -86,9 +88,17 @@ func (p *packer) pack(ctx context.Context, tree string, w io.Writer) (err error)
 		return err
 	}
 	defer p.root.close()
-	if err := p.plan(ctx); err != nil {
+	entries, err := p.root.scan(ctx)
+	if err != nil {
 		return err
 	}
+	var examination sync.WaitGroup
+	defer examination.Wait()
+	if p.examine != nil {
+		all := slices.Clone(entries) // plan removes the sockets
+		examination.Go(func() { p.examine(p.root, all) })
+	}
+	p.plan(entries)
 	compress, err := compressor()
 	if err != nil {
 		return err
@@ -107,12 +117,8 @@ func (p *packer) pack(ctx context.Context, tree string, w io.Writer) (err error)
 	return nil
 }
 
-// plan scans the tree, and finds the groups whose files are unchanged since an earlier artifact.
-func (p *packer) plan(ctx context.Context) error {
-	entries, err := p.root.scan(ctx)
-	if err != nil {
-		return err
-	}
+// plan finds the groups whose files are unchanged since an earlier artifact.
+func (p *packer) plan(entries []entry) {
 	p.groups = append(layOut(entries), group{}) // the last group has the end of the tar
 	trusted, now := p.root.hasChangeTimes(), time.Now()
 	for i := range p.groups {
@@ -127,7 +133,6 @@ func (p *packer) plan(ctx context.Context) error {
 			_, g.reused = p.earlier.groups[g.State]
 		}
 	}
-	return nil
 }
 
 // emitEntries emits the entries that must be read.

@@ -143,12 +143,16 @@ func (s *Store) commit(draft *os.File, hash func() (string, error)) (sum string,
 // Pack packs the tree of the image called name into the store. Pack copies the frames of unchanged files from earlier
 // artifacts, and gives the same artifact as the function [Pack]. After an error the store is unchanged.
 func (s *Store) Pack(ctx context.Context, name, tree string, progress Progress) (Summary, error) {
+	return s.repack(ctx, name, tree, progress, nil)
+}
+
+func (s *Store) repack(ctx context.Context, name, tree string, progress Progress, examine func(*root, []entry)) (Summary, error) {
 	old := s.indexes.earlier(name)
 	defer old.close()
-	sum, err := s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old})
+	sum, err := s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old, examine: examine})
 	if errors.Is(err, errStale) {
 		old.groups = nil // with the content of the files, the packer can replace each damaged frame
-		return s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old})
+		return s.pack(ctx, name, tree, &packer{progress: meter{report: progress}, earlier: old, examine: examine})
 	}
 	return sum, err
 }
