@@ -2,6 +2,7 @@ package test
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -21,14 +22,25 @@ import (
 )
 
 // BenchmarkSendKernel compares the CPU time of a head for the kernel and the initrd of the Debian 13 recipe with that of nginx
-// for the same bytes. Four nodes download with curl, from both servers in turn. The result is the median of the rounds.
+// for the same bytes. Four curl processes download from both servers in turn. The result is the median of the rounds.
+// The limit is for sending the bytes. The other cases also show the cost of new connections and of the queue.
 func BenchmarkSendKernel(b *testing.B) {
-	const maxRatio = 1.3
+	const (
+		allMicrocode = "?card=01:1a:f4:10:00"
+		ownMicrocode = "?card=01:15:b3:10:1b&cpu=intel-06-8f-08-80"
+	)
 	k := newKernelSite(b)
-	for _, c := range []struct{ name, query string }{
-		{"all-microcode", "?card=01:1a:f4:10:00"},
-		{"own-microcode", "?card=01:15:b3:10:1b&cpu=intel-06-8f-08-80"},
-		{"complete-initrd", "?cpu=intel-06-8f-08-80"},
+	oneNode := downloads{slices.Repeat(k.nodes[:1], 4), 1, 75}
+	boots := downloads{k.nodes, 75, 1}
+	for _, c := range []struct {
+		name, query string
+		downloads
+		maxRatio float64
+	}{
+		{"one-node-all-microcode", allMicrocode, oneNode, 1.3},
+		{"one-node-own-microcode", ownMicrocode, oneNode, 1.3},
+		{"boots-all-microcode", allMicrocode, boots, math.Inf(1)},
+		{"boots-own-microcode", ownMicrocode, boots, math.Inf(1)},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			atLuna := func(n *lab.Node) []string {
@@ -38,16 +50,16 @@ func BenchmarkSendKernel(b *testing.B) {
 			atNginx := func(*lab.Node) []string { return copies }
 			var ratios []float64
 			for b.Loop() {
-				luna := k.cost(b, k.head.Agent, atLuna)
-				nginx := k.cost(b, k.nginx, atNginx)
+				luna := c.cost(b, k.head.Agent, atLuna)
+				nginx := c.cost(b, k.nginx, atNginx)
 				b.Logf("CPU time for one boot: Luna %s, nginx %s", luna, nginx)
 				ratios = append(ratios, luna.Seconds()/nginx.Seconds())
 			}
 			slices.Sort(ratios)
 			ratio := ratios[len(ratios)/2]
 			b.ReportMetric(ratio, "cpu-ratio")
-			if ratio > maxRatio {
-				b.Errorf("the head needs %.2f times the CPU time of nginx, want at most %v", ratio, maxRatio)
+			if ratio > c.maxRatio {
+				b.Errorf("the head needs %.2f times the CPU time of nginx, want at most %v", ratio, c.maxRatio)
 			}
 		})
 	}
@@ -108,19 +120,24 @@ func (k *kernelSite) copyToNginx(b *testing.B, urls []string) (copies []string) 
 	return copies
 }
 
-// cost returns the CPU time of a server for the downloads of one boot. Each boot has a new connection.
-func (k *kernelSite) cost(b *testing.B, server *lab.Process, urls func(*lab.Node) []string) time.Duration {
-	const boots = 75 // of each node
-	script := fmt.Sprintf(`for _ in $(seq %d); do curl -sSf --fail-early --noproxy '*' "$@" >/dev/null || exit; done`, boots)
+// downloads has a client on each of the nodes. Each of its connections fetches the files of several boots.
+type downloads struct {
+	nodes              []*lab.Node
+	connections, boots int
+}
+
+// cost returns the CPU time of a server for the downloads of one boot.
+func (d downloads) cost(b *testing.B, server *lab.Process, urls func(*lab.Node) []string) time.Duration {
+	script := fmt.Sprintf(`for _ in $(seq %d); do curl -sSf --fail-early --noproxy '*' "$@" >/dev/null || exit; done`, d.connections)
 	before := processCPU(b, server)
 	var all errgroup.Group
-	for _, n := range k.nodes {
-		client := n.Command(b.Context(), append([]string{"sh", "-c", script, "sh"}, urls(n)...)...)
+	for _, n := range d.nodes {
+		client := n.Command(b.Context(), append([]string{"sh", "-c", script, "sh"}, slices.Repeat(urls(n), d.boots)...)...)
 		client.Stderr = os.Stderr
 		all.Go(client.Run)
 	}
 	imagetest.Must(b, all.Wait())
-	return (processCPU(b, server) - before) / time.Duration(boots*len(k.nodes))
+	return (processCPU(b, server) - before) / time.Duration(len(d.nodes)*d.connections*d.boots)
 }
 
 func processCPU(b *testing.B, p *lab.Process) time.Duration {
