@@ -9470,11 +9470,17 @@ paths:
                 force:
                   description: also pack a tree that lacks the changes of another head
                   type: boolean
+                rebuild:
+                  description: build the initrds even if nothing that goes into them has changed
+                  type: boolean
                 test:
                   $ref: "#/components/schemas/TestOptions"
                   description: options for the route tested-pack
                 tree:
                   description: pack only the root file system
+                  type: boolean
+                verbose:
+                  description: send the log of dracut also if the build succeeds
                   type: boolean
               type: object
       responses:
@@ -9822,11 +9828,17 @@ paths:
                 force:
                   description: also pack a tree that lacks the changes of another head
                   type: boolean
+                rebuild:
+                  description: build the initrds even if nothing that goes into them has changed
+                  type: boolean
                 test:
                   $ref: "#/components/schemas/TestOptions"
                   description: options for the route tested-pack
                 tree:
                   description: pack only the root file system
+                  type: boolean
+                verbose:
+                  description: send the log of dracut also if the build succeeds
                   type: boolean
               type: object
       responses:
