@@ -78,6 +78,8 @@ has packed that version, the command publishes nothing without --force.`,
 	test.declareOptional(c)
 	syntax12.Modern(c, "wait", "force", "rebuild", "verbose")
 	c.MarkFlagsMutuallyExclusive("image", "boot")
+	c.MarkFlagsMutuallyExclusive("rebuild", "image")
+	c.MarkFlagsMutuallyExclusive("rebuild", "copy_boot")
 	return c
 }
 

@@ -68,6 +68,8 @@ func (p *packer) packInitrds(ctx context.Context, v *inventory.ImageVersion, nam
 	if v.NoShell || !p.addsDracutModules() {
 		awaitSmall := b.start(b.smallStep(ctx, name+"-small"))
 		small, smallErr = awaitSmall()
+	} else {
+		b.say("the osimage adds dracut modules, so it has no small initrd")
 	}
 	complete, err := awaitComplete()
 	v.Initrd = complete.Artifact

@@ -98,7 +98,7 @@ func TestChangeDuringTheBuild(t *testing.T) {
 func TestDoubt(t *testing.T) {
 	tree, r := build(t)
 	r.Doubt(errors.New("no FUSE"))
-	if got := r.Finish().Change(tree); got != "no FUSE" || r.Complete() {
+	if got := r.Finish().Change(tree); got != "the last build was not recorded (no FUSE)" || r.Complete() {
 		t.Errorf("got %q", got)
 	}
 }

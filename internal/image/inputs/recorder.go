@@ -82,7 +82,7 @@ func (r *Recorder) Finish() Record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.record.Doubt != "" {
-		return Record{Doubt: r.record.Doubt}
+		return Record{Doubt: "the last build was not recorded (" + r.record.Doubt + ")"}
 	}
 	if r.record.Change(r.tree) != "" {
 		return Record{Doubt: unstable}

@@ -25,7 +25,7 @@ type Observer interface {
 }
 
 // ErrNotObserved means that a command with an [Observer] has not started. It may start without one.
-var ErrNotObserved = errors.New("this head cannot observe the build")
+var ErrNotObserved = errors.New("FUSE has failed")
 
 // observedDir is a directory of a FUSE file system that has the directories of the tree, but no files. It is a layer of the overlay
 // above the tree, so the kernel asks it for each name first. The kernel caches the answers, and reads the files from the tree
