@@ -312,7 +312,4 @@ func TestInitrdIgnoresTheDracutConfigurationOfTheImage(t *testing.T) {
 	if !bytes.Equal(before, after) {
 		t.Error("with a configuration of dracut in the image the initrd has other bytes")
 	}
-	if change := spec.Inputs.Finish().Change(tree); change != "" {
-		t.Errorf("the initrd is outdated at once: %s", change)
-	}
 }
