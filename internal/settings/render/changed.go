@@ -124,7 +124,9 @@ func (r *Renderer) listsNodes() bool {
 
 // differs reports whether a node has different files.
 func (c *comparison) differs(was, is *inventory.Node) bool {
-	if was != is && !c.lookAlike(was, is) || c.before.hasOwnFiles(was) || c.after.hasOwnFiles(is) {
+	hasChanged := was != is && !c.lookAlike(was, is)
+	hasOwnFiles := c.before.hasOwnFiles(was) || c.after.hasOwnFiles(is)
+	if hasChanged || hasOwnFiles {
 		return !c.sameFiles(was, is)
 	}
 	key := likeness{is.Group, is.Switch, strings.Join(is.Tags, ","), strings.Join(slices.Sorted(maps.Keys(is.Vars)), ",")}
