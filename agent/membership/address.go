@@ -22,11 +22,17 @@ func (l *Lifecycle) FollowAddress(ctx context.Context, m *mesh.Mesh) error {
 		s.known = h.Addresses
 	}
 	for ok := true; ok; ok = mesh.Sleep(ctx, mesh.AddressInterval) {
+		present, err := localAddresses()
+		if err != nil {
+			m.Warnings.Set("new address", err)
+			continue
+		}
+		s.see(present) // also during a join, because the address can be gone at the next look
 		if !l.busy.TryLock() {
 			continue
 		}
-		s.present, s.heads = localAddresses(s.main), slices.Collect(m.View().Heads())
-		err := l.follow(ctx, m, s)
+		s.heads = slices.Collect(m.View().Heads())
+		err = l.follow(ctx, m, s)
 		l.busy.Unlock()
 		if ctx.Err() == nil {
 			m.Warnings.Set("new address", err)

@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"cmp"
+	"net"
 	"net/netip"
 	"slices"
 
@@ -14,14 +16,29 @@ type localAddress struct {
 	device string
 }
 
-func localAddresses(main netip.Addr) (all []localAddress) {
-	interfaces := identity.Interfaces()
-	for _, p := range identity.LocalAddresses(main) {
-		if i, up := interfaces[p.Addr()]; up {
-			all = append(all, localAddress{p, i.Name})
+// localAddresses reads each interface with one request. Two requests could lack both the old and the new address of a change.
+func localAddresses() (all []localAddress, _ error) {
+	interfaces, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range interfaces {
+		if i.Flags&net.FlagUp == 0 {
+			continue
+		}
+		addrs, err := i.Addrs()
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range addrs {
+			p, err := netip.ParsePrefix(a.String())
+			isNew := !slices.ContainsFunc(all, func(other localAddress) bool { return other.Prefix == p })
+			if err == nil && p.Addr().IsGlobalUnicast() && isNew {
+				all = append(all, localAddress{p, i.Name})
+			}
 		}
 	}
-	return all
+	return all, nil
 }
 
 // history has the main addresses of a head since an administrator has last chosen one, the oldest first.
@@ -44,9 +61,18 @@ func (h history) moved(from, to netip.Addr) history {
 type situation struct {
 	name    string
 	main    netip.Addr
+	device  string         // on which this agent has last seen main, or ""
 	known   []netip.Prefix // the addresses of the machine at the start of the agent, or else before the loss of main
 	present []localAddress
 	heads   []*inventory.Head // as recorded in the inventory
+}
+
+// see takes the present addresses of the machine.
+func (s *situation) see(present []localAddress) {
+	s.present = present
+	if p, ok := s.find(s.main); ok {
+		s.device = p.device
+	}
 }
 
 func (s situation) find(a netip.Addr) (localAddress, bool) {
@@ -66,8 +92,8 @@ func (s situation) update(stored history) history {
 	if h.index(s.main) < 0 {
 		h = history{{Addr: s.main}}
 	}
-	if p, ok := s.find(s.main); ok {
-		h[h.index(s.main)].Device = p.device
+	if s.device != "" {
+		h[h.index(s.main)].Device = s.device
 	}
 	return h
 }
@@ -91,7 +117,17 @@ func (s situation) next(h history) (netip.Addr, bool) {
 	if hasMain {
 		return netip.Addr{}, false
 	}
-	return s.successor(h, h[current].Device)
+	return s.successor(h, cmp.Or(h[current].Device, s.deviceInSubnet()))
+}
+
+// deviceInSubnet returns a device with an address in the subnet of the main address, or "".
+func (s situation) deviceInSubnet() string {
+	for _, p := range s.present {
+		if p.Contains(s.main) {
+			return p.device
+		}
+	}
+	return ""
 }
 
 // successor returns the address that replaces a lost main address: the only new address of its device, or else the only

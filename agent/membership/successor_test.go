@@ -22,21 +22,22 @@ func parseAddresses(text string) (present []localAddress, prefixes []netip.Prefi
 func TestSuccessor(t *testing.T) {
 	_, known := parseAddresses("10.30.0.9/16 10.98.0.9/24 10.30.0.1/16 192.0.2.9/24")
 	for name, test := range map[string]struct{ device, present, want string }{
-		"both addresses":                   {"eth0", "10.30.0.9/16@eth0 10.40.0.9/16@eth0", ""},
-		"another prefix":                   {"eth0", "10.98.0.9/24@eth0 10.40.0.9/16@eth0 192.0.2.9/24@eth1", "10.40.0.9"},
-		"between deletion and addition":    {"eth0", "10.98.0.9/24@eth0 192.0.2.9/24@eth1", ""},
-		"no carrier, and a new bridge":     {"eth0", "192.0.2.9/24@eth1 172.17.0.1/16@docker0", ""},
-		"two new networks":                 {"eth0", "10.40.0.9/16@eth0 10.41.0.9/16@eth0", ""},
-		"beside a new floating address":    {"eth0", "10.40.0.9/16@eth0 10.40.0.1/32@eth0", "10.40.0.9"},
-		"beside an old floating address":   {"eth0", "10.30.0.1/16@eth0 10.30.0.8/16@eth0", "10.30.0.8"},
-		"the main address was floating":    {"eth0", "10.30.0.1/16@eth0", "10.30.0.1"},
-		"a floating address stays behind":  {"eth0", "10.30.0.2/16@eth0 10.40.0.9/16@eth0", ""},
-		"only IPv6":                        {"eth0", "fd00::9/64@eth0", ""},
-		"another device and subnet":        {"eth0", "10.40.0.9/16@bond0 192.0.2.9/24@eth1", ""},
-		"another device in the subnet":     {"eth0", "10.30.0.8/16@bond0 172.17.0.1/16@docker0", "10.30.0.8"},
-		"unknown device, and a new bridge": {"", "172.17.0.1/16@docker0 192.0.2.9/24@eth1", ""},
-		"unknown device, before the link":  {"", "192.0.2.9/24@eth1", ""},
-		"unknown device, two addresses":    {"", "10.30.0.8/16@eth0 192.0.2.8/24@eth1", "10.30.0.8"},
+		"both addresses":                     {"eth0", "10.30.0.9/16@eth0 10.40.0.9/16@eth0", ""},
+		"another prefix":                     {"eth0", "10.98.0.9/24@eth0 10.40.0.9/16@eth0 192.0.2.9/24@eth1", "10.40.0.9"},
+		"between deletion and addition":      {"eth0", "10.98.0.9/24@eth0 192.0.2.9/24@eth1", ""},
+		"no carrier, and a new bridge":       {"eth0", "192.0.2.9/24@eth1 172.17.0.1/16@docker0", ""},
+		"two new networks":                   {"eth0", "10.40.0.9/16@eth0 10.41.0.9/16@eth0", ""},
+		"beside a new floating address":      {"eth0", "10.40.0.9/16@eth0 10.40.0.1/32@eth0", "10.40.0.9"},
+		"beside an old floating address":     {"eth0", "10.30.0.1/16@eth0 10.30.0.8/16@eth0", "10.30.0.8"},
+		"the main address was floating":      {"eth0", "10.30.0.1/16@eth0", "10.30.0.1"},
+		"a floating address stays behind":    {"eth0", "10.30.0.2/16@eth0 10.40.0.9/16@eth0", ""},
+		"only IPv6":                          {"eth0", "fd00::9/64@eth0", ""},
+		"another device and subnet":          {"eth0", "10.40.0.9/16@bond0 192.0.2.9/24@eth1", ""},
+		"another device in the subnet":       {"eth0", "10.30.0.8/16@bond0 172.17.0.1/16@docker0", "10.30.0.8"},
+		"unknown device, and a new bridge":   {"", "172.17.0.1/16@docker0 192.0.2.9/24@eth1", ""},
+		"unknown device, before the link":    {"", "192.0.2.9/24@eth1", ""},
+		"unknown device, a floating address": {"", "10.30.0.2/16@eth0 10.40.0.9/16@eth0", ""},
+		"unknown device, two addresses":      {"", "10.30.0.8/16@eth0 192.0.2.8/24@eth1", "10.30.0.8"},
 	} {
 		s := situation{main: known[0].Addr(), known: known}
 		s.present, _ = parseAddresses(test.present)
@@ -47,6 +48,18 @@ func TestSuccessor(t *testing.T) {
 		if got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+// The agent stores no history during a join, but must know its device directly afterwards.
+func TestNewAddressBeforeTheFirstHistory(t *testing.T) {
+	before, known := parseAddresses("10.30.0.9/16@eth0")
+	after, _ := parseAddresses("10.40.0.9/16@eth0")
+	s := situation{main: known[0].Addr(), known: known}
+	s.see(before)
+	s.see(after)
+	if a, found := s.next(s.update(nil)); !found || a != after[0].Addr() {
+		t.Errorf("the head moves to %s (%v), want %s", a, found, after[0].Addr())
 	}
 }
 
@@ -92,6 +105,7 @@ func TestSequences(t *testing.T) {
 			}
 			for range 3 { // the choice must be stable
 				s.heads = []*inventory.Head{{Name: "h1", Address: s.main}, {Name: "h2", Address: remote[0].Addr(), Addresses: remote}}
+				s.see(s.present)
 				h = s.update(h)
 				if next, found := s.next(h); found {
 					h, s.main, s.known = h.moved(s.main, next), next, slices.Clone(local)

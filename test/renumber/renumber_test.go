@@ -184,7 +184,8 @@ func TestFloatingAddressStaysBehind(t *testing.T) {
 		h.Addr = netip.MustParseAddr(strings.Replace(old, "10.30.", "10.40.", 1))
 		c.shell(h, "ip address add "+h.Addr.String()+"/16 dev eth0; ip address del "+old+"/16 dev eth0")
 	}
-	c.await(h3, "luna cluster status", "no active interface has the address 10.30.255.252.*luna head connect --address")
+	const waits = "no active interface has the address 10.30.255.252.*luna head connect --address"
+	c.await(h3, "luna cluster status", waits)
 	for _, h := range c.Heads[:2] {
 		c.await(h, "luna head list", h.Addr.String())
 	}
@@ -193,6 +194,7 @@ func TestFloatingAddressStaysBehind(t *testing.T) {
 	if out := c.shell(h1, connect+" 2>&1"); !strings.Contains(out, "head 'h3' does not answer") {
 		t.Errorf("the command does not miss h3:\n%s", out)
 	}
+	c.await(h3, "luna cluster status", waits) // a head that moves also has this warning for a moment
 	c.shell(h3, "luna head connect --address 10.40.255.252")
 	c.await(h1, connect+" 2>&1", "all heads are connected")
 }
