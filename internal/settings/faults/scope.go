@@ -42,6 +42,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	s.files = differ("file", "cluster", "network", "group")
 	s.addresses = s.groups || differ("head")
 	s.accounts = s.files || differ("account", "osimage")
+	s.sameFiles = !s.files && !render.MayDiffer(before, after)
 	ids, few := after.NodesChangedSince(before)
 	if !few {
 		s.zones = true
@@ -57,7 +58,6 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 		}
 	}
 	s.nodes = slices.Values(nodes)
-	s.sameFiles = !s.files && !render.MayDiffer(before, after)
 	return s
 }
 

@@ -48,6 +48,9 @@ func MayDiffer(before, after *inventory.Inventory) bool {
 	if before.Count("file")+after.Count("file") == 0 {
 		return false
 	}
+	if !slices.ContainsFunc(Sources[:], func(object string) bool { return before.Revision(object) != after.Revision(object) }) {
+		return false
+	}
 	c := comparison{before: New(before), after: New(after)}
 	for range c.candidates() {
 		return true

@@ -86,3 +86,21 @@ func BenchmarkChanged(b *testing.B) {
 		}
 	}
 }
+
+// The journal of the inventory is too short for so many nodes.
+func TestNewStatusOfManyNodesChangesNoFile(t *testing.T) {
+	before := manyNodes(5000, "{{.Node.Name}}")
+	statuses, nodes := before.Fork(), before.Fork()
+	for n := range before.Nodes() {
+		statuses.Put(&inventory.Status{Node: n.ID, Up: true})
+		renamed := *n
+		renamed.Name += "x"
+		nodes.Put(&renamed)
+	}
+	if MayDiffer(before, statuses.Commit(before.Index+1)) {
+		t.Error("a status changes files")
+	}
+	if !MayDiffer(before, nodes.Commit(before.Index+1)) {
+		t.Error("a name changes no file")
+	}
+}
