@@ -33,6 +33,10 @@ func (r homes) mergeKeys() {
 		done[u.keyFile] = true
 		u.keys = r.keys[u.keyFile]
 		p, change, err := r.wantedKeys(u, texts)
+		keepsAccess := p == nil || p.Info == r.stat(u.keyFile)
+		if len(u.keys) > 0 && keepsAccess && !u.canUse(r.stat(u.keyFile)) {
+			r.Notes = append(r.Notes, fmt.Sprintf("user %s cannot log in by key, because sshd ignores %s: give the file to %[1]s with the mode 0600", u.name, u.keyFile))
+		}
 		report := func(err error) {
 			if err != nil {
 				r.problem(problem.Keys, u.name, "keys of %s: %v", u.name, err)
