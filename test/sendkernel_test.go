@@ -26,12 +26,13 @@ import (
 // The limit is for sending the bytes. The other cases also show the cost of new connections and of the queue.
 func BenchmarkSendKernel(b *testing.B) {
 	const (
+		turns        = 6 // of each server in a round, because the speed of a shared host changes within seconds
 		allMicrocode = "?card=01:1a:f4:10:00"
 		ownMicrocode = "?card=01:15:b3:10:1b&cpu=intel-06-8f-08-80"
 	)
 	k := newKernelSite(b)
-	oneNode := downloads{slices.Repeat(k.nodes[:1], 4), 1, 75}
-	boots := downloads{k.nodes, 75, 1}
+	oneNode := downloads{slices.Repeat(k.nodes[:1], 4), 1, 25}
+	boots := downloads{k.nodes, 25, 1}
 	for _, c := range []struct {
 		name, query string
 		downloads
@@ -50,8 +51,11 @@ func BenchmarkSendKernel(b *testing.B) {
 			atNginx := func(*lab.Node) []string { return copies }
 			var ratios []float64
 			for b.Loop() {
-				luna := c.cost(b, k.head.Agent, atLuna)
-				nginx := c.cost(b, k.nginx, atNginx)
+				var luna, nginx time.Duration
+				for range turns {
+					luna += c.cost(b, k.head.Agent, atLuna) / turns
+					nginx += c.cost(b, k.nginx, atNginx) / turns
+				}
 				b.Logf("CPU time for one boot: Luna %s, nginx %s", luna, nginx)
 				ratios = append(ratios, luna.Seconds()/nginx.Seconds())
 			}

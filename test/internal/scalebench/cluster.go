@@ -43,26 +43,25 @@ type cluster struct {
 	reporter installer
 	current  result // of the running operation
 	results  []result
+	passTurn func() error // see measureInTurns
 }
 
-func measureCluster(ctx context.Context, bin string, p part, nodes int) (_ []result, err error) {
+func (c *cluster) measurePart(ctx context.Context, bin string, p part) (err error) {
 	dir, err := os.MkdirTemp("", "scale")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer os.RemoveAll(dir)
-	l, err := lab.New(ctx, dir, "scale")
+	l, err := lab.New(ctx, dir, fmt.Sprint("scale", c.nodes))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	c := &cluster{nodes: nodes}
 	if c.Site, err = site.New(ctx, l, bin, p.heads); err != nil {
-		return nil, err
+		return err
 	}
 	c.asked = c.Heads[p.heads/2]
-	err = p.measure(c)
-	return c.results, err
+	return p.measure(c)
 }
 
 func (c *cluster) setUp(ctx context.Context) error {

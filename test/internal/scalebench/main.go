@@ -98,11 +98,7 @@ func run(o options) error {
 
 // compare measures a small and a large cluster, prints a table, and returns the missed goals.
 func (p part) compare(ctx context.Context, bin string) error {
-	small, err := measureCluster(ctx, bin, p, p.nodes/10)
-	if err != nil {
-		return err
-	}
-	large, err := measureCluster(ctx, bin, p, p.nodes)
+	small, large, err := measureInTurns(ctx, bin, p)
 	if err != nil {
 		return err
 	}

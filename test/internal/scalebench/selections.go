@@ -122,6 +122,9 @@ func (c *cluster) measureSelections(ctx context.Context, only *regexp.Regexp) er
 func (c *cluster) median(ctx context.Context, o commandLine, goal float64) error {
 	var runs []result
 	for round := range selectionRounds {
+		if err := c.passTurn(); err != nil { // the speed of a shared host changes within seconds
+			return err
+		}
 		if goal == linear {
 			if err := c.luna(ctx, fmt.Sprint("bmcsetup set bmc comment=", round)); err != nil {
 				return err
