@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// rollback verifies the option rollback_to, and the warning of a pack whose result is a withdrawn version.
+// rollback verifies the options rollback_to and rebuild, and the warning of a pack whose result is a withdrawn version.
 func rollback(t *testing.T, p *player, tree string) {
 	makeTree(t, tree)
 	task := func(option string, value any) map[string]any {
@@ -17,18 +17,19 @@ func rollback(t *testing.T, p *player, tree string) {
 	first["register"] = "first"
 	dry := task("rollback_to", "previous")
 	dry["check_mode"] = true
+	rebuild := map[string]any{"luna_osimage": map[string]any{"name": "rolled", "copy_boot": true, "pack": true, "rebuild": true}}
 	r := p.playTasks([]map[string]any{
 		first,
 		{"copy": map[string]any{"dest": filepath.Join(tree, "broken"), "content": "yes"}},
 		task("pack", true),
 		dry, task("rollback_to", "previous"), task("rollback_to", "{{ first.object.torrent }}"), task("pack", true), task("rollback_to", "previous"),
-		task("state", "absent"),
+		rebuild, task("state", "absent"),
 	})
 	var changes []bool
 	for _, one := range r {
 		changes = append(changes, one.Changed)
 	}
-	if want := []bool{true, true, true, true, true, false, false, false, true}; !slices.Equal(changes, want) {
+	if want := []bool{true, true, true, true, true, false, false, false, false, true}; !slices.Equal(changes, want) {
 		t.Fatalf("changes %v, want %v", changes, want)
 	}
 	boots := func(task int) any { return r[task].Object["torrent"] }
@@ -37,5 +38,8 @@ func rollback(t *testing.T, p *player, tree string) {
 	}
 	if !strings.Contains(r[6].Msg, "the withdrawn version") || !r[7].Failed || !strings.Contains(r[7].Msg, "no earlier version") {
 		t.Errorf("the third pack says %q, and the second rollback says %q", r[6].Msg, r[7].Msg)
+	}
+	if !r[8].Failed || !strings.Contains(r[8].Msg, "--rebuild") {
+		t.Errorf("the head does not refuse rebuild with copy_boot: %q", r[8].Msg)
 	}
 }
