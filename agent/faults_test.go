@@ -58,6 +58,8 @@ var faultExamples = []faultExample{
 	{rule: "old addresses", commands: "cluster set dns_forwarders=10.2.0.53; network set far network=10.3.0.0/16"},
 	{rule: "old addresses", commands: "node set n1 kernopts=log=10.2.0.53:514; network set far network=10.3.0.0/16"},
 	{rule: "no root", commands: "group set g partscript=", problem: true},
+	{rule: "netboot entries", commands: "netboot add tool efi=tool.efi@sha256:" + strings.Repeat("a", 64), problem: true},
+	{rule: "netboot with secure boot", commands: "netboot add tool script=#!ipxe", exported: [3]string{"group", "g", `{"secureboot":"grub","netboot":"tool"}`}, problem: true},
 	{rule: "unused partscript", commands: "group set g root=tmpfs partscript=true"},
 	{rule: "unused disks", commands: "group set g root=script disks=-~raid:~1"},
 	{rule: "torrent_if", commands: "group set g torrent_if=ib0"},
@@ -111,8 +113,8 @@ func (e faultExample) check(t *testing.T) {
 	if e.head != "" {
 		addHeadAt(t, a.head, netip.MustParsePrefix(e.head))
 	}
-	if e.commands == "" {
-		e.commands = "apply -f " + a.exportCopy(e.exported[0], e.exported[1], e.exported[2])
+	if e.exported[0] != "" {
+		e.commands = strings.TrimPrefix(e.commands+"; apply -f "+a.exportCopy(e.exported[0], e.exported[1], e.exported[2]), "; ")
 	}
 	var printed string
 	for command := range strings.SplitSeq(e.commands, "; ") {
@@ -149,7 +151,7 @@ func addHeadAt(t *testing.T, member *agenttest.Head, address netip.Prefix) {
 // statusRepeats verifies that the status has all warnings and notices in the output of a command, except descriptions of the change.
 func (a administrator) statusRepeats(printed string) {
 	a.Helper()
-	aboutChange := regexp.MustCompile(`The tree does not change$|is withdrawn$|get another address|^settings move with`)
+	aboutChange := regexp.MustCompile(`The tree does not change$|is withdrawn$|get another address|each future node|^settings move with`)
 	for _, m := range regexp.MustCompile(`(?m)^(?:WARNING|INFO):[^:]*:(.*)`).FindAllStringSubmatch(printed, -1) {
 		if !aboutChange.MatchString(m[1]) {
 			a.luna("cluster status", m[1])

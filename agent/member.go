@@ -89,6 +89,7 @@ var (
 	_ api.Backend         = backend{}
 	_ api.ConnectBackend  = backend{}
 	_ api.RedeployBackend = backend{}
+	_ api.UploadBackend   = backend{}
 	_ api.TurnBackend     = backend{}
 	_ api.BMCFactsBackend = backend{}
 )

@@ -229,6 +229,7 @@ type NodeCounts struct {
 	Off     int `json:"off" doc:"nodes that an administrator has switched off with Luna"`
 	Service int `json:"service" doc:"nodes in service mode"`
 	Silent  int `json:"silent" doc:"nodes without any report"`
+	Netboot int `json:"netboot" doc:"nodes that have started a netboot entry"`
 }
 
 // Counter returns the counter of a state, or nil for an unknown state.
@@ -252,6 +253,8 @@ func (c *NodeCounts) Counter(state string) *int {
 		return &c.Off
 	case NodeService:
 		return &c.Service
+	case NodeNetboot:
+		return &c.Netboot
 	case NodeNew:
 		return &c.Silent
 	}

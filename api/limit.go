@@ -124,7 +124,8 @@ func CompactDocument(name string, document []byte) ([]byte, error) {
 
 // limitRequest limits the JSON in the body of a request. role is the role of the caller.
 func limitRequest(r *http.Request, role Role) {
-	if r.URL.Path == restore || role == RoleHead && strings.HasPrefix(r.URL.Path, commands) { // backups are no JSON, and the sending head has already checked a command
+	isJSON := r.URL.Path != restore && !strings.HasPrefix(r.URL.Path, uploads)
+	if !isJSON || role == RoleHead && strings.HasPrefix(r.URL.Path, commands) { // the sending head has already checked a command
 		return
 	}
 	limit := requestLimit

@@ -149,6 +149,8 @@ type Group struct {
 	inventory.GroupSettings
 	Vars  inventory.Vars `json:"vars"`
 	Nodes int            `json:"nodes" doc:"number of nodes in the group"`
+
+	Netboot string `json:"netboot" doc:"netboot entry that the nodes start at each boot"`
 }
 
 // GroupInterface is an interface of a group, with its networks by family.
@@ -184,6 +186,10 @@ type Node struct {
 	BMC      *inventory.BMCFacts `json:"bmc,omitempty" doc:"last description of the machine by its BMC; only with Redfish"`
 	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.
 	Boots []inventory.Boot `json:"boots,omitempty" doc:"last ten boots, the newest last; only in the answer for a single node"`
+
+	Netboot     string `json:"netboot" doc:"netboot entry that the node starts at each boot; empty if the field of the group applies"`
+	NetbootOnce string `json:"netboot_once,omitempty" doc:"netboot entry that is selected only for the next boot"`
+	NextNetboot string `json:"next_netboot,omitempty" doc:"netboot entry that the next boot starts, by any selection"`
 }
 
 // The values of the field Settings of a Node and a NodeState.
@@ -209,6 +215,9 @@ type Initrd struct {
 
 // initrdOf returns the initrd for the next boot of a node, or nil if the node has no wanted version.
 func initrdOf(inv *inventory.Inventory, n *inventory.Node) *Initrd {
+	if entry, ok := inv.NextNetboot(n); ok {
+		return &Initrd{Kind: bootpath.None, Reason: "the node boots netboot entry " + entry.Name}
+	}
 	g, ok := inv.GroupByID(n.Group)
 	if !ok {
 		return nil
@@ -383,6 +392,7 @@ func groupOf(inv *inventory.Inventory, g *inventory.Group) Group {
 		r.Interfaces[i.Name] = w
 	}
 	r.Nodes = inv.CountNodes(g.ID)
+	r.Netboot = nameOf(inv.NetbootByID(g.Netboot))
 	return r
 }
 
@@ -431,6 +441,9 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	out.BMCPassword = masked(n.BMCPassword, false) // only an export has the password
 	out.BMC = r.inv.Redfish(n.ID).Facts
 	out.Disks = disksOf(r.inv, n, g.disks)
+	out.Netboot = nameOf(r.inv.NetbootByID(n.Netboot))
+	out.NetbootOnce = nameOf(r.inv.NetbootByID(n.NetbootOnce))
+	out.NextNetboot = nameOf(r.inv.NextNetboot(n))
 	if out.Tags == nil {
 		out.Tags = []string{}
 	}
@@ -445,7 +458,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 		out.Status = &Status{Stage: s.Stage, Time: s.Time, Head: s.Head, Failed: s.Failed, Message: s.Message, Problems: s.Problems}
 		out.Settings = string(r.settings.Need(n))
 		out.Restored = s.Restored
-		mayBeUnknown := r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s)
+		mayBeUnknown := r.inv.BootsLocally(n) || boothistory.InLocalBoot(n, s) || boothistory.Netboot(s) != ""
 		if version := boothistory.Version(n, s); version != "" || mayBeUnknown {
 			out.OSImageVersion = version
 		}

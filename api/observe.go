@@ -55,6 +55,7 @@ const (
 	NodeDown    = nodestate.Down    // the node was up, and does not answer
 	NodeBooting = nodestate.Booting
 	NodeService = nodestate.Service // the node was started in service mode
+	NodeNetboot = nodestate.Netboot // the node has started a netboot entry
 	NodeNew     = nodestate.New     // no head has seen the node
 	NodeOff     = nodestate.Off     // an administrator has switched the node off with Luna
 	NodeBooted  = nodestate.Booted  // installed, or sent to its own disk, and no answer to pings yet. The node may be off
@@ -62,7 +63,7 @@ const (
 )
 
 // NodeStates lists the states of a node, the most urgent first.
-var NodeStates = []string{NodeFailed, NodeLooping, NodeStalled, NodeDown, NodeBooting, NodeService, NodeNew, NodeOff, NodeBooted, NodeUp}
+var NodeStates = []string{NodeFailed, NodeLooping, NodeStalled, NodeDown, NodeBooting, NodeService, NodeNetboot, NodeNew, NodeOff, NodeBooted, NodeUp}
 
 // NodeState is the present state of a node.
 type NodeState nodestate.NodeState

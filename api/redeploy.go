@@ -35,7 +35,8 @@ type Deployment struct {
 	LocalBoot  bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
 	Installed  bool       `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
 	Reinstall  bool       `json:"reinstall,omitempty" doc:"an administrator has ordered a reinstallation"`
-	Service    bool       `json:"service,omitempty" doc:"the node starts a shell instead of an installation"`
+	Service    bool       `json:"service,omitempty" doc:"the node starts a shell or a netboot entry instead of an installation"`
+	Netboot    string     `json:"netboot,omitempty" doc:"netboot entry that the node runs, or starts at its next boot"`
 	BMC        bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
 	MAC        string     `json:"mac,omitempty"`
 	MACs       []string   `json:"macs,omitzero" doc:"the machine of the node has one of these MAC addresses; missing if the node has never had one"`

@@ -214,6 +214,7 @@ func (s *server) objects() {
 	readObjects(s, "otherdev", otherdevOf)
 	writeObjects[inventory.OtherDevSpec](s, "otherdev", RoleAdmin)
 	fileRoutes(s)
+	netbootRoutes(s)
 	s.nodes()
 	s.states()
 	writeObjects[inventory.NodeSpec](s, "node", RoleOperator, "localboot", "service")

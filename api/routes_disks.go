@@ -101,11 +101,17 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 	}
 	hasDisks := map[inventory.ID]bool{}
 	for _, n := range nodes {
-		if g, ok := inv.GroupByID(n.Group); ok && !c.Cancel && !hasDisks[g.ID] && diskUse(g) == "" {
+		g, _ := inv.GroupByID(n.Group)
+		switch {
+		case c.Cancel, hasDisks[g.ID]:
+		case diskUse(g) != "":
+			hasDisks[g.ID] = true
+		case !bootpath.HasForeignData(inv, g, n):
 			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
 				"group '%s' of node '%s' has no declared disks, so each boot without localboot installs the node", g.Name, n.Name)
+		case !c.Wipe:
+			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name, "node '%s': %s. To permit this, add --wipe", n.Name, bootpath.MessageForeign)
 		}
-		hasDisks[n.Group] = true
 		c.Nodes = append(c.Nodes, n.Name)
 	}
 	out, err := s.write(ctx, c)
@@ -115,6 +121,9 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 	w := &out.Body
 	if !c.Cancel {
 		effect := erasure.Describe(c)
+		if len(hasDisks) == 0 {
+			effect = "the next boot of " + inventory.CompressHostlist(c.Nodes) + " erases " + erasure.ErasedAfterNetboot
+		}
 		if w.Entry == 0 {
 			effect = "after this change, " + effect
 		}

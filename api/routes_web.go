@@ -41,13 +41,13 @@ type Overview struct {
 type OverviewRow struct {
 	Name   string   `json:"name" doc:"name of the group, the tag or the switch; empty for nodes without a tag or a switch"`
 	Nodes  []string `json:"nodes"`
-	States string   `json:"states" doc:"a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, n new, o off, i booted, u up"`
+	States string   `json:"states" doc:"a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, e netboot, n new, o off, i booted, u up"`
 }
 
 // stateLetters are the letters of OverviewRow.States.
 var stateLetters = map[string]byte{
 	NodeFailed: 'f', NodeLooping: 'l', NodeStalled: 's', NodeDown: 'd', NodeBooting: 'b', NodeService: 'v', NodeNew: 'n',
-	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u',
+	NodeOff: 'o', NodeBooted: 'i', NodeUp: 'u', NodeNetboot: 'e',
 }
 
 const (

@@ -143,6 +143,11 @@ func preview(ctx context.Context, b StateBackend, c inventory.Command, dry bool)
 	if then == nil {
 		return r, out, nil
 	}
+	if by := caller(ctx); by.Role < RoleAdmin && erasure.EnablesNetboot(now, then) {
+		refusal := denied(by, RoleAdmin)
+		refusal.Text = "without localboot, a node would start its netboot entry. " + refusal.Text
+		return r, out, refusal
+	}
 	warnings, err := review(b, c, now, then)
 	if err == nil && dry {
 		out.Describe(c, changes, then)

@@ -18,7 +18,7 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// HandlerConfig connects a Handler to its head. Only Live, Parts, RenewLease, Sent and Now are optional.
+// HandlerConfig connects a Handler to its head. Only Live, Parts, RenewLease, StartNetboot, Sent and Now are optional.
 type HandlerConfig struct {
 	// View returns the current state of this head.
 	View func() *inventory.Inventory
@@ -49,6 +49,8 @@ type HandlerConfig struct {
 	AssignByPort func(ctx context.Context, mac inventory.MAC) bool
 	// RenewLease extends the lease of an unknown machine if the lease ends soon. GRUB does not ask DHCP again.
 	RenewLease func(ctx context.Context, lease *inventory.Lease)
+	// StartNetboot commits the start of a netboot entry. Nil: only entries that need no record start.
+	StartNetboot func(ctx context.Context, c inventory.StartNetboot, from netip.Addr) error
 	// Report receives the reports of nodes. It may block for some seconds, until the end of an installation is
 	// stored.
 	Report func(node *inventory.Node, r Report)
@@ -72,6 +74,8 @@ type HandlerConfig struct {
 //	/boot/VERSION/shim.efi        the shim of an image version, for iPXE
 //	/sb/..., /grub/...            signed boot loaders, and the scripts for GRUB: see signedFiles
 //	/boot/LOADER                  undionly.kpxe, snponly.efi, ...
+//	/netboot/ENTRY/FILE           a file of a netboot entry; without FILE, its script
+//	/netboot-failed/ENTRY         the report of iPXE about a failed entry
 //	/artifacts/SHA256             any artifact, with ranges
 //	/artifacts/SHA256/parts       the list of its parts, only for heads
 //	/torrents/SHA256.torrent      the .torrent file of an artifact
@@ -98,6 +102,9 @@ func NewHandler(c HandlerConfig) *Handler {
 	if c.Sent == nil {
 		c.Sent = func(*inventory.Inventory, *inventory.Node, string) {}
 	}
+	if c.StartNetboot == nil {
+		c.StartNetboot = func(context.Context, inventory.StartNetboot, netip.Addr) error { return errors.ErrUnsupported }
+	}
 	h := &Handler{HandlerConfig: c, mux: http.NewServeMux()}
 	h.mux.HandleFunc("/luna", h.luna)
 	h.mux.HandleFunc("GET /plan", h.plan)
@@ -107,6 +114,8 @@ func NewHandler(c HandlerConfig) *Handler {
 	h.mux.HandleFunc("GET /boot/{version}/initrd/{ticket}", h.initrdWithToken)
 	h.mux.HandleFunc("GET /boot/{version}/shim.efi", signedFiles{h}.shim)
 	h.mux.HandleFunc("GET /boot/{name}", h.bootFile)
+	h.mux.HandleFunc("GET /netboot/{entry}/{file...}", netbootFiles{h}.file)
+	h.mux.HandleFunc("GET /netboot-failed/{entry}", netbootFiles{h}.failed)
 	h.mux.HandleFunc("GET /artifacts/{sha256}", h.artifact)
 	h.mux.HandleFunc("GET /artifacts/{sha256}/parts", func(w http.ResponseWriter, r *http.Request) { serveParts(h, w, r) })
 	h.mux.HandleFunc("GET /torrents/{file}", h.torrent)

@@ -20,6 +20,11 @@ var sha256RE = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 func isSHA256(s string) bool { return sha256RE.MatchString(s) }
 
+// IsFirmwareFile reports whether the path of a URL leads to a loader, a kernel, an initrd or a file of a netboot entry.
+func IsFirmwareFile(path string) bool {
+	return strings.HasPrefix(path, "/boot/") || strings.HasPrefix(path, "/netboot/") || strings.HasPrefix(path, "/"+SignedPrefix)
+}
+
 func (h *Handler) kernel(w http.ResponseWriter, r *http.Request) {
 	if v, ok := h.version(w, r); ok {
 		h.serve(h.Queue.Response(w, r, h.View()), r, v.Kernel)
@@ -56,6 +61,10 @@ func (h *Handler) initrdWithToken(w http.ResponseWriter, r *http.Request) {
 	n, ok := inv.NodeByMAC(mac)
 	if !ok {
 		refuse(w, http.StatusNotFound, "no node has the MAC address %s", mac)
+		return
+	}
+	if entry, ok := netbootOf(inv, n, r.PathValue("ticket")); ok {
+		refuse(w, http.StatusForbidden, "node '%s' boots netboot entry '%s', which gets no boot token", n.Name, entry.Name)
 		return
 	}
 	v, ok := h.version(w, r)

@@ -113,6 +113,10 @@ func (h *Handler) discovery(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	if entry, ok := netbootOf(s.Inventory, n, ticket); ok && kind != "syslinux" {
+		netbootFiles{h}.start(w, r, s, n, entry)
+		return
+	}
 	s.processor = processors[q.Get("arch")]
 	if r.Method != http.MethodHead {
 		h.reportScript(s, n, s.bootRequest(n))
@@ -145,7 +149,7 @@ func nodeWithNIC(inv *inventory.Inventory, hwdata string) (*inventory.Node, bool
 // cannot boot.
 func (s Site) bootRequest(n *inventory.Node) Report {
 	r := Report{Stage: StageBootRequest}
-	if s.Inventory.BootsLocally(n) {
+	if s.sendsToDisk(n) {
 		r.Message = MessageLocalBoot
 	} else if data, err := s.kernel(n, masked); err != nil {
 		r.Failed, r.Message = true, err.Error()

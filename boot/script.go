@@ -133,10 +133,13 @@ func (s Site) turnsAway(mac inventory.MAC) bool {
 	return inServedNetwork && isMachine && !mayBoot(s.Inventory, mac, n.ID)
 }
 
-// BootScript returns the iPXE script that boots the node from its own disk, or with the kernel and the initrd of its
+// BootScript returns the iPXE script that boots the node from a netboot entry, its own disk or its
 // osimage. If the node cannot boot, the script prints the reason and asks again later. ticket is the machine's boot
 // ticket, or "masked" in a script for display.
 func (s Site) BootScript(n *inventory.Node, ticket string) string {
+	if entry, ok := netbootOf(s.Inventory, n, ticket); ok {
+		return s.netbootScript(n, entry, ticket)
+	}
 	if s.Inventory.BootsLocally(n) {
 		return render("localboot.ipxe", script{Node: n.Name})
 	}
@@ -159,7 +162,7 @@ func (s Site) OtherNICScript(n *inventory.Node, ticket string) string {
 // Syslinux returns the pxelinux configuration that boots the node, for petitboot on OpenPOWER. A configuration
 // cannot name alternatives, so all files come from the first head. The error says why the node cannot boot.
 func (s Site) Syslinux(n *inventory.Node, ticket string) (string, error) {
-	if s.Inventory.BootsLocally(n) {
+	if s.sendsToDisk(n) {
 		return render("syslinux.cfg", script{Node: n.Name}), nil
 	}
 	data, err := s.kernel(n, ticket)
@@ -174,6 +177,9 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	at := s.networkOf(n)
 	data := s.script(n.MAC, ticket, at)
 	data.Node = n.Name
+	if entry, ok := netbootOf(s.Inventory, n, ticket); ok {
+		return data, fmt.Errorf("netboot entry '%s' is selected, and only iPXE can start it", entry.Name)
+	}
 	image, version, err := s.version(n)
 	if err == nil {
 		err = checkProcessor(s.processor, n, image, version)

@@ -77,6 +77,15 @@ func cardOf(ticket string) inventory.MAC {
 	return inventory.MAC(net.HardwareAddr(b[1:7]).String())
 }
 
+// timeOf returns the time in a ticket that has passed CheckTicket, or 0 for a masked ticket.
+func timeOf(ticket string) uint32 {
+	b, err := base64.RawURLEncoding.DecodeString(ticket)
+	if err != nil || len(b) != ticketSize {
+		return 0
+	}
+	return binary.BigEndian.Uint32(b[7:])
+}
+
 // Prefixes of signed messages. They prevent that a ticket is accepted as a token.
 const (
 	ticketWord = "luna boot ticket\x00"

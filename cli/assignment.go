@@ -203,8 +203,14 @@ func (ch *fieldChanges) assignInterface(key, sign, value string) error {
 	return nil
 }
 
+// sendFunc is the method Add or Change of a client.
+type sendFunc = func(ctx context.Context, object, name string, fields map[string]any, edit api.Edit) (api.Written, error)
+
 // send sends the changes with a method of the client, and prints the warnings about the arguments.
-func (ch *fieldChanges) send(ctx context.Context, s *session, method func(context.Context, string, string, map[string]any, api.Edit) (api.Written, error)) (api.Written, error) {
+func (ch *fieldChanges) send(ctx context.Context, s *session, method sendFunc) (api.Written, error) {
+	if ch.object == "netboot" {
+		method = withUploads(s, method)
+	}
 	if err := ch.splitFamilies(ctx, s); err != nil {
 		return api.Written{}, err
 	}

@@ -81,7 +81,7 @@ func optionTakes(c *cobra.Command, f *pflag.Flag) string {
 		return "network"
 	case "bmcnetwork", "setnet", "delnet", "domain":
 		return "network"
-	case "osimage", "bmcsetup", "group", "switch":
+	case "osimage", "bmcsetup", "group", "switch", "netboot":
 		return f.Name
 	case "groups":
 		return takesGroups
@@ -116,6 +116,8 @@ func argumentTakes(c *cobra.Command, args []string) string {
 		return takesSelection
 	case c.Name() == "completion" && len(args) < 2:
 		return strings.Trim(strings.Fields(use)[len(args)], "[]")
+	case c.Name() == "netboot" && len(args) == 1:
+		return "netboot"
 	case len(args) > 0 || c.Flags().Changed("name"):
 	case c.Name() == "lchroot":
 		return "osimage"
@@ -273,6 +275,8 @@ func listObjects(ctx context.Context, c *api.Client, object string) (any, error)
 		return c.Switches(ctx, false)
 	case "otherdev":
 		return c.OtherDevs(ctx)
+	case "netboot":
+		return c.Netboots(ctx)
 	case "account":
 		return c.Accounts(ctx)
 	case "file":

@@ -73,8 +73,8 @@ func TestComplete(t *testing.T) {
 	const ops = "cycle identify noidentify off on reset shutdown status"
 	for line, want := range map[string]string{
 		// Commands and names.
-		"luna n":                         "network node",
-		"luna node ":                     "add adopt assign bmc change console delete edit get hardware list nextboot redeploy reinstall rename set show slurm-power slurm-reboot sync",
+		"luna n":                         "netboot network node",
+		"luna node ":                     "add adopt assign bmc change console delete edit get hardware list netboot nextboot redeploy reinstall rename set show slurm-power slurm-reboot sync",
 		"luna node show ":                "login1 node001 node002 node003",
 		"luna node show node":            "node001 node002 node003",
 		"luna node change n":             "node001 node002 node003",

@@ -51,7 +51,8 @@ func (e *editor) edit(ctx context.Context, s *session, before, name string) (tex
 
 // scriptError returns a warning about a script that cannot run as intended, or "". name is the name of the field.
 func scriptError(ctx context.Context, name, text string) string {
-	if !strings.HasSuffix(name, "script") {
+	isForIPXE := name == "script"
+	if !strings.HasSuffix(name, "script") || isForIPXE {
 		return ""
 	}
 	if complaint := checkSyntax(ctx, text); complaint != "" {

@@ -17,7 +17,7 @@ import (
 )
 
 // loggedTypes are the types of objects in the log.
-var loggedTypes = []string{"cluster", "network", "osimage", "version", "bmcsetup", "group", "switch", "otherdev", "node", "account", "file", "head", "credential"}
+var loggedTypes = []string{"cluster", "network", "osimage", "version", "bmcsetup", "netboot", "group", "switch", "otherdev", "node", "account", "file", "head", "credential"}
 
 func logCommand(a *app) *cobra.Command {
 	var out output

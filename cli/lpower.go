@@ -131,6 +131,7 @@ type power struct {
 	results map[string]*api.PowerResult // results of finished nodes, by name
 	printed int                         // number of printed nodes
 	all     view.Results
+	quiet   bool // print only errors
 }
 
 func (p *power) run(ctx context.Context, s *session, selection string) error {
@@ -202,6 +203,8 @@ func (p *power) printFinished(s *session) {
 		switch {
 		case r.Error != "":
 			w, text = s.cmd.ErrOrStderr(), "Error "+terminal.Printable(r.Error)
+		case p.quiet:
+			continue
 		case p.DryRun:
 			text = fmt.Sprintf("would ask %s for %s", r.Address, text)
 		case p.Do == string(bmc.Status):

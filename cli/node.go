@@ -19,7 +19,7 @@ import (
 
 func nodeCommand(a *app) *cobra.Command {
 	return objectCommand(a, "node", "Manage nodes, the machines that Luna provisions", "  luna node list",
-		nodeList(a), nodeShow(a), nodeHardware(a), nodeAdd(a), nodeChange(a), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a), nodeSlurmReboot(a), nodeSlurmPower(a), nodeReinstall(a), nodeAdopt(a))
+		nodeList(a), nodeShow(a), nodeHardware(a), nodeAdd(a), nodeChange(a), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a), nodeSlurmReboot(a), nodeSlurmPower(a), nodeReinstall(a), nodeAdopt(a), nodeNetboot(a))
 }
 
 // aboutSelections explains inventory.SelectNodes in the help of every command for existing nodes.

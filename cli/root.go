@@ -73,7 +73,7 @@ object does not exist, an object exists already, or a value is invalid.`,
 	}
 	root.PersistentFlags().Var(choice{&a.format, view.Formats}, "output", "output format of --dry-run")
 	root.AddCommand(clusterCommand(a), networkCommand(a), addressCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
-		fileCommand(a), accountCommand(a), bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
+		fileCommand(a), accountCommand(a), netbootCommand(a), bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
 		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a))
 	root.AddCommand(hidden(powerCommand(a)), hidden(chrootCommand(a)), completionCommand(), docsCommand())
 	root.AddCommand(extra...)

@@ -50,7 +50,7 @@ func setCommand(a *app, object string) *cobra.Command {
 	example := map[string]string{
 		"node": "node[001-040] group=gpu tags+=rack3 BOOTIF=10.30.1.1+", "group": "compute osimage=new BMC=ipmi", "network": "cluster dhcp_range=10.30.128.1-10.30.140.255",
 		"osimage": "compute kernopts+=nomodeset", "bmcsetup": "base userid=4", "switch": "switch01 ip=10.31.253.22", "otherdev": "storage ib=10.32.250.1",
-		"account": "alice shell=/bin/zsh", "cluster": "nodeprefix=gpu dns_forwarders+=10.30.255.1",
+		"netboot": "memtest kernopts=console=ttyS1,115200", "account": "alice shell=/bin/zsh", "cluster": "nodeprefix=gpu dns_forwarders+=10.30.255.1",
 	}[object]
 	ch := &fieldChanges{object: object, fields: map[string]any{}}
 	c := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set fields of the cluster", Args: noArgs, Example: "  luna " + object + " set " + example}

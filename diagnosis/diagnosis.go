@@ -64,11 +64,12 @@ func Explain(f Facts) []api.Finding {
 
 // explain adds the findings for a node: the cause of a failed boot, and further problems. The first rule that applies has the
 // cause. A running node has only further problems, unless it refuses SSH. Without pings, Luna does not know whether an installed node is up, so an
-// installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off.
+// installed node has a cause only if the node is selected. The same is true for a node that an administrator has switched off,
+// or has sent to a netboot entry.
 func (s *site) explain(n *node) {
 	isUp := n.state.State == api.NodeUp
 	works := isUp && !s.RefusesSSH[n.Name]
-	isQuiet := n.state.State == api.NodeBooted || n.state.State == api.NodeOff
+	isQuiet := n.state.State == api.NodeBooted || n.state.State == api.NodeOff || n.state.State == api.NodeNetboot
 	explained := works || isQuiet && !s.selected[n.Name]
 	for i := range rules {
 		r := &rules[i]
@@ -178,6 +179,8 @@ func (n *node) problem() string {
 		return "was up, and does not answer pings"
 	case api.NodeService:
 		return "is in service mode"
+	case api.NodeNetboot:
+		return "runs a netboot entry"
 	case api.NodeNew:
 		return "has never booted from a head"
 	case api.NodeOff:
@@ -212,7 +215,7 @@ func (s *site) common(names []string) string {
 func urgency(f api.Finding) int {
 	order := []string{
 		stateNoLeader, api.NodeFailed, api.NodeLooping, api.NodeStalled, api.NodeDown, stateHead, stateMachine,
-		api.NodeBooting, api.NodeService, api.NodeNew, api.NodeOff, api.NodeBooted, api.NodeUp,
+		api.NodeBooting, api.NodeService, api.NodeNetboot, api.NodeNew, api.NodeOff, api.NodeBooted, api.NodeUp,
 	}
 	if f.Rule == ruleNoSSH { // the node is up, but nobody can use it
 		return slices.Index(order, api.NodeDown)

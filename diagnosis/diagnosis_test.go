@@ -14,6 +14,8 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/golden"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -187,6 +189,10 @@ var scenes = []scene{
 	{rule: "disks-installed", state: api.NodeFailed, reports: refusedDisks("sda has a finished installation. To permit this: luna node reinstall node001")},
 	{rule: "disks-unsuitable", state: api.NodeFailed, reports: refusedDisks("2 of 3 disks for / were found")},
 	{rule: "service-mode", document: `{"nodes": {"node001": {"service": true}}}`, reports: []inventory.Status{{Stage: boot.StageBootRequest, Message: boot.MessageService}}, state: api.NodeService},
+	{rule: "netboot", reports: startedMemtest, state: api.NodeNetboot, selected: []string{"node001"}},
+	{rule: "netboot-permanent", document: `{"netboots": {"memtest": {}}, "nodes": {"node001": {"netboot": "memtest"}}}`, reports: startedMemtest, state: api.NodeNetboot, selected: []string{"node001"}},
+	{rule: "netboot-failed", reports: failed(boot.StageBootRequest, "netboot entry 'memtest' has failed"), state: api.NodeFailed},
+	{rule: "netboot-data", reports: failed(boot.StageBootRequest, bootpath.MessageForeign), state: api.NodeFailed},
 	{rule: "no-mac", document: `{"nodes": {"node001": {"mac": null}}}`, state: api.NodeNew, facts: stranger("52:54:00:aa:bb:cc")},
 	{rule: "no-boot-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": ""}}}}}`, state: api.NodeNew},
 	{rule: "unreachable-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": "storage"}}}}}`, reports: failed(boot.StageBootRequest, "the nodes of group 'compute' boot from …"), state: api.NodeFailed},
@@ -340,11 +346,14 @@ func (c scene) findings(t *testing.T) []api.Finding {
 	}
 	if len(c.reports) > 0 {
 		state.Stage = c.reports[len(c.reports)-1].Stage
+		state.Netboot = boothistory.Netboot(&c.reports[len(c.reports)-1])
 	} else if c.state == api.NodeNew {
 		state.Since = time.Time{}
 	}
 	return s.explain(state, c.selected...)
 }
+
+var startedMemtest = []inventory.Status{{Stage: boot.StageBootRequest, Message: boothistory.NetbootMessage(&inventory.Netboot{Name: "memtest"})}}
 
 // TestRules verifies that each rule applies in its scene, and compares the texts with testdata/findings.txt.
 func TestRules(t *testing.T) {

@@ -1331,6 +1331,9 @@ components:
           type:
             - array
             - "null"
+        netboot:
+          description: netboot entry that the node runs, or starts at its next boot
+          type: string
         old_address:
           description: address for SSH until the next boot, if it is another one
           format: ip
@@ -1345,7 +1348,7 @@ components:
           description: command that replaces the wanted version with an earlier version
           type: string
         service:
-          description: the node starts a shell instead of an installation
+          description: the node starts a shell or a netboot entry instead of an installation
           type: boolean
         standing:
           $ref: "#/components/schemas/Standing"
@@ -1408,6 +1411,10 @@ components:
         luna:
           format: int64
           type: integer
+        netboots:
+          additionalProperties:
+            $ref: "#/components/schemas/PatchNetbootSettings"
+          type: object
         networks:
           additionalProperties:
             $ref: "#/components/schemas/NetworkSettings"
@@ -1851,6 +1858,9 @@ components:
           type: string
         name:
           type: string
+        netboot:
+          description: netboot entry that the nodes start at each boot
+          type: string
         nodes:
           description: number of nodes in the group
           format: int64
@@ -1905,6 +1915,7 @@ components:
         - interfaces
         - vars
         - nodes
+        - netboot
         - torrent_if
         - prescript
         - partscript
@@ -2088,6 +2099,11 @@ components:
         kernopts:
           description: kernel options, after those of the osimage
           type: string
+        netboot:
+          description: netboot entry that the nodes start at each boot, instead of the osimage
+          type:
+            - string
+            - "null"
         osimage:
           description: osimage that the nodes boot
           type: string
@@ -2138,6 +2154,7 @@ components:
         - domain
         - interfaces
         - vars
+        - netboot
         - torrent_if
         - prescript
         - partscript
@@ -2711,6 +2728,151 @@ components:
         - first
         - last
       type: object
+    Netboot:
+      additionalProperties: false
+      properties:
+        after:
+          description: "what a node boots afterwards: osimage if the program leaves the disks alone, disk if it installs a system; by default the osimage, but a partscript waits for luna node reinstall"
+          type:
+            - string
+            - "null"
+        comment:
+          description: comment
+          type:
+            - string
+            - "null"
+        efi:
+          description: EFI program for machines with UEFI
+          type: string
+        files:
+          description: further files, which the script or the program downloads, comma separated
+          type: string
+        groups:
+          description: groups with this entry in their field netboot
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        heads:
+          description: heads that have all files
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        initrd:
+          description: initrds of the kernel in their order, comma separated
+          type: string
+        kernel:
+          description: kernel, or another program in the format of Linux; together with efi, only for machines with a BIOS
+          type: string
+        kernopts:
+          description: options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node
+          type: string
+        missing:
+          description: files that no head has
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        name:
+          type: string
+        nodes:
+          description: nodes with this entry in their field netboot
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        once:
+          description: nodes that start this entry only at their next boot
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        ready:
+          description: as many heads have the files as the setting replicas demands
+          type: boolean
+        script:
+          description: iPXE script, instead of efi and kernel; it loads the files by their names
+          maxLength: 65536
+          type: string
+        size:
+          description: bytes of all files
+          format: int64
+          type: integer
+      required:
+        - name
+        - size
+        - heads
+        - ready
+        - missing
+        - groups
+        - nodes
+        - once
+        - efi
+        - kernel
+        - initrd
+        - kernopts
+        - script
+        - files
+        - after
+        - comment
+      type: object
+    NetbootOnce:
+      additionalProperties: false
+      properties:
+        entry:
+          description: name of the entry; an empty name withdraws the selection
+          type: string
+      required:
+        - entry
+      type: object
+    NetbootSettings:
+      additionalProperties: false
+      properties:
+        after:
+          description: "what a node boots afterwards: osimage if the program leaves the disks alone, disk if it installs a system; by default the osimage, but a partscript waits for luna node reinstall"
+          type:
+            - string
+            - "null"
+        comment:
+          description: comment
+          type:
+            - string
+            - "null"
+        efi:
+          description: EFI program for machines with UEFI
+          type: string
+        files:
+          description: further files, which the script or the program downloads, comma separated
+          type: string
+        initrd:
+          description: initrds of the kernel in their order, comma separated
+          type: string
+        kernel:
+          description: kernel, or another program in the format of Linux; together with efi, only for machines with a BIOS
+          type: string
+        kernopts:
+          description: options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node
+          type: string
+        script:
+          description: iPXE script, instead of efi and kernel; it loads the files by their names
+          maxLength: 65536
+          type: string
+      required:
+        - efi
+        - kernel
+        - initrd
+        - kernopts
+        - script
+        - files
+        - after
+        - comment
+      type: object
     Network:
       additionalProperties: false
       properties:
@@ -3062,6 +3224,15 @@ components:
           type: string
         name:
           type: string
+        netboot:
+          description: netboot entry that the node starts at each boot; empty if the field of the group applies
+          type: string
+        netboot_once:
+          description: netboot entry that is selected only for the next boot
+          type: string
+        next_netboot:
+          description: netboot entry that the next boot starts, by any selection
+          type: string
         osimage:
           type: string
         osimage_version:
@@ -3137,6 +3308,7 @@ components:
         - osimage_version
         - wanted_version
         - status
+        - netboot
         - port
         - localboot
         - setupbmc
@@ -3173,6 +3345,10 @@ components:
           type: integer
         looping:
           description: nodes that boot again and again
+          format: int64
+          type: integer
+        netboot:
+          description: nodes that have started a netboot entry
           format: int64
           type: integer
         "off":
@@ -3221,6 +3397,7 @@ components:
         - "off"
         - service
         - silent
+        - netboot
       type: object
     NodeDisks:
       additionalProperties: false
@@ -3533,6 +3710,11 @@ components:
           type:
             - string
             - "null"
+        netboot:
+          description: netboot entry that the node starts at each boot, instead of the osimage; the entry of the group by default
+          type:
+            - string
+            - "null"
         other_macs:
           description: hardware addresses of further cards from which the same machine can boot, as in a bond; a new mac removes them
           items:
@@ -3582,6 +3764,7 @@ components:
         - interfaces
         - switch
         - bmc_of
+        - netboot
         - port
         - localboot
         - setupbmc
@@ -3612,6 +3795,9 @@ components:
           description: problems that make the last boot unhealthy, one on each line
           type: string
         name:
+          type: string
+        netboot:
+          description: "in the state netboot: the name of the entry"
           type: string
         outdated:
           description: the node runs an image version that is not the wanted one
@@ -3660,6 +3846,7 @@ components:
             - down
             - booting
             - service
+            - netboot
             - new
             - "off"
             - booted
@@ -3963,12 +4150,20 @@ components:
             - array
             - "null"
         states:
-          description: "a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, n new, o off, i booted, u up"
+          description: "a letter for each node: f failed, l looping, s stalled, d down, b booting, v service, e netboot, n new, o off, i booted, u up"
           type: string
       required:
         - name
         - nodes
         - states
+      type: object
+    PatchNetbootSettings:
+      additionalProperties: false
+      properties:
+        Value:
+          $ref: "#/components/schemas/NetbootSettings"
+      required:
+        - Value
       type: object
     PortMAC:
       additionalProperties: false
@@ -4229,6 +4424,7 @@ components:
             - otherdev
             - account
             - file
+            - netboot
           type: string
       required:
         - object
@@ -7738,6 +7934,205 @@ paths:
       summary: List the MAC addresses on the ports of the switches
       tags:
         - macs
+  /v1/netboots:
+    get:
+      description: "Role: reader"
+      operationId: get-netboots
+      parameters:
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+          explode: false
+          in: query
+          name: secrets
+          schema:
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: "#/components/schemas/Netboot"
+                type:
+                  - array
+                  - "null"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: List netboots
+      tags:
+        - netboots
+  /v1/netboots/{name}:
+    delete:
+      description: "Role: admin"
+      operationId: delete-netboots-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Delete netboots
+      tags:
+        - netboots
+    get:
+      description: "Role: reader"
+      operationId: get-netboots-name
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+          explode: false
+          in: query
+          name: secrets
+          schema:
+            description: include passwords, SNMP communities, secret files and scripts; needs the role admin
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Netboot"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show one netboot
+      tags:
+        - netboots
+    patch:
+      description: "Role: admin"
+      operationId: patch-netboots-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+          in: path
+          name: name
+          required: true
+          schema:
+            description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+            type: string
+        - description: the address is for the first object, and each further object gets the next address
+          explode: false
+          in: query
+          name: increment
+          schema:
+            description: the address is for the first object, and each further object gets the next address
+            type: boolean
+        - description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+          explode: false
+          in: query
+          name: force
+          schema:
+            description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/NetbootSettings"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Change netboots
+      tags:
+        - netboots
+    post:
+      description: "Role: admin"
+      operationId: post-netboots-name
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+          in: path
+          name: name
+          required: true
+          schema:
+            description: "name, or a hostlist such as node[001-003,007]. Existing nodes can also be selected by tag or group: @TAG, %GROUP"
+            type: string
+        - description: the address is for the first object, and each further object gets the next address
+          explode: false
+          in: query
+          name: increment
+          schema:
+            description: the address is for the first object, and each further object gets the next address
+            type: boolean
+        - description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+          explode: false
+          in: query
+          name: force
+          schema:
+            description: "for reservedips-: take the address from a node; the node gets the lowest free address"
+            type: boolean
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/NetbootSettings"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Add netboots
+      tags:
+        - netboots
   /v1/networks:
     get:
       description: "Role: reader"
@@ -8565,6 +8960,43 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Show the kernel command line and the boot token of a node
+      tags:
+        - nodes
+  /v1/nodes/{name}/netboot:
+    post:
+      description: "Role: admin"
+      operationId: post-nodes-name-netboot
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/NetbootOnce"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Select a netboot entry for the next boot of nodes
       tags:
         - nodes
   /v1/nodes/{name}/overview:
@@ -10767,6 +11199,26 @@ paths:
       summary: List the selected nodes on which a rollout works
       tags:
         - turns
+  /v1/uploads/{name}:
+    put:
+      description: "Role: admin"
+      operationId: put-uploads-name
+      parameters:
+        - description: SHA-256 of the file
+          in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream: {}
+      responses:
+        "204":
+          description: entries can name the file as NAME@sha256:HASH
+      summary: Upload a file for netboot entries
+      tags:
+        - uploads
   /v1/versions/{name}:
     delete:
       description: "Role: admin"

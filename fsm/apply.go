@@ -26,6 +26,12 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, claimNode(tx, c)
 	case inventory.ReinstallNodes:
 		return nil, reinstallNodes(tx, c, e.At)
+	case inventory.SelectNetboot:
+		return nil, selectNetboot(tx, c)
+	case inventory.StartNetboot:
+		return nil, startNetboot(tx, c)
+	case inventory.RecordUpload:
+		return nil, recordUpload(tx, c)
 	case inventory.UndoChange:
 		return nil, undoChange(tx, c)
 	case inventory.DeleteVersion:
@@ -75,6 +81,7 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		tx.Pass(c.Elapsed, c.Held)
 		tx.Release(c.Applied)
 		tx.ForgetDeleted()
+		forgetUploads(tx)
 		return nil, nil
 	case inventory.ReleaseAddresses:
 		releaseAddresses(tx, c)

@@ -109,6 +109,13 @@ func usersOf(inv *inventory.Inventory, o any) []string {
 		for g := range inv.Groups() {
 			put("group", g.Name, g.BMCSetup == o.ID)
 		}
+	case *inventory.Netboot:
+		for g := range inv.Groups() {
+			put("group", g.Name, g.Netboot == o.ID)
+		}
+		for n := range inv.Nodes() {
+			put("node", n.Name, n.Netboot == o.ID || n.NetbootOnce == o.ID)
+		}
 	case *inventory.Group:
 		for n := range inv.NodesOf(o.ID) {
 			put("node", n.Name, true)

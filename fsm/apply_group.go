@@ -31,7 +31,7 @@ func (d *document) setGroups() error {
 			old = &inventory.Group{ID: id, Name: name, Interfaces: []inventory.Interface{}, GroupSettings: defaultGroup()}
 		}
 		g := *old
-		p.Drop("osimage", "bmcsetup", "domain", "interfaces").IntoFormat(&g, d.tx.Format())
+		p.Drop("osimage", "bmcsetup", "domain", "netboot", "interfaces").IntoFormat(&g, d.tx.Format())
 		if err := d.setReferences(&g, p); err != nil {
 			return err
 		}
@@ -61,6 +61,9 @@ func (d *document) setReferences(g *inventory.Group, p inventory.Patch[inventory
 	}
 	if p.Has("bmcsetup") && err == nil {
 		g.BMCSetup, err = referOptional(d.tx, "bmcsetup", p.Value.BMCSetup)
+	}
+	if p.Has("netboot") && err == nil {
+		g.Netboot, err = referOptional(d.tx, "netboot", p.Value.Netboot)
 	}
 	if p.Has("domain") && err == nil {
 		g.Domain, err = referOptional(d.tx, "network", p.Value.Domain)

@@ -183,6 +183,7 @@ func adoptCluster(tx *inventory.Tx, c inventory.AdoptCluster, at time.Time) (any
 		revokeAll(tx) // the backup may have credentials that were revoked after it was made
 		markRestored(tx)
 	}
+	distrustNetboots(tx)
 	tx.Release(math.MaxUint64) // no head is left that could offer a retired address
 	for _, v := range slices.Collect(tx.Versions()) {
 		n := *v

@@ -18,6 +18,9 @@ func followMachines(tx *inventory.Tx, at time.Time) {
 	for was, is := range inventory.Changed[inventory.Node](tx) {
 		if was != nil && is != nil && was.MAC != is.MAC {
 			replaceMachine(tx, was, at)
+			if was.MAC != "" { // a selection for a node without a machine is for its first one
+				selectOnce(tx, *is, 0)
+			}
 		}
 	}
 }

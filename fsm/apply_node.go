@@ -48,6 +48,11 @@ func (d *document) nodes() error {
 				return err
 			}
 		}
+		if p.Has("netboot") {
+			if n.Netboot, err = referOptional(d.tx, "netboot", p.Value.Netboot); err != nil {
+				return err
+			}
+		}
 		p.IntoFormat(&n.NodeSettings, d.tx.Format())
 		d.putNode(n)
 	}
@@ -251,6 +256,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		stored := tx.StoredStatus(n.ID) // can precede the first report
 		status.Sent = stored.Sent
 		status.Machine = stored.Machine
+		status.Netboot = stored.Netboot
 		status.Restored = stored.Restored && s.Version == "" // only a boot reports a version
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)

@@ -37,6 +37,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	var deletedNodes []*inventory.Node   // the nodes that the entry deleted
 	var restored, current, renamed []any // renamed: restored objects whose names must be free
 	added := map[any]bool{}              // the objects in current that the entry added
+	dropsSelection := false
 	for _, change := range e.Changes {
 		before, after, ok := change.Objects()
 		if !ok {
@@ -48,6 +49,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		if err := checkGatewayUnchanged(tx, before, after, e); err != nil {
 			return refuse("entry %d cannot be undone: %v", c.Entry, err)
 		}
+		dropsSelection = dropSelection(before, after) || dropsSelection
 		if n, ok := before.(*inventory.Node); ok && after == nil {
 			deletedNodes = append(deletedNodes, n)
 		}
@@ -81,6 +83,9 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	}
 	if err := restore(tx, restored, duties); err != nil {
 		return refuse("entry %d cannot be undone: %v", c.Entry, err)
+	}
+	if dropsSelection && len(tx.Changes()) == 0 {
+		return refuse("entry %d cannot be undone, because an undo never selects a netboot entry for one boot: use luna node netboot", c.Entry)
 	}
 	for _, n := range deletedNodes {
 		// The number of finished boots was deleted with the node. No node boots 2^32 times between two entries of the

@@ -129,6 +129,9 @@ func checkReferences(inv *inventory.Inventory) error {
 		if _, ok := inv.BMCSetupByID(g.BMCSetup); !ok && g.BMCSetup != 0 {
 			return gone("group", g.Name, "bmcsetup")
 		}
+		if lacksNetboot(inv, g.Netboot) {
+			return gone("group", g.Name, "netboot entry")
+		}
 		if !network(g.Domain) {
 			return gone("group", g.Name, "domain")
 		}
@@ -166,19 +169,22 @@ func checkReferences(inv *inventory.Inventory) error {
 
 func checkNodeReferences(inv *inventory.Inventory) error {
 	for n := range inv.Nodes() {
-		if err := checkGroupAndSwitch(inv, n); err != nil {
+		if err := checkReferencesOf(inv, n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func checkGroupAndSwitch(inv *inventory.Inventory, n *inventory.Node) error {
+func checkReferencesOf(inv *inventory.Inventory, n *inventory.Node) error {
 	if _, ok := inv.GroupByID(n.Group); !ok {
 		return gone("node", n.Name, "group")
 	}
 	if _, ok := inv.SwitchByID(n.Switch); !ok && n.Switch != 0 {
 		return gone("node", n.Name, "switch")
+	}
+	if lacksNetboot(inv, n.Netboot) || lacksNetboot(inv, n.NetbootOnce) {
+		return gone("node", n.Name, "netboot entry")
 	}
 	return nil
 }

@@ -40,6 +40,10 @@ func validAfterUndo(inv *inventory.Inventory, restored, removed []any) bool {
 			if _, ok := inv.SwitchByID(o.ID); !ok {
 				nodes = slices.AppendSeq(nodes, inv.NodesOn(o.ID))
 			}
+		case *inventory.Netboot:
+			if lacksNetboot(inv, o.ID) {
+				return false
+			}
 		case *inventory.Network:
 			if now, ok := inv.NetworkByID(o.ID); (!ok || now.Prefix != o.Prefix) && hasOwners(inv, o) {
 				return false
@@ -51,7 +55,7 @@ func validAfterUndo(inv *inventory.Inventory, restored, removed []any) bool {
 		return false
 	}
 	return !slices.ContainsFunc(nodes, func(n *inventory.Node) bool {
-		return checkGroupAndSwitch(inv, n) != nil || checkNode(inv, n) != nil || checkDevice(inv, n.BMCMAC) != nil
+		return checkReferencesOf(inv, n) != nil || checkNode(inv, n) != nil || checkDevice(inv, n.BMCMAC) != nil
 	})
 }
 

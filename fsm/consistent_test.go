@@ -44,6 +44,8 @@ type state struct {
 	Hardware  []inventory.HardwareRecord
 	Accounts  []inventory.Account
 	Files     []inventory.File
+	Netboots  []inventory.Netboot
+	Uploads   []inventory.Upload
 }
 
 func parse(snapshot string) (*state, error) {
@@ -121,6 +123,10 @@ func (s *state) add(table string, raw json.RawMessage) error {
 		return appendJSON(&s.Attempts, raw)
 	case "hardware":
 		return appendJSON(&s.Hardware, raw)
+	case "netboot":
+		return appendJSON(&s.Netboots, raw)
+	case "upload":
+		return appendJSON(&s.Uploads, raw)
 	case "used-address":
 		return appendJSON(&s.Used, raw)
 	case "redfish":
@@ -608,6 +614,9 @@ func (s *state) objects() map[string]string {
 	}
 	for _, o := range s.Nodes {
 		put("node", o.ID, o)
+	}
+	for _, o := range s.Netboots {
+		put("netboot", o.ID, o)
 	}
 	for _, o := range s.Accounts {
 		put("account", o.ID, o)

@@ -51,6 +51,10 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 		d.Bootable = false
 		d.Scripted = d.Scripted || d != (inventory.DiskStatus{}) && hasRunPartscript(tx, n, report)
 	}
+	if order := tx.PendingReinstallation(n); d.Foreign && order.Wipe && hasRunPartscript(tx, n, report) {
+		d.Foreign = false
+		d.Order = order.Order
+	}
 	switch {
 	case report.Run == d.ClosingRun && (hasResult || report.Failed), d.Bootable && d.ClosingOrder <= d.Order && hasResult:
 		d.ClosingRun = ""

@@ -75,7 +75,7 @@ func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
 	}
 	a, setup := &documentAddresses{document: d, moved: map[string]hostPart{}}, documentSetup{d}
 	for _, step := range []func() error{
-		d.cluster, d.prune, a.free, d.networks, d.osimages, d.bmcsetups, d.setGroups, d.switches, d.otherdevs, d.nodes,
+		d.cluster, d.prune, a.free, d.networks, d.osimages, d.bmcsetups, d.netboots, d.setGroups, d.switches, d.otherdevs, d.nodes,
 		a.freeMoved, d.shareBMCs, a.claimAll, a.setRanges, a.assign, d.pruneGroups, setup.accounts, setup.files,
 		d.checkFrontend, d.checkSharedBMCs, d.checkDevices, d.checkFamilies,
 	} {

@@ -531,6 +531,9 @@ func (g generator) document() inventory.Document {
 
 // contents returns a command that adds, changes or deletes files and accounts.
 func (g generator) contents() inventory.Command {
+	if g.between(0, 2) == 0 {
+		return g.netboot()
+	}
 	d := kit.Document(`{"accounts": {}, "files": {}}`)
 	if g.yes() {
 		d.Accounts[g.accountName()] = fields[inventory.AccountSettings](g, "uid", g.between(1, 4), "members+", []string{g.accountName()}, "password", "$6$x")

@@ -114,6 +114,7 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	followMachines(tx, e.At)
 	tx.Retire(index)
 	tx.FollowImages()
+	followUploads(tx)
 	var result inventory.Result
 	if value != nil {
 		result.Value = tx.Marshal(value)

@@ -125,6 +125,7 @@ func (r *run) addObjects() {
 		kit.AddSwitches{Names: []string{"s1", "s2"}, Network: "b"},
 		kit.AddOtherDevs{Names: []string{"d1"}, Network: "b", Addr: addr("10.2.0.9")},
 		kit.AddNodes{Group: "g", Names: []string{"n1", "n2", "node001"}},
+		inventory.Apply{Document: kit.Document(`{"netboots": {"tool": {"script": "#!ipxe"}}}`)},
 		generator{}.invite(),
 		generator{}.publish("0000000000000001", "i", epoch),
 	} {
@@ -292,6 +293,14 @@ func (r *run) checkUndo(c inventory.Command, result inventory.Result, before *st
 		return
 	}
 	undone, _, then := r.preview(inventory.UndoChange{Entry: result.Entry})
+	for i, n := range before.Nodes { // a selection for one boot never returns
+		if now, ok := r.View().NodeByID(n.ID); !ok || now.NetbootOnce != n.NetbootOnce || now.MAC != n.MAC {
+			before.Nodes[i].NetbootOnce = 0
+		}
+	}
+	if undone.Error != nil && strings.Contains(undone.Error.Error(), "never selects") && maps.Equal(before.objects(), r.state.objects()) {
+		return
+	}
 	if undone.Error != nil {
 		if !causedByHead(undone.Error) && !strings.Contains(undone.Error.Error(), "of version") {
 			r.t.Fatalf("%s cannot be undone: %v", describe(c), undone.Error)

@@ -110,6 +110,10 @@ func (a *storyActor) act(word string) {
 		a.send(c)
 	} else if c := a.recordCommands(version)[word]; c != nil {
 		a.send(c)
+	} else if commands := a.netbootCommands()[word]; commands != nil {
+		for _, c := range commands {
+			a.send(c)
+		}
 	} else if word == "upgrade" {
 		a.format = inventory.FormatVersion
 		a.send(inventory.Advance{})

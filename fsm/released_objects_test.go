@@ -22,6 +22,10 @@ func objectStories() []string {
 		boot   = " 1m address 1s script 1s begin 1s success "
 	)
 	return []string{
+		// Netboot entries.
+		"upload tool start once undo undo once card undo no-card once card delete undo once undo:1 delete-tool restore lose-upload delete-tool tick",
+		"tool harmless disk begin write installed wipe once start start undo installer once start netboot always restore",
+		"tool partscript always start begin write success wipe begin write success",
 		// Shared BMCs.
 		"bmcs guest blades guest same-system no-system guest-address chain third delete undo:1 own-bmc undo delete-blades undo",
 		"bmcs bmc-address same-address blades same-address new-address undo own-bmc bmc-mac same-bmc-mac guest-bmc-mac third",

@@ -20,6 +20,7 @@ type Command interface {
 var since = map[string]int{
 	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
 	"record-tests": FormatImageTests, "record-bmc-setup": FormatBMCSetup, "release-addresses": FormatUsedAddresses,
+	"select-netboot": FormatNetboots, "start-netboot": FormatNetboots, "record-upload": FormatNetboots,
 }
 
 // Since returns the first format version that supports the command and the values of its fields.
@@ -98,6 +99,9 @@ var verbs = map[string]reflect.Type{
 	"rename":            reflect.TypeFor[Rename](),
 	"claim-node":        reflect.TypeFor[ClaimNode](),
 	"reinstall-nodes":   reflect.TypeFor[ReinstallNodes](),
+	"select-netboot":    reflect.TypeFor[SelectNetboot](),
+	"start-netboot":     reflect.TypeFor[StartNetboot](),
+	"record-upload":     reflect.TypeFor[RecordUpload](),
 	"undo":              reflect.TypeFor[UndoChange](),
 	"publish-version":   reflect.TypeFor[PublishVersion](),
 	"record-holder":     reflect.TypeFor[RecordHolder](),

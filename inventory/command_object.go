@@ -41,7 +41,7 @@ func (c Apply) Validate() error {
 
 // Rename gives an object a new name. References to the object stay valid.
 type Rename struct {
-	Object  string `json:"object" enum:"network,osimage,bmcsetup,group,node,switch,otherdev,account,file"`
+	Object  string `json:"object" enum:"network,osimage,bmcsetup,group,node,switch,otherdev,account,file,netboot"`
 	Name    string `json:"name"`
 	NewName string `json:"newname" doc:"a name that no object of the type has"`
 }

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -67,6 +66,8 @@ type DiskStatus struct {
 	Doubted uint64 `json:"doubted,omitempty" since:"9"`
 	// Scripted means that a partscript has prepared the disks since the last installation with declared disks.
 	Scripted bool `json:"scripted,omitempty" since:"10"`
+	// Foreign means that a netboot entry may have written to the disks.
+	Foreign bool `json:"foreign,omitempty" since:"10"`
 }
 
 // ReinstallNodes gives nodes an order for their declared disks. The next boot carries the order out.
@@ -160,17 +161,14 @@ func (inv *Inventory) PendingReinstallation(n *Node) Reinstallation {
 
 // withOrder adds a reinstallation to the document of a node, so that the log and a dry run show the change.
 func withOrder(node any, r Reinstallation) any {
-	var fields map[string]any
-	if b, err := json.Marshal(node); err != nil || json.Unmarshal(b, &fields) != nil || r.Order == 0 {
-		return node
-	}
 	text := fmt.Sprint("order ", r.Order)
-	if r.KeepSystem {
-		fields["adopt"] = text
-	} else {
-		fields["reinstall"] = strings.TrimSpace(text + " " + r.Permissions())
+	switch {
+	case r.Order == 0:
+		return node
+	case r.KeepSystem:
+		return extended{node, "adopt", text}
 	}
-	return fields
+	return extended{node, "reinstall", strings.TrimSpace(text + " " + r.Permissions())}
 }
 
 // checkDisks returns an error if the field disks of a group is no valid layout.

@@ -27,6 +27,7 @@ type Document struct {
 	Networks  Objects[NetworkSettings] `json:"networks,omitempty"`
 	OSImages  Objects[OSImageSettings] `json:"osimages,omitempty"`
 	BMCSetups Objects[BMCSettings]     `json:"bmcsetups,omitempty"`
+	Netboots  Objects[NetbootSettings] `json:"netboots,omitempty" since:"10"`
 	Groups    Objects[GroupSpec]       `json:"groups,omitempty"`
 	Switches  Objects[SwitchSpec]      `json:"switches,omitempty"`
 	OtherDevs Objects[OtherDevSpec]    `json:"otherdevs,omitempty"`
@@ -44,6 +45,8 @@ type GroupSpec struct {
 	Interfaces map[string]*Patch[InterfaceSpec] `json:"interfaces" doc:"network interfaces, by name"`
 	GroupSettings
 	Vars Vars `json:"vars" since:"6" doc:"variables for the templates of files, with priority over those of the cluster"`
+
+	Netboot *string `json:"netboot" ref:"netboot" since:"10" doc:"netboot entry that the nodes start at each boot, instead of the osimage"`
 }
 
 // InterfaceSpec is an interface of a group in a Document.
@@ -82,6 +85,7 @@ type NodeSpec struct {
 	Switch     *string              `json:"switch" ref:"switch" doc:"switch that the node is connected to"`
 	BMCOf      *string              `json:"bmc_of" ref:"node" since:"9" doc:"node whose BMC also controls this node; both nodes need a bmc_system"`
 	NodeSettings
+	Netboot *string `json:"netboot" ref:"netboot" since:"10" doc:"netboot entry that the node starts at each boot, instead of the osimage; the entry of the group by default"`
 }
 
 // section is a part of a Document: the [Objects] of a type.
@@ -98,6 +102,7 @@ var Sections = []struct{ Object, Section string }{
 	{tNetwork, "networks"},
 	{tOSImage, "osimages"},
 	{tBMCSetup, "bmcsetups"},
+	{tNetboot, "netboots"},
 	{tGroup, "groups"},
 	{tSwitch, "switches"},
 	{tOtherDev, "otherdevs"},
@@ -124,7 +129,7 @@ var specs = map[string]reflect.Type{
 	tCluster: reflect.TypeFor[ClusterSettings](), tNetwork: reflect.TypeFor[NetworkSettings](),
 	tOSImage: reflect.TypeFor[OSImageSettings](), tBMCSetup: reflect.TypeFor[BMCSettings](), tGroup: reflect.TypeFor[GroupSpec](),
 	tSwitch: reflect.TypeFor[SwitchSpec](), tOtherDev: reflect.TypeFor[OtherDevSpec](), tNode: reflect.TypeFor[NodeSpec](),
-	tAccount: reflect.TypeFor[AccountSettings](), tFile: reflect.TypeFor[FileSettings](),
+	tAccount: reflect.TypeFor[AccountSettings](), tFile: reflect.TypeFor[FileSettings](), tNetboot: reflect.TypeFor[NetbootSettings](),
 }
 
 func objectOf(spec reflect.Type) string {
@@ -139,7 +144,7 @@ func objectOf(spec reflect.Type) string {
 // sections yields the sections of the document with the type of their objects.
 func (d *Document) sections() iter.Seq2[string, section] {
 	return func(yield func(string, section) bool) {
-		for i, s := range []section{d.Networks, d.OSImages, d.BMCSetups, d.Groups, d.Switches, d.OtherDevs, d.Nodes, d.Accounts, d.Files} {
+		for i, s := range []section{d.Networks, d.OSImages, d.BMCSetups, d.Netboots, d.Groups, d.Switches, d.OtherDevs, d.Nodes, d.Accounts, d.Files} {
 			if !yield(Sections[i].Object, s) {
 				return
 			}
@@ -218,7 +223,7 @@ func DocumentOf(inv *Inventory) Document {
 	d := Document{
 		Luna: DocumentVersion, Networks: Objects[NetworkSettings]{}, OSImages: Objects[OSImageSettings]{}, BMCSetups: Objects[BMCSettings]{},
 		Groups: Objects[GroupSpec]{}, Switches: Objects[SwitchSpec]{}, OtherDevs: Objects[OtherDevSpec]{}, Nodes: make(Objects[NodeSpec], inv.Count(tNode)),
-		Accounts: Objects[AccountSettings]{}, Files: Objects[FileSettings]{},
+		Accounts: Objects[AccountSettings]{}, Files: Objects[FileSettings]{}, Netboots: Objects[NetbootSettings]{},
 	}
 	if c, ok := inv.Cluster(); ok && !c.Deleted {
 		d.Cluster = new(wholeIn(inv, c.ClusterSettings))
@@ -231,6 +236,9 @@ func DocumentOf(inv *Inventory) Document {
 	}
 	for o := range inv.BMCSetups() {
 		d.BMCSetups[o.Name] = wholeIn(inv, o.BMCSettings)
+	}
+	for o := range inv.Netboots() {
+		d.Netboots[o.Name] = wholeIn(inv, o.NetbootSettings)
 	}
 	for o := range inv.Groups() {
 		d.Groups[o.Name] = wholeIn(inv, o.spec(inv))
@@ -286,6 +294,8 @@ func patchOf(inv *Inventory, o any) any {
 		return wholeIn(inv, o.OSImageSettings)
 	case *BMCSetup:
 		return wholeIn(inv, o.BMCSettings)
+	case *Netboot:
+		return wholeIn(inv, o.NetbootSettings)
 	case *Group:
 		return wholeIn(inv, o.spec(inv))
 	case *Switch:
@@ -305,7 +315,7 @@ func patchOf(inv *Inventory, o any) any {
 func (g *Group) spec(inv *Inventory) GroupSpec {
 	s := GroupSpec{
 		OSImage: nameOf(inv, tOSImage, g.OSImage), BMCSetup: ref(inv, tBMCSetup, g.BMCSetup), Domain: ref(inv, tNetwork, g.Domain),
-		Interfaces: map[string]*Patch[InterfaceSpec]{}, GroupSettings: g.GroupSettings, Vars: g.Vars,
+		Interfaces: map[string]*Patch[InterfaceSpec]{}, GroupSettings: g.GroupSettings, Vars: g.Vars, Netboot: ref(inv, tNetboot, g.Netboot),
 	}
 	for _, i := range g.Interfaces {
 		of := InterfaceSpec{InterfaceSettings: i.InterfaceSettings, Implicit: i.Implicit}
@@ -336,7 +346,7 @@ func (n *Node) spec(inv *Inventory) NodeSpec {
 	s := NodeSpec{
 		Group: nameOf(inv, tGroup, n.Group), Interfaces: make(map[string]Addresses, len(n.Interfaces)),
 		Switch: ref(inv, tSwitch, n.Switch), BMCOf: ref(inv, tNode, n.BMCOf), NodeSettings: n.NodeSettings,
-		OtherMACs: n.OtherMACs,
+		OtherMACs: n.OtherMACs, Netboot: ref(inv, tNetboot, n.Netboot),
 	}
 	if n.MAC != "" {
 		s.MAC = new(n.MAC)

@@ -83,6 +83,8 @@ func (p Patch[T]) checkRules(name string) error {
 		return cmp.Or(v.check(name), checkDisks(name, v.Disks), checkKernopts(tGroup, name, strings.Join(append(p.words("kernopts"), v.KernOpts), " ")))
 	case AccountSettings:
 		return v.check(name, any(p).(Patch[AccountSettings]))
+	case NetbootSettings:
+		return v.check(name, any(p).(Patch[NetbootSettings]))
 	case FileSettings:
 		return v.check(name)
 	case SwitchSpec:

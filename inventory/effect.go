@@ -14,6 +14,7 @@ import (
 var plurals = map[string]string{
 	tNetwork: "networks", tOSImage: "osimages", tVersion: "image versions", tBMCSetup: "bmcsetups", tGroup: "groups",
 	tSwitch: "switches", tOtherDev: "otherdevs", tNode: "nodes", tHead: "heads", tCredential: "credentials", tAccount: "accounts", tFile: "files",
+	tNetboot: "netboots",
 }
 
 // Undoable reports whether an undo can revert the changes. The log contains only parts of heads, credentials and

@@ -59,6 +59,7 @@ const (
 
 	FormatSentSettings   = 10 // the status of a node has the settings of its boot, and a restore marks the status
 	FormatFailedVersions = 10 // the heads record which versions have failed and which have run, and keep the last good version
+	FormatNetboots       = 10 // nodes can boot netboot entries
 	FormatProblemTopics  = 10 // the problems of a boot have a kind and a subject
 	FormatLateLogins     = 10 // the record of a login by a head keeps the refusals of the BMC
 	FormatMachines       = 10 // a new MAC address ends the tokens and the results of the earlier machine

@@ -68,10 +68,15 @@ func SplitKernopts(opts string) (good string, faults []string) {
 	return good, faults
 }
 
+// isIPXESyntax reports whether iPXE would interpret a word of a command.
+func isIPXESyntax(word string) bool {
+	return word == "||" || word == "&&" || word == ";" || word[0] == '#' || strings.Contains(word, "${")
+}
+
 // kernoptFault returns the reason why a node cannot boot with the option, or "". dracut splits the command line at
 // blanks and ignores quotes. The last value of a repeated option has priority.
 func kernoptFault(word string) string {
-	if word == "||" || word == "&&" || word == ";" || word[0] == '#' || strings.Contains(word, "${") {
+	if isIPXESyntax(word) {
 		return "iPXE, which passes the options on, would interpret it"
 	}
 	name, _, _ := strings.Cut(strings.Trim(word, `"'`), "=")

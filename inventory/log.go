@@ -46,7 +46,7 @@ const (
 )
 
 // logged lists the tables with objects of administrators. Objects refer to objects in earlier tables only.
-var logged = []string{tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tAccount, tFile, tHead, tCredential}
+var logged = []string{tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tNetboot, tGroup, tSwitch, tOtherDev, tNode, tAccount, tFile, tHead, tCredential}
 
 // recorded returns the part of an object for the log. Secrets of the heads and automatic changes are left out.
 func recorded(o any) any {
@@ -292,9 +292,33 @@ func (c Change) Docs(before, after *Inventory) (was, is any) {
 	}
 	was, is = patchOf(before, b), patchOf(after, a)
 	if old, ok := b.(*Node); ok && a != nil && old.Reinstall != a.(*Node).Reinstall {
-		return withOrder(was, old.Reinstall), withOrder(is, a.(*Node).Reinstall)
+		was, is = withOrder(was, old.Reinstall), withOrder(is, a.(*Node).Reinstall)
+	}
+	if old, ok := b.(*Node); ok && a != nil && old.NetbootOnce != a.(*Node).NetbootOnce {
+		was = extended{was, "netboot_once", ref(before, tNetboot, old.NetbootOnce)}
+		is = extended{is, "netboot_once", ref(after, tNetboot, a.(*Node).NetbootOnce)}
 	}
 	return was, is
+}
+
+// extended is the document of an object, with a value that documents lack.
+type extended struct {
+	object any
+	name   string
+	value  any
+}
+
+func (e extended) MarshalJSON() ([]byte, error) {
+	b, err := json.Marshal(e.object)
+	if err != nil {
+		return nil, err
+	}
+	var fields map[string]any
+	if err := json.Unmarshal(b, &fields); err != nil {
+		return nil, err
+	}
+	fields[e.name] = e.value
+	return json.Marshal(fields)
 }
 
 // rawOrNil returns an untyped nil for empty JSON.

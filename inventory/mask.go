@@ -58,6 +58,14 @@ func (p Patch[T]) masked(other any, after bool) any {
 
 // MaskChange masks the secrets of an object before and after a change.
 func MaskChange(was, is any) (any, any) {
+	if e, ok := was.(extended); ok {
+		e.object, is = MaskChange(e.object, is)
+		return e, is
+	}
+	if e, ok := is.(extended); ok {
+		was, e.object = MaskChange(was, e.object)
+		return was, e
+	}
 	mask := func(doc, other any, after bool) any {
 		if p, ok := doc.(interface{ masked(any, bool) any }); ok {
 			return p.masked(other, after)
@@ -89,7 +97,8 @@ func MaskContents(was, is any) (any, any) {
 func Hide(o any) {
 	v := reflect.ValueOf(o).Elem()
 	for _, f := range fieldsOf(v.Type()).fields {
-		if !f.isSecretIn(v) && !strings.HasSuffix(f.Name, "script") {
+		isPrivateScript := strings.HasSuffix(f.Name, "script") && f.Name != "script" // anybody can download that of a netboot entry
+		if !f.isSecretIn(v) && !isPrivateScript {
 			continue
 		}
 		switch secret := v.FieldByIndex(f.index); s := secret.Interface().(type) {

@@ -215,6 +215,8 @@ type Group struct {
 	Interfaces []Interface `json:"interfaces"`       // sorted by name
 	GroupSettings
 	Vars Vars `json:"vars" since:"6"` // GroupSettings must remain comparable
+
+	Netboot ID `json:"netboot,omitempty" since:"10"`
 }
 
 // GroupSettings are the settings of a group that do not refer to other objects.
@@ -279,6 +281,9 @@ type Node struct {
 	BMCOf      ID               `json:"bmc_of,omitempty" since:"9"` // see [Inventory.BMCOwner]
 	Reinstall  Reinstallation   `json:"reinstall,omitzero" since:"8"`
 	NodeSettings
+	Netboot ID `json:"netboot,omitempty" since:"10"`
+	// NetbootOnce is the netboot entry for the next boot. It is no part of documents.
+	NetbootOnce ID `json:"netboot_once,omitempty" since:"10"`
 }
 
 // NodeSettings are the settings of a node that do not refer to other objects. A new setting needs only a new field.
@@ -365,6 +370,8 @@ type Status struct {
 	Sent []Sent `json:"sent,omitempty" since:"10"`
 	// Restored marks a status from a backup, until the next installation. The node may run another version by now.
 	Restored bool `json:"restored,omitempty" since:"10"`
+	// Netboot is the last boot that has used up the selection of a netboot entry. Only the state machine sets this field.
+	Netboot NetbootStart `json:"netboot,omitzero" since:"10"`
 }
 
 // Before reports whether s is an earlier report than t of the same boot. Reports through different heads can arrive in the wrong

@@ -137,6 +137,16 @@ func setupIndexes() []*index {
 	)
 }
 
+func netbootIndexes() []*index {
+	return slices.Concat(
+		table(tNetboot, map[string]indexer[Netboot]{
+			"id":   {func(o *Netboot) []byte { return idKey(o.ID) }},
+			"name": {func(o *Netboot) []byte { return nameKey(o.Name) }},
+		}),
+		table(tUpload, map[string]indexer[Upload]{"id": {func(o *Upload) []byte { return nameKey(o.SHA256) }}}),
+	)
+}
+
 func schema() (byTable map[string][]*index, count int) {
 	all := slices.Concat(
 		table(tDerived, map[string]indexer[ID]{"journal": {}, "trait": {}}),
@@ -176,6 +186,7 @@ func schema() (byTable map[string][]*index, count int) {
 		}),
 		nodeIndexes(),
 		setupIndexes(),
+		netbootIndexes(),
 		usedIndexes(),
 		table(tStatus, map[string]indexer[Status]{"id": {func(o *Status) []byte { return idKey(o.Node) }}}),
 		table(tHardware, map[string]indexer[HardwareRecord]{"id": {func(o *HardwareRecord) []byte { return idKey(o.Node) }}}),

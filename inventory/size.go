@@ -86,6 +86,12 @@ func referrers(tx *Tx, changes []mutation) map[any]bool {
 			for n := range tx.NodesOf(o.ID) {
 				all[n] = true
 			}
+		case *Netboot:
+			for n := range tx.Nodes() {
+				if n.Netboot == o.ID {
+					all[n] = true
+				}
+			}
 		case *Switch:
 			for n := range tx.NodesOn(o.ID) {
 				all[n] = true

@@ -28,6 +28,7 @@ const snapshotFormat = "luna-inventory"
 var tableOrder = []string{
 	tSequence, tCluster, tNetwork, tOSImage, tVersion, tBMCSetup, tGroup, tSwitch, tOtherDev, tNode, tStatus, tHead, tCredential, tInvite,
 	tLease, tRetired, tDeleted, tBMC, tOwner, tLog, tReceipt, tAccount, tFile, tHardware, tRedfish, tProof, tAttempt, tTest, tUsed,
+	tNetboot, tUpload,
 }
 
 // tables maps the names of the tables to the types of their objects.
@@ -40,7 +41,7 @@ var tables = map[string]reflect.Type{
 	tOwner: reflect.TypeFor[Owner](), tLog: reflect.TypeFor[Entry](), tReceipt: reflect.TypeFor[Receipt](),
 	tAccount: reflect.TypeFor[Account](), tFile: reflect.TypeFor[File](), tHardware: reflect.TypeFor[HardwareRecord](), tRedfish: reflect.TypeFor[RedfishState](),
 	tProof: reflect.TypeFor[Proof](), tAttempt: reflect.TypeFor[Attempt](), tTest: reflect.TypeFor[TestRecord](),
-	tUsed: reflect.TypeFor[UsedAddress](),
+	tUsed: reflect.TypeFor[UsedAddress](), tNetboot: reflect.TypeFor[Netboot](), tUpload: reflect.TypeFor[Upload](),
 }
 
 // tableNames maps the types of objects to the names of their tables.

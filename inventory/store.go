@@ -42,6 +42,8 @@ const (
 	tAttempt    = "attempt"
 	tTest       = "image-test"
 	tUsed       = "used-address"
+	tNetboot    = "netboot"
+	tUpload     = "upload"
 )
 
 // Receipt stores the result of a command by the ID of the request. A sender repeats a command if the answer was

@@ -18,7 +18,7 @@ import (
 var update = flag.Bool("update", false, "write the list of the fields of a new format; never replaces a list")
 
 // tableSince maps the tables that are newer than format 1 to their first format.
-var tableSince = map[string]int{tAccount: 6, tFile: 6, tHardware: 8, tRedfish: 8, tProof: 9, tAttempt: 9, tTest: 9, tUsed: 10}
+var tableSince = map[string]int{tAccount: 6, tFile: 6, tHardware: 8, tRedfish: 8, tProof: 9, tAttempt: 9, tTest: 9, tUsed: 10, tNetboot: 10, tUpload: 10}
 
 // TestStoredFields verifies that the fields of the records and the commands of each format never change.
 func TestStoredFields(t *testing.T) {
@@ -67,7 +67,7 @@ func TestChoices(t *testing.T) {
 	for _, object := range append(slices.Collect(maps.Keys(specs)), "interface") {
 		for _, f := range FieldsOf(object) {
 			choices := slices.DeleteFunc(slices.Clone(f.Choices), func(choice string) bool { return f.choiceSince[choice] > format })
-			if f.Since <= format && len(choices) > 0 {
+			if max(f.Since, tableSince[object]) <= format && len(choices) > 0 {
 				got[object+" "+f.Name] = strings.Join(choices, " ")
 			}
 		}

@@ -131,9 +131,12 @@ func (i *Images) deletedVersions() (held []*inventory.DeletedVersion) {
 	return held
 }
 
-// needed returns the artifacts of the present versions, and the artifacts kept for an undo.
+// needed returns the artifacts of the present versions, the uploads, and the artifacts kept for an undo.
 func (i *Images) needed(inv *inventory.Inventory) map[string]bool {
 	sums := neededBy(inv)
+	for u := range inv.Uploads() {
+		sums[u.SHA256] = true
+	}
 	for _, v := range i.deletedVersions() {
 		for _, a := range v.Artifacts() {
 			sums[a.SHA256] = true

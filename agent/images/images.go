@@ -115,13 +115,17 @@ func (i *Images) source(v *inventory.ImageVersion, sha256 string) (s swarm.Sourc
 		if h.Name == i.mesh.Name || !i.mesh.IsAlive(h.Name) {
 			continue
 		}
-		base := "http://" + netip.AddrPortFrom(h.Address, uint16(h.HTTPPort)).String()
+		base := urlOf(h)
 		s.Trackers = append(s.Trackers, base+"/announce")
 		if slices.Contains(v.Holders, h.ID) {
 			s.HTTP = append(s.HTTP, base+"/artifacts/"+sha256)
 		}
 	}
 	return s
+}
+
+func urlOf(h *inventory.Head) string {
+	return "http://" + netip.AddrPortFrom(h.Address, uint16(h.HTTPPort)).String()
 }
 
 // authorization returns the Authorization header for downloads from remote heads.

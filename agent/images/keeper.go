@@ -66,6 +66,9 @@ func (k *keeper) run(ctx context.Context) {
 				wait = retryInterval
 			}
 		}
+		if k.keepUploads(ctx) != nil {
+			wait = retryInterval
+		}
 		if !k.mesh.State().Rights().Newest {
 			wait = retryInterval // cleanUp removes no files in this state
 		}
@@ -232,6 +235,13 @@ func (k *keeper) damaged(sha256 string, cause error) {
 	}
 }
 
+// checkSize sets an artifact with a wrong size aside.
+func (k *keeper) checkSize(sha256 string, size int64) {
+	if st, err := os.Stat(k.store.Path(sha256)); err == nil && st.Size() != size && k.store.Has(sha256) {
+		k.damaged(sha256, fmt.Errorf("its size is %d bytes instead of %d", st.Size(), size))
+	}
+}
+
 // findLost looks for missing and damaged artifacts of a version. After a loss, the inventory no longer lists
 // the local head as a holder, and nodes ask remote heads first. A damaged file is kept if no remote head holds
 // the version.
@@ -243,9 +253,7 @@ func (k *keeper) findLost(ctx context.Context, v *inventory.ImageVersion) error 
 		if err != nil {
 			return err
 		}
-		if st, err := os.Stat(k.store.Path(a.SHA256)); err == nil && st.Size() != a.Size && k.store.Has(a.SHA256) {
-			k.damaged(a.SHA256, fmt.Errorf("its size is %d bytes instead of %d", st.Size(), a.Size))
-		}
+		k.checkSize(a.SHA256, a.Size)
 		if k.store.Has(a.SHA256) {
 			continue
 		}

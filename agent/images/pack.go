@@ -170,13 +170,9 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 // discard removes the new artifacts of an unpublished version, except artifacts from before the pack. On a
 // full disk, the local head could not remove them later.
 func (i *Images) discard(v inventory.ImageVersion, before []string) {
-	for other := range i.mesh.View().Versions() { // another head may have published the same artifact meanwhile
-		for _, a := range other.Artifacts() {
-			before = append(before, a.SHA256)
-		}
-	}
+	needed := i.needed(i.mesh.View()) // another head may have published the same artifact meanwhile
 	for _, a := range v.Artifacts() {
-		if a.SHA256 == "" || slices.Contains(before, a.SHA256) {
+		if a.SHA256 == "" || needed[a.SHA256] || slices.Contains(before, a.SHA256) {
 			continue
 		}
 		if err := i.store.Remove(a.SHA256); err != nil {

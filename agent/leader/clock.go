@@ -129,7 +129,7 @@ func (c *clock) advance(ctx context.Context, now time.Time, step inventory.Advan
 	c.counted = now
 }
 
-// ends returns the future expiry times of leases, join tokens and deleted image versions, by the clock of the
+// ends returns the future expiry times of leases, join tokens, uploads and deleted image versions, by the clock of the
 // cluster.
 func ends(inv *inventory.Inventory) (list []time.Time) {
 	now := inv.Clock()
@@ -141,6 +141,11 @@ func ends(inv *inventory.Inventory) (list []time.Time) {
 	for i := range inv.Invites() {
 		if i.UsedBy == "" && !i.Expires.Before(now) {
 			list = append(list, i.Expires)
+		}
+	}
+	for _, u := range inv.UnusedUploads() {
+		if u.Until.After(now) {
+			list = append(list, u.Until)
 		}
 	}
 	for v := range inv.DeletedVersions() {

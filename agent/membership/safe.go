@@ -117,9 +117,18 @@ func lagging(name string, answers map[string]api.HeadStatus) []string {
 	return list
 }
 
-// imagesOnlyOn describes the image versions without a second available holder.
+// imagesOnlyOn describes the image versions and the netboot entries without a second available holder.
 func imagesOnlyOn(inv *inventory.Inventory, h *inventory.Head, available func(head string) bool) []string {
 	var list []string
+	isOther := func(other *inventory.Head) bool { return other.ID != h.ID && available(other.Name) }
+	isSelf := func(other *inventory.Head) bool { return other.ID == h.ID }
+	for entry := range inv.Netboots() {
+		files := entry.AllFiles()
+		holders := inv.HoldersOf(files...)
+		if len(files) > 0 && slices.ContainsFunc(holders, isSelf) && !slices.ContainsFunc(holders, isOther) {
+			list = append(list, fmt.Sprintf("no other available head holds the files of netboot entry '%s'", entry.Name))
+		}
+	}
 	for v := range inv.Versions() {
 		if !slices.Contains(v.Holders, h.ID) {
 			continue

@@ -97,7 +97,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 		View: s.mesh.Present, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
 		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
-		Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
+		StartNetboot: s.startNetboot, Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
 	})
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return s.http(ctx, l, s.counted(h)) })
@@ -120,7 +120,7 @@ func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 func (s *Server) counted(h http.Handler) http.Handler {
 	h = s.events.WatchHTTP(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/artifacts/") || strings.HasPrefix(r.URL.Path, "/boot/") || strings.HasPrefix(r.URL.Path, "/"+boot.SignedPrefix) {
+		if strings.HasPrefix(r.URL.Path, "/artifacts/") || boot.IsFirmwareFile(r.URL.Path) {
 			s.transfers.Add(1)
 			defer s.transfers.Add(-1)
 		}
@@ -133,6 +133,10 @@ func (s *Server) counted(h http.Handler) http.Handler {
 func (s *Server) bindMAC(ctx context.Context, node string, mac inventory.MAC, from netip.Addr) error {
 	by := inventory.Asker{By: "boot menu", From: from.String()}
 	return s.mesh.Do(ctx, by, inventory.ClaimNode{Node: node, MAC: mac})
+}
+
+func (s *Server) startNetboot(ctx context.Context, c inventory.StartNetboot, from netip.Addr) error {
+	return s.mesh.Do(ctx, inventory.Asker{By: "boot", From: from.String()}, c)
 }
 
 // findLoaders looks for the installed iPXE loaders.

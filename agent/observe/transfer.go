@@ -130,7 +130,7 @@ func (w *response) begin(status int) {
 	path, query := w.request.URL.Path, w.request.URL.Query()
 	step := query.Get("step")
 	isScript := path == "/luna" && (step == "boot" || step == "discovery")
-	if boot.IsOptional(path) || !w.refused && !isScript && !strings.HasPrefix(path, "/boot/") && !strings.HasPrefix(path, "/"+boot.SignedPrefix) {
+	if boot.IsOptional(path) || !w.refused && !isScript && !boot.IsFirmwareFile(path) {
 		return
 	}
 	if step != "" {

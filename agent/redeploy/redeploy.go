@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
@@ -59,9 +60,23 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 				d.Rollback = canary.Rollback(inv, g, n)
 			}
 		}
+		if d.Netboot = netbootOf(inv, n); d.Netboot != "" {
+			d.Service, d.LocalBoot = true, false // older clients skip such a node, too
+		}
 		all[i] = d
 	}
 	return all
+}
+
+// netbootOf returns the netboot entry that a restart would start or interrupt, or "".
+func netbootOf(inv *inventory.Inventory, n *inventory.Node) string {
+	if entry, ok := inv.NextNetboot(n); ok {
+		return entry.Name
+	}
+	if s := nodestate.StatusOf(inv, n); !s.Off && s.SwitchedOn.IsZero() {
+		return boothistory.Netboot(s)
+	}
+	return ""
 }
 
 // Kexec returns what a node needs to start its wanted version by kexec.

@@ -151,7 +151,7 @@ func (e *Explainer) machineEvents(ctx context.Context, q api.EventQuery) []api.E
 // withProblem returns the nodes whose state is a problem.
 func withProblem(states []api.NodeState) (nodes []string) {
 	for _, s := range states {
-		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService}, s.State) {
+		if !slices.Contains([]string{api.NodeUp, api.NodeOff, api.NodeBooting, api.NodeService, api.NodeNetboot}, s.State) {
 			nodes = append(nodes, s.Name)
 		}
 	}

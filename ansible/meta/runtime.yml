@@ -12,6 +12,7 @@ action_groups:
     - luna_osimage
     - luna_otherdev
     - luna_account
+    - luna_netboot
     - luna_file
     - luna_switch
     - luna_sync

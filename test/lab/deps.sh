@@ -54,6 +54,8 @@ set -eu
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 # sbsigntool, openssl           sign UEFI programs with test keys
 # nftables                      firewalls of heads
+# memtest86+, debian-installer-12-netboot-amd64
+#                               netboot entries
 # mkdocs, python3-markdown-it   build the site of the manual
 docs="mkdocs python3-markdown-it"
 build="make git ca-certificates"
@@ -63,7 +65,7 @@ test="$demo ovmf zstd acl fdisk libcap2-bin cpio aria2 openipmi ipmitool bash-co
 bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server docker-registry skopeo umoci
 e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl"
 packages="$test $docs flake8 mypy shellcheck gcc libc6-dev procps dnsmasq-base attr lz4 bind9-dnsutils
-python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
+memtest86+ debian-installer-12-netboot-amd64 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
 systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light pigz nftables"
 
 # qemu-system-arm,

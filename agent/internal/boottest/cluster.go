@@ -135,6 +135,7 @@ func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	g := c.group
 	g.Interfaces = []inventory.Interface{card}
 	g.BMCSetup, g.Console, g.TorrentIF, g.Version = 0, false, nil, nil
+	g.Netboot = 0
 	g.KernOpts = withoutConsole(g.KernOpts)
 	if h.layout != "" {
 		g.Disks = &h.layout

@@ -3,7 +3,7 @@
 import {el} from "./dom.js";
 
 // states maps the letters of the API to the names of the states, the most urgent first.
-export const states = {f: "failed", l: "looping", s: "stalled", d: "down", b: "booting", v: "service", n: "new", o: "off", i: "booted", u: "up"};
+export const states = {f: "failed", l: "looping", s: "stalled", d: "down", b: "booting", v: "service", e: "netboot", n: "new", o: "off", i: "booted", u: "up"};
 
 // runs returns the elements of a row. Neighbours with the same state share an element, so the browser shows 10,000 nodes quickly.
 const runs = letters => letters.match(/(.)\1*/g).map(run => el("span", {class: run[0]}, el("i", {}, run.toUpperCase())));

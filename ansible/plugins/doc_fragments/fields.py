@@ -222,6 +222,34 @@ options:
     type: int
 """
 
+    NETBOOT = r"""
+options:
+  efi:
+    description: "EFI program for machines with UEFI."
+    type: str
+  kernel:
+    description: "Kernel, or another program in the format of Linux; together with efi, only for machines with a BIOS."
+    type: str
+  initrd:
+    description: "Initrds of the kernel in their order, comma separated."
+    type: str
+  kernopts:
+    description: "Options of the kernel or the EFI program; ${luna-files} is the URL of the files, and ${luna-node} the name of the node."
+    type: str
+  script:
+    description: "IPXE script, instead of efi and kernel; it loads the files by their names."
+    type: str
+  files:
+    description: "Further files, which the script or the program downloads, comma separated."
+    type: str
+  after:
+    description: "What a node boots afterwards: osimage if the program leaves the disks alone, disk if it installs a system; by default the osimage, but a partscript waits for luna node reinstall. An empty text unsets it."
+    type: str
+  comment:
+    description: "Comment. An empty text unsets it."
+    type: str
+"""
+
     GROUP = r"""
 options:
   osimage:
@@ -269,6 +297,9 @@ options:
   vars:
     description: "Variables for the templates of files, with priority over those of the cluster."
     type: dict
+  netboot:
+    description: "Netboot entry that the nodes start at each boot, instead of the osimage. An empty text unsets it."
+    type: str
 """
 
     SWITCH = r"""
@@ -382,6 +413,9 @@ options:
   bmc_vlan:
     description: "ID of the tagged VLAN of the BMC, also written BMC.vlan; 0: untagged; the BMC.vlan of the group by default."
     type: int
+  netboot:
+    description: "Netboot entry that the node starts at each boot, instead of the osimage; the entry of the group by default. An empty text unsets it."
+    type: str
 """
 
     ACCOUNT = r"""

@@ -86,6 +86,16 @@ FIELDS = {
         "console_command": ("str", False, False),
         "console_port": ("int", False, False),
     },
+    "netboot": {
+        "efi": ("str", False, False),
+        "kernel": ("str", False, False),
+        "initrd": ("str", False, False),
+        "kernopts": ("str", False, False),
+        "script": ("str", False, False),
+        "files": ("str", False, False),
+        "after": ("str", True, False),
+        "comment": ("str", True, False),
+    },
     "group": {
         "osimage": ("str", False, False),
         "bmcsetup": ("str", True, False),
@@ -102,6 +112,7 @@ FIELDS = {
         "secureboot": ("str", True, False),
         "disks": ("str", True, False),
         "vars": ("dict", False, False),
+        "netboot": ("str", True, False),
     },
     "switch": {
         "network": ("str", False, False),
@@ -141,6 +152,7 @@ FIELDS = {
         "bmc_user": ("str", False, False),
         "bmc_password": ("str", False, True),
         "bmc_vlan": ("int", True, False),
+        "netboot": ("str", True, False),
     },
     "account": {
         "uid": ("int", True, False),

@@ -8,6 +8,7 @@ if the first head has certainly not received the change.
 import errno
 import glob
 import http.client
+import io
 import json
 import os
 import re
@@ -84,6 +85,9 @@ class _Head:
         try:
             connection.sock.settimeout(timeout)
             headers = {} if body is None else {"Content-Type": "application/json"}
+            if isinstance(body, io.BufferedReader):
+                headers = {"Content-Type": "application/octet-stream", "Content-Length": str(body.seek(0, os.SEEK_END))}
+                body.seek(0)
             headers["Luna-Format"] = str(FORMAT)
             connection.request(method, path, body, headers)
             return connection.getresponse(), connection
@@ -255,6 +259,12 @@ class Client:
             time.sleep(0.5)
         return False
 
+    def upload(self, sha256: str, path: "os.PathLike[str]") -> None:
+        """Send a file for netboot entries."""
+        with open(path, "rb") as content:
+            _, connection = self._reach("PUT", "/v1/uploads/" + sha256, content, None, changes=True)
+        connection.close()
+
     def job(self, path, body):
         """Start a long job, and yield its events. The last event has the phase done."""
         response, connection = self._reach("POST", path, body, None, changes=True)
@@ -284,7 +294,7 @@ class Client:
 
         A stale response is used only if no head has a current response.
         """
-        data = None if body is None else json.dumps(body).encode()
+        data = body if body is None or isinstance(body, io.BufferedReader) else json.dumps(body).encode()
         failures, old = [], None
         for head in list(self.heads):
             try:

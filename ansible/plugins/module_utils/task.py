@@ -18,12 +18,13 @@ from ansible_collections.clustervision.luna.plugins.module_utils.head import Cli
 PLURALS = {
     "network": "networks", "osimage": "osimages", "bmcsetup": "bmcsetups", "group": "groups",
     "switch": "switches", "otherdev": "otherdevs", "node": "nodes", "account": "accounts", "file": "files",
+    "netboot": "netboots",
 }
 
 NAME = re.compile(r"^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")
 
 # Types that Luna 1.2 does not have. An empty text is a value, and the head checks the name.
-EXACT = ("account", "file")
+EXACT = ("account", "file", "netboot")
 
 # Parameters that an empty text unsets. For all other parameters, an empty text has no effect, as in Luna 1.2.
 CLEARABLE = frozenset(name for noun, fields in FIELDS.items() if noun not in EXACT

@@ -47,6 +47,9 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 	for now := begin; err == nil; now, err = t.observe(ctx) {
 		isLate := t.Timeout > 0 && now-begin >= t.Timeout
 		phase, reason := nodestate.PhaseOf(t.node.State, before, t.node.LocalBoot)
+		if entry := t.node.State.Netboot; entry != "" && phase != nodestate.NoBoot { // selected during the turn
+			return &failure{kind: declined, reason: bootsEntry + entry}
+		}
 		// A kernel that starts no installer gets a third of the timeout. Other stalled stages may only be slow.
 		lacksInstaller := phase == nodestate.NoInstaller && t.Timeout > 0 && now-begin >= t.Timeout/3
 		if phase == nodestate.Troubled || lacksInstaller {

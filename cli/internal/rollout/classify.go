@@ -65,12 +65,16 @@ func asOverruled(d api.Deployment) api.Deployment {
 	return d
 }
 
+const bootsEntry = "the node boots netboot entry "
+
 // decide returns Pending for a node that needs a turn. The first rule that applies decides.
 func (r *rollout) decide(n *node) (state, reason string) {
 	d := n.api
 	history := d.Standing.State()
 	hasWanted := d.Wanted != "" && d.Wanted == cmp.Or(d.State.Version, d.Standing.Restored)
 	switch {
+	case d.Netboot != "":
+		return Skipped, bootsEntry + d.Netboot
 	case d.Service && !d.LocalBoot:
 		return Skipped, "the node is in service mode"
 	case d.Refusal != "" && !d.LocalBoot:

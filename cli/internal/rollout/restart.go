@@ -105,7 +105,7 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 		return failed
 	}
 	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false) })
-	if err != nil || all[0].Standing == nil {
+	if err != nil || all[0].Standing == nil || all[0].Netboot != "" {
 		return failed
 	}
 	now := all[0]

@@ -110,7 +110,7 @@ func (v *Boots) progressOf(s api.NodeState, now time.Time) int {
 		return nodeWaits
 	case s.State == api.NodeLooping && v.again[s.Name] >= 2:
 		return nodeFailed
-	case s.Up:
+	case s.Up, s.State == api.NodeNetboot:
 		return nodeIsUp
 	case s.State == api.NodeBooted && now.Sub(s.Since) >= pingTime:
 		return nodeIsUp // no node of the group has ever answered a ping, so a firewall blocks pings

@@ -126,6 +126,9 @@ func NodeTable(n api.Node, now time.Time, none string) *Table {
 	if len(n.Tags) > 0 {
 		fields["tags"] = strings.Join(n.Tags, ",")
 	}
+	if n.NetbootOnce != "" {
+		fields["netboot_once"] = n.NetbootOnce
+	}
 	if n.Disks != nil {
 		fields["disks"] = disksText(*n.Disks)
 	}

@@ -45,6 +45,7 @@ func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
 	field("Node", settingsText(n))
 	field("Addresses", interfacesText(n))
 	field("Image", imageText(n, state))
+	field("Netboot", netbootText(n))
 	if n.Disks != nil {
 		field("Disks", disksText(*n.Disks))
 	}
@@ -134,6 +135,7 @@ func settingsText(n api.Node) string {
 	if n.BMCVLAN != nil {
 		add("bmc_vlan", fmt.Sprint(*n.BMCVLAN))
 	}
+	add("netboot", n.Netboot)
 	add("version", Deref(n.Version))
 	add("kernopts", n.KernOpts)
 	if n.LocalBoot {

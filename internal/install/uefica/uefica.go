@@ -73,6 +73,9 @@ func OfProgram(program io.ReaderAt) (issuers, chains []string) {
 	return Limited(issuers), Limited(chains)
 }
 
+// IsSigned reports whether a PE file has a signature.
+func IsSigned(program io.ReaderAt) bool { return len(signatureTable(program)) > 0 }
+
 // signatureTable returns the attribute certificate table of a PE file, or nil.
 func signatureTable(program io.ReaderAt) []byte {
 	f, err := pe.NewFile(program)

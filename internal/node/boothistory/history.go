@@ -128,14 +128,14 @@ func Version(n *inventory.Node, s *inventory.Status) string {
 	return ""
 }
 
-// Installed returns the image version of the last installation. The result is empty if no head has installed the node, or if the last
-// installation has not ended after its partscript.
+// Installed returns the image version of the last installation. The result is empty if no head has installed the node, if the last
+// installation has not ended after its partscript, or if a netboot entry has installed a system since.
 func Installed(s *inventory.Status) string {
 	for _, b := range slices.Backward(s.Boots) {
 		switch {
 		case Reached(b, inventory.StageSuccess), b.Version != "" && Reached(b, inventory.StageUp):
 			return b.Version
-		case Reached(b, plan.StagePartScript):
+		case Reached(b, plan.StagePartScript), isForeignInstallation(b):
 			return ""
 		}
 	}

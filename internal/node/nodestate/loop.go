@@ -30,7 +30,7 @@ func NewLoops(inv *inventory.Inventory, now time.Time) *Loops {
 }
 
 // Of returns the boots of the present loop of a node, or nil. The count begins again with each intended boot: after lpower, with a
-// new image version, and after a change of the settings.
+// new image version, after a change of the settings, and after a netboot entry.
 func (l *Loops) Of(n *inventory.Node, s *inventory.Status) []inventory.Boot {
 	boots := boothistory.Boots(s)
 	first := len(boots)
@@ -65,7 +65,7 @@ func (l *Loops) unintended(n *inventory.Node, s *inventory.Status, boots []inven
 		// The record of a restart is lost if its head fails.
 		isRedeployed := turn.Restart && b.Start.After(turn.Reported) && !before.Start.After(turn.Reported)
 		hasNewSettings := slices.ContainsFunc(s.Sent, func(sent inventory.Sent) bool { return !sent.Since.Before(b.Start) })
-		if b.Ordered || isRedeployed || isNewVersion || hasNewSettings {
+		if b.Ordered || isRedeployed || isNewVersion || hasNewSettings || boothistory.IsNetboot(before) {
 			return boots[i:]
 		}
 	}

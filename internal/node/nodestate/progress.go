@@ -33,7 +33,7 @@ func IsCurrent(s NodeState, version string, answersSSH bool) bool {
 // IsTrying reports whether a node has begun the boot of a version, and has not come up with it.
 func IsTrying(s NodeState, version string) bool {
 	hasBegun := s.Version == version || s.Version == "" && s.Stage == inventory.StageRequest // the boot script records no version
-	return hasBegun && s.State != Up && s.State != Down && s.State != Off
+	return hasBegun && s.State != Up && s.State != Down && s.State != Off && s.State != Netboot
 }
 
 // IsInFirmware reports whether a node has begun a boot, and has not read its settings yet.

@@ -26,7 +26,7 @@ func HasSystem(n *inventory.Node, s *inventory.Status) bool {
 func isInstalling(s *inventory.Status) bool {
 	isRefused := s.Stage == inventory.StageRequest && s.Failed
 	hasScript := s.Stage != inventory.StageAddress && s.Stage != StageMACAssigned && !isRefused
-	return hasScript && !s.MayRun()
+	return hasScript && !s.MayRun() && boothistory.Netboot(s) == ""
 }
 
 // SentTo returns the settings of the system that a node boots or runs.

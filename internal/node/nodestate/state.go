@@ -20,6 +20,7 @@ const (
 	Down    = "down"    // the node was up, and does not answer
 	Booting = "booting"
 	Service = "service" // the node was started in service mode
+	Netboot = "netboot" // the node has started a netboot entry
 	New     = "new"     // no head has seen the node
 	Off     = "off"     // an administrator has switched the node off with Luna
 	Booted  = "booted"  // installed, or sent to its own disk, and no answer to pings yet. The node may be off
@@ -29,7 +30,7 @@ const (
 // NodeState is the present state of a node. The type is an alias, so the public type api.NodeState needs no conversion.
 type NodeState = struct {
 	Name     string    `json:"name"`
-	State    string    `json:"state" enum:"failed,looping,stalled,down,booting,service,new,off,booted,up"`
+	State    string    `json:"state" enum:"failed,looping,stalled,down,booting,service,netboot,new,off,booted,up"`
 	Since    time.Time `json:"since,omitzero" doc:"start of the state"`
 	Boot     time.Time `json:"boot,omitzero" doc:"start of the last boot"`
 	Reported time.Time `json:"reported,omitzero" doc:"time of the last reported stage"`
@@ -47,6 +48,7 @@ type NodeState = struct {
 
 	Incomplete string `json:"incomplete,omitempty" doc:"problems that make the last boot unhealthy, one on each line"`
 	Topics     string `json:"topics,omitempty" doc:"the kind, a blank and the subject for each line of incomplete"`
+	Netboot    string `json:"netboot,omitempty" doc:"in the state netboot: the name of the entry"`
 }
 
 // Review finds the states of nodes at one time. A Review is not safe for concurrent use.
@@ -116,6 +118,9 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		state.Up = false
 	case s.Failed:
 		set(Failed, s.Time, cmp.Or(inventory.LastLine(s.Message), "no reason was given"))
+	case boothistory.Netboot(s) != "":
+		set(Netboot, s.Time, s.Message)
+		state.Netboot = boothistory.Netboot(s)
 	case len(boots) > 0:
 		set(Looping, boots[0].Start, fmt.Sprintf("%d boots, the previous boot ended at %s", len(boots), LastStage(boots[len(boots)-2])))
 		state.Boots = len(boots)

@@ -43,7 +43,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	}
 	g, _ := inv.GroupByID(n.Group)
 	image, _ := inv.OSImageByID(v.Image)
-	if err := Refusal(inv, g, n, v); err != nil {
+	if err := cmp.Or(Refusal(inv, g, n, v), checkForeignData(inv, g, n)); err != nil {
 		return Path{Initrd: Refused, Reason: err.Error(), Refusal: err}
 	}
 	shell := shellReasonOf(g, n)

@@ -29,6 +29,7 @@ func Announce(before, after *inventory.Inventory) []string {
 			continue
 		}
 		all.add(n, differences(was, is)...)
+		all.add(n, selectionChanges(was, is)...)
 		if was.order.Replaces() && (was.order != is.order || old.MAC != n.MAC) && isInstalling(before.StoredStatus(id)) {
 			all.add(n, tooLate)
 		}
@@ -37,7 +38,7 @@ func Announce(before, after *inventory.Inventory) []string {
 			all.add(n, "no order is pending for the disks of "+nodes+": an undo never gives an order again")
 		}
 	}
-	return all.texts()
+	return append(all.texts(), emptyGroups(before, after)...)
 }
 
 // AnnouncePack is [Announce] for a change that publishes a version. Nodes boot the version only after further heads have fetched it,
@@ -77,7 +78,7 @@ func differences(was, is outlook) (texts []string) {
 }
 
 // sharedObjects are the types of objects that decide about the boots of many nodes.
-var sharedObjects = []string{"group", "osimage", "version"}
+var sharedObjects = []string{"group", "osimage", "version", "netboot"}
 
 // affected returns the nodes whose outlook may differ, including the deleted ones.
 func affected(before, after *inventory.Inventory) []inventory.ID {

@@ -39,6 +39,8 @@ type outlook struct {
 	erases string // what the boot erases, or ""
 	note   string // what the boot does in place of an erasure, or ""
 	target string // the machine, and the layout or the partscript of an erasure
+
+	once, permanent selection
 }
 
 // reader reads the layout of each group once.
@@ -62,6 +64,7 @@ func (r reader) declaresDisks(g *inventory.Group) bool {
 func (r reader) outlook(n *inventory.Node) outlook {
 	s := r.inv.StoredStatus(n.ID)
 	o := outlook{order: r.inv.PendingReinstallation(n)}
+	o.once, o.permanent = r.selections(n)
 	if o.order.Order == 0 && s.Disks == (inventory.DiskStatus{}) {
 		return o
 	}
@@ -70,7 +73,14 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	case o.order.Replaces() && r.declaresDisks(g):
 		o.erases = r.erasedOn(g, n, o.order)
 		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
-	case n.LocalBoot:
+	case o.order.Wipe && bootpath.HasForeignData(r.inv, g, n):
+		o.erases = ErasedAfterNetboot
+		if n.LocalBoot {
+			o.erases += ", as soon as localboot is off"
+		}
+	case n.LocalBoot, o.permanent.warning != "":
+	case bootpath.HasForeignData(r.inv, g, n):
+		o.note = "the osimage of " + nodes + " waits, because " + bootpath.MessageForeign + ". To permit this: luna node reinstall " + nodes + " --wipe"
 	case root == plan.RootScript:
 		o.erases, o.note = erasedByScript(s, g)
 		if o.erases != "" {
@@ -161,15 +171,32 @@ func Armed(inv *inventory.Inventory) map[string][]string {
 			}
 		}
 	}
+	if inv.Count("netboot") == 0 {
+		return armed
+	}
+	for n := range inv.Nodes() {
+		if entry, ok := inv.NextNetboot(n); ok && entry.MayWrite() {
+			erases := "whatever netboot entry '" + entry.Name + "' erases"
+			armed[erases] = append(armed[erases], n.Name)
+		}
+	}
 	return armed
 }
 
 // AfterRestore returns the warnings for a state that a restore is about to load.
 func AfterRestore(backup *inventory.Inventory) []string {
 	all := messages{}
+	r := newReader(backup)
 	for n := range backup.Nodes() {
 		if backup.PendingReinstallation(n).Order > 0 {
 			all.add(n, "the pending order for the disks of "+nodes+" is withdrawn, because it may have been carried out after the backup")
+		}
+		if n.NetbootOnce != 0 {
+			all.add(n, "the netboot entry for the next boot of "+nodes+" is withdrawn, because it may have run after the backup")
+		}
+		if _, permanent := r.selections(n); permanent.warning != "" {
+			all.add(n, permanent.warning)
+			continue
 		}
 		g, _ := backup.GroupByID(n.Group)
 		d := backup.StoredStatus(n.ID).Disks
@@ -184,5 +211,5 @@ func AfterRestore(backup *inventory.Inventory) []string {
 			all.add(n, "the backup knows no installation of "+nodes+". At the next boot, a finished installation stays, and empty disks are installed")
 		}
 	}
-	return all.texts()
+	return append(all.texts(), emptyGroups(inventory.Empty(), backup)...)
 }

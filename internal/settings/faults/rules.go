@@ -48,6 +48,8 @@ var rules = []rule{
 	{"compressed root", eachTarget(ofCompressed)},
 	{"secure boot", eachTarget(ofSecureBoot)},
 	{"grub", eachGroup(ofGRUB)},
+	{"netboot entries", ofNetboots},
+	{"netboot with secure boot", ofSelections},
 	{"withdrawn pin", ofWithdrawnPins},
 	{"frontend_port", ofPort},
 }

@@ -11,7 +11,7 @@ import (
 
 // scope limits a list to the faults that a command can have changed.
 type scope struct {
-	settings  bool // read all networks and osimages, and the pins and kernel options of all nodes
+	settings  bool // read all networks, osimages and netboot entries, and the pins and kernel options of all nodes
 	groups    bool // read all groups
 	zones     bool // read all names, switches and otherdevs
 	files     bool // render the files of all nodes
@@ -36,7 +36,7 @@ func scopeOf(inv, before, after *inventory.Inventory) scope {
 	differ := func(objects ...string) bool {
 		return slices.ContainsFunc(objects, func(o string) bool { return before.Revision(o) != after.Revision(o) })
 	}
-	s := scope{settings: differ("network", "group", "osimage"), zones: differ("network", "group", "switch", "otherdev"), nodes: inv.Nodes()}
+	s := scope{settings: differ("network", "group", "osimage", "netboot"), zones: differ("network", "group", "switch", "otherdev"), nodes: inv.Nodes()}
 	s.before = before
 	s.groups = s.settings || differ("cluster")
 	s.files = differ("file", "cluster", "network", "group")
@@ -68,7 +68,8 @@ func (s scope) withOwnBoot(inv *inventory.Inventory) (found []*inventory.Node) {
 		nodes = inv.Nodes()
 	}
 	for n := range nodes {
-		if n.Version != nil || n.KernOpts != "" || n.Service {
+		hasEntry := n.Netboot != 0 || n.NetbootOnce != 0
+		if n.Version != nil || n.KernOpts != "" || n.Service || hasEntry {
 			found = append(found, n)
 		}
 	}

@@ -26,12 +26,12 @@ var secretFields = map[string]kind{
 	"read": password, "rw": password, "snmp_auth": password, "snmp_priv": password,
 	"gossip_key": password, "boot_key": password, "previous_boot_key": password, "identity_key": password, "bmc_key": password,
 	"ca_key": prose, "prescript": prose, "partscript": prose, "postscript": prose, "reload": prose, "console_command": prose,
-	"vars": prose, "params": prose, "include": prose, "rev_include": prose,
+	"script": prose, "vars": prose, "params": prose, "include": prose, "rev_include": prose,
 	"kernopts": options, "disks": layout, "content": content,
 }
 
 // namedObjects are the types of objects with secrets, besides the cluster and the records of BMCs.
-var namedObjects = []string{"network", "osimage", "bmcsetup", "group", "switch", "node", "account", "file"}
+var namedObjects = []string{"network", "osimage", "bmcsetup", "group", "switch", "node", "account", "file", "netboot"}
 
 // eachObject visits the objects with secrets, and their earlier states in the log of changes.
 func eachObject(inv *inventory.Inventory, visit func(any)) {

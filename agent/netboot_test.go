@@ -1,0 +1,254 @@
+package agent_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/inventory"
+)
+
+const (
+	unsignedProgram = "/usr/lib/ipxe/snponly.efi"
+	startsTool      = "n1 starts netboot entry tool"
+	bootsOSImage    = "n1 boots compute"
+	mayErase        = "starts netboot entry 'tool': the program may erase the disks"
+)
+
+// netbootSite is a versionSite with the entry tool.
+type netbootSite struct {
+	versionSite
+	issued time.Time
+	ticket string // of the present boot of n1
+}
+
+func newNetbootSite(t *testing.T) *netbootSite {
+	t.Parallel()
+	s := &netbootSite{versionSite: newVersionSite(t), issued: time.Now()}
+	s.luna("netboot add tool efi=" + unsignedProgram)
+	return s
+}
+
+// answers verifies the answer of a head with the newest state to a machine.
+func (s *netbootSite) answers(head int, path, want string) {
+	s.Helper()
+	h := s.heads[head]
+	_, err := h.Cluster(s.Context())
+	noError(s.T, err)
+	r, err := http.Get("http://" + netip.AddrPortFrom(h.Config.Bind, uint16(h.Config.HTTPPort)).String() + path)
+	noError(s.T, err)
+	defer r.Body.Close()
+	got, err := io.ReadAll(r.Body)
+	noError(s.T, err)
+	if !strings.Contains(string(got), want) {
+		s.Errorf("%s does not have %q: %.2000q", path, want, got)
+	}
+}
+
+func (s *netbootSite) scriptPath() string {
+	return "/luna?step=discovery&hwdata=none&ticket=" + s.ticket
+}
+
+// restart begins a new boot of n1, and verifies its script.
+func (s *netbootSite) restart(want string) {
+	s.Helper()
+	c, _ := s.head.View().Cluster()
+	n, _ := s.head.View().Node("n1")
+	s.issued = s.issued.Add(time.Minute)
+	s.ticket = boot.NewTicket(c.Secrets, n.MAC, s.issued)
+	s.answers(1, s.scriptPath(), want)
+}
+
+// undoLast returns the command that reverts the newest change.
+func (s *netbootSite) undoLast() string {
+	s.luna("log")
+	for e := range s.head.View().Entries() {
+		return fmt.Sprint("undo ", e.ID)
+	}
+	return ""
+}
+
+func (s *netbootSite) prints(line, text string) {
+	s.Helper()
+	agenttest.Eventually(s, time.Minute, line+" prints "+text, func() bool {
+		out, _ := s.try(line)
+		return strings.Contains(strings.Join(strings.Fields(out), " "), text)
+	})
+}
+
+func TestNetbootOnce(t *testing.T) {
+	s := newNetbootSite(t)
+	before := s.luna("export")
+	s.luna("node netboot n1 tool", "the next boot of n1 "+mayErase)
+	if s.luna("export") != before {
+		t.Error("the export has the selection")
+	}
+	s.refused("netboot delete tool", "node/n1")
+	s.restart(startsTool)
+	s.answers(0, s.scriptPath(), startsTool) // after a lost answer
+	s.answers(0, "/boot/"+firstVersion+"/initrd/"+s.ticket, "gets no boot token")
+	s.answers(0, s.scriptPath()+"&type=syslinux", "only iPXE")
+	s.prints("why n1", "only iPXE")
+	s.answers(0, s.scriptPath(), startsTool)
+	s.prints("why n1", "the node has started netboot entry tool")
+	s.prints("node redeploy n1 --force --dry-run", "the node boots netboot entry tool")
+	s.refused(s.undoLast(), "never selects")
+	s.restart(bootsOSImage)
+
+	for _, end := range []string{"node netboot n1 --cancel", "node delete n1", "node set n1 mac=52:54:00:00:01:01", "node set n2 mac=52:54:00:00:00:01"} {
+		s.luna("node netboot n1 tool")
+		s.luna(end, "next boot of n1 is withdrawn")
+		s.try(s.undoLast())
+		s.prints("node show n1 --script boot", bootsOSImage) // the address waits until all heads know the change
+		s.restart(bootsOSImage)
+	}
+
+	s.luna("node set n1 localboot=yes")
+	s.luna("node netboot n1 tool")
+	s.luna("node set n1 comment=suspect")
+	s.luna(s.undoLast())
+	s.answers(0, s.scriptPath()+"&arch=i386", "it needs UEFI for x86_64")
+	s.restart(startsTool)
+	s.restart(boot.MessageLocalBoot)
+}
+
+func TestEachPathToAPermanentEntryWarns(t *testing.T) {
+	s := newNetbootSite(t)
+	s.luna("group add other -o compute -N cluster netboot=tool", mayErase)
+	s.luna("group clone other --to third", mayErase)
+	for _, line := range []string{
+		"node set n1 group=other", "node add n4 -g other", "node set n4 mac=52:54:00:00:00:04", "node set n2 netboot=tool",
+		"group set compute netboot=tool", "netboot set tool kernopts=--erase", "node set n2 localboot=yes", "node set n2 localboot=no",
+	} {
+		s.luna(line+" --dry-run", mayErase)
+		s.luna(line, mayErase)
+	}
+	s.restart(startsTool)
+	s.restart(startsTool)
+	s.luna("cluster status", "whatever netboot entry 'tool' erases")
+	export := filepath.Join(t.TempDir(), "export")
+	noError(t, os.WriteFile(export, []byte(s.luna("export --secrets")), 0o600))
+	s.luna("group set other netboot=")
+	s.luna(s.undoLast(), mayErase)
+	s.luna("group set other netboot=")
+	s.restart(bootsOSImage)
+	s.luna("apply -f "+export, mayErase)
+}
+
+func TestPartscriptWaitsAfterAnEntry(t *testing.T) {
+	const waits = "luna node reinstall n1 --wipe"
+	s := newNetbootSite(t)
+	s.luna("group set compute partscript=mount~/dev/sda1~/sysroot")
+	s.luna("netboot set tool after=osimage")
+	s.luna("node netboot n1 tool")
+	s.restart(startsTool)
+	s.restart(bootsOSImage)
+
+	s.luna("netboot set tool after=disk")
+	s.luna("node set n1 netboot=tool", "sets localboot=yes")
+	s.restart(startsTool)
+	s.restart(boot.MessageLocalBoot)
+	s.luna("node set n1 localboot=no netboot=", waits)
+	s.restart(waits)
+	if plan := s.fetch(s.head, "n1", "plan"); !strings.Contains(plan, waits) {
+		t.Errorf("the node gets a plan: %s", plan)
+	}
+	s.prints("why n1", waits)
+	s.refused("node reinstall n1", "add --wipe")
+	s.luna("node reinstall n1 --wipe", "also the data of a netboot entry")
+	s.restart(bootsOSImage)
+
+	s.luna("netboot set tool after=")
+	s.luna("node netboot n1 tool", "The pending order for the disks ends")
+	s.restart(startsTool)
+	s.restart(waits)
+}
+
+func TestOperatorSelectsNoEntry(t *testing.T) {
+	s := newNetbootSite(t)
+	s.luna("node set n2 netboot=tool localboot=yes")
+	credential, err := s.head.Client.IssueCredential(t.Context(), "olga", api.CredentialRequest{Role: "operator"})
+	noError(t, err)
+	olga := byTLS(t, s.head, credential)
+	_, once := olga.NetbootOnce(t.Context(), "n1", "tool")
+	_, permanent := olga.Change(t.Context(), "node", "n1", map[string]any{"netboot": "tool"}, api.Edit{})
+	_, uncovered := olga.Change(t.Context(), "node", "n2", map[string]any{"localboot": false}, api.Edit{})
+	for i, err := range []error{once, permanent, uncovered, olga.Upload(t.Context(), "hash", 1, strings.NewReader("a"))} {
+		if err == nil || !strings.Contains(err.Error(), "needs the role admin") {
+			t.Errorf("request %d: %v", i, err)
+		}
+	}
+}
+
+func TestNetbootWithSecureBoot(t *testing.T) {
+	s := newNetbootSite(t)
+	for chain, reason := range map[string]string{"grub": "entries need iPXE", "ipxe": "has no signature"} {
+		s.luna("node netboot n1 tool")
+		s.refused("group set compute secureboot="+chain, reason)
+		s.luna("node netboot n1 --cancel")
+		s.luna("group set compute secureboot=" + chain)
+		for _, line := range []string{"node netboot n1 tool", "node set n1 netboot=tool", "group set compute netboot=tool"} {
+			s.refused(line, reason)
+		}
+		s.luna("group set compute secureboot=")
+	}
+}
+
+func TestNetbootFiles(t *testing.T) {
+	s := newNetbootSite(t)
+	dir := t.TempDir()
+	file := filepath.Join(dir, "answers")
+	for _, content := range []string{"", "first", "second"} {
+		noError(t, os.WriteFile(file, []byte(content), 0o600))
+		s.luna("netboot set tool files+=" + dir)
+	}
+	s.answers(1, "/netboot/tool/answers", "second")
+	s.luna(s.undoLast())
+	s.luna("netboot delete tool")
+	s.luna(s.undoLast())
+	s.answers(1, "/netboot/tool/answers", "first")
+
+	stored := filepath.Join(s.head.Config.DataDir, "artifacts", fmt.Sprintf("%x", sha256.Sum256([]byte("first"))))
+	noError(t, os.Truncate(stored, 1))
+	s.luna("netboot set tool comment=wakes")
+	agenttest.Eventually(t, time.Minute, "the head repairs its copy", func() bool {
+		content, _ := os.ReadFile(stored)
+		return string(content) == "first"
+	})
+
+	image := inventory.NetbootFile{Name: "image", SHA256: s.first.Root.SHA256}
+	s.luna("netboot set tool files="+image.String(), "no head has its file image")
+	s.answers(0, "/netboot/tool/image", "nobody has uploaded")
+	s.refused("node netboot n1 tool", "no head has its file image")
+
+	for arguments, reason := range map[string]string{
+		"comment=empty": "nothing to start", "efi=" + file: "no EFI program", "kernel=" + file: "no Linux kernel", "efi=" + dir: "no regular file",
+		"efi=/missing": "no such file", "script=echo": "#!ipxe", "script=#!ipxe initrd=" + file: "without a kernel",
+		"kernopts=a~||~shell": "would interpret", "kernopts=a=${filename}": "would interpret", "files=a~b": "cannot name a file",
+	} {
+		s.refused("netboot add bad "+arguments, reason)
+	}
+}
+
+// TestChangesOfOrdersMaskSecrets: the log adds orders and selections to the fields of a node.
+func TestChangesOfOrdersMaskSecrets(t *testing.T) {
+	s := newNetbootSite(t)
+	s.luna("node set n1 bmc_user=admin bmc_password=label123")
+	s.luna("group set compute root=disk")
+	for _, line := range []string{"node reinstall n1", "node netboot n1 tool"} {
+		s.luna(line)
+		if out := s.luna("log --diff -o json", "bmc_password"); strings.Contains(out, "label123") {
+			t.Errorf("%s shows the password: %s", line, out)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package input
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// BootFile is a file for a netboot entry.
+type BootFile struct {
+	inventory.NetbootFile
+	Path string // on this machine; "" for a file that is named by its hash
+	Size int64
+}
+
+// BootFiles returns the files for a list of paths with commas. The files of a directory get their relative paths as names.
+func BootFiles(list string, takesDirectories bool) ([]BootFile, error) {
+	var all []BootFile
+	for _, word := range inventory.NetbootFiles(list) {
+		if word.SHA256 != "" {
+			all = append(all, BootFile{NetbootFile: word})
+			continue
+		}
+		found, err := findBootFiles(strings.TrimPrefix(word.Name, "@"), takesDirectories)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range found {
+			if err := f.measure(); err != nil {
+				return nil, err
+			}
+			all = append(all, f)
+		}
+	}
+	return all, nil
+}
+
+func findBootFiles(path string, takesDirectories bool) (found []BootFile, err error) {
+	add := func(name, path string) {
+		found = append(found, BootFile{NetbootFile: inventory.NetbootFile{Name: name}, Path: path})
+	}
+	if info, err := os.Stat(path); err != nil || !info.IsDir() || !takesDirectories {
+		add(filepath.Base(path), path)
+		return found, nil
+	}
+	err = fs.WalkDir(os.DirFS(path), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		if len(found) == inventory.MaxNetbootFiles {
+			return BadFile("%s has more than %d files, which is the limit of an entry: name only the necessary files", path, inventory.MaxNetbootFiles)
+		}
+		add(name, filepath.Join(path, name))
+		return nil
+	})
+	if err == nil && found == nil {
+		return nil, BadFile("the directory %s has no files", path)
+	}
+	return found, err
+}
+
+// measure sets the size and the hash.
+func (f *BootFile) measure() error {
+	if err := f.CheckName(); err != nil {
+		return err
+	}
+	info, err := os.Stat(f.Path)
+	switch {
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return BadFile("%s is no regular file", f.Path)
+	case info.Size() > inventory.MaxUpload:
+		return BadFile("%s is too large: at most %d GiB are possible", f.Path, inventory.MaxUpload>>30)
+	}
+	content, err := os.Open(f.Path)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	hash := sha256.New()
+	f.Size, err = io.Copy(hash, content)
+	f.SHA256 = hex.EncodeToString(hash.Sum(nil))
+	return err
+}

@@ -1,0 +1,69 @@
+package diagnosis
+
+import (
+	"strings"
+
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/settings/bootpath"
+)
+
+// netbootRules explain the nodes that boot a netboot entry, or have booted one.
+var netbootRules = []rule{
+	{
+		name: "netboot-permanent", node: runsPermanentEntry,
+		cause: "the node starts netboot entry {entry} at each boot, and the program sends no reports",
+		remedies: try(
+			"luna node console {node}", "watch the program",
+			"luna netboot show {entry}", "show the groups and nodes that have the entry in their field netboot"),
+	},
+	{
+		name: "netboot", node: runsEntry,
+		cause: "the node has started netboot entry {entry}, and the program sends no reports",
+		remedies: try(
+			"luna node console {node}", "watch the program",
+			"lpower {nodes} reset", "restart the machine, after the program has finished"),
+	},
+	{
+		name: "netboot-failed", node: failedEntry,
+		cause: "{reason}",
+		remedies: try(
+			"luna node console {node}", "read the message of iPXE or of the program",
+			"luna netboot list", "show the entries, and which nodes start them"),
+	},
+	{
+		name: "netboot-data", node: waitsForWipe,
+		cause: bootpath.MessageForeign,
+		remedies: try(
+			"luna node set {nodes} localboot=yes", "boot the system on the disks",
+			"luna node reinstall {nodes} --wipe", "let the partscript erase the disks"),
+	},
+}
+
+func runsEntry(n *node) *match {
+	if n.state.State != api.NodeNetboot {
+		return nil
+	}
+	return because("the node received its boot script "+n.site.ago(n.status.Time)).with("entry", n.state.Netboot)
+}
+
+func runsPermanentEntry(n *node) *match {
+	next, ok := n.site.Inventory.NextNetboot(n.Node)
+	if !ok || n.NetbootOnce != 0 || next.Name != n.state.Netboot {
+		return nil
+	}
+	return runsEntry(n)
+}
+
+func failedEntry(n *node) *match {
+	if !n.status.Failed || !strings.HasPrefix(n.status.Message, "netboot entry '") {
+		return nil
+	}
+	return because().with("reason", n.status.Message)
+}
+
+func waitsForWipe(n *node) *match {
+	if !n.status.Failed || !strings.Contains(n.status.Message, bootpath.MessageForeign) {
+		return nil
+	}
+	return because()
+}

@@ -1,0 +1,71 @@
+package bootpath
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
+)
+
+// ProgramOf describes the file in the field efi or kernel of an entry. ok is false without a file, and before its upload.
+func ProgramOf(inv *inventory.Inventory, field string) (_ *inventory.Upload, ok bool) {
+	files := inventory.NetbootFiles(field)
+	if len(files) == 0 {
+		return nil, false
+	}
+	return inv.Upload(files[0].SHA256)
+}
+
+// MessageNoFile is a part of the error of CheckNetbootFiles.
+const MessageNoFile = "no head has its file"
+
+// CheckNetbootFiles returns an error if no head has a file of an entry.
+func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error {
+	fields := entry.FileFields()
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		for _, f := range inventory.NetbootFiles(fields[field]) {
+			if len(inv.HoldersOf(f)) == 0 {
+				return fmt.Errorf("netboot entry '%[1]s' cannot start, because %[2]s %[3]s. Upload the files again: luna netboot set %[1]s %[4]s=PATH", entry.Name, MessageNoFile, f.Name, field)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckNetbootChain returns an error if the signed boot loaders of a group cannot start an entry.
+func CheckNetbootChain(inv *inventory.Inventory, g *inventory.Group, entry *inventory.Netboot) error {
+	var reason string
+	program, isUploaded := ProgramOf(inv, entry.EFI)
+	switch {
+	case g.Chain() == "":
+		return nil
+	case g.Chain() == inventory.ChainGRUB:
+		reason = "entries need iPXE, and secureboot=grub starts only the kernel of the osimage"
+	case entry.EFI == "" && entry.Kernel != "":
+		reason = "the firmware trusts a kernel only through the shim of its distribution, which needs a script with the iPXE command shim"
+	case isUploaded && !program.Signed:
+		reason = "its EFI program has no signature"
+	default:
+		return nil
+	}
+	return fmt.Errorf("netboot entry '%s' cannot start with the Secure Boot of group '%s': %s. Switch Secure Boot off in the firmware, and use a group without secureboot", entry.Name, g.Name, reason)
+}
+
+// MessageForeign begins the reason why a partscript waits.
+const MessageForeign = "a netboot entry may have written to the disks, and the partscript could erase its data"
+
+// HasForeignData reports whether a partscript would run on disks that a netboot entry has had. The installer of declared disks
+// finds foreign data by itself.
+func HasForeignData(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) bool {
+	return inv.StoredStatus(n.ID).Disks.Foreign && Root(g.GroupSettings) == plan.RootScript
+}
+
+// checkForeignData returns an error if the partscript must wait for an order.
+func checkForeignData(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) error {
+	if n.Service || !HasForeignData(inv, g, n) || inv.PendingReinstallation(n).Wipe {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "node", n.Name, "%s. To permit this: luna node reinstall %s --wipe", MessageForeign, n.Name)
+}
