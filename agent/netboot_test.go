@@ -34,7 +34,7 @@ type netbootSite struct {
 
 func newNetbootSite(t *testing.T) *netbootSite {
 	t.Parallel()
-	s := &netbootSite{versionSite: newVersionSite(t), issued: time.Now()}
+	s := &netbootSite{versionSite: newVersionSite(t), issued: time.Now().Add(-time.Hour)}
 	s.luna("netboot add tool efi=" + unsignedProgram)
 	return s
 }
@@ -93,6 +93,7 @@ func TestNetbootOnce(t *testing.T) {
 	if s.luna("export") != before {
 		t.Error("the export has the selection")
 	}
+	s.prints("why n1", "the next boot starts netboot entry tool")
 	s.refused("netboot delete tool", "node/n1")
 	s.restart(startsTool)
 	s.answers(0, s.scriptPath(), startsTool) // after a lost answer
@@ -102,6 +103,7 @@ func TestNetbootOnce(t *testing.T) {
 	s.answers(0, s.scriptPath(), startsTool)
 	s.prints("why n1", "the node has started netboot entry tool")
 	s.prints("node redeploy n1 --force --dry-run", "the node boots netboot entry tool")
+	s.luna("node sync n1", "skipped, because a netboot entry runs: n1")
 	s.refused(s.undoLast(), "never selects")
 	s.restart(bootsOSImage)
 
@@ -120,6 +122,17 @@ func TestNetbootOnce(t *testing.T) {
 	s.answers(0, s.scriptPath()+"&arch=i386", "it needs UEFI for x86_64")
 	s.restart(startsTool)
 	s.restart(boot.MessageLocalBoot)
+}
+
+// TestNetbootOnceWithAQuickRestart: the tickets of one second are equal.
+func TestNetbootOnceWithAQuickRestart(t *testing.T) {
+	s := newNetbootSite(t)
+	s.luna("node netboot n1 tool")
+	for _, want := range []string{startsTool, bootsOSImage} {
+		if got := s.fetch(s.head, "n1", "ipxe"); !strings.Contains(got, want) {
+			t.Errorf("the script does not have %q:\n%s", want, got)
+		}
+	}
 }
 
 func TestEachPathToAPermanentEntryWarns(t *testing.T) {
@@ -172,6 +185,7 @@ func TestPartscriptWaitsAfterAnEntry(t *testing.T) {
 	s.luna("node netboot n1 tool", "The pending order for the disks ends")
 	s.restart(startsTool)
 	s.restart(waits)
+	s.luna("node delete n1", "is not protected")
 }
 
 func TestOperatorSelectsNoEntry(t *testing.T) {
@@ -208,11 +222,13 @@ func TestNetbootFiles(t *testing.T) {
 	s := newNetbootSite(t)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "answers")
+	noError(t, os.WriteFile(filepath.Join(dir, ".env"), nil, 0o600))
 	for _, content := range []string{"", "first", "second"} {
 		noError(t, os.WriteFile(file, []byte(content), 0o600))
 		s.luna("netboot set tool files+=" + dir)
 	}
 	s.answers(1, "/netboot/tool/answers", "second")
+	s.answers(1, "/netboot/tool/.env", "no such file")
 	s.luna(s.undoLast())
 	s.luna("netboot delete tool")
 	s.luna(s.undoLast())
@@ -227,9 +243,9 @@ func TestNetbootFiles(t *testing.T) {
 	})
 
 	image := inventory.NetbootFile{Name: "image", SHA256: s.first.Root.SHA256}
-	s.luna("netboot set tool files="+image.String(), "no head has its file image")
+	s.luna("netboot set tool files="+image.String(), "no head has image")
 	s.answers(0, "/netboot/tool/image", "nobody has uploaded")
-	s.refused("node netboot n1 tool", "no head has its file image")
+	s.refused("node netboot n1 tool", "no head has image")
 
 	for arguments, reason := range map[string]string{
 		"comment=empty": "nothing to start", "efi=" + file: "no EFI program", "kernel=" + file: "no Linux kernel", "efi=" + dir: "no regular file",

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
@@ -56,6 +57,22 @@ func failedSettings(inv *inventory.Inventory, nodes []*inventory.Node) (texts []
 	return texts
 }
 
+// withoutNetboots leaves out the nodes that run a netboot entry, which must get no secrets.
+func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others []*inventory.Node, warnings []string) {
+	var skipped []string
+	for _, n := range nodes {
+		if boothistory.Netboot(nodestate.StatusOf(inv, n)) == "" {
+			others = append(others, n)
+		} else {
+			skipped = append(skipped, n.Name)
+		}
+	}
+	if skipped != nil {
+		warnings = []string{"skipped, because a netboot entry runs: " + inventory.CompressHostlist(skipped)}
+	}
+	return others, warnings
+}
+
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
 func syncRoutes(s *server) {
 	collect := func(selection string) (Setups, error) {
@@ -64,10 +81,11 @@ func syncRoutes(s *server) {
 		if err != nil {
 			return Setups{}, err
 		}
+		nodes, skipped := withoutNetboots(inv, nodes)
 		setups, err := nodesync.Collect(inv, nodes)
 		if err == nil {
 			addReceipts(inv, nodes, setups)
-			setups.Warnings = failedSettings(inv, nodes)
+			setups.Warnings = append(skipped, failedSettings(inv, nodes)...)
 		}
 		return setups, err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -93,6 +94,9 @@ func (h netbootFiles) start(w http.ResponseWriter, r *http.Request, s Site, n *i
 			refuse(w, http.StatusServiceUnavailable, "the start of netboot entry '%s' cannot be recorded: %v", entry.Name, err)
 			return
 		}
+		// The next boot must get another ticket, however quickly it follows.
+		nextSecond := time.Unix(int64(start.Ticket)+1, 0)
+		time.Sleep(min(nextSecond.Sub(h.Now()), time.Second))
 	}
 	h.Report(n, Report{Stage: StageBootRequest, Message: boothistory.NetbootMessage(entry)})
 	send(w, plain, []byte(s.netbootScript(n, entry, ticket)))
@@ -161,7 +165,7 @@ func (h netbootFiles) failed(w http.ResponseWriter, r *http.Request) {
 		firmware = "UEFI"
 	}
 	if n, ok := h.View().NodeByMAC(mac); ok && r.Method != http.MethodHead {
-		text := fmt.Sprintf("netboot entry '%s' has failed: it does not start with %s, or it has ended with an error", entry.Name, firmware)
+		text := fmt.Sprintf("netboot entry '%s' has failed: it does not start with %s, or it has ended with an error. The console has the details", entry.Name, firmware)
 		h.Report(n, Report{Stage: StageBootRequest, Failed: true, Message: text})
 	}
 	send(w, plain, []byte("recorded\n"))

@@ -50,10 +50,14 @@ func nodeNetboot(a *app) *cobra.Command {
 		},
 	}
 	run := a.do(func(ctx context.Context, s *session) error {
-		if !restart {
-			return s.done(s.NetbootOnce(ctx, s.name, entry))
+		if restart {
+			return restartInto(ctx, s, entry, firmware, bmcTimeout(a, s))
 		}
-		return restartInto(ctx, s, entry, firmware, bmcTimeout(a, s))
+		w, err := s.NetbootOnce(ctx, s.name, entry)
+		if err == nil && cancel && w.Entry == 0 && !s.DryRun {
+			s.note("nothing was changed: no node has an entry for one boot. luna netboot list shows the permanent selections")
+		}
+		return s.done(w, err)
 	})
 	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:1]) }
 	f := c.Flags()

@@ -1,9 +1,13 @@
 package diagnosis
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 )
 
@@ -66,4 +70,27 @@ func waitsForWipe(n *node) *match {
 		return nil
 	}
 	return because()
+}
+
+// netbootNotes names the entries that selected nodes will start, because many remedies restart a node.
+func netbootNotes(f Facts) (notes []api.Finding) {
+	byEntry := map[string][]string{}
+	for _, name := range f.Selected {
+		n, exists := f.Inventory.Node(name)
+		if !exists {
+			continue
+		}
+		entry, ok := f.Inventory.NextNetboot(n)
+		if ok && entry.Name != boothistory.Netboot(nodestate.StatusOf(f.Inventory, n)) {
+			byEntry[entry.Name] = append(byEntry[entry.Name], name)
+		}
+	}
+	for _, entry := range slices.Sorted(maps.Keys(byEntry)) {
+		notes = append(notes, api.Finding{
+			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: api.NodeUp, Evidence: []string{},
+			Problem: "has a netboot entry", Cause: "the next boot starts netboot entry " + entry + " instead of the osimage",
+			Remedies: try("luna netboot show "+entry, "show which nodes start the entry once, and which at each boot"),
+		})
+	}
+	return notes
 }

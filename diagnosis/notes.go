@@ -40,7 +40,7 @@ var settingsNotes = []struct {
 }
 
 // Notes returns findings that are no problems: the running nodes whose settings are out of date, and the old addresses, the failed
-// changes and the boot cards of the selected nodes.
+// changes, the boot cards and the netboot entries of the selected nodes.
 func Notes(f Facts) (notes []api.Finding) {
 	isSelected := map[string]bool{}
 	for _, name := range f.Selected {
@@ -69,7 +69,7 @@ func Notes(f Facts) (notes []api.Finding) {
 			Evidence: changedSince(f, nodes[0]), Remedies: m.remedies(&rule{remedies: note.remedies}),
 		})
 	}
-	return slices.Concat(notes, oldAddressNotes(f), failedChangeNotes(f), cardNotes(f))
+	return slices.Concat(notes, oldAddressNotes(f), failedChangeNotes(f), cardNotes(f), netbootNotes(f))
 }
 
 // changedSince names the changes since the installation of a node that have altered what it would get.

@@ -117,7 +117,7 @@ func (s NetbootSettings) check(name string, p Patch[NetbootSettings]) error {
 		return invalid(tNetboot, name, "efi and kernel take one file each: put further files into initrd or files")
 	}
 	if s.Script != "" && !strings.HasPrefix(s.Script, "#!ipxe") {
-		return invalid(tNetboot, name, "the script must begin with the line #!ipxe, or iPXE does not run it. To read the script from a file, write script=@FILE")
+		return invalid(tNetboot, name, "the script begins with %.20q, but iPXE needs #!ipxe at its very start (script=@FILE reads a file)", s.Script)
 	}
 	options := strings.Join(append(p.words("kernopts"), s.KernOpts), " ")
 	if len(options) > maxKernopts {

@@ -14,7 +14,7 @@ func TestNetbootEntry(t *testing.T) {
 	s, p := newSite(t, "ansn", 1)
 	dir := t.TempDir()
 	must(t, os.Mkdir(filepath.Join(dir, "a"), 0o755))
-	for _, name := range []string{"a/b", "a.cfg"} {
+	for _, name := range []string{"a/b", "a/.hidden", "a.cfg"} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644))
 	}
 	entry := map[string]any{"name": "tool", "efi": program, "files": dir, "after": "osimage"}

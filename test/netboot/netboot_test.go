@@ -62,7 +62,11 @@ func (c cluster) prints(script, text string) {
 // boot runs a machine until its console has shown the patterns, and returns the whole text.
 func (c cluster) boot(node int, firmware lab.Firmware, patterns ...string) string {
 	c.Helper()
-	m := sitetest.SwitchOn(c, c.Lab, lab.MachineConfig{Name: fmt.Sprintf("node%03d", node), MAC: macOf(node), Firmware: firmware})
+	config := lab.MachineConfig{Name: fmt.Sprintf("node%03d", node), MAC: macOf(node), Firmware: firmware}
+	if firmware == lab.UEFI {
+		config.Devices = []string{"VGA"} // for memtest
+	}
+	m := sitetest.SwitchOn(c, c.Lab, config)
 	defer m.Kill()
 	for _, pattern := range patterns {
 		sitetest.Wait(c, m, bootTimeout, pattern)

@@ -79,8 +79,9 @@ def hash_of(path: Path) -> str:
 
 
 def files_below(directory: Path) -> List[Path]:
-    """Return the files of a directory, in the order of the command luna."""
-    files = (p for p in directory.rglob("*") if p.is_symlink() or not p.is_dir())
+    """Return the files of a directory without the hidden ones, in the order of the command luna."""
+    visible = (p for p in directory.rglob("*") if not any(part.startswith(".") for part in p.relative_to(directory).parts))
+    files = (p for p in visible if p.is_symlink() or not p.is_dir())
     found = sorted(islice(files, MAX_FILES + 1))
     if not 0 < len(found) <= MAX_FILES:
         raise OSError("the directory %s must have 1 to %d files" % (directory, MAX_FILES))

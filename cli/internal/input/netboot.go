@@ -3,6 +3,7 @@ package input
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -20,6 +21,7 @@ type BootFile struct {
 }
 
 // BootFiles returns the files for a list of paths with commas. The files of a directory get their relative paths as names.
+// Its hidden files, such as .git, are left out, because the heads would publish them.
 func BootFiles(list string, takesDirectories bool) ([]BootFile, error) {
 	var all []BootFile
 	for _, word := range inventory.NetbootFiles(list) {
@@ -50,7 +52,11 @@ func findBootFiles(path string, takesDirectories bool) (found []BootFile, err er
 		return found, nil
 	}
 	err = fs.WalkDir(os.DirFS(path), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		isHidden := err == nil && name != "." && strings.HasPrefix(d.Name(), ".")
+		if isHidden && d.IsDir() {
+			return fs.SkipDir
+		}
+		if err != nil || d.IsDir() || isHidden {
 			return err
 		}
 		if len(found) == inventory.MaxNetbootFiles {
@@ -73,7 +79,7 @@ func (f *BootFile) measure() error {
 	info, err := os.Stat(f.Path)
 	switch {
 	case err != nil:
-		return err
+		return BadFile("cannot read %s: %v", f.Path, errors.Unwrap(err))
 	case !info.Mode().IsRegular():
 		return BadFile("%s is no regular file", f.Path)
 	case info.Size() > inventory.MaxUpload:

@@ -116,9 +116,9 @@ type stateGroup struct {
 // groupStates returns the groups in the order of api.NodeStates. Within a state, the largest group is the first.
 func groupStates(states []api.NodeState) []*stateGroup {
 	var groups []*stateGroup
-	byKey := map[[4]string]*stateGroup{}
+	byKey := map[[5]string]*stateGroup{}
 	for _, s := range states {
-		key := [4]string{s.State, api.Pattern(s.Reason)}
+		key := [5]string{s.State, api.Pattern(s.Reason), 4: s.Netboot + " " + s.NextNetboot}
 		switch s.State {
 		case api.NodeUp, api.NodeBooted:
 			key[2] = s.Version + s.Wanted + s.Settings
@@ -170,6 +170,9 @@ func (g *stateGroup) text() string {
 	}
 	if g.Reason != "" {
 		list = append(list, g.Reason)
+	}
+	if g.NextNetboot != "" && g.NextNetboot != g.Netboot {
+		list = append(list, "the next boot starts netboot entry "+g.NextNetboot)
 	}
 	return strings.Join(list, ": ")
 }

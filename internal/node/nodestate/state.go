@@ -46,9 +46,10 @@ type NodeState = struct {
 	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
 	Settings string    `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
 
-	Incomplete string `json:"incomplete,omitempty" doc:"problems that make the last boot unhealthy, one on each line"`
-	Topics     string `json:"topics,omitempty" doc:"the kind, a blank and the subject for each line of incomplete"`
-	Netboot    string `json:"netboot,omitempty" doc:"in the state netboot: the name of the entry"`
+	Incomplete  string `json:"incomplete,omitempty" doc:"problems that make the last boot unhealthy, one on each line"`
+	Topics      string `json:"topics,omitempty" doc:"the kind, a blank and the subject for each line of incomplete"`
+	Netboot     string `json:"netboot,omitempty" doc:"in the state netboot: the name of the entry"`
+	NextNetboot string `json:"next_netboot,omitempty" doc:"netboot entry that the next boot starts"`
 }
 
 // Review finds the states of nodes at one time. A Review is not safe for concurrent use.
@@ -89,6 +90,9 @@ func (r *Review) State(n *inventory.Node) NodeState {
 		Version: version, Outdated: version != "" && wanted != "" && version != wanted,
 	}
 	state.Incomplete, state.Topics = incomplete(s)
+	if entry, ok := r.inv.NextNetboot(n); ok {
+		state.NextNetboot = entry.Name
+	}
 	if state.Outdated {
 		state.Wanted = wanted
 	}

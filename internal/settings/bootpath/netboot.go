@@ -2,8 +2,7 @@ package bootpath
 
 import (
 	"fmt"
-	"maps"
-	"slices"
+	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/inventory"
@@ -19,19 +18,25 @@ func ProgramOf(inv *inventory.Inventory, field string) (_ *inventory.Upload, ok 
 }
 
 // MessageNoFile is a part of the error of CheckNetbootFiles.
-const MessageNoFile = "no head has its file"
+const MessageNoFile = "cannot start, because no head has"
 
 // CheckNetbootFiles returns an error if no head has a file of an entry.
 func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error {
-	fields := entry.FileFields()
-	for _, field := range slices.Sorted(maps.Keys(fields)) {
-		for _, f := range inventory.NetbootFiles(fields[field]) {
-			if len(inv.HoldersOf(f)) == 0 {
-				return fmt.Errorf("netboot entry '%[1]s' cannot start, because %[2]s %[3]s. Upload the files again: luna netboot set %[1]s %[4]s=PATH", entry.Name, MessageNoFile, f.Name, field)
-			}
+	const shown = 5
+	var missing []string
+	for _, f := range entry.AllFiles() {
+		if len(inv.HoldersOf(f)) == 0 {
+			missing = append(missing, f.Name)
 		}
 	}
-	return nil
+	if missing == nil {
+		return nil
+	}
+	if len(missing) > shown {
+		missing = append(missing[:shown], fmt.Sprintf("and %d more", len(missing)-shown))
+	}
+	return fmt.Errorf("netboot entry '%[1]s' %[2]s %[3]s. Upload the files again: luna netboot set %[1]s, with the same paths as for luna netboot add",
+		entry.Name, MessageNoFile, strings.Join(missing, ", "))
 }
 
 // CheckNetbootChain returns an error if the signed boot loaders of a group cannot start an entry.

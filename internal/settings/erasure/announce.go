@@ -30,6 +30,10 @@ func Announce(before, after *inventory.Inventory) []string {
 		}
 		all.add(n, differences(was, is)...)
 		all.add(n, selectionChanges(was, is)...)
+		losesMachine := existed && (!exists || old.MAC != "" && old.MAC != n.MAC)
+		if losesMachine && earlier.holdsPartscript(old) {
+			all.add(n, lostProtection)
+		}
 		if was.order.Replaces() && (was.order != is.order || old.MAC != n.MAC) && isInstalling(before.StoredStatus(id)) {
 			all.add(n, tooLate)
 		}
@@ -68,7 +72,8 @@ func differences(was, is outlook) (texts []string) {
 	case was.erases != "" && is.erases == "":
 		texts = append(texts, "the next boot of "+nodes+" no longer erases "+was.erases)
 	}
-	if is.erases != "" && is != was && !isNewOrder {
+	isChanged := is.erases != was.erases || is.order != was.order || is.target != was.target
+	if is.erases != "" && isChanged && !isNewOrder {
 		texts = append(texts, "the next boot of "+nodes+" erases "+is.erases)
 	}
 	if is.note != "" && is.note != was.note {

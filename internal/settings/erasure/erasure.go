@@ -202,6 +202,7 @@ func AfterRestore(backup *inventory.Inventory) []string {
 		d := backup.StoredStatus(n.ID).Disks
 		switch root := bootpath.Root(g.GroupSettings); {
 		case n.LocalBoot:
+		case root == plan.RootScript && (d.Foreign || r.startsWriter(n)): // the partscript waits
 		case root == plan.RootScript:
 			all.add(n, "the next boot of "+nodes+" runs the partscript, which can erase the disks. To prevent this: luna node set "+nodes+" localboot=yes")
 		case root != plan.RootDisk, d.Bootable && d.MAC == n.MAC:

@@ -52,6 +52,20 @@ func (r reader) selection(n *inventory.Node, entry *inventory.Netboot, when stri
 	return selection{text, n.MAC, program}
 }
 
+// startsWriter reports whether the next boot of a node starts an entry that may write to the disks.
+func (r reader) startsWriter(n *inventory.Node) bool {
+	entry, ok := r.inv.NextNetboot(n)
+	return ok && entry.MayWrite()
+}
+
+const lostProtection = "a netboot entry may have written to the disks of " + nodes + ". If the machine becomes another node, this data is not protected from the partscript"
+
+// holdsPartscript reports whether the heads keep the partscript of a node from the data of an entry.
+func (r reader) holdsPartscript(n *inventory.Node) bool {
+	g, _ := r.inv.GroupByID(n.Group)
+	return bootpath.HasForeignData(r.inv, g, n)
+}
+
 // selectionChanges returns a warning for each new or changed selection.
 func selectionChanges(was, is outlook) (texts []string) {
 	if is.once != was.once && is.once.warning == "" {
