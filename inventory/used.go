@@ -181,7 +181,7 @@ func (inv *Inventory) addressOfBootIF(n *Node) netip.Addr {
 		return netip.Addr{}
 	}
 	i, _ := g.Interface(BootIF)
-	return n.Interfaces[i.ID].V4
+	return n.Interfaces[i.ID].Main()
 }
 
 // EarlierBMC returns the record of the address of a BMC if the node had this BMC with an earlier machine, which still runs or is another

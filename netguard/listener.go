@@ -76,6 +76,9 @@ func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener,
 	return &Listener{Listener: l, exempt: exempt, count: NewCounter(limit), open: map[*Conn]struct{}{}}, nil
 }
 
+// Distinguish is [Counter.Distinguish] for the limits of the listener.
+func (l *Listener) Distinguish(isMachine func(netip.Addr) bool) { l.count.Distinguish(isMachine) }
+
 // Accept returns the next connection. The type is [*Conn].
 func (l *Listener) Accept() (net.Conn, error) {
 	accepted, err := l.Listener.Accept()
@@ -87,13 +90,22 @@ func (l *Listener) Accept() (net.Conn, error) {
 	if l.exempt(c.from) {
 		return c, nil
 	}
-	for !l.count.Add(c.from) {
-		l.closeIdle(c.from)
-	}
+	c.source = l.admit(c.from)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open[c] = struct{}{}
 	return c, nil
+}
+
+// admit counts a new connection, for which it makes room, and returns its source.
+func (l *Listener) admit(from netip.Addr) netip.Prefix {
+	for {
+		source, added := l.count.add(from)
+		if added {
+			return source
+		}
+		l.closeIdle(source)
+	}
 }
 
 // countOpen returns the number of connections that count.
@@ -105,14 +117,14 @@ func (l *Listener) countOpen() int {
 
 // closeIdle compares some random connections and closes the connection with the longest idle time. If
 // the source has reached the limit of one source, closeIdle compares only connections of the source.
-func (l *Listener) closeIdle(from netip.Addr) {
-	own := l.count.full(from)
+func (l *Listener) closeIdle(source netip.Prefix) {
+	own := l.count.full(source)
 	var found *Conn
 	var longest uint32
 	l.mu.Lock()
 	compared := 0
 	for c := range l.open { // in random order
-		if own && sourceOf(c.from) != sourceOf(from) {
+		if own && c.source != source {
 			continue
 		}
 		if idle := c.idle(); found == nil || idle > longest {
@@ -134,6 +146,7 @@ type Conn struct {
 	*net.TCPConn
 	listener *Listener
 	from     netip.Addr
+	source   netip.Prefix
 }
 
 // Close closes the connection.
