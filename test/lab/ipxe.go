@@ -334,7 +334,7 @@ func (x *ipxe) expand(line string) string {
 }
 
 // valueOptions are the options with a value. Options with a different name are flags.
-var valueOptions = []string{"name", "timeout", "default", "key"}
+var valueOptions = []string{"name", "timeout", "default", "key", "configurator", "c"}
 
 // split separates options and arguments: "--name x", "--name=x", "-n".
 func split(words []string) (options map[string]string, args []string) {

@@ -30,6 +30,7 @@ type NodeConfig struct {
 	MAC      net.HardwareAddr // derived from the name if nil
 	Firmware Firmware         // BIOS simulates a PXE ROM without iPXE, which loads iPXE by TFTP
 	RateMbit int              // rate of the card in each direction, in Mbit/s; 0 is unlimited
+	IPv6     bool             // boots by DHCPv6 instead of DHCPv4, which needs UEFI
 }
 
 // Node is a host that sends the same packets as a booting machine: the firmware requests an address and loads iPXE, and
@@ -157,19 +158,16 @@ func (n *Node) settings(lease Lease, before map[string]string) map[string]string
 	if n.config.Firmware != BIOS {
 		platform = "efi"
 	}
-	mask := net.IP(net.CIDRMask(lease.Address.Bits(), 32)).String()
 	settings := map[string]string{
 		"platform": platform, "buildarch": "x86_64", "filename": lease.File,
 		"next-server": lease.NextServer.String(), "hostname": lease.Hostname,
 	}
 	for _, scope := range []string{"", "net0/", "netX/"} {
 		settings[scope+"mac"] = n.MAC().String()
-		settings[scope+"ip"] = lease.Address.Addr().String()
-		settings[scope+"netmask"] = mask
 		settings[scope+"filename"] = lease.File
 		settings[scope+"busid"] = "01:1a:f4:10:00" // the PCI device of virtio-net
-		if lease.Router.IsValid() {
-			settings[scope+"gateway"] = lease.Router.String()
+		for name, value := range lease.addressSettings() {
+			settings[scope+name] = value
 		}
 	}
 	for name, value := range before {
@@ -186,6 +184,9 @@ func (n *Node) DHCP(ctx context.Context, asIPXE bool) (Lease, error) {
 	const card = "eth0"
 	if err := ip(ctx, n.namespace, "address flush dev "+card+" scope global"); err != nil {
 		return Lease{}, err
+	}
+	if n.config.IPv6 {
+		return n.dhcp6(ctx, asIPXE)
 	}
 	var client *nclient4.Client
 	err := n.Do(func() (err error) {
@@ -215,9 +216,9 @@ func (n *Node) DHCP(ctx context.Context, asIPXE bool) (Lease, error) {
 	return lease, ip(ctx, n.namespace, lines...)
 }
 
-// dhcpOptions returns the options that identify the client: PXE 2.1, UEFI 2.10 §24.7, and the user class of iPXE.
-func dhcpOptions(mac net.HardwareAddr, firmware Firmware, asIPXE bool) []dhcpv4.Modifier {
-	arch, class, undi := iana.INTEL_X86PC, "PXEClient:Arch:00000:UNDI:002001", []byte{1, 2, 1}
+// clientClass returns the values that identify the client: PXE 2.1 and UEFI 2.10 §24.7.
+func clientClass(firmware Firmware, asIPXE bool) (arch iana.Arch, class string, undi []byte) {
+	arch, class, undi = iana.INTEL_X86PC, "PXEClient:Arch:00000:UNDI:002001", []byte{1, 2, 1}
 	switch firmware {
 	case UEFI:
 		arch, class, undi = iana.EFI_X86_64, "PXEClient:Arch:00007:UNDI:003016", []byte{1, 3, 16}
@@ -228,6 +229,12 @@ func dhcpOptions(mac net.HardwareAddr, firmware Firmware, asIPXE bool) []dhcpv4.
 	if asIPXE && firmware == UEFIHTTP { // iPXE sends the same options after PXE and after HTTP Boot
 		arch, class, undi = iana.EFI_X86_64, "PXEClient:Arch:00007:UNDI:003010", []byte{1, 3, 16}
 	}
+	return arch, class, undi
+}
+
+// dhcpOptions returns the options of clientClass, and the user class of iPXE.
+func dhcpOptions(mac net.HardwareAddr, firmware Firmware, asIPXE bool) []dhcpv4.Modifier {
+	arch, class, undi := clientClass(firmware, asIPXE)
 	uuid := append([]byte{0}, make([]byte, 16)...) // type 0 and a UUID, derived from the MAC address
 	copy(uuid[11:], mac)
 	modifiers := []dhcpv4.Modifier{
@@ -288,7 +295,8 @@ func (n *Node) loader(ctx context.Context, lease Lease) (size int64, err error) 
 		}
 		size = info.Size()
 	default:
-		if size, err = n.TFTP(ctx, lease.NextServer, lease.File, io.Discard); err != nil {
+		file := strings.TrimPrefix(lease.File, "tftp://["+lease.NextServer.String()+"]/") // DHCPv6 names a URL
+		if size, err = n.TFTP(ctx, lease.NextServer, file, io.Discard); err != nil {
 			return 0, err
 		}
 	}

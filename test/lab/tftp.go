@@ -20,7 +20,7 @@ const (
 	tftpBlock = 512                    // default block size in bytes
 )
 
-// readTFTP reads a tftp:// URL like iPXE. The request can go to a broadcast address: the first host that answers
+// readTFTP reads a tftp:// URL like iPXE. The request can go to a broadcast or multicast address: the first host that answers
 // becomes the server.
 func (n *Node) readTFTP(ctx context.Context, address string, to io.Writer) error {
 	u, err := url.Parse(address)
@@ -31,9 +31,13 @@ func (n *Node) readTFTP(ctx context.Context, address string, to io.Writer) error
 	if err != nil {
 		return fmt.Errorf("%s: %w", address, err)
 	}
+	network := "udp4"
+	if asked.Is6() {
+		network = "udp6"
+	}
 	var conn *net.UDPConn
 	err = n.Do(func() (err error) {
-		conn, err = net.ListenUDP("udp4", nil)
+		conn, err = net.ListenUDP(network, nil)
 		return err
 	})
 	if err != nil {
@@ -83,6 +87,7 @@ func awaitBlock(conn *net.UDPConn, server netip.AddrPort, block uint16, timeout 
 		if err != nil {
 			return nil, from, err
 		}
+		from = netip.AddrPortFrom(from.Addr().WithZone(""), from.Port()) // Go may take the name from another namespace
 		if server.IsValid() && from != server || k < 4 {
 			continue
 		}

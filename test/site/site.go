@@ -23,11 +23,26 @@ import (
 // Network is the provisioning network. Heads have the last addresses.
 var Network = netip.MustParsePrefix("10.30.0.0/16")
 
+// Network6 replaces Network in a site without IPv4.
+var Network6 = netip.MustParsePrefix("fd00:30::/64")
+
 // Site is a set of heads.
 type Site struct {
 	Lab   *lab.Lab
 	Bin   string // directory of luna and luna-install
 	Heads []*Head
+	IPv6  bool // the site uses Network6
+}
+
+// Address returns an address of the provisioning network by its last two bytes.
+func (s *Site) Address(high, low byte) netip.Prefix {
+	network := Network
+	if s.IPv6 {
+		network = Network6
+	}
+	b := network.Addr().AsSlice()
+	a, _ := netip.AddrFromSlice(append(b[:len(b)-2], high, low))
+	return netip.PrefixFrom(a, network.Bits())
 }
 
 // Head is a host that runs an agent.
@@ -67,9 +82,14 @@ func Bin() (string, error) {
 
 // New creates n heads, h1 to hn, and starts the agents. The heads do not form a cluster yet.
 func New(ctx context.Context, l *lab.Lab, bin string, n int) (*Site, error) {
-	s := &Site{Lab: l, Bin: bin}
+	return NewIn(ctx, l, bin, n, Network)
+}
+
+// NewIn is like New for Network or Network6.
+func NewIn(ctx context.Context, l *lab.Lab, bin string, n int, network netip.Prefix) (*Site, error) {
+	s := &Site{Lab: l, Bin: bin, IPv6: network == Network6}
 	for i := range n {
-		h, err := s.Add(ctx, fmt.Sprintf("h%d", i+1), netip.AddrFrom4([4]byte{10, 30, 255, byte(254 - i)}))
+		h, err := s.Add(ctx, fmt.Sprintf("h%d", i+1), s.Address(255, byte(254-i)).Addr())
 		if err != nil {
 			return nil, err
 		}
@@ -87,7 +107,7 @@ func (s *Site) Add(ctx context.Context, name string, addr netip.Addr) (*Head, er
 
 // AddOn is like Add, for a head in a network other than "lan" and with additional cards.
 func (s *Site) AddOn(ctx context.Context, network, name string, addr netip.Addr, more ...lab.NIC) (*Head, error) {
-	nics := append([]lab.NIC{{Network: network, Addresses: []netip.Prefix{netip.PrefixFrom(addr, Network.Bits())}}}, more...)
+	nics := append([]lab.NIC{{Network: network, Addresses: []netip.Prefix{netip.PrefixFrom(addr, s.Address(0, 0).Bits())}}}, more...)
 	host, err := s.Lab.HostWith(ctx, name, nics...)
 	if err != nil {
 		return nil, err
@@ -154,7 +174,7 @@ func (h *Head) LunaIn(ctx context.Context, stdin string, args ...string) (string
 // LunaFrom runs a luna command on any host over TLS. The credentials are in the directory home. The heads write
 // credentials to the directory of the lab.
 func (h *Head) LunaFrom(ctx context.Context, from *lab.Host, home string, args ...string) (string, error) {
-	return run(from.Command(ctx, append([]string{h.program(), "--server", "https://" + h.Addr.String() + ":7051"}, args...)...), home, "", args)
+	return run(from.Command(ctx, append([]string{h.program(), "--server", "https://" + netip.AddrPortFrom(h.Addr, 7051).String()}, args...)...), home, "", args)
 }
 
 func run(cmd *exec.Cmd, home, stdin string, args []string) (string, error) {
@@ -203,8 +223,8 @@ func (s *Site) Mesh(ctx context.Context) error {
 func (s *Site) ServeDHCP(ctx context.Context) (holder *Head, err error) {
 	h := s.Heads[0]
 	for _, args := range [][]string{
-		{"network", "add", "-n", "cluster", "-N", Network.Addr().String(), "-P", "16"},
-		{"cluster", "makedhcp", "-N", "cluster", "-s", "10.30.128.1", "-e", "10.30.140.255"},
+		{"network", "add", "-n", "cluster", "-N", s.Address(0, 0).Addr().String(), "-P", fmt.Sprint(s.Address(0, 0).Bits())},
+		{"cluster", "makedhcp", "-N", "cluster", "-s", s.Address(128, 1).Addr().String(), "-e", s.Address(140, 255).Addr().String()},
 	} {
 		if _, err := h.Luna(ctx, args...); err != nil {
 			return nil, err
