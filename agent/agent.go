@@ -112,6 +112,7 @@ func New(cfg Config) (*Agent, error) {
 			return nil, err
 		}
 	}
+	identity.AwaitAddress(cfg.Bind)
 	if a.socket, err = listenSocket(cfg.Socket); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (l *Lifecycle) FollowAddress(ctx context.Context, m *mesh.Mesh) error {
 		s.known = h.Addresses
 	}
 	for ok := true; ok; ok = mesh.Sleep(ctx, mesh.AddressInterval) {
-		present, err := localAddresses()
+		present, err := identity.Addresses()
 		if err != nil {
 			m.Warnings.Set("new address", err)
 			continue
@@ -45,7 +45,8 @@ func (l *Lifecycle) FollowAddress(ctx context.Context, m *mesh.Mesh) error {
 func (l *Lifecycle) follow(ctx context.Context, m *mesh.Mesh, s situation) error {
 	stored := identity.LoadHistory(l.cfg.DataDir)
 	h := s.update(stored)
-	if next, found := s.next(h); found {
+	next, found := s.next(h)
+	if a, _ := s.find(next); found && !a.IsTentative() {
 		m.Log.Warn("this head changes its address by itself: to make a final choice, run `luna head connect --address ADDRESS`", "addr", next)
 		return l.move(ctx, m, next, h.moved(s.main, next))
 	}

@@ -58,6 +58,7 @@ func (l *Lifecycle) withAddress(ctx context.Context, a netip.Addr) (*mesh.Mesh, 
 	if err := m.Monitor.Excluded(); err != nil {
 		return nil, l.refuse("%v", err)
 	}
+	identity.AwaitAddress(a)
 	device, isLocal := identity.Interfaces()[a]
 	switch {
 	case !a.IsValid(), l.cfg.Specific() && a == m.Describe().Address:

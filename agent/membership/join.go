@@ -91,8 +91,14 @@ func (l *Lifecycle) requestAdmission(ctx context.Context, c *api.Client, local n
 	if err != nil {
 		return nil, 0, err
 	}
-	if l.cfg.Specific() {
+	switch {
+	case l.cfg.Specific():
 		local = l.cfg.Bind
+	case local.Is6() && local.IsLinkLocalUnicast():
+		return nil, 0, l.refuse("head '%s' reaches the cluster from the link-local address %s, which heads and nodes cannot use: "+
+			"give each head an address in the network of the cluster, and join at such an address", l.cfg.Name, local)
+	case local.Is6(): // the kernel prefers temporary and young addresses
+		local = identity.FirstAddress(local)
 	}
 	ports, closePorts, err := l.openPorts()
 	if err != nil {

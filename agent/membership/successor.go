@@ -2,44 +2,12 @@ package membership
 
 import (
 	"cmp"
-	"net"
 	"net/netip"
 	"slices"
 
 	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/inventory"
 )
-
-// localAddress is an address on an active interface of the machine.
-type localAddress struct {
-	netip.Prefix
-	device string
-}
-
-// localAddresses reads each interface with one request. Two requests could lack both the old and the new address of a change.
-func localAddresses() (all []localAddress, _ error) {
-	interfaces, err := net.Interfaces()
-	if err != nil {
-		return nil, err
-	}
-	for _, i := range interfaces {
-		if i.Flags&net.FlagUp == 0 {
-			continue
-		}
-		addrs, err := i.Addrs()
-		if err != nil {
-			return nil, err
-		}
-		for _, a := range addrs {
-			p, err := netip.ParsePrefix(a.String())
-			isNew := !slices.ContainsFunc(all, func(other localAddress) bool { return other.Prefix == p })
-			if err == nil && p.Addr().IsGlobalUnicast() && isNew {
-				all = append(all, localAddress{p, i.Name})
-			}
-		}
-	}
-	return all, nil
-}
 
 // history has the main addresses of a head since an administrator has last chosen one, the oldest first.
 type history []identity.UsedAddress
@@ -63,22 +31,28 @@ type situation struct {
 	main    netip.Addr
 	device  string         // on which this agent has last seen main, or ""
 	known   []netip.Prefix // the addresses of the machine at the start of the agent, or else before the loss of main
-	present []localAddress
+	present []identity.Address
 	heads   []*inventory.Head // as recorded in the inventory
 }
 
-// see takes the present addresses of the machine.
-func (s *situation) see(present []localAddress) {
-	s.present = present
+// see takes the present addresses of the machine. Tentative addresses count, so that the head does not move to another one meanwhile.
+func (s *situation) see(present []identity.Address) {
+	s.present = nil
+	for _, a := range present {
+		_, isListed := s.find(a.Addr())
+		if a.IsUp() && a.Addr().IsGlobalUnicast() && !isListed {
+			s.present = append(s.present, a)
+		}
+	}
 	if p, ok := s.find(s.main); ok {
-		s.device = p.device
+		s.device = p.Device.Name
 	}
 }
 
-func (s situation) find(a netip.Addr) (localAddress, bool) {
-	i := slices.IndexFunc(s.present, func(p localAddress) bool { return p.Addr() == a })
+func (s situation) find(a netip.Addr) (identity.Address, bool) {
+	i := slices.IndexFunc(s.present, func(p identity.Address) bool { return p.Addr() == a })
 	if i < 0 {
-		return localAddress{}, false
+		return identity.Address{}, false
 	}
 	return s.present[i], true
 }
@@ -124,7 +98,7 @@ func (s situation) next(h history) (netip.Addr, bool) {
 func (s situation) deviceInSubnet() string {
 	for _, p := range s.present {
 		if p.Contains(s.main) {
-			return p.device
+			return p.Device.Name
 		}
 	}
 	return ""
@@ -145,7 +119,7 @@ func (s situation) successor(h history, device string) (netip.Addr, bool) {
 		}
 		isNear := p.Contains(s.main)
 		isNew := !hasAddress(s.known, a) || h.index(a) >= 0
-		isAdded := isNew && p.device == device
+		isAdded := isNew && p.Device.Name == device
 		if isNear {
 			near = append(near, a)
 		}

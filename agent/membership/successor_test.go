@@ -1,20 +1,22 @@
 package membership
 
 import (
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/agent/identity"
 	"github.com/clustervision/luna/inventory"
 )
 
 // parseAddresses reads addresses with their devices.
-func parseAddresses(text string) (present []localAddress, prefixes []netip.Prefix) {
+func parseAddresses(text string) (present []identity.Address, prefixes []netip.Prefix) {
 	for word := range strings.FieldsSeq(text) {
 		prefix, device, _ := strings.Cut(word, "@")
 		p := netip.MustParsePrefix(prefix)
-		present, prefixes = append(present, localAddress{p, device}), append(prefixes, p)
+		present, prefixes = append(present, addressOn(device, p)), append(prefixes, p)
 	}
 	return present, prefixes
 }
@@ -101,7 +103,7 @@ func TestSequences(t *testing.T) {
 			_, want := parseAddresses(step.want)
 			s.present = nil
 			for _, p := range local {
-				s.present = append(s.present, localAddress{p, "eth0"})
+				s.present = append(s.present, addressOn("eth0", p))
 			}
 			for range 3 { // the choice must be stable
 				s.heads = []*inventory.Head{{Name: "h1", Address: s.main}, {Name: "h2", Address: remote[0].Addr(), Addresses: remote}}
@@ -116,4 +118,8 @@ func TestSequences(t *testing.T) {
 			}
 		}
 	}
+}
+
+func addressOn(device string, p netip.Prefix) identity.Address {
+	return identity.Address{Prefix: p, Device: net.Interface{Name: device, Flags: net.FlagUp}}
 }

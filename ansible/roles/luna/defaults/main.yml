@@ -12,7 +12,9 @@ luna_witness: false
 luna_config: {}
 
 luna_heads: "{{ groups.luna_heads | default(ansible_play_hosts_all) }}"
-luna_frontend_address: "{{ luna_bind or ansible_facts.default_ipv4.address | default(ansible_facts.all_ipv4_addresses | first) }}"
+luna_frontend_address: >-
+  {{ luna_bind or ansible_facts.default_ipv4.address
+     | default((ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses | reject('match', 'fe80:') | reverse | list) | first) }}
 luna_init: {}
 luna_removed_heads: []
 luna_wipe: false
