@@ -133,6 +133,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 	if m.http, err = config.Listen(cfg.Bind, cfg.HTTPPort, "http-port", mesh.IsHead(m.machine.View)); err != nil {
 		return nil, err
 	}
+	m.api.Distinguish(mesh.IsMachine(m.machine.View))
 	m.mesh, err = mesh.New(cfg, m.machine, mesh.Options{Identity: id, APIPort: config.Port(m.api), HTTPPort: config.Port(m.http)})
 	if err != nil {
 		return nil, err
@@ -253,6 +254,7 @@ func (m *member) runServices(ctx context.Context) error {
 
 // serveNodes serves nodes over HTTP and HTTPS on the same port.
 func (m *member) serveNodes(ctx context.Context, l *netguard.Listener, h http.Handler) error {
+	l.Distinguish(mesh.IsMachine(m.machine.View))
 	config := m.mesh.Keys.Server(func(t *identity.Trust) *tls.Config { return t.Nodes })
 	return serve(ctx, l.WithOptionalTLS(config), h, nodeIdleTime, m.mesh.Log)
 }

@@ -32,6 +32,9 @@ type Config struct {
 	// port.
 	RaftPort, GossipPort int
 
+	// IsMachine selects the IPv6 addresses that have their own limit of connections: see [netguard.Counter.Distinguish]. It may be nil.
+	IsMachine func(netip.Addr) bool
+
 	// GossipKey encrypts and authenticates gossip with AES-256. Every head of a cluster has the
 	// same 32 bytes. See also [Peer.SetGossipKeys].
 	GossipKey []byte

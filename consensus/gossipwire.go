@@ -81,6 +81,7 @@ func listenGossip(cfg *Config) (*gossipTransport, error) {
 	for attempt := 1; ; attempt++ {
 		tcp, udp, err := listenBoth(bind, cfg.GossipPort)
 		if err == nil {
+			tcp.Distinguish(cfg.IsMachine)
 			ctx, cancel := context.WithCancel(context.Background())
 			t := &gossipTransport{
 				ctx: ctx, cancel: cancel, log: cfg.Logger, tcp: tcp, udp: udp,

@@ -76,6 +76,7 @@ func listenStream(cfg *Config, limit *limiter) (*stream, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the raft port %s: %w", addr, err)
 	}
+	listener.Distinguish(cfg.IsMachine)
 	port := listener.Addr().(*net.TCPAddr).AddrPort().Port()
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &stream{

@@ -60,7 +60,13 @@ type Server struct {
 }
 
 // New returns a Server.
-func New(c Config) *Server { return &Server{Config: c, forward: newForwarder()} }
+func New(c Config) *Server {
+	s := &Server{Config: c, forward: newForwarder()}
+	s.forward.waiting.Distinguish(s.isMachine)
+	return s
+}
+
+func (s *Server) isMachine(a netip.Addr) bool { return s.View().IsMachine(a) }
 
 // Run makes a new table after each change of the names, and sends NOTIFY to the secondary name servers, until ctx ends.
 // Queries do not wait for the new table.
@@ -113,6 +119,7 @@ func (s *Server) Listen(a netip.Addr) (*Listener, error) {
 	if err != nil {
 		return nil, errors.Join(portError(err), udp.Close())
 	}
+	tcp.Distinguish(s.isMachine)
 	return &Listener{s, udp, tcp}, nil
 }
 

@@ -41,6 +41,8 @@ type listener struct {
 	slots    chan struct{} // has one element for each used upload slot
 	torrents chan net.Conn // accepted connections for the engine
 
+	isMachine func(netip.Addr) bool
+
 	ctx     context.Context // ends dials and handshakes
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -66,8 +68,9 @@ func listenOnce(cfg Config) (*listener, error) {
 		if nl, err = netguard.Listen(net.JoinHostPort(host, strconv.Itoa(port)), maxConnections, nil); err != nil {
 			continue
 		}
+		nl.Distinguish(cfg.IsMachine)
 		l := &listener{
-			Listener: nl, dialer: net.Dialer{LocalAddr: localAddr(cfg.Listen)},
+			Listener: nl, dialer: net.Dialer{LocalAddr: localAddr(cfg.Listen)}, isMachine: cfg.IsMachine,
 			slots: make(chan struct{}, uploadSlots), torrents: make(chan net.Conn), further: map[netip.Addr]net.Listener{},
 		}
 		l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -108,6 +111,7 @@ func (l *listener) also(a netip.Addr) {
 		return
 	}
 	if nl, err := netguard.Listen(netip.AddrPortFrom(a, own.Port()).String(), maxConnections, nil); err == nil {
+		nl.Distinguish(l.isMachine)
 		l.further[a] = nl
 		l.running.Go(func() { l.run(nl) })
 	}

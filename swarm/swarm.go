@@ -37,6 +37,8 @@ type Config struct {
 	HTTP http.RoundTripper
 	// Authorization, if not nil, returns the Authorization header of requests to HTTP sources.
 	Authorization func() string
+	// IsMachine selects the IPv6 addresses that have their own limit of connections: see [netguard.Counter.Distinguish]. It may be nil.
+	IsMachine func(netip.Addr) bool
 	// Logger receives warnings. Default: no logging.
 	Logger *slog.Logger
 }

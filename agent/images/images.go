@@ -45,7 +45,7 @@ func New(m *mesh.Mesh, checker *checks.Checker) (*Images, error) {
 	i := &Images{mesh: m, checker: checker, store: store}
 	i.swarm, err = swarm.New(swarm.Config{
 		Listen: m.Config.Bind, PortMin: m.Config.SwarmPortMin, PortMax: m.Config.SwarmPortMax,
-		MaxPeers: 64, Logger: m.Log, Authorization: i.authorization,
+		MaxPeers: 64, Logger: m.Log, Authorization: i.authorization, IsMachine: mesh.IsMachine(m.View),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the swarm: %w", err)

@@ -181,6 +181,11 @@ func (m *Mesh) KeysReplaced(ctx context.Context) bool {
 	return false
 }
 
+// IsMachine returns [inventory.Inventory.IsMachine] for the present inventory. Each of these addresses has its own limits.
+func IsMachine(view func() *inventory.Inventory) func(netip.Addr) bool {
+	return func(a netip.Addr) bool { return view().IsMachine(a) }
+}
+
 // IsHead returns a function that reports whether an address belongs to a head or to the local machine. The limits of
 // connections do not apply to such addresses.
 func IsHead(view func() *inventory.Inventory) func(netip.Addr) bool {

@@ -75,7 +75,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 		Name: cfg.Name, Dir: filepath.Join(cfg.DataDir, identity.RaftDir), Bind: cfg.Bind, Advertise: address,
 		RaftPort: cfg.RaftPort, GossipPort: cfg.GossipPort, GossipKey: id.GossipKey,
 		TLS:       func() *tls.Config { return m.Keys.Trust().Heads },
-		Authorize: m.access.authorize, Known: m.access.knowsKey, Removed: m.access.wasRemoved,
+		Authorize: m.access.authorize, Known: m.access.knowsKey, Removed: m.access.wasRemoved, IsMachine: IsMachine(machine.View),
 		Seeds: func() []string { return seeds(id, machine.View()) }, Timing: cfg.Timing, Logger: cfg.Logger,
 		Format: inventory.FormatVersion, Generation: id.Generation,
 	}
