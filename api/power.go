@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -96,7 +95,7 @@ func bmcOf(inv *inventory.Inventory, n *inventory.Node, secrets bool) BMC {
 	n = inv.BMCOwner(n)
 	if g, ok := inv.GroupByID(n.Group); ok {
 		i, _ := g.Interface(inventory.BMC)
-		if a := cmp.Or(n.Interfaces[i.ID].V4, n.Interfaces[i.ID].V6); a.IsValid() {
+		if a := n.Interfaces[i.ID].Main(); a.IsValid() {
 			b.Address = a.String()
 		}
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -99,7 +98,7 @@ func ansibleList(ctx context.Context, s *session) (ansibleInventory, error) {
 			g.Hosts = append(g.Hosts, n.Name)
 		}
 		hostvars[n.Name] = map[string]any{"bmc_ip": false}
-		if ip := cmp.Or(n.Interfaces["BMC"].V4, n.Interfaces["BMC"].V6); ip.IsValid() {
+		if ip := n.Interfaces["BMC"].Main(); ip.IsValid() {
 			hostvars[n.Name]["bmc_ip"] = ip
 		}
 	}

@@ -301,6 +301,7 @@ var scenes = []scene{
 	{rule: "node-address-conflict", state: api.NodeUp, selected: []string{"node001"}, facts: warning("h1: several machines answer for the address 10.30.0.1 of node 'node001': 52:54:00:00:00:01, 52:54:00:00:00:99")},
 	{rule: "head-address-conflict", state: api.NodeUp, facts: warning("h1: another machine answers for the address 10.30.255.254 of head 'h1': 52:54:00:00:00:99")},
 	{rule: "head-netmask", state: api.NodeUp, facts: warning("head 'h1' has the address 10.30.255.254/8, but network 'cluster' is 10.30.0.0/16. Nodes boot")},
+	{rule: "router-not-managed", state: api.NodeUp, facts: warning("h1: router on eth0: the IPv6 router fe80::1 advertises without the managed flag")},
 	{rule: "dns-forwarder", state: api.NodeUp, facts: warning("h1: the DNS forwarder 10.30.255.1 does not answer")},
 	{rule: "pool-full", state: api.NodeUp, facts: warning("every address of the DHCP range 10.30.128.1-10.30.128.9 of network 'cluster' is leased: machines that are not in the inventory cannot boot")},
 	{rule: "warning", state: api.NodeUp, facts: warning("the credential of 'eva' expires at 2026-01-20: luna cluster credential eva")},

@@ -44,14 +44,14 @@ func Related(inv *inventory.Inventory, selected []string) []string {
 	}
 	for g := range inv.Groups() {
 		if groups[g.ID] {
-			networks[bootNetwork(g)] = true
+			networks[bootNetwork(inv, g)] = true
 			add(inv.NodesWith(inventory.TraitInstalls, g.ID), examples)
 		}
 	}
 	for _, trait := range []inventory.Trait{inventory.TraitUp, inventory.TraitDown} {
 		found := map[inventory.ID]int{}
 		for g := range inv.Groups() {
-			if network := bootNetwork(g); networks[network] {
+			if network := bootNetwork(inv, g); networks[network] {
 				found[network] += add(inv.NodesWith(trait, g.ID), examples-found[network])
 			}
 		}
@@ -63,7 +63,13 @@ func Related(inv *inventory.Inventory, selected []string) []string {
 	return append([]string{}, slices.Sorted(maps.Keys(names))...)
 }
 
-func bootNetwork(g *inventory.Group) inventory.ID {
+// bootNetwork returns the network from which the nodes of a group boot. Of two families, IPv6 counts only if it alone has DHCP.
+func bootNetwork(inv *inventory.Inventory, g *inventory.Group) inventory.ID {
 	i, _ := g.Interface(inventory.BootIF)
-	return i.Network4
+	for _, id := range []inventory.ID{i.Network4, i.Network6} {
+		if n, ok := inv.NetworkByID(id); ok && n.ServesDHCP() {
+			return id
+		}
+	}
+	return i.MainNetwork()
 }

@@ -28,7 +28,7 @@ var requestRules = []rule{
 		remedies: try("lpower {nodes} on", "switch the machine on"),
 	},
 	{
-		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
+		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9a-f:.]*[0-9a-f:])`),
 		cause: "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
 		remedies: try(
 			"luna cluster status", "show the MAC address and the switch port of the server, and stop the server",
@@ -176,7 +176,7 @@ func foundAddressInUse(n *node) *match {
 	return n.request(last).with("address", n.address())
 }
 
-// address returns the IPv4 address of the node on its boot network.
+// address returns the address of the node on its boot network.
 func (n *node) address() string {
 	if n.network != nil {
 		if a, ok := n.site.Inventory.BootAddress(n.Node, n.network.ID); ok {

@@ -90,8 +90,7 @@ func newSite(f Facts) *site {
 		n := &node{Node: of, site: s, state: state}
 		n.group, _ = f.Inventory.GroupByID(of.Group)
 		if n.group != nil {
-			boots, _ := n.group.Interface(inventory.BootIF)
-			n.network, _ = f.Inventory.NetworkByID(boots.Network4)
+			n.network, _ = f.Inventory.NetworkByID(bootNetwork(f.Inventory, n.group))
 			n.image, _ = f.Inventory.OSImageByID(n.group.OSImage)
 		}
 		n.staysLocal = f.Inventory.BootsLocally(of)

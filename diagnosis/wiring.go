@@ -55,6 +55,13 @@ var wiringRules = []rule{
 			"luna network change {network} -P LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
 	},
 	{
+		name: "router-not-managed", warning: regexp.MustCompile(`the IPv6 router (?P<router>\S+) advertises without the managed flag`),
+		cause: "the advertisements of the IPv6 router {router} lack the managed flag, so iPXE does not ask the heads for an address",
+		remedies: try(
+			"ipv6 nd managed-config-flag", "on the router, for the interface of the nodes. In radvd.conf, the setting is AdvManagedFlag on",
+			"luna doctor", "show the MAC address of the router"),
+	},
+	{
 		name: "dns-forwarder", warning: regexp.MustCompile(`^\S+: the DNS forwarder (?P<server>\S+) does not answer`),
 		cause: "the DNS forwarder {server} does not answer, so names outside the cluster resolve slowly or not at all",
 		remedies: try(

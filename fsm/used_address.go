@@ -160,7 +160,7 @@ func correctBMCs(tx *inventory.Tx) {
 		if !exists {
 			continue
 		}
-		if next, ok := tx.Used(tx.BMCAddresses(former).V4); ok && isUnbound(next) {
+		if next, ok := tx.Used(tx.BMCAddresses(former).Main()); ok && isUnbound(next) {
 			n, _ := tx.NodeByID(o.ID)
 			corrected = append(corrected, inventory.UsedAddress{Addr: u.Addr, Holder: n.ID, MAC: n.MAC, Interface: inventory.BMC, Seen: u.Seen})
 		}

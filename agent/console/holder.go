@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -14,7 +13,7 @@ import (
 // the BMCs, or all live heads if there is none.
 func (c *Console) candidates(inv *inventory.Inventory, g *inventory.Group) []string {
 	i, _ := g.Interface(inventory.BMC)
-	network, known := inv.NetworkByID(cmp.Or(i.Network4, i.Network6))
+	network, known := inv.NetworkByID(i.MainNetwork())
 	alive := c.mesh.Alive()
 	var near, all []string
 	for h := range inv.Heads() {

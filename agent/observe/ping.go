@@ -3,15 +3,9 @@ package observe
 import (
 	"container/heap"
 	"context"
-	"errors"
-	"fmt"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
-
-	"golang.org/x/net/icmp"
-	"golang.org/x/net/ipv4"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/inventory"
@@ -27,7 +21,7 @@ const (
 	installedInterval, installedPeriod = 3 * time.Second, 10 * time.Minute
 	// maxMissed is the number of consecutive missing answers after which a node is down.
 	maxMissed = 3
-	// maxSilent limits the pings per pingInterval to nodes that have not answered yet. Each of these pings causes ARP broadcasts.
+	// maxSilent limits the pings per pingInterval to nodes that have not answered yet. Each of these pings causes broadcasts or multicasts.
 	maxSilent = 10_000
 
 	// sendInterval is the time between two groups of pings. With 10,000 nodes, a group has about 30 pings.
@@ -126,14 +120,18 @@ func (p *pinger) run(ctx context.Context, now func() time.Time) error {
 	if p.isIdle() {
 		return nil
 	}
-	conn, raw, err := openICMP()
+	sockets, err := openEchoSockets()
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	p.send = func(to netip.Addr) error { return sendPing(conn, raw, to) }
-	received := make(chan error, 1)
-	go func() { received <- p.receive(conn, now) }()
+	var receiving sync.WaitGroup
+	defer receiving.Wait()
+	received := make(chan error, len(sockets))
+	for _, s := range sockets {
+		defer s.conn.Close()
+		receiving.Go(func() { received <- s.receive(func(from netip.Addr) { p.answered(from, now()) }) })
+	}
+	p.send = sockets.send
 	for !p.isIdle() && mesh.Sleep(ctx, sendInterval) {
 		select {
 		case err := <-received:
@@ -146,8 +144,6 @@ func (p *pinger) run(ctx context.Context, now func() time.Time) error {
 		}
 		p.ping(now())
 	}
-	conn.Close()
-	<-received
 	return nil
 }
 
@@ -155,57 +151,6 @@ func (p *pinger) isIdle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.queue) == 0
-}
-
-// openICMP opens a socket for pings. A raw socket needs CAP_NET_RAW. Without CAP_NET_RAW, the kernel may permit a datagram socket
-// (net.ipv4.ping_group_range).
-func openICMP() (conn *icmp.PacketConn, raw bool, err error) {
-	if conn, err = icmp.ListenPacket("ip4:icmp", "0.0.0.0"); err == nil {
-		return conn, true, nil
-	}
-	conn, errDatagram := icmp.ListenPacket("udp4", "0.0.0.0")
-	if errDatagram != nil {
-		return nil, false, fmt.Errorf("open a socket for ICMP: %w", errors.Join(err, errDatagram))
-	}
-	return conn, false, nil
-}
-
-func sendPing(conn *icmp.PacketConn, raw bool, to netip.Addr) error {
-	message := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: 7051, Seq: 1, Data: []byte("luna")}}
-	b, err := message.Marshal(nil)
-	if err != nil {
-		return err
-	}
-	var address net.Addr = &net.UDPAddr{IP: to.AsSlice()}
-	if raw {
-		address = &net.IPAddr{IP: to.AsSlice()}
-	}
-	_, err = conn.WriteTo(b, address)
-	return err
-}
-
-// receive handles the answers until the socket is closed. The answer to a ping of a different program is valid too.
-func (p *pinger) receive(conn *icmp.PacketConn, now func() time.Time) error {
-	b := make([]byte, 1500)
-	for {
-		n, from, err := conn.ReadFrom(b)
-		if err != nil {
-			return err
-		}
-		if n == 0 || b[0] != byte(ipv4.ICMPTypeEchoReply) {
-			continue
-		}
-		var ip net.IP
-		switch from := from.(type) {
-		case *net.IPAddr:
-			ip = from.IP
-		case *net.UDPAddr:
-			ip = from.IP
-		}
-		if a, ok := netip.AddrFromSlice(ip); ok {
-			p.answered(a.Unmap(), now())
-		}
-	}
 }
 
 // interval returns the time between two pings of a target.

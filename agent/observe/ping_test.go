@@ -128,9 +128,9 @@ func TestPingTargets(t *testing.T) {
 	}
 }
 
-// TestPingSocket pings the loopback address with a real socket.
+// TestPingSocket pings the loopback address with a real socket. sync.TestWithoutIPv4 covers IPv6.
 func TestPingSocket(t *testing.T) {
-	conn, raw, err := openICMP()
+	s, err := echoFamilies[0].open()
 	if err != nil {
 		t.Skip("this user may not ping: ", err)
 	}
@@ -138,8 +138,8 @@ func TestPingSocket(t *testing.T) {
 	reports := make(chan string, 1)
 	p := &pinger{report: func(node string, up bool) { reports <- fmt.Sprint(node, " ", up) }, targets: map[netip.Addr]*target{loopback: {node: "node001"}}}
 	received := make(chan error, 1)
-	go func() { received <- p.receive(conn, time.Now) }()
-	if err := sendPing(conn, raw, loopback); err != nil {
+	go func() { received <- s.receive(func(from netip.Addr) { p.answered(from, time.Now()) }) }()
+	if err := (echoSockets{s}).send(loopback); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -150,6 +150,6 @@ func TestPingSocket(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		t.Error("no answer")
 	}
-	conn.Close()
+	s.conn.Close()
 	<-received
 }

@@ -68,7 +68,7 @@ func (p *pinger) pingedInterfaces(inv *inventory.Inventory) map[inventory.ID]inv
 		responsible[n.ID] = p.responsible(n)
 	}
 	for g := range inv.Groups() {
-		if i, _ := g.Interface(inventory.BootIF); responsible[i.Network4] {
+		if i, _ := g.Interface(inventory.BootIF); responsible[i.MainNetwork()] {
 			pinged[g.ID] = i.ID
 		}
 	}
@@ -77,7 +77,7 @@ func (p *pinger) pingedInterfaces(inv *inventory.Inventory) map[inventory.ID]inv
 
 // addressOf returns the address at which the pinger pings a node, or zero.
 func (p *pinger) addressOf(n *inventory.Node) netip.Addr {
-	wanted := n.Interfaces[p.pinged[n.Group]].V4
+	wanted := n.Interfaces[p.pinged[n.Group]].Main()
 	if !wanted.IsValid() {
 		return wanted
 	}

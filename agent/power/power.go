@@ -146,7 +146,7 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 		return refuse("it has no interface %[1]s: add one to its group %[2]s (luna group set %[2]s %[1]s=NETWORK), or use lpower --interface", nic, g.Name)
 	}
 	addresses := n.Interfaces[i.ID]
-	addr := cmp.Or(addresses.V4, addresses.V6)
+	addr := addresses.Main()
 	network, hasAddress := inv.NetworkOf(addr)
 	if !hasAddress {
 		return refuse("its interface %s has no address: set a network with `luna group change %s -i %s --setnet NETWORK`", nic, g.Name, nic)

@@ -68,8 +68,8 @@ func bootAddress(inv *inventory.Inventory, name string) (netip.Addr, *inventory.
 		return netip.Addr{}, nil
 	}
 	i, _ := g.Interface(inventory.BootIF)
-	address := n.Interfaces[i.ID].V4
-	if network, ok := inv.NetworkByID(i.Network4); ok && address.IsValid() {
+	address := n.Interfaces[i.ID].Main()
+	if network, ok := inv.NetworkByID(i.MainNetwork()); ok && address.IsValid() {
 		return inv.PresentAddress(n, inventory.BootIF, address), network
 	}
 	return netip.Addr{}, nil

@@ -1,7 +1,6 @@
 package topology
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -33,7 +32,7 @@ func NodeOf(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) Nod
 	}
 	boot, _ := g.Interface(inventory.BootIF)
 	addresses := n.Interfaces[boot.ID]
-	return Node{Image: image, Rack: Rack(inv, n), Addr: cmp.Or(addresses.V4, addresses.V6)}
+	return Node{Image: image, Rack: Rack(inv, n), Addr: addresses.Main()}
 }
 
 // Cache keeps the map of an inventory until a node, a group or a switch changes. The zero value is empty.
