@@ -162,7 +162,7 @@ func checkRange(tx *inventory.Tx, n *inventory.Network) error {
 
 // checkDHCP returns an error if no head could answer DHCP requests from the network.
 func checkDHCP(tx *inventory.Tx, n *inventory.Network) error {
-	if n.Prefix.Addr().Is6() {
+	if n.Prefix.Addr().Is6() && tx.Format() < inventory.FormatDHCPv6 {
 		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "network '%s' is IPv6: DHCP is served on IPv4 networks only", n.Name)
 	}
 	if c, _ := tx.Cluster(); !tx.HasHead(n) && !n.Prefix.Contains(c.FrontendAddress) && n.Gateway == nil {

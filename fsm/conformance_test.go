@@ -197,7 +197,7 @@ var conformance = []check{
 	{name: "check 55: the first address is outside the network", do: commands{makedhcp("cluster", "10.29.128.1", "10.30.128.9")}, refused: "refused: is no address of network 'cluster'"},
 	{name: "check 55: the last address is outside the network", do: commands{makedhcp("cluster", "10.30.128.1", "10.31.0.9")}, refused: "refused: is no address of network 'cluster'"},
 	{name: "check 55: a range with the address of a node", nodes: 2, do: commands{makedhcp("cluster", "10.30.0.2", "10.30.0.9")}, refused: "refused: taken by node 'node002'"},
-	{name: "check 55: an IPv6 range", do: commands{network("six", "fd00:1::/64"), makedhcp("six", "fd00:1::1", "fd00:1::9")}, refused: "refused: IPv4 networks only"},
+	{name: "check 55: an IPv6 range without a head", do: commands{network("six", "fd00:1::/64"), makedhcp("six", "fd00:1::1", "fd00:1::9")}, refused: "refused: none could answer DHCP there"},
 	{name: "check 55: the old range is kept", do: commands{makedhcp("cluster", "10.30.0.1", "10.30.0.9"), nodes("a"), makedhcp("cluster", "10.30.0.10", "10.30.0.19")}, refused: "refused: taken by node 'a'"},
 	{name: "check 56: no node gets an address in the range", do: commands{makedhcp("cluster", "10.30.0.1", "10.30.0.9"), nodes("a")}, is: `nodes.a.interfaces.BOOTIF.4="10.30.0.10" networks.cluster.dhcp_range="10.30.0.1-10.30.0.9"`},
 	{name: "check 56: no node can be set to an address in the range", nodes: 1, do: commands{makedhcp("cluster", "10.30.128.1", "10.30.129.254"), address("node001", "BOOTIF", "10.30.129.1")}, refused: "refused: the DHCP range of network 'cluster'"},

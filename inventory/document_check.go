@@ -193,8 +193,8 @@ func (n NetworkSettings) checkServers(name string, p Patch[NetworkSettings]) err
 	relays, _ := p.Elements("relays")
 	relays = append(relays, n.Relays...)
 	for _, a := range relays {
-		if !isMachine(a) || !a.Is4() {
-			return invalid(tNetwork, name, "'%s' cannot be the address of a DHCP relay: use the IPv4 address from which the relay sends (giaddr)", a)
+		if !isMachine(a) {
+			return invalid(tNetwork, name, "'%s' cannot be the address of a DHCP relay: use the address from which the relay sends (giaddr with IPv4, and no link-local address with IPv6)", a)
 		}
 	}
 	return cmp.Or(checkCount(tNetwork, name, "time servers", len(servers), maxTimeServers), checkCount(tNetwork, name, "relays", len(relays), maxRelays))

@@ -65,6 +65,7 @@ const (
 	FormatImpliedRoots   = 10 // an order ends with the root that a partscript implies, and the heads record the run of a partscript
 	FormatUsedAddresses  = 10 // the heads record the addresses that machines have, and reserve the old ones
 	FormatNewPasswords   = 10 // a restore and a fixed password end the numbers of the derived passwords of BMCs
+	FormatDHCPv6         = 10 // an IPv6 network can have DHCP and relays, and IPv6 addresses are retired
 	FormatBMCVLANs       = 10 // the interface BMC can have a VLAN ID
 	FormatMinimalMoves   = 10 // addresses inside the new prefix of a network stay
 )

@@ -50,6 +50,23 @@ func (h *Head) AddressIn(p netip.Prefix) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
+// AddressFor returns the address at which the machines of the network p reach the head: its address in the network, or else an
+// address of the same family, which a router may reach. The main address is preferred, and is also the last resort.
+func (h *Head) AddressFor(p netip.Prefix) netip.Addr {
+	if a, ok := h.AddressIn(p); ok {
+		return a
+	}
+	if h.Address.BitLen() == p.Addr().BitLen() {
+		return h.Address
+	}
+	for _, a := range h.Addresses {
+		if a.Addr().BitLen() == p.Addr().BitLen() {
+			return a.Addr()
+		}
+	}
+	return h.Address
+}
+
 // OtherNetmask returns the address of the head in the network p, if the head has no address there with the prefix length of
 // the network.
 func (h *Head) OtherNetmask(p netip.Prefix) (netip.Prefix, bool) {

@@ -150,27 +150,22 @@ func (inv *Inventory) NodeByMAC(mac MAC) (*Node, bool) {
 	return get[Node](inv, tNode, "mac", nameKey(string(mac)))
 }
 
-// DevicesByMAC returns the BMCs and otherdevs with the hardware address: their names, and their IPv4 addresses in the
+// DevicesByMAC returns the BMCs and otherdevs with the hardware address: their names, and their addresses in the
 // network. The zero address means that the device has none in the network.
 func (inv *Inventory) DevicesByMAC(mac MAC, network ID) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
 		for n := range inv.NodesByBMCMAC(mac) {
 			var a netip.Addr
 			if g, ok := inv.GroupByID(n.Group); ok {
-				if i, ok := g.Interface(BMC); ok && i.Network4 == network {
-					a = n.Interfaces[i.ID].V4
-				}
+				i, _ := g.Interface(BMC)
+				a = i.addressIn(network, n)
 			}
 			if !yield("the BMC of node '"+n.Name+"'", a) {
 				return
 			}
 		}
 		for o := range each[OtherDev](inv, tOtherDev, "device", nameKey(string(mac))...) {
-			a := o.Connected[network]
-			if !a.Is4() {
-				a = netip.Addr{}
-			}
-			if !yield("otherdev '"+o.Name+"'", a) {
+			if !yield("otherdev '"+o.Name+"'", o.Connected[network]) {
 				return
 			}
 		}
@@ -418,7 +413,7 @@ func Unreachable(inv *Inventory, g *Group) string {
 	return fmt.Sprintf("the nodes of group '%s' boot from network '%s', in which no head has an address, and which has no gateway: luna network set %s gateway=ADDRESS", g.Name, none[0], none[0])
 }
 
-// BootAddress returns the IPv4 address of the node for DHCP in a network: the address of BOOTIF, or else of the
+// BootAddress returns the address of the node for DHCP in a network: the address of BOOTIF, or else of the
 // first interface in the network. The BMC is ignored. PXE, iPXE and the operating system get the same address.
 func (inv *Inventory) BootAddress(n *Node, network ID) (netip.Addr, bool) {
 	g, ok := inv.GroupByID(n.Group)
@@ -427,10 +422,10 @@ func (inv *Inventory) BootAddress(n *Node, network ID) (netip.Addr, bool) {
 	}
 	var fallback netip.Addr
 	for _, i := range g.Interfaces {
-		if i.Network4 != network || i.Name == BMC {
+		if i.Name == BMC {
 			continue
 		}
-		a := n.Interfaces[i.ID].V4
+		a := i.addressIn(network, n)
 		if i.Name == BootIF && a.IsValid() {
 			return a, true
 		}

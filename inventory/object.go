@@ -257,6 +257,22 @@ type Interface struct {
 	Implicit bool `json:"implicit,omitempty"`
 }
 
+// IsIn reports whether the network is the IPv4 or the IPv6 network of the interface.
+func (i Interface) IsIn(network ID) bool {
+	return network != 0 && (i.Network4 == network || i.Network6 == network)
+}
+
+// addressIn returns the address that a node has on the interface in a network, or zero.
+func (i Interface) addressIn(network ID, n *Node) netip.Addr {
+	switch {
+	case !i.IsIn(network):
+		return netip.Addr{}
+	case i.Network4 == network:
+		return n.Interfaces[i.ID].V4
+	}
+	return n.Interfaces[i.ID].V6
+}
+
 // Interface returns the interface of the group with the given name.
 func (g *Group) Interface(name string) (Interface, bool) {
 	for _, i := range g.Interfaces {

@@ -97,13 +97,13 @@ func (tx *Tx) Retire(index uint64) {
 		switch m.Table {
 		case tNode:
 			if n, ok := m.Before.(*Node); ok && n.MAC != "" {
-				for _, a := range n.Interfaces {
-					before[a.V4] = Retired{Addr: a.V4, MAC: n.MAC, Node: n.Name, Index: index, At: clock}
+				for _, a := range tx.offered(n) {
+					before[a] = Retired{Addr: a, MAC: n.MAC, Node: n.Name, Index: index, At: clock}
 				}
 			}
 			if n, ok := m.After.(*Node); ok && n.MAC != "" {
-				for _, a := range n.Interfaces {
-					after[a.V4] = recipient{mac: n.MAC}
+				for _, a := range tx.offered(n) {
+					after[a] = recipient{mac: n.MAC}
 				}
 			}
 		case tLease:
@@ -125,6 +125,18 @@ func (tx *Tx) Retire(index uint64) {
 			tx.putRetired(r)
 		}
 	}
+}
+
+// offered returns the addresses of a node that DHCP can give out.
+func (tx *Tx) offered(n *Node) []netip.Addr {
+	all := make([]netip.Addr, 0, len(n.Interfaces))
+	for _, a := range n.Interfaces {
+		all = append(all, a.V4)
+		if a.V6.IsValid() && tx.Format() >= FormatDHCPv6 {
+			all = append(all, a.V6)
+		}
+	}
+	return all
 }
 
 // putRetired stores an entry. The conditions of an earlier entry for the same address and machine remain.

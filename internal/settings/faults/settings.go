@@ -41,10 +41,30 @@ func ofNetwork(n *inventory.Network) (all []fault) {
 			add(" search "+domain, "the search domain '%s' has an empty label: remove a dot", domain)
 		}
 	}
-	if n.Prefix.Addr().Is6() && len(n.Relays) > 0 {
-		add(" relays", "relays have no effect, because the heads serve DHCP only in IPv4 networks")
+	for _, a := range n.Relays {
+		if a.Is4() != n.Prefix.Addr().Is4() {
+			add(" relay "+a.String(), "the relay %s cannot serve %s: use its address of the same family", a, n.Prefix)
+		}
+	}
+	if n.Prefix.Addr().Is6() && n.ServesDHCP() && isLarger(n.Range, maxPool6) {
+		add(" range "+n.Range.String(), "the DHCP range %s has more than %d addresses, and the heads would store a lease for each invented MAC address: "+
+			"shorten the range, which only unknown machines need", n.Range, maxPool6)
 	}
 	return all
+}
+
+// maxPool6 limits the DHCP range of an IPv6 network. A flood of requests causes commits until the range is full.
+const maxPool6 = 4096
+
+// isLarger reports whether the ranges have more addresses than the limit.
+func isLarger(ranges inventory.AddrRanges, limit int) bool {
+	count := 0
+	for _, r := range ranges {
+		for a := r.Start; r.Contains(a) && count <= limit; a = a.Next() {
+			count++
+		}
+	}
+	return count > limit
 }
 
 // link is an interface of a group with its place among the other interfaces.
@@ -162,8 +182,8 @@ func (g *group) checkTag(l *link) {
 	}
 	card, _ := g.Interface(inventory.BootIF)
 	for _, n := range l.networks {
-		isOnlyWay := card.Network4 == 0 && n.ServesDHCP() && !g.hasUntaggedDHCP()
-		if n.ID == card.Network4 || isOnlyWay {
+		isOnlyWay := card.MainNetwork() == 0 && n.ServesDHCP() && !g.hasUntaggedDHCP()
+		if n.ID == card.MainNetwork() || isOnlyWay {
 			g.add(l, advice, "tag", "the nodes boot from network '%s', and Luna cannot boot in a tagged VLAN: "+
 				"make this network the native (untagged) VLAN of their switch ports, and give it only to BOOTIF", n.Name)
 		}

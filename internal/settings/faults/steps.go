@@ -27,11 +27,22 @@ func ofUnreachable(inv *inventory.Inventory, g *inventory.Group) []fault {
 // ofNoDHCP returns a boot network without a DHCP server. If a node has started the installer, the site has its own server.
 func ofNoDHCP(inv *inventory.Inventory, g *inventory.Group) []fault {
 	i, _ := g.Interface(inventory.BootIF)
-	n, ok := inv.NetworkByID(i.Network4)
-	if !ok || n.ServesDHCP() || !awaitsFirstBoot(inv, g) || inventory.Unreachable(inv, g) != "" {
+	n, ok := inv.NetworkByID(i.MainNetwork())
+	if !ok || hasDHCP(inv, i) || !awaitsFirstBoot(inv, g) || inventory.Unreachable(inv, g) != "" {
 		return nil
 	}
 	return plain(warning, fmt.Sprintf("the nodes of group '%s' are to boot from network '%s', on which no head answers DHCP: luna cluster makedhcp -N %[2]s -s START -e END", g.Name, n.Name))
+}
+
+// hasDHCP reports whether the heads answer the firmware on a boot interface. Without an IPv4 network, it can use any IPv4 range.
+func hasDHCP(inv *inventory.Inventory, card inventory.Interface) bool {
+	for n := range inv.Networks() {
+		usesRange := card.Network4 == 0 && n.Prefix.Addr().Is4() && !n.Range.IsZero()
+		if n.ServesDHCP() && (card.IsIn(n.ID) || usesRange) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitsFirstBoot reports whether a group has nodes, and none of them has started the installer.

@@ -34,7 +34,7 @@ func ofZones(inv *inventory.Inventory, s scope) (all []fault) {
 // ofSearch returns the search domains that DHCP cannot give to all machines.
 func ofSearch(inv *inventory.Inventory, s scope) []fault {
 	return each(s.settings, inv.Networks(), func(n *inventory.Network) []fault {
-		if !n.ServesDHCP() {
+		if !n.ServesDHCP() || n.Prefix.Addr().Is6() {
 			return nil
 		}
 		omitted := strings.Join(dhcp.OmittedSearch(inv, n), " ")
