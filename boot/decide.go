@@ -2,6 +2,7 @@ package boot
 
 import (
 	"encoding/binary"
+	"fmt"
 	"net/netip"
 
 	"github.com/clustervision/luna/inventory"
@@ -76,19 +77,24 @@ func Offer(inv *inventory.Inventory, self *inventory.Head, loaders Loaders, m Ma
 	if network, ok := inv.NetworkByID(m.Network); ok {
 		prefix = network.Prefix
 	}
-	spec := Spec{Server: addressOf(self, prefix)}
+	spec := Spec{Server: self.AddressFor(prefix)}
 	spec.Address, spec.Node = OwnAddress(inv, m.MAC, m.Network)
 	base := Scheme(inv) + "://" + hostPort(spec.Server, self)
 	loader, found := loaders.For(m.Arch)
+	overIPv6 := prefix.Addr().Is6()
 	switch {
+	case m.Firmware == IPXE && overIPv6 && PrefersIPv4(inv, m.MAC): // iPXE asks in both families, and gets its script only once
 	case m.Firmware == IPXE:
 		spec.Missing = m.Features.missing(m.Arch, Scheme(inv))
 		spec.NoLoader = spec.Missing != "" && !found
 		broadcast := ServedBroadcast(self, prefix)
+		asksAllHeads := m.BroadcastTFTP && m.Ticket != "" && m.Features.Has(FeatureTFTP)
 		switch {
 		case spec.Missing != "" && found && !m.Reloaded:
 			spec.File = loader
-		case m.BroadcastTFTP && m.Ticket != "" && m.Features.Has(FeatureTFTP) && broadcast.IsValid():
+		case asksAllHeads && overIPv6: // the request will come from a link-local address, which names no network
+			spec.File = fmt.Sprintf("tftp://[%s]/%s%s/%d", AllServers, firstPrefix, m.Ticket, m.Network)
+		case asksAllHeads && broadcast.IsValid():
 			spec.File = "tftp://" + broadcast.String() + "/" + firstPrefix + m.Ticket
 		default:
 			spec.File = base + menuPath(m.MAC, m.Ticket)
@@ -118,12 +124,14 @@ func mayBoot(inv *inventory.Inventory, mac inventory.MAC, network inventory.ID) 
 	if _, known := inv.NodeByMAC(mac); known {
 		return true
 	}
+	n, ok := inv.NetworkByID(network)
+	isIPv6 := ok && n.Prefix.Addr().Is6()
 	hasGroups := false
 	for g := range inv.Groups() {
 		card, _ := g.Interface(inventory.BootIF)
 		bmc, _ := g.Interface(inventory.BMC)
-		usesAnyPool := card.Network4 == 0 && bmc.Network4 != network
-		if card.Network4 == network || usesAnyPool {
+		usesAnyPool := !isIPv6 && card.Network4 == 0 && bmc.Network4 != network
+		if card.IsIn(network) || usesAnyPool {
 			return true
 		}
 		hasGroups = true
@@ -131,7 +139,7 @@ func mayBoot(inv *inventory.Inventory, mac inventory.MAC, network inventory.ID) 
 	return !hasGroups
 }
 
-// OwnAddress returns the IPv4 address of the node, the BMC or the otherdev with the MAC address in a network, or zero. The
+// OwnAddress returns the address of the node, the BMC or the otherdev with the MAC address in a network, or zero. The
 // second result is nil unless the machine is a node.
 func OwnAddress(inv *inventory.Inventory, mac inventory.MAC, network inventory.ID) (netip.Addr, *inventory.Node) {
 	if mac == "" {

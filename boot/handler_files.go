@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -182,12 +183,17 @@ func (h *Handler) OpenTFTP(name string, from netip.Addr) (io.ReadSeekCloser, err
 	}
 	kind, ticket, _ := strings.Cut(name, "/")
 	kind += "/"
+	ticket, networkID, _ := strings.Cut(ticket, "/")
 	mac, err := h.machine(ticket)
 	if err != nil || kind != firstPrefix && kind != ConfigPrefix {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
 	s := h.site(from)
 	if kind == firstPrefix {
+		id, _ := strconv.ParseUint(networkID, 10, 64) // only with IPv6
+		if network, ok := s.Inventory.NetworkByID(inventory.ID(id)); ok {
+			s.At = network.Prefix
+		}
 		return memoryFile{strings.NewReader(s.FirstScript(mac, ticket))}, nil
 	}
 	n, ok := s.Inventory.NodeByMAC(mac)

@@ -55,8 +55,13 @@ func (s Site) nameServers(n *inventory.Network, mac inventory.MAC) (servers []ne
 	}
 	heads, _, _ := s.hashed(mac, n.Prefix, nil) // files of nodes contain this order, so it must be the same in all releases
 	for _, h := range heads {
-		if _, on := h.AddressIn(n.Prefix); !h.Witness && (on || n.Gateway != nil) {
-			servers = append(servers, addressOf(h, n.Prefix))
+		_, on := h.AddressIn(n.Prefix)
+		switch {
+		case h.Witness, !on && n.Gateway == nil:
+		case on, n.ServesDHCP():
+			servers = append(servers, h.AddressFor(n.Prefix))
+		default: // the nodes boot from another network, and need not reach the heads in the family of this one
+			servers = append(servers, h.Address)
 		}
 	}
 	return servers[:min(len(servers), maxNameServers)]

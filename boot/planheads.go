@@ -28,7 +28,7 @@ func (in installation) imageHeads(g *inventory.Group, at netip.Prefix) []*invent
 func (in installation) planHeads(g *inventory.Group) (addrs []string) {
 	at := in.site.networkOf(in.node)
 	for _, h := range in.imageHeads(g, at) {
-		addrs = append(addrs, hostPort(addressOf(h, at), h))
+		addrs = append(addrs, hostPort(h.AddressFor(at), h))
 	}
 	return addrs
 }

@@ -70,6 +70,7 @@ type script struct {
 	Microcode      string // the CPUs whose microcode the initrd has; "": all
 	Shim           string // path of the shim with which iPXE verifies the kernel; "": none
 	Failed         bool   // the last boot of the node did not finish
+	overIPv6       bool
 
 	ShowList, HasList bool   // the menu opens with the list of nodes, or contains the list
 	Items             string // the list of nodes
@@ -78,7 +79,7 @@ type script struct {
 // script returns the common data of the boot scripts of a machine.
 func (s Site) script(mac inventory.MAC, ticket string, at netip.Prefix) script {
 	live, _ := s.heads(mac, at, nil)
-	return script{Scheme: Scheme(s.Inventory), Path: menuPath(mac, ticket), Heads: live, Ticket: ticket, MAC: mac}
+	return script{Scheme: Scheme(s.Inventory), Path: menuPath(mac, ticket), Heads: live, Ticket: ticket, MAC: mac, overIPv6: at.Addr().Is6()}
 }
 
 // FirstScript returns the iPXE script that fetches the boot menu from the first head that answers.
@@ -250,7 +251,8 @@ func (s Site) version(n *inventory.Node) (*inventory.OSImage, *inventory.ImageVe
 // kernelArgs returns the kernel command line: the arguments of Luna 1.2 in their order, then the new arguments of
 // luna-install, then the options of the osimage, the group and the node. A later option can override an earlier one.
 func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *inventory.ImageVersion, ticket string) (string, error) {
-	at, args := s.networkOf(n), []string{"root=luna"}
+	args := []string{"root=luna"}
+	var at netip.Prefix
 	var gateway []string // DHCP has the gateway too
 	if address := s.bootAddress(n); address.IsValid() && n.MAC != "" {
 		at = address.Masked() // the kernel configures only this network, and iPXE may have used another one
@@ -259,6 +261,10 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 			gateway = []string{"luna.gateway=" + network.Gateway.String()}
 		}
 	} else {
+		var err error
+		if at, err = s.leaseNetwork(n); err != nil {
+			return "", err
+		}
 		args = append(args, "luna.bootproto=dhcp")
 		if n.OtherMACs != nil && !s.isOutline { // an older installer would not notice another machine
 			args = append(args, "luna.mac="+string(n.MAC))

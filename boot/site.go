@@ -46,7 +46,7 @@ func Scheme(inv *inventory.Inventory) string {
 func (s Site) heads(mac inventory.MAC, at netip.Prefix, version *inventory.ImageVersion) (live, all []string) {
 	heads, up := s.ranked(mac, at, version)
 	for _, h := range heads {
-		all = append(all, hostPort(addressOf(h, at), h))
+		all = append(all, hostPort(h.AddressFor(at), h))
 	}
 	if up == 0 {
 		up = len(all)
@@ -126,14 +126,6 @@ func spread(mac inventory.MAC, heads []*inventory.Head) []*inventory.Head {
 	return slices.SortedFunc(slices.Values(heads), func(a, b *inventory.Head) int {
 		return cmp.Or(cmp.Compare(score[b.ID], score[a.ID]), cmp.Compare(a.ID, b.ID))
 	})
-}
-
-// addressOf returns the head's address on the network, or the head's main address, which a router may reach.
-func addressOf(h *inventory.Head, network netip.Prefix) netip.Addr {
-	if a, ok := h.AddressIn(network); ok {
-		return a
-	}
-	return h.Address
 }
 
 func hostPort(a netip.Addr, h *inventory.Head) string {

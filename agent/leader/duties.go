@@ -35,7 +35,7 @@ func (l *leader) assignDuties(ctx context.Context, inv *inventory.Inventory) {
 
 // duties returns the networks with DHCP and the switches with an SNMP login, with the possible holders: available heads
 // with an address in the network. If no available head has an address there, and a router connects the network with the
-// heads, every available head is possible.
+// heads, every available head with an address of the same family is possible.
 func (l *leader) duties(inv *inventory.Inventory) (dhcp, polls []duty) {
 	var able []*inventory.Head
 	for h := range inv.Heads() {
@@ -55,7 +55,9 @@ func (l *leader) duties(inv *inventory.Inventory) (dhcp, polls []duty) {
 			d.holder = h.Name
 		}
 		for _, h := range able {
-			if _, ok := h.AddressIn(n.Prefix); (ok || routed) && l.follows(h.Name, d.holder) {
+			_, on := h.AddressIn(n.Prefix)
+			hasFamily := h.AddressFor(n.Prefix).Is4() == n.Prefix.Addr().Is4()
+			if (on || routed && hasFamily) && l.follows(h.Name, d.holder) {
 				d.candidates = append(d.candidates, h.Name)
 			}
 		}

@@ -2,23 +2,57 @@ package nodes
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/inventory"
 )
 
-func (s *Server) openDHCP(device string, addresses []netip.Addr) (runner, error) {
+// addDHCP adds the services of a device, at whose addresses this head answers DHCP.
+func (s *Server) addDHCP(wanted map[service]func() (runner, error), h *boot.Handler, d device, addresses []netip.Addr) {
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	addresses = slices.Compact(addresses)
+	four := slices.DeleteFunc(slices.Clone(addresses), netip.Addr.Is6)
+	six := addresses[len(four):]
+	hasDHCPv6 := slices.ContainsFunc(six, func(a netip.Addr) bool { // the other addresses are only for relays
+		n, ok := s.mesh.Present().NetworkOf(a)
+		return ok && n.ServesDHCP()
+	})
+	for name, own := range map[string][]netip.Addr{"DHCP on ": four, "DHCPv6 on ": six} {
+		if len(own) > 0 {
+			key := service{name: name + d.name, device: d, wire: fmt.Sprint(own, hasDHCPv6)}
+			wanted[key] = func() (runner, error) { return s.openDHCP(d.name, own, hasDHCPv6) }
+		}
+	}
+	if hasDHCPv6 && s.firstScriptByTFTP() {
+		group := boot.AllServers.WithZone(d.name)
+		wanted[service{name: "TFTP on " + group.String(), device: d, wire: fmt.Sprint(six)}] = func() (runner, error) {
+			return s.openTFTP(h, group, func() bool { return slices.ContainsFunc(six, s.answersAt) })
+		}
+	}
+}
+
+// answersAt reports whether this head now answers DHCP in the network of its address.
+func (s *Server) answersAt(own netip.Addr) bool {
+	n, ok := s.mesh.View().NetworkOf(own)
+	return ok && s.dhcpDuty(n.ID) != dhcp.Silent
+}
+
+func (s *Server) openDHCP(device string, addresses []netip.Addr, hasDHCPv6 bool) (runner, error) {
 	return dhcp.New(dhcp.Config{
 		Device: device, Address: addresses[0], MoreAddresses: addresses[1:], Self: s.mesh.Name, View: s.mesh.Present, Live: s.mesh.Serves,
 		Answers: s.dhcpDuty, Lease: s.leases.commit, LeaseTime: mesh.LeaseTime, Loaders: s.loaders.installed, Logger: s.mesh.Log,
 		FirstScript: s.firstScriptByTFTP(), Unbootable: s.loaders.report, Observe: s.observeDHCP, Count: s.metrics.CountDHCP,
-		Probed: func() { s.events.AddProbe(device) },
+		Probed: func() { s.events.AddProbe(device) }, HasDHCPv6: hasDHCPv6,
+		Router: func(problem error) { s.mesh.Warnings.Set("router on "+device, problem) },
 	})
 }
 

@@ -4,7 +4,6 @@ package nodes
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -24,7 +23,6 @@ import (
 	"github.com/clustervision/luna/agent/power"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/boot/tftp"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/inventory"
@@ -266,9 +264,10 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 	for n := range inv.Networks() {
 		addr, on := self.AddressIn(n.Prefix)
 		if !on && n.ServesDHCP() && n.IsRouted(inv) {
-			addr = self.Address // a DHCP relay sends the requests to this address
+			addr = self.AddressFor(n.Prefix) // a DHCP relay sends the requests to this address
 		}
-		if !addr.Is4() {
+		hasDHCPv6 := n.ServesDHCP() && inv.Format() >= inventory.FormatDHCPv6
+		if addr.BitLen() != n.Prefix.Addr().BitLen() || addr.Is6() && !hasDHCPv6 {
 			continue
 		}
 		if cfg.Specific() && addr != cfg.Bind {
@@ -285,10 +284,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 		}
 		if all := boot.ServedBroadcast(self, n.Prefix); s.firstScriptByTFTP() && all.IsValid() && on {
 			wanted[service{name: "TFTP on " + all.String(), addr: addr}] = func() (runner, error) {
-				return s.openTFTP(h, all, func() bool {
-					n, ok := s.mesh.View().NetworkOf(addr)
-					return ok && s.dhcpDuty(n.ID) != dhcp.Silent
-				})
+				return s.openTFTP(h, all, func() bool { return s.answersAt(addr) })
 			}
 		}
 		if i, ok := interfaces[addr]; ok && cfg.DHCPPort >= 0 {
@@ -297,9 +293,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 		}
 	}
 	for d, addresses := range served {
-		slices.SortFunc(addresses, netip.Addr.Compare)
-		addresses = slices.Compact(addresses)
-		wanted[service{name: "DHCP on " + d.name, device: d, wire: fmt.Sprint(addresses)}] = func() (runner, error) { return s.openDHCP(d.name, addresses) }
+		s.addDHCP(wanted, h, d, addresses)
 	}
 	return wanted
 }
@@ -317,7 +311,7 @@ func (s *Server) openTFTP(h *boot.Handler, addr netip.Addr, answers func() bool)
 // networksAt returns the networks whose machines may send requests to an address of this head.
 func networksAt(inv *inventory.Inventory, addr netip.Addr) (all []tftp.Network) {
 	for n := range inv.Networks() {
-		isReached := n.Prefix.Contains(addr) || n.IsRouted(inv)
+		isReached := n.Prefix.Contains(addr) || n.IsRouted(inv) && n.Prefix.Addr().Is4() == addr.Is4()
 		if !isReached || !n.ServesDHCP() {
 			continue
 		}

@@ -100,15 +100,15 @@ func machinesIn(inv *inventory.Inventory, n *inventory.Network) (all []netip.Add
 
 // setRoutes adds the wanted routes, and deletes the other routes of the agent.
 func setRoutes(wanted map[hostRoute]bool) error {
-	present, err := netlink.RouteListFiltered(netlink.FAMILY_V4, &netlink.Route{Protocol: routeProtocol}, netlink.RT_FILTER_PROTOCOL)
+	present, err := netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Protocol: routeProtocol}, netlink.RT_FILTER_PROTOCOL)
 	if err != nil && len(wanted) == 0 {
 		return nil
 	}
 	exists := map[hostRoute]bool{}
 	for _, r := range present {
-		to, _ := netip.AddrFromSlice(r.Dst.IP.To4())
-		from, _ := netip.AddrFromSlice(r.Src.To4())
-		route := hostRoute{to: to, from: from, device: r.LinkIndex}
+		to, _ := netip.AddrFromSlice(r.Dst.IP)
+		from, _ := netip.AddrFromSlice(r.Src)
+		route := hostRoute{to: to.Unmap(), from: from.Unmap(), device: r.LinkIndex}
 		exists[route] = true
 		if r.Priority == routeMetric && !wanted[route] {
 			err = errors.Join(err, netlink.RouteDel(&r))

@@ -35,7 +35,7 @@ func (r sightings) addAnswer(n *inventory.Node, a netip.Addr) { r.add(n, invento
 func (r sightings) addLease(mac inventory.MAC, a netip.Addr) {
 	inv := r.mesh.View()
 	for n := range inv.NodesByBMCMAC(mac) {
-		if inv.BMCAddresses(n).V4 == a {
+		if own := inv.BMCAddresses(n); a.IsValid() && (own.V4 == a || own.V6 == a) {
 			r.add(n, inventory.BMC, a)
 		}
 	}

@@ -19,16 +19,29 @@ import (
 // request is a packet of a client with the values that the reply depends on. An address is zero if the packet does not
 // have it.
 type request struct {
-	packet    *dhcpv4.DHCPv4
-	kind      dhcpv4.MessageType
-	machine   boot.Machine // without the network
-	relay     netip.Addr   // giaddr
-	link      netip.Addr   // address on the machine's network, from the relay
-	client    netip.Addr   // ciaddr: the address that the machine is using
-	requested netip.Addr   // option 50, or else ciaddr
-	serverID  netip.Addr   // option 54: the server to which the machine answers
-	override  netip.Addr   // the server identifier that the relay demands, so that renewals pass the relay (RFC 5107)
-	unicast   bool         // the packet was sent to the address of this head
+	packet    *dhcpv4.DHCPv4     // nil with DHCPv6
+	packet6   *packet6           // nil with DHCPv4
+	kind      dhcpv4.MessageType // with DHCPv6, the type with the same meaning
+	machine   boot.Machine       // without the network
+	relay     netip.Addr         // giaddr, or the sender of a relayed DHCPv6 packet
+	link      netip.Addr         // address on the machine's network, from the relay
+	client    netip.Addr         // ciaddr: the address that the machine is using
+	requested netip.Addr         // option 50, or else ciaddr
+	serverID  netip.Addr         // option 54: the server to which the machine answers
+	override  netip.Addr         // the server identifier that the relay demands, so that renewals pass the relay (RFC 5107)
+	unicast   bool               // the packet was sent to the address of this head
+	takesAny  bool               // the machine accepts another address than it has requested
+}
+
+// relays returns the addresses of all relays that can read the reply.
+func (r request) relays() []netip.Addr {
+	switch {
+	case !r.relay.IsValid():
+		return nil
+	case r.packet6 == nil:
+		return []netip.Addr{r.relay}
+	}
+	return append([]netip.Addr{r.relay}, r.packet6.innerRelays()...)
 }
 
 var (
@@ -77,10 +90,15 @@ func classify(p *dhcpv4.DHCPv4, unicast bool) (request, error) {
 // The user class is checked first, because iPXE sends the vendor class of a PXE client too. RFC 3004 defines the user
 // class as a list of strings with lengths, but iPXE sends the four bytes "iPXE" without a length.
 func firmware(p *dhcpv4.DHCPv4) (boot.Firmware, boot.Arch) {
-	class := p.ClassIdentifier()
-	arch, hasOption := architecture(p, class)
+	isIPXE := string(p.Options.Get(dhcpv4.OptionUserClassInformation)) == "iPXE" || slices.Contains(p.UserClass(), "iPXE")
+	return firmwareOf(isIPXE, p.ClassIdentifier(), p.Options.Get(dhcpv4.OptionClientSystemArchitectureType))
+}
+
+// firmwareOf interprets the vendor class and the option with the architectures, which are the same in DHCPv4 and DHCPv6.
+func firmwareOf(isIPXE bool, class string, architectures []byte) (boot.Firmware, boot.Arch) {
+	arch, hasOption := architecture(architectures, class)
 	switch {
-	case string(p.Options.Get(dhcpv4.OptionUserClassInformation)) == "iPXE", slices.Contains(p.UserClass(), "iPXE"):
+	case isIPXE:
 		return boot.IPXE, arch
 	case strings.HasPrefix(class, "HTTPClient"):
 		return boot.HTTPBoot, arch
@@ -90,12 +108,12 @@ func firmware(p *dhcpv4.DHCPv4) (boot.Firmware, boot.Arch) {
 	return boot.NoFirmware, arch
 }
 
-// architecture returns the first number of option 93, or else the number in a vendor class such as
+// architecture returns the first number of the option, or else the number in a vendor class such as
 // "PXEClient:Arch:00007:UNDI:003000". Old BIOS ROMs send neither, and get the default, which is a BIOS. hasOption
-// reports whether the packet has option 93.
-func architecture(p *dhcpv4.DHCPv4, class string) (_ boot.Arch, hasOption bool) {
-	if b := p.Options.Get(dhcpv4.OptionClientSystemArchitectureType); len(b) >= 2 {
-		return boot.Arch(binary.BigEndian.Uint16(b)), true
+// reports whether the packet has the option.
+func architecture(option []byte, class string) (_ boot.Arch, hasOption bool) {
+	if len(option) >= 2 {
+		return boot.Arch(binary.BigEndian.Uint16(option)), true
 	}
 	if fields := strings.Split(class, ":"); len(fields) > 2 && fields[1] == "Arch" {
 		if n, err := strconv.ParseUint(fields[2], 10, 16); err == nil {

@@ -184,6 +184,9 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 		}
 	}
 	if len(data.Subnets) == 0 {
+		if six := wireWith(inv, func(n *inventory.Network) bool { return n.Prefix.Addr().Is6() }); six != nil {
+			return "", refused("network '%s' is IPv6, and the configuration for dhcpd covers only IPv4 networks: let the heads answer DHCPv6", six[0].Name)
+		}
 		return "", refused("no network has a range of addresses for DHCP: set one with luna cluster makedhcp -N NETWORK -s FIRST -e LAST")
 	}
 	for n := range inv.Nodes() {
@@ -228,7 +231,7 @@ func hostsOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet)
 	for _, s := range subnets {
 		if a, ok := inv.BootAddress(n, s.ID); ok {
 			at := len(addresses)
-			if s.ID == bootNetwork(inv, n.Group) {
+			if bootsFrom(inv, n.Group, s.Network) {
 				at = 0 // dhcpd uses the first address of the wire
 			}
 			addresses = slices.Insert(addresses, at, a.String())

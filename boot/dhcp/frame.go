@@ -1,6 +1,7 @@
 package dhcp
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net"
 	"net/netip"
@@ -17,6 +18,9 @@ const (
 	protoUDP    = 17
 	protoICMPv6 = 58
 )
+
+// onLinkHops is the hop limit of a packet that no router has forwarded. Neighbour discovery demands it (RFC 4861 §6.1).
+const onLinkHops = 255
 
 // udpPacket returns the payload in a UDP packet over IPv4, with both checksums. DHCP clients read such packets from a
 // raw socket. Some of them drop packets without a checksum.
@@ -57,21 +61,40 @@ func routerAdvertisement(head, machine net.HardwareAddr) []byte {
 	icmp[0] = 134                              // router advertisement; lifetime 0: the sender is not a default router
 	icmp = append(append(icmp, 1, 1), head...) // option: the sender's hardware address
 
-	b := make([]byte, ipv6Header, ipv6Header+len(icmp))
+	return ipv6Packet(linkLocal(head), linkLocal(machine), protoICMPv6, icmp)
+}
+
+// udpPacket6 is like udpPacket for IPv6.
+func udpPacket6(src, dst netip.AddrPort, payload []byte) []byte {
+	udp := make([]byte, udpHeader, udpHeader+len(payload))
+	binary.BigEndian.PutUint16(udp[0:], src.Port())
+	binary.BigEndian.PutUint16(udp[2:], dst.Port())
+	binary.BigEndian.PutUint16(udp[4:], uint16(udpHeader+len(payload)))
+	return ipv6Packet(src.Addr(), dst.Addr(), protoUDP, append(udp, payload...))
+}
+
+// ipv6Packet returns a message of UDP or ICMPv6 in an IPv6 packet, and fills in the checksum of the message.
+func ipv6Packet(src, dst netip.Addr, protocol byte, message []byte) []byte {
+	b := make([]byte, ipv6Header, ipv6Header+len(message))
 	b[0] = 0x60 // version 6
-	binary.BigEndian.PutUint16(b[4:], uint16(len(icmp)))
-	b[6] = protoICMPv6
-	b[7] = 255 // hop limit; receivers drop packets that came through a router (RFC 4861 §6.1.2)
-	copy(b[8:], linkLocal(head))
-	copy(b[24:], linkLocal(machine))
-	b = append(b, icmp...)
-	binary.BigEndian.PutUint16(b[ipv6Header+2:], checksum(protoICMPv6+uint32(len(icmp)), b[8:]))
+	binary.BigEndian.PutUint16(b[4:], uint16(len(message)))
+	b[6] = protocol
+	b[7] = onLinkHops
+	copy(b[8:], src.AsSlice())
+	copy(b[24:], dst.AsSlice())
+	b = append(b, message...)
+	check := checksum(uint32(protocol)+uint32(len(message)), b[8:])
+	if protocol == protoUDP {
+		binary.BigEndian.PutUint16(b[ipv6Header+6:], cmp.Or(check, 0xffff))
+	} else {
+		binary.BigEndian.PutUint16(b[ipv6Header+2:], check)
+	}
 	return b
 }
 
 // linkLocal returns the link-local IPv6 address for a hardware address (RFC 4291, appendix A), which iPXE uses.
-func linkLocal(hw net.HardwareAddr) []byte {
-	return []byte{0xfe, 0x80, 0, 0, 0, 0, 0, 0, hw[0] ^ 2, hw[1], hw[2], 0xff, 0xfe, hw[3], hw[4], hw[5]}
+func linkLocal(hw net.HardwareAddr) netip.Addr {
+	return netip.AddrFrom16([16]byte{0xfe, 0x80, 0, 0, 0, 0, 0, 0, hw[0] ^ 2, hw[1], hw[2], 0xff, 0xfe, hw[3], hw[4], hw[5]})
 }
 
 // checksum returns the Internet checksum of b (RFC 1071). start is added to the sum.

@@ -32,6 +32,12 @@ type link interface {
 // come within some ten milliseconds, and each packet takes about 2 KiB. A lost packet delays the machine by 4 s.
 const receiveBuffer = 8 << 20
 
+// maxPacket is the size of a buffer for reading: more than an Ethernet frame.
+const maxPacket = 4096
+
+// firstUserPort is the first port that ordinary users of a machine can use. DHCP clients and relays send from lower ports.
+const firstUserPort = 1024
+
 // device is a link with real sockets.
 type device struct {
 	udp   *net.UDPConn
@@ -42,7 +48,12 @@ type device struct {
 // openDevice opens the sockets on a network device. The sockets are bound to the device and not to an address,
 // because Linux delivers no broadcasts to a socket with an address. The port is not shared (SO_REUSEPORT), so
 // openDevice fails if a second DHCP server runs on the device.
-func openDevice(iface *net.Interface, port uint16) (_ *device, err error) {
+func openDevice(iface *net.Interface, port uint16) (*device, error) {
+	return openDeviceFor("udp4", iface, port)
+}
+
+// openDeviceFor is like openDevice for the network "udp4" or "udp6".
+func openDeviceFor(network string, iface *net.Interface, port uint16) (*device, error) {
 	name := iface.Name
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		var opt error
@@ -50,15 +61,12 @@ func openDevice(iface *net.Interface, port uint16) (_ *device, err error) {
 			opt = errors.Join(
 				unix.SetsockoptString(int(fd), unix.SOL_SOCKET, unix.SO_BINDTODEVICE, name),
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_PKTINFO, 1),
+				growReceiveBuffer(int(fd)),
 			)
-			// More than net.core.rmem_max needs CAP_NET_ADMIN. A smaller buffer works too.
-			if unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) != nil {
-				opt = errors.Join(opt, unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer))
-			}
 		})
 		return errors.Join(err, opt)
 	}}
-	conn, err := config.ListenPacket(context.Background(), "udp4", netip.AddrPortFrom(netip.IPv4Unspecified(), port).String())
+	conn, err := config.ListenPacket(context.Background(), network, fmt.Sprintf(":%d", port))
 	if errors.Is(err, unix.EADDRINUSE) {
 		return nil, fmt.Errorf("listen for DHCP on device %s: another DHCP server runs there, stop it: %w", name, err)
 	}
@@ -75,11 +83,18 @@ func openDevice(iface *net.Interface, port uint16) (_ *device, err error) {
 	return &device{udp: conn.(*net.UDPConn), raw: raw, index: iface.Index}, nil
 }
 
+// growReceiveBuffer sets the size of a socket's buffer. More than net.core.rmem_max needs CAP_NET_ADMIN. A smaller buffer works too.
+func growReceiveBuffer(fd int) error {
+	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) == nil {
+		return nil
+	}
+	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer)
+}
+
 func (d *device) read(buf []byte) (int, netip.Addr, error) {
 	var oob [64]byte
 	var n, oobn int
-	// Clients and relays send from ports 68 and 67. Ordinary users of a machine cannot use ports below 1024.
-	for from := (netip.AddrPort{}); n == 0 || from.Port() >= 1024; {
+	for from := (netip.AddrPort{}); n == 0 || from.Port() >= firstUserPort; {
 		var err error
 		if n, oobn, _, from, err = d.udp.ReadMsgUDPAddrPort(buf, oob[:]); err != nil {
 			return 0, netip.Addr{}, err

@@ -31,6 +31,9 @@ func (s *Server) observe(o Observation) {
 // observation describes the response. ok is false if a different head responds to the machine, or if the request needs no
 // reply.
 func (v response) observation() (o Observation, ok bool) {
+	if v.reply6 != nil && v.kind == dhcpv4.MessageTypeRelease { // UEFI releases its address in the middle of a boot
+		return o, false
+	}
 	if v.network == nil { // the relay is in no network
 		return Observation{Machine: v.machine, Problem: v.problem}, v.problem != ""
 	}
@@ -38,9 +41,9 @@ func (v response) observation() (o Observation, ok bool) {
 	switch {
 	case v.foreign:
 		o.Foreign = v.serverID
-	case v.reply != nil:
-		o.Address = addr(v.reply.YourIPAddr)
-		o.Accepted = v.reply.MessageType() == dhcpv4.MessageTypeAck
+	case v.hasReply():
+		o.Address = v.granted
+		o.Accepted = v.accepted
 		o.File = v.spec.File + v.spec.Config // at most one of them is set
 		if v.machine.Ticket != "" {
 			o.File = strings.Replace(o.File, v.machine.Ticket, "TICKET", 1)
@@ -51,5 +54,5 @@ func (v response) observation() (o Observation, ok bool) {
 	case !v.commit && v.problem == "" && !v.spec.Address.IsValid() && v.network.Range.IsZero():
 		o.Problem = "the network has no DHCP range for unknown machines"
 	}
-	return o, v.foreign || v.reply != nil || v.commit || o.Problem != ""
+	return o, v.foreign || v.hasReply() || v.commit || o.Problem != ""
 }

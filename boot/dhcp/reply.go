@@ -38,7 +38,7 @@ func (x exchange) leaseReply(kind dhcpv4.MessageType, l lease) response {
 	}
 	p.Options[dhcpv4.OptionIPAddressLeaseTime.Code()] = binary.BigEndian.AppendUint32(nil, uint32(l.duration/time.Second))
 	x.configure(p, l.addr)
-	return response{exchange: x, reply: x.fit(p), to: x.destination(l.addr), problem: x.noTicket}
+	return response{exchange: x, reply: x.fit(p), to: x.destination(l.addr), granted: l.addr, accepted: kind == dhcpv4.MessageTypeAck, problem: x.noTicket}
 }
 
 // inform returns the ACK for a machine with a manually configured address.
@@ -49,7 +49,7 @@ func (x exchange) inform() response {
 	p := x.newReply(dhcpv4.MessageTypeAck)
 	p.ClientIPAddr = x.packet.ClientIPAddr
 	x.configure(p, x.client)
-	return response{exchange: x, reply: x.fit(p), to: x.destination(x.client)}
+	return response{exchange: x, reply: x.fit(p), to: x.destination(x.client), accepted: true}
 }
 
 // nak returns a NAK. The machine must give up its address, so the NAK is sent by broadcast. The broadcast flag tells

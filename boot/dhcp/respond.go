@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/inventory"
@@ -69,13 +70,35 @@ type exchange struct {
 // response says what to do about a request.
 type response struct {
 	exchange
-	reply *dhcpv4.DHCPv4 // nil: send nothing
-	to    destination
+	reply    *dhcpv4.DHCPv4
+	to       destination // of reply
+	reply6   *dhcpv6.Message
+	granted  netip.Addr // the address in the reply
+	accepted bool       // the reply ends the exchange with a success
 	// commit requests a lease on the network. Call respond again with the committed lease.
 	commit  bool
 	renewal bool   // the machine already has the lease that is to be committed
 	foreign bool   // the machine has accepted the offer of a foreign DHCP server
 	problem string // message for the operator; "": none
+}
+
+func (v response) hasReply() bool { return v.reply != nil || v.reply6 != nil }
+
+// format makes the replies of one version of DHCP.
+type format interface {
+	// leaseReply offers or confirms a lease.
+	leaseReply(kind dhcpv4.MessageType, l lease) response
+	// inform sends the settings without a lease.
+	inform() response
+	// nak takes the requested address away.
+	nak(why string) response
+}
+
+func (x exchange) format() format {
+	if x.packet6 != nil {
+		return exchange6{x}
+	}
+	return x
 }
 
 // destination is the receiver of a reply.
@@ -91,7 +114,7 @@ type destination struct {
 func (s state) respond(r request, committed lease) response {
 	w := s.wireOf(r)
 	if len(w) == 0 {
-		if _, known := s.inv.NetworkOf(r.link); r.relay.IsValid() && !known {
+		if _, known := s.inv.NetworkOf(r.link); r.relay.IsValid() && r.link.IsValid() && !known {
 			return response{exchange: exchange{request: r}, problem: fmt.Sprintf("the DHCP relay %s is in no network of Luna", r.link)}
 		}
 		return response{}
@@ -105,8 +128,8 @@ func (s state) respond(r request, committed lease) response {
 	var refusal string
 	r.machine.Ticket, refusal = s.ticket(r, w, network)
 	x := exchange{state: s, request: r, network: network, duty: duty, noTicket: refusal, spec: boot.Decide(s.inv, s.self, s.loaders, r.machine)}
-	if !x.spec.Server.Is4() {
-		return response{exchange: x, problem: "this head has no IPv4 address that the network can reach"}
+	if family := familyOf(network.Prefix.Addr()); familyOf(x.spec.Server) != family {
+		return response{exchange: x, problem: "this head has no " + family + " address that the network can reach"}
 	}
 	switch {
 	case !x.spec.Address.IsValid() && duty != Everyone, x.isForOtherHolder():
@@ -122,7 +145,22 @@ func (s state) respond(r request, committed lease) response {
 			return response{exchange: x, problem: why}
 		}
 	}
-	switch r.kind {
+	if r.packet6 != nil {
+		return exchange6{x}.respond(committed)
+	}
+	return x.byKind(committed)
+}
+
+func familyOf(a netip.Addr) string {
+	if a.Is4() {
+		return "IPv4"
+	}
+	return "IPv6"
+}
+
+// byKind responds to a machine that this head may answer.
+func (x exchange) byKind(committed lease) response {
+	switch x.kind {
 	case dhcpv4.MessageTypeDiscover:
 		x.serverID = netip.Addr{} // not allowed in a DISCOVER (RFC 2131, table 5)
 		return x.assign(committed)
@@ -130,7 +168,7 @@ func (s state) respond(r request, committed lease) response {
 		return x.assign(committed)
 	case dhcpv4.MessageTypeInform:
 		x.serverID = netip.Addr{}
-		return x.inform()
+		return x.format().inform()
 	case dhcpv4.MessageTypeDecline:
 		return x.decline(committed)
 	default: // RELEASE needs no action: a node keeps its address, and a pool lease expires soon
@@ -151,12 +189,27 @@ func (s state) ticket(r request, w sharedWire, network *inventory.Network) (tick
 	if !ok || !runsScripts || r.client.IsValid() {
 		return "", ""
 	}
-	if r.relay.IsValid() && !slices.ContainsFunc(w, func(n *inventory.Network) bool { return slices.Contains(n.Relays, r.relay) }) {
-		if n, ok := s.inv.NetworkOf(r.relay); !ok || !n.ServesDHCP() {
-			return "", fmt.Sprintf("the machine gets no boot ticket, because the DHCP relay %[1]s is not trusted. If the relay is yours: luna network set %[2]s relays+=%[1]s", r.relay, network.Name)
+	for _, relay := range r.relays() {
+		if s.trusts(w, relay) {
+			continue
 		}
+		remedy := fmt.Sprintf("luna network set %s relays+=%s", network.Name, relay)
+		if relay.IsLinkLocalUnicast() {
+			remedy = "let it send from an address that is not link-local"
+		}
+		return "", fmt.Sprintf("the machine gets no boot ticket, because the DHCP relay %s is not trusted. If the relay is yours: %s", relay, remedy)
 	}
 	return boot.NewTicket(c.Secrets, r.machine.MAC, s.now), ""
+}
+
+// trusts reports whether a relay may read the tickets of the machines on a wire.
+func (s state) trusts(w sharedWire, relay netip.Addr) bool {
+	if relay.Zone() != "" { // a link-local address on the wire of the device
+		return len(s.wireOf(request{})) > 0
+	}
+	isListed := slices.ContainsFunc(w, func(n *inventory.Network) bool { return slices.Contains(n.Relays, relay) })
+	n, ok := s.inv.NetworkOf(relay)
+	return isListed || ok && n.ServesDHCP()
 }
 
 // assign answers DISCOVER and REQUEST (RFC 2131 §4.3.1, §4.3.2).
@@ -175,11 +228,11 @@ func (x exchange) assign(l lease) response {
 	case !l.addr.IsValid():
 		return x.fromPool()
 	case discover:
-		return x.leaseReply(dhcpv4.MessageTypeOffer, l)
-	case x.requested == l.addr:
-		return x.leaseReply(dhcpv4.MessageTypeAck, l)
+		return x.format().leaseReply(dhcpv4.MessageTypeOffer, l)
+	case x.requested == l.addr, x.takesAny:
+		return x.format().leaseReply(dhcpv4.MessageTypeAck, l)
 	case x.duty == Everyone:
-		return x.nak("that address is not yours: ask again")
+		return x.format().nak("that address is not yours: ask again")
 	}
 	return response{}
 }
@@ -225,15 +278,15 @@ func (x exchange) validLease() lease {
 
 // fromPool requests a lease for an unknown machine, or refuses an address that cannot be a lease of the heads.
 func (x exchange) fromPool() response {
-	if x.kind == dhcpv4.MessageTypeDiscover || x.serverID.IsValid() || x.network.Range.Contains(x.requested) {
+	if x.kind == dhcpv4.MessageTypeDiscover || x.takesAny || x.serverID.IsValid() || x.network.Range.Contains(x.requested) {
 		l, leased := x.inv.Lease(x.network.ID, x.machine.MAC)
 		return response{exchange: x, commit: true, renewal: leased && l.Expires.After(x.inv.Clock())}
 	}
 	if !x.network.Prefix.Contains(x.requested) {
-		return x.nak("that address is of another network")
+		return x.format().nak("that address is of another network")
 	}
 	if _, taken := x.inv.Owner(x.requested); taken {
-		return x.nak("that address is another machine's")
+		return x.format().nak("that address is another machine's")
 	}
 	return response{} // the address may come from another DHCP server (RFC 2131 §4.3.2)
 }

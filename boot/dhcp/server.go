@@ -1,4 +1,4 @@
-// Package dhcp answers DHCPv4 on a network device of a head.
+// Package dhcp answers DHCPv4 and DHCPv6 on a network device of a head.
 //
 // A reply is made in three steps without side effects: classify reads the request, boot.Decide selects the boot file,
 // and respond makes the reply. Only Server uses sockets.
@@ -10,7 +10,7 @@
 // Machines are identified by their hardware address. Client identifiers are ignored, because the firmware, iPXE and
 // the operating system of a machine send different identifiers.
 //
-// A single goroutine reads and answers packets, which takes some ten microseconds per packet. A fixed number of
+// One goroutine for each socket reads and answers packets, which takes some ten microseconds per packet. A fixed number of
 // goroutines commits leases. This limits the memory that a flood of packets can use.
 package dhcp
 
@@ -32,9 +32,10 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Config connects a Server to its head. Only MoreAddresses, Live, Observe, Count, Probed and FirstScript are optional.
+// Config connects a Server to its head. Only MoreAddresses, Live, Observe, Count, Probed, FirstScript, HasDHCPv6 and
+// Router are optional.
 type Config struct {
-	// Device is the network device to listen on. Run one Server for each device.
+	// Device is the network device to listen on. Run one Server for each device and address family.
 	Device string
 	// Address is the head's address on the device. Machines on the device belong to the network that contains the
 	// address. Relays, and machines that renew a lease through a router, specify a different network in their
@@ -68,13 +69,19 @@ type Config struct {
 	Probed func()
 	// FirstScript reports that this head answers TFTP requests to the broadcast address: see boot.Site.FirstScript.
 	FirstScript bool
-	Logger      *slog.Logger
+	// HasDHCPv6 reports that the wire of the device has a network with DHCPv6. The server for IPv6 then stands in for a missing
+	// router. The server for IPv4 sends no empty advertisements, because iPXE obeys only the first advertisement.
+	HasDHCPv6 bool
+	// Router is called from time to time with the reason why the IPv6 router of the wire keeps machines from booting, or with nil.
+	Router func(problem error)
+	Logger *slog.Logger
 }
 
 // Server answers DHCP on one device.
 type Server struct {
 	Config
 	link      link
+	six       *server6         // nil: the server answers DHCPv4
 	addresses []netip.Addr     // Address and MoreAddresses
 	hardware  net.HardwareAddr // of the device
 	mtu       func() int       // of the device
@@ -95,6 +102,9 @@ func New(c Config) (*Server, error) {
 	}
 	if len(iface.HardwareAddr) != 6 {
 		return nil, fmt.Errorf("serve DHCP on device %s: it is no Ethernet device", c.Device)
+	}
+	if c.Address.Is6() {
+		return newServer6(c, iface)
 	}
 	d, err := openDevice(iface, serverPort)
 	if err != nil {
@@ -138,6 +148,9 @@ func (s *Server) Run(ctx context.Context) error {
 	for range leaseWorkers {
 		workers.Go(func() { s.leases.work(ctx) })
 	}
+	if s.six != nil {
+		return s.six.run(ctx)
+	}
 	return s.loop(ctx)
 }
 
@@ -148,7 +161,7 @@ func (s *Server) Close() (err error) {
 }
 
 func (s *Server) loop(ctx context.Context) error {
-	buf := make([]byte, 4096) // more than an Ethernet frame
+	buf := make([]byte, maxPacket)
 	for {
 		n, to, err := s.link.read(buf)
 		switch {
@@ -177,19 +190,25 @@ func (s *Server) loop(ctx context.Context) error {
 	}
 }
 
-// handle responds to a request. committed is the lease that was committed for the request, or zero.
-func (s *Server) handle(r request, committed lease) {
+// state returns the present state. ok is false if this head is not a member of the cluster.
+func (s *Server) state() (_ state, ok bool) {
 	inv := s.View()
 	self, ok := inv.Head(s.Self)
+	return state{
+		inv: inv, self: self, addresses: s.addresses, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
+		wireMTU: s.mtu,
+	}, ok
+}
+
+// handle responds to a request. committed is the lease that was committed for the request, or zero.
+func (s *Server) handle(r request, committed lease) {
+	present, ok := s.state()
 	if !ok {
-		return // this head is not a member of the cluster
+		return
 	}
 	r.machine.BroadcastTFTP = s.FirstScript && !r.relay.IsValid()
 	r.machine.Reloaded = s.reloads.useless(r.machine.MAC, s.now())
-	v := state{
-		inv: inv, self: self, addresses: s.addresses, live: s.Live, dutyOn: s.Answers, loaders: s.Loaders(), leaseTime: s.LeaseTime, now: s.now(),
-		wireMTU: s.mtu,
-	}.respond(r, committed)
+	v := present.respond(r, committed)
 	if o, ok := v.observation(); ok {
 		s.observe(o)
 	}
@@ -199,7 +218,7 @@ func (s *Server) handle(r request, committed lease) {
 	if v.commit && !s.leases.ask(v.network, r, v.renewal) {
 		s.limited().Warn("too many unknown machines request an address: some requests are dropped", "network", v.network.Name, "mac", r.machine.MAC)
 	}
-	if v.reply != nil {
+	if v.hasReply() {
 		s.answer(v)
 	}
 }
@@ -217,8 +236,8 @@ func (s *Server) answer(v response) {
 	case err != nil:
 		s.limited().Warn("cannot send a DHCP reply", "mac", v.machine.MAC, "addr", v.to.addr, "err", err)
 	case s.Logger.Enabled(context.Background(), slog.LevelDebug):
-		s.Logger.Debug("DHCP reply sent", "device", s.Device, "mac", v.machine.MAC, "type", v.reply.MessageType().String(),
-			"addr", v.reply.YourIPAddr.String(), "file", v.reply.BootFileName)
+		s.Logger.Debug("DHCP reply sent", "device", s.Device, "mac", v.machine.MAC, "request", v.kind.String(),
+			"addr", v.granted, "file", v.spec.File)
 	}
 }
 
@@ -228,7 +247,7 @@ func (s *Server) countReload(v response) {
 	switch {
 	case m.Firmware == boot.IPXE && v.spec.Missing == "":
 		s.reloads.clear(m.MAC)
-	case reload && v.reply.MessageType() == dhcpv4.MessageTypeAck:
+	case reload && v.accepted:
 		s.reloads.add(m.MAC, s.now())
 	case v.spec.NoLoader, v.spec.Missing != "" && !reload:
 		s.Unbootable(m, v.spec)
@@ -240,6 +259,9 @@ var errNoDuty = errors.New("this head has lost the DHCP duty")
 // send sends the reply. Immediately before, send checks the duty again: if the process got no CPU time since the
 // request came, a different head may hold the network by now.
 func (s *Server) send(v response) error {
+	if s.six != nil {
+		return s.six.send(v)
+	}
 	payload := v.reply.ToBytes()
 	if !v.to.frame {
 		if s.Answers(v.network.ID) < v.duty {
@@ -248,7 +270,7 @@ func (s *Server) send(v response) error {
 		return s.link.send(payload, v.to.addr)
 	}
 	machine := v.packet.ClientHWAddr
-	if v.machine.Firmware == boot.IPXE { // before the reply, because iPXE waits for both
+	if v.machine.Firmware == boot.IPXE && !s.HasDHCPv6 { // before the reply, because iPXE waits for both
 		if err := s.link.frame(unix.ETH_P_IPV6, routerAdvertisement(s.hardware, machine), machine); err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func rank(inv *inventory.Inventory, n *inventory.Network, r request) int {
 	l, leased := inv.Lease(n.ID, r.machine.MAC)
 	return slices.Index([]bool{
 		n.Prefix.Contains(r.client) && (r.kind == dhcpv4.MessageTypeInform || own == r.client),
-		node != nil && bootNetwork(inv, node.Group) == n.ID,
+		node != nil && bootsFrom(inv, node.Group, n),
 		node != nil,
 		own.IsValid(),
 		leased && l.Addr == r.requested,
@@ -85,20 +85,20 @@ func rank(inv *inventory.Inventory, n *inventory.Network, r request) int {
 // isPoolForNodes reports whether the network has a range, and is the boot network of a group.
 func isPoolForNodes(inv *inventory.Inventory, n *inventory.Network) bool {
 	for g := range inv.Groups() {
-		if bootNetwork(inv, g.ID) == n.ID {
+		if bootsFrom(inv, g.ID, n) {
 			return !n.Range.IsZero()
 		}
 	}
 	return false
 }
 
-func bootNetwork(inv *inventory.Inventory, group inventory.ID) inventory.ID {
+func bootsFrom(inv *inventory.Inventory, group inventory.ID, n *inventory.Network) bool {
 	g, ok := inv.GroupByID(group)
 	if !ok {
-		return 0
+		return false
 	}
 	i, _ := g.Interface(inventory.BootIF)
-	return i.Network4
+	return i.IsIn(n.ID)
 }
 
 // isForOtherHolder reports whether the machine may belong to a network of the same wire in which this head has no address.
@@ -110,13 +110,14 @@ func (x exchange) isForOtherHolder() bool {
 	}
 	for n := range x.inv.Networks() {
 		holder, held := x.inv.HeadByID(n.Duty.Holder)
-		if _, on := x.self.AddressIn(n.Prefix); on || !held || !n.ServesDHCP() {
+		competes := n.ServesDHCP() && n.Prefix.Addr().Is4() == x.network.Prefix.Addr().Is4()
+		if _, on := x.self.AddressIn(n.Prefix); on || !held || !competes {
 			continue
 		}
 		_, there := holder.AddressIn(n.Prefix)
 		_, here := holder.AddressIn(x.network.Prefix)
 		own, node := boot.OwnAddress(x.inv, x.machine.MAC, n.ID)
-		known := own.IsValid() && !x.spec.Address.IsValid() && (node == nil || bootNetwork(x.inv, node.Group) == n.ID)
+		known := own.IsValid() && !x.spec.Address.IsValid() && (node == nil || bootsFrom(x.inv, node.Group, n))
 		if there && here && (known || n.Prefix.Contains(x.serverID) && n.Prefix.Contains(x.requested)) {
 			return true
 		}

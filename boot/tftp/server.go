@@ -25,7 +25,8 @@ import (
 
 // Config configures a Server.
 type Config struct {
-	// Addr is the UDP address to listen on, for example "0.0.0.0:69".
+	// Addr is the UDP address to listen on, for example "0.0.0.0:69". A multicast group of IPv6 needs its device as the
+	// zone, and Answers.
 	Addr string
 	// Open returns the file with the name, without leading slashes, for the machine with the address. The error is
 	// fs.ErrNotExist if the file does not exist. The name comes from the network, so Open must not use the name as a
@@ -72,7 +73,7 @@ func New(c Config) (*Server, error) {
 	if c.Retries == 0 {
 		c.Retries = 10
 	}
-	conn, err := netguard.ListenUDP(c.Addr)
+	conn, err := listen(c.Addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fmt.Errorf("listen for TFTP on %s: another TFTP server runs there, stop it: %w", c.Addr, err)
 	}
@@ -140,6 +141,13 @@ func (s *Server) requests() net.PacketConn {
 type filtered struct {
 	net.PacketConn
 	answers func() bool
+}
+
+// LocalAddr leaves out the zone, which the library cannot parse.
+func (f filtered) LocalAddr() net.Addr {
+	a := *f.PacketConn.LocalAddr().(*net.UDPAddr)
+	a.Zone = ""
+	return &a
 }
 
 func (f filtered) ReadFrom(b []byte) (int, net.Addr, error) {

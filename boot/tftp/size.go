@@ -13,6 +13,7 @@ import (
 // Lengths in bytes.
 const (
 	ipv4Header = 20
+	ipv6Header = 40
 	udpHeader  = 8
 	header     = 4 // the opcode, and the number of a block or an error
 	// defaultBlock is the size of a block without the option blksize. It fits into minMTU.
@@ -21,7 +22,7 @@ const (
 	maxMTU       = 65492 // for the largest block of RFC 2348
 )
 
-// Network is an IPv4 network whose machines use a server.
+// Network is a network whose machines use a server.
 type Network struct {
 	Prefix netip.Prefix
 	MTU    int // 0: unknown
@@ -55,20 +56,30 @@ func (s *Server) limitBlocks(ctx context.Context, server *tftp.Server) {
 // largestBlock returns the size of blocks that reach each network in one piece.
 func largestBlock(networks []Network) int {
 	smallest := maxMTU
+	ipHeader := ipv4Header
 	for _, n := range networks {
+		if n.Prefix.Addr().Is6() {
+			ipHeader = ipv6Header
+		}
 		for _, mtu := range []int{n.MTU, routeMTU(n.Prefix)} {
 			if mtu > 0 {
 				smallest = min(smallest, mtu)
 			}
 		}
 	}
-	return max(smallest, minMTU) - ipv4Header - udpHeader - header
+	return max(smallest, minMTU) - ipHeader - udpHeader - header
 }
 
 // routeMTU returns the MTU of the interface or the route to a network, or 0 without a route.
 func routeMTU(network netip.Prefix) (mtu int) {
 	// The first address of a network is never that of this head, whose route would be the loopback device.
-	conn, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(network.Masked().Addr(), 9))) // sends nothing
+	to := network.Masked().Addr()
+	if to.Is6() { // a head that forwards IPv6 does have the first address (RFC 4291 §2.6.1), so take one from the middle
+		b := to.As16()
+		b[min(network.Bits()/8, 15)] |= 0x80 >> (network.Bits() % 8)
+		to = netip.AddrFrom16(b)
+	}
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 9))) // sends nothing
 	if err != nil {
 		return 0
 	}
@@ -77,6 +88,10 @@ func routeMTU(network netip.Prefix) (mtu int) {
 	if err != nil {
 		return 0
 	}
-	_ = raw.Control(func(fd uintptr) { mtu, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MTU) })
+	level, option := unix.IPPROTO_IP, unix.IP_MTU
+	if network.Addr().Is6() {
+		level, option = unix.IPPROTO_IPV6, unix.IPV6_MTU
+	}
+	_ = raw.Control(func(fd uintptr) { mtu, _ = unix.GetsockoptInt(int(fd), level, option) })
 	return mtu
 }

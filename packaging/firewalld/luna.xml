@@ -6,6 +6,7 @@
   <port protocol="tcp" port="53"/>
   <port protocol="udp" port="67"/>
   <port protocol="udp" port="69"/>
+  <port protocol="udp" port="547"/>
   <port protocol="tcp" port="7050"/>
   <port protocol="tcp" port="7052-7200"/>
 </service>

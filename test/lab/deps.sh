@@ -70,7 +70,8 @@ systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chro
 # qemu-efi-aarch64              arm64 machines and their firmware
 # qemu-user-static, arch-test   run the programs of arm64 trees; mmdebstrap needs arch-test
 # firewalld, dbus-daemon        the firewall of RHEL, in the namespaces of heads
-soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test firewalld dbus-daemon"
+# radvd, isc-dhcp-relay         an IPv6 router with a DHCPv6 relay
+soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test firewalld dbus-daemon radvd isc-dhcp-relay"
 
 case ${1:-} in
 --soak) packages="$packages $soak" ;;
@@ -124,6 +125,8 @@ case "$missing " in *" nginx-light "*) mask nginx ;; esac
 case "$missing " in *" prometheus "*) mask prometheus ;; esac
 case "$missing " in *" nftables "*) mask nftables ;; esac
 case "$missing " in *" firewalld "*) mask firewalld ;; esac
+case "$missing " in *" radvd "*) mask radvd ;; esac
+case "$missing " in *" isc-dhcp-relay "*) mask isc-dhcp-relay ;; esac
 
 # Wait for the lock if a different apt process runs.
 apt="apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3"

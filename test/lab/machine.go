@@ -55,6 +55,8 @@ type MachineConfig struct {
 	Firmware Firmware
 	// SecureBoot gives a UEFI machine the keys of Microsoft, and switches Secure Boot on.
 	SecureBoot bool
+	// OnlyIPv6 makes UEFI boot over IPv6 instead of IPv4.
+	OnlyIPv6 bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
 	// SecondMAC gives the second card an address and a boot ROM. The firmware tries this card before the first one.
@@ -180,7 +182,7 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	}
 	machine := qemu.Machine{
 		Name: m.name, Arch: qemu.AMD64, UEFI: config.Firmware != BIOS, SecureBoot: config.SecureBoot, Variables: m.file("vars"),
-		CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks,
+		CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks, OnlyIPv6: config.OnlyIPv6,
 	}
 	if config.Firmware == ARM64 {
 		machine.Arch = qemu.ARM64
@@ -222,6 +224,9 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	}
 	if config.Firmware == UEFIHTTP {
 		args = append(args, "-fw_cfg", "name=opt/org.tianocore/IPv4PXESupport,string=n")
+	}
+	if config.Firmware == UEFIHTTP && config.OnlyIPv6 { // without the delay, OVMF starts before it has a link-local address
+		args = append(args, "-fw_cfg", "name=opt/org.tianocore/IPv6PXESupport,string=n", "-boot", "menu=on,splash-time=6000")
 	}
 	return args, nil
 }

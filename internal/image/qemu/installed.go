@@ -90,10 +90,14 @@ func (m Machine) firmware() (args []string, _ error) {
 	if f.smm {
 		args = []string{"-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on"}
 	}
+	unused := "IPv6PXESupport" // OVMF would wait for minutes in a family without a boot server
+	if m.OnlyIPv6 {
+		unused = "IPv4Support"
+	}
 	args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+f.code,
 		"-drive", "if=pflash,format=raw,file="+optionValue(m.Variables),
 		"-global", "virtio-net-pci.romfile=", // otherwise iPXE replaces the PXE client of OVMF
-		"-fw_cfg", "name=opt/org.tianocore/IPv6PXESupport,string=n") // without a boot server for IPv6, OVMF would wait for minutes
+		"-fw_cfg", "name=opt/org.tianocore/"+unused+",string=n")
 	if _, err := os.Stat(m.Variables); err == nil {
 		return args, nil
 	}

@@ -30,6 +30,8 @@ type Machine struct {
 	UEFI bool
 	// SecureBoot gives UEFI the keys of Microsoft.
 	SecureBoot bool
+	// OnlyIPv6 makes UEFI boot over IPv6 instead of IPv4.
+	OnlyIPv6 bool
 	// Variables is the file with the variables of UEFI. Command creates a missing file.
 	Variables string
 

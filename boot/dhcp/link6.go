@@ -1,0 +1,206 @@
+package dhcp
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"github.com/mdlayher/packet"
+	"golang.org/x/net/bpf"
+	"golang.org/x/net/ipv6"
+	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/boot"
+)
+
+// Ports of DHCPv6 (RFC 8415 §7.2).
+const (
+	clientPort6 = 546
+	serverPort6 = 547
+)
+
+// siteServers is the multicast group to which a relay sends if it has no list of servers.
+var siteServers = netip.MustParseAddr("ff05::1:3")
+
+// device6 has the sockets for IPv6. The UDP socket is only for relays. The machines on the wire are read from packet sockets,
+// because only the Ethernet header is sure to have their MAC address. Each kind of packet has its own queue, so a flood of
+// one kind displaces no other.
+type device6 struct {
+	*device
+	requests      *packet.Conn
+	solicitations *packet.Conn
+	routers       *ipv6.PacketConn // unlike a packet socket, it also reaches a router that runs on this head
+	opened        []net.PacketConn
+}
+
+func openDevice6(iface *net.Interface) (*device6, error) {
+	common, err := openDeviceFor("udp6", iface, serverPort6)
+	if err != nil {
+		return nil, err
+	}
+	d := &device6{device: common}
+	if err := d.open(iface); err != nil {
+		return nil, errors.Join(fmt.Errorf("listen for DHCPv6 on device %s: %w", iface.Name, err), d.close())
+	}
+	return d, nil
+}
+
+func (d *device6) open(iface *net.Interface) (err error) {
+	for _, group := range []netip.Addr{boot.AllServers, siteServers, netip.IPv6LinkLocalAllRouters()} {
+		if err := ipv6.NewPacketConn(d.udp).JoinGroup(iface, &net.UDPAddr{IP: group.AsSlice()}); err != nil {
+			return err
+		}
+	}
+	const destinationPort, typeAndCode = 2, 0
+	if d.requests, err = d.tap(iface, protoUDP, destinationPort, serverPort6); err != nil {
+		return err
+	}
+	if d.solicitations, err = d.tap(iface, protoICMPv6, typeAndCode, uint32(ipv6.ICMPTypeRouterSolicitation)<<8); err != nil {
+		return err
+	}
+	return d.listenToRouters(iface)
+}
+
+// tap returns a socket for the packets of a protocol that have a value in the two bytes at an offset of their message.
+func (d *device6) tap(iface *net.Interface, protocol, offset, value uint32) (*packet.Conn, error) {
+	filter, err := bpf.Assemble([]bpf.Instruction{
+		// The socket also gets the frames of tagged VLANs: with the index of their device, or marked as for another host.
+		bpf.LoadExtension{Num: bpf.ExtInterfaceIndex},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(iface.Index), SkipTrue: 7},
+		bpf.LoadExtension{Num: bpf.ExtType},
+		bpf.JumpIf{Cond: bpf.JumpGreaterOrEqual, Val: unix.PACKET_OTHERHOST, SkipTrue: 5},
+		bpf.LoadAbsolute{Off: 6, Size: 1},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: protocol, SkipTrue: 3},
+		bpf.LoadAbsolute{Off: ipv6Header + offset, Size: 2},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: value, SkipTrue: 1},
+		bpf.RetConstant{Val: maxPacket},
+		bpf.RetConstant{Val: 0},
+	})
+	if err != nil {
+		return nil, err
+	}
+	conn, err := packet.Listen(iface, packet.Datagram, unix.ETH_P_IPV6, &packet.Config{Filter: filter})
+	if err != nil {
+		return nil, err
+	}
+	d.opened = append(d.opened, conn)
+	return conn, control(conn, growReceiveBuffer)
+}
+
+func (d *device6) listenToRouters(iface *net.Interface) error {
+	conn, err := net.ListenIP("ip6:58", nil)
+	if err != nil {
+		return err
+	}
+	d.opened = append(d.opened, conn)
+	d.routers = ipv6.NewPacketConn(conn)
+	var filter ipv6.ICMPFilter
+	filter.SetAll(true)
+	filter.Accept(ipv6.ICMPTypeRouterAdvertisement)
+	return errors.Join(
+		control(conn, func(fd int) error { return unix.BindToDevice(fd, iface.Name) }),
+		d.routers.SetICMPFilter(&filter),
+		d.routers.SetMulticastHopLimit(onLinkHops),
+		d.routers.SetControlMessage(ipv6.FlagHopLimit, true),
+	)
+}
+
+// control calls set with the descriptor of a socket.
+func control(conn syscall.Conn, set func(fd int) error) error {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var errSet error
+	err = raw.Control(func(fd uintptr) { errSet = set(int(fd)) })
+	return errors.Join(err, errSet)
+}
+
+// readFrame returns the next message of UDP or ICMPv6 to a multicast group. It has at least eight bytes.
+func readFrame(conn *packet.Conn, group netip.Addr, buf []byte) (message []byte, _ sender, _ error) {
+	for {
+		n, from, err := conn.ReadFrom(buf)
+		if err != nil {
+			return nil, sender{}, err
+		}
+		length := int(binary.BigEndian.Uint16(buf[4:]))
+		isComplete := length >= udpHeader && ipv6Header+length <= n
+		if isComplete && addr6(buf[24:]) == group {
+			return buf[ipv6Header:][:length], sender{addr6(buf[8:]), from.(*packet.Addr).HardwareAddr}, nil
+		}
+	}
+}
+
+// readClient returns the next DHCPv6 message of a machine on the wire.
+func (d *device6) readClient(buf []byte) ([]byte, sender, error) {
+	for {
+		udp, from, err := readFrame(d.requests, boot.AllServers, buf)
+		if err != nil {
+			return nil, from, err
+		}
+		if binary.BigEndian.Uint16(udp) < firstUserPort && !isRelayed(udp[udpHeader:]) {
+			return udp[udpHeader:], from, nil
+		}
+	}
+}
+
+// readRelay returns the next message of a relay.
+func (d *device6) readRelay(buf []byte) ([]byte, sender, error) {
+	for {
+		n, from, err := d.udp.ReadFromUDPAddrPort(buf)
+		if err != nil {
+			return nil, sender{}, err
+		}
+		if from.Port() < firstUserPort && isRelayed(buf[:n]) {
+			return buf[:n], sender{addr: from.Addr()}, nil
+		}
+	}
+}
+
+// readSolicitation returns the next router solicitation.
+func (d *device6) readSolicitation(buf []byte) ([]byte, sender, error) {
+	return readFrame(d.solicitations, netip.IPv6LinkLocalAllRouters(), buf)
+}
+
+// readAdvertisement returns the next valid router advertisement (RFC 4861 §6.1.2).
+func (d *device6) readAdvertisement(buf []byte) ([]byte, sender, error) {
+	for {
+		n, header, from, err := d.routers.ReadFrom(buf)
+		if err != nil {
+			return nil, sender{}, err
+		}
+		router := addr6(from.(*net.IPAddr).IP)
+		isOnLink := header != nil && header.HopLimit == onLinkHops && router.IsLinkLocalUnicast()
+		if isOnLink && n >= advertisementHeader && ipv6.ICMPType(buf[0]) == ipv6.ICMPTypeRouterAdvertisement {
+			return buf[:n], sender{addr: router}, nil
+		}
+	}
+}
+
+// solicit asks the routers of the wire for an advertisement.
+func (d *device6) solicit() error {
+	if err := d.routers.SetWriteDeadline(time.Now().Add(time.Second)); err != nil {
+		return err
+	}
+	_, err := d.routers.WriteTo(headSolicitation, nil, &net.IPAddr{IP: net.IPv6linklocalallrouters})
+	return err
+}
+
+func (d *device6) interrupt() {
+	d.device.interrupt()
+	for _, conn := range d.opened {
+		_ = conn.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
+	}
+}
+
+func (d *device6) close() error {
+	err := d.device.close()
+	for _, conn := range d.opened {
+		err = errors.Join(err, conn.Close())
+	}
+	return err
+}
