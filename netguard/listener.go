@@ -54,19 +54,22 @@ func Dialer(timeout time.Duration) *net.Dialer {
 // Listen opens a TCP port with up to limit connections, a quarter of them from one source. The
 // limit does not apply to addresses for which exempt returns true. Exempt may be nil.
 func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener, error) {
-	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
+	config := net.ListenConfig{Control: func(network, _ string, c syscall.RawConn) (err error) {
 		controlErr := c.Control(func(fd uintptr) { // accepted connections inherit the options
 			err = errors.Join(
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(writeTimeout.Milliseconds())),
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, minUnsent),
 			)
+			if network == "tcp6" {
+				err = errors.Join(err, unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0))
+			}
 		})
 		if controlErr != nil {
 			return controlErr
 		}
 		return err
 	}}
-	l, err := config.Listen(context.Background(), "tcp", address)
+	l, err := listenInBothFamilies(config, address)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +77,17 @@ func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener,
 		exempt = func(netip.Addr) bool { return false }
 	}
 	return &Listener{Listener: l, exempt: exempt, count: NewCounter(limit), open: map[*Conn]struct{}{}}, nil
+}
+
+// listenInBothFamilies asks explicitly for an IPv6 socket for all addresses. On a machine without 127.0.0.1, Go would open an IPv4
+// socket instead. The second attempt is for kernels without IPv6.
+func listenInBothFamilies(config net.ListenConfig, address string) (net.Listener, error) {
+	if host, _, _ := net.SplitHostPort(address); host == "" || host == "::" {
+		if l, err := config.Listen(context.Background(), "tcp6", address); err == nil {
+			return l, nil
+		}
+	}
+	return config.Listen(context.Background(), "tcp", address)
 }
 
 // Distinguish is [Counter.Distinguish] for the limits of the listener.
