@@ -300,7 +300,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 
 func (s *Server) openTFTP(h *boot.Handler, addr netip.Addr, answers func() bool) (runner, error) {
 	return tftp.New(tftp.Config{
-		Addr: netip.AddrPortFrom(addr, uint16(s.mesh.Config.TFTPPort)).String(), Open: s.events.WatchTFTP(h.OpenTFTP), Answers: answers, Logger: s.mesh.Log,
+		Addr: netip.AddrPortFrom(addr, uint16(s.mesh.Config.TFTPPort)).String(), Open: s.events.WatchTFTP(h.OpenTFTP), Answers: answers, IsMachine: mesh.IsMachine(s.mesh.View), Logger: s.mesh.Log,
 		Networks: func() ([]tftp.Network, <-chan struct{}) {
 			changed := s.mesh.Changed()
 			return networksAt(s.mesh.View(), addr), changed

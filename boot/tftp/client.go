@@ -28,7 +28,11 @@ const attempts = 3
 // Fetch reads a file from a server, and discards the content. Without an answer for three seconds, and after the deadline of ctx,
 // the error is a net.Error. With CAP_NET_RAW, Fetch receives the answers like firmware, whatever the local firewall does with them.
 func Fetch(ctx context.Context, server netip.AddrPort, name string) error {
-	conn, err := net.ListenUDP("udp", nil)
+	network := "udp4"
+	if server.Addr().Is6() {
+		network = "udp6"
+	}
+	conn, err := net.ListenUDP(network, nil)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,9 @@ func listen(address string) (*net.UDPConn, error) {
 // listenToGroup opens a socket for a multicast group on one device. Package net would bind the socket to all addresses, where the
 // other servers of the head already have the port.
 func listenToGroup(group netip.AddrPort) (*net.UDPConn, error) {
+	if err := checkReplySocket(); err != nil {
+		return nil, err
+	}
 	device, err := net.InterfaceByName(group.Addr().Zone())
 	if err != nil {
 		return nil, err
@@ -49,4 +52,17 @@ func listenToGroup(group netip.AddrPort) (*net.UDPConn, error) {
 		return nil, err
 	}
 	return conn.(*net.UDPConn), nil
+}
+
+// checkReplySocket opens a socket as the library does for its answer to a multicast. Without 127.0.0.1, Go gives it only IPv4.
+func checkReplySocket() error {
+	conn, err := net.ListenUDP("udp", &net.UDPAddr{})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if conn.LocalAddr().(*net.UDPAddr).IP.To4() != nil {
+		return errors.New("the answers need the usual loopback address: run `ip address add 127.0.0.1/8 dev lo`, and restart the agent")
+	}
+	return nil
 }

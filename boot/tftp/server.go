@@ -40,6 +40,8 @@ type Config struct {
 	// Networks returns the networks of the clients, and a channel that is closed when they may have changed. Blocks fit the MTU of
 	// each network and of the route to it. Nil: blocks have the size that the client wants.
 	Networks func() (_ []Network, changed <-chan struct{})
+	// IsMachine selects the IPv6 addresses that have their own limit of transfers: see [netguard.Counter.Distinguish]. It may be nil.
+	IsMachine func(netip.Addr) bool
 	// Timeout is the time after which a block is sent again if it was not acknowledged. Default: 1 s.
 	Timeout time.Duration
 	// Retries is the number of times that a block is sent again. The default of 10 covers a short link failure.
@@ -80,7 +82,9 @@ func New(c Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for TFTP: %w", err)
 	}
-	return &Server{Config: c, conn: conn, transfers: netguard.NewCounter(maxTransfers)}, nil
+	transfers := netguard.NewCounter(maxTransfers)
+	transfers.Distinguish(c.IsMachine)
+	return &Server{Config: c, conn: conn, transfers: transfers}, nil
 }
 
 // Close closes the socket of a Server that does not run. Further calls do nothing.

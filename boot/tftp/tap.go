@@ -2,7 +2,6 @@ package tftp
 
 import (
 	"encoding/binary"
-	"errors"
 	"net"
 	"net/netip"
 
@@ -17,13 +16,18 @@ type tap struct{ *packet.Conn }
 
 // listenBeforeFirewall returns a tap on all devices for the datagrams from a server to conn.
 func listenBeforeFirewall(conn *net.UDPConn, server netip.Addr) (tap, error) {
-	if !server.Is4() {
-		return tap{}, errors.ErrUnsupported
+	family := unix.ETH_P_IP
+	protocol := bpf.LoadAbsolute{Off: 9, Size: 1}
+	var headerLength bpf.Instruction = bpf.LoadMemShift{Off: 0}
+	if server.Is6() {
+		family = unix.ETH_P_IPV6
+		protocol.Off = 6
+		headerLength = bpf.LoadConstant{Dst: bpf.RegX, Val: ipv6Header}
 	}
 	filter, err := bpf.Assemble([]bpf.Instruction{
-		bpf.LoadAbsolute{Off: 9, Size: 1}, // protocol in the IP header
+		protocol,
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 4},
-		bpf.LoadMemShift{Off: 0}, // length of the IP header
+		headerLength,
 		bpf.LoadIndirect{Off: 2, Size: 2},
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(conn.LocalAddr().(*net.UDPAddr).Port), SkipTrue: 1},
 		bpf.RetConstant{Val: 1 << 16},
@@ -32,7 +36,7 @@ func listenBeforeFirewall(conn *net.UDPConn, server netip.Addr) (tap, error) {
 	if err != nil {
 		return tap{}, err
 	}
-	raw, err := packet.Listen(&net.Interface{}, packet.Datagram, unix.ETH_P_IP, &packet.Config{Filter: filter})
+	raw, err := packet.Listen(&net.Interface{}, packet.Datagram, family, &packet.Config{Filter: filter})
 	return tap{raw}, err
 }
 
@@ -43,7 +47,7 @@ func (t tap) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 		if err != nil {
 			return 0, netip.AddrPort{}, err
 		}
-		start := int(b[0]&0x0f) * 4
+		source, start := readIPHeader(b)
 		if start < ipv4Header || n < start+udpHeader {
 			continue
 		}
@@ -52,7 +56,14 @@ func (t tap) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 		if length < udpHeader || length > len(udp) {
 			continue
 		}
-		from := netip.AddrPortFrom(netip.AddrFrom4([4]byte(b[12:16])), binary.BigEndian.Uint16(udp))
+		from := netip.AddrPortFrom(source, binary.BigEndian.Uint16(udp))
 		return copy(b, udp[udpHeader:length]), from, nil
 	}
+}
+
+func readIPHeader(b []byte) (source netip.Addr, length int) {
+	if version := b[0] >> 4; version == 6 {
+		return netip.AddrFrom16([16]byte(b[8:24])), ipv6Header
+	}
+	return netip.AddrFrom4([4]byte(b[12:16])), int(b[0]&0x0f) * 4
 }
