@@ -25,9 +25,11 @@ Each live head tests each network of the inventory in which the head has an addr
   spanning tree         switch ports that drop the packets of a node after link up
   clocks                differences between the clocks of the heads
   netmasks              the prefix length of the head and that of the network
-  address conflicts     ARP requests for the addresses of heads, nodes and devices
+  address conflicts     requests for the addresses of heads, nodes and devices
+  IPv6 routers          the managed flag in their advertisements
 
 Each head also tests its routes to the networks behind DHCP relays, and the DNS forwarders.
+An IPv6 network is tested if it has DHCP, or if it connects the heads.
 
 luna why explains the problems of single nodes.
 

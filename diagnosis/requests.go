@@ -28,7 +28,7 @@ var requestRules = []rule{
 		remedies: try("lpower {nodes} on", "switch the machine on"),
 	},
 	{
-		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9a-f:.]*[0-9a-f:])`),
+		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
 		cause: "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
 		remedies: try(
 			"luna cluster status", "show the MAC address and the switch port of the server, and stop the server",

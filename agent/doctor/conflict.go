@@ -61,7 +61,7 @@ func holdersIn(inv *inventory.Inventory, n *inventory.Network) map[netip.Addr]ho
 	return all
 }
 
-// holdersOf returns the IPv4 addresses of the named nodes in a network.
+// holdersOf returns the addresses of the named nodes in a network.
 func holdersOf(inv *inventory.Inventory, network *inventory.Network, names []string) map[netip.Addr]holder {
 	all := map[netip.Addr]holder{}
 	for _, name := range names {
@@ -69,9 +69,11 @@ func holdersOf(inv *inventory.Inventory, network *inventory.Network, names []str
 		if !exists {
 			continue
 		}
-		for iface, a := range n.Interfaces {
-			if network.Prefix.Contains(a.V4) {
-				all[a.V4] = holder{"node", name, awaitedAt(inv, n, iface)}
+		for iface, both := range n.Interfaces {
+			for _, a := range []netip.Addr{both.V4, both.V6} {
+				if network.Prefix.Contains(a) {
+					all[a] = holder{"node", name, awaitedAt(inv, n, iface)}
+				}
 			}
 		}
 	}
@@ -101,10 +103,10 @@ func (h holder) conflict(head string, a netip.Addr) result {
 func conflicts(ctx context.Context, inv *inventory.Inventory, self *inventory.Head, further func(*inventory.Network) map[netip.Addr]holder) []result {
 	var all results
 	interfaces := identity.Interfaces()
-	for n := range inv.Networks() {
+	for _, n := range testedNetworks(inv) {
 		own, _ := self.AddressIn(n.Prefix)
 		device := interfaces[own]
-		if !own.Is4() || !hasARP(device) {
+		if !isEthernet(device) {
 			continue
 		}
 		holders := map[netip.Addr]holder{own: {object: "head", name: self.Name}}
@@ -118,7 +120,7 @@ func conflicts(ctx context.Context, inv *inventory.Inventory, self *inventory.He
 	return all.wait()
 }
 
-func hasARP(device net.Interface) bool {
+func isEthernet(device net.Interface) bool {
 	return device.Flags&net.FlagBroadcast != 0 && len(device.HardwareAddr) == 6
 }
 

@@ -1,5 +1,5 @@
 // Package doctor checks the networks between the heads and the nodes: foreign DHCP servers, DHCP, TFTP, HTTP, the MTU, the delay of the
-// spanning tree, the clocks, netmasks, routes and DNS forwarders of the heads, and address conflicts.
+// spanning tree, the clocks, netmasks, routes and DNS forwarders of the heads, address conflicts, and the advertisements of IPv6 routers.
 // The asked head requests the tests of all live heads, and explains the results.
 package doctor
 

@@ -22,6 +22,7 @@ var checks = []struct{ test, title, missing string }{
 	{testForwarder, "DNS forwarders", ""},
 	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna cluster makedhcp`"},
 	{testRequests, "DHCP between heads", noPartner},
+	{testRouters, "router advertisements", ""},
 	{testWire, "networks on one wire", ""},
 	{testTFTP, "TFTP between heads", noPartner},
 	{testHTTP, "HTTP between heads", noPartner},
@@ -101,10 +102,13 @@ func describe(r result) api.Finding {
 			"DHCP can work through the relay without a route, but TFTP and HTTP cannot",
 			api.Remedy{Command: fmt.Sprintf("ip route add %s via ROUTER", r.Prefix), Effect: "on head " + r.Head + ", and add the route to its permanent network settings"})
 	case testConflict:
-		return finding(fmt.Sprintf("address conflict at %s", r.Addr),
+		f := finding(fmt.Sprintf("address conflict at %s", r.Addr),
 			fmt.Sprintf("another machine uses the address of %s, so packets reach the wrong machine", r.Holder),
-			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch ports of the machines, and switch the other machine off or change its address"},
-			api.Remedy{Command: "sysctl net.ipv4.conf.all.arp_ignore=1", Effect: "only if the answers come from two cards of one machine: on that machine"})
+			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch ports of the machines, and switch the other machine off or change its address"})
+		if r.Addr.Is4() {
+			f.Remedies = append(f.Remedies, api.Remedy{Command: "sysctl net.ipv4.conf.all.arp_ignore=1", Effect: "only if the answers come from two cards of one machine: on that machine"})
+		}
+		return f
 	case testForwarder:
 		return finding(fmt.Sprintf("the DNS forwarder %s does not answer", r.Addr),
 			"the server is off, or a route or a firewall is in the way. Names outside the cluster resolve slowly or not at all",
@@ -115,9 +119,18 @@ func describe(r result) api.Finding {
 			"the address of the server belongs to no head. Machines that accept its offers do not boot from the heads",
 			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch port of the server, and stop the server"},
 			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes dhcp_range=", Effect: "only if the server must run: answer only nodes, and configure the server to ignore the nodes"})
+	case testRouters:
+		return finding(fmt.Sprintf("the router %s does not announce DHCPv6 in network %s", r.Addr, r.Network),
+			"iPXE asks for its address by DHCPv6 only if the first router advertisement has the managed flag (M)",
+			api.Remedy{Command: "ipv6 nd managed-config-flag", Effect: "on the router, for the interface of this network. In radvd.conf, the setting is AdvManagedFlag on"},
+			api.Remedy{Command: "luna cluster listmacs", Effect: "if the machine is no router: find its switch port, and stop its advertisements"})
 	case testRequests:
+		port := 67
+		if r.Addr.Is6() {
+			port = serverPort6
+		}
 		return finding(fmt.Sprintf("head %s receives no DHCP requests in network %s", r.Head, r.Network),
-			"a firewall or DHCP snooping on a switch blocks UDP port 67, or the head cannot open the port",
+			fmt.Sprintf("a firewall or DHCP snooping on a switch blocks UDP port %d, or the head cannot open the port", port),
 			openPorts(r.Head), showHead(r.Head))
 	case testWire:
 		return finding(fmt.Sprintf("the machines of network %s do not get their own addresses", r.Network),

@@ -18,7 +18,6 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
-	"github.com/clustervision/luna/boot/dhcp"
 	"github.com/clustervision/luna/boot/tftp"
 	"github.com/clustervision/luna/internal/text/bounded"
 	"github.com/clustervision/luna/inventory"
@@ -49,6 +48,7 @@ const (
 	testClocks   = "clocks"
 
 	testNetmask   = "netmask"
+	testRouters   = "router-advertisements"
 	testRoute     = "route"
 	testConflict  = "address-conflict"
 	testForwarder = "dns-forwarder"
@@ -69,7 +69,7 @@ type result struct {
 	Holder string       `json:"holder,omitempty"` // node, device or head to which Addr belongs
 
 	To   string     `json:"to,omitempty"`  // tested head
-	Addr netip.Addr `json:"addr,omitzero"` // of the tested head or name server, of a foreign DHCP server, or of a conflict
+	Addr netip.Addr `json:"addr,omitzero"` // of the tested head or name server, of a foreign DHCP server or a router, or of a conflict
 	Port int        `json:"port,omitempty"`
 
 	Delay time.Duration `json:"delay,omitempty"` // forward delay of the spanning tree; 0: no spanning tree
@@ -106,10 +106,10 @@ func (d *Doctor) test(ctx context.Context) []result {
 	}
 	all.add(d.acceptedOffers(ctx)...)
 	wires := wiresOf(inv, self.AddressIn, interfaces)
-	for n := range inv.Networks() {
+	for _, n := range testedNetworks(inv) {
 		addr, on := self.AddressIn(n.Prefix)
 		device, up := interfaces[addr]
-		if !on || !up || !addr.Is4() {
+		if !on || !up {
 			continue
 		}
 		wire := wires[device.Index]
@@ -122,7 +122,7 @@ func (d *Doctor) test(ctx context.Context) []result {
 		servesDHCP := n.ServesDHCP() && m.Config.DHCPPort >= 0
 		if servesDHCP {
 			run(r, testDHCP, func(r *result) error {
-				servers, err := dhcp.Probe(&device, listenTime)
+				servers, err := probeDHCP(&device, n)
 				for _, s := range servers {
 					if _, isHead := inv.HeadAt(s.Addr); !isHead { // heads with an earlier release answer
 						found := *r
@@ -130,6 +130,13 @@ func (d *Doctor) test(ctx context.Context) []result {
 						all.add(found)
 					}
 				}
+				return err
+			})
+		}
+		if servesDHCP && addr.Is6() {
+			run(r, testRouters, func(r *result) error {
+				problems, err := checkRouters(&device, *r)
+				all.add(problems...)
 				return err
 			})
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
+	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 )
 
@@ -23,8 +24,22 @@ const (
 	pings        = 8
 	pingInterval = 250 * time.Millisecond
 
-	ipHeader, icmpHeader = 20, 8 // bytes
-	maxPacket            = 1<<16 - 1
+	icmpHeader = 8 // bytes
+	maxPacket  = 1<<16 - 1
+)
+
+// icmpFamily has the differences between the pings of IPv4 and IPv6.
+type icmpFamily struct {
+	network                string
+	header                 int // bytes of IP
+	request                icmp.Type
+	reply                  byte
+	level, discover, probe int // the socket option against fragments, and its value
+}
+
+var (
+	icmp4 = icmpFamily{"ip4:icmp", ipv4.HeaderLen, ipv4.ICMPTypeEcho, byte(ipv4.ICMPTypeEchoReply), unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE}
+	icmp6 = icmpFamily{"ip6:ipv6-icmp", ipv6.HeaderLen, ipv6.ICMPTypeEchoRequest, byte(ipv6.ICMPTypeEchoReply), unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_PMTUDISC_PROBE}
 )
 
 // pingLarge pings a head from an address with packets that have the full MTU of the interface.
@@ -34,45 +49,49 @@ func pingLarge(from netip.Addr, r *result) error {
 	if answered || err != nil {
 		return err
 	}
-	if answered, err = ping(from, r.Addr, ipHeader+icmpHeader); !answered && err == nil {
+	if answered, err = ping(from, r.Addr, 0); !answered && err == nil {
 		return fmt.Errorf("head %s does not answer pings", r.To)
 	}
 	r.Problem = fmt.Sprintf("packets of %d bytes to head %s are lost", size, r.To)
 	return err
 }
 
-// ping sends ICMP packets with the given size and "don't fragment", and reports whether an answer arrives.
+// ping sends ICMP packets with at least the given size and "don't fragment", and reports whether an answer arrives.
 func ping(from, to netip.Addr, size int) (answered bool, err error) {
-	conn, err := net.ListenIP("ip4:icmp", &net.IPAddr{IP: from.AsSlice()})
+	f := icmp4
+	if to.Is6() {
+		f = icmp6
+	}
+	conn, err := net.ListenIP(f.network, &net.IPAddr{IP: from.AsSlice()})
 	if err != nil {
 		return false, err
 	}
 	defer conn.Close()
 	id := rand.N(1 << 16)
-	echo := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{ID: id, Data: make([]byte, size-ipHeader-icmpHeader)}}
+	echo := icmp.Message{Type: f.request, Body: &icmp.Echo{ID: id, Data: make([]byte, max(0, size-f.header-icmpHeader))}}
 	request, err := echo.Marshal(nil)
 	if err != nil {
 		return false, err
 	}
 	err = control(conn, func(fd int) error {
-		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_PMTUDISC_PROBE)
+		return unix.SetsockoptInt(fd, f.level, f.discover, f.probe)
 	})
 	for sent := 0; sent < pings && err == nil && !answered; sent++ {
 		_, err = conn.WriteTo(request, &net.IPAddr{IP: to.AsSlice()})
 		if err == nil {
-			answered, err = awaitEcho(conn, id)
+			answered, err = f.awaitEcho(conn, id)
 		}
 	}
 	return answered, err
 }
 
 // awaitEcho reports whether the answer to a ping with the ID arrives within pingInterval.
-func awaitEcho(conn *net.IPConn, id int) (answered bool, err error) {
+func (f icmpFamily) awaitEcho(conn *net.IPConn, id int) (answered bool, err error) {
 	err = conn.SetReadDeadline(time.Now().Add(pingInterval))
 	for buf := make([]byte, maxPacket); err == nil && !answered; {
 		var n int
 		n, _, err = conn.ReadFrom(buf)
-		answered = n >= icmpHeader && buf[0] == byte(ipv4.ICMPTypeEchoReply) && int(binary.BigEndian.Uint16(buf[4:])) == id
+		answered = n >= icmpHeader && buf[0] == f.reply && int(binary.BigEndian.Uint16(buf[4:])) == id
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = nil

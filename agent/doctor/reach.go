@@ -10,21 +10,20 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/dns"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file tests what the local head can reach: the machines of its networks, the networks behind relays, and the DNS forwarders.
 
-// netmasks compares the prefix lengths of a head with those of its IPv4 networks.
+// netmasks compares the prefix lengths of a head with those of its networks. An address from DHCPv6 has no prefix length of its own.
 func netmasks(inv *inventory.Inventory, self *inventory.Head) (list []result) {
-	for n := range inv.Networks() {
-		if addr, _ := self.AddressIn(n.Prefix); !addr.Is4() {
+	for _, n := range testedNetworks(inv) {
+		if _, isOnWire := self.AddressIn(n.Prefix); !isOnWire {
 			continue
 		}
 		r := result{Test: testNetmask, Head: self.Name, Network: n.Name, Prefix: n.Prefix}
-		if own, differs := self.OtherNetmask(n.Prefix); differs {
+		if own, differs := self.OtherNetmask(n.Prefix); differs && own.Bits() != 128 {
 			r.Problem = fmt.Sprintf("the head has the address %s, but the network is %s", own, n.Prefix)
 		}
 		list = append(list, r)
@@ -36,8 +35,7 @@ func netmasks(inv *inventory.Inventory, self *inventory.Head) (list []result) {
 func relayedNetworks(inv *inventory.Inventory, self *inventory.Head) (list []*inventory.Network) {
 	for n := range inv.Networks() {
 		_, isOnWire := self.AddressIn(n.Prefix)
-		hasDHCP := n.Prefix.Addr().Is4() && n.ServesDHCP()
-		if hasDHCP && !isOnWire && n.IsRouted(inv) {
+		if n.ServesDHCP() && !isOnWire && n.IsRouted(inv) {
 			list = append(list, n)
 		}
 	}
@@ -50,7 +48,8 @@ var noRoute = []error{unix.ENETUNREACH, unix.EHOSTUNREACH, unix.EACCES, unix.EIN
 // routeTo looks up the route to both ends of a network, because a route with a longer prefix reaches only a part of it.
 func routeTo(head string, n *inventory.Network) (r result, route netlink.Route) {
 	r = result{Test: testRoute, Head: head, Network: n.Name, Prefix: n.Prefix}
-	for _, a := range []netip.Addr{boot.Broadcast(n.Prefix).Prev(), n.Prefix.Addr().Next()} {
+	first, last := inventory.Hosts(n.Prefix)
+	for _, a := range []netip.Addr{last, first} {
 		routes, err := netlink.RouteGet(a.AsSlice())
 		switch {
 		case slices.ContainsFunc(noRoute, func(e error) bool { return errors.Is(err, e) }):
@@ -67,11 +66,12 @@ func routeTo(head string, n *inventory.Network) (r result, route netlink.Route) 
 // followRoute pings the gateway of a network, because a default route or a short netmask of the head can lead the wrong way.
 func followRoute(head string, n *inventory.Network) result {
 	r, route := routeTo(head, n)
-	from, hasSource := netip.AddrFromSlice(route.Src.To4())
-	if r.Problem != "" || n.Gateway == nil || !hasSource {
+	from, hasSource := netip.AddrFromSlice(route.Src)
+	canPing := hasSource && n.Gateway != nil && n.Prefix.Contains(*n.Gateway) // a link-local gateway is out of reach
+	if r.Problem != "" || !canPing {
 		return r
 	}
-	answered, err := ping(from, *n.Gateway, ipHeader+icmpHeader)
+	answered, err := ping(from.Unmap(), *n.Gateway, 0)
 	switch {
 	case answered:
 	case err != nil:

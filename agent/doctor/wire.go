@@ -9,12 +9,25 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// wiresOf returns the IPv4 networks of each device of the local head, by the index of the device.
+// testedNetworks returns the networks on which boots or heads depend. An IPv6 network that only installed nodes use is left out,
+// because the firewall of the heads need not admit it.
+func testedNetworks(inv *inventory.Inventory) (list []*inventory.Network) {
+	heads := slices.Collect(inv.Heads())
+	for n := range inv.Networks() {
+		connectsHeads := slices.ContainsFunc(heads, func(h *inventory.Head) bool { return n.Prefix.Contains(h.Address) })
+		if n.Prefix.Addr().Is4() || n.ServesDHCP() || connectsHeads {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// wiresOf returns the tested networks of each device of the local head, by the index of the device.
 func wiresOf(inv *inventory.Inventory, addressIn func(netip.Prefix) (netip.Addr, bool), devices map[netip.Addr]net.Interface) map[int][]*inventory.Network {
 	wires := map[int][]*inventory.Network{}
-	for n := range inv.Networks() {
+	for _, n := range testedNetworks(inv) {
 		addr, _ := addressIn(n.Prefix)
-		if device, ok := devices[addr]; ok && addr.Is4() {
+		if device, ok := devices[addr]; ok {
 			wires[device.Index] = append(wires[device.Index], n)
 		}
 	}
@@ -32,7 +45,10 @@ func nodeMTU(n *inventory.Network, wire []*inventory.Network) int {
 
 // wireProblem returns the reason why machines of a network get an address of a different network on the wire, or "".
 func wireProblem(inv *inventory.Inventory, n *inventory.Network, wire []*inventory.Network) string {
-	at := slices.IndexFunc(wire, func(other *inventory.Network) bool { return other.ServesDHCP() && !other.Range.IsZero() })
+	at := slices.IndexFunc(wire, func(other *inventory.Network) bool {
+		isSameFamily := other.Prefix.Addr().Is4() == n.Prefix.Addr().Is4()
+		return isSameFamily && other.ServesDHCP() && !other.Range.IsZero()
+	})
 	if n.ServesDHCP() || at < 0 {
 		return ""
 	}
@@ -47,14 +63,14 @@ func machineIn(inv *inventory.Inventory, network *inventory.Network) string {
 	for g := range inv.Groups() {
 		boot, _ := g.Interface(inventory.BootIF)
 		bmc, _ := g.Interface(inventory.BMC)
-		if boot.Network4 != network.ID && bmc.Network4 != network.ID {
+		if boot.MainNetwork() != network.ID && bmc.MainNetwork() != network.ID {
 			continue
 		}
 		for n := range inv.NodesOf(g.ID) {
 			switch {
-			case boot.Network4 == network.ID && n.MAC != "":
+			case boot.MainNetwork() == network.ID && n.MAC != "":
 				return "node " + n.Name
-			case bmc.Network4 == network.ID && n.BMCMAC != nil:
+			case bmc.MainNetwork() == network.ID && n.BMCMAC != nil:
 				return "the BMC of node " + n.Name
 			}
 		}
