@@ -23,6 +23,7 @@ var rules = []rule{
 	{"netmasks", ofNetmasks},
 	{"addresses of heads", ofHeadAddresses},
 	{"interfaces", eachGroup(ofInterfaces)},
+	{"addresses of BMCs", eachGroup(ofBMCAddresses)},
 	{"name servers", eachGroup(ofNameServers)},
 	{"pins and kernel options", ofBoots},
 	{"withdrawn versions", eachOSImage(ofWithdrawn)},
