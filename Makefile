@@ -261,10 +261,10 @@ bench-boot: deps build ## compare the stages of the boot of one node with the pr
 # $(call given,FLAG,VARIABLE) is the flag if the user has set the variable. The defaults in this file are for other benchmarks.
 given = $(if $(filter command environment,$(origin $(2))),-$(1)=$($(2)))
 
-bench-cluster: deps build-native ## compare the time from DHCP to the unpacked image on simulated nodes with nginx; NODES=24 RACKS=3 HEADS=3 RATE=10 UPLINK=30 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 (root)
+bench-cluster: deps build-native ## compare the time from DHCP to the unpacked image on simulated nodes with nginx; NODES=24 RACKS=3 HEADS=3 RATE=10 UPLINK=30 (Mbit/s) SPREAD=0 (s) SCALE=0.1 RUNS=3 NGINX=1 IPV6=0 (root)
 	$(GO) build -o bin/bootbench ./test/internal/bootbench
 	nice -n -10 bin/bootbench -runs $(RUNS) $(call given,nodes,NODES) $(call given,racks,RACKS) $(call given,heads,HEADS) \
-		$(call given,rate,RATE) $(call given,uplink,UPLINK) $(call given,spread,SPREAD) $(call given,scale,SCALE) $(call given,nginx,NGINX)
+		$(call given,rate,RATE) $(call given,uplink,UPLINK) $(call given,spread,SPREAD) $(call given,scale,SCALE) $(call given,nginx,NGINX) $(call given,ipv6,IPV6)
 
 demo: ## boot a machine from three heads while one head fails (root)
 	@test/lab/deps.sh --demo

@@ -8,14 +8,14 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// TestSmallCluster boots with both methods. The test checks the traffic, and no times.
+// TestSmallCluster boots with all methods. The test checks the traffic, and no times.
 func TestSmallCluster(t *testing.T) {
 	labtest.RequireRoot(t)
 	bin, err := site.Bin()
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := options{nodes: 4, racks: 2, heads: 2, rate: 100, uplink: 300, spread: 0.1, scale: 0.005, nginx: true, bin: bin}
+	o := options{nodes: 4, racks: 2, heads: 2, rate: 100, uplink: 300, spread: 0.1, scale: 0.005, nginx: true, ipv6: true, bin: bin}
 	c, err := compare(t.Context(), o, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func TestSmallCluster(t *testing.T) {
 		t.Errorf("the image has %.2f of the wanted size", ratio)
 	}
 	kernels := 2 * (c.sizes.kernel + c.sizes.initrd)
-	if c.luna.uplink < kernels+c.sizes.image || c.nginx.uplink < kernels+2*c.sizes.image {
+	if min(c.luna.uplink, c.ipv6.uplink) < kernels+c.sizes.image || c.nginx.uplink < kernels+2*c.sizes.image {
 		t.Errorf("files have bypassed the uplinks: %+v", c)
 	}
 }
@@ -42,6 +42,16 @@ func TestIdeal(t *testing.T) {
 	} {
 		if got := o.ideal(s); got != want {
 			t.Errorf("%+v: got %g s, want %g s", o, got, want)
+		}
+	}
+}
+
+func TestLimitOfIPv6(t *testing.T) {
+	o := options{nodes: 1, heads: 1, rate: 8, limit: 1.2}
+	for seconds, passes := range map[float64]bool{109: true, 111: false} {
+		c := median([]comparison{{sizes: sizes{image: 100e6}, luna: result{total: 100}, ipv6: result{total: seconds}}})
+		if err := c.checkLimits(o); (err == nil) != passes {
+			t.Errorf("%g s instead of 100 s: %v", seconds, err)
 		}
 	}
 }

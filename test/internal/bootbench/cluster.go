@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"os"
 	"path/filepath"
 
@@ -30,8 +31,20 @@ type machine struct {
 	turn int    // place in the order of the starts
 }
 
-// compare boots a new cluster with each method. The seed selects the racks and the order of the starts.
-func compare(ctx context.Context, o options, seed uint64) (r comparison, err error) {
+// compare boots a cluster with each method. The seed selects the racks and the order of the starts.
+func compare(ctx context.Context, o options, seed uint64) (comparison, error) {
+	r, err := compareIn(ctx, site.Network, o, seed)
+	if err != nil || !o.ipv6 {
+		return r, err
+	}
+	o.nginx = false
+	second, err := compareIn(ctx, site.Network6, o, seed)
+	r.ipv6 = second.luna
+	return r, err
+}
+
+// compareIn boots a new cluster with Luna, and then with nginx.
+func compareIn(ctx context.Context, network netip.Prefix, o options, seed uint64) (r comparison, err error) {
 	dir, err := os.MkdirTemp("/var/tmp", "luna-bootbench-")
 	if err != nil {
 		return r, err
@@ -48,7 +61,7 @@ func compare(ctx context.Context, o options, seed uint64) (r comparison, err err
 		}
 		err = os.RemoveAll(dir)
 	}()
-	c, err := newCluster(ctx, l, o, seed)
+	c, err := newCluster(ctx, l, network, o, seed)
 	if err != nil {
 		return r, err
 	}
@@ -66,12 +79,12 @@ func compare(ctx context.Context, o options, seed uint64) (r comparison, err err
 }
 
 // newCluster returns a cluster that is ready to boot with Luna.
-func newCluster(ctx context.Context, l *lab.Lab, o options, seed uint64) (*cluster, error) {
+func newCluster(ctx context.Context, l *lab.Lab, network netip.Prefix, o options, seed uint64) (*cluster, error) {
 	bin, err := filepath.Abs(o.bin)
 	if err != nil {
 		return nil, err
 	}
-	s, err := site.New(ctx, l, bin, o.heads)
+	s, err := site.NewIn(ctx, l, bin, o.heads, network)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +100,14 @@ func newCluster(ctx context.Context, l *lab.Lab, o options, seed uint64) (*clust
 	return c, nil
 }
 
+// firmware returns the firmware of the nodes in all methods. A BIOS cannot boot over IPv6, and has a smaller boot loader.
+func (o options) firmware() lab.Firmware {
+	if o.ipv6 {
+		return lab.UEFI
+	}
+	return lab.BIOS
+}
+
 func rackName(i int) string { return fmt.Sprint("rack", i+1) }
 
 // addMachines creates the nodes. Racks, addresses and starts have independent orders.
@@ -98,7 +119,7 @@ func (c *cluster) addMachines(ctx context.Context, seed uint64) (err error) {
 		if c.options.racks > 0 {
 			m.rack = rackName(places[i] % c.options.racks)
 		}
-		m.Node, err = c.Lab.Node(ctx, lab.NodeConfig{Name: fmt.Sprintf("node%03d", i+1), Network: m.rack})
+		m.Node, err = c.Lab.Node(ctx, lab.NodeConfig{Name: fmt.Sprintf("node%03d", i+1), Network: m.rack, Firmware: c.options.firmware(), IPv6: c.IPv6})
 		if err != nil {
 			return err
 		}

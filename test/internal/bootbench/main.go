@@ -13,6 +13,9 @@ import (
 	"syscall"
 )
 
+// ipv6Limit is the permitted time of a boot over IPv6, as a multiple of the time over IPv4.
+const ipv6Limit = 1.1
+
 // options describe the cluster and the measurement.
 type options struct {
 	nodes, racks, heads int
@@ -20,7 +23,7 @@ type options struct {
 	spread              float64 // seconds
 	scale               float64
 	runs                int
-	nginx               bool
+	nginx, ipv6         bool
 	limit               float64
 	bin                 string
 	keep                bool
@@ -37,6 +40,7 @@ func main() {
 	flag.Float64Var(&o.scale, "scale", 0.1, "factor for the sizes: kernel 12 MB, initrd 9 MB, image about 300 MB")
 	flag.IntVar(&o.runs, "runs", 3, "number of runs")
 	flag.BoolVar(&o.nginx, "nginx", true, "compare with nginx")
+	flag.BoolVar(&o.ipv6, "ipv6", false, "compare with a cluster without IPv4; all nodes then have UEFI")
 	flag.Float64Var(&o.limit, "limit", 1.2, "fail if Luna needs more than this multiple of the ideal time")
 	flag.StringVar(&o.bin, "bin", "bin", "directory of luna and luna-install")
 	flag.BoolVar(&o.keep, "keep", false, "keep the logs")
@@ -91,7 +95,14 @@ func run(ctx context.Context, o options) error {
 	}
 	middle := median(runs)
 	middle.print(o, "median")
-	if ratio := middle.luna.total / o.ideal(middle.sizes); ratio > o.limit {
+	return middle.checkLimits(o)
+}
+
+func (c comparison) checkLimits(o options) error {
+	if ratio := c.ipv6.total / c.luna.total; ratio > ipv6Limit {
+		return fmt.Errorf("the boot over IPv6 needs %.2f times as long as over IPv4, want at most %g", ratio, ipv6Limit)
+	}
+	if ratio := c.luna.total / o.ideal(c.sizes); ratio > o.limit {
 		return fmt.Errorf("the boot needs %.2f times the ideal time, want at most %g", ratio, o.limit)
 	}
 	return nil

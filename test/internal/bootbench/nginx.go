@@ -39,11 +39,15 @@ func (c *cluster) changeToNginx(ctx context.Context) error {
 		}
 	}
 	first := c.Heads[0]
+	loader := "undionly.kpxe"
+	if c.options.firmware() == lab.UEFI {
+		loader = "snponly.efi"
+	}
 	_, err := first.Serve(ctx, "dnsmasq", lab.Listens("udp", 67, 69), "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null",
 		"--log-facility=-", "--user=root", "--port=0", "--interface=eth0", "--pid-file=", "--no-ping", "--dhcp-authoritative",
 		"--leasefile-ro", "--dhcp-sequential-ip", "--dhcp-range=10.30.64.1,10.30.127.255,255.255.0.0",
 		"--enable-tftp", "--tftp-root=/usr/lib/ipxe", "--tftp-max=1000", "--dhcp-userclass=set:ipxe,iPXE",
-		"--dhcp-boot=tag:!ipxe,undionly.kpxe", "--dhcp-boot=tag:ipxe,http://"+first.Addr.String()+"/boot.ipxe")
+		"--dhcp-boot=tag:!ipxe,"+loader, "--dhcp-boot=tag:ipxe,http://"+first.Addr.String()+"/boot.ipxe")
 	return err
 }
 

@@ -21,6 +21,7 @@ type result struct {
 type comparison struct {
 	sizes       sizes
 	luna, nginx result
+	ipv6        result // Luna without IPv4
 }
 
 // seconds returns the time of a number of bytes on a link, without headers.
@@ -53,15 +54,17 @@ func (o options) ideal(s sizes) float64 { return o.idealKernels(s) + o.idealImag
 
 // median returns the boot with the median time for each method. Of two middle values, it takes the slower one.
 func median(runs []comparison) comparison {
-	var luna, nginx []result
+	var luna, nginx, ipv6 []result
 	for _, c := range runs {
 		luna = append(luna, c.luna)
 		nginx = append(nginx, c.nginx)
+		ipv6 = append(ipv6, c.ipv6)
 	}
 	byTime := func(a, b result) int { return cmp.Compare(a.total, b.total) }
 	slices.SortFunc(luna, byTime)
 	slices.SortFunc(nginx, byTime)
-	return comparison{runs[0].sizes, luna[len(runs)/2], nginx[len(runs)/2]}
+	slices.SortFunc(ipv6, byTime)
+	return comparison{runs[0].sizes, luna[len(runs)/2], nginx[len(runs)/2], ipv6[len(runs)/2]}
 }
 
 func megabytes(size int64) float64 { return float64(size) / 1e6 }
@@ -77,6 +80,9 @@ func (c comparison) print(o options, title string) {
 		fmt.Printf("%-7s %-5s %8.1f s %10.1f s %14.2f %13.0f MB %12.1f\n", title, method, r.kernels, r.total, r.total/o.ideal(c.sizes), megabytes(r.uplink), r.cores)
 	}
 	row("luna", c.luna)
+	if o.ipv6 {
+		row("IPv6", c.ipv6)
+	}
 	if o.nginx {
 		row("nginx", c.nginx)
 	}
