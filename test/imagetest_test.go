@@ -1,6 +1,7 @@
 package test
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,10 +9,33 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/image/imagetest"
+	"github.com/clustervision/luna/internal/soak"
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
 )
+
+// TestImageTestWithoutIPv4: the virtual node of a group with only IPv6 boots over IPv6, like the real nodes.
+func TestImageTestWithoutIPv4(t *testing.T) {
+	soak.Only(t, "boots a further machine with UEFI")
+	s, err := site.NewIn(t.Context(), labtest.New(t, "imgtest6"), sitetest.Bin(t), 1, site.Network6)
+	imagetest.Must(t, err)
+	imagetest.Must(t, s.Mesh(t.Context()))
+	withSSH, err := lab.KexecTree(t.Context(), labtest.Log(t))
+	imagetest.Must(t, err)
+	tree := labtest.CopyTree(t, withSSH)
+	imagetest.Must(t, os.Remove(tree+"/etc/systemd/system/multi-user.target.wants/os-ready.service")) // waits for an IPv4 address
+	sitetest.AddCompute(t, s, tree, sitetest.KernOpts)
+	sitetest.Luna(t, s, "osimage", "pack", "compute")
+	if out, _ := sitetest.Try(t, s, "osimage", "test", "compute", "--firmware", "bios"); !strings.Contains(out, "choose the firmware uefi") {
+		t.Errorf("with a BIOS: %s", out)
+	}
+	out := sitetest.Luna(t, s, "osimage", "test", "compute", "--check", "getent hosts h1.cluster && ! ip -4 address show scope global | grep inet")
+	if !strings.Contains(out, "fd00:30::1/64") {
+		t.Errorf("the test has not checked the address:\n%s", out)
+	}
+}
 
 // BenchmarkImageTest compares the whole command luna osimage test with the time from power-on to the login prompt in the lab.
 // Both machines are diskless, and boot the recipe for Debian 13 with BIOS.

@@ -156,6 +156,9 @@ func (j *job) connect() error {
 	if err != nil {
 		return err
 	}
+	if j.Address.Addr().Is6() {
+		address.Flags = unix.IFA_F_NODAD // the check for a duplicate would wait for the machine
+	}
 	loopback := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}
 	const maxMTU = 65521 // of a tap device
 	return errors.Join(netlink.LinkSetMTU(tap, min(j.MTU, maxMTU)), netlink.AddrAdd(tap, address), netlink.LinkSetUp(tap), netlink.LinkSetUp(loopback))

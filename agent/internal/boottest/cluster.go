@@ -43,24 +43,33 @@ func newCluster(inv *inventory.Inventory, image inventory.OSImage, s subject) (*
 		c.node.Interfaces[i.ID] = inventory.Addresses{V4: c.address(own[i.ID].V4, i.Network4), V6: c.address(own[i.ID].V6, i.Network6)}
 	}
 	c.real.Put(new(c.node))
-	if !c.node.Interfaces[c.card.ID].V4.IsValid() {
+	if !c.node.Interfaces[c.card.ID].Main().IsValid() {
 		return nil, fmt.Errorf("group '%s' has no node, and its network has no free address: test another group", c.group.Name)
 	}
 	return c, nil
 }
 
-// selectCard selects the boot interface, or else its bond, or else another interface with IPv4.
-func (c *cluster) selectCard() {
+// cardOf returns the boot interface, or else its bond, or else another interface with a network. Otherwise the result is zero.
+func cardOf(g inventory.Group) inventory.Interface {
 	for _, fits := range []func(inventory.Interface) bool{
 		func(i inventory.Interface) bool { return i.Name == inventory.BootIF },
 		func(i inventory.Interface) bool { return slices.Contains(i.Members, inventory.BootIF) },
 		func(i inventory.Interface) bool { return i.Name != inventory.BMC },
 	} {
-		for _, c.card = range c.group.Interfaces {
-			if c.card.Network4 != 0 && fits(c.card) {
-				return
+		for _, i := range g.Interfaces {
+			if i.MainNetwork() != 0 && fits(i) {
+				return i
 			}
 		}
+	}
+	return inventory.Interface{}
+}
+
+// selectCard invents an interface if cardOf finds none.
+func (c *cluster) selectCard() {
+	c.card = cardOf(c.group)
+	if c.card.MainNetwork() != 0 {
+		return
 	}
 	n := &inventory.Network{ID: c.real.NewID(), Name: ownName}
 	n.Prefix = netip.MustParsePrefix("192.0.2.0/24")
@@ -94,12 +103,12 @@ func (c *cluster) copyNetworks(head string) (address netip.Prefix, mtu int) {
 		if real, ok := c.real.NetworkByID(id); ok {
 			n := inventory.Network{ID: id, Name: real.Name, NetworkSettings: real.NetworkSettings}
 			n.Range, n.Reserved, n.Relays = nil, nil, nil
-			n.DHCP = new(id == c.card.Network4)
+			n.DHCP = new(id == c.card.MainNetwork())
 			c.tx.Put(&n)
 			c.tx.Put(&inventory.Owner{Addr: n.NSIP, Network: id, Type: inventory.OwnerNetwork, ID: id})
 		}
 	}
-	n, _ := c.tx.NetworkByID(c.card.Network4)
+	n, _ := c.tx.NetworkByID(c.card.MainNetwork())
 	var own netip.Addr
 	if h, ok := c.real.Head(head); ok {
 		own, _ = h.AddressIn(n.Prefix) // a firewall of the image may admit only the heads
@@ -145,7 +154,9 @@ func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	n := inventory.Node{ID: c.node.ID, Name: c.node.Name, Group: g.ID, MAC: c.node.MAC, Interfaces: map[inventory.ID]inventory.Addresses{card.ID: own}}
 	n.KernOpts = kernopts.Join(withoutConsole(c.node.KernOpts), ownOptions(h))
 	c.tx.Put(&n)
-	c.tx.Put(&inventory.Owner{Addr: own.V4, Network: card.Network4, Type: inventory.OwnerNode, ID: n.ID, Iface: card.ID})
+	if own.V4.IsValid() {
+		c.tx.Put(&inventory.Owner{Addr: own.V4, Network: card.Network4, Type: inventory.OwnerNode, ID: n.ID, Iface: card.ID})
+	}
 	if own.V6.IsValid() {
 		c.tx.Put(&inventory.Owner{Addr: own.V6, Network: card.Network6, Type: inventory.OwnerNode, ID: n.ID, Iface: card.ID})
 	}

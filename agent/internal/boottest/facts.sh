@@ -204,6 +204,6 @@ command -v findmnt
 echo "@@ fstab"
 [ ! -s /etc/fstab ] || findmnt --fstab >/dev/null
 echo "@@ addresses"
-ip -oneline -4 address 2>/dev/null | while read -r _ _ _ address _; do
+ip -oneline address 2>/dev/null | while read -r _ _ _ address _; do
 	echo "$address"
 done

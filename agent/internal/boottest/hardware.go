@@ -43,7 +43,10 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 	work := bootpath.Work(&g).Scripts()
 	scripts := work.Pre + "\n" + work.Part + "\n" + work.Post
 	installsUEFI := root == plan.RootDisk && slices.Contains(v.DiskTools, plan.ToolGRUBUEFI) || root == plan.RootScript && mentionsUEFI.MatchString(scripts)
-	h.UEFI = o.Firmware != api.FirmwareBIOS && (o.Firmware != "" || h.Arch == qemu.ARM64 || g.Chain() != "" || installsUEFI)
+	card := cardOf(g)
+	h.OnlyIPv6 = card.Network4 == 0 && card.Network6 != 0
+	needsUEFI := h.Arch == qemu.ARM64 || g.Chain() != "" || installsUEFI || h.OnlyIPv6
+	h.UEFI = o.Firmware != api.FirmwareBIOS && (o.Firmware != "" || needsUEFI)
 	h.SecureBoot = h.UEFI && g.Chain() != "" && o.Firmware != api.FirmwareInsecure
 
 	tree := v.UnpackedSize + v.UnpackedSize/4
@@ -69,6 +72,8 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 		return h, fmt.Errorf("the test has no machine for the architecture %s", h.Arch)
 	case h.Arch == qemu.ARM64 && !h.UEFI:
 		return h, errors.New("an arm64 machine has no BIOS: choose the firmware uefi")
+	case h.OnlyIPv6 && !h.UEFI:
+		return h, fmt.Errorf("group '%s' boots without IPv4, which the PXE of a BIOS cannot do: choose the firmware uefi", g.Name)
 	case len(h.Disks) > maxDisks:
 		return h, fmt.Errorf("group '%s' needs %d disks, and the machine has at most %d: test another group", g.Name, len(h.Disks), maxDisks)
 	}

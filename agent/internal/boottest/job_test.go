@@ -23,7 +23,7 @@ import (
 	"github.com/clustervision/luna/test/kit"
 )
 
-const document = `{"luna": 1, "osimages": {"o": {"path": "/o", "kernopts": "console=ttyS1,115200 quiet"}, "alone": {"path": "/alone"}},
+const document = `{"luna": 1, "osimages": {"o": {"path": "/o", "kernopts": "console=ttyS1,115200 quiet"}, "alone": {"path": "/alone"}, "o6": {"path": "/o6"}},
 	"networks": {"net": {"network": "10.0.0.0/16"}, "routed": {"network": "10.2.0.0/24", "gateway": "10.2.0.1"}, "ipmi": {"network": "10.1.0.0/16"},
 		"six": {"network": "fd00::/64"}},
 	"bmcsetups": {"b": {"password": "of-the-bmc"}},
@@ -31,6 +31,7 @@ const document = `{"luna": 1, "osimages": {"o": {"path": "/o", "kernopts": "cons
 		"a": {"osimage": "o", "bmcsetup": "b", "interfaces": {"BMC": {"4": "ipmi"}, "ib0": {"4": "routed"}, "BOOTIF": {"4": "net", "6": "six"}}},
 		"bond": {"osimage": "o", "kernopts": "x", "interfaces": {"BOOTIF": {}, "eno2": {}, "bond0": {"4": "net", "members": ["BOOTIF", "eno2"]}}},
 		"twin": {"osimage": "o", "comment": "has no node", "bmcsetup": "b", "interfaces": {"BMC": {"4": "ipmi"}, "ib0": {"4": "routed"}, "BOOTIF": {"4": "net", "6": "six"}}},
+		"six": {"osimage": "o6", "interfaces": {"BOOTIF": {"6": "six"}}},
 		"empty": {"osimage": "o", "interfaces": {"BOOTIF": {"4": "routed"}}}},
 	"nodes": {"n1": {"group": "a", "localboot": true, "service": true}, "n2": {"group": "a"}, "n3": {"group": "bond"}},
 	"files": {"/etc/f": {"content": "{{.Node.Name}} of {{len .Nodes}}", "template": true}, "n1:/etc/f": {"content": "of-n1", "secret": true}}}`
@@ -75,11 +76,12 @@ func TestEqualGroupsShareAMachine(t *testing.T) {
 
 func TestTemporaryCluster(t *testing.T) {
 	for want, test := range map[string]Test{
-		"10.0.0.2 10.0.255.200/16 n2 of 3":        newTest(t, "o", api.TestOptions{Group: "a"}),
-		"10.0.0.1 10.0.255.200/16 of-n1":          newTest(t, "o", api.TestOptions{Node: "n1"}),
-		"10.0.0.3 10.0.255.200/16 n3 of 3":        newTest(t, "alone", api.TestOptions{Group: "bond"}),
-		"10.2.0.4 10.2.0.254/24 luna-test of 4":   newTest(t, "o", api.TestOptions{Group: "empty"}),
-		"192.0.2.1 192.0.2.254/24 luna-test of 4": newTest(t, "alone", api.TestOptions{}),
+		"10.0.0.2 10.0.255.200/16 n2 of 3":                    newTest(t, "o", api.TestOptions{Group: "a"}),
+		"10.0.0.1 10.0.255.200/16 of-n1":                      newTest(t, "o", api.TestOptions{Node: "n1"}),
+		"10.0.0.3 10.0.255.200/16 n3 of 3":                    newTest(t, "alone", api.TestOptions{Group: "bond"}),
+		"10.2.0.4 10.2.0.254/24 luna-test of 4":               newTest(t, "o", api.TestOptions{Group: "empty"}),
+		"fd00::3 fd00::ffff:ffff:ffff:fffe/64 luna-test of 4": newTest(t, "o6", api.TestOptions{}),
+		"192.0.2.1 192.0.2.254/24 luna-test of 4":             newTest(t, "alone", api.TestOptions{}),
 	} {
 		before := test.Inventory.Checksum()
 		subjects, err := test.subjects()
