@@ -100,9 +100,10 @@ func (c *cluster) startMachines() (all []*machine) {
 	c.luna("group", "set", "compute", "bmcsetup=base", "BMC=cluster")
 	c.luna("node", "set", "*", "setupbmc=false")
 	for i, n := range c.nodes {
-		address := netip.AddrFrom4([4]byte{10, 30, 9, byte(i + 1)})
+		prefix := c.Address(9, byte(i+1))
+		address := prefix.Addr()
 		c.luna("node", "set", n.Name(), "BMC="+address.String())
-		host, err := c.Lab.Host(c.Context(), n.Name()+"bmc", netip.PrefixFrom(address, 16))
+		host, err := c.Lab.Host(c.Context(), n.Name()+"bmc", prefix)
 		c.must(err)
 		m := &machine{node: n, c: c, bmc: bmcsim.StartOn(c, host, netip.AddrPortFrom(address, 623), "admin", "sesame")}
 		m.bmc.SetPower(true)

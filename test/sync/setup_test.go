@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 	"github.com/clustervision/luna/test/site"
@@ -75,17 +76,22 @@ type node struct {
 // nodes have all programs of this machine.
 func newCluster(tb testing.TB, heads, nodes int, python bool) *cluster {
 	tb.Helper()
-	l, ctx := labtest.New(tb, "sync"), tb.Context()
+	l := labtest.New(tb, "sync")
 	tb.Setenv("HOME", l.Dir())
+	return installNodes(tb, sitetest.Mesh(tb.Context(), tb, l, sitetest.Bin(tb), heads), nodes, python)
+}
+
+// installNodes is the part of newCluster after the start of the heads.
+func installNodes(tb testing.TB, s *site.Site, nodes int, python bool) *cluster {
+	tb.Helper()
+	l, ctx := s.Lab, tb.Context()
 	tb.Setenv("SSH_AUTH_SOCK", "")
-	c := &cluster{TB: tb}
-	bin, err := site.Bin()
-	c.must(err)
-	c.Site, err = site.New(ctx, l, bin, heads)
-	c.must(err)
-	c.head = c.Heads[0]
-	c.must(c.Mesh(ctx))
-	_, err = c.ServeDHCP(ctx)
+	c := &cluster{TB: tb, Site: s, head: s.Heads[0]}
+	firmware := lab.BIOS
+	if s.IPv6 {
+		firmware = lab.UEFI
+	}
+	_, err := c.ServeDHCP(ctx)
 	c.must(err)
 	c.run(exec.CommandContext(ctx, "sh", "-c", makeImage, "sh", c.path("tree"), l.Dir()))
 	c.luna("osimage", "add", "compute", "-p", c.path("tree"))
@@ -94,8 +100,8 @@ func newCluster(tb testing.TB, heads, nodes int, python bool) *cluster {
 	for i := 1; i <= nodes; i++ {
 		name, mac := fmt.Sprintf("node%03d", i), net.HardwareAddr{0x52, 0x54, 0, 0, 0, byte(i)}
 		c.luna("node", "add", name, "-g", "compute", "--mac", mac.String())
-		n := &node{root: c.path(name + "-root"), address: fmt.Sprint("10.30.0.", i)}
-		n.Node, err = l.Node(ctx, lab.NodeConfig{Name: name, MAC: mac})
+		n := &node{root: c.path(name + "-root"), address: s.Address(0, byte(i)).Addr().String()}
+		n.Node, err = l.Node(ctx, lab.NodeConfig{Name: name, MAC: mac, Firmware: firmware, IPv6: s.IPv6})
 		c.must(err)
 		c.nodes = append(c.nodes, n)
 	}
@@ -140,7 +146,7 @@ func (c *cluster) install(n *node, root string) error {
 
 func (n *node) start(ctx context.Context, from *site.Head, programs, pam string) (err error) {
 	reachable := func(*lab.Process) error {
-		conn, err := from.Dial(ctx, "tcp", n.address+":22")
+		conn, err := from.Dial(ctx, "tcp", net.JoinHostPort(n.address, "22"))
 		if err == nil {
 			err = conn.Close()
 		}
