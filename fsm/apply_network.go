@@ -171,6 +171,19 @@ func checkDHCP(tx *inventory.Tx, n *inventory.Network) error {
 	return nil
 }
 
+// keepDHCPv6Off keeps an upgrade from starting DHCPv6. In earlier formats, a network with DHCP could change to an IPv6 prefix, where the
+// setting had no effect.
+func keepDHCPv6Off(tx *inventory.Tx) {
+	for _, old := range slices.Collect(tx.Networks()) {
+		if old.Prefix.Addr().Is6() && old.ServesDHCP() {
+			n := *old
+			n.DHCP = new(false)
+			setHolder(tx, &n.Duty, "")
+			tx.Put(&n)
+		}
+	}
+}
+
 // checkRangeFree returns an error if an address in the DHCP range is in use.
 func checkRangeFree(tx *inventory.Tx, n *inventory.Network) error {
 	refuse := func(a netip.Addr, by string) error {

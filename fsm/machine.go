@@ -97,6 +97,9 @@ func execute(tx *inventory.Tx, e inventory.Envelope, index uint64) inventory.Res
 	if before < inventory.FormatFailedVersions && tx.Format() >= inventory.FormatFailedVersions {
 		judgeEarlierFailures(tx)
 	}
+	if before < inventory.FormatDHCPv6 && tx.Format() >= inventory.FormatDHCPv6 {
+		keepDHCPv6Off(tx)
+	}
 	if before < inventory.FormatUsedAddresses && tx.Format() >= inventory.FormatUsedAddresses {
 		useKnownAddresses(tx)
 	}

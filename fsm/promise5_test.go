@@ -415,7 +415,7 @@ func TestPromise5LeasedAddressOfNode(t *testing.T) {
 		t.Errorf("the lease has ended: %+v", r)
 	}
 	s.must(t, kit.Delete("node", "node001"))
-	if text := dump(t, s.View()); strings.Count(text, `"t":"retired"`) != 2 { // BOOTIF and BMC
+	if text := dump(t, s.View()); strings.Count(text, `"t":"retired"`) != 3 { // BOOTIF with both families, and BMC
 		t.Error("what the node had is not retired")
 	}
 }
