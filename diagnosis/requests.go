@@ -176,7 +176,7 @@ func foundAddressInUse(n *node) *match {
 	return n.request(last).with("address", n.address())
 }
 
-// address returns the IPv4 address of the node on its boot network.
+// address returns the address of the node on its boot network.
 func (n *node) address() string {
 	if n.network != nil {
 		if a, ok := n.site.Inventory.BootAddress(n.Node, n.network.ID); ok {

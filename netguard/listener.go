@@ -54,19 +54,22 @@ func Dialer(timeout time.Duration) *net.Dialer {
 // Listen opens a TCP port with up to limit connections, a quarter of them from one source. The
 // limit does not apply to addresses for which exempt returns true. Exempt may be nil.
 func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener, error) {
-	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
+	config := net.ListenConfig{Control: func(network, _ string, c syscall.RawConn) (err error) {
 		controlErr := c.Control(func(fd uintptr) { // accepted connections inherit the options
 			err = errors.Join(
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(writeTimeout.Milliseconds())),
 				unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, minUnsent),
 			)
+			if network == "tcp6" {
+				err = errors.Join(err, unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0))
+			}
 		})
 		if controlErr != nil {
 			return controlErr
 		}
 		return err
 	}}
-	l, err := config.Listen(context.Background(), "tcp", address)
+	l, err := listenInBothFamilies(config, address)
 	if err != nil {
 		return nil, err
 	}
@@ -75,6 +78,20 @@ func Listen(address string, limit int, exempt func(netip.Addr) bool) (*Listener,
 	}
 	return &Listener{Listener: l, exempt: exempt, count: NewCounter(limit), open: map[*Conn]struct{}{}}, nil
 }
+
+// listenInBothFamilies asks explicitly for an IPv6 socket for all addresses. On a machine without 127.0.0.1, Go would open an IPv4
+// socket instead. The second attempt is for kernels without IPv6.
+func listenInBothFamilies(config net.ListenConfig, address string) (net.Listener, error) {
+	if host, _, _ := net.SplitHostPort(address); host == "" || host == "::" {
+		if l, err := config.Listen(context.Background(), "tcp6", address); err == nil {
+			return l, nil
+		}
+	}
+	return config.Listen(context.Background(), "tcp", address)
+}
+
+// Distinguish is [Counter.Distinguish] for the limits of the listener.
+func (l *Listener) Distinguish(isMachine func(netip.Addr) bool) { l.count.Distinguish(isMachine) }
 
 // Accept returns the next connection. The type is [*Conn].
 func (l *Listener) Accept() (net.Conn, error) {
@@ -87,13 +104,22 @@ func (l *Listener) Accept() (net.Conn, error) {
 	if l.exempt(c.from) {
 		return c, nil
 	}
-	for !l.count.Add(c.from) {
-		l.closeIdle(c.from)
-	}
+	c.source = l.admit(c.from)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open[c] = struct{}{}
 	return c, nil
+}
+
+// admit counts a new connection, for which it makes room, and returns its source.
+func (l *Listener) admit(from netip.Addr) netip.Prefix {
+	for {
+		source, added := l.count.add(from)
+		if added {
+			return source
+		}
+		l.closeIdle(source)
+	}
 }
 
 // countOpen returns the number of connections that count.
@@ -105,14 +131,14 @@ func (l *Listener) countOpen() int {
 
 // closeIdle compares some random connections and closes the connection with the longest idle time. If
 // the source has reached the limit of one source, closeIdle compares only connections of the source.
-func (l *Listener) closeIdle(from netip.Addr) {
-	own := l.count.full(from)
+func (l *Listener) closeIdle(source netip.Prefix) {
+	own := l.count.full(source)
 	var found *Conn
 	var longest uint32
 	l.mu.Lock()
 	compared := 0
 	for c := range l.open { // in random order
-		if own && sourceOf(c.from) != sourceOf(from) {
+		if own && c.source != source {
 			continue
 		}
 		if idle := c.idle(); found == nil || idle > longest {
@@ -134,6 +160,7 @@ type Conn struct {
 	*net.TCPConn
 	listener *Listener
 	from     netip.Addr
+	source   netip.Prefix
 }
 
 // Close closes the connection.

@@ -25,7 +25,8 @@ import (
 
 // Config configures a Server.
 type Config struct {
-	// Addr is the UDP address to listen on, for example "0.0.0.0:69".
+	// Addr is the UDP address to listen on, for example "0.0.0.0:69". A multicast group of IPv6 needs its device as the
+	// zone, and Answers.
 	Addr string
 	// Open returns the file with the name, without leading slashes, for the machine with the address. The error is
 	// fs.ErrNotExist if the file does not exist. The name comes from the network, so Open must not use the name as a
@@ -39,6 +40,8 @@ type Config struct {
 	// Networks returns the networks of the clients, and a channel that is closed when they may have changed. Blocks fit the MTU of
 	// each network and of the route to it. Nil: blocks have the size that the client wants.
 	Networks func() (_ []Network, changed <-chan struct{})
+	// IsMachine selects the IPv6 addresses that have their own limit of transfers: see [netguard.Counter.Distinguish]. It may be nil.
+	IsMachine func(netip.Addr) bool
 	// Timeout is the time after which a block is sent again if it was not acknowledged. Default: 1 s.
 	Timeout time.Duration
 	// Retries is the number of times that a block is sent again. The default of 10 covers a short link failure.
@@ -72,14 +75,16 @@ func New(c Config) (*Server, error) {
 	if c.Retries == 0 {
 		c.Retries = 10
 	}
-	conn, err := netguard.ListenUDP(c.Addr)
+	conn, err := listen(c.Addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fmt.Errorf("listen for TFTP on %s: another TFTP server runs there, stop it: %w", c.Addr, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listen for TFTP: %w", err)
 	}
-	return &Server{Config: c, conn: conn, transfers: netguard.NewCounter(maxTransfers)}, nil
+	transfers := netguard.NewCounter(maxTransfers)
+	transfers.Distinguish(c.IsMachine)
+	return &Server{Config: c, conn: conn, transfers: transfers}, nil
 }
 
 // Close closes the socket of a Server that does not run. Further calls do nothing.
@@ -140,6 +145,13 @@ func (s *Server) requests() net.PacketConn {
 type filtered struct {
 	net.PacketConn
 	answers func() bool
+}
+
+// LocalAddr leaves out the zone, which the library cannot parse.
+func (f filtered) LocalAddr() net.Addr {
+	a := *f.PacketConn.LocalAddr().(*net.UDPAddr)
+	a.Zone = ""
+	return &a
 }
 
 func (f filtered) ReadFrom(b []byte) (int, net.Addr, error) {
