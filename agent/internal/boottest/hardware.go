@@ -72,8 +72,6 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 		return h, fmt.Errorf("the test has no machine for the architecture %s", h.Arch)
 	case h.Arch == qemu.ARM64 && !h.UEFI:
 		return h, errors.New("an arm64 machine has no BIOS: choose the firmware uefi")
-	case h.OnlyIPv6 && !h.UEFI:
-		return h, fmt.Errorf("group '%s' boots without IPv4, which the PXE of a BIOS cannot do: choose the firmware uefi", g.Name)
 	case len(h.Disks) > maxDisks:
 		return h, fmt.Errorf("group '%s' needs %d disks, and the machine has at most %d: test another group", g.Name, len(h.Disks), maxDisks)
 	}
