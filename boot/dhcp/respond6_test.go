@@ -35,7 +35,7 @@ func fixture6() *inventory.Tx {
 		&h,
 		&inventory.Network{ID: netSix, Name: "six", NetworkSettings: inventory.NetworkSettings{Prefix: prefix("fd00:30::/64"), Range: pool}},
 		&inventory.Network{ID: netFar, Name: "far", NetworkSettings: inventory.NetworkSettings{
-			Prefix: prefix("fd00:40::/64"), DHCP: new(true), Relays: []netip.Addr{ip("fd00:99::1")},
+			Prefix: prefix("fd00:40::/64"), DHCP: new(true), Relays: []netip.Addr{ip("fd00:99::1"), ip("fd00:30::fa01")},
 		}},
 		&inventory.Group{ID: 46, Name: "six", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network6: netSix}, {ID: 2, Name: "eth1", Network6: netFar}}},
 		&inventory.Group{ID: 47, Name: "both", Interfaces: []inventory.Interface{{ID: 1, Name: inventory.BootIF, Network4: netCluster, Network6: netSix}}},
@@ -241,6 +241,13 @@ func TestRetired6(t *testing.T) {
 	got := outcome6(t, state6(tx.Commit(2), Everyone), solicit6().ToBytes(), onWire(macUnknown))
 	if !strings.HasPrefix(got, "silent: fd00:30::6 was the address of "+macSix) {
 		t.Errorf("got %q, want a withheld address", got)
+	}
+}
+
+func TestExportWithoutIPv6(t *testing.T) {
+	files, err := ExportDHCPD(fixture6().Commit(1), false)
+	if err != nil || strings.Contains(files[PrimaryFile], "fd00") {
+		t.Errorf("want only the IPv4 networks, got %v:\n%s", err, files[PrimaryFile])
 	}
 }
 

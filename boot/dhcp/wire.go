@@ -37,13 +37,17 @@ func (s state) isRouted(r request) bool {
 func wireAt(inv *inventory.Inventory, a netip.Addr) sharedWire {
 	own, ok := inv.NetworkOf(a)
 	return wireWith(inv, func(n *inventory.Network) bool {
-		return slices.Contains(n.Relays, a) || ok && (n == own || shareRelay(n, own))
+		return slices.Contains(n.Relays, a) || ok && (n == own || shareRelay(inv, n, own))
 	})
 }
 
 // shareRelay reports whether one network has a relay in the other network. A router with several networks on one
-// interface sends all requests from its first address there.
-func shareRelay(a, b *inventory.Network) bool {
+// interface sends all requests from its first address there. A DHCPv6 relay sends from its address towards the heads, so a
+// relay in a network of the heads says nothing about the wire.
+func shareRelay(inv *inventory.Inventory, a, b *inventory.Network) bool {
+	if a.Prefix.Addr().Is6() && (inv.HasHead(a) || inv.HasHead(b)) {
+		return false
+	}
 	return a.ServesDHCP() && b.ServesDHCP() && (slices.ContainsFunc(a.Relays, b.Prefix.Contains) || slices.ContainsFunc(b.Relays, a.Prefix.Contains))
 }
 
@@ -132,7 +136,7 @@ func wiresOf(inv *inventory.Inventory, devices [][]netip.Addr) (wires []sharedWi
 		joined := sharedWire{n}
 		wires = slices.DeleteFunc(wires, func(w sharedWire) bool {
 			shared := slices.ContainsFunc(w, func(other *inventory.Network) bool {
-				return shareRelay(n, other) || slices.ContainsFunc(devices, func(addresses []netip.Addr) bool {
+				return shareRelay(inv, n, other) || slices.ContainsFunc(devices, func(addresses []netip.Addr) bool {
 					return slices.ContainsFunc(addresses, n.Prefix.Contains) && slices.ContainsFunc(addresses, other.Prefix.Contains)
 				})
 			})
