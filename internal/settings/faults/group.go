@@ -61,5 +61,9 @@ func ofGRUB(inv *inventory.Inventory, g *inventory.Group) []fault {
 	if strings.ContainsAny(inv.KernelOptions(g, nil), `'\`) {
 		all = append(all, fmt.Sprintf(`GRUB puts a backslash before each ' and \ in the kernel options of group '%s': use double quotes around values with blanks`, g.Name))
 	}
+	card, _ := g.Interface(inventory.BootIF)
+	if n, ok := inv.NetworkByID(card.MainNetwork()); ok && n.Prefix.Addr().Is6() && n.ServesDHCP() && !inv.HasHead(n) {
+		all = append(all, fmt.Sprintf("after PXE over IPv6, the GRUB of Debian has no gateway, so the nodes of group '%s' stop at its prompt: give the heads addresses in network '%s'", g.Name, n.Name))
+	}
 	return plain(advice, all...)
 }
