@@ -18,7 +18,7 @@ import (
 
 // TestImageTestWithoutIPv4: the virtual node of a group with only IPv6 boots over IPv6, like the real nodes.
 func TestImageTestWithoutIPv4(t *testing.T) {
-	soak.Only(t, "boots a further machine with UEFI")
+	soak.Only(t, "boots two further machines")
 	s, err := site.NewIn(t.Context(), labtest.New(t, "imgtest6"), sitetest.Bin(t), 1, site.Network6)
 	imagetest.Must(t, err)
 	imagetest.Must(t, s.Mesh(t.Context()))
@@ -28,9 +28,7 @@ func TestImageTestWithoutIPv4(t *testing.T) {
 	imagetest.Must(t, os.Remove(tree+"/etc/systemd/system/multi-user.target.wants/os-ready.service")) // waits for an IPv4 address
 	sitetest.AddCompute(t, s, tree, sitetest.KernOpts)
 	sitetest.Luna(t, s, "osimage", "pack", "compute")
-	if out, _ := sitetest.Try(t, s, "osimage", "test", "compute", "--firmware", "bios"); !strings.Contains(out, "choose the firmware uefi") {
-		t.Errorf("with a BIOS: %s", out)
-	}
+	sitetest.Luna(t, s, "osimage", "test", "compute", "--firmware", "bios")
 	out := sitetest.Luna(t, s, "osimage", "test", "compute", "--check", "getent hosts h1.cluster && ! ip -4 address show scope global | grep inet")
 	if !strings.Contains(out, "fd00:30::1/64") {
 		t.Errorf("the test has not checked the address:\n%s", out)

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -11,7 +10,9 @@ import (
 
 	"golang.org/x/net/ipv6"
 
+	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/boot/dhcp"
+	"github.com/clustervision/luna/internal/install/rawip"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -22,12 +23,6 @@ const (
 	solicitations = 6
 
 	clientPort6, serverPort6 = 546, 547
-	udpHeader                = 8
-)
-
-var (
-	allRouters     = netip.IPv6LinkLocalAllRouters()
-	allDHCPServers = netip.MustParseAddr("ff02::1:2")
 )
 
 // poll repeats a request for listenTime, and returns the last wanted answer of each sender.
@@ -38,7 +33,7 @@ func (c *multicastConn) poll(group netip.Addr, request []byte, isWanted func([]b
 		for err == nil {
 			var from sender
 			var answer []byte
-			from, answer, err = c.receive(udpHeader)
+			from, answer, err = c.receive(rawip.UDPHeader)
 			if err == nil && len(answers) < maxForeign && isWanted(answer) {
 				answers[from] = answer
 			}
@@ -59,16 +54,13 @@ func probeDHCP(device *net.Interface, n *inventory.Network) (found []dhcp.Respon
 	if err != nil {
 		return nil, err
 	}
-	conn, err := listenMulticast(device, overUDP, clientPort6)
+	conn, err := listenUDP(device, clientPort6)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	var header []byte
-	for _, field := range []int{clientPort6, serverPort6, udpHeader + len(solicit), 0} {
-		header = binary.BigEndian.AppendUint16(header, uint16(field))
-	}
-	answers, err := conn.poll(allDHCPServers, append(header, solicit...), func(b []byte) bool { return isOffer(b[udpHeader:]) })
+	request := rawip.UDP(clientPort6, serverPort6, solicit)
+	answers, err := conn.poll(boot.AllServers, request, func(b []byte) bool { return isOffer(b[rawip.UDPHeader:]) })
 	for from := range answers {
 		found = append(found, dhcp.Responder{Addr: from.addr, MAC: from.mac})
 	}
@@ -84,7 +76,7 @@ func checkRouters(device *net.Interface, r result) (problems []result, _ error) 
 		return nil, err
 	}
 	defer conn.Close()
-	answers, err := conn.poll(allRouters, conn.solicitation(ipv6.ICMPTypeRouterSolicitation, nil), func(b []byte) bool { return len(b) >= minSize })
+	answers, err := conn.poll(netip.IPv6LinkLocalAllRouters(), conn.solicitation(ipv6.ICMPTypeRouterSolicitation, nil), func(b []byte) bool { return len(b) >= minSize })
 	for from, advertisement := range answers {
 		isHead := from.addr == dhcp.Advertiser // sets the flag only for machines that get an address
 		if !isHead && advertisement[flagsAt]&managed == 0 {

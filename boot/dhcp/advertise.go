@@ -7,6 +7,7 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/rawip"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -52,7 +53,7 @@ func (s state) advertisement(to sender) []byte {
 	if to.addr.IsUnspecified() {
 		to.addr = netip.IPv6LinkLocalAllNodes()
 	}
-	return ipv6Packet(Advertiser, to.addr, protoICMPv6, icmp)
+	return rawip.Packet6(Advertiser, to.addr, protoICMPv6, icmp)
 }
 
 func appendPrefix(b []byte, p netip.Prefix) []byte {

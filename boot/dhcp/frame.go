@@ -1,10 +1,11 @@
 package dhcp
 
 import (
-	"cmp"
 	"encoding/binary"
 	"net"
 	"net/netip"
+
+	"github.com/clustervision/luna/internal/install/rawip"
 )
 
 // Lengths of headers without options.
@@ -19,9 +20,6 @@ const (
 	protoICMPv6 = 58
 )
 
-// onLinkHops is the hop limit of a packet that no router has forwarded. Neighbour discovery demands it (RFC 4861 §6.1).
-const onLinkHops = 255
-
 // udpPacket returns the payload in a UDP packet over IPv4, with both checksums. DHCP clients read such packets from a
 // raw socket. Some of them drop packets without a checksum.
 func udpPacket(src, dst netip.AddrPort, payload []byte) []byte {
@@ -33,7 +31,7 @@ func udpPacket(src, dst netip.AddrPort, payload []byte) []byte {
 	b[9] = protoUDP
 	copy(b[12:], src.Addr().AsSlice())
 	copy(b[16:], dst.Addr().AsSlice())
-	binary.BigEndian.PutUint16(b[10:], checksum(0, b[:ipv4Header]))
+	binary.BigEndian.PutUint16(b[10:], rawip.Checksum(0, b[:ipv4Header]))
 
 	udp := b[ipv4Header:]
 	binary.BigEndian.PutUint16(udp[0:], src.Port())
@@ -41,7 +39,7 @@ func udpPacket(src, dst netip.AddrPort, payload []byte) []byte {
 	binary.BigEndian.PutUint16(udp[4:], length)
 	b = append(b, payload...)
 	// The checksum includes a pseudo header: the protocol, the length and both addresses.
-	check := checksum(protoUDP+uint32(length), b[12:])
+	check := rawip.Checksum(protoUDP+uint32(length), b[12:])
 	if check == 0 {
 		check = 0xffff // 0 means "no checksum" (RFC 768)
 	}
@@ -61,53 +59,15 @@ func routerAdvertisement(head, machine net.HardwareAddr) []byte {
 	icmp[0] = 134                              // router advertisement; lifetime 0: the sender is not a default router
 	icmp = append(append(icmp, 1, 1), head...) // option: the sender's hardware address
 
-	return ipv6Packet(linkLocal(head), linkLocal(machine), protoICMPv6, icmp)
+	return rawip.Packet6(linkLocal(head), linkLocal(machine), protoICMPv6, icmp)
 }
 
 // udpPacket6 is like udpPacket for IPv6.
 func udpPacket6(src, dst netip.AddrPort, payload []byte) []byte {
-	udp := make([]byte, udpHeader, udpHeader+len(payload))
-	binary.BigEndian.PutUint16(udp[0:], src.Port())
-	binary.BigEndian.PutUint16(udp[2:], dst.Port())
-	binary.BigEndian.PutUint16(udp[4:], uint16(udpHeader+len(payload)))
-	return ipv6Packet(src.Addr(), dst.Addr(), protoUDP, append(udp, payload...))
-}
-
-// ipv6Packet returns a message of UDP or ICMPv6 in an IPv6 packet, and fills in the checksum of the message.
-func ipv6Packet(src, dst netip.Addr, protocol byte, message []byte) []byte {
-	b := make([]byte, ipv6Header, ipv6Header+len(message))
-	b[0] = 0x60 // version 6
-	binary.BigEndian.PutUint16(b[4:], uint16(len(message)))
-	b[6] = protocol
-	b[7] = onLinkHops
-	copy(b[8:], src.AsSlice())
-	copy(b[24:], dst.AsSlice())
-	b = append(b, message...)
-	check := checksum(uint32(protocol)+uint32(len(message)), b[8:])
-	if protocol == protoUDP {
-		binary.BigEndian.PutUint16(b[ipv6Header+6:], cmp.Or(check, 0xffff))
-	} else {
-		binary.BigEndian.PutUint16(b[ipv6Header+2:], check)
-	}
-	return b
+	return rawip.Packet6(src.Addr(), dst.Addr(), protoUDP, rawip.UDP(src.Port(), dst.Port(), payload))
 }
 
 // linkLocal returns the link-local IPv6 address for a hardware address (RFC 4291, appendix A), which iPXE uses.
 func linkLocal(hw net.HardwareAddr) netip.Addr {
 	return netip.AddrFrom16([16]byte{0xfe, 0x80, 0, 0, 0, 0, 0, 0, hw[0] ^ 2, hw[1], hw[2], 0xff, 0xfe, hw[3], hw[4], hw[5]})
-}
-
-// checksum returns the Internet checksum of b (RFC 1071). start is added to the sum.
-func checksum(start uint32, b []byte) uint16 {
-	sum := start
-	for ; len(b) >= 2; b = b[2:] {
-		sum += uint32(b[0])<<8 | uint32(b[1])
-	}
-	if len(b) == 1 {
-		sum += uint32(b[0]) << 8
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
 }

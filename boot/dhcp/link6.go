@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/mdlayher/packet"
-	"golang.org/x/net/bpf"
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/rawip"
 )
 
 // Ports of DHCPv6 (RFC 8415 §7.2).
@@ -55,35 +55,17 @@ func (d *device6) open(iface *net.Interface) (err error) {
 			return err
 		}
 	}
-	const destinationPort, typeAndCode = 2, 0
-	if d.requests, err = d.tap(iface, protoUDP, destinationPort, serverPort6); err != nil {
+	if d.requests, err = d.adopt(rawip.ListenUDP6(iface, serverPort6)); err != nil {
 		return err
 	}
-	if d.solicitations, err = d.tap(iface, protoICMPv6, typeAndCode, uint32(ipv6.ICMPTypeRouterSolicitation)<<8); err != nil {
+	if d.solicitations, err = d.adopt(rawip.ListenICMP6(iface, ipv6.ICMPTypeRouterSolicitation)); err != nil {
 		return err
 	}
 	return d.listenToRouters(iface)
 }
 
-// tap returns a socket for the packets of a protocol that have a value in the two bytes at an offset of their message.
-func (d *device6) tap(iface *net.Interface, protocol, offset, value uint32) (*packet.Conn, error) {
-	filter, err := bpf.Assemble([]bpf.Instruction{
-		// The socket also gets the frames of tagged VLANs: with the index of their device, or marked as for another host.
-		bpf.LoadExtension{Num: bpf.ExtInterfaceIndex},
-		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(iface.Index), SkipTrue: 7},
-		bpf.LoadExtension{Num: bpf.ExtType},
-		bpf.JumpIf{Cond: bpf.JumpGreaterOrEqual, Val: unix.PACKET_OTHERHOST, SkipTrue: 5},
-		bpf.LoadAbsolute{Off: 6, Size: 1},
-		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: protocol, SkipTrue: 3},
-		bpf.LoadAbsolute{Off: ipv6Header + offset, Size: 2},
-		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: value, SkipTrue: 1},
-		bpf.RetConstant{Val: maxPacket},
-		bpf.RetConstant{Val: 0},
-	})
-	if err != nil {
-		return nil, err
-	}
-	conn, err := packet.Listen(iface, packet.Datagram, unix.ETH_P_IPV6, &packet.Config{Filter: filter})
+// adopt takes a new packet socket.
+func (d *device6) adopt(conn *packet.Conn, err error) (*packet.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +86,7 @@ func (d *device6) listenToRouters(iface *net.Interface) error {
 	return errors.Join(
 		control(conn, func(fd int) error { return unix.BindToDevice(fd, iface.Name) }),
 		d.routers.SetICMPFilter(&filter),
-		d.routers.SetMulticastHopLimit(onLinkHops),
+		d.routers.SetMulticastHopLimit(rawip.OnLinkHops),
 		d.routers.SetControlMessage(ipv6.FlagHopLimit, true),
 	)
 }
@@ -174,7 +156,7 @@ func (d *device6) readAdvertisement(buf []byte) ([]byte, sender, error) {
 			return nil, sender{}, err
 		}
 		router := addr6(from.(*net.IPAddr).IP)
-		isOnLink := header != nil && header.HopLimit == onLinkHops && router.IsLinkLocalUnicast()
+		isOnLink := header != nil && header.HopLimit == rawip.OnLinkHops && router.IsLinkLocalUnicast()
 		if isOnLink && n >= advertisementHeader && ipv6.ICMPType(buf[0]) == ipv6.ICMPTypeRouterAdvertisement {
 			return buf[:n], sender{addr: router}, nil
 		}

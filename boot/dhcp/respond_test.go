@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/golden"
+	"github.com/clustervision/luna/internal/install/rawip"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -445,7 +446,7 @@ func TestFrames(t *testing.T) {
 	src, dst := netip.MustParseAddrPort("10.30.0.252:67"), netip.MustParseAddrPort("10.30.0.1:68")
 	for _, payload := range []string{"", "odd", "even"} {
 		b := udpPacket(src, dst, []byte(payload))
-		if checksum(0, b[:ipv4Header]) != 0 || checksum(protoUDP+uint32(len(payload)+udpHeader), b[12:]) != 0 {
+		if rawip.Checksum(0, b[:ipv4Header]) != 0 || rawip.Checksum(protoUDP+uint32(len(payload)+udpHeader), b[12:]) != 0 {
 			t.Errorf("%q: wrong checksum in % x", payload, b)
 		}
 		if string(b[ipv4Header+udpHeader:]) != payload {
@@ -454,7 +455,7 @@ func TestFrames(t *testing.T) {
 	}
 	head, machine := net.HardwareAddr{0x52, 0x54, 0, 0xaa, 0xbb, 0xcc}, net.HardwareAddr{0x52, 0x54, 0, 0, 0, 1}
 	b := routerAdvertisement(head, machine)
-	if len(b) != 64 || checksum(protoICMPv6+24, b[8:]) != 0 {
+	if len(b) != 64 || rawip.Checksum(protoICMPv6+24, b[8:]) != 0 {
 		t.Errorf("wrong length or checksum in % x", b)
 	}
 	src6, _ := netip.AddrFromSlice(b[8:24])

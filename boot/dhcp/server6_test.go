@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/rawip"
 )
 
 // machine6 sends and receives frames with the MAC address of the node "six" and a random link-local address.
@@ -82,7 +83,7 @@ func (m machine6) expect(want string) {
 // TestServer6 relies on the order of the replies: an answer to an ignored packet would come before the expected one.
 func TestServer6(t *testing.T) {
 	s, m := start6(t)
-	m.multicast("", ipv6Packet(onWire(macSix).addr, netip.IPv6LinkLocalAllRouters(), protoICMPv6, headSolicitation[:8]))
+	m.multicast("", rawip.Packet6(onWire(macSix).addr, netip.IPv6LinkLocalAllRouters(), protoICMPv6, headSolicitation[:8]))
 	m.expect("advertisement")
 
 	m.solicit("", firstUserPort, ipxe6)
@@ -91,7 +92,7 @@ func TestServer6(t *testing.T) {
 	m.expect("advertisement")
 	m.expect("snponly.efi")
 
-	m.multicast("", ipv6Packet(ip("fe80::1"), netip.IPv6LinkLocalAllNodes(), protoICMPv6, append([]byte{134}, make([]byte, 15)...)))
+	m.multicast("", rawip.Packet6(ip("fe80::1"), netip.IPv6LinkLocalAllNodes(), protoICMPv6, append([]byte{134}, make([]byte, 15)...)))
 	eventually(t, "the server hears the new router", func() bool { return !s.six.routers.isAbsent() })
 	m.solicit("", clientPort6, pxe6)
 	m.expect("snponly.efi")

@@ -82,6 +82,16 @@ func TestSecureBoot(t *testing.T) {
 	}
 }
 
+func TestNetbootEntry(t *testing.T) {
+	soak.Only(t, reason)
+	c := newCluster(t, "entry6", smallTree(t))
+	c.shell(`printf '#!ipxe\nchain memtest86+x64.efi console=ttyS0\n' | luna netboot add memtest script=@- files=/boot/memtest86+x64.efi`)
+	c.luna("node", "netboot", "node001", "memtest")
+	config := node001(lab.UEFI)
+	config.Devices = []string{"VGA"}
+	c.switchOn(config).wait(`Memtest86\+ v\d`)
+}
+
 // addIPv4 adds the network "four" with DHCP to the wire.
 func (c cluster) addIPv4(settings ...string) {
 	c.t.Helper()
