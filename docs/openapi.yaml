@@ -3799,6 +3799,9 @@ components:
         netboot:
           description: "in the state netboot: the name of the entry"
           type: string
+        next_netboot:
+          description: netboot entry that the next boot starts
+          type: string
         outdated:
           description: the node runs an image version that is not the wanted one
           type: boolean
