@@ -55,7 +55,7 @@ func nodeNetboot(a *app) *cobra.Command {
 		}
 		w, err := s.NetbootOnce(ctx, s.name, entry)
 		if err == nil && cancel && w.Entry == 0 && !s.DryRun {
-			s.note("nothing was changed: no node has an entry for one boot. luna netboot list shows the permanent selections")
+			s.note("nothing was changed: no entry is selected for one boot of %s. luna netboot list shows all selections", s.name)
 		}
 		return s.done(w, err)
 	})

@@ -26,6 +26,8 @@ func objectStories() []string {
 		"upload tool start once undo undo once card undo no-card once card delete undo once undo:1 delete-tool restore lose-upload delete-tool tick",
 		"tool harmless disk begin write installed wipe once start start undo installer once start netboot always restore",
 		"tool partscript always start begin write success wipe begin write success",
+		// DHCP in an IPv6 network.
+		"dhcp6 undo dhcp6 delete",
 		// Shared BMCs.
 		"bmcs guest blades guest same-system no-system guest-address chain third delete undo:1 own-bmc undo delete-blades undo",
 		"bmcs bmc-address same-address blades same-address new-address undo own-bmc bmc-mac same-bmc-mac guest-bmc-mac third",
@@ -59,6 +61,7 @@ func objectStories() []string {
 
 var objectDocuments = map[string]string{
 	"bmcs":           `{"bmcsetups": {"base": {}}, "groups": {"compute": {"bmcsetup": "base", "interfaces": {"BMC": {"4": "ipmi"}}}}}`,
+	"dhcp6":          `{"networks": {"rack6": {"network": "fd00:66::/64", "gateway": "fd00:66::1", "dhcp": true}}, "groups": {"compute": {"interfaces": {"BOOTIF": {"6": "rack6"}}}}}`,
 	"group-vlan":     `{"groups": {"compute": {"interfaces": {"BMC": {"vlan": 11}}}}}`,
 	"node-vlan":      `{"nodes": {"n1": {"bmc_vlan": 12}}}`,
 	"bmc-password":   `{"bmcsetups": {"base": {"password": "other"}}}`,
