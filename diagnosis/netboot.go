@@ -39,7 +39,7 @@ var netbootRules = []rule{
 		cause: bootpath.MessageForeign,
 		remedies: try(
 			"luna node set {nodes} localboot=yes", "boot the system on the disks",
-			"luna node reinstall {nodes} --wipe", "let the partscript erase the disks"),
+			"luna node reinstall {nodes} --wipe", "let the partscript run, which can erase this data"),
 	},
 }
 

@@ -33,6 +33,7 @@ a warning.
 		rules []rule
 	}{
 		{"Another machine at the address of a node", waitRules},
+		{"Netboot entries", netbootRules},
 		{"Settings that stop each boot", settingRules},
 		{"Images from an older release", installerRules},
 		{"Secure Boot", secureBootRules},

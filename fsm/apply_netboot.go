@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -69,6 +70,12 @@ func startNetboot(tx *inventory.Tx, c inventory.StartNetboot) error {
 		tx.Put(&s)
 	}
 	return nil
+}
+
+// isLateStart reports whether the report about the start of an entry arrives after another head has reported its failure, or the
+// next boot script. No further report would correct the status.
+func isLateStart(report, known *inventory.Status) bool {
+	return boothistory.Netboot(report) != "" && known.Stage == report.Stage && report.Time.Before(known.Time)
 }
 
 // protectDisks notes that an entry may have written to the disks of a node. A pending order was given for other data, and ends.

@@ -237,7 +237,7 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 		status := s.Status
 		earlier := diskFacts(tx, n)
 		if known, ok := tx.Status(n.ID); ok {
-			if status.Before(*known) {
+			if status.Before(*known) || isLateStart(&status, known) {
 				continue // a late report: the head was suspended or had no leader
 			}
 			earlier = *known

@@ -342,6 +342,8 @@ func completeSite(t *testing.T) *site {
 		inventory.ChangeHead{Name: "h2", Drained: ptr(true), Weight: ptr(3)},
 		inventory.Advance{Elapsed: 30 * time.Second, Applied: 3, Held: true},
 	)
+	s.must(t, inventory.Apply{Document: kit.Document(`{"netboots": {"tool": {"script": "#!ipxe"}}}`)},
+		inventory.RecordUpload{UploadFacts: inventory.UploadFacts{SHA256: strings.Repeat("a", 64), Size: 1}, Head: "h1", Held: true})
 	canary, _ := s.View().Node("node001")
 	failure := inventory.Failure{System: inventory.System{Version: "0000000000000001", Settings: "s"}, Reason: "no SSH", At: epoch}
 	trial := inventory.Trial{Settings: "s", Canaries: []inventory.Canary{{Node: canary.ID, Name: canary.Name, Rollout: "r", Failure: failure}}}

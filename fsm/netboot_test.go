@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -20,6 +21,8 @@ var netbootStories = []struct{ story, want string }{
 	{"tool always restore", "foreign"},
 	{"tool once undo:1 delete-tool start", "foreign"},
 	{"tool start", ""},
+	{"script 1s started", "running"},
+	{"script -1s started", ""},
 	{"tool harmless disk wipe once start", "order"},
 	{"tool disk begin write installed wipe once start", "foreign bootable"},
 	{"tool installer disk begin write installed always start delete undo", "foreign localboot"},
@@ -38,6 +41,8 @@ func (a *storyActor) netbootCommands() map[string][]inventory.Command {
 	if entry, ok := a.site.View().Netboot("tool"); ok {
 		start.Entry = entry.ID
 	}
+	installer := &inventory.Netboot{Name: "tool", NetbootSettings: inventory.NetbootSettings{After: new("disk")}}
+	started := inventory.Status{Stage: inventory.StageRequest, Time: a.now, Message: boothistory.NetbootMessage(installer)}
 	const tool = `{"netboots": {"tool": {"efi": "FILE", "kernel": "FILE", "initrd": "FILE", "files": "FILE", "kernopts": "a", "script": "#!ipxe", "comment": "c"}}}`
 	return map[string][]inventory.Command{
 		"tool":        apply(strings.ReplaceAll(tool, "FILE", "f@sha256:"+facts.SHA256)),
@@ -46,6 +51,7 @@ func (a *storyActor) netbootCommands() map[string][]inventory.Command {
 		"always":      apply(`{"groups": {"compute": {"netboot": "tool"}}, "nodes": {"n2": {"netboot": "tool"}}}`),
 		"delete-tool": {inventory.Apply{Document: kit.Document(`{"netboots": {"tool": {}}}`), Mode: inventory.ModeDelete}},
 		"once":        {inventory.SelectNetboot{Nodes: []string{"n1"}, Entry: "tool"}},
+		"started":     {inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: started}}}},
 		"start":       {start},
 		"upload":      {inventory.RecordUpload{UploadFacts: facts, Head: "h1", Held: true}},
 		"lose-upload": {inventory.RecordUpload{UploadFacts: facts, Head: "h1"}},
@@ -62,7 +68,8 @@ func TestNetbootStories(t *testing.T) {
 		disks := inv.StoredStatus(n.ID).Disks
 		for fact, got := range map[string]bool{
 			"once": n.NetbootOnce != 0, "localboot": n.LocalBoot, "foreign": disks.Foreign, "bootable": disks.Bootable,
-			"order": inv.PendingReinstallation(n).Order > 0, "upload": len(slices.Collect(inv.Uploads())) > 0,
+			"running": boothistory.Netboot(new(inv.StoredStatus(n.ID))) != "",
+			"order":   inv.PendingReinstallation(n).Order > 0, "upload": len(slices.Collect(inv.Uploads())) > 0,
 		} {
 			if got != strings.Contains(c.want, fact) {
 				t.Errorf("%s: %s is %t", c.story, fact, got)

@@ -25,7 +25,7 @@ func objectStories() []string {
 		// Netboot entries.
 		"upload tool start once undo undo once card undo no-card once card delete undo once undo:1 delete-tool restore lose-upload delete-tool tick",
 		"tool harmless disk begin write installed wipe once start start undo installer once start netboot always restore",
-		"tool partscript always start begin write success wipe begin write success",
+		"tool partscript always start begin write success wipe begin write success 1m script -1s started 2s started",
 		// DHCP in an IPv6 network.
 		"dhcp6 undo dhcp6 delete",
 		// Shared BMCs.

@@ -22,6 +22,7 @@ const fullSite = `{
 	"networks": {"x": {"network": "10.30.0.0/16"}, "y": {"network": "10.31.0.0/16"}, "z": {"network": "10.32.0.0/16"}, "six": {"network": "fd00::/64"}},
 	"osimages": {"compute": {"path": "/images/compute", "kernver": "6.1"}, "y": {"path": "/images/y", "kernver": "6.1"}},
 	"bmcsetups": {"x": {}, "y": {}},
+	"netboots": {"x": {}, "y": {}},
 	"groups": {
 		"x": {"osimage": "compute", "bmcsetup": "x", "interfaces": {
 			"BOOTIF": {"4": "x"}, "BMC": {"4": "y"}, "x": {"4": "z"}, "eno3": {}, "eno4": {}, "bond0": {"members": ["eno3"]}, "vlan9": {"type": "vlan", "parent": "x", "vlan": 9}}},
@@ -54,6 +55,7 @@ var samples = []string{
 	`"10.30.7.7"`, `"10.30.7.7,10.30.7.8"`, `"10.30.8.1-10.30.8.9"`, `"10.30.0.0/15"`, `"10.32.0.0/15"`, `"52:54:00:00:00:09"`, `"password"`, `".1.3.6.1.2.1.17.4.3.1.2"`,
 	`"0000000000000001"`, `"0000000000000002"`, `"y IN A 10.30.7.7"`, `"7.7 IN PTR y."`, `"$6$salt$` + strings.Repeat("a", 86) + `"`,
 	`"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGGXv1N1vQ0PQ6CZXfbUZq2X0R4mVXp1vJZJcZ8o0dTn"`, `"- partitions: [{mount: /scratch}]"`,
+	`"#!ipxe"`, `"y@sha256:` + strings.Repeat("a", 64) + `"`,
 	`["y"]`, `["eno4"]`, `["52:54:00:00:00:09"]`, `["10.30.7.7"]`, `["10.99.7.7"]`, `["10.50.0.0/16=10.32.0.9"]`,
 	`{"y": "1"}`, `{"x": "10.30.7.7"}`, `{"x": {"4": "10.32.7.7"}}`, `{"x": {"6": "six"}}`,
 }
@@ -152,7 +154,12 @@ func checkChange(before, after *site, name, document string) int {
 	script, plan, files := sentTo(inv, name)
 	need := nodeconfig.Compare(inv).Need(after.node(name))
 	verdict := after.verdict(name)
+	_, hasEntry := inv.NextNetboot(after.node(name))
 	switch {
+	case hasEntry: // rollouts skip the node
+		if need != nodeconfig.Current {
+			t.Errorf("%s: %s needs %q, which no rollout would give it", document, name, need)
+		}
 	case inv.BootsLocally(after.node(name)): // installs nothing
 	case script == oldScript && plan == oldPlan && files == oldFiles:
 		// The boot script for GRUB and the plan for a later version can differ, too.
