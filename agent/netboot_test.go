@@ -103,7 +103,11 @@ func TestNetbootOnce(t *testing.T) {
 	s.answers(0, s.scriptPath(), startsTool)
 	s.prints("why n1", "the node has started netboot entry tool")
 	s.prints("node redeploy n1 --force --dry-run", "the node boots netboot entry tool")
-	s.luna("node sync n1", "skipped, because a netboot entry runs: n1")
+	setups, err := s.head.Client.Setups(t.Context(), "n[1-2]")
+	noError(t, err)
+	if len(setups.Nodes) != 1 || fmt.Sprint(setups.Warnings) != "[skipped, because a netboot entry runs: n1]" {
+		t.Errorf("a sync gets %+v", setups)
+	}
 	s.refused(s.undoLast(), "never selects")
 	s.restart(bootsOSImage)
 
