@@ -45,7 +45,7 @@ func TestCollection(t *testing.T) {
 		Return   map[string]any
 	}
 	must(t, json.Unmarshal([]byte(run(names...)), &docs))
-	if len(docs) != 12 {
+	if len(docs) != 13 {
 		t.Errorf("there are %d modules: %v", len(docs), names[4:])
 	}
 	group, err := os.ReadFile(filepath.Join(dir, inCollections, "meta/runtime.yml"))
