@@ -12,7 +12,8 @@ import (
 // A selection contains terms with operators, which are evaluated from left to right:
 //
 //	node[001-003,007]   names, as a hostlist: see ExpandHostlist
-//	*                   all nodes, sorted by name
+//	*, gpu*, n00?       all nodes, or those whose names match a pattern, sorted by name
+//	10.30.0.7           the node with an IP address or a MAC address, also that of its BMC
 //	%GROUP              nodes of a group, sorted by name; %rack[1-4] selects four groups
 //	@TAG                nodes with a tag, sorted by name
 //	A,B                 nodes in A or B
@@ -22,8 +23,8 @@ import (
 // For example, %compute,-node007 selects the group without node007. %compute&@gpu,login1 selects the nodes of the
 // group with the tag, and login1. In a shell, '*', '!' and '&' need quotes.
 //
-// SelectNodes does not check whether nodes with plain names exist. An unknown group is ErrNotFound. A malformed
-// selection, an unused tag and an empty result are ErrInvalid.
+// SelectNodes does not check whether nodes with plain names exist. An unknown group, and a pattern or an address
+// without a node, are ErrNotFound. A malformed selection, an unused tag and an empty result are ErrInvalid.
 func (inv *Inventory) SelectNodes(list string) ([]string, error) {
 	return selectNames("node", list, inv, false)
 }
@@ -59,10 +60,11 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 	}
 	selected, total := map[string]int{}, 0 // position of each name
 	known := map[string][]string{}         // cache of the names in each term: a search by tag reads all nodes
+	m := &matcher{inv: inv, mayBeEmpty: mayBeEmpty}
 	for _, t := range terms {
 		names, again := known[t.text]
 		if !again {
-			names, err = termNames(t.text, MaxHostlist+1-total, inv, mayBeEmpty)
+			names, err = m.termNames(t.text, MaxHostlist+1-total)
 			known[t.text] = names
 		}
 		switch {
@@ -116,8 +118,9 @@ func applyTerm(selected map[string]int, op byte, names []string, end int) {
 	}
 }
 
-// termNames returns the names in a term. The result can exceed limit by the nodes of one group or tag.
-func termNames(text string, limit int, inv *Inventory, mayBeEmpty bool) ([]string, error) {
+// termNames returns the names in a term. The result can exceed limit by the nodes of one group or tag, or of its patterns.
+func (m *matcher) termNames(text string, limit int) ([]string, error) {
+	inv := m.inv
 	if text[0] == '-' {
 		return nil, fmt.Errorf("the name '%s' begins with '-', which takes away only after a comma", text)
 	}
@@ -138,7 +141,10 @@ func termNames(text string, limit int, inv *Inventory, mayBeEmpty bool) ([]strin
 		if err != nil {
 			return nil, err
 		}
-		return combine(parts, limit), nil
+		if inv == nil {
+			return combine(parts, limit), nil
+		}
+		return m.names(combine(parts, limit))
 	}
 	if inv == nil {
 		return nil, fmt.Errorf("'%s': groups and tags select nodes, where nodes are named that exist", text)
@@ -156,7 +162,7 @@ func termNames(text string, limit int, inv *Inventory, mayBeEmpty bool) ([]strin
 		if err != nil {
 			return nil, err
 		}
-		if len(more) == 0 && sigil == '@' && !mayBeEmpty {
+		if len(more) == 0 && sigil == '@' && !m.mayBeEmpty {
 			return nil, fmt.Errorf("no node has the tag '%s'", of)
 		}
 		if nodes = append(nodes, more...); len(nodes) > limit {
