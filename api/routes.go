@@ -224,4 +224,5 @@ func (s *server) objects() {
 	})
 	versionRoutes(s)
 	hardwareRoutes(s)
+	caRoute(s)
 }
