@@ -11,12 +11,12 @@ import (
 
 func accountCommand(a *app) *cobra.Command {
 	return objectCommand(a, "account", "Manage users, groups of users and root's SSH keys on the nodes", "  luna account add root,alice",
-		accountList(a), accountShow(a), accountAdd(a), accountUpdate(a))
+		accountList(a), accountShow(a), accountAdd(a), accountUpdate(a), newerSet(a, "account", "accounts", "alice shell=/bin/zsh ssh_keys+=@alice.pub"))
 }
 
 func accountList(a *app) *cobra.Command {
 	return listCommand(a, "account", "List the accounts", view.AccountHeader,
-		func(ctx context.Context, s *session, _ bool) ([]api.Account, error) { return s.Accounts(ctx) }, view.AccountRow)
+		func(ctx context.Context, s *session, _ bool) ([]api.Account, error) { return s.Accounts(ctx) }, view.AccountRow, nil)
 }
 
 func accountShow(a *app) *cobra.Command {
@@ -31,7 +31,7 @@ func accountShow(a *app) *cobra.Command {
 			return nil, err
 		}
 		return pick(s, "account", all, func(a api.Account) string { return a.Name })
-	}, func(a api.Account) *string { return a.Comment }, view.AccountTable)
+	}, func(a api.Account) *string { return a.Comment }, settingsOf[api.Account]("account"), view.AccountTable)
 }
 
 func accountAdd(a *app) *cobra.Command {
@@ -51,7 +51,8 @@ command copies nothing.
   luna account add bob uid=2001 ssh_keys=@bob.pub
   luna account add video gid= members=alice,bob`,
 	})
-	withAssignments(c, ch, a.do(func(ctx context.Context, s *session) error {
+	ch.declare(c)
+	withAssignments(exactOptions(c), ch, a.do(func(ctx context.Context, s *session) error {
 		_, uid := ch.fields["uid"]
 		if _, gid := ch.fields["gid"]; uid || gid {
 			return s.done(ch.send(ctx, s, s.Add))

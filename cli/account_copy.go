@@ -53,6 +53,7 @@ func copyAccounts(ctx context.Context, s *session, given map[string]any, adds bo
 	for _, key := range c.keepRootKeys(s.name != "") {
 		s.warn("account 'root' keeps the SSH key %s, which this machine does not have: `luna account set root ssh_keys-=@FILE` removes a key", key.Name())
 	}
+	c.warnOfRootWithoutKey()
 	_, hasGroup := given["group"]
 	if hasGroup {
 		c.withGroup = nil
@@ -110,6 +111,17 @@ func (c *accountCopy) warnAboutMachine(unknown []string) {
 	}
 	if c.sshd.Rules != nil && len(c.users) > 0 {
 		s.warn("sshd of this machine has %s, which accounts do not carry: give the nodes such rules with `luna file add`", strings.Join(c.sshd.Rules, ", "))
+	}
+}
+
+// warnOfRootWithoutKey warns if the copy of root admits nobody. Only its keys are copied.
+func (c *accountCopy) warnOfRootWithoutKey() {
+	root, isCopied := c.fields["root"]
+	keys, _ := root["ssh_keys"].(string)
+	hasKey := keys != "" || root["ssh_keys+"] != nil || len(c.present["root"].Keys()) > 0
+	if isCopied && !hasKey {
+		c.session.warn("account 'root' has no SSH key, so it gives you no SSH login on the nodes: " +
+			"run ssh-keygen and `luna account update root`, or `luna account set root ssh_keys+=@FILE`")
 	}
 }
 

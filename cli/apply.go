@@ -28,11 +28,11 @@ func exportCommand(a *app) *cobra.Command {
 	format, file, secrets := view.FormatYAML, "", false
 	c := &cobra.Command{
 		Use:   "export [-f FILE]",
-		Short: "Export the inventory as a YAML document",
-		Long: `Export the inventory as a YAML document to stdout or to a file. The same inventory
+		Short: "Export the inventory as a YAML file",
+		Long: `Export the inventory as YAML to stdout or to a file. The same inventory
 always gives the same text, so a version control system can show the changes.
-luna apply imports the document. Data reported by machines, such as the state of a
-node, and the trees and versions of osimages are not exported.
+luna apply imports the file. Data reported by machines, such as the state of a
+node, and the directories and versions of osimages are not exported.
 
 Passwords, SNMP communities and secret files are masked. luna apply keeps the present
 value of a masked field. For a different cluster, or before the cluster is rebuilt, use
@@ -63,7 +63,7 @@ masked.`,
 	}
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "output file (default stdout)")
-	f.VarP(choice{&format, []string{view.FormatYAML, view.FormatJSON}}, "output", "o", "format of the document")
+	f.VarP(choice{&format, []string{view.FormatYAML, view.FormatJSON}}, "output", "o", "format of the file")
 	f.BoolVar(&secrets, "secrets", false, "export passwords, SNMP communities and secret files in plain text")
 	f.Bool("no-secrets", false, "the default")
 	if err := f.MarkHidden("no-secrets"); err != nil {
@@ -121,22 +121,22 @@ type applying struct {
 
 func (p *applying) declare(c *cobra.Command) {
 	p.out.list(c)
-	c.Flags().StringVarP(&p.file, "file", "f", "", "document in YAML or JSON; - reads stdin")
-	c.Flags().BoolVar(&p.prune, "prune", false, "also delete everything that is missing in the document")
+	c.Flags().StringVarP(&p.file, "file", "f", "", "YAML or JSON file; - reads stdin")
+	c.Flags().BoolVar(&p.prune, "prune", false, "also delete everything that is missing in the file")
 }
 
 func applyCommand(a *app) *cobra.Command {
 	var p applying
 	c := &cobra.Command{
 		Use:   "apply -f FILE",
-		Short: "Apply a document to the inventory",
-		Long: `Apply a document to the inventory as one change. If one change is refused, nothing is
+		Short: "Apply a YAML file to the inventory",
+		Long: `Apply a YAML file to the inventory as one change. If one change is refused, nothing is
 changed. The command shows the changes first and asks for confirmation on a terminal.
 Without a terminal, or with --yes, the changes are applied at once.
 
-The document has the format of luna export and may be incomplete. If a field is
-missing in the document, an existing object keeps its value and a new object gets the
-default. null unsets a field. Objects that are missing in the document stay unchanged.
+The file has the format of luna export and may be incomplete. If a field is
+missing in the file, an existing object keeps its value and a new object gets the
+default. null unsets a field. Objects that are missing in the file stay unchanged.
 With --prune, missing objects of all types are deleted.`,
 		Example: `  luna apply -f inventory.yaml
   luna apply -f inventory.yaml --prune --dry-run
@@ -200,7 +200,7 @@ func (p *applying) compare(ctx context.Context, s *session, d *input.Document) (
 	}
 	staying, err := stayingObjects(ctx, s, d, w.Changes)
 	if staying != "" {
-		s.note("%s: not in the document, and staying; --prune deletes", staying)
+		s.note("%s: not in the file, and staying; --prune deletes", staying)
 	}
 	return len(w.Changes) > 0, err
 }
@@ -294,8 +294,8 @@ func diffCommand(a *app) *cobra.Command {
 	var exitCode bool
 	c := &cobra.Command{
 		Use:   "diff [ID | -f FILE]",
-		Short: "Show the changes of a document or of a log entry",
-		Long: `Show the changes that luna apply would make with a document (-f FILE), or the changes
+		Short: "Show the changes of a YAML file or of a log entry",
+		Long: `Show the changes that luna apply would make with a YAML file (-f FILE), or the changes
 of an entry in luna log (ID). Without an argument, show the newest entry.
 
 Objects with the same changes are grouped: first the names as a hostlist, then each
@@ -326,7 +326,7 @@ field with the old and the new value. The value '-' means that the field is unse
 		return noArgs(cmd, args[min(1, len(args)):])
 	}
 	p.declare(c)
-	c.Flags().BoolVar(&exitCode, "exit-code", false, fmt.Sprintf("exit with status %d if the document differs from the inventory", exitDiffers))
+	c.Flags().BoolVar(&exitCode, "exit-code", false, fmt.Sprintf("exit with status %d if the file differs from the inventory", exitDiffers))
 	return c
 }
 

@@ -32,7 +32,8 @@ With --by bmc, each node gets the address that its BMC reports over Redfish. The
 can be off. If a machine has several ports, the command selects the port in --nic, the
 port that has tried to boot, or the only port with a link.
 
-The command prints the assignment and asks for a confirmation.
+The command prints the assignment and asks for a confirmation. NAME is one argument here,
+such as a hostlist.
 ` + aboutSelections,
 		Example: `  luna node assign node001 52:54:00:12:34:56
   luna node assign node[001-040] --by port --switch switch01

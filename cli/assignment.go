@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/spelling"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +36,7 @@ func (ch *fieldChanges) assign(text string) error {
 		return nil
 	}
 	if !ok || len(sign) > 1 {
-		return ch.assignInside(base, sign, value)
+		return ch.assignInside(fieldOfKey(ch.object, base), sign, value)
 	}
 	return ch.put(ch.fields, field, base, sign, value)
 }
@@ -44,6 +45,12 @@ func (ch *fieldChanges) assign(text string) error {
 func fieldOfKey(object, key string) string {
 	if object == "node" && strings.TrimPrefix(key, "interfaces.") == inventory.BMC+".vlan" {
 		return "bmc_vlan"
+	}
+	if field, ok := findField(object, strings.ReplaceAll(key, "-", "_")); ok { // as the option is written
+		return field.Name
+	}
+	if object == "group" { // the options of luna group add
+		return cmp.Or(map[string]string{"network": inventory.BootIF, "bmcnetwork": inventory.BMC}[key], key)
 	}
 	return key
 }
@@ -95,7 +102,7 @@ func (ch *fieldChanges) parse(field inventory.Field, key, value string) (any, er
 		}
 	}
 	if field.Secret && namesFile(value) {
-		return nil, input.BadFile("%s cannot be read from a file with @, and nothing was changed: write the secret into a document for luna apply", key)
+		return nil, input.BadFile("%s cannot be read from a file with @, and nothing was changed: write the secret into a YAML file for luna apply", key)
 	}
 	if field.Type == reflect.TypeFor[netip.Addr]() {
 		value = ch.address(value)
@@ -146,7 +153,7 @@ func (ch *fieldChanges) assignInside(key, sign, value string) error {
 	case ch.object == "group" && (name != key || len(ownersOf(name)) == 0):
 		return ch.assignInterface(name, sign, value)
 	case (ch.object == "node" || ch.object == "otherdev") && sign == "" && (addressLike.MatchString(value) || name == inventory.BootIF || name == inventory.BMC):
-		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: '%s' is no IP address", name, value)
+		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "%s: '%s' is not an IP address", name, value)
 	default:
 		return unknownKey(ch.object, name)
 	}
@@ -175,19 +182,14 @@ func (ch *fieldChanges) assignInterface(key, sign, value string) error {
 	if sign == "" && iface != inventory.BootIF && spelling.EditDistance(strings.ToUpper(iface), inventory.BootIF) <= 1 {
 		return inventory.Errorf(inventory.KindInvalid, ch.object, "", "the interface '%s' looks misspelt (did you mean %s?)", iface, inventory.BootIF)
 	}
-	interfaces := ch.inside("interfaces")
 	if name == "" && sign != "" {
 		if sign != "-" {
 			return unknownKey(ch.object, key+sign)
 		}
-		interfaces[iface] = nil
+		ch.inside("interfaces")[iface] = nil
 		return nil
 	}
-	of, _ := interfaces[iface].(map[string]any)
-	if of == nil {
-		of = map[string]any{}
-	}
-	interfaces[iface] = of
+	of := ch.groupInterface(iface)
 	if field, ok := findField("interface", name); ok {
 		return ch.put(of, field, key, sign, value)
 	}
@@ -201,6 +203,15 @@ func (ch *fieldChanges) assignInterface(key, sign, value string) error {
 		ch.networks[iface] = append(ch.networks[iface], value)
 	}
 	return nil
+}
+
+// groupInterface returns the fields of an interface in the request for a group.
+func (ch *fieldChanges) groupInterface(name string) map[string]any {
+	interfaces := ch.inside("interfaces")
+	if interfaces[name] == nil {
+		interfaces[name] = map[string]any{}
+	}
+	return interfaces[name].(map[string]any)
 }
 
 // sendFunc is the method Add or Change of a client.
@@ -276,6 +287,16 @@ func fieldNames(object string) []string {
 	return names
 }
 
+// taughtKeys returns the names of the fields that have an effect.
+func taughtKeys(object string) (names []string) {
+	for _, f := range settableFields(object) {
+		if view.HasEffect(f) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // ownersOf returns the types of objects that have a field.
 func ownersOf(key string) []string {
 	objects := []string{"cluster", "interface"}
@@ -287,7 +308,7 @@ func ownersOf(key string) []string {
 
 // unknownKey returns the error for a key that an object does not have. The error names similar keys, and other objects with the key.
 func unknownKey(object, key string) error {
-	names := fieldNames(object)
+	names := taughtKeys(object)
 	text := fmt.Sprintf("%s has no field '%s'", withArticle(object), key)
 	if owners := ownersOf(key); len(owners) > 0 {
 		for i, o := range owners {

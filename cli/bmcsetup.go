@@ -14,7 +14,7 @@ import (
 
 func bmcsetupCommand(a *app) *cobra.Command {
 	return objectCommand(a, "bmcsetup", "Manage the settings of BMCs", "  luna bmcsetup list",
-		bmcsetupList(a), bmcsetupShow(a), bmcsetupAdd(a), bmcsetupChange(a))
+		bmcsetupList(a), bmcsetupShow(a), bmcsetupAdd(a), exactOptions(bmcsetupSet(a)), asChange(bmcsetupSet(a)))
 }
 
 func bmcsetupList(a *app) *cobra.Command {
@@ -23,7 +23,7 @@ func bmcsetupList(a *app) *cobra.Command {
 		func(ctx context.Context, s *session, _ bool) ([]api.BMCSetup, error) {
 			return s.BMCSetups(ctx, secrets)
 		},
-		func(b api.BMCSetup) []any { return []any{b.Name, b.User, view.PasswordCell(b)} })
+		func(b api.BMCSetup) []any { return []any{b.Name, b.User, view.PasswordCell(b)} }, nil)
 	c.Example += " --secrets"
 	c.Flags().BoolVar(&secrets, "secrets", false, "print passwords in plain text")
 	syntax12.Modern(c, "secrets")
@@ -50,7 +50,7 @@ masked unless --secrets is given.`,
 			if out.comment {
 				return view.WriteText(s.stdout(), view.Deref(b.Comment))
 			}
-			return out.print(s.stdout(), b, func() *view.Table { return view.BMCSetupTable(b) })
+			return out.print(s.stdout(), b, func() *view.Table { return out.settings(view.BMCSetupSettings(b), view.BMCSetupTable(b)) })
 		}),
 	})
 	out.showObject(c)
@@ -61,26 +61,26 @@ masked unless --secrets is given.`,
 
 func bmcsetupAdd(a *app) *cobra.Command {
 	return a.editCommand(&cobra.Command{
-		Use:   "add NAME",
+		Use:   "add NAME [KEY=VALUE...]",
 		Short: "Add a bmcsetup",
-		Long: `Add a bmcsetup. Without --password, the BMC of each node gets a different password, so
+		Long: `Add a bmcsetup. Without a password, the BMC of each node gets a different password, so
 a stolen password gives access to only one BMC. luna node show NODE --bmc prints the
 password of a node.
 ` + aboutAssignments("bmcsetup"),
 		Example: `  luna bmcsetup add base
-  luna bmcsetup add fixed -u admin -p 'a password'`,
+  luna bmcsetup add fixed user=admin password='a password'`,
 	}, "bmcsetup", "", nil)
 }
 
-func bmcsetupChange(a *app) *cobra.Command {
+func bmcsetupSet(a *app) *cobra.Command {
 	return a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change a bmcsetup",
-		Long: `Change a bmcsetup. If one value is refused, nothing is changed. '' makes a text empty.
-Nodes configure their BMCs with the new settings during the next installation. Until
-then, lpower uses the old user and password.`,
-		Example: `  luna bmcsetup change base --password 'a password'
-  luna bmcsetup change base --password ''`,
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of bmcsetups",
+		Long: `Change the settings of bmcsetups. Nodes configure their BMCs with the new settings
+during the next installation. Until then, lpower uses the old user and password.
+` + aboutAssignments("bmcsetup"),
+		Example: `  luna bmcsetup set base password='a password'
+  luna bmcsetup set base password=`,
 	}, "bmcsetup", "", nil)
 }
 

@@ -39,7 +39,7 @@ On a terminal, the output is replaced every second. These keys change the view:
   s  show the slowest racks first, or sort the racks by name again
   q  quit
 
-Without a terminal, the command prints a line every ten seconds, and the failed nodes at
+Without a terminal, the command prints the stages every ten seconds, and the failed nodes at
 the end. The command ends after one hour, or after the time in --timeout.
 
 Exit status: 0 all nodes are up, 1 a node is not up, 2 wrong usage or no answer of a
@@ -47,7 +47,7 @@ head, 255 a node does not exist.
 ` + aboutSelections,
 		Example: `  luna boot
   luna boot node[001-100] --since 1m --timeout 30m`,
-		Args: func(cmd *cobra.Command, args []string) error { return noArgs(cmd, args[min(1, len(args)):]) },
+		Args: cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			limit := bootLimit
 			if s.given("timeout") {
@@ -93,7 +93,7 @@ func watchBoots(ctx context.Context, s *session, since, limit time.Duration) err
 			done = done || v.Interact(ctx, func() { live.Show(v.Text(s.stdout(), now, true), false) })
 		} else if done || now.Sub(logged) >= bootLogTime {
 			logged = now
-			_, err = fmt.Fprintf(s.stdout(), "%s %s\n", now.Format(time.TimeOnly), v.Summary())
+			_, err = fmt.Fprintf(s.stdout(), "%s %s%s\n", now.Format(time.TimeOnly), v.Summary(), v.Awaited(now))
 		}
 		return done, err
 	})

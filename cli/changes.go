@@ -20,7 +20,7 @@ import (
 func (s *session) tellChanges() {
 	for _, w := range s.wrote {
 		for _, text := range w.Warnings {
-			if isTold := s.DryRun && strings.Contains(w.Notice, text); !isTold {
+			if !slices.Contains(s.told, text) {
 				s.warn("%s", text)
 			}
 		}
@@ -68,7 +68,7 @@ func (s *session) changeID(ctx context.Context) (uint64, error) {
 	if s.name != "" && s.name != newest {
 		id, err := strconv.ParseUint(s.name, 10, 64)
 		if err != nil || id == 0 {
-			return 0, inventory.Errorf(inventory.KindInvalid, "log", s.name, "'%s' is no ID of a change: luna log lists them", s.name)
+			return 0, inventory.Errorf(inventory.KindInvalid, "log", s.name, "'%s' is not the ID of a change: luna log lists them", s.name)
 		}
 		return id, nil
 	}

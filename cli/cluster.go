@@ -15,16 +15,18 @@ import (
 
 func clusterCommand(a *app) *cobra.Command {
 	return noun("cluster", "Create and manage the cluster", "  luna cluster show",
-		clusterInit(a), clusterShow(a), clusterChange(a), setCommand(a, "cluster"), getCommand(a, "cluster"), clusterSync(a), clusterMakeDHCP(a), clusterMakeDNS(a),
-		clusterListMACs(a), clusterImport(a), clusterDelete(a), clusterCredential(a),
-		clusterStatus(a), clusterSafe(a), clusterReport(a), clusterBackup(a), clusterRestore(a), clusterRecover(a), clusterRotate(a))
+		clusterInit(a), clusterShow(a), exactOptions(clusterSet(a)), getCommand(a, "cluster"), clusterSync(a), clusterMakeDNS(a),
+		clusterListMACs(a), clusterImport(a), clusterDelete(a),
+		clusterSafe(a), clusterReport(a), clusterBackup(a), clusterRestore(a), clusterRecover(a), clusterRotate(a),
+		asChange(clusterSet(a)), clusterCredential(a), older(statusCommand(a), "luna status"),
+		older(clusterMakeDHCP(a), "luna network set NAME dhcp_range=FIRST-LAST, except for --export"))
 }
 
 // parseAddr parses the IP address in an option. The error names the object.
 func parseAddr(object, name, s string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(s)
 	if err != nil || a.Zone() != "" {
-		return a, inventory.Errorf(inventory.KindInvalid, object, name, "'%s' is no IP address", s)
+		return a, inventory.Errorf(inventory.KindInvalid, object, name, "'%s' is not an IP address", s)
 	}
 	return a.Unmap(), nil
 }
@@ -32,13 +34,13 @@ func parseAddr(object, name, s string) (netip.Addr, error) {
 func clusterInit(a *app) *cobra.Command {
 	ch := &fieldChanges{object: "cluster", fields: map[string]any{}}
 	c := &cobra.Command{
-		Use:   "init --frontend_address ADDRESS",
+		Use:   "init --frontend-address ADDRESS",
 		Short: "Create a cluster with this head as the first member",
 		Long: `Create a cluster with this head as the first member. The command creates the
 certificate authority, the keys, and the credential of the first administrator, which
 is stored in ~/.luna. Further heads join with luna head invite and luna join. A
 cluster with one head has all functions, but does not survive the loss of the head.`,
-		Example: "  luna cluster init --frontend_address 10.30.255.254",
+		Example: "  luna cluster init --frontend-address 10.30.255.254",
 		Args:    noArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			s.awaitAgent()
@@ -51,11 +53,11 @@ cluster with one head has all functions, but does not survive the loss of the he
 			return nil
 		}),
 	}
-	// The command luna cluster change sets the remaining fields.
+	// The command luna cluster set has options for the remaining fields.
 	initial := []string{"frontend_address", "nodeprefix", "nodedigits", "user", "path"}
 	ch.declare(c, slices.DeleteFunc(view.FieldOrder("cluster"), func(name string) bool { return slices.Contains(initial, name) })...)
 	required(c, "frontend_address")
-	return c
+	return optionsAsKeys(c, initial...)
 }
 
 func clusterShow(a *app) *cobra.Command {
@@ -73,24 +75,21 @@ func clusterShow(a *app) *cobra.Command {
 			if out.comment {
 				return view.WriteText(s.stdout(), view.Deref(cluster.Comment))
 			}
-			return out.print(s.stdout(), cluster, func() *view.Table { return view.ClusterTable(cluster) })
+			return out.print(s.stdout(), cluster, func() *view.Table { return out.settings(view.ClusterSettings(cluster), view.ClusterTable(cluster)) })
 		}),
 	}
 	out.showObject(c)
 	return c
 }
 
-func clusterChange(a *app) *cobra.Command {
+func clusterSet(a *app) *cobra.Command {
 	c := a.editCommand(&cobra.Command{
-		Use:   "change [KEY=VALUE...]",
+		Use:   "set KEY=VALUE...",
 		Short: "Change the settings of the cluster",
-		Long: `Change the settings of the cluster. If one value is refused, nothing is changed. ''
-unsets an optional text.
-
-KEY=VALUE sets a field by its name in luna export, and KEY+=VALUE and KEY-=VALUE change
-a list, such as dns_forwarders.`,
-		Example: `  luna cluster change --nodeprefix gpu --nodedigits 4
-  luna cluster change dns_forwarders=10.30.255.1,10.30.255.2`,
+		Long: `Change the settings of the cluster. If one value is refused, nothing is changed.
+` + aboutAssignments("cluster"),
+		Example: `  luna cluster set nodeprefix=gpu nodedigits=4
+  luna cluster set dns_forwarders=10.30.255.1,10.30.255.2`,
 	}, "cluster", "", func(_ context.Context, s *session, _ *fieldChanges) error {
 		if s.given("seed_seconds") {
 			notices(s, []string{e94f7f4.SeedNotice})
@@ -99,6 +98,7 @@ a list, such as dns_forwarders.`,
 	})
 	c.Flags().Int("seed_seconds", 0, "no effect, kept for older scripts")
 	syntax12.Modern(c, "seed_seconds")
+	c.Flag("seed_seconds").Hidden = true
 	return c
 }
 
@@ -109,7 +109,7 @@ func clusterDelete(a *app) *cobra.Command {
 		Short: "Delete the cluster",
 		Long: `Delete the cluster. Without --force, the command is refused if the cluster contains
 objects. The heads stay connected to each other: luna cluster init on any head creates
-a new cluster. The trees of osimages are not deleted.`,
+a new cluster. The image directories are not deleted.`,
 		Example: "  luna cluster delete --force",
 		Args:    noArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {

@@ -41,6 +41,9 @@ can make a backup. luna cluster restore restores the backup.`,
   luna cluster backup --passphrase-file /root/secret - | ssh elsewhere 'cat >luna.backup'`,
 		Args: oneArgument("FILE"),
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
+			if isVerb(s.name) {
+				return usagef("'%s' looks like an action, so no backup was written: name a file, such as ./%[1]s", s.name)
+			}
 			secret, err := readPassphrase(s, passphraseFile)
 			if err != nil {
 				return err
@@ -66,7 +69,7 @@ can make a backup. luna cluster restore restores the backup.`,
 				return err
 			}
 			if st, err := os.Stat(s.name); err == nil && !st.Mode().IsRegular() {
-				return refusef("cluster", "general", "%s is there and is no file: name a file, or - for stdout", s.name)
+				return refusef("cluster", "general", "%s exists and is not a file: name a file, or - for stdout", s.name)
 			}
 			if err := replaceFile(s.name, string(backup), 0o600); err != nil {
 				return fmt.Errorf("write the backup: %w", err)
@@ -90,7 +93,7 @@ the cluster. Further heads join with luna head invite and luna join.
 The cluster has the certificate authority and the secret keys of the backup. The
 credentials of users are revoked, because some of them may have been revoked after the
 backup: issue new credentials. A backup contains no images: pack the osimages again,
-unless this head still has the images. Pending orders of luna node reinstall are withdrawn.
+unless this head still has the images. Pending reinstall requests are cancelled.
 
 Stop all heads of the old cluster before the restore. If an old head still runs, the
 old head stops its services when it detects the restored cluster.`,
@@ -114,7 +117,7 @@ old head stops its services when it detects the restored cluster.`,
 				s.note("nodes can boot %s once it is packed here: luna osimage pack", strings.Join(r.Missing, ", "))
 			}
 			if len(r.Revoked) > 0 {
-				s.note("the credentials of the backup are not accepted any more: %s need new ones, see luna cluster credential", strings.Join(r.Revoked, ", "))
+				s.note("the credentials of the backup are not accepted any more: %s need new ones, see luna credential add", strings.Join(r.Revoked, ", "))
 			}
 			for _, text := range r.Warnings {
 				s.warn("%s", text)
@@ -137,7 +140,7 @@ command only as the last resort, if the remaining heads have no quorum.
 
   - This head keeps its data. Changes that this head has not received are lost.
     Run the command on the head with the highest applied_index in luna head show.
-  - Pending orders of luna node reinstall are withdrawn. --dry-run names their nodes.
+  - Pending reinstall requests are cancelled. --dry-run names their nodes.
   - The lost heads are removed from the cluster. Make sure that they are off, and
     wipe their data before you use them again. If a lost head starts again, it
     answers nodes until it detects this head. Then it stops its services.

@@ -40,7 +40,7 @@ luna network set NAME dhcp_range=A-B,C-D. Without a range, the command lists the
 with DHCP.
 
 For a site with ISC dhcpd, --export writes dhcpd.conf to DIR on this machine. With
---native_dhcp_ha, the command writes one file for each server of a failover pair.`,
+--native-dhcp-ha, the command writes one file for each server of a failover pair.`,
 		Example: `  luna cluster makedhcp -N cluster -s 10.30.128.1 -e 10.30.140.255
   luna cluster makedhcp --off -N cluster
   luna cluster makedhcp --export /etc/dhcp`,
@@ -61,7 +61,7 @@ For a site with ISC dhcpd, --export writes dhcpd.conf to DIR on this machine. Wi
 				return saveExported(s, export, conf, 0o600) // the file contains a key
 			}
 			if failover {
-				notices(s, []string{"there is nothing to do for --native_dhcp_ha: when the head that answers DHCP dies, another one takes over"})
+				notices(s, []string{"there is nothing to do for --native-dhcp-ha: when the head that answers DHCP dies, another one takes over"})
 			}
 			return reportDHCP(ctx, s, &out, r.off)
 		}),
@@ -93,7 +93,7 @@ func (r dhcpRange) set(ctx context.Context, s *session) (changed bool, err error
 	case r.network == "":
 		return false, nil
 	case r.start == "" || r.end == "":
-		return false, refusef("cluster", "general", "Network range should be specified: give --start_ip and --end_ip")
+		return false, refusef("cluster", "general", "Network range should be specified: give --start-ip and --end-ip")
 	}
 	first, err := parseAddr("cluster", "general", r.start)
 	if err != nil {
@@ -126,7 +126,7 @@ func reportDHCP(ctx context.Context, s *session, out *output, off bool) error {
 	}
 	with := slices.DeleteFunc(nonNil(all), func(n api.Network) bool { return !n.ServesDHCP() })
 	if len(with) == 0 && !off {
-		return refusef("cluster", "general", "Network range should be specified: no network has DHCP yet; give --network, --start_ip and --end_ip")
+		return refusef("cluster", "general", "Network range should be specified: no network has DHCP yet; give --network, --start-ip and --end-ip")
 	}
 	for _, n := range with {
 		if n.DHCPHolder == "" && !s.DryRun {

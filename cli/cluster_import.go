@@ -21,8 +21,8 @@ func clusterImport(a *app) *cobra.Command {
 		Long: `Import a database of Luna 1.2: a directory or an archive of mongodump (gzipped or
 not), or files of mongoexport. The command reads the files on this machine and imports
 all objects in one change. If one object is refused, nothing is imported. The command
-reports changed and ignored values, one line for each object. The trees of osimages
-are not imported: copy the trees, then pack the osimages.
+reports changed and ignored values, one line for each object. The image directories
+are not imported: copy them, then pack the osimages.
 
 With --dry-run, the command only prints the report and the expected changes.`,
 		Example: `  luna cluster import --dry-run /root/dump

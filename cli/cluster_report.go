@@ -42,7 +42,7 @@ console can show secrets that Luna does not know. Read the files before you pass
 ` + aboutSelections,
 		Example: `  luna cluster report
   luna cluster report node[001-004] --file /root/report.tar.gz`,
-		Args: func(cmd *cobra.Command, args []string) error { return noArgs(cmd, args[min(1, len(args)):]) },
+		Args: cobra.ArbitraryArgs,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
 			now := time.Now().UTC().Truncate(time.Second)
 			dir := "luna-report-" + now.Format("20060102-150405")

@@ -113,7 +113,7 @@ func (s *session) printRotationTasks(ctx context.Context) error {
 	}
 	for _, c := range all {
 		if c.Outdated {
-			s.note("the credential of '%s' is not accepted any more: luna cluster credential %s --role %s", c.Name, c.Name, c.Role)
+			s.note("the credential of '%s' is not accepted any more: luna credential add %s --role %s", c.Name, c.Name, c.Role)
 		}
 	}
 	s.note("join tokens that were not used are invalid: luna head invite")

@@ -21,7 +21,7 @@ the answering head. A head can be stopped if
 The exit status is 0 if the head can be stopped. Otherwise the exit status is 1, and
 the command prints the reasons.`,
 		Example: `  luna cluster safe h2 && ssh h2 reboot`,
-		Args:    func(cmd *cobra.Command, args []string) error { return noArgs(cmd, args[min(1, len(args)):]) },
+		Args:    optionalArgument,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if s.name == "" {
 				self, err := s.Self(ctx)

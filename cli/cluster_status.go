@@ -9,7 +9,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/view"
 )
 
-func clusterStatus(a *app) *cobra.Command {
+func statusCommand(a *app) *cobra.Command {
 	var (
 		out   output
 		check bool
@@ -19,25 +19,25 @@ func clusterStatus(a *app) *cobra.Command {
 		Short: "Show the state of the cluster and all known problems",
 		Long: `Show the state of the cluster on one screen: the heads and their quorum, the DHCP
 server of each network, the images and the heads with a copy, and the states of the
-nodes: see luna node list --help.
+nodes: see luna node status --help.
 
-The section "Wrong" lists all known problems: of heads (not reachable, a disk that is
+The last section lists all known problems: of heads (not reachable, a disk that is
 more than 90 % full, a clock that differs by more than 2 s), of images and networks,
 and of nodes (the states failed, looping, stalled and down, and errors of scripts and
 BMCs).
 
 The exit status is 0 if a head answers. With --check, the exit status is 1 if there is
 a problem. Use --check for monitoring.`,
-		Example: `  luna cluster status
-  luna cluster status --check
-  luna cluster status -o json | jq -r '.node_problems[].nodes[]'`,
+		Example: `  luna status
+  luna status --check
+  luna status -o json | jq -r '.node_problems[].nodes[]'`,
 		Args: noArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			status, err := s.Status(ctx)
 			if err != nil {
 				return err
 			}
-			err = out.text(s.stdout(), status, view.StatusText(status))
+			err = out.text(s.stdout(), status, view.StatusText(status, out.isPlain()))
 			if err == nil && check && len(status.Warnings)+len(status.Problems) > 0 {
 				return &exitError{code: exitRefused}
 			}

@@ -32,6 +32,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 			committed := self.CommitIndex
 			var heads []view.HeadSync
 			var late []string
+			waitsFor := s.waitNotes()
 			done, err := await(ctx, a.timeout, syncPoll, func(ctx context.Context) (bool, error) {
 				all, err := s.Heads(ctx)
 				if err != nil {
@@ -41,6 +42,9 @@ command only waits. --timeout sets the maximum waiting time.`,
 					committed = max(committed, view.MaxAppliedIndex(all))
 				}
 				heads, late = syncStates(all, committed)
+				if len(late) > 0 {
+					waitsFor(inventory.CompressHostlist(late) + " to apply the newest changes")
+				}
 				return len(late) == 0, nil
 			})
 			if err != nil {

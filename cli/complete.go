@@ -29,7 +29,7 @@ const completionTime = 2 * time.Second
 // choices in the form a|b|c.
 const (
 	takesNothing    = "" // no candidates exist
-	takesFile       = "file"
+	takesFile       = "local file"
 	takesDirectory  = "directory"
 	takesInterface  = "interface"
 	takesKernel     = "kernel"
@@ -56,9 +56,7 @@ func completeAll(a *app, c *cobra.Command) {
 	c.Flags().VisitAll(option)
 	c.PersistentFlags().VisitAll(option)
 	if c.ValidArgsFunction == nil && !c.HasSubCommands() {
-		c.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-			return a.complete(cmd, args, argumentTakes(cmd, args), typed)
-		}
+		c.ValidArgsFunction = a.completeArgument
 	}
 }
 
@@ -85,13 +83,13 @@ func optionTakes(c *cobra.Command, f *pflag.Flag) string {
 		return f.Name
 	case "groups":
 		return takesGroups
-	case "host":
+	case "host", "bmc_of", "node":
 		return "node"
 	case "interface", "torrent_if":
 		return takesInterface
 	case "kernver":
 		return takesKernel
-	case "tag", "untag":
+	case "tag", "tags", "untag":
 		return takesTag
 	case "path", "named_zone_dir", "export", "data-dir", "ipxe-dir", "man":
 		return takesDirectory
@@ -106,23 +104,18 @@ func argumentTakes(c *cobra.Command, args []string) string {
 	_, use, _ := strings.Cut(c.Use, " ")
 	switch {
 	case c.Name() == "lpower":
-		if len(args) == 1 || len(args) == 0 && c.Flags().Changed("groups") {
-			return string(bmc.Status + "|" + bmc.On + "|" + bmc.Off + "|" + bmc.Shutdown + "|" + bmc.Reset + "|" + bmc.Cycle + "|" + bmc.Identify + "|" + bmc.NoIdentify)
-		}
-		if len(args) == 0 {
-			return takesSelection
-		}
-	case c.Name() == "why":
-		return takesSelection
+		return powerTakes(c, args)
 	case c.Name() == "completion" && len(args) < 2:
 		return strings.Trim(strings.Fields(use)[len(args)], "[]")
 	case c.Name() == "netboot" && len(args) == 1:
 		return "netboot"
+	case selectsNodes(c) && !c.Flags().Changed("name"):
+		return takesSelection
+	case strings.Contains(use, "[SOURCE]") && len(args) == 1:
+		return takesFile
 	case len(args) > 0 || c.Flags().Changed("name"):
 	case c.Name() == "lchroot":
 		return "osimage"
-	case c.Name() == "boot":
-		return takesSelection
 	case c.Name() == "log":
 		return takesLogSubject
 	case strings.Contains(use, "FILE"):
@@ -130,10 +123,25 @@ func argumentTakes(c *cobra.Command, args []string) string {
 	case strings.HasPrefix(use, "[HEAD]"):
 		return "head"
 	case c.Name() == "add": // a new name
-	case strings.Contains(use, "NAME"):
+	case strings.Contains(use, "NAME"), strings.HasPrefix(use, "PATH"):
 		return objectTakes(nounOf(c))
 	}
 	return takesNothing
+}
+
+// powerTakes returns the type of the next argument of lpower, whose operation is the first or the last word.
+func powerTakes(c *cobra.Command, args []string) string {
+	at := slices.IndexFunc(args, func(word string) bool {
+		_, err := bmc.ParseOp(word)
+		return err == nil
+	})
+	switch {
+	case at > 0:
+		return takesNothing
+	case at == 0, len(args) == 0 && !c.Flags().Changed("groups"):
+		return takesSelection
+	}
+	return string(bmc.Status + "|" + bmc.On + "|" + bmc.Off + "|" + bmc.Shutdown + "|" + bmc.Reset + "|" + bmc.Cycle + "|" + bmc.Identify + "|" + bmc.NoIdentify)
 }
 
 func nounOf(c *cobra.Command) string {
@@ -202,7 +210,7 @@ func lastTerm(typed string) (before, term string) {
 
 // candidates requests the possible values from the head. term is the typed part of the value.
 func candidates(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string, takes, term string) ([]string, error) {
-	name := strings.Join(args, "")
+	name := strings.Join(args, ",")
 	if f := cmd.Flags().Lookup("name"); f != nil && f.Changed {
 		name = f.Value.String()
 	}

@@ -61,7 +61,7 @@ func (a *app) connect(stderr io.Writer) (*api.Client, error) {
 // parseServer parses the address of a head: the path of a socket, or the host and port of one or
 // more heads, separated by commas.
 func parseServer(server string) (socket string, hosts []string, err error) {
-	bad := usagef("argument --server: '%s' is no address: give unix:///PATH or https://HOST[:%s], the latter also of several heads, with commas between them", server, apiPort)
+	bad := usagef("argument --server: '%s' is not an address: give unix:///PATH or https://HOST[:%s], the latter also of several heads, with commas between them", server, apiPort)
 	for address := range strings.SplitSeq(server, ",") {
 		u, err := url.Parse(strings.TrimSpace(address))
 		switch {
@@ -228,9 +228,9 @@ func (t *transport) explain(r *http.Request, err error) error {
 	case errors.As(err, &name):
 		return fmt.Errorf("%w: use an address or a name that the certificate of the head contains", err)
 	case errors.As(err, &untrusted):
-		return fmt.Errorf("the certificate of the head belongs to a cluster without a credential on this machine (%w): create a credential with `luna cluster credential NAME --role ROLE` on a head of the cluster, as root", err)
+		return fmt.Errorf("the certificate of the head belongs to a cluster without a credential on this machine (%w): create a credential with `luna credential add NAME --role ROLE` on a head of the cluster, as root", err)
 	case errors.As(err, &alert):
-		return fmt.Errorf("the head refuses the credential (%w): get one with `luna cluster credential NAME --role ROLE` on a head of its cluster, as root", err)
+		return fmt.Errorf("the head refuses the credential (%w): get one with `luna credential add NAME --role ROLE` on a head of its cluster, as root", err)
 	}
 	return err
 }
@@ -266,7 +266,7 @@ func (a *app) credentials(stderr io.Writer) (*credentials, error) {
 		}
 	}
 	if len(all.certs) == 0 {
-		return nil, fmt.Errorf("a credential is needed for https and none is in ~/.luna or at %s: make one with `luna cluster credential NAME --role ROLE` on a head as root, and store it as ~/.luna/NAME.pem, mode 0600", systemCredential)
+		return nil, fmt.Errorf("a credential is needed for https and none is in ~/.luna or at %s: make one with `luna credential add NAME --role ROLE` on a head as root, and store it as ~/.luna/NAME.pem, mode 0600", systemCredential)
 	}
 	return all, nil
 }

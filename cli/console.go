@@ -39,12 +39,12 @@ ipmitool, the command is refused. --take ends the session of the program (only I
 		Example: `  luna node console node001
   luna node console node001 --lines 200
   luna group set compute console=yes`,
-		RunE: a.do(func(ctx context.Context, s *session) error {
+		RunE: a.do(ofOneObject("node", func(ctx context.Context, s *session) error {
 			if s.given("lines") {
 				return printConsole(ctx, s, lines)
 			}
 			return runConsole(ctx, s, take)
-		}),
+		})),
 	})
 	f := c.Flags()
 	f.IntVar(&lines, "lines", 0, "print the last lines, at most 500, and exit")

@@ -3,174 +3,156 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
-// maxCredential limits a credential and a join token, in bytes.
-const maxCredential = 1 << 20
-
-// credentials has the credentials of a user for one or more clusters. A credential is a PEM file
-// with the CA certificate of the cluster, the certificate of the user, and the private key.
-type credentials struct {
-	roots *x509.CertPool
-	certs []tls.Certificate
+func credentialCommand(a *app) *cobra.Command {
+	return noun("credential", "Manage the access of people and programs to the API", "  luna credential add alice --role operator > alice.pem",
+		credentialAdd(a), credentialList(a), credentialRevoke(a), credentialCA(a))
 }
 
-// read adds the credential in a file.
-func (c *credentials) read(file string) error {
-	f, err := os.Open(file)
+func credentialAdd(a *app) *cobra.Command {
+	var r api.CredentialRequest
+	c := named(&cobra.Command{
+		Use:   "add NAME --role ROLE",
+		Short: "Issue a credential, and print it",
+		Long: `Print a new credential for NAME, with which luna and other programs reach the heads from
+any machine. It contains a private key and is printed only once, so redirect it to a file,
+and keep the file in ~/.luna with mode 0600. The role defines the rights of the owner:
+  reader    read the inventory and the states, except passwords and scripts
+  operator  also switch nodes on and off, and set localboot and service
+  admin     everything but the tasks of root on a head; includes root on nodes
+
+Only root on a head can issue credentials, and needs none. Earlier credentials of NAME
+stay valid.`,
+		Example: "  luna credential add alice --role operator > alice.pem\n  luna credential add prometheus role=reader days=90 > luna.pem",
+		RunE:    a.do(func(ctx context.Context, s *session) error { return issueCredential(ctx, s, s.name, r) }),
+	})
+	declareCredential(c, &r)
+	required(c, "role")
+	return optionsAsKeys(c, "role", "days")
+}
+
+func declareCredential(c *cobra.Command, r *api.CredentialRequest) {
+	c.Flags().Var(choice{&r.Role, inventory.CredentialRoles}, "role", "role of the owner")
+	c.Flags().IntVar(&r.Days, "days", 365, "lifetime in days")
+}
+
+func issueCredential(ctx context.Context, s *session, name string, r api.CredentialRequest) error {
+	if r.Days < 1 {
+		return inventory.Errorf(inventory.KindInvalid, "credential", name, "a credential is valid for at least one day, not %d", r.Days)
+	}
+	credential, err := s.IssueCredential(ctx, name, r)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	b, err := input.ReadUpTo(f, file, maxCredential)
+	defer s.hint("issued the credential '%s' with the role %s for %s", name, r.Role, view.Counted(r.Days, "day", "days"))
+	return view.WriteText(s.stdout(), credential)
+}
+
+func credentialList(a *app) *cobra.Command {
+	out := output{alwaysPlain: true}
+	c := &cobra.Command{
+		Use:     "list [NAME]",
+		Short:   "List the credentials",
+		Example: "  luna credential list",
+		Args:    optionalArgument,
+		RunE:    a.do(func(ctx context.Context, s *session) error { return listCredentials(ctx, s, &out) }),
+	}
+	out.list(c, view.FormatNames)
+	return c
+}
+
+func listCredentials(ctx context.Context, s *session, out *output) error {
+	all, err := s.Credentials(ctx)
 	if err != nil {
 		return err
 	}
-	var cas []*x509.Certificate
-	var chain, key []byte
-	for block, rest := pem.Decode(textfile.Decode(b)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			key = append(key, pem.EncodeToMemory(block)...)
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return err
-		}
-		if cert.IsCA {
-			cas = append(cas, cert)
-		} else {
-			chain = append(chain, pem.EncodeToMemory(block)...)
-		}
+	if s.name != "" {
+		all = slices.DeleteFunc(all, func(c api.Credential) bool { return c.Name != s.name })
 	}
-	if len(cas) == 0 {
-		return errors.New("there is no CA certificate in it")
-	}
-	cert, err := tls.X509KeyPair(chain, key)
-	if err != nil {
-		return fmt.Errorf("it does not hold a certificate with its key: %w", err)
-	}
-	for _, ca := range cas {
-		c.roots.AddCert(ca)
-	}
-	c.certs = append(c.certs, cert)
-	return nil
+	return out.print(s.stdout(), nonNil(all), func() *view.Table { return view.CredentialTable(all) })
 }
 
-// config returns a TLS configuration that trusts the heads of all clusters in the credentials.
-// Each head receives the credential for its own cluster.
-func (c *credentials) config() *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13,
-		RootCAs:    c.roots,
-		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			for i := range c.certs {
-				if request.SupportsCertificate(&c.certs[i]) == nil {
-					return &c.certs[i], nil
-				}
+func credentialRevoke(a *app) *cobra.Command {
+	return named(&cobra.Command{
+		Use:     "revoke NAME",
+		Short:   "Revoke all credentials with a name",
+		Long:    "Revoke all credentials with a name at once. Only root on a head can do this, and luna undo\ncannot revert it.",
+		Example: "  luna credential revoke alice",
+		RunE:    a.do(func(ctx context.Context, s *session) error { return s.done(s.RevokeCredential(ctx, s.name)) }),
+	})
+}
+
+func credentialCA(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   "ca",
+		Short: "Print the CA certificate of the cluster",
+		Long: `Print the CA certificate of the cluster in PEM, with which programs verify the heads. It
+contains no secret. During luna cluster rotate, the command prints the old and the new one.`,
+		Example: "  luna credential ca > luna-ca.pem",
+		Args:    noArgs,
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			if _, err := s.Cluster(ctx); err != nil {
+				return err
 			}
-			return &tls.Certificate{}, nil // the head returns the error
-		},
+			certificates, err := s.CA(ctx)
+			if errors.Is(err, inventory.ErrNotFound) {
+				return refusef("credential", "", "this head is too old for the command: upgrade it, or copy the CA certificate from a credential")
+			}
+			if err != nil {
+				return err
+			}
+			return view.WriteText(s.stdout(), certificates)
+		}),
 	}
-}
-
-// keepCredential stores a credential in ~/.luna, where commands find the file, and returns the
-// path.
-func keepCredential(cluster, credential string) (string, error) {
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(home, ".luna")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", err
-	}
-	file := filepath.Join(dir, cluster+".pem")
-	return file, replaceFile(file, credential, 0o600)
-}
-
-// keepCredential stores the credential of the first administrator and prints the path.
-func (s *session) keepCredential(cluster, credential string) {
-	file, err := keepCredential(cluster, credential)
-	if err != nil {
-		s.warn("the admin credential could not be stored: %v; make another with `luna cluster credential`", err)
-		return
-	}
-	s.note("the admin credential, for luna on any machine, is in %s", file)
 }
 
 func clusterCredential(a *app) *cobra.Command {
 	var out output
-	var r api.CredentialRequest
 	var list, revoke bool
-	r.Role = "admin"
+	r := api.CredentialRequest{Role: "admin"}
 	c := named(&cobra.Command{
 		Use:   "credential [NAME]",
-		Short: "Issue, list and revoke credentials of users",
-		Long: `Print a new credential for NAME (default admin). luna and programs on other machines
-use the credential for the API of the heads. The credential contains the private key:
-keep the file in ~/.luna with mode 0600. The role defines the rights of the owner:
-
-  reader    read the inventory and the state of the cluster, except passwords and scripts
-  operator  also switch nodes on and off, and change their localboot and service mode
-  admin     everything except operations for root on a head; includes root access to nodes
-
-A credential is valid for one year, or for --days. --list shows all credentials.
---revoke NAME revokes all credentials of the name at once. Only root on a head can
-issue and revoke credentials. Root on a head needs no credential.`,
-		Example: `  luna cluster credential alice --role operator > alice.pem
-  luna cluster credential --list
-  luna cluster credential alice --revoke`,
+		Short: "Issue, list and revoke credentials",
+		Long: `This is the older form of luna credential. Without --list or --revoke, it issues a new
+credential for NAME (default admin), and prints it with its private key.`,
+		Example: "  luna cluster credential alice --role operator > alice.pem",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			switch {
 			case list:
-				all, err := s.Credentials(ctx)
-				if err != nil {
-					return err
-				}
-				if s.name != "" {
-					all = slices.DeleteFunc(all, func(c api.Credential) bool { return c.Name != s.name })
-				}
-				return out.print(s.stdout(), nonNil(all), func() *view.Table { return view.CredentialTable(all) })
+				return listCredentials(ctx, s, &out)
 			case revoke && s.name == "":
-				return usagef("argument --revoke: the NAME of the credential is needed, `luna cluster credential --list` shows them")
+				return usagef("argument --revoke: the NAME of the credential is needed, `luna credential list` shows them")
 			case revoke:
 				return s.done(s.RevokeCredential(ctx, s.name))
-			case s.given("days") && r.Days < 1:
-				return inventory.Errorf(inventory.KindInvalid, "credential", s.name, "a credential is valid for at least one day, not %d", r.Days)
+			case isVerb(s.name), s.name == "ca":
+				return usagef("'%s' looks like an action, so no credential was issued: %s", s.name, credentialActions)
 			}
-			credential, err := s.IssueCredential(ctx, cmp.Or(s.name, "admin"), r)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprint(s.stdout(), credential)
-			return err
+			return issueCredential(ctx, s, cmp.Or(s.name, "admin"), r)
 		}),
 	})
-	c.Args = cobra.MaximumNArgs(1)
+	c.Args = func(cmd *cobra.Command, args []string) error {
+		if err := optionalArgument(cmd, args); err != nil {
+			return usagef("%v: %s", err, credentialActions)
+		}
+		return nil
+	}
 	out.list(c, view.FormatNames)
-	f := c.Flags()
-	f.Var(choice{&r.Role, inventory.CredentialRoles}, "role", "role of the owner")
-	f.IntVar(&r.Days, "days", 365, "lifetime in days")
-	f.BoolVar(&list, "list", false, "list the credentials")
-	f.BoolVar(&revoke, "revoke", false, "revoke all credentials of the name")
+	declareCredential(c, &r)
+	c.Flags().BoolVar(&list, "list", false, "list the credentials")
+	c.Flags().BoolVar(&revoke, "revoke", false, "revoke all credentials of the name")
 	c.MarkFlagsMutuallyExclusive("list", "revoke", "role")
 	c.MarkFlagsMutuallyExclusive("list", "revoke", "days")
-	return c
+	return older(c, "luna credential")
 }
+
+//nolint:gosec // G101: a hint
+const credentialActions = "use luna credential list, luna credential add NAME --role ROLE, luna credential revoke NAME, or luna credential ca"

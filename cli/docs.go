@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"embed"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,9 +11,6 @@ import (
 	"text/template"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
-	"github.com/clustervision/luna/cli/internal/syntax12"
 )
 
 // This file generates the manual from the command tree: a Markdown page, and a man page for each
@@ -55,6 +51,7 @@ var templateFiles embed.FS
 func render(name string, data any) []byte {
 	t := template.Must(template.New(name).Funcs(template.FuncMap{
 		"roff": roff, "markdown": markdownText, "columns": columns, "passages": passages, "usage": usageOf, "options": options,
+		"about": about, "olderOptions": olderOptions,
 		"examples": exampleLines, "variables": variables, "files": files, "upper": strings.ToUpper,
 	}).ParseFS(templateFiles, "templates/"+name))
 	var b bytes.Buffer
@@ -103,13 +100,10 @@ func (p manualPage) Page() string { return strings.ReplaceAll(p.CommandPath(), "
 // about returns the description of a command. The text about node selections is printed only for
 // luna node show. The pages of the remaining node commands refer to luna node show.
 func about(c *cobra.Command) string {
-	switch short, selects := strings.CutSuffix(c.Long, aboutSelections); {
-	case c.Long == "":
-		return c.Short + "."
-	case selects && nounOf(c) == "node" && c.Name() != "show":
-		return short + "\n`luna node show` explains the selection of nodes with NAME."
+	if selectsNodes(c) && c.HasParent() && c.Name() != "show" {
+		return strings.Replace(c.Long, aboutSelections, "\n`luna node show` explains the selection of nodes with NAME.", 1)
 	}
-	return c.Long
+	return description(c)
 }
 
 // passage is a part of a help text: paragraphs or preformatted lines.
@@ -119,9 +113,9 @@ type passage struct {
 }
 
 // passages splits the description of a command. Lines with an indentation of two spaces are preformatted.
-func passages(c *cobra.Command) []passage {
+func passages(text string) []passage {
 	var all []passage
-	for line := range strings.Lines(strings.Trim(about(c), "\n") + "\n") {
+	for line := range strings.Lines(strings.Trim(text, "\n") + "\n") {
 		asIs := strings.HasPrefix(line, "  ")
 		switch n := len(all); {
 		case line == "\n": // ends the passage
@@ -135,15 +129,13 @@ func passages(c *cobra.Command) []passage {
 	return slices.DeleteFunc(all, func(p passage) bool { return p.Text == "" })
 }
 
-// fact is an option, a variable or a file with its description.
-type fact struct{ Name, Meaning string }
-
 // variables returns the environment variables of the commands.
 func variables() []fact {
 	return []fact{
 		{"LUNA_SERVER", "address of the head, if --server is not given"},
 		{"LUNA_SOCKET", "socket of the agent, if --server and LUNA_SERVER are not given"},
 		{"LUNA_CREDENTIAL", "file with the credential for https, if --credential is not given"},
+		{styleVariable, "plain or table: the style of tables and messages, if --output is not given"},
 		{"EDITOR", "editor for scripts and comments, with arguments (default vi)"},
 		{"NO_COLOR", "if set, differences are printed without colour"},
 		{"LUNA_DATA_DIR, ...", "variables of the agent, one for each option of luna agent"},
@@ -165,38 +157,6 @@ func exampleLines(c *cobra.Command) string {
 
 // usageOf returns the usage line of a command.
 func usageOf(c *cobra.Command) string { return strings.TrimSuffix(c.UseLine(), " [flags]") }
-
-// options returns the options of a command without global options, --help and --version.
-func options(c *cobra.Command) []fact {
-	var all []fact
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && f.Name != "help" && f.Name != "version" {
-			all = append(all, optionText(f))
-		}
-	})
-	return all
-}
-
-// optionText returns the syntax and the description of an option.
-func optionText(f *pflag.Flag) fact {
-	value, meaning := pflag.UnquoteUsage(f)
-	form := "--" + f.Name
-	if f.Shorthand != "" {
-		form = "-" + f.Shorthand + ", " + form
-	}
-	switch {
-	case value != "" && f.NoOptDefVal != "" && !syntax12.IsBool(f):
-		form += " [" + value + "]"
-	case value != "":
-		form += " " + value
-	}
-	switch f.DefValue {
-	case "", "false", "0", "[]", "0s":
-	default:
-		meaning += " (default " + f.DefValue + ")"
-	}
-	return fact{form, meaning}
-}
 
 // writeManPages writes the man pages into a directory and deletes the pages of removed commands.
 func writeManPages(dir string, pages []manualPage) error {
@@ -220,18 +180,6 @@ func writeManPages(dir string, pages []manualPage) error {
 		}
 	}
 	return nil
-}
-
-// columns returns the facts as two columns.
-func columns(facts []fact) string {
-	width, text := 0, ""
-	for _, f := range facts {
-		width = max(width, len(f.Name))
-	}
-	for _, f := range facts {
-		text += fmt.Sprintf("  %-*s  %s\n", width, f.Name, f.Meaning)
-	}
-	return text
 }
 
 // markdownText escapes special characters of Markdown outside backquotes.

@@ -25,7 +25,7 @@ import (
 type editor struct{ clear bool }
 
 func (e *editor) declare(c *cobra.Command) {
-	c.Flags().BoolVar(&e.clear, "clear", false, "delete the text")
+	c.Flags().BoolVar(&e.clear, "clear", false, "delete the text of an option such as --comment")
 	syntax12.Modern(c, "clear")
 }
 
@@ -103,35 +103,13 @@ func readText(s *session) (string, error) {
 	return text, nil
 }
 
-// runEditor opens a text in $EDITOR, which may contain arguments, and returns the new text. Some
-// editors replace the file, so runEditor reads the file by name. Editors expect a newline at the
-// end, but stored texts have none.
+// runEditor opens a text in $EDITOR, and returns the new text. Editors expect a newline at the end, but stored texts have none.
 func runEditor(ctx context.Context, s *session, old, name string) (string, error) {
-	dir, err := os.MkdirTemp("", "luna-edit-")
-	if err != nil {
-		return "", fmt.Errorf("make a place to edit the text: %w", err)
-	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, name)
 	offered := old
 	if !strings.HasSuffix(old, "\n") && old != "" {
 		offered += "\n"
 	}
-	if err := os.WriteFile(file, []byte(offered), 0o600); err != nil {
-		return "", fmt.Errorf("write the text to edit: %w", err)
-	}
-	command := cmp.Or(os.Getenv("EDITOR"), "vi")
-	ed := exec.CommandContext(ctx, "sh", "-c", command+` "$1"`, "luna", file)
-	ed.Stdin, ed.Stdout, ed.Stderr = s.cmd.InOrStdin(), s.cmd.OutOrStdout(), s.cmd.ErrOrStderr()
-	if err := ed.Run(); err != nil {
-		return "", refusef("", "", "the editor '%s' failed (%v) and nothing was changed: set EDITOR, or give the text on stdin", command, err)
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return "", fmt.Errorf("read the edited text: %w", err)
-	}
-	defer f.Close()
-	b, err := input.ReadUpTo(f, "the edited text", input.MaxFile)
+	b, err := editBytes(ctx, s, []byte(offered), name)
 	if err != nil {
 		return "", err
 	}
@@ -139,4 +117,30 @@ func runEditor(ctx context.Context, s *session, old, name string) (string, error
 		return old, nil
 	}
 	return input.TrimEnd(string(textfile.Decode(b))), nil
+}
+
+// editBytes opens a file with the content in $EDITOR, which may contain arguments. Some editors replace the file, so
+// editBytes reads the file by name.
+func editBytes(ctx context.Context, s *session, content []byte, name string) ([]byte, error) {
+	dir, err := os.MkdirTemp("", "luna-edit-")
+	if err != nil {
+		return nil, fmt.Errorf("make a place to edit the text: %w", err)
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, name)
+	if err := os.WriteFile(file, content, 0o600); err != nil {
+		return nil, fmt.Errorf("write the text to edit: %w", err)
+	}
+	command := cmp.Or(os.Getenv("EDITOR"), "vi")
+	ed := exec.CommandContext(ctx, "sh", "-c", command+` "$1"`, "luna", file)
+	ed.Stdin, ed.Stdout, ed.Stderr = s.cmd.InOrStdin(), s.cmd.OutOrStdout(), s.cmd.ErrOrStderr()
+	if err := ed.Run(); err != nil {
+		return nil, refusef("", "", "the editor '%s' failed (%v) and nothing was changed: set EDITOR, or give the text on stdin", command, err)
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, fmt.Errorf("read the edited text: %w", err)
+	}
+	defer f.Close()
+	return input.ReadUpTo(f, "the edited text", input.MaxFile)
 }

@@ -19,10 +19,10 @@ import (
 func editObjectCommand(a *app, object string) *cobra.Command {
 	return named(&cobra.Command{
 		Use:     "edit NAME",
-		Short:   "Edit the " + object + " as a document in $EDITOR",
-		Long:    "Edit the " + object + " as a document in $EDITOR. Afterwards the command\nshows the changes and asks for confirmation.",
+		Short:   "Edit the " + object + " as YAML in $EDITOR",
+		Long:    "Edit the " + object + " as YAML in $EDITOR. Afterwards the command\nshows the changes and asks for confirmation.",
 		Example: "  luna " + object + " edit " + map[bool]string{true: "node017", false: "old"}[object == "node"],
-		RunE: a.do(func(ctx context.Context, s *session) error {
+		RunE: a.do(ofOneObject(object, func(ctx context.Context, s *session) error {
 			d, err := s.ExportObject(ctx, object, s.name)
 			if err != nil {
 				return err
@@ -37,10 +37,10 @@ func editObjectCommand(a *app, object string) *cobra.Command {
 			}
 			err = applyEdited(ctx, s, object, d, edited)
 			if err != nil {
-				keepEdited(s, edited)
+				keepEdited(s, s.name+"-*.yaml", edited)
 			}
 			return err
-		}),
+		})),
 	})
 }
 
@@ -52,7 +52,7 @@ func applyEdited(ctx context.Context, s *session, object string, before inventor
 	}
 	for name := range doc.Lines {
 		if name != inventory.SectionOf(object)+"/"+s.name {
-			return refusef(object, s.name, "the document must contain only %s '%s': luna %s rename changes the name", object, s.name, object)
+			return refusef(object, s.name, "the file must contain only %s '%s': luna %s rename changes the name", object, s.name, object)
 		}
 	}
 	now, err := s.ExportObject(ctx, object, s.name)
@@ -67,8 +67,8 @@ func applyEdited(ctx context.Context, s *session, object string, before inventor
 }
 
 // keepEdited stores the edited text after an error, and prints the path.
-func keepEdited(s *session, edited string) {
-	f, err := os.CreateTemp("", "luna-"+s.name+"-*.yaml")
+func keepEdited(s *session, pattern, edited string) {
+	f, err := os.CreateTemp("", "luna-"+pattern)
 	if err != nil {
 		return
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
@@ -93,21 +92,18 @@ func Run(ctx context.Context, root *cobra.Command, args []string) int {
 	return report(cmd, failed.err)
 }
 
-// report prints an error in the log format of Luna 1.2 and returns the exit code. On a terminal
+// report prints an error and returns the exit code. In the plain style,
 // the objects that prevent a deletion are printed as a hostlist.
 func report(cmd *cobra.Command, err error) int {
 	e := inventory.AsError(err)
-	name := logger(cmd, e.Object)
 	lines := append(strings.Split(e.Text, "\n"), e.Users...)
-	if len(e.Users) > 0 && terminal.Is(cmd.ErrOrStderr()) {
+	if len(e.Users) > 0 && isPlain(cmd, cmd.ErrOrStderr()) {
 		lines = []string{view.UsersText(e)}
 	}
 	if hint := inventory.RangeHint(e.Name); hint != "" && e.Kind == inventory.KindNotFound {
 		lines = append(lines, hint)
 	}
-	for _, line := range lines {
-		fmt.Fprintf(cmd.ErrOrStderr(), "ERROR:%s:%s\n", name, terminal.Printable(line))
-	}
+	tell(cmd, levelError, e.Object, lines...)
 	return exitCode(e.Kind)
 }
 
@@ -118,15 +114,4 @@ func exitCode(k inventory.Kind) int {
 		return exitBad
 	}
 	return exitRefused
-}
-
-// logger returns the logger name in messages: the type of the object, or the noun of the command.
-func logger(cmd *cobra.Command, object string) string {
-	if object == "" {
-		for object = cmd.Name(); cmd.HasParent() && cmd.Parent().HasParent(); {
-			cmd = cmd.Parent()
-			object = cmd.Name()
-		}
-	}
-	return "luna." + object
 }

@@ -2,10 +2,9 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -14,7 +13,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
@@ -23,43 +21,16 @@ import (
 // fieldChanges has the fields that a command sets. The keys are the field names in documents.
 type fieldChanges struct {
 	api.Edit
-	object string
-	fields map[string]any
-	texts  []string // fields to edit as text
-	editor editor
+	object  string
+	fields  map[string]any
+	options []string // the options for lists and long texts, as KEY=VALUE
+	edits   bool     // the command can open long texts in an editor
+	texts   []string // fields to edit as text
+	editor  editor
 	// networks has the networks in INTERFACE=NETWORK, by interface.
 	networks map[string][]string
 	warnings []string
 	stdin    io.Reader // for KEY=@-
-}
-
-// fieldOption is an option that sets a field.
-type fieldOption struct {
-	changes *fieldChanges
-	field   inventory.Field
-}
-
-func (fieldOption) String() string { return "" }
-
-func (o fieldOption) Type() string {
-	if o.field.Choices != nil {
-		return strings.Join(o.field.Choices, "|")
-	}
-	return map[string]string{"yes or no": "y|n", "number": "int"}[o.field.Kind()]
-}
-
-// Set stores the value. The head checks the value, but a malformed number or boolean is a usage
-// error.
-func (o fieldOption) Set(text string) error {
-	if err := input.CheckUTF8(text, "the value"); err != nil {
-		return err
-	}
-	if o.field.Type == reflect.TypeFor[netip.Addr]() {
-		text = o.changes.address(text)
-	}
-	value, err := o.field.Parse(text)
-	o.changes.fields[o.field.Name] = value
-	return err
 }
 
 // address removes a '+' after an address. The '+' increments the address for each further object.
@@ -69,46 +40,8 @@ func (ch *fieldChanges) address(text string) string {
 	return first
 }
 
-// declare adds an option for each field, without the fields in except and fields that are objects
-// or lists.
-func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
-	f := c.Flags()
-	known := map[string]string{}
-	for _, option := range strings.Fields(syntax12.Options[ch.object]) {
-		name, letter, _ := strings.Cut(option, ":")
-		known[name] = letter
-	}
-	for _, field := range inventory.FieldsOf(ch.object) {
-		letter, old := known[field.Name]
-		kind := field.Kind()
-		long := field.Text == "long"
-		if kind == "object" || kind == "list" || slices.Contains(except, field.Name) || long && c.Name() == "add" {
-			continue
-		}
-		switch {
-		case long:
-			f.BoolP(field.Name, letter, false, "edit the "+field.Doc)
-		case field.Optional() && c.Name() == "change":
-			f.VarP(fieldOption{ch, field}, field.Name, letter, field.Doc+"; '' unsets the field")
-		default:
-			f.VarP(fieldOption{ch, field}, field.Name, letter, field.Doc)
-		}
-		if !old {
-			syntax12.Modern(c, field.Name)
-		}
-	}
-	if c.Name() == "change" {
-		ch.editor.declare(c)
-	}
-}
-
 // edit lets the user edit the text that the options select. Only one text can be selected.
 func (ch *fieldChanges) edit(ctx context.Context, s *session) error {
-	for _, field := range inventory.FieldsOf(ch.object) {
-		if on, err := s.cmd.Flags().GetBool(field.Name); err == nil && on && field.Text == "long" {
-			ch.texts = append(ch.texts, field.Name)
-		}
-	}
 	switch {
 	case len(ch.texts) > 1:
 		return refusef(ch.object, s.name, "Only one element can be edited")
@@ -162,12 +95,12 @@ func fieldsIn(d inventory.Document, object, name string) map[string]any {
 	return fields
 }
 
-// editCommand completes an "add" or "change" command. The command gets an option for each field of
+// editCommand completes an "add" or "set" command. The command gets an option for each field of
 // the object, without the fields in except. translate converts all further options to fields.
 func (a *app) editCommand(c *cobra.Command, object, except string, translate func(ctx context.Context, s *session, ch *fieldChanges) error) *cobra.Command {
-	ch := &fieldChanges{object: object, fields: map[string]any{}}
-	ch.declare(c, strings.Fields(except)...)
 	adds := c.Name() == "add"
+	ch := &fieldChanges{object: object, fields: map[string]any{}, edits: !adds}
+	ch.declare(c, strings.Fields(except)...)
 	switch {
 	case adds:
 		takesName(c, "name of the "+object+", or a hostlist", object != "node")
@@ -186,6 +119,9 @@ func (a *app) editCommand(c *cobra.Command, object, except string, translate fun
 			if err := translate(ctx, s, ch); err != nil {
 				return err
 			}
+		}
+		if len(ch.fields) == 0 && s.cmd.Name() == "set" {
+			return usagef("the following arguments are required: KEY=VALUE")
 		}
 		send := s.Change
 		if adds {
@@ -216,7 +152,7 @@ func deleteCommand(a *app, object string) *cobra.Command {
 		c.Short, c.Example = "Delete nodes and release their addresses", "  luna node delete node[001-003]\n  luna node delete @old"
 		c.Long = c.Short + ". If one node cannot be deleted, nothing is deleted.\n" + aboutSelections
 	case "osimage":
-		c.Long += " The trees are not deleted."
+		c.Long += " Their directories are not deleted."
 	}
 	return c
 }
@@ -226,12 +162,12 @@ func renameCommand(a *app, object string) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:     "rename NAME NEW",
 		Short:   "Rename the " + object + "; references stay valid",
-		Example: "  luna " + object + " rename old new\n  luna " + object + " rename old --newname new",
+		Example: "  luna " + object + " rename old new",
 	})
 	if object == "account" {
 		c.Short = "Rename the account; members, primary groups and owners follow its uid and gid"
 	}
-	run := a.do(func(ctx context.Context, s *session) error {
+	c.RunE = a.do(ofOneObject(object, func(ctx context.Context, s *session) error {
 		if to == "" {
 			return usagef("the following arguments are required: --newname")
 		}
@@ -239,55 +175,91 @@ func renameCommand(a *app, object string) *cobra.Command {
 			return err
 		}
 		return s.done(s.Rename(ctx, inventory.Rename{Object: object, Name: s.name, NewName: to}))
-	})
-	check := c.Args
+	}))
+	c.Flags().StringVar(&to, "newname", "", "NEW as an option")
+	return secondArgument(c, "newname")
+}
+
+// secondArgument lets a command take the value of an option as the argument after NAME.
+func secondArgument(c *cobra.Command, option string) *cobra.Command {
+	check, run := c.Args, c.RunE
 	c.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 2 && to == "" {
-			return nil
+		if len(args) == 2 && !cmd.Flags().Changed(option) {
+			return cmd.Flags().Set(option, args[1])
 		}
 		return check(cmd, args)
 	}
-	c.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 2 {
-			args, to = args[:1], args[1]
-		}
-		return run(cmd, args)
-	}
-	c.Flags().StringVar(&to, "newname", "", "new name (alias --nn)")
+	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:min(1, len(args))]) }
 	return c
+}
+
+// splitAssignments separates the arguments KEY=VALUE from the others.
+func splitAssignments(args []string) (names, assignments []string) {
+	for _, arg := range args {
+		if strings.Contains(arg, "=") {
+			assignments = append(assignments, arg)
+		} else {
+			names = append(names, arg)
+		}
+	}
+	return names, assignments
 }
 
 // withAssignments makes a command accept arguments KEY=VALUE that set fields.
 func withAssignments(c *cobra.Command, ch *fieldChanges, run func(*cobra.Command, []string) error) {
-	split := func(args []string) (names, assignments []string) {
-		for _, arg := range args {
-			if strings.Contains(arg, "=") {
-				assignments = append(assignments, arg)
-			} else {
-				names = append(names, arg)
-			}
-		}
-		return names, assignments
-	}
+	annotate(c, annotationKeys, ch.object)
 	check := c.Args
 	c.Args = func(cmd *cobra.Command, args []string) error {
-		names, assignments := split(args)
-		if len(assignments) > 0 && cmd.Name() == "change" && ch.object != "cluster" { // the word can be the text of an option, such as --comment
-			return fmt.Errorf("unrecognized arguments: %s (luna %s set takes KEY=VALUE)", strings.Join(assignments, " "), ch.object)
+		wantsHelp := slices.Equal(args, []string{"help"}) && cmd.Flags().NFlag() == 0
+		if wantsHelp && cmd.Name() == "add" {
+			return errors.New("--help prints the help, and --name help adds an object with this name")
 		}
+		names, assignments := splitAssignments(args)
 		if len(assignments) > 0 { // assignments can replace required options, so the command checks the fields
 			cmd.Flags().VisitAll(func(f *pflag.Flag) { delete(f.Annotations, cobra.BashCompOneRequiredFlag) })
 		}
 		return check(cmd, names)
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		names, assignments := split(args)
-		ch.stdin = cmd.InOrStdin()
-		for _, text := range assignments {
-			if err := ch.assign(text); err != nil {
-				return err
-			}
+		names, assignments := splitAssignments(args)
+		err := ch.assignAll(cmd, assignments)
+		if err == nil {
+			err = run(cmd, names)
 		}
-		return run(cmd, names)
+		return withKeyHints(err, ch.object, assignments)
+	}
+}
+
+// assignAll adds the arguments KEY=VALUE, and the options that stand for such arguments.
+func (ch *fieldChanges) assignAll(cmd *cobra.Command, assignments []string) error {
+	ch.stdin = cmd.InOrStdin()
+	for _, text := range slices.Concat(ch.options, assignments) {
+		if err := ch.assign(text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withKeyHints adds the advice for guessed keys to an error that names them. Such a key can also be the name of an interface.
+func withKeyHints(err error, object string, assignments []string) error {
+	e, ok := errors.AsType[*inventory.Error](err)
+	if !ok {
+		return err
+	}
+	for _, text := range assignments {
+		key, _, _ := strings.Cut(text, "=")
+		key = strings.TrimRight(key, "+-")
+		if hint := keyHint(object, key); hint != "" && strings.Contains(e.Text, "'"+key+"'") {
+			e.Text += fmt.Sprintf("\ninstead of %s, %s", key, hint)
+		}
+	}
+	return err
+}
+
+// extend adds words to a list of the request, such as tags+.
+func (ch *fieldChanges) extend(key string, words []string) {
+	if earlier, _ := ch.fields[key].([]string); len(words) > 0 {
+		ch.fields[key] = append(earlier, words...)
 	}
 }

@@ -27,7 +27,7 @@ func fileCommand(a *app) *cobra.Command {
 	rename := renameCommand(a, "file")
 	rename.Short, rename.Example = "Change the path or the scope of a file", "  luna file rename /etc/motd %compute:/etc/motd"
 	return noun("file", "Manage files that nodes get in addition to their osimage", "  luna file add /etc/motd ./motd\n  luna file show /etc/motd --node node001",
-		fileList(a), fileShow(a), fileAdd(a), fileSet(a), fileDelete(a), rename)
+		fileList(a), fileShow(a), fileAdd(a), fileSet(a), fileEdit(a), getCommand(a, "file"), fileDelete(a), rename)
 }
 
 // fileScope has the options that select the nodes of a file.
@@ -66,7 +66,11 @@ func fileList(a *app) *cobra.Command {
 		Example: "  luna file list\n  luna file list --node node001",
 		Args:    noArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			files, err := s.Files(ctx, node)
+			name, err := s.nodeName(ctx, node)
+			if err != nil {
+				return err
+			}
+			files, err := s.Files(ctx, name)
 			if err != nil {
 				return err
 			}
@@ -99,7 +103,11 @@ command prints all fields. The content of a secret file needs the role admin.
 				}
 				name = inventory.FileName(of, file)
 			}
-			f, err := unlessDenied(func(secrets bool) (api.File, error) { return s.File(ctx, name, scope.node, secrets) })
+			node, err := s.nodeName(ctx, scope.node)
+			if err != nil {
+				return err
+			}
+			f, err := unlessDenied(func(secrets bool) (api.File, error) { return s.File(ctx, name, node, secrets) })
 			if err != nil {
 				return explainFile(ctx, s, err)
 			}
@@ -154,7 +162,7 @@ func explainFile(ctx context.Context, s *session, err error) error {
 
 func fileAdd(a *app) *cobra.Command {
 	return fileWriter(a, &cobra.Command{
-		Use:   "add PATH [SOURCE]",
+		Use:   "add PATH [SOURCE] [KEY=VALUE...]",
 		Short: "Add a file, or all files of a directory",
 		Long: `Add a file, or all files of a directory. Nodes get the files at their next boot, or from
 luna node sync. PATH is the path on the nodes. SOURCE is a file or a directory on this
@@ -173,8 +181,9 @@ is refused, nothing is changed.`,
 
 func fileSet(a *app) *cobra.Command {
 	return fileWriter(a, &cobra.Command{
-		Use:   "set PATH [SOURCE]",
-		Short: "Change a file, or the files of a directory",
+		Use:     "set PATH [SOURCE] [KEY=VALUE...]",
+		Aliases: []string{"change"},
+		Short:   "Change a file, or the files of a directory",
 		Long: `Change a file. SOURCE is a file on this machine with the new content, or - for stdin.
 Fields without an option keep their values. If SOURCE is a directory, the command changes
 the existing files and adds the new files.`,
@@ -190,8 +199,9 @@ var assignmentRE = regexp.MustCompile(`^[a-z_]+=`)
 func fileWriter(a *app, c *cobra.Command) *cobra.Command {
 	w := fileChange{ch: &fieldChanges{object: "file", fields: map[string]any{}}, adds: c.Name() == "add"}
 	c.Long += "\n" + aboutScopes + "\n" + aboutAssignments("file")
+	annotate(c, annotationKeys, "file")
 	w.scope.declare(c, "the file for this node")
-	w.ch.declare(c, "content", "comment", "template", "secret")
+	w.ch.declare(c, "template", "secret")
 	for _, name := range []string{"template", "secret"} {
 		field, _ := findField("file", name)
 		c.Flags().Bool(name, false, field.Doc)
@@ -199,7 +209,7 @@ func fileWriter(a *app, c *cobra.Command) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		var paths []string
 		w.ch.stdin = cmd.InOrStdin()
-		for _, arg := range args {
+		for _, arg := range slices.Concat(w.ch.options, args) {
 			if source, ok := strings.CutPrefix(arg, "content=@"); ok {
 				w.source = source
 			} else if !assignmentRE.MatchString(arg) {

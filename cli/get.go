@@ -25,8 +25,11 @@ func getCommand(a *app, object string) *cobra.Command {
 		c.Long = c.Short + ". NAME can be a hostlist."
 	}
 	c.Long += "\nKEY is a key of luna " + object + " set, or a field in luna " + object + " show -o json.\nWithout KEY, all fields are printed."
+	if object == "node" {
+		c.Long += "\n" + aboutSelections
+	}
 	c.Example = "  luna " + object + " get " + cmp.Or(map[string]string{
-		"node": "@rack3 mac BMC port", "group": "compute osimage BOOTIF.mtu", "cluster": "nodeprefix dns_forwarders", "head": "h1 weight state",
+		"node": "'*' state mac BOOTIF BMC", "file": "/etc/motd owner mode", "group": "compute osimage BOOTIF.mtu", "cluster": "nodeprefix dns_forwarders", "head": "h1 weight state",
 	}[object], "old comment")
 	c.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) < names {
@@ -43,12 +46,15 @@ func getCommand(a *app, object string) *cobra.Command {
 
 // printFields prints fields of the selected objects.
 func printFields(ctx context.Context, s *session, out *output, object string, keys []string) error {
-	objects, err := objectsNamed(ctx, s, object)
-	if err != nil {
-		return err
+	if object == "node" {
+		keys = takeNodes(ctx, s, keys)
 	}
 	if len(keys) == 0 {
-		keys = fieldNames(object)
+		keys = allKeys(object, out)
+	}
+	objects, err := objectsNamed(ctx, s, object, keys)
+	if err != nil {
+		return err
 	}
 	rows := make([]map[string]any, len(objects))
 	known := map[string]bool{} // a node can lack an interface that a different node has
@@ -79,13 +85,47 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 		if _, field := splitInterfaceKey(key, ""); object == "group" && field != "" && !isInterfaceKey(field) {
 			return unknownKey("interface", field)
 		}
+		if meant := map[string]string{"ip": inventory.BootIF, "address": inventory.BootIF, "image": "osimage"}[key]; meant != "" && object == "node" {
+			return inventory.Errorf(inventory.KindInvalid, object, "", "a node has no field '%s': use %s", key, meant)
+		}
 		return unknownKey(object, key)
 	}
 	return out.print(s.stdout(), rows, func() *view.Table { return t })
 }
 
+// takeNodes adds further nodes at the beginning of the arguments to NAME, and returns the keys. A word that is both is a key.
+func takeNodes(ctx context.Context, s *session, args []string) (keys []string) {
+	fields := view.JSONFields(view.Node{State: api.NodeNew})
+	for len(args) > 0 {
+		if _, isKey := valueAt("node", fields, args[0]); isKey {
+			break
+		}
+		if _, err := s.NodesNamed(ctx, args[0]); err != nil {
+			break
+		}
+		if interfaces, _ := interfaceNames(ctx, s.Client, "node", ""); slices.Contains(interfaces, args[0]) {
+			break
+		}
+		s.name += "," + args[0]
+		args = args[1:]
+	}
+	return args
+}
+
+// allKeys returns the columns of luna OBJECT get without KEY. Scripts know those of the bordered table.
+func allKeys(object string, out *output) []string {
+	keys := fieldNames(object)
+	if out.isPlain() {
+		keys = taughtKeys(object)
+	}
+	if object == "node" && !out.isBordered() {
+		return append([]string{"state"}, keys...)
+	}
+	return keys
+}
+
 // objectsNamed returns the selected objects of the command as JSON.
-func objectsNamed(ctx context.Context, s *session, object string) ([]map[string]any, error) {
+func objectsNamed(ctx context.Context, s *session, object string, keys []string) ([]map[string]any, error) {
 	var all any
 	var err error
 	switch object {
@@ -95,7 +135,17 @@ func objectsNamed(ctx context.Context, s *session, object string) ([]map[string]
 		fields["name"] = "cluster"
 		return []map[string]any{fields}, err
 	case "node":
-		all, err = s.NodesNamed(ctx, s.name)
+		var nodes []api.Node
+		if nodes, err = s.NodesNamed(ctx, s.name); err != nil {
+			return nil, err
+		}
+		all = nodes
+		if slices.Contains(keys, "state") {
+			all, err = withStates(ctx, s, nodes)
+		}
+	case "file": // lists of files have no contents
+		f, err := s.File(ctx, s.name, "", false)
+		return []map[string]any{view.JSONFields(f)}, explainFile(ctx, s, err)
 	case "group": // with the scripts, as in show
 		all, err = unlessDenied(func(secrets bool) ([]api.Group, error) { return s.Groups(ctx, secrets) })
 	default:

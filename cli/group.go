@@ -3,20 +3,19 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"maps"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
 func groupCommand(a *app) *cobra.Command {
 	return objectCommand(a, "group", "Manage groups: common osimage, interfaces and scripts of nodes", "  luna group show compute",
-		groupList(a), groupShow(a), groupAdd(a), groupChange(a), groupClone(a))
+		groupList(a), groupShow(a), groupAdd(a), exactOptions(groupSet(a)), asChange(groupSet(a)), groupClone(a))
 }
 
 func groupList(a *app) *cobra.Command {
@@ -24,7 +23,7 @@ func groupList(a *app) *cobra.Command {
 		func(ctx context.Context, s *session, secrets bool) ([]api.Group, error) {
 			return unlessDenied(func(allowed bool) ([]api.Group, error) { return s.Groups(ctx, secrets && allowed) })
 		},
-		func(g api.Group) []any { return []any{g.Name, view.Ref(g.OSImage), view.GroupInterfacesCell(g)} })
+		func(g api.Group) []any { return []any{g.Name, view.Ref(g.OSImage), view.GroupInterfacesCell(g)} }, view.GroupList)
 }
 
 func groupShow(a *app) *cobra.Command {
@@ -54,23 +53,24 @@ of each value.`,
 				}
 				return view.WriteJSON(s.stdout(), i)
 			}
+			ref := func(name string) string {
+				if out.isPlain() {
+					return name
+				}
+				return view.Cell(view.Ref(name), 0)
+			}
 			for option, value := range map[string]string{
-				"osimage": view.Cell(view.Ref(g.OSImage), 0), "bmcsetup": view.Cell(view.Ref(g.BMCSetup), 0), "prescript": view.Deref(g.PreScript), "partscript": view.Deref(g.PartScript),
+				"osimage": ref(g.OSImage), "bmcsetup": ref(g.BMCSetup), "prescript": view.Deref(g.PreScript), "partscript": view.Deref(g.PartScript),
 				"postscript": view.Deref(g.PostScript), "comment": view.Deref(g.Comment),
 			} {
 				if s.given(option) {
 					return view.WriteText(s.stdout(), value)
 				}
 			}
-			return out.print(s.stdout(), g, func() *view.Table {
-				if terminal.Is(s.stdout()) { // in a pipe, an unset root has no row, as in Luna 1.2
-					g.Root = new(bootpath.Root(g.GroupSettings))
-				}
-				return view.GroupTable(g)
-			})
+			return out.print(s.stdout(), g, func() *view.Table { return out.settings(view.GroupSettings(g), view.GroupTable(g)) })
 		}),
 	})
-	out.show(c)
+	out.showAll(c)
 	f := c.Flags()
 	f.Bool("osimage", false, "print the osimage (alias -o without a format)")
 	f.BoolP("bmcsetup", "b", false, "print the bmcsetup")
@@ -91,30 +91,24 @@ of each value.`,
 func groupAdd(a *app) *cobra.Command {
 	var network, bmcNetwork string
 	c := a.editCommand(&cobra.Command{
-		Use:   "add NAME -o OSIMAGE -N NETWORK",
+		Use:   "add NAME osimage=OSIMAGE BOOTIF=NETWORK [KEY=VALUE...]",
 		Short: "Add a group",
 		Long: `Add a group. The nodes of the group boot the osimage from the network. The group gets
 an interface BOOTIF in the network, the domain of the network, and the scripts for
 nodes without a disk. With a BMC network, the group also gets an interface BMC.
 ` + aboutAssignments("group"),
-		Example: `  luna group add compute -o compute -N cluster
-  luna group add compute -o compute -N cluster -b base -bn ipmi
-  luna group add compute osimage=compute BOOTIF=cluster bmcsetup=base BMC=ipmi`,
+		Example: `  luna group add compute osimage=compute BOOTIF=cluster
+  luna group add gpu osimage=cuda BOOTIF=cluster BMC=ipmi bmcsetup=base`,
 	}, "group", "", func(_ context.Context, s *session, ch *fieldChanges) error {
-		interfaces, _ := ch.fields["interfaces"].(map[string]any)
-		if interfaces == nil {
-			interfaces = map[string]any{}
-		}
-		if _, given := ch.fields["osimage"]; !given || network == "" && interfaces[inventory.BootIF] == nil {
-			return usagef("a group needs an osimage and a network: --osimage/-o and --network/-N, or osimage=OSIMAGE and BOOTIF=NETWORK")
-		}
 		if network != "" {
-			interfaces[inventory.BootIF] = map[string]any{"network": network}
+			ch.groupInterface(inventory.BootIF)["network"] = network
 		}
 		if s.given("bmcnetwork") {
-			interfaces[inventory.BMC] = map[string]any{"network": bmcNetwork, "implicit": true}
+			maps.Copy(ch.groupInterface(inventory.BMC), map[string]any{"network": bmcNetwork, "implicit": true})
 		}
-		ch.fields["interfaces"] = interfaces
+		if _, given := ch.fields["osimage"]; !given || ch.inside("interfaces")[inventory.BootIF] == nil {
+			return usagef("a group needs an osimage and a network: osimage=OSIMAGE and BOOTIF=NETWORK")
+		}
 		return nil
 	})
 	f := c.Flags()
@@ -127,9 +121,9 @@ nodes without a disk. With a BMC network, the group also gets an interface BMC.
 func groupClone(a *app) *cobra.Command {
 	var to string
 	c := named(&cobra.Command{
-		Use:     "clone NAME --to NEW",
+		Use:     "clone NAME NEW",
 		Short:   "Copy the settings of a group to a new group, without the nodes",
-		Example: "  luna group clone compute --to gpu",
+		Example: "  luna group clone compute gpu",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			d, err := s.ExportObject(ctx, "group", s.name)
 			if err != nil {
@@ -143,7 +137,7 @@ func groupClone(a *app) *cobra.Command {
 			return s.done(s.Apply(ctx, b, inventory.ModeAdd))
 		}),
 	})
-	c.Flags().StringVarP(&to, "to", "t", "", "name of the new group")
+	c.Flags().StringVarP(&to, "to", "t", "", "NEW as an option")
 	required(c, "to")
-	return c
+	return secondArgument(c, "to")
 }

@@ -11,7 +11,7 @@ import (
 // anyNetwork is the value of --delnet without a network.
 const anyNetwork = "*"
 
-// interfaceOptions has the options of luna group change that change an interface.
+// interfaceOptions has the options of Luna 1.2 that change an interface.
 type interfaceOptions struct {
 	name     string
 	bmc      bool // selects interface BMC and adds a missing interface
@@ -22,29 +22,24 @@ type interfaceOptions struct {
 	params   bool // edit the parameters of the interface
 }
 
-func groupChange(a *app) *cobra.Command {
+func groupSet(a *app) *cobra.Command {
 	var i interfaceOptions
 	c := a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change a group, its interfaces or its scripts",
-		Long: `Change a group, its interfaces or its scripts. If one change is refused, nothing is
-changed. Changes of an interface are made in this order: add, delete, delnet, setnet,
-rename, edit.
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of groups",
+		Long: `Change the settings of groups. A new interface gives every node of the group an
+address in its network. If an interface moves to another network, each node keeps the host
+part of its address where that is free, and otherwise gets the lowest free address.
 
---setnet gives every node of the group an address in the network. --delnet removes the
-addresses. Both options together move the interface to a different network: each node
-keeps the host part of its address if the new address is free, and otherwise gets the
-lowest free address.
-
-Each call can edit one text. On a terminal the text opens in $EDITOR, otherwise the
-new text is read from stdin. --clear deletes the text.`,
-		Example: `  luna group change compute -i BMC --setnet ipmi
-  luna group change compute -i ib0 --delnet ib --setnet storage
-  luna group change compute -b base --torrent_if ib0
-  luna group change compute --partscript < partscript.sh`,
+An option such as --postscript without a value opens the text in $EDITOR, or reads stdin.
+` + aboutAssignments("group"),
+		Example: `  luna group set compute osimage=rocky9 kernopts+=nomodeset
+  luna group set compute BMC=ipmi bmcsetup=base
+  luna group set compute ib0=ib ib0.mtu=4092
+  luna group set compute postscript=@postscript.sh`,
 	}, "group", "", func(ctx context.Context, s *session, ch *fieldChanges) error { return i.translate(ctx, s, ch) })
 	f := c.Flags()
-	f.StringVarP(&i.name, "interface", "i", "", "name of the interface to change")
+	f.StringVarP(&i.name, "interface", "i", "", "interface to change, in this order: --add, --delete, --delnet, --setnet, --rename, --edit")
 	f.BoolVar(&i.bmc, "bmcnetwork", false, "same as -i BMC; a missing interface BMC is added")
 	f.BoolVarP(&i.add, "add", "A", false, "add the interface")
 	f.BoolVarP(&i.del, "delete", "D", false, "delete the interface")
@@ -65,6 +60,9 @@ func (i *interfaceOptions) translate(ctx context.Context, s *session, ch *fieldC
 	changes, err := i.changes(s)
 	if err != nil || len(changes) == 0 {
 		return err
+	}
+	if ch.fields["interfaces"] != nil {
+		return usagef("argument --interface/-i: not allowed together with INTERFACE=NETWORK or INTERFACE.FIELD=VALUE")
 	}
 	d, err := s.ExportObject(ctx, "group", s.name)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 
 func headCommand(a *app) *cobra.Command {
 	return noun("head", "Manage the heads of the cluster", "  luna head list",
-		headList(a), headShow(a), headChange(a), headSet(a), getCommand(a, "head"), headInvite(a), headConnect(a), headDrain(a), headUndrain(a), headReplace(a), headRemove(a))
+		headList(a), headShow(a), asChange(headSet(a)), headSet(a), getCommand(a, "head"), headInvite(a), headConnect(a), headDrain(a), headUndrain(a), headReplace(a), headRemove(a))
 }
 
 func headList(a *app) *cobra.Command {
@@ -38,13 +38,7 @@ changes of the inventory, and the networks on which each head answers DHCP.`,
 					s.warn("head '%s': %s", h.Name, w)
 				}
 			}
-			return out.print(s.stdout(), nonNil(all), func() *view.Table {
-				t := &view.Table{Header: []string{"Name", "Address", "State", "Role", "Leader", "Behind", "Networks"}}
-				for _, h := range all {
-					t.Add(h.Name, h.Address, view.HeadState(h), view.HeadRole(h), h.Leader, view.Behind(h, all), strings.Join(h.Networks, ","))
-				}
-				return t
-			})
+			return out.print(s.stdout(), nonNil(all), func() *view.Table { return view.HeadList(all) })
 		}),
 	}
 	out.list(c, view.FormatNames)
@@ -71,7 +65,7 @@ func headShow(a *app) *cobra.Command {
 			return inventory.NotFound("head", s.name)
 		}),
 	})
-	out.show(c)
+	out.showAll(c)
 	return c
 }
 
@@ -97,24 +91,6 @@ the token can add a head to the cluster: protect the token like a password.`,
 		}),
 	}
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "lifetime of the token")
-	return c
-}
-
-func headChange(a *app) *cobra.Command {
-	var weight int
-	c := named(&cobra.Command{
-		Use:   "change NAME --weight N",
-		Short: "Change the share of the duties of a head",
-		Long: `Change the share of the duties of a head. A head with weight 2 answers DHCP on twice
-as many networks as a head with weight 1, the default. The weight cannot be 0. To
-remove all duties from a head, use luna head drain.`,
-		Example: "  luna head change h1 --weight 2",
-		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
-			return s.ChangeHead(ctx, s.name, api.HeadChange{Weight: &weight})
-		})),
-	})
-	c.Flags().IntVar(&weight, "weight", 0, "share of the duties, 1 to 100")
-	required(c, "weight")
 	return c
 }
 
@@ -150,8 +126,8 @@ func headDrain(a *app) *cobra.Command {
 	var wait time.Duration
 	c := named(&cobra.Command{
 		Use:   "drain NAME",
-		Short: "Move all duties of a head to other heads",
-		Long: `Move all duties of a head to other heads before a reboot or a repair. The head gives
+		Short: "Move all services of a head to other heads",
+		Long: `Move all services of a head to other heads before a reboot or a repair. The head gives
 up the leadership, stops uploading images, and gets no new nodes. The command returns
 when no node boots from the head. The head keeps its vote and its data. The head stays
 drained, also after a reboot, until luna head undrain.
@@ -177,7 +153,7 @@ drained. To wait again, run the command again.`,
 func headUndrain(a *app) *cobra.Command {
 	return named(&cobra.Command{
 		Use:     "undrain NAME",
-		Short:   "Allow a drained head to take duties again",
+		Short:   "Allow a drained head to serve nodes again",
 		Example: "  luna head undrain h2",
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
 			return s.Undrain(ctx, s.name)

@@ -39,7 +39,7 @@ agent.yaml, change bind and restart the agent instead.`,
 		if own != "" {
 			address, err := netip.ParseAddr(own)
 			if err != nil {
-				return usagef("argument --address: '%s' is no IP address", own)
+				return usagef("argument --address: '%s' is not an IP address", own)
 			}
 			r.Address = address
 		}

@@ -69,7 +69,7 @@ func tellNextSteps(ctx context.Context, s *session, r peer.Result) error {
 	if err != nil {
 		return err
 	}
-	title := "\nThese osimages have no version. SOURCE is docker://IMAGE, or a tar file of the tree:"
+	title := "\nThese osimages have no version. SOURCE is docker://IMAGE, or a tar file of a chroot:"
 	for _, i := range r.Images {
 		if slices.ContainsFunc(images, func(o api.OSImage) bool { return o.Name == i.Name && len(o.Versions) > 0 }) {
 			continue
@@ -78,7 +78,7 @@ func tellNextSteps(ctx context.Context, s *session, r peer.Result) error {
 			s.note("%s", title)
 		}
 		if title = ""; i.Tree != "" {
-			i.Tree = "    # the tree is probably in " + i.Tree
+			i.Tree = "    # the image directory is probably in " + i.Tree
 		}
 		s.note("  luna osimage import %s SOURCE%s", i.Name, i.Tree)
 	}

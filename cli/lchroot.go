@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -34,21 +35,21 @@ func Chroot() *cobra.Command {
 func chrootCommand(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lchroot IMAGE [COMMAND ARG...]",
-		Short: "Run a command or a shell in the tree of an osimage",
-		Long: `Run a command or a shell in the tree of an osimage, as root on a head with the tree.
+		Short: "Run a command or a shell in the directory of an osimage",
+		Long: `Run a command or a shell in the directory of an osimage, as root on a head with the image directory.
 Options of lchroot must precede IMAGE. All arguments after IMAGE belong to the
 command.
 
 The command has the /dev and /etc/resolv.conf of the machine, and a separate /proc.
 The kernel version in uname -r and in the variable FAKE_KERN is the kernver of the
 osimage. When the command ends, lchroot stops its remaining processes and removes its
-mounts. Only one lchroot at a time can use a tree.
+mounts. Only one lchroot at a time can use an image directory.
 
 The exit status is the status of the command, or:
     1  no answer from a head
     7  the osimage does not exist
-    8  the tree is in use
-  125  the tree could not be entered
+    8  the image directory is in use
+  125  the image directory could not be entered
   126  the command cannot be executed
   127  the command does not exist`,
 		Example: `  lchroot compute
@@ -61,7 +62,11 @@ The exit status is the status of the command, or:
 			if len(args) == 0 {
 				return &exitError{exitNoImage, errors.New("the name of an osimage is missing. `luna osimage list` lists the osimages, and `lchroot -h` the options")}
 			}
-			return enter(ctx, s, args[0], args[1:])
+			command := args[1:]
+			if slices.Index(command, "--") == 0 {
+				command = command[1:]
+			}
+			return enter(ctx, s, args[0], command)
 		}),
 	}
 	c.Flags().SetInterspersed(false)
@@ -97,7 +102,7 @@ func enter(ctx context.Context, s *session, name string, command []string) error
 		if len(img.Versions) > 0 {
 			remedy += ", or recreate it on a head with luna osimage unpack " + name
 		}
-		return refusef("osimage", name, "its tree %s is not on this machine: %s", img.Path, remedy)
+		return refusef("osimage", name, "its directory %s is not on this machine: %s", img.Path, remedy)
 	}
 	fmt.Fprintf(s.stdout(), "IMAGE PATH: %s\n", img.Path)
 	if doubt := doubtOfTree(img); doubt != "" {

@@ -34,7 +34,7 @@ entries may be deleted earlier.`,
 		Example: `  luna log
   luna log node/node001 --diff
   luna log group -n 5`,
-		Args: func(cmd *cobra.Command, args []string) error { return noArgs(cmd, args[min(1, len(args)):]) },
+		Args: optionalArgument,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if limit < 0 {
 				return usagef("argument --limit/-n: it cannot be less than 0")
@@ -43,9 +43,15 @@ entries may be deleted earlier.`,
 			if err != nil {
 				return err
 			}
+			if node, err := s.nodeName(ctx, name); err == nil && object == "" {
+				name = node
+			}
 			entries, err := s.Log(ctx, object, name, limit)
 			if err != nil {
 				return err
+			}
+			if len(entries) == 0 && name != "" {
+				s.hint("the log has no change of an object named '%s': `luna log` lists all changes, and `luna diff ID` shows one", name)
 			}
 			if differences {
 				return printDifferences(ctx, s, &out, entries)
@@ -72,7 +78,7 @@ func parseLogArgument(s string) (object, name string, err error) {
 		return "", object, nil
 	}
 	if !slices.Contains(loggedTypes, object) {
-		return "", "", inventory.Errorf(inventory.KindInvalid, "log", s, "'%s' is no type of object: choose from %s", object, strings.Join(loggedTypes, ", "))
+		return "", "", inventory.Errorf(inventory.KindInvalid, "log", s, "'%s' is not a type of object: choose from %s", object, strings.Join(loggedTypes, ", "))
 	}
 	return object, name, nil
 }
@@ -109,8 +115,8 @@ func undoCommand(a *app) *cobra.Command {
 		Use:   "undo [ID]",
 		Short: "Revert a change",
 		Long: `Revert the change with this ID in luna log. Without an ID, revert the newest change.
-An undo is also a change: the command prints the ID of the undo, and luna undo can
-revert the undo. An undo is refused if a later change affected the same data: undo the
+An undo is also a change, so a second luna undo reverts the undo. To go further back, give
+the IDs of the earlier changes, the newest first. An undo is refused if a later change affected the same data: undo the
 later change first.
 
 A deleted osimage is restored with its packed versions, so nodes can boot the osimage
@@ -118,7 +124,7 @@ at once. The heads keep these versions for seven days, or until the heads need t
 disk space.`,
 		Example: `  luna undo
   luna undo 17 --dry-run`,
-		Args: func(cmd *cobra.Command, args []string) error { return noArgs(cmd, args[min(1, len(args)):]) },
+		Args: optionalArgument,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			id, err := s.changeID(ctx)
 			if err != nil {
@@ -129,20 +135,44 @@ disk space.`,
 				return err
 			}
 			w, err := s.Undo(ctx, id)
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
+			}
+			defer explainUndo(ctx, s, e)
+			switch {
 			case s.DryRun:
 				s.notice(w)
 				return s.showChanges(out.format, w.Changes)
 			case !out.isTable():
 				return out.print(s.stdout(), w, nil)
 			}
-			fmt.Fprintln(s.stdout(), w.Entry)
+			if !terminal.Is(s.stdout()) { // on a terminal, the summary has the ID
+				fmt.Fprintln(s.stdout(), w.Entry)
+			}
 			s.note("reverted %s", view.Described(e))
 			return nil
 		}),
 	}
 	out.list(c)
 	return c
+}
+
+// explainUndo says how to go further back, because people expect that from a repeated luna undo. e is the reverted entry.
+func explainUndo(ctx context.Context, s *session, e api.Entry) {
+	const undo, searched = "undo", 100
+	if s.name != "" && e.Verb != undo {
+		return
+	}
+	further := "to go further back, use `luna undo ID` with an ID from `luna log`"
+	entries, _ := s.Log(ctx, "", "", searched) // only for the hint
+	isEarlier := func(o api.Entry) bool { return o.ID < e.ID && o.UndoneBy == 0 && o.Verb != undo }
+	if i := slices.IndexFunc(entries, isEarlier); i >= 0 {
+		further += "; the one before is " + view.Described(entries[i])
+	}
+	if e.Verb != undo {
+		s.hint("%s", further)
+		return
+	}
+	s.note("change %d was itself an undo, so this reverts the undo and does not go further back", e.ID)
+	s.note("%s", further)
 }

@@ -26,12 +26,13 @@ func Power() *cobra.Command {
 
 func powerCommand(a *app) *cobra.Command {
 	var groups string
+	var names []string
 	var p power
 	c := &cobra.Command{
 		Use:   "lpower [NAME] status|on|off|shutdown|reset|cycle|identify|noidentify",
 		Short: "Switch nodes on and off through their BMCs, or show the power state",
 		Long: `Switch nodes on and off through their BMCs, show the power state, or switch the
-identification light (with IPMI for 255 seconds).
+identification light (with IPMI for 255 seconds). The operation can also come first.
 
 The heads connect to the BMCs over IPMI 2.0, or over Redfish if a BMC does not work
 with IPMI. If possible, a head with an address in the network of the BMCs is used,
@@ -64,17 +65,18 @@ Exit status: 0 success, 1 at least one node failed, 2 wrong usage, 255 a node or
 does not exist.
 ` + aboutSelections,
 		Example: `  lpower node[001-100] status
+  lpower reset node001 node002
   lpower -g compute,login on --parallel 16
   lpower %compute,-node007 cycle --dry-run`,
-		Args: func(_ *cobra.Command, args []string) error { return powerArgs(args, groups) },
+		Args: func(_ *cobra.Command, args []string) (err error) {
+			names, p.Do, err = powerArgs(args, groups)
+			return err
+		},
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			args := s.cmd.Flags().Args()
 			if p.Parallel < 1 {
 				return usagef("argument --parallel/-w: it cannot be less than 1")
 			}
-			last := len(args) - 1
-			p.Do = args[last]
-			selection, err := powerSelection(args[:last], groups)
+			selection, err := powerSelection(names, groups)
 			if err != nil {
 				return err
 			}
@@ -92,26 +94,29 @@ does not exist.
 	return c
 }
 
-func powerArgs(args []string, groups string) error {
+// powerArgs splits the arguments into the nodes and the operation, which is the last word or else the first.
+func powerArgs(args []string, groups string) (names []string, do string, err error) {
 	if len(args) == 0 {
-		return errors.New("the following arguments are required: NAME or -g GROUPS, and what to do")
+		return nil, "", errors.New("the following arguments are required: NAME or -g GROUPS, and what to do")
 	}
-	if _, err := bmc.ParseOp(args[len(args)-1]); err != nil {
-		return err
+	last := len(args) - 1
+	names, do = args[:last], args[last]
+	if _, err := bmc.ParseOp(do); err != nil {
+		if _, notFirst := bmc.ParseOp(args[0]); notFirst != nil {
+			return nil, "", err
+		}
+		names, do = args[1:], args[0]
 	}
-	switch {
-	case len(args) == 1 && groups == "":
-		return errors.New("the following arguments are required: NAME, or -g GROUPS")
-	case len(args) > 2:
-		return noArgs(nil, args[1:len(args)-1])
+	if len(names) == 0 && groups == "" {
+		return nil, "", errors.New("the following arguments are required: NAME, or -g GROUPS; all nodes are '*'")
 	}
-	return nil
+	return names, do, nil
 }
 
 // powerSelection returns a selection with the nodes of NAME, if given, and of the groups.
 func powerSelection(name []string, groups string) (string, error) {
 	if groups == "" {
-		return strings.Join(name, ""), nil
+		return strings.Join(name, ","), nil
 	}
 	list, err := inventory.ExpandHostlist(groups)
 	if err != nil {
@@ -230,7 +235,7 @@ func (p *power) failures() error {
 	if failed == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("%d of %d nodes failed", failed, len(p.nodes))
+	text := fmt.Sprintf("%d of %s failed", failed, view.Counted(len(p.nodes), "node", "nodes"))
 	if len(silent) > 0 {
 		text += fmt.Sprintf("\nBMCs are asked by the heads, here by head %s: it needs a way to their network", strings.Join(slices.Sorted(maps.Keys(silent)), ", "))
 	}

@@ -11,12 +11,12 @@ import (
 
 func netbootCommand(a *app) *cobra.Command {
 	return objectCommand(a, "netboot", "Manage other programs that nodes can boot: memtest, vendors' tools, installers", "  luna netboot list",
-		netbootList(a), netbootShow(a), netbootAdd(a))
+		netbootList(a), netbootShow(a), netbootAdd(a), newerSet(a, "netboot", "netboot entries", "memtest kernopts=console=ttyS1,115200"))
 }
 
 func netbootList(a *app) *cobra.Command {
 	return listCommand(a, "netboot", "List the netboot entries", view.NetbootHeader,
-		func(ctx context.Context, s *session, _ bool) ([]api.Netboot, error) { return s.Netboots(ctx) }, view.NetbootRow)
+		func(ctx context.Context, s *session, _ bool) ([]api.Netboot, error) { return s.Netboots(ctx) }, view.NetbootRow, nil)
 }
 
 func netbootShow(a *app) *cobra.Command {
@@ -25,7 +25,7 @@ func netbootShow(a *app) *cobra.Command {
 		Short:   "Show netboot entries",
 		Long:    "Show netboot entries. NAME can be a hostlist. With -o json, a single name returns an object,\nand a hostlist returns an array.",
 		Example: "  luna netboot show memtest",
-	}, namedNetboots, func(e api.Netboot) *string { return e.Comment }, view.NetbootTable)
+	}, namedNetboots, func(e api.Netboot) *string { return e.Comment }, view.NetbootTable, view.NetbootTable)
 }
 
 // namedNetboots returns the entries in the hostlist of the command.
@@ -54,7 +54,8 @@ selects it for each boot.
   luna netboot add debian kernel=linux initrd=initrd.gz kernopts=console=ttyS0 after=disk
   luna netboot add firmware script=@update.ipxe files=./tools`,
 	})
-	withAssignments(c, ch, a.do(func(ctx context.Context, s *session) error {
+	ch.declare(c)
+	withAssignments(exactOptions(c), ch, a.do(func(ctx context.Context, s *session) error {
 		return s.done(ch.send(ctx, s, s.Add))
 	}))
 	return c

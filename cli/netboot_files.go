@@ -136,11 +136,13 @@ func upload(ctx context.Context, s *session, f input.BootFile) error {
 // awaitCopies waits until enough heads have the files. The change is made, so a failure is only a warning.
 func awaitCopies(ctx context.Context, s *session, limit time.Duration) {
 	isInTransfer := func(e api.Netboot) bool { return !e.Ready && len(e.Missing) == 0 }
+	waitsFor := s.waitNotes()
 	done, _ := await(ctx, limit, 100*time.Millisecond, func(ctx context.Context) (bool, error) {
+		waitsFor("the other heads to fetch the files")
 		entries, err := namedNetboots(ctx, s)
 		return !slices.ContainsFunc(entries, isInTransfer), err
 	})
 	if !done {
-		s.warn("too few heads have the files so far, and they continue to copy them: see luna netboot list and luna cluster status")
+		s.warn("too few heads have the files so far, and they continue to copy them: see luna netboot list and luna status")
 	}
 }

@@ -22,24 +22,23 @@ import (
 
 func networkCommand(a *app) *cobra.Command {
 	return objectCommand(a, "network", "Manage the networks of the nodes", "  luna network list",
-		networkList(a), networkShow(a), networkAdd(a), networkChange(a))
+		networkList(a), networkShow(a), networkAdd(a), exactOptions(networkSet(a)), asChange(networkSet(a)))
 }
 
 func networkList(a *app) *cobra.Command {
 	return listCommand(a, "network", "List the networks", []string{"Name", "Network"},
 		func(ctx context.Context, s *session, _ bool) ([]api.Network, error) { return s.Networks(ctx) },
-		func(n api.Network) []any { return []any{n.Name, n.Prefix.String()} })
+		func(n api.Network) []any { return []any{n.Name, n.Prefix.String()} }, view.NetworkList)
 }
 
 func networkShow(a *app) *cobra.Command {
 	var out output
-	var reserved, all bool
+	var reserved bool
 	c := named(&cobra.Command{
 		Use:   "show NAME",
 		Short: "Show a network or its used addresses",
 		Example: `  luna network show cluster
-  luna network show cluster --all
-  luna network show cluster -r`,
+  luna network show cluster --reservedips`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			n, err := s.Network(ctx, s.name)
 			switch {
@@ -50,13 +49,11 @@ func networkShow(a *app) *cobra.Command {
 			case reserved:
 				return printOwners(ctx, s, n)
 			}
-			return out.print(s.stdout(), n, func() *view.Table { return view.NetworkTable(n, all) })
+			return out.print(s.stdout(), n, func() *view.Table { return out.settings(view.NetworkSettings(n), view.NetworkTable(n, out.all)) })
 		}),
 	})
 	out.showObject(c)
 	f := c.Flags()
-	f.BoolVarP(&all, "all", "a", false, "also show the DHCP range, the head that answers DHCP, the number of leases, and the settings for nodes")
-	syntax12.Modern(c, "all")
 	f.BoolVarP(&reserved, "reservedips", "r", false, "print the used addresses as IP:NAME; reserved addresses have no name")
 	c.MarkFlagsMutuallyExclusive("output", "raw", "reservedips", "comment")
 	return c
@@ -126,13 +123,11 @@ func addressOwners(ctx context.Context, s *session, n api.Network) (map[netip.Ad
 func networkAdd(a *app) *cobra.Command {
 	var base, length string
 	c := a.editCommand(&cobra.Command{
-		Use:   "add NAME -N ADDRESS/PREFIX",
+		Use:   "add NAME network=ADDRESS/PREFIX [KEY=VALUE...]",
 		Short: "Add a network",
-		Long: `Add a network. The prefix length follows the address, or is given with --prefix as a
-number or as a netmask. The name of the network is also the name of its DNS zone.
+		Long: `Add a network. Its name is also the name of its DNS zone.
 ` + aboutAssignments("network"),
-		Example: `  luna network add cluster -N 10.30.0.0/16
-  luna network add cluster -N 10.30.0.0 -P 255.255.0.0
+		Example: `  luna network add ipmi network=10.31.0.0/16
   luna network add cluster network=10.30.0.0/16 dhcp_range=10.30.128.1-10.30.140.255`,
 	}, "network", "network", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if base == "" {
@@ -173,9 +168,9 @@ func networkPrefix(name, address, length string) (netip.Prefix, error) {
 		n, ok := prefixLength(text, addr)
 		switch {
 		case !ok && addr.Is4():
-			return netip.Prefix{}, usagef("'%s' is no prefix length: write 16 or 255.255.0.0", text)
+			return netip.Prefix{}, usagef("'%s' is not a prefix length: write 16 or 255.255.0.0", text)
 		case !ok:
-			return netip.Prefix{}, usagef("'%s' is no prefix length: write 64", text)
+			return netip.Prefix{}, usagef("'%s' is not a prefix length: write 64", text)
 		case given && n != bits:
 			return netip.Prefix{}, usagef("argument --prefix/-P: '%s' contradicts the network %s", length, address)
 		}
@@ -213,20 +208,21 @@ func makePrefix(name string, a netip.Addr, bits int) (netip.Prefix, error) {
 	return netip.PrefixFrom(a, bits).Masked(), nil
 }
 
-func networkChange(a *app) *cobra.Command {
+func networkSet(a *app) *cobra.Command {
 	var base, prefix string
 	var reserve, release []string
 	var force bool
 	c := a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change a network",
-		Long: `Change a network. If one change is refused, nothing is changed. With a new ADDRESS or
-PREFIX, the addresses inside the new network stay, and the others keep their offset.
---release releases a reserved address. With --force, --release also takes an address
-from a node, and the node gets the next free address.`,
-		Example: `  luna network change cluster --reserve 10.30.0.250
-  luna network change cluster -N 10.40.0.0/16
-  luna network change cluster --include < mx-records`,
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of networks",
+		Long: `Change the settings of networks. DHCP and DNS follow at once. If the network gets
+another address or prefix length, the addresses inside the new network stay, and the others
+keep their offset.
+` + aboutAssignments("network"),
+		Example: `  luna network set cluster gateway=10.30.255.1 mtu=9000
+  luna network set cluster dhcp_range=10.30.128.1-10.30.140.255
+  luna network set cluster reservedips+=10.30.0.250
+  luna network set cluster include=@mx-records`,
 	}, "network", "network", func(ctx context.Context, s *session, ch *fieldChanges) error {
 		if s.given("network") || s.given("prefix") {
 			now, err := s.Network(ctx, s.name)
@@ -237,12 +233,8 @@ from a node, and the node gets the next free address.`,
 				return err
 			}
 		}
-		if len(reserve) > 0 {
-			ch.fields["reservedips+"] = reserve
-		}
-		if len(release) > 0 {
-			ch.fields["reservedips-"] = release
-		}
+		ch.extend("reservedips+", reserve)
+		ch.extend("reservedips-", release)
 		ch.Force = force
 		return nil
 	})
@@ -251,7 +243,7 @@ from a node, and the node gets the next free address.`,
 	f.StringVarP(&prefix, "prefix", "P", "", aboutPrefix)
 	f.StringSliceVarP(&reserve, "reserve", "R", nil, "reserve these addresses: no object gets them automatically")
 	f.StringSliceVar(&release, "release", nil, "release these reserved addresses")
-	f.BoolVar(&force, "force", false, "also release addresses of nodes")
+	f.BoolVar(&force, "force", false, "reservedips-= also takes an address from a node, which gets the next free one")
 	syntax12.Modern(c, "force")
 	return c
 }

@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,199 +10,24 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
 func nodeCommand(a *app) *cobra.Command {
 	return objectCommand(a, "node", "Manage nodes, the machines that Luna provisions", "  luna node list",
-		nodeList(a), nodeShow(a), nodeHardware(a), nodeAdd(a), nodeChange(a), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a), nodeSlurmReboot(a), nodeSlurmPower(a), nodeReinstall(a), nodeAdopt(a), nodeNetboot(a))
-}
-
-// aboutSelections explains inventory.SelectNodes in the help of every command for existing nodes.
-const aboutSelections = `
-NAME selects nodes with these expressions, evaluated from left to right:
-  node001, node[001-003,007]   nodes by name, as a hostlist
-  *                            all nodes
-  %GROUP, %rack[1-4]           all nodes of a group or of several groups
-  @TAG                         all nodes with a tag
-  A,B                          nodes in A or in B
-  A,-B or A!B                  nodes in A, but not in B
-  A&B                          nodes in A and in B
-For example, %compute,-node007 selects the group compute without node007, and
-'%compute&@gpu,login1' selects the nodes of compute with the tag gpu, and login1.
-'*', '!' and '&' must be quoted in a shell.`
-
-// isPlainName reports whether a selection can only be the name of a single node.
-func isPlainName(selection string) bool { return !strings.ContainsAny(selection, "[,%@!&*") }
-
-func nodeList(a *app) *cobra.Command {
-	var l nodeListing
-	var unknown bool
-	c := &cobra.Command{
-		Use:   "list [STATES] [NAME]",
-		Short: "List the nodes, sorted by group and name",
-		Long: `List all nodes, or the nodes in NAME, sorted by group and name. With --known-hosts,
-print the SSH host keys with the names and addresses of each node, for
-/etc/ssh/ssh_known_hosts.
-
-On a terminal, the list shows the states of the nodes, the most urgent state first.
-Nodes with the same state and reason share a row. With --long, each node has a row with
-its image version, switch port and tags. With -1 or -o table, and in a pipe, the list
-shows the groups, MAC addresses and IP addresses.
-
-STATES selects nodes by state, for example failed,stalled. These are the states:
-  failed    a stage of the boot failed
-  looping   three unintended boots within an hour, and never up for ten minutes
-  stalled   no report, or no answer to pings, within the timeout of the stage
-  down      the node was up, and no longer answers pings
-  booting   the node boots at the moment
-  service   the node has started a shell instead of an installation
-  new       no head has seen the node
-  off       an administrator has switched the node off with lpower
-  booted    installed, or started from its own disk, but no answer to pings yet
-  up        the operating system answers pings
-
-With --unknown, list the machines that have sent DHCP requests in the last 24 hours, and
-are no nodes. ` + "`luna node assign`" + ` makes them nodes.
-` + aboutSelections,
-		Example: `  luna node list failed,stalled
-  luna node list -g compute
-  luna node list up @gpu,-node007 --long
-  luna node list --unknown
-  luna node list --known-hosts >/etc/ssh/ssh_known_hosts`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			_, names := stateFilter(args)
-			return noArgs(cmd, names[min(1, len(names)):])
-		},
-		RunE: a.do(func(ctx context.Context, s *session) error {
-			if !unknown {
-				return l.run(ctx, s)
-			}
-			machines, err := s.Machines(ctx)
-			if err != nil {
-				return err
-			}
-			return l.out.print(s.stdout(), machines, func() *view.Table { return view.MachinesTable(machines) })
-		}),
-	}
-	l.out.list(c, view.FormatNames)
-	f := c.Flags()
-	f.StringVarP(&l.group, "group", "g", "", "only the nodes of this group")
-	f.BoolVarP(&l.oneLine, "one-line", "1", false, "print one line for each node, with its addresses")
-	f.BoolVarP(&l.long, "long", "l", false, "print one line for each node, with its state")
-	f.BoolVar(&l.knownHosts, "known-hosts", false, "print the SSH host keys of the nodes in the format of known_hosts")
-	f.BoolVar(&unknown, "unknown", false, "list the unknown machines instead of the nodes")
-	f.BoolVar(&l.outdated, "outdated", false, "only the nodes whose image version or settings are out of date")
-	syntax12.Modern(c, "known-hosts", "unknown", "long", "outdated")
-	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "outdated")
-	c.MarkFlagsMutuallyExclusive("unknown", "known-hosts", "one-line", "long")
-	c.MarkFlagsMutuallyExclusive("unknown", "group")
-	c.MarkFlagsMutuallyExclusive("known-hosts", "output")
-	return c
-}
-
-// nodeListing has the options of luna node list.
-type nodeListing struct {
-	out                                 output
-	group                               string
-	oneLine, long, knownHosts, outdated bool
-}
-
-func (l *nodeListing) run(ctx context.Context, s *session) error {
-	filter, names := stateFilter(s.cmd.Flags().Args())
-	s.name = strings.Join(names, "")
-	if l.knownHosts {
-		return printKnownHosts(ctx, s, l.group)
-	}
-	all, err := listNodes(ctx, s, l.group)
-	if err != nil {
-		return err
-	}
-	slices.SortStableFunc(all, func(a, b api.Node) int {
-		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Name, b.Name))
-	})
-	terminal := terminal.Is(s.stdout())
-	grouped := terminal && !l.oneLine && !l.long && !s.given("output")
-	states := map[string]api.NodeState{}
-	if grouped || l.long || l.outdated || filter != nil {
-		list, err := s.States(ctx, s.name)
-		if err != nil {
-			return err
-		}
-		for _, state := range list {
-			states[state.Name] = state
-		}
-		all = slices.DeleteFunc(all, func(n api.Node) bool {
-			hasOtherState := filter != nil && !slices.Contains(filter, states[n.Name].State)
-			return hasOtherState || (l.outdated && !api.IsOutdated(states[n.Name]))
-		})
-	}
-	if grouped {
-		var selected []api.NodeState
-		for _, n := range all {
-			selected = append(selected, states[n.Name])
-		}
-		text := view.NewScreen(s.stdout())
-		text.NodeStates(selected, time.Now())
-		_, err = io.WriteString(s.stdout(), text.String())
-		return err
-	}
-	return l.out.print(s.stdout(), nonNil(all), func() *view.Table {
-		if l.long {
-			return view.StatesTable(all, states, time.Now())
-		}
-		t := view.NodesTable(all, l.oneLine || terminal, noAddress(s))
-		t.Tight = terminal
-		return t
-	})
-}
-
-// printKnownHosts prints the SSH host keys, and on stderr the nodes without a listed key.
-func printKnownHosts(ctx context.Context, s *session, group string) error {
-	known, err := s.KnownHosts(ctx, group, s.name)
-	if err != nil {
-		return err
-	}
-	if len(known.Without) > 0 {
-		notices(s, []string{"not listed: " + inventory.CompressHostlist(known.Without) + ", whose osimage has keep_identity set"})
-	}
-	_, err = io.WriteString(s.stdout(), known.Text)
-	return err
-}
-
-// listNodes returns the nodes of the selection in the group. An empty selection or group means no
-// restriction.
-func listNodes(ctx context.Context, s *session, group string) ([]api.Node, error) {
-	switch {
-	case s.name == "":
-		return s.Nodes(ctx, group)
-	case group == "":
-		return s.NodesNamed(ctx, s.name)
-	}
-	return s.NodesNamed(ctx, s.name+"&%"+group)
-}
-
-// noAddress returns the text for an interface without an address: a dash on a terminal, empty in a
-// pipe.
-func noAddress(s *session) string {
-	if terminal.Is(s.stdout()) {
-		return view.Unset
-	}
-	return ""
+		nodeList(a), nodeStatus(a), nodeShow(a), nodeHardware(a), nodeAdd(a), exactOptions(nodeSet(a)), asChange(nodeSet(a), "group", "interface"), nodeAssign(a), nodeBMC(a), nodeNextBoot(a), nodeConsole(a), nodeSync(a), nodeRedeploy(a), nodeSlurmReboot(a), nodeSlurmPower(a), nodeReinstall(a), nodeAdopt(a), nodeNetboot(a))
 }
 
 func nodeShow(a *app) *cobra.Command {
 	var out output
 	var script string
-	var comment, origin, bmc, all bool
+	var comment, origin, bmc bool
 	c := named(&cobra.Command{
 		Use:   "show NAME",
 		Short: "Show nodes or their boot scripts",
-		Long: `Show nodes. On a terminal, a single name shows the state of the node, and the stages of
-its last two boots. With --all or -o table, for several nodes, and in a pipe, show a
-table with all settings. A BMC with Redfish adds the serial number, the firmware versions
+		Long: `Show the settings and the state of nodes. For a single node, the plain output also has
+the stages of its last two boots. A BMC with Redfish adds the serial number, the firmware versions
 and the health: see luna node bmc.
 
 With -o json, a single name returns an object, and any other selection returns an
@@ -232,20 +55,17 @@ credential with the role admin.
 			case comment:
 				return printComments(s, nodes, func(n api.Node) *string { return n.Comment })
 			}
-			if refreshBMCFacts(ctx, s, nodes); terminal.Is(s.stdout()) && !all && !out.raw && !s.given("output") && len(nodes) == 1 {
-				return printNodeScreen(ctx, s, nodes[0])
-			}
-			return printSelected(s, &out, nodes, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now(), noAddress(s)) })
+			refreshBMCFacts(ctx, s, nodes)
+			return printNodes(ctx, s, &out, nodes)
 		}),
 	})
-	out.show(c)
+	out.showAll(c)
 	f := c.Flags()
 	f.VarP(choice{&script, []string{"boot", "install"}}, "script", "s", "print the boot script or the installation script of the node")
 	f.BoolVarP(&comment, "comment", "C", false, "print the comment")
 	f.BoolVar(&origin, "origin", false, "show the source of each value")
 	f.BoolVar(&bmc, "bmc", false, "show user and password of the BMC")
-	f.BoolVarP(&all, "all", "a", false, "show the table with all settings, as in a pipe")
-	syntax12.Modern(c, "origin", "bmc", "all")
+	syntax12.Modern(c, "origin", "bmc")
 	c.MarkFlagsMutuallyExclusive("raw", "script", "comment")
 	c.MarkFlagsMutuallyExclusive("origin", "script", "comment", "bmc")
 	return c
@@ -255,27 +75,23 @@ func nodeAdd(a *app) *cobra.Command {
 	var interfaces interfaceAddresses
 	var tags []string
 	c := a.editCommand(&cobra.Command{
-		Use:   "add [NAME] -g GROUP",
+		Use:   "add [NAME] group=GROUP [KEY=VALUE...]",
 		Short: "Add nodes",
 		Long: `Add nodes. If one node is refused, nothing is changed. NAME can be a hostlist. Without
 NAME, the command adds one node with the next free name.
 
-Each node gets the next free address on each interface of its group, or the address in
---interface. With a '+' after the address, the first node gets the address, and each
-further node gets the next address. If the output is a pipe, the command prints the
+Each node gets the next free address on each interface of its group, unless you give one.
+If the output is a pipe, the command prints the
 names of the new nodes, one on each line.
 ` + aboutAssignments("node"),
-		Example: `  luna node add node[001-100] -g compute
-  luna node add node001 -g compute --mac 52:54:00:00:00:01
-  luna node add node[001-100] -g compute -i BOOTIF 10.30.1.1+
+		Example: `  luna node add node[001-100] group=compute
+  luna node add node001 group=compute mac=52:54:00:00:00:01 BOOTIF=10.30.0.7
   luna node add node[001-100] group=compute BOOTIF=10.30.1.1+ tags=gpu,rack7`,
 	}, "node", "", func(_ context.Context, _ *session, ch *fieldChanges) error {
 		if _, given := ch.fields["group"]; !given {
 			return usagef("the following arguments are required: --group/-g")
 		}
-		if len(tags) > 0 {
-			ch.fields["tags"] = tags
-		}
+		ch.extend("tags", tags)
 		return interfaces.set(ch)
 	})
 	f := c.Flags()
@@ -286,28 +102,22 @@ names of the new nodes, one on each line.
 	return c
 }
 
-func nodeChange(a *app) *cobra.Command {
+func nodeSet(a *app) *cobra.Command {
 	var interfaces interfaceAddresses
 	var tag, untag []string
 	c := a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change nodes",
-		Long: `Change nodes. If one change is refused, nothing is changed. After a change of the
-group, a node keeps each address in a network that the new group also uses. With a '+'
-after an address, the first node gets the address, and each further node gets the next
-address.
-` + aboutSelections,
-		Example: `  luna node change node001 --mac 52:54:00:12:34:56
-  luna node change node001 --switch switch01 --port 7
-  luna node change node[001-100] -i BOOTIF 10.30.1.1+
-  luna node change %compute --tag gpu --untag spare`,
-	}, "node", "", func(_ context.Context, s *session, ch *fieldChanges) error {
-		if s.given("tag") {
-			ch.fields["tags+"] = tag
-		}
-		if s.given("untag") {
-			ch.fields["tags-"] = untag
-		}
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of nodes",
+		Long: `Change the settings of nodes. The osimage and the interfaces of a node come from its
+group. In another group, a node keeps each address in a network that this group also uses.
+` + aboutAssignments("node") + "\n" + aboutSelections,
+		Example: `  luna node set node001 mac=52:54:00:12:34:56 BOOTIF=10.30.0.77
+  luna node set node001 node002 group=gpu comment='new GPUs'
+  luna node set node[001-100] BOOTIF=10.30.1.1+
+  luna node set %compute tags+=gpu tags-=spare`,
+	}, "node", "", func(_ context.Context, _ *session, ch *fieldChanges) error {
+		ch.extend("tags+", tag)
+		ch.extend("tags-", untag)
 		return interfaces.set(ch)
 	})
 	f := c.Flags()
@@ -315,7 +125,6 @@ address.
 	f.Var(listOption{&tag}, "tag", "add these tags, comma separated")
 	f.Var(listOption{&untag}, "untag", "remove these tags, comma separated")
 	syntax12.Modern(c, "tag", "untag")
-	c.MarkFlagsMutuallyExclusive("group", "interface")
 	return c
 }
 
@@ -413,31 +222,30 @@ func printScripts(ctx context.Context, s *session, nodes []api.Node, step string
 	return nil
 }
 
-// stateFilter splits the arguments of luna node list into states and names.
-func stateFilter(args []string) (states, names []string) {
-	for i, arg := range args {
-		words := strings.Split(arg, ",")
-		if slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(api.NodeStates, w) }) {
-			return states, args[i:]
-		}
-		states = append(states, words...)
+// printNodes prints the output of luna node show.
+func printNodes(ctx context.Context, s *session, out *output, listed []api.Node) error {
+	if out.isBordered() {
+		return printSelected(s, out, listed, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now(), "") })
 	}
-	return states, nil
+	nodes, err := withStates(ctx, s, listed)
+	if err != nil {
+		return err
+	}
+	if out.isPlain() && len(nodes) == 1 && nodes[0].State != "" {
+		return printNodeScreen(ctx, s, nodes[0])
+	}
+	return printSelected(s, out, nodes, func(n view.Node) *view.Table { return view.NodeSettings(n, time.Now()) })
 }
 
-// printNodeScreen prints the state and the last two boots of a node.
-func printNodeScreen(ctx context.Context, s *session, listed api.Node) error {
+// printNodeScreen prints the state, the settings and the last two boots of a node.
+func printNodeScreen(ctx context.Context, s *session, listed view.Node) error {
 	n, err := s.Node(ctx, listed.Name)
 	if err != nil {
 		return err
 	}
 	n.BMC = listed.BMC
-	states, err := s.States(ctx, n.Name)
-	if err != nil {
-		return err
-	}
 	text := view.NewScreen(s.stdout())
-	text.Node(n, states[0], time.Now())
+	text.Node(n, listed.Details, time.Now())
 	_, err = io.WriteString(s.stdout(), text.String())
 	return err
 }

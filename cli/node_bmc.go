@@ -180,10 +180,10 @@ boots with UEFI.
 		Example: `  luna node nextboot node001 pxe
   luna node nextboot %compute pxe --persistent --firmware uefi`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 2 {
+			if len(args) < 2 {
 				return usagef("two arguments are required: NAME and the device")
 			}
-			p.Boot.Device = strings.ToLower(args[1])
+			p.Boot.Device = strings.ToLower(args[len(args)-1])
 			return bmc.Boot{Device: bmc.Device(p.Boot.Device)}.Validate()
 		},
 	}
@@ -191,7 +191,7 @@ boots with UEFI.
 		p.Do, p.Timeout = string(bmc.NextBoot), bmcTimeout(a, s)
 		return p.run(ctx, s, s.name)
 	})
-	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:1]) }
+	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:len(args)-1]) }
 	f := c.Flags()
 	f.BoolVar(&p.Boot.Persistent, "persistent", false, "also for all further boots")
 	f.Var(choice{&p.Boot.Firmware, []string{"uefi", "bios"}}, "firmware", "boot mode; by default the mode that the BMC reports")

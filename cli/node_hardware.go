@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +23,7 @@ A node reports its hardware at each installation. luna node show prints the repo
   luna node hardware %compute -o json`,
 		Args: cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			groups, err := s.Hardware(ctx, strings.Join(s.cmd.Flags().Args(), ","))
+			groups, err := s.Hardware(ctx, s.name)
 			if err != nil {
 				return err
 			}

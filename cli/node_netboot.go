@@ -36,15 +36,15 @@ func nodeNetboot(a *app) *cobra.Command {
   luna node netboot node007 --cancel`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
-			case cancel && (len(args) != 1 || restart):
+			case cancel && (len(args) == 0 || restart):
 				return usagef("argument --cancel: it takes only NAME")
 			case firmware != "" && !restart:
 				return usagef("argument --firmware: it needs --restart")
 			case cancel:
-			case len(args) != 2 || args[1] == "":
+			case len(args) < 2 || args[len(args)-1] == "":
 				return usagef("two arguments are required: NAME and ENTRY (luna netboot list shows the entries)")
 			default:
-				entry = args[1]
+				entry = args[len(args)-1]
 			}
 			return nil
 		},
@@ -59,11 +59,16 @@ func nodeNetboot(a *app) *cobra.Command {
 		}
 		return s.done(w, err)
 	})
-	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:1]) }
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if cancel {
+			return run(cmd, args)
+		}
+		return run(cmd, args[:len(args)-1])
+	}
 	f := c.Flags()
 	f.BoolVar(&restart, "restart", false, "restart the machines now through their BMCs")
 	f.Var(choice{&firmware, []string{"uefi", "bios"}}, "firmware", "boot mode for --restart; by default the mode that the BMC reports")
-	f.BoolVar(&cancel, "cancel", false, "withdraw the selection")
+	f.BoolVar(&cancel, "cancel", false, "cancel the selection")
 	return c
 }
 
@@ -100,7 +105,7 @@ func restartInto(ctx context.Context, s *session, entry, firmware string, timeou
 		err = cmp.Or(err, start.run(ctx, s, inventory.CompressHostlist(byOperation[do])))
 	}
 	if err != nil {
-		s.note("the entry stays selected for the next boot. To withdraw it: luna node netboot NAME --cancel")
+		s.note("the entry stays selected for the next boot. To cancel it: luna node netboot NAME --cancel")
 	}
 	return err
 }

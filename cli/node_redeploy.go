@@ -15,8 +15,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-const aboutRedeploy = `Restart the nodes in NAME that do not run their wanted version, and wait until they have
-returned. With --settings, also restart the nodes whose settings need a restart. A canary
+const aboutRedeploy = `Restart the nodes in NAME that do not run their target version, and wait until they are
+back and healthy. With --settings, also restart the nodes whose settings need a restart. A canary
 tries each new version or new setting first, then the other nodes follow in batches. The
 heads keep the result for all commands: a proven change needs no further canary, and a
 failed change reaches no further node without --overrule.
@@ -28,7 +28,7 @@ node gets its kernel over SSH, and skips its firmware. If this fails, or if the 
 does not return, the node restarts through its firmware. The SSH login is that of luna
 node sync.
 
-A node has returned when it is installed, and its new system answers pings or SSH. If
+A node is back when it is installed, and its new system answers pings or SSH. If
 the old system answered SSH or admitted root, the new system must do so, too. The
 installer must report no new problem, and the node must pass --check. A failed canary, a
 failed current node, or more failed nodes than --max-failures, stop the command. If the
@@ -42,7 +42,7 @@ func nodeRedeploy(a *app) *cobra.Command {
 	var o redeploying
 	c := &cobra.Command{
 		Use:   "redeploy NAME",
-		Short: "Bring running nodes to their wanted version: a canary first, then batches",
+		Short: "Bring running nodes to their target version: a canary first, then batches",
 		Long:  aboutRedeploy + aboutSelections,
 		Example: `  luna node redeploy %compute --dry-run
   luna node redeploy %compute --kexec --batch 100 --max-failures 3
@@ -103,9 +103,9 @@ func (o *redeploying) complete(a *app, s *session) error {
 	case min(o.Canaries, o.Batch, o.MaxFailures) < 0:
 		return usagef("the arguments --canary, --batch and --max-failures cannot be negative")
 	case o.Timeout < 0:
-		return usagef("argument --timeout: %v is no time to wait: give one such as 90s, or 0 to wait for ever", o.Timeout)
+		return usagef("argument --timeout: %v is not a valid timeout: give one such as 90s, or 0 to wait for ever", o.Timeout)
 	case o.port < 1 || o.port > 65535:
-		return usagef("argument --port: %d is no port: write a number from 1 to 65535", o.port)
+		return usagef("argument --port: %d is not a port: write a number from 1 to 65535", o.port)
 	case s.given("check") && strings.TrimSpace(o.Check) == "":
 		return usagef("argument --check: the command is empty")
 	}

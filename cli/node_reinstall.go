@@ -15,27 +15,27 @@ import (
 
 const aboutReinstall = `Install the nodes in NAME again at their next boot. A node with root=disk is installed
 once, and then boots from its disk until this command. The command restarts no node.
-The installation erases the declared file systems without keep.
+The installation erases the file systems of the disk layout, but preserves those with keep.
 
 The installer stops before its first write if too many disks match, or if a disk has
 data that Luna did not write for the node. luna why lists the disks. --wipe lets the
-installer continue, but never erases a kept file system. With --erase-others, it also
-erases the kept file systems of other nodes and clusters, as on a used replacement disk.
---erase-kept erases all kept file systems, also the node's own, and --erase-kept=/cache
-erases those with one mount point. --adopt preserves the kept file systems of a deleted
+installer continue, but never erases a preserved file system. With --erase-others, it also
+erases the preserved file systems of other nodes and clusters, as on a used replacement disk.
+--erase-kept erases all preserved file systems, also the node's own, and --erase-kept=/cache
+erases those with one mount point. --adopt takes over the preserved file systems of a deleted
 node or of an earlier cluster.
 
-An order works once. These options need the role admin, and end if the node gets another
-MAC address, group or layout. luna status lists the nodes with a pending order.
+A reinstall request works once. These options need the role admin, and end if the node gets another
+MAC address, group or layout. luna status lists the nodes with a pending wipe.
 `
 
 const aboutAdopt = `Give the nodes in NAME the disks that Luna has installed for a deleted node, for another
-node or for an earlier cluster. The next boot carries the order out. The command restarts no node.
+node or for an earlier cluster. The next boot does this. The command restarts no node.
 
-The finished installation and the kept file systems stay. The system gets the host name, the
+The finished installation and the preserved file systems stay. The system gets the host name, the
 network settings and the SSH host keys of the node, and then boots from its disks. Without a
-finished installation, the node is installed and preserves the kept file systems.
-The order replaces a pending reinstallation. luna node reinstall --cancel withdraws it.
+finished installation, the node is installed and takes over the preserved file systems.
+The request replaces a pending reinstallation. luna node reinstall --cancel cancels it.
 `
 
 // eraseKept is the option --erase-kept: a switch that also takes mount points.
@@ -75,7 +75,7 @@ func nodeReinstall(a *app) *cobra.Command {
 	var r api.Reinstall
 	c := named(&cobra.Command{
 		Use:   "reinstall NAME",
-		Short: "Install the declared disks of nodes again at their next boot",
+		Short: "Install the disks of nodes again at their next boot",
 		Long:  aboutReinstall + aboutSelections,
 		Example: `  luna node reinstall node[001-040] --dry-run
   luna node reinstall node007 --wipe
@@ -94,10 +94,10 @@ func nodeReinstall(a *app) *cobra.Command {
 		}),
 	})
 	f := c.Flags()
-	f.BoolVar(&r.Wipe, "wipe", false, "permit the erasure of foreign data, and a choice among the disks that match")
-	f.BoolVar(&r.EraseOthers, "erase-others", false, "with --wipe: also erase the kept file systems of other nodes; the node's own stay")
+	f.BoolVar(&r.Wipe, "wipe", false, "permit wiping foreign data, and a choice among the disks that match")
+	f.BoolVar(&r.EraseOthers, "erase-others", false, "with --wipe: also erase the preserved file systems of other nodes; the node's own stay")
 	f.VarPF(eraseKept{&r}, "erase-kept", "", "also erase the node's own file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
 	f.BoolVar(&r.Adopt, "adopt", false, "treat the disks of a deleted node or of an earlier cluster as the node's own")
-	f.BoolVar(&r.Cancel, "cancel", false, "withdraw the command; a node whose installation has begun to write is still installed")
+	f.BoolVar(&r.Cancel, "cancel", false, "cancel the request; a node whose installation has begun to write is still installed")
 	return c
 }

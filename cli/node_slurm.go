@@ -20,7 +20,7 @@ const aboutSlurmReboot = `Redeploy the nodes that Slurm has passed to its Reboot
 The service luna-slurm-reboot runs this command on the Slurm controller, with the OPTIONS
 in /etc/luna/slurm-reboot.conf. The command ends when it has no work.
 
-A node takes no job until it has returned, as luna node redeploy defines it. A failed node
+A node takes no job until it is back and healthy, as luna node redeploy defines it. A failed node
 stays drained with the reason. A node that was not restarted returns to service, unless
 it was drained before. The results of the nodes do not change the exit status.
 `
@@ -44,7 +44,7 @@ func nodeSlurmReboot(a *app) *cobra.Command {
 				return usagef("argument --dry-run: use luna node redeploy NAME --force --dry-run")
 			}
 			if info, err := os.Stat(path); err != nil || info.Mode().Type() != fs.ModeNamedPipe {
-				return fmt.Errorf("%s is no named pipe: try `systemctl status luna-slurm-reboot.socket`", path)
+				return fmt.Errorf("%s is not a named pipe: try `systemctl status luna-slurm-reboot.socket`", path)
 			}
 			pipe, err := os.OpenFile(path, os.O_RDWR, 0) // a pipe without a writer would end
 			if err != nil {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,27 +35,31 @@ func pick[T any](s *session, object string, all []T, name func(T) string) ([]T, 
 }
 
 // listCommand returns the command that lists all objects of a type. The argument secrets of get is
-// true for JSON and YAML. row returns the cells of an object.
+// true for JSON and YAML. row returns the cells of an object. plain is nil if the plain table has the same columns.
 func listCommand[T any](a *app, object, short string, header []string,
-	get func(ctx context.Context, s *session, secrets bool) ([]T, error), row func(T) []any,
+	get func(ctx context.Context, s *session, secrets bool) ([]T, error), row func(T) []any, plain func([]T) *view.Table,
 ) *cobra.Command {
 	var out output
 	c := &cobra.Command{
 		Use:     "list",
 		Short:   short,
 		Example: "  luna " + object + " list",
-		Args:    noArgs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if err := noArgs(cmd, args); err != nil {
+				return fmt.Errorf("%w (use luna %s show %s)", err, object, args[0])
+			}
+			return nil
+		},
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			all, err := get(ctx, s, !out.isTable() && out.format != view.FormatNames)
 			if err != nil {
 				return err
 			}
 			return out.print(s.stdout(), nonNil(all), func() *view.Table {
-				t := &view.Table{Header: header}
-				for _, o := range all {
-					t.Add(row(o)...)
+				if plain != nil && out.isPlain() {
+					return plain(all)
 				}
-				return t
+				return view.List(header, row)(all)
 			})
 		}),
 	}
@@ -64,7 +69,7 @@ func listCommand[T any](a *app, object, short string, header []string,
 
 // showCommand completes the command that shows the objects in a hostlist.
 func showCommand[T any](a *app, c *cobra.Command, get func(ctx context.Context, s *session) ([]T, error),
-	comment func(T) *string, asTable func(T) *view.Table,
+	comment func(T) *string, plain, bordered func(T) *view.Table,
 ) *cobra.Command {
 	var out output
 	c.RunE = a.do(func(ctx context.Context, s *session) error {
@@ -75,10 +80,15 @@ func showCommand[T any](a *app, c *cobra.Command, get func(ctx context.Context, 
 		case out.comment:
 			return printComments(s, selected, comment)
 		}
-		return printSelected(s, &out, selected, asTable)
+		return printSelected(s, &out, selected, func(o T) *view.Table { return out.settings(plain(o), bordered(o)) })
 	})
 	out.showObject(named(c))
 	return c
+}
+
+// settingsOf returns the function for the plain table of an object that has only settings.
+func settingsOf[T any](object string) func(T) *view.Table {
+	return func(o T) *view.Table { return view.Settings(object, o) }
 }
 
 // printComments prints the comments of the selected objects.
@@ -96,8 +106,11 @@ func printComments[T any](s *session, selected []T, comment func(T) *string) err
 func printSelected[T any](s *session, out *output, selected []T, asTable func(T) *view.Table) error {
 	switch {
 	case out.isTable():
-		for _, o := range selected {
-			if err := asTable(o).Write(s.stdout()); err != nil {
+		for i, o := range selected {
+			if i > 0 && out.isPlain() {
+				fmt.Fprintln(s.stdout())
+			}
+			if err := out.print(s.stdout(), o, func() *view.Table { return asTable(o) }); err != nil {
 				return err
 			}
 		}
@@ -150,12 +163,5 @@ func await(ctx context.Context, limit, every time.Duration, condition func(conte
 		case <-waiting.Done():
 			return false, ctx.Err()
 		}
-	}
-}
-
-// notices prints messages with the level INFO on stderr.
-func notices(s *session, list []string) {
-	for _, n := range list {
-		s.note("INFO:%s:%s", logger(s.cmd, ""), n)
 	}
 }

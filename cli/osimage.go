@@ -9,44 +9,30 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage pack compute",
-		osimageList(a), osimageShow(a), osimageAdd(a), osimageChange(a),
-		osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
+		osimageList(a), osimageShow(a), osimageAdd(a), exactOptions(osimageSet(a)), asChange(osimageSet(a), fieldNames("osimage")...),
+		osimageVersions(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
 }
 
 func osimageList(a *app) *cobra.Command {
 	return listCommand(a, "osimage", "List the osimages", []string{"Name", "Path", "Kernel version"},
 		func(ctx context.Context, s *session, _ bool) ([]api.OSImage, error) { return s.OSImages(ctx) },
-		func(o api.OSImage) []any { return []any{o.Name, o.Path, o.KernVer} })
+		func(o api.OSImage) []any { return []any{o.Name, o.Path, o.KernVer} }, view.OSImageList)
 }
 
 func osimageShow(a *app) *cobra.Command {
 	var out output
-	var all bool
 	c := named(&cobra.Command{
-		Use:   "show NAME",
-		Short: "Show an osimage and its packed versions",
-		Long: `Show an osimage. On a terminal, or with --all, also show the packed versions, the
-newest first. The states of a version are:
-  replicating   not enough heads have a copy
-  ready         enough heads have a copy
-  boots         nodes boot this version, unless they or their group have a pin
-  withdrawn     luna osimage rollback has withdrawn the version
-The lines below a version name the pins, and the nodes that run the version.
-On a terminal, long lists are omitted. Use --all or the option of the list.`,
-		Example: `  luna osimage show compute
-  luna osimage show compute --all
-  luna osimage show compute --kernver`,
+		Use:     "show NAME",
+		Short:   "Show the settings of an osimage, or its kernels",
+		Example: "  luna osimage show compute\n  luna osimage show compute --kernver",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			o, err := s.OSImage(ctx, s.name)
 			if err != nil {
@@ -63,25 +49,56 @@ On a terminal, long lists are omitted. Use --all or the option of the list.`,
 					return view.WriteText(s.stdout(), value)
 				}
 			}
-			return out.print(s.stdout(), o, func() *view.Table {
-				if !all && terminal.Is(s.stdout()) {
-					return view.OSImageSummary(o)
-				}
-				return view.OSImageTable(o, all)
-			})
+			return out.print(s.stdout(), o, func() *view.Table { return out.settings(view.OSImageSettings(o), view.OSImageTable(o, out.all)) })
 		}),
 	})
-	out.show(c)
+	out.showAll(c)
 	f := c.Flags()
-	f.BoolVarP(&all, "all", "a", false, "also show the packed versions")
-	syntax12.Modern(c, "all")
-	f.BoolP("path", "p", false, "print the path of the tree")
-	f.BoolP("kernver", "k", false, "print the kernels of the tree on this head; <= marks the packed kernel")
+	f.BoolP("path", "p", false, "print the path of the image directory")
+	f.BoolP("kernver", "k", false, "print the kernels of the image directory on this head; <= marks the packed kernel")
 	f.Bool("kernopts", false, "print the kernel options (alias -o without a format)")
 	f.BoolP("grab_exclude_list", "e", false, "print the files that grab does not copy")
 	f.BoolP("grab_filesystems", "f", false, "print the file systems that grab copies")
 	f.BoolP("comment", "C", false, "print the comment")
 	c.MarkFlagsMutuallyExclusive("output", "raw", "path", "kernver", "kernopts", "grab_exclude_list", "grab_filesystems", "comment")
+	return c
+}
+
+func osimageVersions(a *app) *cobra.Command {
+	out := output{alwaysPlain: true}
+	c := named(&cobra.Command{
+		Use:   "versions NAME",
+		Short: "List the versions of an osimage",
+		Long: `List the versions of an osimage, the newest first, with the nodes that run them. To pin a
+group or a node to a version, set its key version. A version has one of these states:
+  replicating   not enough heads have a copy yet
+  ready         enough heads have a copy
+  boots         nodes boot this version, unless they are pinned to another
+  failed        the version has failed on its canaries
+  rolled back   luna osimage rollback has taken it out of use`,
+		Example: "  luna osimage versions compute",
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			o, err := s.OSImage(ctx, s.name)
+			if err != nil {
+				return err
+			}
+			if len(o.Versions) == 0 {
+				s.hint("osimage '%s' has no version yet: `luna osimage pack %[1]s` builds one", o.Name)
+			}
+			return out.print(s.stdout(), nonNil(o.Versions), func() *view.Table { return view.VersionList(o.Versions) })
+		}),
+	})
+	out.list(c)
+	return c
+}
+
+// osimageShell returns lchroot as an action of luna osimage.
+func osimageShell(a *app) *cobra.Command {
+	c := chrootCommand(a)
+	c.Use = "shell NAME [COMMAND ARG...]"
+	c.Aliases = []string{"exec"}
+	c.Long = c.Short + ", like lchroot, whose help has the details.\nNodes get your changes after luna osimage pack."
+	c.Example = "  luna osimage shell compute\n  luna osimage shell compute dnf -y install htop"
 	return c
 }
 
@@ -110,12 +127,12 @@ func printKernels(ctx context.Context, s *session, o api.OSImage) error {
 
 func osimageAdd(a *app) *cobra.Command {
 	c := a.editCommand(&cobra.Command{
-		Use:   "add NAME -p PATH",
-		Short: "Add an osimage from a tree on this head",
-		Long: `Add an osimage from a tree on the answering head. The tree must contain a kernel.
+		Use:   "add NAME path=DIRECTORY [KEY=VALUE...]",
+		Short: "Add an osimage from a chroot directory on this head",
+		Long: `Add an osimage from a chroot directory on the answering head. The image directory must contain a kernel.
 Scripts and disks also need dracut. Nodes can boot the osimage after luna osimage pack.
 ` + aboutAssignments("osimage"),
-		Example: "  luna osimage add compute -p /opt/luna/os/compute",
+		Example: "  luna osimage add compute path=/opt/luna/os/compute",
 	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error {
 		if _, given := ch.fields["path"]; !given {
 			return usagef("the following arguments are required: --path/-p")
@@ -143,24 +160,16 @@ func (a *app) treePath(path string) (string, error) {
 	return filepath.Abs(path)
 }
 
-func osimageChange(a *app) *cobra.Command {
-	c := a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change an osimage",
-		Long: `Change an osimage. New kernel options are used at the next boot of a node, without a
-pack. keep_identity takes effect at the next installation of a node, and all remaining
-settings at the next pack. Every kernel version is accepted, because kernels can be
-built by hand.`,
-		Example: `  luna osimage change compute --kernopts 'console=ttyS0,115200 console=tty0'
-  luna osimage change login --keep_identity y
-  luna osimage change compute --grab_exclude_list < list`,
+func osimageSet(a *app) *cobra.Command {
+	return a.editCommand(&cobra.Command{
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of osimages",
+		Long: `Change the settings of osimages. Nodes use new kernel options at their next boot, and
+keep_identity at their next installation. All other settings need luna osimage pack. Every
+kernel version is accepted, because kernels can be built by hand.
+` + aboutAssignments("osimage"),
+		Example: `  luna osimage set compute kernopts='console=ttyS0,115200 console=tty0'
+  luna osimage set compute kernopts+=nomodeset
+  luna osimage set compute grab_exclude_list=@list`,
 	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error { return a.setTreePath(ch) })
-	var options []string // Luna 1.2 accepted one option
-	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-		if slices.ContainsFunc(inventory.FieldsOf("osimage"), func(field inventory.Field) bool { return field.Name == f.Name }) {
-			options = append(options, f.Name)
-		}
-	})
-	c.MarkFlagsMutuallyExclusive(options...)
-	return c
 }

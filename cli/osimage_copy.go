@@ -15,13 +15,13 @@ func osimageGrab(a *app) *cobra.Command {
 	var r api.GrabRequest
 	c := named(&cobra.Command{
 		Use:   "grab NAME --host HOST",
-		Short: "Copy the files of a running host to the tree of an osimage",
-		Long: `Copy the files of a running host to the tree of an osimage on the answering head. The
+		Short: "Copy the files of a running host to the directory of an osimage",
+		Long: `Copy the files of a running host to the directory of an osimage on the answering head. The
 head uses rsync over ssh, as root. grab_filesystems defines the file systems to copy,
 and grab_exclude_list the files to omit. Files that do not exist on the host are
-deleted from the tree. Pack the osimage afterwards. --dry_run prints the expected
+deleted from the image directory. Pack the osimage afterwards. --dry-run prints the expected
 changes, --verbose the changes.`,
-		Example: `  luna osimage grab compute --host node001 --dry_run
+		Example: `  luna osimage grab compute --host node001 --dry-run
   luna osimage grab compute --host node001`,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			r.DryRun = r.DryRun || s.DryRun
@@ -50,11 +50,11 @@ changes, --verbose the changes.`,
 func osimageClone(a *app) *cobra.Command {
 	var r api.CloneRequest
 	c := named(&cobra.Command{
-		Use:   "clone NAME --to NEW --path PATH",
-		Short: "Copy an osimage and its tree",
-		Long: `Copy an osimage and its tree on the answering head. The copy has the same settings.
+		Use:   "clone NAME NEW --path PATH",
+		Short: "Copy an osimage and its directory",
+		Long: `Copy an osimage and its directory on the answering head. The copy has the same settings.
 Nodes can boot the copy after luna osimage pack.`,
-		Example: "  luna osimage clone compute --to test --path /opt/luna/os/test",
+		Example: "  luna osimage clone compute test --path /opt/luna/os/test",
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
 			if r.Path, err = a.treePath(r.Path); err != nil {
 				return err
@@ -66,8 +66,8 @@ Nodes can boot the copy after luna osimage pack.`,
 		})),
 	})
 	f := c.Flags()
-	f.StringVarP(&r.To, "to", "t", "", "name of the copy")
-	f.StringVarP(&r.Path, "path", "p", "", "directory for the tree of the copy, on the head")
+	f.StringVarP(&r.To, "to", "t", "", "NEW as an option")
+	f.StringVarP(&r.Path, "path", "p", "", "directory of the copy, on the head")
 	required(c, "to", "path")
-	return c
+	return secondArgument(c, "to")
 }

@@ -24,11 +24,11 @@ func osimageImport(a *app) *cobra.Command {
 	var test imageTest
 	c := &cobra.Command{
 		Use:   "import NAME SOURCE",
-		Short: "Make a container image or a tar file the tree of an osimage, and pack it",
-		Long: `Make a container image or a tar file the tree of an osimage on the answering head, and
+		Short: "Import a container image or a tar file, and build a version",
+		Long: `Unpack a container image or a tar file into the directory of an osimage on the answering head, and
 pack it. A missing osimage is added. SOURCE is one of:
   docker://REGISTRY/IMAGE:TAG   an image in a registry; @sha256:DIGEST selects a digest
-  FILE                          an OCI archive, a Docker archive or a tar file of a tree
+  FILE                          an OCI archive, a Docker archive or a tar file of a chroot
   DIRECTORY                     an OCI layout
 Files must be on the head, and may be compressed. FILE:NAME selects one of several
 images. The prefixes oci:, oci-archive: and docker-archive: are optional.
@@ -66,11 +66,11 @@ import changes nothing.`,
 		})),
 	}
 	f := c.Flags()
-	f.StringVarP(&r.Path, "path", "p", "", "directory for the tree; by default the path of the osimage, or /opt/luna/os/NAME")
+	f.StringVarP(&r.Path, "path", "p", "", "image directory; by default the path of the osimage, or /opt/luna/os/NAME")
 	f.StringVar(&r.Platform, "platform", "", "platform of the image, such as linux/amd64/v2; by default that of the head")
 	f.StringVar(&r.Username, "username", "", "user of the registry; the password is read from stdin")
 	f.BoolVar(&r.Insecure, "insecure", false, "allow plain HTTP, and any certificate of the registry")
-	f.BoolVar(&r.NoPack, "no-pack", false, "do not pack the tree")
+	f.BoolVar(&r.NoPack, "no-pack", false, "do not build a version")
 	f.BoolVar(&r.Force, "force", false, "also replace a directory with files that no version has")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
 	test.declareOptional(c)
@@ -131,10 +131,10 @@ func osimageUnpack(a *app) *cobra.Command {
 	var r api.UnpackImageRequest
 	c := named(&cobra.Command{
 		Use:   "unpack NAME",
-		Short: "Recreate the tree of an osimage from a version",
-		Long: `Recreate the tree of an osimage on the answering head from a version. Use the command
-after the loss of the head with the tree, or to return the tree to an older version.
-The default is the newest version that no rollback has withdrawn. The command prints
+		Short: "Recreate the directory of an osimage from a version",
+		Long: `Recreate the directory of an osimage on the answering head from a version. Use the command
+after the loss of the head with the image directory, or to return the image directory to an older version.
+The default is the newest version that is not rolled back. The command prints
 the ID of the version on stdout. It does not change which version nodes boot.`,
 		Example: `  luna osimage unpack compute
   luna osimage unpack compute --version 3f2a9c1e5b7d8064 --force`,
@@ -153,7 +153,7 @@ the ID of the version on stdout. It does not change which version nodes boot.`,
 	})
 	f := c.Flags()
 	f.StringVar(&r.Version, "version", "", "ID of the version, or its first digits")
-	f.StringVarP(&r.Path, "path", "p", "", "directory for the tree, which becomes the path of the osimage")
+	f.StringVarP(&r.Path, "path", "p", "", "image directory, which becomes the path of the osimage")
 	f.BoolVar(&r.Force, "force", false, "also replace a directory with files that no version has")
 	return c
 }

@@ -12,13 +12,13 @@ import (
 
 func otherdevCommand(a *app) *cobra.Command {
 	return objectCommand(a, "otherdev", "Manage other devices with addresses: storage, PDUs, gateways", "  luna otherdev list",
-		otherdevList(a), otherdevShow(a), otherdevAdd(a), otherdevChange(a))
+		otherdevList(a), otherdevShow(a), otherdevAdd(a), exactOptions(otherdevSet(a)), asChange(otherdevSet(a)))
 }
 
 func otherdevList(a *app) *cobra.Command {
 	return listCommand(a, "otherdev", "List the other devices", []string{"Name", "IPs"},
 		func(ctx context.Context, s *session, _ bool) ([]api.OtherDev, error) { return s.OtherDevs(ctx) },
-		func(d api.OtherDev) []any { return []any{d.Name, view.ConnectedCell(d)} })
+		func(d api.OtherDev) []any { return []any{d.Name, view.ConnectedCell(d)} }, view.OtherDevList)
 }
 
 func otherdevShow(a *app) *cobra.Command {
@@ -28,7 +28,7 @@ func otherdevShow(a *app) *cobra.Command {
 		Long: `Show other devices. NAME can be a hostlist. With -o json, a single name returns an
 object, and a hostlist returns an array.`,
 		Example: "  luna otherdev show pdu[1-2]",
-	}, otherdevsNamed, func(d api.OtherDev) *string { return d.Comment }, view.OtherDevTable)
+	}, otherdevsNamed, func(d api.OtherDev) *string { return d.Comment }, settingsOf[api.OtherDev]("otherdev"), view.OtherDevTable)
 }
 
 func otherdevsNamed(ctx context.Context, s *session) ([]api.OtherDev, error) {
@@ -62,37 +62,37 @@ func (n *connection) translate(ctx context.Context, s *session, ch *fieldChanges
 	case n.network == "":
 		return inventory.Errorf(inventory.KindInvalid, "otherdev", s.name, "Network should be specified: say in which network the address is")
 	}
-	ch.fields["connected"] = map[string]string{n.network: ch.address(n.ip)}
+	ch.inside("connected")[n.network] = ch.address(n.ip)
 	return nil
 }
 
 func otherdevAdd(a *app) *cobra.Command {
 	var n connection
 	c := a.editCommand(&cobra.Command{
-		Use:   "add NAME -N NETWORK -i IP",
+		Use:   "add NAME NETWORK=IP [KEY=VALUE...]",
 		Short: "Add other devices",
 		Long: `Add other devices. If one device is refused, nothing is changed. NAME can be a
 hostlist. For a hostlist, the IP must end with a '+': the first device gets the
 address, and each further device gets the next address.
 ` + aboutAssignments("otherdev"),
-		Example: `  luna otherdev add storage -N cluster -i 10.30.250.1
-  luna otherdev add pdu[1-8] -N ipmi -i 10.31.250.1+`,
+		Example: `  luna otherdev add storage cluster=10.30.250.1
+  luna otherdev add pdu[1-8] ipmi=10.31.250.1+`,
 	}, "otherdev", "", n.translate)
 	n.declare(c, "address in the network; a + after the address: address of the first device")
 	required(c, "network")
 	return c
 }
 
-func otherdevChange(a *app) *cobra.Command {
+func otherdevSet(a *app) *cobra.Command {
 	var n connection
 	c := a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change other devices",
-		Long: `Change other devices. If one change is refused, nothing is changed. NAME can be a
-hostlist. A device can have one address in each network: an IP adds or replaces the
-address in the network, and '' removes the address.`,
-		Example: `  luna otherdev change storage -N ib -i 10.32.250.1
-  luna otherdev change storage -N ib -i ''`,
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of other devices",
+		Long: `Change the settings of other devices. NAME can be a hostlist. A device can have one
+address in each network.
+` + aboutAssignments("otherdev"),
+		Example: `  luna otherdev set storage ib=10.32.250.1
+  luna otherdev set storage ib=`,
 	}, "otherdev", "", n.translate)
 	n.declare(c, "address in the network; a + after the address: address of the first device; '' removes the address")
 	return c

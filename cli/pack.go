@@ -27,21 +27,22 @@ func osimagePack(a *app) *cobra.Command {
 	var wait bool
 	var test imageTest
 	c := named(&cobra.Command{
-		Use:   "pack NAME",
-		Short: "Pack the tree of an osimage into a new version",
-		Long: `Pack the tree of an osimage on the answering head into a new version. The command
+		Use:     "pack NAME",
+		Aliases: []string{"build"},
+		Short:   "Build a new version from the image directory (also: build)",
+		Long: `Pack the directory of an osimage on the answering head into a new version. The command
 waits until enough heads have a copy and nodes can boot the version. Until then, nodes
 boot the previous version.
 
 The head builds an initrd again only if something that goes into it has changed, and
-names the reason. So a pack after a small change takes seconds.
+names the reason. So a build after a small change takes seconds.
 
 The command prints the ID of the new version on stdout, and the kernel version and
-the problems of the tree on stderr. With --image or --boot, the remaining
-files are copied from the newest version. Ctrl-C cancels the pack. After the pack,
+the problems of the image directory on stderr. With --image or --boot, the remaining
+files are copied from the newest version. Ctrl-C cancels the build. After the build,
 Ctrl-C only ends the wait.
 
-If the tree does not stem from the newest version, the command warns. If another head
+If the image directory is not based on the newest version, the command warns. If another head
 has packed that version, the command publishes nothing without --force.`,
 		Example: `  luna osimage pack compute
   luna osimage pack compute --rebuild --verbose
@@ -51,7 +52,7 @@ has packed that version, the command publishes nothing without --force.`,
 				return err
 			}
 			if r.CopyBoot {
-				s.warn("the initrd is copied from the tree: nodes can install only if the initrd contains the installer of Luna")
+				s.warn("the initrd is copied from the image directory: nodes can install only if the initrd contains the installer of Luna")
 			}
 			p := view.NewProgress(s.cmd.ErrOrStderr(), "pack "+s.name)
 			version, err := s.within(0).Pack(ctx, s.name, r, test.follow(p))
@@ -70,9 +71,9 @@ has packed that version, the command publishes nothing without --force.`,
 	f := c.Flags()
 	f.BoolVarP(&r.Tree, "image", "i", false, "pack only the root file system")
 	f.BoolVarP(&r.Boot, "boot", "b", false, "pack only the kernel and the initrd")
-	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the tree instead of building an initrd")
+	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the image directory instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
-	f.BoolVar(&r.Force, "force", false, "also pack a tree that lacks the changes of another head")
+	f.BoolVar(&r.Force, "force", false, "also pack an image directory that lacks the changes of another head")
 	f.BoolVar(&r.Rebuild, "rebuild", false, "build the initrds even if they are up to date")
 	f.BoolVarP(&r.Verbose, "verbose", "v", false, "print the log of dracut also if the build succeeds")
 	test.declareOptional(c)
@@ -100,7 +101,7 @@ func waitReplicated(ctx context.Context, s *session, version string) error {
 		return ctx.Err()
 	case err == nil && !done:
 		return inventory.Errorf(inventory.KindUnavailable, "osimage", s.name,
-			"version %s of '%s' is packed, but %s: it can be booted as soon as enough heads hold it, see `luna osimage show %s` and `luna head list`", version, s.name, reported, s.name)
+			"version %s of '%s' is packed, but %s: it can be booted as soon as enough heads hold it, see `luna osimage versions %s` and `luna head list`", version, s.name, reported, s.name)
 	}
 	return err
 }
@@ -160,7 +161,7 @@ func osimageSync(a *app) *cobra.Command {
 of each head. The heads download missing versions automatically. The command only
 waits, for ten minutes or for the time in --timeout.
 
-The current version is the newest version that is not withdrawn, also if nodes cannot
+The current version is the newest version that is not rolled back, also if nodes cannot
 boot it yet. A witness needs no copy.`,
 		Example: "  luna osimage sync compute",
 		RunE: a.do(func(ctx context.Context, s *session) error {
@@ -170,6 +171,7 @@ boot it yet. A witness needs no copy.`,
 			}
 			var heads []view.ImageSync
 			var late []string
+			waitsFor := s.waitNotes()
 			done, err := await(ctx, limit, replicatePoll, func(ctx context.Context) (bool, error) {
 				all, missing, err := versionCopies(ctx, s)
 				if err != nil {
@@ -177,6 +179,9 @@ boot it yet. A witness needs no copy.`,
 				}
 				heads = all
 				late = missing
+				if len(late) > 0 {
+					waitsFor(inventory.CompressHostlist(late) + " to fetch the version")
+				}
 				return len(late) == 0, nil
 			})
 			if err != nil {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -28,7 +29,7 @@ func (a *app) program(c *cobra.Command) *cobra.Command {
 	c.SilenceErrors, c.SilenceUsage = true, true
 	c.DisableFlagsInUseLine = true
 	c.CompletionOptions.DisableDefaultCmd = true
-	c.SetUsageTemplate(usageTemplate)
+	c.SetHelpFunc(printHelp)
 	c.SetFlagErrorFunc(explainFlag)
 	completeAll(a, c)
 	markFailures(c)
@@ -37,12 +38,18 @@ func (a *app) program(c *cobra.Command) *cobra.Command {
 
 // explainFlag replaces the error of the option library for a bad value with a text for
 // administrators.
-func explainFlag(_ *cobra.Command, err error) error {
+func explainFlag(cmd *cobra.Command, err error) error {
+	if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 { // the option belongs to an unknown command
+		return chooseCommand(cmd, words)
+	}
+	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok && strings.Contains(missing.GetFlag().Value.Type(), "|") {
+		return fmt.Errorf("%w %s", err, missing.GetFlag().Value.Type())
+	}
 	var wrong *pflag.InvalidValueError
 	if !errors.As(err, &wrong) {
 		return err
 	}
-	not := map[string]string{"int": "it is no whole number", "bool": "this option takes no value", "duration": "it is no time: give one such as 90s, 10m or 1h"}
+	not := map[string]string{"int": "it is not a whole number", "bool": "this option takes no value", "duration": "it is not a duration: give one such as 90s, 10m or 1h"}
 	words, ok := not[wrong.GetFlag().Value.Type()]
 	_, explainsItself := wrong.GetFlag().Value.(eraseKept)
 	if !ok || explainsItself || wrong.Unwrap() == nil {

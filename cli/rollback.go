@@ -13,12 +13,12 @@ func osimageRollback(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:   "rollback NAME",
 		Short: "Let the nodes boot the previous version of an osimage",
-		Long: `Withdraw the newest version. Each node gets the previous version at its next installation.
+		Long: `Roll back the newest version. Each node gets the previous version at its next installation.
 The command skips versions that have failed on their canaries. Groups and nodes with the
-field version keep their version. The tree does not change, and the next pack of a changed
-tree takes effect as usual.
+field version keep their version. The image directory does not change, and the next build of a changed
+directory takes effect as usual.
 
-With --to, withdraw all versions that are newer than VERSION. VERSION can be a withdrawn
+With --to, roll back all versions that are newer than VERSION. VERSION can be a rolled-back
 version, and the first digits of its ID are enough. luna undo reverts a rollback.`,
 		Example: `  luna osimage rollback compute
   luna osimage rollback compute --to 5f0c2a9b`,

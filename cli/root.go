@@ -2,11 +2,9 @@ package cli
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,9 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/cli/internal/spelling"
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
@@ -40,75 +36,59 @@ type app struct {
 // Root returns the command luna with all subcommands, including extra. The main function starts
 // luna with [Run], which implements the grammar of Luna 1.2 and the exit codes.
 func Root(extra ...*cobra.Command) *cobra.Command {
-	a := &app{format: view.FormatTable}
+	a := &app{}
 	root := &cobra.Command{
 		Use:   "luna OBJECT ACTION",
 		Short: "Provision the nodes of a cluster from operating-system images",
 		Long: `Luna provisions the nodes of a cluster from full operating-system images.
 
-To install a node, switch the node on. The node boots from the network:
+A node belongs to a group, and boots the osimage of that group:
+  luna node list                    state, group, image and address of each node
+  luna node set node001 group=gpu   change a setting; every object has set
   lpower node001 on
-  luna boot node001         progress of the boot
-  luna status               state of the whole cluster
+  luna boot node001                 follow the boot
+  luna why node001                  explain a problem
 
-Luna has no central server: every head runs the same agent and accepts all commands.
-The commands connect to the agent on this machine, or to the head in --server or
-LUNA_SERVER. With several heads, as in https://h1,https://h2, the commands use the
-first head that answers. The manual calls this head "the answering head". Results are
-printed on stdout, and messages on stderr.
+Select nodes by hostlist (node[001-100]), pattern ('gpu*'), IP or MAC address, group
+(%compute) or tag (@gpu). A command changes either all selected objects or none. --dry-run
+shows what it would change, luna log lists all changes, and luna undo reverts one.
 
-NAME can be an argument, or the value of the option -n or --name. Nodes can be
-selected by a hostlist (node[001-100,205]), by group (%compute), or by tag (@gpu): see
-luna node show --help. A command that changes several objects changes either all
-objects or nothing. Long options can be abbreviated to a unique prefix.
+A terminal gets plain columns. A pipe gets the bordered tables of Luna 1.2, which scripts
+parse, unless you give -o plain or set LUNA_OUTPUT=plain. Results go to stdout, and
+messages to stderr.
 
-With --dry-run, a command changes nothing and shows the expected changes. luna log
-lists all changes, and luna undo reverts a change.
+Luna has no central server: every head accepts all commands. They go to the agent on this
+machine, or to the head in --server or LUNA_SERVER. With a list such as https://h1,https://h2,
+they go to the first head that answers, "the answering head".
 
 Exit status: 0 success, 1 refused or failed, 2 wrong usage, 130 interrupted, 255 an
 object does not exist, an object exists already, or a value is invalid.`,
-		Example: `  luna cluster init --frontend_address 10.30.255.254
+		Example: `  luna cluster init --frontend-address 10.30.255.254
   luna node list -o json`,
 		RunE: overviewOrHelp(a),
 	}
-	root.PersistentFlags().Var(choice{&a.format, view.Formats}, "output", "output format of --dry-run")
+	root.PersistentFlags().Var(choice{&a.format, view.Formats}, "output", "output format, also of --dry-run; -o in most commands")
 	root.AddCommand(clusterCommand(a), networkCommand(a), addressCommand(a), osimageCommand(a), bmcsetupCommand(a), groupCommand(a), nodeCommand(a),
 		fileCommand(a), accountCommand(a), netbootCommand(a), bootCommand(a), switchCommand(a), otherdevCommand(a), headCommand(a), joinCommand(a), leaveCommand(a),
-		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a))
+		exportCommand(a), applyCommand(a), diffCommand(a), importCommand(a), logCommand(a), undoCommand(a), inventoryCommand(a), whyCommand(a), doctorCommand(a), webCommand(a),
+		statusCommand(a), eventsCommand(a), credentialCommand(a), versionCommand())
 	root.AddCommand(hidden(powerCommand(a)), hidden(chrootCommand(a)), completionCommand(), docsCommand())
 	root.AddCommand(extra...)
-	groupByTask(root)
 	return a.program(root)
 }
 
-// tasks are the sections of luna --help. Commands without a section are listed under "Other
-// commands".
-var tasks = []struct{ title, commands string }{
-	{"Nodes", "node why doctor boot lpower group import"},
-	{"Contents of nodes", "osimage lchroot file account"},
-	{"Networks and devices", "network address bmcsetup switch otherdev"},
-	{"Heads and cluster", "cluster head join leave web agent"},
-	{"Changes and documents", "log undo diff export apply inventory"},
-}
-
-func groupByTask(root *cobra.Command) {
-	for _, t := range tasks {
-		root.AddGroup(&cobra.Group{ID: t.title, Title: t.title})
-		for _, name := range strings.Fields(t.commands) {
-			for _, c := range root.Commands() {
-				if c.Name() == name {
-					c.GroupID = t.title
-				}
-			}
-		}
+func versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "Print the version of this program",
+		Long:    "Print the version of this program. luna status shows the versions of the heads.",
+		Example: "  luna version",
+		Args:    noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return view.WriteText(cmd.OutOrStdout(), "luna version "+cmd.Root().Version)
+		},
 	}
 }
-
-// usageTemplate differs from the template of cobra in two ways: the actions of an object are listed
-// once, and sections include hidden commands, which are separate programs.
-//
-//go:embed templates/usage
-var usageTemplate string
 
 // markFailures wraps the errors of commands in failure. [Run] treats all remaining errors, which
 // come from cobra, as usage errors.
@@ -141,31 +121,6 @@ func noun(use, short, example string, verbs ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// chooseCommand runs a command that only has subcommands. Without an argument, a terminal gets the
-// help, and a script gets a usage error as in Luna 1.2.
-func chooseCommand(cmd *cobra.Command, args []string) error {
-	var names []string
-	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() && sub.Name() != "completion" {
-			names = append(names, sub.Name())
-		}
-	}
-	if len(args) == 0 && terminal.Is(cmd.OutOrStdout()) {
-		return cmd.Help()
-	}
-	if len(args) == 0 {
-		return usagef("too few arguments: choose from %s", strings.Join(names, ", "))
-	}
-	choices := names
-	if !cmd.HasParent() {
-		choices = slices.Concat(names, []string{"lpower", "lchroot"}, slices.Sorted(maps.Keys(syntax12.Shortcuts)))
-	}
-	if near := spelling.Nearest(args[0], choices); len(near) > 0 {
-		return usagef("invalid choice: '%s' (did you mean %s?)", args[0], strings.Join(near, " or "))
-	}
-	return usagef("invalid choice: '%s' (choose from %s)", args[0], strings.Join(names, ", "))
-}
-
 // session is a single run of a command.
 type session struct {
 	*api.Client
@@ -173,12 +128,13 @@ type session struct {
 	name   string // NAME or --name, if the command has an object
 	format string // output format of a dry run
 	wrote  []api.Written
+	told   []string // warnings of changes that are printed already
 }
 
 // do returns the RunE function of a command. RunE connects to a head and then calls fn.
 func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		s := &session{cmd: cmd, name: strings.Join(args, ""), format: a.format}
+		s := &session{cmd: cmd, name: strings.Join(args, ","), format: a.format}
 		named := len(args) > 0
 		if f := cmd.Flags().Lookup("name"); f != nil && !named {
 			s.name, named = f.Value.String(), f.Changed
@@ -187,12 +143,13 @@ func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Com
 			return inventory.Errorf(inventory.KindInvalid, "", "", "the name is empty: leave it out, or give one")
 		}
 		if a.timeout < 0 {
-			return usagef("argument --timeout: %v is no time to wait: give one such as 90s, or 0 to wait for ever", a.timeout)
+			return usagef("argument --timeout: %v is not a valid timeout: give one such as 90s, or 0 to wait for ever", a.timeout)
 		}
 		var err error
 		if s.Client, err = a.connect(cmd.ErrOrStderr()); err != nil {
 			return err
 		}
+		s.checkStyle()
 		s.DryRun = a.dryRun
 		var warned sync.Once
 		s.Stale = func(reason string) { warned.Do(func() { s.warn("%s", reason) }) }
@@ -201,7 +158,7 @@ func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Com
 			defer s.tellChanges()
 			err := fn(cmd.Context(), s)
 			s.explain(cmd.Context(), err)
-			return err
+			return strayArgument(cmd, args, err)
 		})
 	}
 }
@@ -257,8 +214,8 @@ func (s *session) done(w api.Written, err error) error {
 func (s *session) notice(w api.Written) {
 	for line := range strings.Lines(w.Notice) {
 		line = strings.TrimSuffix(line, "\n")
-		isWarning := slices.ContainsFunc(w.Warnings, func(text string) bool { return strings.HasSuffix(line, text) })
-		if s.DryRun && isWarning {
+		if i := slices.IndexFunc(w.Warnings, func(text string) bool { return strings.HasSuffix(line, text) }); i >= 0 {
+			s.told = append(s.told, w.Warnings[i])
 			s.warn("%s", line)
 		} else {
 			notices(s, []string{line})
@@ -267,16 +224,6 @@ func (s *session) notice(w api.Written) {
 }
 
 func (s *session) stdout() io.Writer { return s.cmd.OutOrStdout() }
-
-// note prints a message on stderr.
-func (s *session) note(format string, args ...any) {
-	fmt.Fprintln(s.cmd.ErrOrStderr(), terminal.Printable(fmt.Sprintf(format, args...)))
-}
-
-// warn prints a warning on stderr in the log format of Luna 1.2.
-func (s *session) warn(format string, args ...any) {
-	fmt.Fprintf(s.cmd.ErrOrStderr(), "WARNING:%s:%s\n", logger(s.cmd, ""), terminal.Printable(fmt.Sprintf(format, args...)))
-}
 
 // given reports whether the option is on the command line.
 func (s *session) given(option string) bool { return s.cmd.Flags().Changed(option) }
@@ -301,6 +248,10 @@ func takesName(c *cobra.Command, meaning string, required bool) {
 			return nil
 		case option.Changed && option.Value.String() != args[0]:
 			return fmt.Errorf("unrecognized arguments: %s (--name is '%s')", strings.Join(args, " "), option.Value)
+		case selectsNodes(cmd):
+			return nil
+		case cmd.Name() == "add" && len(args) > 1:
+			return fmt.Errorf("%w (write several names as A,B, and settings as KEY=VALUE)", noArgs(cmd, args[1:]))
 		}
 		return noArgs(cmd, args[1:])
 	}
@@ -314,6 +265,10 @@ func oneArgument(name string) cobra.PositionalArgs {
 		}
 		return noArgs(cmd, args[1:])
 	}
+}
+
+func optionalArgument(cmd *cobra.Command, args []string) error {
+	return noArgs(cmd, args[min(1, len(args)):])
 }
 
 func noArgs(_ *cobra.Command, args []string) error {

@@ -4,83 +4,114 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
 // The commands set, get and edit are the same for all types of objects. Fields have the same names as in documents.
 
 // objectCommand returns the command for a type of objects. verbs are the actions of this type. All types also have the
-// actions delete, rename, set, get and edit.
+// actions delete, rename, get and edit.
 func objectCommand(a *app, object, short, example string, verbs ...*cobra.Command) *cobra.Command {
 	return noun(object, short, example, append(verbs, deleteCommand(a, object), renameCommand(a, object),
-		setCommand(a, object), getCommand(a, object), editObjectCommand(a, object))...)
+		getCommand(a, object), editObjectCommand(a, object))...)
 }
+
+// exactOptions forbids abbreviations of the own options of a command. A release without these options has
+// accepted --serv for --server, for example.
+func exactOptions(c *cobra.Command) *cobra.Command {
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Name != "name" {
+			syntax12.Exact(c, f.Name)
+		}
+	})
+	return c
+}
+
+// asChange turns a command set into change, its name in Luna 1.2. That release accepted only one of the exclusive options.
+func asChange(c *cobra.Command, exclusive ...string) *cobra.Command {
+	set := "luna " + c.Annotations[annotationKeys] + " set"
+	c.Use = strings.Replace(c.Use, "set", "change", 1)
+	c.Short = "The same as " + set
+	long := "This is the older name of " + set + ". It takes the same arguments."
+	if selectsNodes(c) {
+		long += "\n" + aboutSelections
+	}
+	c.Long = long
+	c.Example, _, _ = strings.Cut(c.Example, "\n")
+	c.MarkFlagsMutuallyExclusive(exclusive...)
+	return older(c, set)
+}
+
+// isChange reports whether the command runs under its name of Luna 1.2.
+func (s *session) isChange() bool { return s.cmd.Name() == "change" }
 
 // aboutAssignments explains KEY=VALUE for a type of objects.
 func aboutAssignments(object string) string {
-	var b strings.Builder
-	b.WriteString("\nKEY=VALUE sets a field, KEY= unsets a field, and KEY+=VALUE and KEY-=VALUE change a\nlist. KEY=@FILE reads a long text from a file. The keys are the fields in luna export:\n")
+	var keys []fact
 	for _, f := range inventory.FieldsOf(object) {
-		if f.Kind() != "object" {
-			fmt.Fprintf(&b, "  %-24s %s\n", f.Name, f.Doc)
-		} else if f.IsList() {
-			fmt.Fprintf(&b, "  %-24s %s\n", f.Name+".NAME", f.Doc)
+		switch {
+		case !view.HasEffect(f):
+		case f.Kind() == "yes or no":
+			keys = append(keys, fact{f.Name, "yes or no: " + f.Doc})
+		case f.Kind() != "object":
+			keys = append(keys, fact{f.Name, f.Doc})
+		case f.IsList():
+			keys = append(keys, fact{f.Name + ".NAME", f.Doc})
 		}
 	}
-	if object == "group" {
-		b.WriteString("  INTERFACE                network of the interface; INTERFACE-= deletes the interface\n")
+	switch object {
+	case "group":
+		keys = append(keys, fact{"INTERFACE", "network of an interface, such as BOOTIF (the boot interface), BMC or ib0; INTERFACE-= deletes the interface"})
 		for _, f := range inventory.FieldsOf("interface") {
-			fmt.Fprintf(&b, "  %-24s %s\n", "INTERFACE."+f.Name, f.Doc)
+			keys = append(keys, fact{"INTERFACE." + f.Name, f.Doc})
 		}
+	case "node":
+		keys = append(keys, fact{"INTERFACE", "IP address of BOOTIF (the boot interface), BMC or another interface of the group; with a '+' at its end, each further node gets the next address"})
+	case "otherdev":
+		keys = append(keys, fact{"NETWORK", "IP address in this network"})
 	}
-	b.WriteString(map[string]string{
-		"node":     "  INTERFACE                address on the interface; a '+' after the address: address of the first node\n",
-		"otherdev": "  NETWORK                  address in the network\n",
-	}[object])
-	return strings.TrimSuffix(b.String(), "\n")
+	return `
+KEY=VALUE or --KEY VALUE sets a field, and KEY= unsets it. KEY+=VALUE and KEY-=VALUE change
+a list, and KEY=@FILE reads a long text from a file. These are the keys:
+` + strings.TrimSuffix(columns(keys), "\n")
 }
 
-// setCommand returns the command that sets fields of objects, or of the cluster.
-func setCommand(a *app, object string) *cobra.Command {
-	example := map[string]string{
-		"node": "node[001-040] group=gpu tags+=rack3 BOOTIF=10.30.1.1+", "group": "compute osimage=new BMC=ipmi", "network": "cluster dhcp_range=10.30.128.1-10.30.140.255",
-		"osimage": "compute kernopts+=nomodeset", "bmcsetup": "base userid=4", "switch": "switch01 ip=10.31.253.22", "otherdev": "storage ib=10.32.250.1",
-		"netboot": "memtest kernopts=console=ttyS1,115200", "account": "alice shell=/bin/zsh", "cluster": "nodeprefix=gpu dns_forwarders+=10.30.255.1",
-	}[object]
-	ch := &fieldChanges{object: object, fields: map[string]any{}}
-	c := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set fields of the cluster", Args: noArgs, Example: "  luna " + object + " set " + example}
-	if c.Long = c.Short + "."; object != "cluster" {
-		c.Use, c.Short = "set NAME KEY=VALUE...", "Set fields of "+inventory.SectionOf(object)
-		c.Long = named(c).Short + ". NAME can be a hostlist."
-	}
-	c.Long += "\nIf one change is refused, nothing is changed.\n" + aboutAssignments(object)
-	withAssignments(c, ch, a.do(func(ctx context.Context, s *session) error {
-		if len(ch.fields) == 0 {
-			return usagef("the following arguments are required: KEY=VALUE")
-		}
-		return s.done(ch.send(ctx, s, s.Change))
-	}))
-	return c
+// newerSet returns the command set for a type of objects that Luna 1.2 did not have.
+func newerSet(a *app, object, plural, example string) *cobra.Command {
+	return exactOptions(a.editCommand(&cobra.Command{
+		Use:     "set NAME KEY=VALUE...",
+		Aliases: []string{"change"},
+		Short:   "Change the settings of " + plural,
+		Long:    "Change the settings of " + plural + ". NAME can be a hostlist.\n" + aboutAssignments(object),
+		Example: "  luna " + object + " set " + example,
+	}, object, "", nil))
 }
 
 // headSet returns the command that sets the only field of a head.
 func headSet(a *app) *cobra.Command {
 	ch := &fieldChanges{object: "head", fields: map[string]any{}}
 	c := named(&cobra.Command{
-		Use:     "set NAME KEY=VALUE...",
-		Short:   "Set fields of a head",
-		Long:    "Set fields of a head. agent.yaml has all further settings.\n  weight                   " + headWeight.Doc,
+		Use:   "set NAME weight=N",
+		Short: "Change the weight of a head",
+		Long: `Change the weight of a head, from 1 to 100. A head with weight 2 is the DHCP server of
+twice as many networks as a head with weight 1, the default. luna head drain moves all
+services away from a head. agent.yaml has all further settings.`,
 		Example: "  luna head set h1 weight=2",
 	})
+	ch.declare(c)
 	withAssignments(c, ch, a.do(noDryRun(func(ctx context.Context, s *session) error {
 		weight, ok := ch.fields[headWeight.Name].(int)
 		if !ok {
-			return usagef("the following arguments are required: KEY=VALUE")
+			return usagef("the following arguments are required: --weight, or weight=N")
 		}
 		return s.ChangeHead(ctx, s.name, api.HeadChange{Weight: &weight})
 	})))
@@ -88,7 +119,7 @@ func headSet(a *app) *cobra.Command {
 }
 
 // headWeight is the only field of heads. Documents have no heads.
-var headWeight = inventory.Field{Name: "weight", Doc: "share of the duties, 1 to 100", Type: reflect.TypeFor[int]()}
+var headWeight = inventory.Field{Name: "weight", Doc: "share of the networks and switches, 1 to 100", Type: reflect.TypeFor[int]()}
 
 // settableFields returns the fields that set and get know for a type of objects.
 func settableFields(object string) []inventory.Field {
@@ -96,4 +127,30 @@ func settableFields(object string) []inventory.Field {
 		return []inventory.Field{headWeight}
 	}
 	return inventory.FieldsOf(object)
+}
+
+// optionsAsKeys lets a command without fields take some of its options as KEY=VALUE.
+func optionsAsKeys(c *cobra.Command, keys ...string) *cobra.Command {
+	check, run := c.Args, c.RunE
+	c.Args = func(cmd *cobra.Command, args []string) error {
+		names, assignments := splitAssignments(args)
+		for _, text := range assignments {
+			key, value, _ := strings.Cut(text, "=")
+			if !slices.Contains(keys, key) {
+				return fmt.Errorf("unknown key '%s': choose from %s", key, strings.Join(keys, ", "))
+			}
+			if cmd.Flags().Changed(key) {
+				return fmt.Errorf("%s is given more than once", key)
+			}
+			if err := cmd.Flags().Set(key, value); err != nil {
+				return explainFlag(cmd, err)
+			}
+		}
+		return check(cmd, names)
+	}
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		names, _ := splitAssignments(args)
+		return run(cmd, names)
+	}
+	return c
 }

@@ -12,16 +12,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clustervision/luna/cli/internal/spelling"
-	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/inventory"
 )
 
-// explain rewrites the error for missing or duplicate objects on a terminal. The new text names all
-// missing or duplicate objects of the hostlist and suggests similar names. In a pipe the text stays
+// explain rewrites the error for missing or duplicate objects in the plain style. The new text names all
+// missing or duplicate objects of the hostlist and suggests similar names. Otherwise the text stays
 // the same as in Luna 1.2, because scripts match the text.
 func (s *session) explain(ctx context.Context, err error) {
 	e, ok := errors.AsType[*inventory.Error](err)
-	if !ok || !terminal.Is(s.cmd.ErrOrStderr()) {
+	if !ok || !isPlain(s.cmd, s.cmd.ErrOrStderr()) {
 		return
 	}
 	missing, exists := e.Text == inventory.NotFound(e.Object, e.Name).Text, e.Text == inventory.Exists(e.Object, e.Name).Text
@@ -44,6 +45,9 @@ func (s *session) explain(ctx context.Context, err error) {
 	e.Text = fmt.Sprintf("there is no %s '%s'", e.Object, inventory.CompressHostlist(names))
 	if similar := similarNames(names, known); len(similar) > 0 {
 		e.Text += fmt.Sprintf(": did you mean %s?", inventory.CompressHostlist(similar))
+	}
+	if slices.Contains(view.Formats, e.Name) {
+		e.Text += "; the output format is --output " + e.Name
 	}
 	if e.Object != "node" {
 		return
@@ -116,12 +120,12 @@ func usageText(cmd *cobra.Command, err error) string {
 	if m := requiredOptions.FindStringSubmatch(text); m != nil {
 		return "the following arguments are required: " + options(strings.Split(m[1], `", "`))
 	}
-	if strings.HasPrefix(text, "unrecognized arguments") && cmd.Flags().Lookup("clear") != nil {
-		return text + " (scripts and other texts are read from stdin: < FILE)"
-	}
 	if name, unknown := strings.CutPrefix(text, "unknown flag: --"); unknown {
+		if hint := keyHint(cmd.Annotations[annotationKeys], name); hint != "" {
+			return fmt.Sprintf("%s (%s)", text, hint)
+		}
 		var names []string
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, syntax12.Hyphens(f.Name)) })
 		if near := spelling.Nearest(name, names); len(near) > 0 {
 			return fmt.Sprintf("%s (did you mean --%s?)", text, strings.Join(near, " or --"))
 		}
@@ -132,7 +136,7 @@ func usageText(cmd *cobra.Command, err error) string {
 // optionName returns the name of an option in the form of Luna 1.2, for example --network/-N.
 func optionName(f *pflag.Flag) string {
 	if f.Shorthand == "" {
-		return "--" + f.Name
+		return "--" + syntax12.Hyphens(f.Name)
 	}
-	return "--" + f.Name + "/-" + f.Shorthand
+	return "--" + syntax12.Hyphens(f.Name) + "/-" + f.Shorthand
 }

@@ -13,7 +13,7 @@ import (
 
 func switchCommand(a *app) *cobra.Command {
 	return objectCommand(a, "switch", "Manage network switches", "  luna switch list",
-		switchList(a), switchShow(a), switchAdd(a), switchChange(a))
+		switchList(a), switchShow(a), switchAdd(a), exactOptions(switchSet(a)), asChange(switchSet(a)))
 }
 
 func switchList(a *app) *cobra.Command {
@@ -21,7 +21,7 @@ func switchList(a *app) *cobra.Command {
 		func(ctx context.Context, s *session, secrets bool) ([]api.Switch, error) {
 			return unlessDenied(func(allowed bool) ([]api.Switch, error) { return s.Switches(ctx, secrets && allowed) })
 		},
-		func(w api.Switch) []any { return []any{w.Name, w.Addr} })
+		func(w api.Switch) []any { return []any{w.Name, w.Addr} }, view.SwitchList)
 }
 
 func switchShow(a *app) *cobra.Command {
@@ -32,7 +32,7 @@ func switchShow(a *app) *cobra.Command {
 and a hostlist returns an array. Notices on standard error name the nodes whose ports
 the switch does not have, and the names of ports that are set by number.`,
 		Example: "  luna switch show switch[01-02]",
-	}, switchesWithPorts, func(w api.Switch) *string { return w.Comment }, view.SwitchTable)
+	}, switchesWithPorts, func(w api.Switch) *string { return w.Comment }, settingsOf[api.Switch]("switch"), view.SwitchTable)
 }
 
 // switchesWithPorts returns the named switches, and prints notices about the ports of their nodes.
@@ -59,7 +59,7 @@ func switchesNamed(ctx context.Context, s *session) ([]api.Switch, error) {
 
 func switchAdd(a *app) *cobra.Command {
 	c := a.editCommand(&cobra.Command{
-		Use:   "add NAME -N NETWORK -i IP",
+		Use:   "add NAME network=NETWORK ip=IP [KEY=VALUE...]",
 		Short: "Add switches",
 		Long: `Add switches. If one switch is refused, nothing is changed. NAME can be a hostlist.
 For a hostlist, the IP must end with a '+': the first switch gets the address, and
@@ -67,10 +67,10 @@ each further switch gets the next address.
 
 With an SNMP community or an SNMP user, the heads read the MAC addresses on the ports of
 the switch. An unknown machine then becomes the node that is configured for its port
-(luna node change NODE --switch SWITCH --port PORT).
+(luna node set NODE switch=SWITCH port=PORT).
 ` + aboutAssignments("switch"),
-		Example: `  luna switch add switch01 -N ipmi -i 10.31.253.21
-  luna switch add switch[01-04] -N ipmi -i 10.31.253.21+`,
+		Example: `  luna switch add switch01 network=ipmi ip=10.31.253.21
+  luna switch add switch[01-04] network=ipmi ip=10.31.253.21+`,
 	}, "switch", "", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if ch.fields["network"] == nil || !s.given("ip") && ch.fields["ip"] == nil {
 			return usagef("the following arguments are required: --network/-N, --ip/-i")
@@ -91,20 +91,20 @@ the switch. An unknown machine then becomes the node that is configured for its 
 
 // noLogin describes switches without an SNMP login.
 func noLogin(name string) string {
-	return "Luna cannot read the MAC addresses on the ports of " + name + " without an SNMP community: luna switch change " + name + " --read COMMUNITY"
+	return "Luna cannot read the MAC addresses on the ports of " + name + " without an SNMP community: luna switch set " + name + " read=COMMUNITY"
 }
 
-func switchChange(a *app) *cobra.Command {
+func switchSet(a *app) *cobra.Command {
 	return a.editCommand(&cobra.Command{
-		Use:   "change NAME",
-		Short: "Change switches",
-		Long: `Change switches. If one change is refused, nothing is changed. NAME can be a hostlist.
-After a change of the network, a switch keeps the host part of its address if the new
-address is free, unless an IP is given.`,
-		Example: `  luna switch change switch01 -i 10.31.253.22
-  luna switch change switch[01-04] -r secret`,
+		Use:   "set NAME KEY=VALUE...",
+		Short: "Change the settings of switches",
+		Long: `Change the settings of switches. NAME can be a hostlist. In another network, a switch
+keeps the host part of its address if that is free, unless you give an ip.
+` + aboutAssignments("switch"),
+		Example: `  luna switch set switch01 ip=10.31.253.22
+  luna switch set switch[01-04] read=secret`,
 	}, "switch", "", func(ctx context.Context, s *session, ch *fieldChanges) error {
-		if !s.given("network") || s.given("ip") {
+		if !s.isChange() || !s.given("network") || s.given("ip") {
 			return nil
 		}
 		switches, err := switchesNamed(ctx, s)
@@ -142,7 +142,7 @@ func clusterListMACs(a *app) *cobra.Command {
 				}
 			}
 			if len(macs) == 0 {
-				notices(s, []string{"no switch has reported a MAC address: `luna cluster status` shows whether the switches answer"})
+				notices(s, []string{"no switch has reported a MAC address: `luna status` shows whether the switches answer"})
 			}
 			return out.print(s.stdout(), macs, func() *view.Table {
 				t := &view.Table{Header: []string{"Switch", "Port", "Portname", "MAC", "Confport", "Node"}}

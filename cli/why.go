@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,16 +22,15 @@ The heads observe the requests of the machines, the reports of the installer, th
 switches, the BMCs and the answers to pings. docs/reference/diagnosis.md lists all
 causes that the heads recognize.
 
-NAME selects nodes like luna node show: a hostlist, %GROUP or @TAG.
-
 Exit status: 0 no problem is known, 1 there are problems, 2 wrong usage or no answer of
-a head, 255 a node does not exist.`,
+a head, 255 a node does not exist.
+` + aboutSelections,
 		Example: `  luna why
   luna why node017
   luna why @rack6 -o json`,
 		Args: cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			findings, notes, err := s.WhyWithNotes(ctx, strings.Join(s.cmd.Flags().Args(), ","))
+			findings, notes, err := s.WhyWithNotes(ctx, s.name)
 			if err != nil {
 				return noAnswer(ctx, err)
 			}

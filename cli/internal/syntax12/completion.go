@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // isCompletion reports whether the command line is a completion request of a shell.
@@ -19,7 +20,7 @@ func translateCompletion(root *cobra.Command, args []string) []string {
 	last := len(words) - 1
 	if last >= 0 && words[last] == "-o" {
 		// If -o has two meanings, only --output takes a value.
-		if cmd, _, err := Translate(root, words[:last]); err == nil && outputOr[cmd.CommandPath()] != "" {
+		if cmd, _, err := Translate(root, words[:last]); err == nil && outputOr[cmd.CommandPath()] != "" && cmd.Name() == "show" {
 			words[last] = "--output"
 		}
 	}
@@ -31,12 +32,18 @@ func translateCompletion(root *cobra.Command, args []string) []string {
 		}
 		return args
 	}
+	if strings.HasPrefix(typed, "-") && !strings.ContainsAny(typed, "_=") {
+		cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName { return pflag.NormalizedName(Hyphens(name)) })
+	}
 	if n := len(out) - 1; n >= 0 && !strings.HasPrefix(typed, "-") {
 		// The last word is the value of an option with an optional value.
 		f := cmd.Flags().Lookup(strings.TrimPrefix(out[n], "--"))
-		if strings.HasPrefix(out[n], "--") && f != nil && f.NoOptDefVal != "" && !IsBool(f) {
+		isOption := strings.HasPrefix(out[n], "--") && f != nil
+		if isOption && hasOptionalValue(f) {
 			return append(append([]string{request}, out[:n]...), out[n]+"="+typed)
 		}
 	}
 	return append(append([]string{request}, out...), typed)
 }
+
+func hasOptionalValue(f *pflag.Flag) bool { return f.NoOptDefVal != "" && !IsBool(f) && !isText(f) }

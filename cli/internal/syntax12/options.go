@@ -2,6 +2,7 @@ package syntax12
 
 import (
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // Options has the options of Luna 1.2 that set fields, with their short options. The prefixes of
@@ -29,11 +30,19 @@ func Modern(c *cobra.Command, options ...string) {
 	}
 }
 
-// Exact marks modern options that cannot be shortened. So a shortened option of an earlier release keeps its meaning.
+// Exact marks options that cannot be shortened. So a shortened option of an earlier release keeps its meaning.
 func Exact(c *cobra.Command, options ...string) {
 	for _, o := range options {
-		c.Flags().Lookup(o).Annotations = map[string][]string{annotationModern: nil, annotationExact: nil}
+		if err := c.Flags().SetAnnotation(o, annotationExact, nil); err != nil {
+			panic(err) // the option is not declared
+		}
 	}
+}
+
+// IsModern reports whether an option is marked by [Modern].
+func IsModern(f *pflag.Flag) bool {
+	_, modern := f.Annotations[annotationModern]
+	return modern
 }
 
 const annotationModern, annotationExact = "modern", "exact"

@@ -1,6 +1,7 @@
 package syntax12
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,20 +28,24 @@ var aliases = map[string][]string{
 var outputOr = map[string]string{
 	"luna osimage show": "kernopts",
 	"luna group show":   "osimage",
+	"luna osimage set":  "kernopts",
+	"luna group set":    "osimage",
+	"luna switch set":   "oid",
 }
 
 // Shortcuts are short names for commands, valid directly after luna.
-var Shortcuts = map[string][]string{
-	"status": {"cluster", "status"},
-	"power":  {"lpower"},
-	"chroot": {"lchroot"},
+var Shortcuts = map[string]string{
+	"image":  "osimage",
+	"power":  "lpower",
+	"chroot": "lchroot",
 }
 
 // translator rewrites a command line.
 type translator struct {
-	cmd *cobra.Command // the command of the words so far
-	in  []string       // remaining words
-	out []string
+	cmd   *cobra.Command // the command of the words so far
+	in    []string       // remaining words
+	out   []string
+	named bool // the words so far have a NAME
 }
 
 // Translate rewrites a command line and returns the command as far as the words identify a
@@ -65,8 +70,8 @@ func Translate(root *cobra.Command, args []string) (*cobra.Command, []string, er
 		case len(tok) > 1 && tok[0] == '-':
 			err = t.short(tok)
 		case t.cmd.HasSubCommands():
-			if words := Shortcuts[tok]; words != nil && t.cmd == root {
-				tok, t.in = words[0], append(slices.Clone(words[1:]), t.in...)
+			if name := Shortcuts[tok]; name != "" && t.cmd == root {
+				tok = name
 			}
 			i := slices.IndexFunc(t.cmd.Commands(), func(c *cobra.Command) bool { return c.Name() == tok || c.HasAlias(tok) })
 			t.out = append(t.out, tok)
@@ -77,6 +82,7 @@ func Translate(root *cobra.Command, args []string) (*cobra.Command, []string, er
 		case t.cmd.Annotations[AnnotationRuns] != "": // the remaining words belong to a different program
 			return t.cmd, append(append(t.out, tok), t.in...), nil
 		default:
+			t.named = t.named || !strings.Contains(tok, "=")
 			t.out = append(t.out, tok)
 		}
 		if err != nil {
@@ -118,11 +124,10 @@ func (t *translator) option(spelling string) (*pflag.Flag, error) {
 	t.cmd.InitDefaultHelpFlag()
 	local, inherited := t.cmd.LocalFlags(), t.cmd.InheritedFlags()
 	name := strings.TrimPrefix(spelling, "--")
-	if f := local.Lookup(name); f != nil {
-		return f, nil
-	}
-	if f := inherited.Lookup(name); f != nil {
-		return f, nil
+	for _, exact := range []string{name, Hyphens(name), strings.ReplaceAll(name, "-", "_")} {
+		if f := cmp.Or(local.Lookup(exact), inherited.Lookup(exact)); f != nil {
+			return f, nil
+		}
 	}
 	for _, known := range aliases[spelling] {
 		if f := local.Lookup(known); f != nil {
@@ -131,9 +136,9 @@ func (t *translator) option(spelling string) (*pflag.Flag, error) {
 	}
 	var old, all []*pflag.Flag
 	local.VisitAll(func(f *pflag.Flag) {
-		if _, exact := f.Annotations[annotationExact]; !exact && strings.HasPrefix(f.Name, name) {
+		if _, exact := f.Annotations[annotationExact]; !exact && strings.HasPrefix(Hyphens(f.Name), Hyphens(name)) {
 			all = append(all, f)
-			if _, modern := f.Annotations[annotationModern]; !modern {
+			if !IsModern(f) {
 				old = append(old, f)
 			}
 		}
@@ -142,7 +147,7 @@ func (t *translator) option(spelling string) (*pflag.Flag, error) {
 		all = old
 	} else {
 		inherited.VisitAll(func(f *pflag.Flag) {
-			if strings.HasPrefix(f.Name, name) {
+			if strings.HasPrefix(Hyphens(f.Name), Hyphens(name)) {
 				all = append(all, f)
 			}
 		})
@@ -176,8 +181,13 @@ func (t *translator) short(tok string) error {
 			return nil
 		}
 		rest := strings.TrimPrefix(tok[i+1:], "=")
-		if old, ok := outputOr[t.cmd.CommandPath()]; ok && f.Name == "output" && !slices.Contains(strings.Split(f.Value.Type(), "|"), t.peek(rest)) {
-			f = t.cmd.Flags().Lookup(old)
+		if old, ok := outputOr[t.cmd.CommandPath()]; ok && tok[i] == 'o' {
+			f = t.outputOr(old, rest)
+		}
+		isCombined := isText(f) && rest != ""
+		if isCombined {
+			t.out = append(t.out, "--"+f.Name)
+			continue
 		}
 		if !IsBool(f) {
 			return t.emit(f, rest, rest != "")
@@ -194,7 +204,31 @@ func (t *translator) shorthand(letter string) *pflag.Flag {
 	if f := t.cmd.LocalFlags().ShorthandLookup(letter); f != nil {
 		return f
 	}
+	if letter == "o" { // the global option has no letter, because some commands need -o for other purposes
+		return t.cmd.Flag("output")
+	}
 	return t.cmd.InheritedFlags().ShorthandLookup(letter)
+}
+
+// outputOr returns --output if a format follows, and otherwise the old option. An object can have the name of a format.
+func (t *translator) outputOr(old, glued string) *pflag.Flag {
+	output := t.cmd.Flag("output")
+	isFormat := slices.Contains(strings.Split(output.Value.Type(), "|"), t.peek(glued))
+	isName := !t.named && glued == "" && len(t.in) == 1
+	if isFormat && !isName {
+		return output
+	}
+	return t.cmd.Flag(old)
+}
+
+// textFollows reports whether the next word is the value of an option such as --comment. In Luna 1.2, these options took no value,
+// so NAME can follow them, and KEY=VALUE in a command without NAME.
+func (t *translator) textFollows() bool {
+	takesName := t.cmd.Flag("name") != nil
+	if takesName {
+		return t.named || t.cmd.Name() != "change"
+	}
+	return !strings.Contains(t.peek(""), "=")
 }
 
 // peek returns the value that follows an option, without consuming the next word. glued is the
@@ -210,9 +244,10 @@ func (t *translator) peek(glued string) string {
 // next word.
 func (t *translator) emit(f *pflag.Flag, value string, has bool) error {
 	option := "--" + f.Name
+	t.named = t.named || f.Name == "name"
 	if !has {
 		switch {
-		case IsBool(f):
+		case IsBool(f), isText(f) && !t.textFollows():
 			t.out = append(t.out, option)
 			return nil
 		case f.NoOptDefVal != "" && (len(t.in) == 0 || strings.HasPrefix(t.in[0], "-")):
@@ -238,6 +273,14 @@ func (t *translator) emit(f *pflag.Flag, value string, has bool) error {
 
 // IsBool reports whether an option takes no value.
 func IsBool(f *pflag.Flag) bool { return f.Value.Type() == "bool" }
+
+// TextType is the type of an option for a long text. Without a value, the text comes from stdin or an editor.
+const TextType = "TEXT"
+
+func isText(f *pflag.Flag) bool { return f.Value.Type() == TextType && f.NoOptDefVal != "" }
+
+// Hyphens returns the name of an option as the help writes it. Luna 1.2 had underscores, which also work.
+func Hyphens(name string) string { return strings.ReplaceAll(name, "_", "-") }
 
 // PairType is the type of an option with two values: an interface and an address.
 const PairType = "IF IP"

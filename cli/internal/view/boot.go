@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
 const (
@@ -157,6 +158,30 @@ func (v *Boots) Summary() string {
 	return text
 }
 
+// Awaited returns the stages of the nodes that the command still waits for, as the end of a line of a log.
+func (v *Boots) Awaited(now time.Time) string {
+	const most = 4
+	booting := slices.DeleteFunc(slices.Clone(v.active), func(s api.NodeState) bool { return v.progressOf(s, now) != nodeBoots })
+	var parts []string
+	for _, g := range groupStates(booting) {
+		text := g.text()
+		if g.State == api.NodeBooted {
+			text = "no answer to pings yet"
+		}
+		parts = append(parts, fmt.Sprintf("%s (%s)", SomeNodes(g.names), text))
+	}
+	if v.selected && len(v.waiting) > 0 {
+		parts = append(parts, SomeNodes(v.waiting)+" (no boot request yet)")
+	}
+	if parts == nil {
+		return ""
+	}
+	if len(parts) > most {
+		parts = append(parts[:most], "and others")
+	}
+	return "; waiting for " + terminal.SingleLine(strings.Join(parts, ", "))
+}
+
 // bars are the rows of the view. A node counts for all bars up to its last stage.
 var bars = []struct{ name, stage string }{
 	{"address", "boot.address"},
@@ -182,8 +207,8 @@ func barOf(s api.NodeState) int {
 
 // Text returns the view for a terminal. A live view has a line for each group of nodes, so that all problems fit on the terminal. The
 // view with only problems has the complete reasons.
-func (v *Boots) Text(terminal io.Writer, now time.Time, live bool) string {
-	s := NewScreen(terminal)
+func (v *Boots) Text(w io.Writer, now time.Time, live bool) string {
+	s := NewScreen(w)
 	s.short = live && !v.onlyProblems
 	s.line("After %s: %s", duration(now.Sub(v.begin)), v.Summary())
 	if live && v.Keys != nil {

@@ -38,7 +38,7 @@ func ClusterTable(c api.Cluster) *Table {
 
 // DHCPTable returns the DHCP ranges and their holders.
 func DHCPTable(networks []api.Network) *Table {
-	t := &Table{Header: []string{"Network", "Range", "Holder", "Leases"}}
+	t := &Table{Header: []string{"Network", "Range", "Holder", "Leases"}, plainNames: map[string]string{"Holder": "DHCP server"}}
 	for _, n := range networks {
 		t.Add(n.Name, n.Range, cmp.Or(n.DHCPHolder, "-"), n.Leases)
 	}

@@ -46,8 +46,3 @@ func hardwareLines(h *api.NodeHardware) (lines []string) {
 	}
 	return lines
 }
-
-// hardwareSummary returns the most important facts in one line.
-func hardwareSummary(h *api.NodeHardware) string {
-	return fmt.Sprintf("%s, %d cores, %.0f GiB, BIOS %s", cmp.Or(h.Model, h.Arch), h.Cores, float64(h.MemoryMiB)/1024, cmp.Or(h.BIOS, "unknown"))
-}

@@ -50,6 +50,15 @@ func HeadRole(h api.Head) string {
 	return h.Role
 }
 
+// HeadList returns the table of luna head list.
+func HeadList(all []api.Head) *Table {
+	t := &Table{Header: []string{"Name", "Address", "State", "Role", "Leader", "Behind", "Networks"}, plainNames: map[string]string{"Networks": "DHCP for"}}
+	for _, h := range all {
+		t.Add(h.Name, h.Address, released(HeadState(h)), HeadRole(h), h.Leader, Behind(h, all), strings.Join(h.Networks, ","))
+	}
+	return t
+}
+
 // HeadTable returns the rows of luna head show.
 func HeadTable(h api.Head) *Table {
 	at := func(t time.Time) any {
@@ -66,12 +75,12 @@ func HeadTable(h api.Head) *Table {
 	if h.CutOff > 0 {
 		cutOff = fmt.Sprintf("for %.0f s", h.CutOff)
 	}
-	t := &Table{Header: []string{"Parameter", "Value"}}
+	t := objectTable()
 	t.Add("name", h.Name)
 	t.Add("address", h.Address)
 	t.Add("addresses", strings.Join(addresses, ","))
 	t.Add("applied_index", h.AppliedIndex)
-	t.Add("cut_off", cutOff)
+	t.Add(released("cut_off"), cutOff)
 	t.Add("drained", h.Drained)
 	t.Add("joined", at(h.Joined))
 	t.Add("leader", h.Leader)

@@ -2,7 +2,6 @@ package view
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,74 +18,80 @@ var bootStages = []string{
 	inventory.StageUp, inventory.StageDown,
 }
 
-// Node prints the screen of luna node show.
-func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
-	title := n.Name + ": " + state.State
-	if !state.Since.IsZero() {
-		title += " for " + duration(now.Sub(state.Since))
-	}
-	if state.Reason != "" {
-		title += ": " + state.Reason
-	}
-	s.line("%s", title)
-	s.line("")
-	field := func(name, text string) {
-		if text != "" {
-			s.row([]int{10}, name, text)
-		}
-	}
+// NodeSettings returns the settings of a node, followed by what the heads know about the machine.
+func NodeSettings(n Node, now time.Time) *Table {
+	t := Settings("node", n.Node)
+	t.Add("State", stateText(n.Details, now))
 	if n.Status != nil && n.Status.Stage != "" {
 		stage := n.Status.Stage
-		if state.Percent > 0 {
-			stage += fmt.Sprintf(" %.0f %%", state.Percent)
+		if n.Details.Percent > 0 {
+			stage += fmt.Sprintf(" %.0f %%", n.Details.Percent)
 		}
-		field("Stage", fmt.Sprintf("%s, since %s, reported to head %s", stage, duration(now.Sub(n.Status.Time)), n.Status.Head))
+		t.Add("Stage", fmt.Sprintf("%s, since %s, reported to head %s", stage, duration(now.Sub(n.Status.Time)), n.Status.Head))
 	}
-	field("Node", settingsText(n))
-	field("Addresses", interfacesText(n))
-	field("Image", imageText(n, state))
-	field("Netboot", netbootText(n))
+	t.Add("Image", n.OSImage+usualWords.Replace(imageText(n.Node, n.Details)))
+	t.Add("Netboot", netbootText(n.Node))
 	if n.Disks != nil {
-		field("Disks", disksText(*n.Disks))
+		t.Add("Disks", released(disksText(*n.Disks)))
 	}
 	if n.Initrd != nil {
-		field("Initrd", initrdText(n.Initrd))
+		t.Add("Initrd", initrdText(n.Initrd))
 	}
 	if n.Hardware != nil {
-		field("Hardware", hardwareSummary(n.Hardware))
+		t.Add("Hardware", strings.Join(hardwareLines(n.Hardware), "\n"))
 	}
-	field("BMC", strings.Join(bmcLines(n.BMC, now), ", "))
-	field("Comment", Deref(n.Comment))
+	t.Add("BMC reports", strings.Join(bmcLines(n.BMC, now), "\n"))
+	if n.Status != nil {
+		t.Add("Problems", strings.Join(n.Status.Problems, "\n"))
+	}
+	return t
+}
+
+func stateText(state api.NodeState, now time.Time) string {
+	text := state.State
+	if !state.Since.IsZero() {
+		text += " for " + sinceText(state, now)
+	}
+	if state.Reason != "" {
+		text += ": " + state.Reason
+	}
+	return text
+}
+
+// Node prints the screen of luna node show for a single node.
+func (s *Screen) Node(n api.Node, state api.NodeState, now time.Time) {
+	s.line("%s: %s", n.Name, stateText(state, now))
+	s.line("")
+	t := NodeSettings(Node{Node: n, Details: state}, now)
+	t.rows = slices.DeleteFunc(t.rows, func(cells []any) bool { return cells[0] == "name" || cells[0] == "State" }) // as in the title
+	s.WriteString(t.plainText(s.columns))
 	s.boots(n.Boots)
 	section := func(name string, lines []string) {
 		for i, l := range lines {
 			if i == 0 {
 				s.line("")
 			}
-			field(name, strings.TrimSpace(l))
+			s.row([]int{10}, name, strings.TrimSpace(l))
 			name = " "
 		}
 	}
-	if n.Status != nil {
-		section("Problems", n.Status.Problems)
-		if n.Status.Failed {
-			section("Output", strings.Split(strings.TrimSpace(n.Status.Message), "\n"))
-		}
+	if n.Status != nil && n.Status.Failed {
+		section("Output", strings.Split(strings.TrimSpace(n.Status.Message), "\n"))
 	}
 	section("Commands", commandsFor(n, state))
 }
 
-// imageText returns the osimage and the version of a node. A node with localboot keeps the version of its installation.
+// imageText returns the version of a node, as it follows the name of the osimage. A node with localboot keeps the version of its installation.
 func imageText(n api.Node, state api.NodeState) string {
 	switch {
 	case n.Restored:
-		return n.OSImage + ", the version is unknown since the restore of a backup"
+		return ", the version is unknown since the restore of a backup"
 	case n.LocalBoot && (n.OSImageVersion == "" || n.Status == nil):
-		return n.OSImage + ", the version on the disk is unknown"
+		return ", the version on the disk is unknown"
 	case n.LocalBoot, n.Disks != nil && n.Disks.State == api.DisksInstalled:
-		return n.OSImage + ", installed version " + versionText(n.OSImageVersion, state)
+		return ", installed version " + versionText(n.OSImageVersion, state)
 	}
-	return strings.TrimSpace(n.OSImage + " " + versionText(n.OSImageVersion, state))
+	return strings.TrimRight(" "+versionText(n.OSImageVersion, state), " ")
 }
 
 // disksText returns what the next boot of a node does with its declared disks.
@@ -118,56 +123,18 @@ func disksText(d api.NodeDisks) string {
 // initrdText returns the initrd for the next boot of a node, with the reason.
 func initrdText(i *api.Initrd) string { return i.Kind + ": " + i.Reason }
 
-// settingsText returns the group, the tags, the MAC address and the switch port of a node, and settings for the boot.
-func settingsText(n api.Node) string {
-	list := []string{"group " + n.Group}
-	add := func(name, value string) {
-		if value != "" {
-			list = append(list, strings.TrimSpace(name+" "+value))
-		}
-	}
-	add("tags", strings.Join(n.Tags, ","))
-	add("MAC", string(n.MAC))
-	add("other_macs", inventory.JoinMACs(n.OtherMACs))
-	add("switch", strings.TrimSpace(n.Switch+" "+Deref(n.Port)))
-	add("bmc_of", n.BMCOf)
-	add("bmc_system", n.BMCSystem)
-	if n.BMCVLAN != nil {
-		add("bmc_vlan", fmt.Sprint(*n.BMCVLAN))
-	}
-	add("netboot", n.Netboot)
-	add("version", Deref(n.Version))
-	add("kernopts", n.KernOpts)
-	if n.LocalBoot {
-		add("", "localboot")
-	}
-	if n.Service {
-		add("", "service")
-	}
-	return strings.Join(list, ", ")
-}
-
-// interfacesText returns the addresses of the interfaces of a node.
-func interfacesText(n api.Node) string {
-	var list []string
-	for _, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
-		list = append(list, name+" "+strings.Join(addresses(n.Interfaces[name], Unset), " "))
-	}
-	return strings.Join(list, ", ")
-}
-
 // commandsFor returns commands for a node in a state. A restart can erase a disk, so only luna why proposes it, with a warning.
 func commandsFor(n api.Node, state api.NodeState) []string {
-	all := fmt.Sprintf("luna node show %s --all", n.Name)
+	events := "luna events " + n.Name
 	switch state.State {
 	case api.NodeUp, api.NodeBooting, api.NodeBooted:
-		return []string{all}
+		return []string{events}
 	case api.NodeNew:
-		return []string{"luna node list --unknown", fmt.Sprintf("lpower %s status", n.Name), all}
+		return []string{"luna node list --unknown", fmt.Sprintf("lpower %s status", n.Name), events}
 	case api.NodeOff, api.NodeDown, api.NodeService:
-		return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("lpower %s status", n.Name), all}
+		return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("lpower %s status", n.Name), events}
 	}
-	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), all}
+	return []string{fmt.Sprintf("luna why %s", n.Name), fmt.Sprintf("luna node console %s", n.Name), events}
 }
 
 // boots prints the stages of the last two boots side by side.

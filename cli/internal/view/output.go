@@ -70,13 +70,14 @@ func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }
 
 // Output formats of the commands list and show.
 const (
+	FormatPlain = "plain"
 	FormatTable = "table"
 	FormatJSON  = "json"
 	FormatYAML  = "yaml"
 )
 
 // Formats lists the output formats.
-var Formats = []string{FormatTable, FormatJSON, FormatYAML}
+var Formats = []string{FormatPlain, FormatTable, FormatJSON, FormatYAML}
 
 // LocalTime formats a time for tables and messages.
 func LocalTime(t time.Time) string { return t.Local().Format(time.DateTime) }

@@ -26,7 +26,7 @@ func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 	s.row([]int{10, s.width - 26}, "Heads", fmt.Sprintf("%d of %d alive, %s", alive, len(c.Heads), leader), now.Format("Mon 02 Jan 15:04"))
 	s.row([]int{10}, "Nodes", strings.TrimSuffix(fmt.Sprintf("%d: %s", c.Nodes.Total, CountsText(c.Nodes)), ": "))
 	for _, a := range c.Armed {
-		s.row([]int{10}, "Armed", nodesText(len(a.Nodes))+": the next boot erases data; see luna status")
+		s.row([]int{10}, "Wipe", nodesText(len(a.Nodes))+": the next boot erases data; see luna status")
 	}
 	s.line("")
 	rows := [][2]string{}
@@ -64,8 +64,8 @@ func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 	}
 	s.line("")
 	for _, r := range [][2]string{
-		{"Show", "luna status, node list, node show, boot, log"},
-		{"Change", "luna node change, undo; lpower"},
+		{"Show", "luna status, node list, node status, node show, boot, events, log"},
+		{"Change", "luna node set, undo; lpower"},
 		{"Set up", "luna network, osimage, group, node add, import, apply"},
 		{"Heads", "luna head list, head drain, cluster safe"},
 		{"Help", "luna --help"},

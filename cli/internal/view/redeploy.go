@@ -58,7 +58,7 @@ func redeployResult(n rollout.Result) string {
 		}
 		text += method
 	case rollout.Restarted:
-		text += method + ", and has not returned yet"
+		text += method + ", and is not back yet"
 	}
 	if n.Reason != "" {
 		text += ": " + n.Reason

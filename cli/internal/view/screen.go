@@ -17,14 +17,15 @@ import (
 // Screen is a text for a terminal.
 type Screen struct {
 	strings.Builder
-	width int  // of a line, in characters
-	short bool // print a line for each group, and cut long reasons
+	width   int  // of a line, in characters
+	columns int  // of the terminal; 0 in a pipe
+	short   bool // print a line for each group, and cut long reasons
 }
 
 // NewScreen returns an empty screen with the width of a terminal.
 func NewScreen(stream any) *Screen {
 	columns, _ := terminal.Size(stream)
-	return &Screen{width: max(60, cmp.Or(columns, 80))}
+	return &Screen{width: max(60, cmp.Or(columns, 80)), columns: columns}
 }
 
 // line prints a line. Control characters are replaced.
@@ -71,6 +72,14 @@ func duration(d time.Duration) string {
 		return fmt.Sprintf("%.0f h", d.Hours())
 	}
 	return fmt.Sprintf("%.0f days", d.Hours()/24)
+}
+
+// sinceText returns how long a node has had its state, or "".
+func sinceText(s api.NodeState, now time.Time) string {
+	if s.Since.IsZero() {
+		return ""
+	}
+	return duration(now.Sub(s.Since))
 }
 
 // CountsText returns the number of nodes in each state.
@@ -152,7 +161,7 @@ func (g *stateGroup) text() string {
 	switch g.State {
 	case api.NodeUp, api.NodeBooted:
 		if text := versionText(g.Version, g.NodeState); text != "" {
-			list = append(list, "image version "+text)
+			list = append(list, "image version "+usualWords.Replace(text))
 		}
 	case api.NodeFailed, api.NodeStalled, api.NodeBooting:
 		stage := g.Stage
@@ -206,15 +215,11 @@ var groupWidths = []int{9, 6, 22, 9}
 func (s *Screen) groups(groups []*stateGroup, now time.Time) {
 	s.row(groupWidths, "State", "Count", "Nodes", "Since", "Reason")
 	for _, g := range groups {
-		since := ""
-		if !g.Since.IsZero() {
-			since = duration(now.Sub(g.Since))
-		}
 		text, names := g.text(), SomeNodes(g.names)
 		if s.short {
 			text, names = shorten(text, s.width-46), shorten(names, groupWidths[2]-1) // 46: width of the columns before the text
 		}
-		s.row(groupWidths, g.State, fmt.Sprint(len(g.names)), names, since, text)
+		s.row(groupWidths, g.State, fmt.Sprint(len(g.names)), names, sinceText(g.NodeState, now), text)
 	}
 }
 
@@ -231,7 +236,7 @@ func shorten(text string, room int) string {
 	return text + "…"
 }
 
-// NodeStates prints the screen of luna node list.
+// NodeStates prints the screen of luna node status.
 func (s *Screen) NodeStates(states []api.NodeState, now time.Time) {
 	groups := groupStates(states)
 	s.line("%s", totalText(countStates(states)))
@@ -241,23 +246,21 @@ func (s *Screen) NodeStates(states []api.NodeState, now time.Time) {
 	s.line("")
 	s.groups(groups, now)
 	s.line("")
-	s.line("Only some states: luna node list failed,stalled     A line for each node: -l")
+	s.line("Only some states: luna node status failed,stalled")
+	s.line("One row per node: luna node list")
 	if first := groups[0]; slices.Index(api.NodeStates, first.State) <= slices.Index(api.NodeStates, api.NodeDown) {
 		s.line("Details:          luna node show %s", first.names[0])
 	}
 }
 
 // StatesTable returns the table of luna node list --long. The most urgent states are the first.
-func StatesTable(nodes []api.Node, states map[string]api.NodeState, now time.Time) *Table {
+func StatesTable(nodes []Node, now time.Time) *Table {
 	nodes = slices.Clone(nodes)
-	slices.SortStableFunc(nodes, func(a, b api.Node) int { return compareStates(states[a.Name].State, states[b.Name].State) })
+	slices.SortStableFunc(nodes, func(a, b Node) int { return compareStates(a.State, b.State) })
 	t := &Table{Header: []string{"Name", "State", "Since", "Image version", "Switch", "Port", "Tags"}, Tight: true}
 	for _, n := range nodes {
-		s, since := states[n.Name], any(nil)
-		if !s.Since.IsZero() {
-			since = duration(now.Sub(s.Since))
-		}
-		t.Add(n.Name, s.State, since, orNil(versionText(s.Version, s)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
+		s := n.Details
+		t.Add(n.Name, s.State, orNil(sinceText(s, now)), orNil(versionText(s.Version, s)), orNil(n.Switch), n.Port, orNil(strings.Join(n.Tags, ",")))
 	}
 	return t
 }

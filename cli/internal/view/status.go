@@ -21,14 +21,15 @@ var statusTemplate = template.Must(template.New("status").Funcs(template.FuncMap
 	"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText,
 }).Parse(statusSource))
 
-// StatusText returns the text of luna cluster status.
-func StatusText(s api.ClusterStatus) string {
+// StatusText returns the text of luna status. Unless it is plain, it has the tables and the labels that scripts know.
+func StatusText(s api.ClusterStatus, plain bool) string {
 	data := struct {
 		api.ClusterStatus
 		Release, Tables string
 		Hidden          int // number of the problems after maxProblems
 		HiddenNodes     []string
-	}{ClusterStatus: s}
+		Plain           bool
+	}{ClusterStatus: s, Plain: plain}
 	for _, p := range s.Problems[min(maxProblems, len(s.Problems)):] {
 		data.Hidden, data.HiddenNodes = data.Hidden+1, append(data.HiddenNodes, p.Nodes...)
 	}
@@ -36,12 +37,17 @@ func StatusText(s api.ClusterStatus) string {
 	release, mixed := releases(s.Heads)
 	var tables strings.Builder
 	section := func(title string, t *Table) {
-		if t.Tight = true; len(t.rows) > 0 {
+		switch {
+		case len(t.rows) == 0:
+		case plain: // the name of the first column replaces the title
+			tables.WriteString("\n" + t.plainText(0))
+		default:
+			t.Tight = true
 			fmt.Fprintf(&tables, "\n%s\n", title)
 			_ = t.Write(&tables) // a Builder returns no errors
 		}
 	}
-	heads := &Table{Header: []string{"Name", "Address", "State", "Since", "Role", "Behind"}}
+	heads := &Table{Header: []string{"Name", "Address", "State", "Since", "Role", "Behind"}, plainNames: map[string]string{"Name": "Head"}}
 	if mixed {
 		heads.Header = append(heads.Header, "Version")
 	}
@@ -50,11 +56,11 @@ func StatusText(s api.ClusterStatus) string {
 		if h.Leader {
 			role += ", leads"
 		}
-		cells := []any{h.Name, h.Address, HeadState(h), shortTime(h.Since), role, Behind(h, s.Heads), h.Version}
+		cells := []any{h.Name, h.Address, released(HeadState(h)), shortTime(h.Since), role, Behind(h, s.Heads), h.Version}
 		heads.Add(cells[:len(heads.Header)]...)
 	}
 	section("Heads", heads)
-	duties := &Table{Header: []string{"Duty", "On", "Holder"}}
+	duties := &Table{Header: []string{"Duty", "On", "Holder"}, plainNames: map[string]string{"Duty": "Service", "On": "For", "Holder": "Active on"}}
 	for _, d := range s.Duties {
 		holder := cmp.Or(d.Holder, "NOBODY")
 		for _, h := range s.Heads {
@@ -65,7 +71,7 @@ func StatusText(s api.ClusterStatus) string {
 		duties.Add(d.Duty, d.On, holder)
 	}
 	section("Duties", duties)
-	images := &Table{Header: []string{"Osimage", "Version", "Held by", "Missing on"}}
+	images := &Table{Header: []string{"Osimage", "Version", "Held by", "Missing on"}, plainNames: map[string]string{"Held by": "Stored on"}}
 	for _, i := range s.Images {
 		images.Add(i.Name, cmp.Or(i.Version, "none"), inventory.CompressHostlist(i.Heads), inventory.CompressHostlist(i.Missing))
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// Table is the output of list and show. The format is exactly the same as in Luna 1.2, because
-// scripts parse the output.
+// Table is the output of list and show. People get [Table.WritePlain]. Scripts parse the output of [Table.Write], so
+// its format is exactly that of Luna 1.2.
 type Table struct {
 	Header []string
 	rows   [][]any
@@ -23,6 +23,14 @@ type Table struct {
 	// Tight reduces the padding to fit a terminal with 80 columns. Only for output that Luna 1.2
 	// did not have.
 	Tight bool
+
+	ofOneObject bool              // each row is a key with its value
+	plainNames  map[string]string // columns with another name in the plain form
+}
+
+// objectTable returns an empty table for the values of one object.
+func objectTable() *Table {
+	return &Table{Header: []string{"Parameter", "Value"}, ofOneObject: true}
 }
 
 // padding is the number of blanks after the longest line of a column.
@@ -31,7 +39,7 @@ const padding = 4
 // showTable returns the table of an object: name, fields sorted by name, comment. The table has no
 // name if name is nil.
 func showTable(name any, fields map[string]any, comment *string) *Table {
-	t := &Table{Header: []string{"Parameter", "Value"}}
+	t := objectTable()
 	if name != nil {
 		t.Add("name", name)
 	}
@@ -73,7 +81,7 @@ func withModern(object string, fields map[string]any, o any) map[string]any {
 // Add adds a row.
 func (t *Table) Add(cells ...any) { t.rows = append(t.rows, cells) }
 
-// Write prints the table. On a terminal every unset value is a dash.
+// Write prints the table with borders. On a terminal every unset value is a dash.
 func (t *Table) Write(w io.Writer) error {
 	onTerminal := terminal.Is(w)
 	rows := make([][][]string, 0, len(t.rows)+1) // row, column, line
@@ -141,14 +149,18 @@ func wrapLast(rows [][][]string, widths []int, padding, columns int) {
 	if columns == 0 || total <= columns || room < minWrapped {
 		return
 	}
+	wrapColumn(rows, last, room)
+	widths[last] = room + padding
+}
+
+func wrapColumn(rows [][][]string, column, room int) {
 	for _, r := range rows {
 		var wrapped []string
-		for _, line := range r[last] {
+		for _, line := range r[column] {
 			wrapped = append(wrapped, terminal.WrapLine(line, room)...)
 		}
-		r[last] = wrapped
+		r[column] = wrapped
 	}
-	widths[last] = room + padding
 }
 
 func (t *Table) border(widths []int) string {
@@ -166,20 +178,28 @@ func (t *Table) border(widths []int) string {
 }
 
 func writeRow(b *strings.Builder, cells [][]string, widths []int) {
+	for _, line := range rowLines(cells, widths) {
+		b.WriteString("| " + strings.Join(line, "| ") + "|\n")
+	}
+}
+
+// rowLines returns the padded cells for each line of a row.
+func rowLines(cells [][]string, widths []int) [][]string {
 	height := 1
 	for _, lines := range cells {
 		height = max(height, len(lines))
 	}
+	padded := make([][]string, height)
 	for y := range height {
 		for i, lines := range cells {
 			line := ""
 			if y < len(lines) {
 				line = lines[y]
 			}
-			b.WriteString("| " + line + strings.Repeat(" ", widths[i]-terminal.Width(line)))
+			padded[y] = append(padded[y], line+strings.Repeat(" ", widths[i]-terminal.Width(line)))
 		}
-		b.WriteString("|\n")
 	}
+	return padded
 }
 
 // Cell returns the text of a cell. As in Luna 1.2, an unset value is a dash in the second column

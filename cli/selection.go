@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// aboutSelections explains inventory.SelectNodes in the help of every command for existing nodes.
+const aboutSelections = `
+NAME selects nodes with these expressions, evaluated from left to right:
+  node001, node[001-003,007]   nodes by name, as a hostlist
+  '*', 'gpu*', 'node00?'       all nodes, or those with a matching name
+  10.30.0.7, 52:54:00:a1:b2:c3 the node with an IP address or a MAC address
+  %GROUP, %rack[1-4]           all nodes of a group or of several groups
+  @TAG                         all nodes with a tag
+  A,B or A B                   nodes in A or in B
+  A,-B or 'A!B'                nodes in A, but not in B
+  'A&B'                        nodes in A and in B
+For example, %compute,-node007 selects the group compute without node007.`
+
+// isPlainName reports whether a selection can only stand for a single node.
+func isPlainName(selection string) bool { return !strings.ContainsAny(selection, "[,%@!&*?") }
+
+// selectsNodes reports whether NAME is a selection of nodes, which can consist of several arguments. The help says so.
+func selectsNodes(c *cobra.Command) bool { return strings.Contains(c.Long, aboutSelections) }
+
+// strayArgument turns the error for a missing node into a usage error if the command has several arguments, because
+// the word may be meant as something else, such as a value without its key.
+func strayArgument(cmd *cobra.Command, args []string, err error) error {
+	e, ok := errors.AsType[*inventory.Error](err)
+	isMissing := ok && e.Kind == inventory.KindNotFound && e.Object == "node"
+	hasSeveral := len(args) > 1 && cmd.Flag("name") != nil
+	if !isMissing || !hasSeveral {
+		return err
+	}
+	if _, isKey := findField("node", e.Name); isKey && cmd.Annotations[annotationKeys] != "" {
+		return usagef("unrecognized arguments: %s (write %[1]s=VALUE)", e.Name)
+	}
+	return usagef("unrecognized arguments: %s (%s)", e.Name, e.Text)
+}
+
+// nodeName returns the name of the node with an IP or MAC address, for commands that take only one node. Other words stay.
+func (s *session) nodeName(ctx context.Context, word string) (string, error) {
+	if _, err := net.ParseMAC(word); err != nil && net.ParseIP(word) == nil {
+		return word, nil
+	}
+	nodes, err := s.NodesNamed(ctx, word)
+	if err != nil {
+		return "", err
+	}
+	return nodes[0].Name, nil
+}
+
+// ofOneObject lets the command for one object find a node by its address.
+func ofOneObject(object string, fn func(context.Context, *session) error) func(context.Context, *session) error {
+	if object != "node" {
+		return fn
+	}
+	return func(ctx context.Context, s *session) (err error) {
+		if s.name, err = s.nodeName(ctx, s.name); err != nil {
+			return err
+		}
+		return fn(ctx, s)
+	}
+}
