@@ -75,10 +75,10 @@ type Finding struct {
 	Others   []string        `json:"others" doc:"nodes with the same problem outside of the selection"`
 	Machines []inventory.MAC `json:"machines,omitempty" doc:"unknown machines with the problem"`
 	State    string          `json:"state" doc:"state of the nodes; no leader, cluster or unknown for a problem of heads or unknown machines"`
-	Problem  string          `json:"problem" doc:"the problem in one sentence"`
+	Problem  string          `json:"problem" doc:"heading that names the cause in a few words"`
 	Cause    string          `json:"cause" doc:"the probable cause in one sentence"`
 	Since    time.Time       `json:"since,omitzero" doc:"start of the problem"`
-	Evidence []string        `json:"evidence" doc:"observations, one text for each"`
+	Evidence []string        `json:"evidence" doc:"observations, one text for each, beginning with the symptom"`
 	Output   []string        `json:"output,omitempty" doc:"last lines of the failed script or of the console. The lines may contain passwords, so readers do not receive the field"`
 	Change   *RelatedChange  `json:"change,omitempty" doc:"the first element of changes"`
 	Changes  []RelatedChange `json:"changes,omitempty" doc:"all changes that have reached the first node and can be the cause, the newest first"`

@@ -15,6 +15,7 @@ var waitRules = []rule{
 	{
 		name: "earlier-machine", alone: true, node: func(n *node) *match { return n.waitsFor(false) },
 		warning: regexp.MustCompile(`while an earlier machine runs \(.* still has (?P<address>\S+), an address of node '(?P<node>[^']+)'`),
+		heading: "the replaced machine is still running",
 		cause:   "the node has a new MAC address, but its earlier machine still runs. DHCP gives the node no address until a minute after the last answer of that machine",
 		remedies: try(
 			powerOff, "when no job runs: switch off the earlier machine, which answers under this name. Or disconnect it",
@@ -23,6 +24,7 @@ var waitRules = []rule{
 	{
 		name: "exchanged-machines", alone: true, node: func(n *node) *match { return n.waitsFor(true) },
 		warning: regexp.MustCompile(`while the machine of another node has it \(.* an address of node '(?P<node>[^']+)'`),
+		heading: "a swapped machine still uses its old address",
 		cause: "a MAC address has moved to another node, but its machine still runs with the old address, so DHCP cannot give out this address. " +
 			"Switch that machine off, or both machines after an exchange, and wait a minute before the next start",
 		remedies: try(
@@ -53,7 +55,7 @@ func oldAddressNotes(f Facts) (notes []api.Finding) {
 			nodes = append(nodes, n)
 		}
 	}
-	r := &rule{name: "old-address", cause: "{text}", remedies: try("luna address list", "show the old addresses of all machines")}
+	r := &rule{name: "old-address", heading: "{text}", cause: "{text}", remedies: try("luna address list", "show the old addresses of all machines")}
 	for _, text := range reserved.OfNodes(f.Inventory, nodes) {
 		note := finish(r, because().with("text", text), text)
 		note.Note = true

@@ -140,7 +140,9 @@ func (s *site) complete(f *finding) api.Finding {
 	r, m, out := f.rule, f.match, f.Finding
 	all := slices.Concat(f.Nodes, f.Others)
 	m = m.with("node", f.first.Name).with("nodes", inventory.CompressHostlist(f.Nodes)) // commands never change unselected nodes
-	out.Problem, out.Cause, out.Evidence = f.first.problem(), m.fill(r.cause), slices.Clone(m.evidence)
+	out.Problem, out.Cause = m.fill(r.heading), m.fill(r.cause)
+	symptom := f.first.Name + " " + f.first.symptom()
+	out.Evidence = append([]string{symptom}, m.evidence...)
 	out.Output = m.output
 	if text := s.common(all); text != "" {
 		out.Evidence = append(out.Evidence, text)
@@ -151,14 +153,11 @@ func (s *site) complete(f *finding) api.Finding {
 	out.Remedies = append(f.first.byHand(r), m.remedies(r)...)
 	f.first.addChanges(&out, r, m)
 	out.Remedies = f.first.advise(out.Remedies)
-	if out.Evidence == nil {
-		out.Evidence = []string{}
-	}
 	return out
 }
 
-// problem describes the state of a node in a sentence without the name of the node.
-func (n *node) problem() string {
+// symptom describes the state of a node in a sentence without the name of the node.
+func (n *node) symptom() string {
 	switch n.state.State {
 	case api.NodeFailed:
 		return "failed at " + cmp.Or(n.state.Stage, n.status.Stage)
@@ -171,7 +170,7 @@ func (n *node) problem() string {
 		if n.state.State == api.NodeBooted || n.status.Stage == inventory.StageSuccess {
 			return "is installed, and has not answered a ping"
 		}
-		return "sends no reports since " + cmp.Or(n.state.Stage, n.status.Stage)
+		return "has sent no report since " + cmp.Or(n.state.Stage, n.status.Stage)
 	case api.NodeDown:
 		if n.state.Stage == nodestate.StagePowerOn {
 			return "has not booted after the command to start"

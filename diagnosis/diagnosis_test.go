@@ -372,6 +372,22 @@ func TestRules(t *testing.T) {
 	}
 }
 
+// The heading alone must tell two causes apart, and leave room for the names of nodes in a line.
+func TestEachRuleHasItsOwnHeading(t *testing.T) {
+	const longest = 56
+	ruleOf := map[string]string{}
+	for _, r := range rules {
+		if r.heading == "" || len(r.heading) > longest {
+			t.Errorf("rule %s has the heading %q, want 1 to %d characters", r.name, r.heading, longest)
+		}
+		words := inBraces.ReplaceAllString(r.heading, "")
+		if other, isTaken := ruleOf[words]; isTaken {
+			t.Errorf("the rules %s and %s share the heading %q", other, r.name, r.heading)
+		}
+		ruleOf[words] = r.name
+	}
+}
+
 // testedApart lists the rules with a test of their own, here or in agent/status.
 var testedApart = []string{"failed-redeployment", "failed-change", "disks-without-tools", "other-architecture", "installer-too-old", "image-not-replicated", "address-retired", "earlier-machine", "exchanged-machines", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
 
@@ -389,9 +405,9 @@ func writeFinding(b *strings.Builder, f api.Finding) {
 }
 
 // After a restart by an administrator, a node is booting before its first request.
-func TestProblemWithoutStage(t *testing.T) {
+func TestSymptomWithoutStage(t *testing.T) {
 	var n node
-	if n.state.State = api.NodeBooting; n.problem() != "is booting" {
-		t.Errorf("the node %s", n.problem())
+	if n.state.State = api.NodeBooting; n.symptom() != "is booting" {
+		t.Errorf("the node %s", n.symptom())
 	}
 }

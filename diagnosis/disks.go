@@ -19,21 +19,24 @@ const (
 var diskRules = []rule{
 	{
 		name: "disks-without-tools", fields: diskFields + " osimage version withdrawn", node: beforeInstaller(lacksDiskTools),
-		cause: "osimage {image} lacks tools for the declared disks",
+		heading: "the image lacks tools for the disk layout",
+		cause:   "osimage {image} lacks tools for the declared disks",
 		remedies: try(
 			"lchroot {image}", "install the missing packages",
 			"luna osimage pack {image}", "make a version with the tools, on the head with the tree"),
 	},
 	{
 		name: "disks-other-card", fields: "mac other_macs", node: lacksFirstCard, apart: true,
-		cause: "the machine has booted from the card {mac} in other_macs, but lacks the card {first} in mac, so the installer leaves its disks unchanged",
+		heading: "the machine lacks the primary boot card",
+		cause:   "the machine has booted from the card {mac} in other_macs, but lacks the card {first} in mac, so the installer leaves its disks unchanged",
 		remedies: try(
 			"luna node set {node} other_macs-={mac}", "if this is another machine. Switch that machine off, because it has the address of the node",
 			"luna node set {node} mac={mac}", "if the card in mac is defective or removed"),
 	},
 	{
 		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
-		cause: "the installer has found a kept file system in its way: {reason}",
+		heading: "a preserved file system blocks an old installer",
+		cause:   "the installer has found a kept file system in its way: {reason}",
 		remedies: try(
 			"luna osimage pack {image}", "get an installer that advises only the necessary erasure",
 			"lpower {nodes} reset", "start the new installer",
@@ -42,7 +45,8 @@ var diskRules = []rule{
 	},
 	{
 		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
-		cause: "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
+		heading: "the disks belong to another node",
+		cause:   "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
 		remedies: try(
 			adopt, "keep the system and all its data",
 			"luna node reinstall {nodes} --adopt", "erase the system, and preserve the kept file systems",
@@ -50,33 +54,38 @@ var diskRules = []rule{
 	},
 	{
 		name: "disks-used-before", fields: diskFields, node: hasUsedDisk, apart: true,
+		heading:  "a disk holds data of another node",
 		cause:    "a disk was used by another node before: {reason}",
 		remedies: try("luna node reinstall {nodes} {options}", "{effect}"),
 	},
 	{
 		name: "disks-kept", fields: diskFields, node: refusesDisks("--erase-kept"), apart: true,
-		cause: "the installation would lose a kept file system: {reason}",
+		heading: "the installation would erase preserved data",
+		cause:   "the installation would lose a kept file system: {reason}",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits",
 			"luna node reinstall {nodes} {options}", "{effect}"),
 	},
 	{
 		name: "disks-not-permitted", fields: diskFields, node: refusesDisks("--wipe"),
-		cause: "the installer waits before its first write: {reason}",
+		heading: "existing data on the disks blocks the installation",
+		cause:   "the installer waits before its first write: {reason}",
 		remedies: try(
 			"luna group edit {group}", "select different disks in the field disks",
 			"luna node reinstall {nodes} {options}", "permit one installation to erase the selected disks"),
 	},
 	{
 		name: "disks-installed", fields: diskFields, node: refusesDisks(reinstall),
-		cause: "the installer does not replace an installation without a new order: {reason}",
+		heading: "the disks already hold an installation",
+		cause:   "the installer does not replace an installation without a new order: {reason}",
 		remedies: try(
 			"luna node set {nodes} localboot=yes", "start the system on the disks at the next boot",
 			"luna node reinstall {nodes} {options}", "erase the file systems without keep"),
 	},
 	{
 		name: "disks-unsuitable", fields: diskFields + " osimage version kernmodules", node: refusesDisks(""),
-		cause: "the machine cannot get the declared disks: {reason}",
+		heading: "the disks do not fit the disk layout",
+		cause:   "the machine cannot get the declared disks: {reason}",
 		remedies: try(
 			"luna group edit {group}", "change the field disks; the node continues automatically",
 			"luna osimage pack {image}", "make a new version, if a tool or a driver was missing",

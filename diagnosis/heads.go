@@ -13,7 +13,8 @@ import (
 var warningRules = []rule{
 	{
 		name: "no-quorum", warning: regexp.MustCompile(`there is no leader, so nothing can be changed: (?P<reason>.*)`),
-		cause: "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
+		heading: "the heads have lost their quorum",
+		cause:   "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
 		remedies: try(
 			"luna head list", "find the heads that do not answer, and start them",
 			"luna head connect --help", "if the heads run with new addresses: read how to tell this head where they are",
@@ -21,7 +22,8 @@ var warningRules = []rule{
 	},
 	{
 		name: "head-failed", warning: regexp.MustCompile(`^(?P<head>\S+): (has not answered|does not answer|its agent was stopped)`),
-		cause: "head {head} is off, or its agent does not run",
+		heading: "head {head} is down",
+		cause:   "head {head} is off, or its agent does not run",
 		remedies: try(
 			"systemctl start luna", "start the agent, on {head}",
 			"luna head connect --help", "if {head} runs with a new address: read how to tell this head where it is",
@@ -29,52 +31,60 @@ var warningRules = []rule{
 	},
 	{
 		name: "head-cut-off", warning: regexp.MustCompile(`^(?P<head>\S+): (has no contact to a leader|is alive, but has not answered)`),
+		heading:  "head {head} cannot reach the other heads",
 		cause:    "head {head} has no contact to the other heads. If these heads run, check the network: the ports 7051, 7946 and 8300 must be open",
 		remedies: try("luna head show {head}", "show the state of the head"),
 	},
 	{
 		name: "head-address", warning: regexp.MustCompile(`^(?P<head>\S+): address: no active interface has the address (?P<address>\S+)`),
-		cause: "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
+		heading: "head {head} has lost its address",
+		cause:   "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
 		remedies: try(
 			"ip address", "find the interface, on {head}, and restore the address",
 			"luna head connect --address ADDRESS", "on {head}, if the head has a new address"),
 	},
 	{
 		name: "head-moved", warning: regexp.MustCompile(`^(?P<head>\S+): address: this head has moved from (?P<old>\S+) to (?P<address>\S+),`),
-		cause: "head {head} has moved from {old} to {address}, and does not find the other heads from there",
+		heading: "the address of head {head} has changed",
+		cause:   "head {head} has moved from {old} to {address}, and does not find the other heads from there",
 		remedies: try(
 			"luna head connect --address ADDRESS", "on {head}, if {address} is the wrong address",
 			"luna head connect ADDRESS", "on {head}, if the other heads have new addresses too"),
 	},
 	{
 		name: "head-clock", warning: regexp.MustCompile(`^(?P<head>\S+): (its clock is|the clocks of)`),
-		cause: "the clock of head {head} is wrong",
+		heading: "the clock of head {head} is wrong",
+		cause:   "the clock of head {head} is wrong",
 		remedies: try(
 			"chronyc makestep", "correct the clock, on {head}",
 			"systemctl enable --now chronyd", "synchronize the clock with NTP, on {head}"),
 	},
 	{
 		name: "head-disk", warning: regexp.MustCompile(`^(?P<head>\S+): .*(the disk of (?P<path>\S+) (is|has)|no space left on device)`),
-		cause: "a disk of head {head} is full",
+		heading: "a disk of head {head} is full",
+		cause:   "a disk of head {head} is full",
 		remedies: try(
 			"luna osimage show IMAGE --all", "find old versions of the osimages",
 			"du -xsh /var/lib/luna/* /var/log", "find large files, on {head}"),
 	},
 	{
 		name: "image-lost", warning: regexp.MustCompile(`no head holds it any more .*luna osimage pack (?P<image>[\w.-]+)`),
-		cause: "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
+		heading: "no head has a copy of osimage {image}",
+		cause:   "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
 		remedies: try(
 			"luna osimage pack {image}", "make a new version, on the head with the tree",
 			"luna osimage grab {image} --host NODE", "if the tree is lost too: copy the files of a running node to a new tree"),
 	},
 	{
 		name: "pool-full", warning: regexp.MustCompile(`every address of the DHCP range (?P<range>\S+) of network '(?P<network>[^']+)' is leased`),
+		heading:  "the DHCP range of network {network} is exhausted",
 		cause:    "the DHCP range {range} of network {network} has no free address for unknown machines",
 		remedies: try("luna cluster makedhcp -N {network} -s START -e END", "set a larger range"),
 	},
 	{
 		name: "warning", warning: regexp.MustCompile(`^(?P<text>.*)$`),
-		cause: "{text}",
+		heading: "{text}",
+		cause:   "{text}",
 	},
 }
 
@@ -109,8 +119,11 @@ func (s *site) headFindings() []api.Finding {
 // finish returns the finding for a warning. The text of many warnings ends with a command.
 func finish(r *rule, m *match, warning string) api.Finding {
 	f := api.Finding{
-		Rule: r.name, Nodes: []string{}, Others: []string{}, State: stateHead, Problem: warning, Cause: m.fill(r.cause),
+		Rule: r.name, Nodes: []string{}, Others: []string{}, State: stateHead, Problem: m.fill(r.heading), Cause: m.fill(r.cause),
 		Evidence: []string{}, Remedies: m.remedies(r), Machines: []inventory.MAC{},
+	}
+	if f.Problem != warning {
+		f.Evidence = []string{warning}
 	}
 	if r.name == "no-quorum" {
 		f.State = stateNoLeader

@@ -5,13 +5,15 @@ import "github.com/clustervision/luna/boot"
 // installerRules find an osimage that does not support the settings or the machine of a node.
 var installerRules = []rule{{
 	name: "installer-too-old", fields: networkFields + " osimage version withdrawn mtu", node: hasOldInstaller,
-	cause: "the installer in osimage {image} does not support all settings of the node",
+	heading: "the installer in the image is too old",
+	cause:   "the installer in osimage {image} does not support all settings of the node",
 	remedies: try(
 		"luna osimage pack {image}", "make a version with the installer of this release, on the head with the tree",
 		"lpower {nodes} reset", "restart the machine, if the old installer is running"),
 }, {
 	name: "other-architecture", fields: "group mac osimage version withdrawn", node: hasOtherArchitecture,
-	cause: "the machine has the architecture {machine}, and osimage {image} is for {arch}",
+	heading: "the image is for another architecture",
+	cause:   "the machine has the architecture {machine}, and osimage {image} is for {arch}",
 	remedies: try(
 		"luna group list", "find a group with an osimage for {machine}, and set the field group of the node"),
 }}

@@ -17,8 +17,9 @@ const machineTimeout = time.Hour
 // machineRules explain unknown machines that do not belong to the finding of a node.
 var machineRules = []rule{
 	{
-		name:  "unknown-machine",
-		cause: "a machine gets an osimage only if a node has its MAC address",
+		name:    "unknown-machine",
+		heading: "{count} unknown machines request addresses",
+		cause:   "a machine gets an osimage only if a node has its MAC address",
 		remedies: try(
 			"luna node list --unknown", "list the unknown machines with their switch ports",
 			"luna node assign NODE {mac}", "assign the machine to a node"+erases),
@@ -46,7 +47,7 @@ func (s *site) machineFindings() []api.Finding {
 		all := networks[network]
 		f := api.Finding{
 			Rule: r.name, Nodes: []string{}, Others: []string{}, State: stateMachine, Since: all[0].First, Cause: r.cause,
-			Problem: fmt.Sprintf("%d unknown machines request addresses", len(all)), Evidence: describeMachines(s, all),
+			Problem: because().with("count", fmt.Sprint(len(all))).fill(r.heading), Evidence: describeMachines(s, all),
 		}
 		mac := "MAC"
 		if len(all) == 1 {

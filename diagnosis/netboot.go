@@ -15,28 +15,32 @@ import (
 var netbootRules = []rule{
 	{
 		name: "netboot-permanent", node: runsPermanentEntry,
-		cause: "the node starts netboot entry {entry} at each boot, and the program sends no reports",
+		heading: "netboot entry {entry} replaces each boot",
+		cause:   "the node starts netboot entry {entry} at each boot, and the program sends no reports",
 		remedies: try(
 			"luna node console {node}", "watch the program",
 			"luna netboot show {entry}", "show the groups and nodes that have the entry in their field netboot"),
 	},
 	{
 		name: "netboot", node: runsEntry,
-		cause: "the node has started netboot entry {entry}, and the program sends no reports",
+		heading: "netboot entry {entry} is running",
+		cause:   "the node has started netboot entry {entry}, and the program sends no reports",
 		remedies: try(
 			"luna node console {node}", "watch the program",
 			"lpower {nodes} reset", "restart the machine, after the program has finished"),
 	},
 	{
 		name: "netboot-failed", node: failedEntry,
-		cause: "{reason}",
+		heading: "the netboot entry cannot start",
+		cause:   "{reason}",
 		remedies: try(
 			"luna node console {node}", "read the message of iPXE or of the program",
 			"luna netboot list", "show the entries, and which nodes start them"),
 	},
 	{
 		name: "netboot-data", node: waitsForWipe,
-		cause: bootpath.MessageForeign,
+		heading: "a netboot entry may have left data on the disks",
+		cause:   bootpath.MessageForeign,
 		remedies: try(
 			"luna node set {nodes} localboot=yes", "boot the system on the disks",
 			"luna node reinstall {nodes} --wipe", "let the partscript run, which can erase this data"),

@@ -103,7 +103,7 @@ func failedChangeNotes(f Facts) (notes []api.Finding) {
 				continue
 			}
 			texts = append(texts, w.Text)
-			note := finish(&rule{name: "failed-change", cause: "{text}"}, because().with("text", w.Text), w.Text)
+			note := finish(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", w.Text), w.Text)
 			note.Note = true
 			notes = append(notes, note)
 		}

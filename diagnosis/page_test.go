@@ -37,7 +37,7 @@ a warning.
 		{"Settings that stop each boot", settingRules},
 		{"Images from an older release", installerRules},
 		{"Secure Boot", secureBootRules},
-		{"Declared disks", diskRules},
+		{"Disk layouts", diskRules},
 		{"Messages of the operating system", startRules},
 		{"Messages of the node", messageRules},
 		{"Addresses, routes and name servers", wiringRules},

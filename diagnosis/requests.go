@@ -24,65 +24,75 @@ const (
 var requestRules = []rule{
 	{
 		name: "power-off", system: true, node: isOff,
+		heading:  "the machine is off",
 		cause:    "the machine is off",
 		remedies: try("lpower {nodes} on", "switch the machine on"),
 	},
 	{
 		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
-		cause: "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
+		heading: "a foreign DHCP server answers",
+		cause:   "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
 		remedies: try(
 			"luna cluster status", "show the MAC address and the switch port of the server, and stop the server",
 			"luna network set {network} dhcp=yes dhcp_range=", "if the server is for unknown machines: answer only nodes"),
 	},
 	{
 		name: "address-in-use", fields: "interfaces", apart: true, node: foundAddressInUse,
-		cause: "another machine uses the address {address} of the node",
+		heading: "the machine declines an address that is in use",
+		cause:   "another machine uses the address {address} of the node",
 		remedies: try(
 			"luna node set {node} BOOTIF=ADDRESS", "give the node a free address",
 			"luna network set {network} reservedips+={address}", "then reserve the old address for the other machine"),
 	},
 	{
 		name: "no-loader", node: lacksLoader, warning: regexp.MustCompile(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),
+		heading:  "the heads lack a boot loader for the firmware",
 		cause:    "the heads have no boot loader for the firmware of the machine ({firmware})",
 		remedies: try("luna cluster status", "show the package with the boot loader, and install it on each head"),
 	},
 	{
 		name: "unknown-relay", fields: "network", node: usesUnknownRelay,
-		cause: "the heads refuse the DHCP request: {reason}",
+		heading: "the DHCP relay is unknown",
+		cause:   "the heads refuse the DHCP request: {reason}",
 		remedies: try(
 			"luna network add NAME network=ADDRESS/PREFIX", "add the network of the DHCP relay",
 			"luna cluster listmacs", "if the machine belongs to network {network}: find the switch port of the machine"),
 	},
 	{
 		name: "wrong-network", fields: networkFields, node: isInWrongNetwork,
-		cause: "the machine is connected to network {seen}, but group {group} boots from network {network}: the VLAN of the switch port, the cable or the DHCP relay is wrong",
+		heading: "the machine is in the wrong network",
+		cause:   "the machine is connected to network {seen}, but group {group} boots from network {network}: the VLAN of the switch port, the cable or the DHCP relay is wrong",
 		remedies: try(
 			"luna cluster listmacs", "find the switch port of the machine",
 			"luna group set {group} BOOTIF={seen}", "if the group belongs to network {seen}"),
 	},
 	{
 		name: "dhcp-refused", fields: "mac interfaces network", node: isRefused,
+		heading:  "the heads refuse the DHCP request",
 		cause:    "the heads refuse the DHCP request: {reason}",
 		remedies: try("luna network show {network} --all", "check the addresses of the network"),
 	},
 	{
 		name: "loader-not-started", node: lacksIPXE,
-		manual: "restart the machine after the change of the group or of the firmware settings",
-		cause:  "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on and refuses a boot loader without a signature, or the boot loader has no driver for the network card",
+		manual:  "restart the machine after the change of the group or of the firmware settings",
+		heading: "the boot loader does not start",
+		cause:   "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on and refuses a boot loader without a signature, or the boot loader has no driver for the network card",
 		remedies: try(
 			"luna group set {group} secureboot=grub", "boot with the signed shim and GRUB of the osimage, or disable Secure Boot in the firmware settings",
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
 		name: "offer-ignored", node: ignoresOffers,
-		cause: "the machine requests an address again and again, and does not accept the offers of the heads: the answers do not reach the machine, because of a DHCP relay, a firewall or DHCP snooping on the switch",
+		heading: "DHCP offers do not reach the machine",
+		cause:   "the machine requests an address again and again, and does not accept the offers of the heads: the answers do not reach the machine, because of a DHCP relay, a firewall or DHCP snooping on the switch",
 		remedies: try(
 			"luna cluster listmacs", "find the switch port of the machine",
 			"luna network show {network} --all", "check the gateway, which forwards the answers to a DHCP relay"),
 	},
 	{
 		name: "loader-not-requested", node: waitsForLoader,
-		cause: "the machine received the address {address}, and has not requested the boot loader: something blocks TFTP (UDP port 69) between the machine and the heads",
+		heading: "a firewall probably blocks TFTP",
+		cause:   "the machine received the address {address}, and has not requested the boot loader: something blocks TFTP (UDP port 69) between the machine and the heads",
 		remedies: try(
 			"luna doctor", "check TFTP and the firewalls between the heads",
 			"luna cluster listmacs", "find the switch port of the machine",
@@ -90,28 +100,32 @@ var requestRules = []rule{
 	},
 	{
 		name: "file-refused", fields: softwareFields, node: isFileRefused,
-		cause: "the heads refuse the request for {file}: {reason}",
+		heading: "the heads refuse a boot file",
+		cause:   "the heads refuse the request for {file}: {reason}",
 		remedies: try(
 			"luna cluster status", "check the heads and the osimages",
 			"lpower {nodes} reset", "try again"),
 	},
 	{
 		name: "file-incomplete", fields: "mtu", node: stoppedReading,
-		cause: "the machine has not read the whole file {file}: packets are lost, or large packets do not pass (MTU)",
+		heading: "packet loss interrupts a download",
+		cause:   "the machine has not read the whole file {file}: packets are lost, or large packets do not pass (MTU)",
 		remedies: try(
 			"luna network show {network}", "compare the MTU of the network with the switches",
 			"lpower {nodes} reset", "try again"),
 	},
 	{
 		name: "script-not-requested", node: waitsForScript,
-		cause: "iPXE received an address, and has not requested its boot script: the port {port} of the heads must be open",
+		heading: "a firewall probably blocks HTTP",
+		cause:   "iPXE received an address, and has not requested its boot script: the port {port} of the heads must be open",
 		remedies: try(
 			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head",
 			"lpower {nodes} reset", "try again"),
 	},
 	{
 		name: "installer-silent", fields: softwareFields, node: waitsForInstaller,
-		cause: "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, the kernel stops, or the switch port drops the packets of the installer, which have no VLAN tag and no LACP",
+		heading: "the installer does not reach the heads",
+		cause:   "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, the kernel stops, or the switch port drops the packets of the installer, which have no VLAN tag and no LACP",
 		remedies: try(
 			"luna osimage show {image}", "check the kernel modules and the kernel options of the osimage",
 			"luna osimage pack {image}", "make a new initrd",

@@ -14,6 +14,7 @@ import (
 // values. {node} is the first node of the finding, and {nodes} has all nodes.
 type rule struct {
 	name     string
+	heading  string // names the cause in a few words
 	cause    string
 	remedies []api.Remedy
 

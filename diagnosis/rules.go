@@ -19,7 +19,8 @@ const setBootOrder = "check the boot order in the firmware settings"
 var messageRules = []rule{
 	{
 		name: "no-init", fields: softwareFields, node: says(`cannot start the system of osimage '[^']+': (?P<reason>.*?)(\. The node waits.*)?$`),
-		cause: "the system of osimage {image} cannot start: {reason}",
+		heading: "the image has no working init",
+		cause:   "the system of osimage {image} cannot start: {reason}",
 		remedies: try(
 			"lchroot {image}", "repair init in the tree, unless the postscript damages init",
 			"luna osimage pack {image}", "make a new version; the nodes continue automatically",
@@ -27,140 +28,162 @@ var messageRules = []rule{
 	},
 	{
 		name: "memory", fields: scriptFields + " kernopts", node: lacksMemory,
-		cause: "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
+		heading: "the image does not fit into memory",
+		cause:   "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
 		remedies: try(
 			"luna group show {group}", "check whether the nodes can use {alternative}",
 			"luna osimage show {image} --all", "compare the sizes of the versions"),
 	},
 	{
 		name: "disk-missing", fields: scriptFields, node: says(`(?P<disk>/dev/[\w/.-]+)[^\n]*(No such file or directory|does not exist|No such device|not found)`),
-		cause: "the machine has no disk {disk}",
+		heading: "a disk is missing",
+		cause:   "the machine has no disk {disk}",
 		remedies: try(
 			"luna node set {nodes} service=yes", "start a shell at the next boot, to list the disks with lsblk",
 			"luna log group/{group} --diff", "show the changes of the partscript"),
 	},
 	{
 		name: "disk-full", fields: scriptFields, node: says(`No space left on device|has (?P<free>\d+) MiB free, but the tree`),
-		cause: "the file system for the installation is too small",
+		heading: "the target file system is too small",
+		cause:   "the file system for the installation is too small",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the partscript, which sets the sizes",
 			"luna osimage show {image} --all", "show the size of the osimage"),
 	},
 	{
 		name: "disk-busy", fields: scriptFields, node: says(`(?i)device or resource busy|/dev/\S+ is (already )?mounted|contains a mounted|is in use by the system|Cannot get exclusive access`),
-		cause: "the disk is in use, for example by a RAID or LVM volume of an earlier installation",
+		heading: "the disk is in use",
+		cause:   "the disk is in use, for example by a RAID or LVM volume of an earlier installation",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the partscript: it must stop old volumes first (vgchange -an, mdadm --stop --scan)"),
 	},
 	{
 		name: "disk-has-data", fields: scriptFields, node: says(`appears to contain an existing filesystem|[Uu]se the -f option|contains a \w+ file system|Proceed anyway`),
-		cause: "the partscript does not overwrite the existing file system",
+		heading: "an existing file system stops the partscript",
+		cause:   "the partscript does not overwrite the existing file system",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the partscript: if nobody needs the data, add wipefs -a, or the option -f or -F of mkfs"),
 	},
 	{
 		name: "disk-error", system: true, node: says(`(?i)the disk has lost data|input/output error|I/O error|medium error|read-only file system`),
+		heading:  "the disk is faulty",
 		cause:    "the disk of the machine has errors",
 		remedies: try("luna node set {nodes} service=yes", "start a shell at the next boot, to check the disk with smartctl"),
 	},
 	{
 		name: "nothing-mounted", fields: scriptFields, node: says(`nothing is mounted on (?P<path>\S+):`),
+		heading:  "the partscript mounts no root file system",
 		cause:    "the partscript of group {group} does not mount a file system at {path}",
 		remedies: try("luna log group/{group} --diff", "show the changes of the partscript"),
 	},
 	{
 		name: "command-missing", fields: scriptFields + " files", node: says(`(?P<command>[\w./+-]+): (command )?not found`),
-		cause: "the command {command} is missing in osimage {image}, or in its initrd",
+		heading: "a command is missing from the image",
+		cause:   "the command {command} is missing in osimage {image}, or in its initrd",
 		remedies: try(
 			"lchroot {image}", "install the package with the command in the tree",
 			"luna osimage pack {image}", "make a new version for the nodes"),
 	},
 	{
 		name: "script-syntax", fields: scriptFields, node: says(`(?P<line>line \d+): syntax error|unexpected end of file|unexpected EOF`),
+		heading:  "a script has a syntax error",
 		cause:    "a script of group {group} has a syntax error",
 		remedies: try("luna log group/{group} --diff", "show the changes of the scripts"),
 	},
 	{
 		name: "clock", fields: "frontend_https", node: says(`certificate (has expired or )?is not yet valid`),
+		heading:  "the clock of the machine is wrong",
 		cause:    "the clock of the machine is wrong, so the machine refuses a valid HTTPS certificate",
 		remedies: try("luna node set {nodes} service=yes", "start a shell at the next boot, to set the clock with date and hwclock -w"),
 	},
 	{
 		name: "name-resolution", fields: scriptFields + " files vars dns dns_forwarders nameservers", node: says(`Could not resolve host|Name or service not known|Temporary failure in name resolution`),
-		cause: "a script of group {group} uses a name that the node cannot resolve",
+		heading: "a script cannot resolve a host name",
+		cause:   "a script of group {group} uses a name that the node cannot resolve",
 		remedies: try(
 			"luna cluster change dns_forwarders=ADDRESS", "let the heads resolve names outside of the cluster",
 			"luna network set {network} nameservers=ADDRESS", "use different name servers"),
 	},
 	{
 		name: "server-unreachable", fields: scriptFields + " files vars gateway", node: says(`(?i)no route to host|network is unreachable|connection refused|connection timed out`),
-		cause: "the node cannot reach a server at {stage}",
+		heading: "a server is unreachable",
+		cause:   "the node cannot reach a server at {stage}",
 		remedies: try(
 			"luna network show {network} --all", "check the gateway of the network",
 			"luna node show {node} --script install", "show the addresses that the scripts use"),
 	},
 	{
 		name: "download-damaged", node: says(`does not have the hash|the sha256 of the file is|checksum error|invalid checksum`),
-		cause: "the node receives damaged data: the copy of a head, the memory of the machine or a network card is faulty",
+		heading: "the download is corrupt",
+		cause:   "the node receives damaged data: the copy of a head, the memory of the machine or a network card is faulty",
 		remedies: try(
 			"luna osimage pack {image}", "make a new version of the osimage",
 			"luna node set {nodes} service=yes", "start a shell at the next boot, to test the memory of the machine"),
 	},
 	{
 		name: "download-stalled", node: says(`no data received for (?P<time>\S+), at`),
-		cause: "the node receives no data of the osimage: the ports 7050 and 7052-7200 must be open between nodes and heads",
+		heading: "the image download has stalled",
+		cause:   "the node receives no data of the osimage: the ports 7050 and 7052-7200 must be open between nodes and heads",
 		remedies: try(
 			"luna cluster status", "check whether the heads have the version",
 			"luna cluster listmacs", "find the switch port of the machine"),
 	},
 	{
 		name: "kernel-panic", system: true, fields: softwareFields, node: says(`Kernel panic - not syncing: (?P<panic>.*?)( \]---)?$`),
-		cause: "the kernel has stopped: {panic}",
+		heading: "the kernel panics",
+		cause:   "the kernel has stopped: {panic}",
 		remedies: try(
 			"luna osimage show {image}", "check the kernel version and the kernel options",
 			"lpower {nodes} reset", "try again"),
 	},
 	{
 		name: "boot-order", manual: setBootOrder, node: says(`(?i)no bootable device|no boot device|insert boot media|select proper boot device|operating system not found|grub rescue>`),
-		cause: "the firmware boots from a disk without an operating system: the network must be first in the boot order",
+		heading: "the boot order is wrong",
+		cause:   "the firmware boots from a disk without an operating system: the network must be first in the boot order",
 		remedies: try(
 			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
 		name: "emergency-mode", system: true, fields: softwareFields, node: saysEmergency,
-		cause: "the operating system has stopped in emergency mode: a file system in /etc/fstab is missing, or a service failed",
+		heading: "the system is in emergency mode",
+		cause:   "the operating system has stopped in emergency mode: a file system in /etc/fstab is missing, or a service failed",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the postscript, which writes /etc/fstab",
 			"lchroot {image}", "check /etc/fstab and the services of the osimage"),
 	},
 	{
 		name: "no-link", fields: softwareFields, node: says(`no network interface has a link|has no link after|PXE-E61|Media test failure`),
-		cause: "the network card has no link: check the cable, the port of the switch, and the driver in the osimage",
+		heading: "the network card has no link",
+		cause:   "the network card has no link: check the cable, the port of the switch, and the driver in the osimage",
 		remedies: try(
 			"luna cluster listmacs", "find the switch port of the machine",
 			"luna osimage show {image}", "check the kernel modules of the osimage"),
 	},
 	{
 		name: "killed", system: true, fields: softwareFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
+		heading:  "the system has run out of memory",
 		cause:    "the machine has too little memory: the kernel has killed {process}",
 		remedies: try("luna osimage show {image} --all", "show the size of the osimage"),
 	},
 	{
 		name: "hardware", system: true, node: says(`(?i)\[Hardware Error\]|machine check exception|uncorrected error`),
+		heading:  "the hardware reports an error",
 		cause:    "the hardware of the machine reports an error",
 		remedies: try("luna node bmc {nodes} --log", "show the log of the BMC"),
 	},
 	{
 		name: "script-failed", fields: scriptFields + " " + setupFields, node: says(`the (?P<script>\w+script) failed: (exit status |signal: )(?P<status>\S+)`),
-		cause: "the {script} of group {group} has failed with status {status}",
+		heading: "the {script} fails",
+		cause:   "the {script} of group {group} has failed with status {status}",
 		remedies: try(
 			"luna node show {node} --script install", "show the script of the node",
 			"luna log group/{group} --diff", "show the changes of the scripts"),
 	},
 	{
 		name: "stage-failed", fields: softwareFields, node: failure,
-		cause: "{message}",
+		heading: "stage {stage} fails",
+		cause:   "{message}",
 		remedies: try(
 			"luna node show {node}", "show the last lines of the failed stage",
 			"lpower {nodes} reset", "try again"),

@@ -15,26 +15,30 @@ import (
 var settingRules = []rule{
 	{
 		name: "service-mode", fields: "service", node: inService,
-		cause: "the node is in service mode: it starts a shell instead of an installation",
+		heading: "service mode is on",
+		cause:   "the node is in service mode: it starts a shell instead of an installation",
 		remedies: try(
 			"luna node set {nodes} service=no", "install the node at the next boot",
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
 		name: "no-mac", fields: "mac", node: beforeInstaller(lacksMAC),
-		cause: "the node has no MAC address, so the heads do not recognize the machine",
+		heading: "no MAC address is set",
+		cause:   "the node has no MAC address, so the heads do not recognize the machine",
 		remedies: try(
 			"luna node list --unknown", "list the unknown machines",
 			"luna node assign {node} MAC", "assign a machine to the node"),
 	},
 	{
 		name: "no-boot-network", fields: "group interfaces", node: beforeInstaller(lacksNetwork),
+		heading:  "group {group} has no boot network",
 		cause:    "group {group} has no network for the interface BOOTIF",
 		remedies: try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot. It must be untagged on their switch ports"),
 	},
 	{
 		name: "unreachable-network", fields: networkFields, node: beforeInstaller(cannotReachHeads),
 		warning: regexp.MustCompile(`the nodes of group '(?P<group>[^']+)' boot from network '(?P<network>[^']+)', in which no head has an address`),
+		heading: "network {network} has neither a head nor a gateway",
 		cause:   "the nodes of group {group} boot from network {network}, in which no head has an address, and which has no gateway. Witnesses do not count",
 		remedies: try(
 			"luna group set {group} BOOTIF=NETWORK", "use a network of the heads",
@@ -44,6 +48,7 @@ var settingRules = []rule{
 	{
 		name: "no-dhcp", fields: "group interfaces dhcp dhcp_range", node: beforeInstaller(lacksDHCP),
 		warning: regexp.MustCompile(`boot from network '(?P<network>[^']+)', on which no head answers DHCP`),
+		heading: "DHCP is off in network {network}",
 		cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
 		remedies: try(
 			"luna cluster makedhcp -N {network} -s START -e END", "answer nodes and unknown machines",
@@ -52,6 +57,7 @@ var settingRules = []rule{
 	{
 		name: "no-dhcp-head", node: beforeInstaller(lacksHolder),
 		warning: regexp.MustCompile(`no head answers DHCP on network '(?P<network>[^']+)'`),
+		heading: "network {network} has no active DHCP server",
 		cause:   "no live head answers DHCP on network {network}: the heads with an address in the network are off or drained",
 		remedies: try(
 			"luna head list", "show the state of the heads",
@@ -62,6 +68,7 @@ var settingRules = []rule{
 	{
 		name: "all-withdrawn", fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion),
 		warning: regexp.MustCompile(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
+		heading: "all versions of osimage {image} are rolled back",
 		cause:   "all versions of osimage {image} are withdrawn",
 		remedies: try(
 			"luna osimage show {image} --all", "list the versions",
@@ -70,18 +77,21 @@ var settingRules = []rule{
 	{
 		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
 		warning:  regexp.MustCompile(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
+		heading:  "osimage {image} has not been built",
 		cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
 		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the tree"),
 	},
 	{
 		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),
-		cause: "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
+		heading: "osimage {image} is still replicating",
+		cause:   "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
 		remedies: try(
 			"luna cluster status", "show why heads do not fetch the osimage",
 			"luna cluster change replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
 	},
 	{
 		name: "address-retired", fields: "mac interfaces", node: beforeInstaller(waitsForAddress),
+		heading:  "the address is not free yet",
 		cause:    "the node must wait for its address: {reason}",
 		remedies: try("luna head list", "find the heads that are away, and start or remove them"),
 	},

@@ -6,12 +6,14 @@ var startRules = []rule{
 	{
 		name: "library-missing", system: true, fields: softwareFields,
 		node:     systemSays(`(?P<program>\S*(init|systemd|sshd)[\w-]*): error while loading shared libraries: (?P<library>[^:]+)`),
+		heading:  "a library is missing from the image",
 		cause:    "{program} of osimage {image} cannot load the library {library}",
 		remedies: try("lchroot {image}", "install the package with the library in the tree"),
 	},
 	{
 		name: "fstab", system: true, fields: softwareFields, node: stopsAtMount,
-		cause: "the operating system has stopped in emergency mode, because a line of /etc/fstab fails: {mount}",
+		heading: "a mount in /etc/fstab fails",
+		cause:   "the operating system has stopped in emergency mode, because a line of /etc/fstab fails: {mount}",
 		remedies: try(
 			"lchroot {image}", "correct /etc/fstab, or add the option nofail",
 			"luna file list", "check whether a file of the cluster replaces /etc/fstab",
@@ -19,8 +21,9 @@ var startRules = []rule{
 	},
 	{
 		name: "sshd-configuration", system: true, fields: softwareFields,
-		node:  systemSays(`(?P<error>/\S*sshd_config\S* line \d+: (?i:bad|unsupported option "|missing|no argument|invalid|garbage|keyword|directive).*)`),
-		cause: "sshd refuses its configuration: {error}",
+		node:    systemSays(`(?P<error>/\S*sshd_config\S* line \d+: (?i:bad|unsupported option "|missing|no argument|invalid|garbage|keyword|directive).*)`),
+		heading: "the sshd configuration is invalid",
+		cause:   "sshd refuses its configuration: {error}",
 		remedies: try(
 			"luna file list", "check whether the file is a file of the cluster",
 			"lchroot {image}", "otherwise correct the file in the tree"),

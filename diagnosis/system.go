@@ -30,29 +30,34 @@ var diskRemedies = try(
 var systemRules = []rule{
 	{
 		name: "disk-not-bootable", manual: lookAtConsole, system: true, node: saysNotBootable,
+		heading:  "the disk has no working boot loader",
 		cause:    "the disk does not boot: the boot loader is missing or damaged, or was installed for a different firmware (BIOS or UEFI)",
 		remedies: diskRemedies,
 	},
 	{
 		name: "disk-skipped", manual: lookAtConsole, system: true, node: returnsToNetwork,
+		heading:  "the boot from disk falls back to the network",
 		cause:    "the machine returns to the network again and again. Possible causes: the disk has no boot loader, the disk is not in the boot order, or the system on the disk crashes before its network starts",
 		remedies: diskRemedies,
 	},
 	{
 		name: "disk-silent", manual: lookAtConsole, system: true, fields: addressFields, node: isSilentOnDisk,
+		heading:  "the system on the disk does not come up",
 		cause:    "the system on the disk does not answer. Possible causes: the disk does not boot, the system hangs before its network starts, or the system has a different address or blocks pings",
 		remedies: diskRemedies,
 	},
 	{
 		name: "restarts-from-disk", system: true, node: restartsFromDisk,
-		cause: "the system on the disk starts, and the machine restarts soon after. Possible causes: the system crashes, or a service, the BMC or a person restarts the machine",
+		heading: "the system on the disk keeps rebooting",
+		cause:   "the system on the disk starts, and the machine restarts soon after. Possible causes: the system crashes, or a service, the BMC or a person restarts the machine",
 		remedies: try(
 			"ssh {node} journalctl -b -1 -e", "while the node is up: show the end of the previous boot",
 			"luna node console {node}", "show the last messages before a restart"),
 	},
 	{
 		name: "never-up", manual: lookAtConsole, fields: softwareFields, node: neverAnswered,
-		cause: "osimage {image} is installed, and its system does not answer. Possible causes: the system hangs before its network starts, or does not configure the network{others}",
+		heading: "the installed system does not come up",
+		cause:   "osimage {image} is installed, and its system does not answer. Possible causes: the system hangs before its network starts, or does not configure the network{others}",
 		remedies: try(
 			"luna node console {node}", "show where the system stops",
 			"lchroot {image}", "check the services and the network configuration of the osimage",
@@ -60,7 +65,8 @@ var systemRules = []rule{
 	},
 	{
 		name: ruleNoSSH, manual: lookAtConsole, system: true, fields: softwareFields, node: refusesSSH,
-		cause: "{system} answers pings, but not on port 22. Possible causes: the start hangs after the network, for example at a mount or a service, or the system has no SSH server on this port",
+		heading: "SSH does not answer",
+		cause:   "{system} answers pings, but not on port 22. Possible causes: the start hangs after the network, for example at a mount or a service, or the system has no SSH server on this port",
 		remedies: try(
 			"luna node console {node}", "show the job for which the system waits",
 			"ssh {node} true", "check port 22 again",

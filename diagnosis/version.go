@@ -21,6 +21,7 @@ func wrongPin(object string) rule {
 	return rule{
 		name: "wrong-" + object + "-pin", fields: "group osimage version",
 		warning: regexp.MustCompile(`^` + object + ` '(?P<name>[^']+)' has version=(?P<version>\S+), and osimage '(?P<image>[^']+)' has no such version`),
+		heading: "the " + object + " is pinned to a missing version",
 		cause:   object + " {name} is pinned to version {version}, which osimage {image} does not have",
 		remedies: try(
 			"luna osimage show {image} --all", "list the versions",

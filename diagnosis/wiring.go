@@ -20,50 +20,58 @@ const findPort = "find the switch ports of the machines"
 var wiringRules = []rule{
 	{
 		name: "no-route", node: lacksRoute, warning: warnsOfRoute,
+		heading:  "head {head} has no route to network {network}",
 		cause:    "head {head} has no route to network {network} ({prefix}). DHCP works through the relay, but no file reaches the machines",
 		remedies: try("ip route add {prefix} via ROUTER", "on head {head}, and add the route to its permanent network settings"),
 	},
 	{
 		name: "head-has-node-address", fields: addressFields, further: true, apart: true, node: warnedOf(warnsOfHead), warning: warnsOfHead,
-		cause: "address conflict: head {head} has the address {address} of node {name}",
+		heading: "head {head} uses the address of a node",
+		cause:   "address conflict: head {head} has the address {address} of node {name}",
 		remedies: try(
 			"ip address", "find the address on head {head}, and give the head another one",
 			"luna node show {name}", "if the head is to keep the address: find the interface of the node, and give it a free address"),
 	},
 	{
 		name: "node-address-conflict", fields: addressFields + " mac", further: true, apart: true, node: warnedOf(warnsOfConflict), warning: warnsOfConflict,
-		cause: "address conflict: another machine uses the address {address} of node {name}. The answers come from {macs}",
+		heading: "another machine uses the address of node {name}",
+		cause:   "address conflict: another machine uses the address {address} of node {name}. The answers come from {macs}",
 		remedies: try(
 			"luna cluster listmacs", findPort+", and switch the other machine off or change its address",
 			"sysctl net.ipv4.conf.all.arp_ignore=1", "on the node, only if the answers come from two of its own cards"),
 	},
 	{
 		name: "head-address-conflict", warning: regexp.MustCompile(`answers? for the address (?P<address>\S+) of head '(?P<head>[^']+)': (?P<macs>.*)`),
+		heading:  "another machine uses the address of head {head}",
 		cause:    "address conflict: another machine uses the address {address} of head {head}. The answers come from {macs}",
 		remedies: try("luna cluster listmacs", findPort+", and switch the other machine off or change its address"),
 	},
 	{
 		name: "head-has-device-address", warning: regexp.MustCompile(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), which belongs to (?P<device>(switch|otherdev) '[^']+')`),
+		heading:  "head {head} uses the address of {device}",
 		cause:    "address conflict: head {head} has the address {address} of {device}",
 		remedies: try("ip address", "find the address on head {head}, and give the head or the device another one"),
 	},
 	{
 		name: "head-netmask", warning: regexp.MustCompile(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), but network '(?P<network>[^']+)' is (?P<prefix>\S+)\. `),
-		cause: "the netmask of head {head} is wrong: the head has {address}, but network {network} is {prefix}",
+		heading: "the netmask of head {head} is wrong",
+		cause:   "the netmask of head {head} is wrong: the head has {address}, but network {network} is {prefix}",
 		remedies: try(
 			"ip address", "find the address on head {head}, and give it the prefix length of the network",
 			"luna network change {network} -P LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
 	},
 	{
 		name: "router-not-managed", warning: regexp.MustCompile(`the IPv6 router (?P<router>\S+) advertises without the managed flag`),
-		cause: "the advertisements of the IPv6 router {router} lack the managed flag, so iPXE does not ask the heads for an address",
+		heading: "the IPv6 router does not set the managed flag",
+		cause:   "the advertisements of the IPv6 router {router} lack the managed flag, so iPXE does not ask the heads for an address",
 		remedies: try(
 			"ipv6 nd managed-config-flag", "on the router, for the interface of the nodes. In radvd.conf, the setting is AdvManagedFlag on",
 			"luna doctor", "show the MAC address of the router"),
 	},
 	{
 		name: "dns-forwarder", warning: regexp.MustCompile(`^\S+: the DNS forwarder (?P<server>\S+) does not answer`),
-		cause: "the DNS forwarder {server} does not answer, so names outside the cluster resolve slowly or not at all",
+		heading: "the DNS forwarder {server} does not answer",
+		cause:   "the DNS forwarder {server} does not answer, so names outside the cluster resolve slowly or not at all",
 		remedies: try(
 			"dig @{server} . NS", "on a head: test the server, the route and the firewall",
 			"luna cluster change dns_forwarders=ADDRESS", "use other name servers"),

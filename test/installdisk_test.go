@@ -175,7 +175,7 @@ func checkLocalBootState(t *testing.T, h *site.Head, node string) {
 		if err != nil && !strings.Contains(out, "an error did not stop the boot") {
 			return fmt.Errorf("%s: %w", out, err)
 		}
-		if !strings.Contains(out, "No problem") && !strings.HasPrefix(out, node+": is up") || strings.Contains(out, "localboot=no") {
+		if !strings.Contains(out, "No problem") && !strings.Contains(out, node+" is up, with a problem") || strings.Contains(out, "localboot=no") {
 			return errors.New(out)
 		}
 		return nil
