@@ -150,7 +150,7 @@ var mayImport = map[string][]string{
 }
 
 // forAll lists the packages that every package may import. They import no package of this module.
-var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts"}
+var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/plural"}
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{

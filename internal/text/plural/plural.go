@@ -1,0 +1,15 @@
+// Package plural makes the words of a message agree with a number.
+package plural
+
+import "strconv"
+
+// Form returns one for the number 1, and many for any other number.
+func Form(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// Count returns a number with its words, such as "1 node" or "2 addresses are".
+func Count(n int, one, many string) string { return strconv.Itoa(n) + " " + Form(n, one, many) }
