@@ -37,7 +37,7 @@ func TestOldAddressesStayReserved(t *testing.T) {
 	a.luna("node delete n1", "10.1.0.1, 10.2.0.1 stay reserved, because the deleted node 'n1' may still use them", "luna address release n1")
 	a.luna("address list", "10.1.0.1 | the deleted node 'n1'")
 	a.luna("address release n1 --dry-run", "would release 10.1.0.1 of the deleted node 'n1', 10.2.0.1 of")
-	a.refused("address release 10.1.0.256", "'10.1.0.256' is no IP address")
+	a.refused("address release 10.1.0.256", "'10.1.0.256' is not an IP address")
 	a.luna("network change far --release 10.2.0.1")
 	a.luna("address release n[1-5]", "released 10.1.0.1 of the deleted node 'n1'")
 	a.luna("address release n1", "nothing was changed")

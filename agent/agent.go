@@ -32,6 +32,7 @@ import (
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/text/hostlog"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -350,7 +351,7 @@ func (a *Agent) Readiness() (ready bool, text string) {
 		}
 	}
 	if n := len(m.mesh.Warnings.List()); n > 0 {
-		list = append(list, fmt.Sprintf("has %d warnings: luna head show %s", n, a.cfg.Name))
+		list = append(list, fmt.Sprintf("has %s: luna head show %s", plural.Count(n, "warning", "warnings"), a.cfg.Name))
 	}
 	return state != mesh.CatchingUp, strings.Join(list, "; ")
 }

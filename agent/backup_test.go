@@ -58,7 +58,7 @@ func TestRecover(t *testing.T) {
 	refused(t, "a change", err, "2 of 3 heads unreachable")
 
 	warnings, err := heads[0].Client.RecoveryWarnings(t.Context())
-	if err != nil || len(warnings) != 1 || warnings[0] != "the pending order for the disks of node002 is withdrawn" {
+	if err != nil || len(warnings) != 1 || warnings[0] != "the pending reinstall request for node002 is cancelled" {
 		t.Errorf("the warnings of the recovery: %q, %v", warnings, err)
 	}
 	noError(t, heads[0].Client.Recover(t.Context()))

@@ -83,7 +83,7 @@ func TestCredentials(t *testing.T) {
 		_, err = heads[(i+2)%3].Client.RevokeCredential(t.Context(), "bob")
 		noError(t, err)
 		_, err = bob.Change(t.Context(), "node", "node001", map[string]any{"service": !yes}, api.Edit{})
-		denied("a change after the revocation", err, "'bob' was revoked", "luna cluster credential bob --role operator`")
+		denied("a change after the revocation", err, "'bob' was revoked", "luna credential add bob --role operator`")
 		_, err = bob.Nodes(t.Context(), "")
 		denied("a read after the revocation", err, "was revoked")
 	}

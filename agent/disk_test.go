@@ -142,7 +142,7 @@ func TestStartOnFullDisk(t *testing.T) {
 	var words string
 	agenttest.Eventually(t, time.Minute, "it goes by what it knew", func() bool {
 		_, words = h.Readiness()
-		return strings.Contains(words, "cut off")
+		return strings.Contains(words, "without quorum")
 	})
 	if got := entryOf(t, h, "h1"); !strings.Contains(strings.Join(got.Warnings, "\n"), "no space left") || got.Leader {
 		t.Errorf("in its list it is %+v", got)

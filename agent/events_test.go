@@ -63,7 +63,7 @@ func TestEventsOfAllHeads(t *testing.T) {
 	for q, want := range map[api.EventQuery]string{
 		{Node: "node001"}: "h2 node001 52:54:00:00:00:01 /luna?step=boot\nh2 node001 52:54:00:00:00:01 /luna?step=discovery\n" +
 			"h2 node001 52:54:00:00:00:01 boot.request the nodes of group 'compute' boot from network 'net1', in which no head has an address, and which has no gateway: luna network set net1 gateway=ADDRESS",
-		{MAC: unknown}: "h2  52:54:00:00:00:02 /luna?step=boot\nh2  52:54:00:00:00:02 /luna?step=discovery no node has one of these hardware addresses: luna node change NODE --mac MAC",
+		{MAC: unknown}: "h2  52:54:00:00:00:02 /luna?step=boot\nh2  52:54:00:00:00:02 /luna?step=discovery no node has one of these hardware addresses: luna node set NODE mac=MAC",
 	} {
 		agenttest.Eventually(t, timeout, "events of "+q.Node+string(q.MAC), func() bool { return describe(q) == want })
 	}

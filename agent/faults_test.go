@@ -152,7 +152,7 @@ func addHeadAt(t *testing.T, member *agenttest.Head, address netip.Prefix) {
 // statusRepeats verifies that the status has all warnings and notices in the output of a command, except descriptions of the change.
 func (a administrator) statusRepeats(printed string) {
 	a.Helper()
-	aboutChange := regexp.MustCompile(`The tree does not change$|is withdrawn$|get another address|each future node|^settings move with`)
+	aboutChange := regexp.MustCompile(`The image directory does not change$|is rolled back$|get another address|each future node|^settings move with`)
 	for _, m := range regexp.MustCompile(`(?m)^(?:WARNING|INFO):[^:]*:(.*)`).FindAllStringSubmatch(printed, -1) {
 		if !aboutChange.MatchString(m[1]) {
 			a.luna("cluster status", m[1])

@@ -132,7 +132,7 @@ func TestTokens(t *testing.T) {
 		}
 	}
 	refuse("another cluster's", fresh, token(other, 0), "another cluster")
-	refuse("no token", fresh, "hello", "no join token")
+	refuse("no token", fresh, "hello", "not a join token")
 	refuse("cut off", fresh, token(heads[0], 0)[:90], "damaged")
 	refuse("a member", heads[0], token(heads[0], 0), "already a member")
 

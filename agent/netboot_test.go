@@ -113,7 +113,7 @@ func TestNetbootOnce(t *testing.T) {
 
 	for _, end := range []string{"node netboot n1 --cancel", "node delete n1", "node set n1 mac=52:54:00:00:01:01", "node set n2 mac=52:54:00:00:00:01"} {
 		s.luna("node netboot n1 tool")
-		s.luna(end, "next boot of n1 is withdrawn")
+		s.luna(end, "next boot of n1 is cancelled")
 		s.try(s.undoLast())
 		s.prints("node show n1 --script boot", bootsOSImage) // the address waits until all heads know the change
 		s.restart(bootsOSImage)
@@ -186,7 +186,7 @@ func TestPartscriptWaitsAfterAnEntry(t *testing.T) {
 	s.restart(bootsOSImage)
 
 	s.luna("netboot set tool after=")
-	s.luna("node netboot n1 tool", "The pending order for the disks ends")
+	s.luna("node netboot n1 tool", "The pending reinstall request ends")
 	s.restart(startsTool)
 	s.restart(waits)
 	s.luna("node delete n1", "is not protected")
@@ -252,7 +252,7 @@ func TestNetbootFiles(t *testing.T) {
 	s.refused("node netboot n1 tool", "no head has image")
 
 	for arguments, reason := range map[string]string{
-		"comment=empty": "nothing to start", "efi=" + file: "no EFI program", "kernel=" + file: "no Linux kernel", "efi=" + dir: "no regular file",
+		"comment=empty": "nothing to start", "efi=" + file: "not an EFI program", "kernel=" + file: "not a Linux kernel", "efi=" + dir: "not a regular file",
 		"efi=/missing": "no such file", "script=echo": "#!ipxe", "script=#!ipxe initrd=" + file: "without a kernel",
 		"kernopts=a~||~shell": "would interpret", "kernopts=a=${filename}": "would interpret", "files=a~b": "cannot name a file",
 	} {

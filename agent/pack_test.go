@@ -62,7 +62,7 @@ func (a administrator) bootVersion() *inventory.ImageVersion {
 
 func (a administrator) packsQuietly(options string) {
 	a.Helper()
-	if out := a.luna(packCompute + options); strings.Contains(out, "stem from") {
+	if out := a.luna(packCompute + options); strings.Contains(out, "derive from") {
 		a.Errorf("the pack warns of its tree:\n%s", out)
 	}
 }
@@ -80,7 +80,7 @@ func TestPackOfOlderTree(t *testing.T) {
 	h1.refused(packCompute, fix, "head 'h2'", "luna osimage unpack compute", "--force")
 	h1.refused(packCompute+" --image", fix)
 	h1.luna("osimage show compute --all", "packed by h1", "packed by h2")
-	h1.luna("osimage clone compute --to copy -p "+s.tree+"-copy", "stem from version "+fix)
+	h1.luna("osimage clone compute --to copy -p "+s.tree+"-copy", "derive from version "+fix)
 	h1.luna("osimage unpack compute")
 	s.write("etc/more", "more")
 	h1.packsQuietly("")
@@ -92,7 +92,7 @@ func TestPackOfOlderTree(t *testing.T) {
 	s.write("etc/last", "last")
 	h1.packsQuietly("")
 	s.on(1).refused(packCompute, "head 'h1'")
-	h2.luna(packCompute+" --force", "stem from")
+	h2.luna(packCompute+" --force", "derive from")
 	if got := h2.bootVersion().ID; got != fix {
 		t.Errorf("after a forced pack, nodes boot %s, want %s", got, fix)
 	}
@@ -113,7 +113,7 @@ func TestPacksOnOneHeadNeedNoForce(t *testing.T) {
 	s.write("etc/a", "after an undo")
 	h1.packsQuietly("")
 	h1.luna("osimage unpack compute --version " + first)
-	h1.luna(packCompute, "stem from")
+	h1.luna(packCompute, "derive from")
 	s.write("etc/a", "again")
 	h1.packsQuietly("")
 }
@@ -180,7 +180,7 @@ func TestChrootWarnsOfOlderTree(t *testing.T) {
 	h2.luna("osimage unpack compute")
 	s.write("etc/fix", "fixed")
 	h2.packsQuietly("")
-	if out := h2.luna("lchroot --dry-run compute"); strings.Contains(out, "stem from") {
+	if out := h2.luna("lchroot --dry-run compute"); strings.Contains(out, "derive from") {
 		t.Errorf("lchroot warns of the newest tree:\n%s", out)
 	}
 	s.on(0).luna("lchroot --dry-run compute", "head 'h2'", "luna osimage unpack compute")
@@ -195,7 +195,7 @@ func TestPackNamesOmissionsAndLeftovers(t *testing.T) {
 	s.write("etc/fstab", "UUID=AB12-CD34 /boot/efi vfat umask=0077 0 2\n")
 	noError(t, unix.Mount("tmpfs", s.tree+"/opt", "tmpfs", 0, ""))
 	t.Cleanup(func() { noError(t, unix.Unmount(s.tree+"/opt", unix.MNT_DETACH)) })
-	const mounted, foreign = "warning: a file system is mounted at /opt in the tree", "warning: /etc/fstab needs disks that Luna does not create"
+	const mounted, foreign = "warning: a file system is mounted at /opt in the image directory", "warning: /etc/fstab needs disks that Luna does not create"
 	h1.luna(packCompute, mounted, foreign)
 	h1.luna(packCompute, mounted, foreign)
 	h1.luna("osimage clone compute --to copy --path "+s.tree+"2", mounted+", so the copy lacks its content")

@@ -25,5 +25,5 @@ func TestReadiness(t *testing.T) {
 	}
 	heads[0].Kill(t)
 	heads[1].Kill(t)
-	stands(heads[2], "cut off")
+	stands(heads[2], "without quorum")
 }

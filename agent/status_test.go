@@ -92,7 +92,7 @@ func TestStatusListsProblems(t *testing.T) {
 		t.Errorf("boots: %+v", n.Boots)
 	}
 
-	if len(s.Advice) != 2 || !strings.Contains(s.Advice[0], "--read") || !strings.Contains(s.Advice[1], "dns_forwarders=") {
+	if len(s.Advice) != 2 || !strings.Contains(s.Advice[0], "read=COMMUNITY") || !strings.Contains(s.Advice[1], "dns_forwarders=") {
 		t.Errorf("without dns_forwarders: %q", s.Advice)
 	}
 	_, err = h.Client.Apply(t.Context(), json.RawMessage(`{"luna":1,"cluster":{"dns_forwarders":["192.0.2.1"]},
@@ -127,7 +127,7 @@ func TestStatusListsArmedNodes(t *testing.T) {
 		inventory.ReinstallNodes{Nodes: []string{"n1", "n2"}, Erase: "/data"}, inventory.ReinstallNodes{Nodes: []string{"n1"}, Cancel: true})
 	s, err := h.Client.Status(t.Context())
 	noError(t, err)
-	if len(s.Armed) != 1 || strings.Join(s.Armed[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.Armed[0].Erases, "the node's own kept /data") {
+	if len(s.Armed) != 1 || strings.Join(s.Armed[0].Nodes, " ") != "n2" || !strings.HasSuffix(s.Armed[0].Erases, "the node's own preserved /data") {
 		t.Errorf("armed nodes: %+v", s.Armed)
 	}
 }

@@ -169,7 +169,7 @@ func TestRollback(t *testing.T) {
 	s.refused("osimage rollback compute", "has no earlier version")
 	s.refused("osimage rollback nosuch", "does not exist")
 	s.refused("osimage set compute withdrawn="+firstVersion, "all versions of osimage 'compute'")
-	s.refused("osimage set compute withdrawn=broken", "is no ID of a version")
+	s.refused("osimage set compute withdrawn=broken", "is not a version ID")
 	broken := s.pack("compute", "b")
 	s.refused("undo", "luna osimage rollback compute")
 	s.luna("osimage rollback compute --dry-run", "withdrawn", broken)
@@ -204,7 +204,7 @@ func TestRollback(t *testing.T) {
 	s.refused("osimage rollback compute --to 9999", "has no version '9999'")
 	s.refused("osimage rollback compute --to 01", "too short")
 	s.pack("compute", "a")
-	s.luna("osimage rollback compute --to 0123", "aaaaaaaaaaaaaaaa is withdrawn", "ffffffffffffffff is withdrawn")
+	s.luna("osimage rollback compute --to 0123", "aaaaaaaaaaaaaaaa is rolled back", "ffffffffffffffff is rolled back")
 	s.boots(firstVersion, "n1")
 }
 

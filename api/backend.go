@@ -126,7 +126,7 @@ type Disk struct {
 
 // HeadChange is the request of luna head change.
 type HeadChange struct {
-	Weight *int `json:"weight,omitempty" doc:"share of the duties, relative to the weights of the remaining heads: 1 to 100; 1 by default"`
+	Weight *int `json:"weight,omitempty" doc:"share of the DHCP networks and polled switches, relative to the weights of the remaining heads: 1 to 100; 1 by default"`
 }
 
 // DrainRequest is the request of luna head drain.
@@ -170,11 +170,11 @@ type ClusterStatus struct {
 	Images   []ImageStatus `json:"images"`
 	Nodes    NodeCounts    `json:"nodes"`
 	Waiting  int           `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
-	Warnings []string      `json:"warnings" doc:"problems of heads, duties, images and networks, one text for each; the problem of a head begins with the name of the head"`
-	Advice   []string      `json:"advice" doc:"recommended settings; without an effect on the exit status of luna cluster status --check"`
+	Warnings []string      `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
+	Advice   []string      `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
 	Problems []NodeProblem `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
 	Service  []string      `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
-	Armed    []ArmedNodes  `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a kept file system or foreign data"`
+	Armed    []ArmedNodes  `json:"armed,omitempty" doc:"nodes whose next boot erases a finished installation, a preserved file system or foreign data"`
 
 	Settings []SettingsStatus `json:"settings,omitempty" doc:"nodes that are not known to have their present settings"`
 }
@@ -200,8 +200,8 @@ const ProblemIncomplete = "incomplete"
 type DutyStatus struct {
 	Duty   string `json:"duty" enum:"dhcp"`
 	On     string `json:"on" doc:"name of the network"`
-	Holder string `json:"holder" doc:"name of the head responsible for the duty; empty if no head can take the duty"`
-	Epoch  uint64 `json:"epoch" doc:"number of changes of the holder"`
+	Holder string `json:"holder" doc:"name of the head that runs the service; empty if no head can run it"`
+	Epoch  uint64 `json:"epoch" doc:"number of times that the service has moved to another head"`
 }
 
 // ImageStatus is an osimage with the version for nodes.
@@ -211,7 +211,7 @@ type ImageStatus struct {
 	Heads    []string `json:"heads" doc:"heads with a copy of the version"`
 	Missing  []string `json:"missing" doc:"heads without a copy of the version"`
 	Replicas int      `json:"replicas" doc:"required number of copies"`
-	Outdated []string `json:"outdated,omitempty" doc:"nodes that run a version of the osimage, and whose wanted version is a different one"`
+	Outdated []string `json:"outdated,omitempty" doc:"nodes that run a version of the osimage, and whose target version is a different one"`
 }
 
 // NodeCounts has the number of nodes in each state: see NodeState.
@@ -344,8 +344,8 @@ const ProtocolVersion = 1
 type PackRequest struct {
 	Tree     bool `json:"tree,omitempty" doc:"pack only the root file system"`
 	Boot     bool `json:"boot,omitempty" doc:"pack only the kernel and the initrd"`
-	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the osimage's tree instead of building an initrd"`
-	Force    bool `json:"force,omitempty" doc:"also pack a tree that lacks the changes of another head"`
+	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the image directory instead of building an initrd"`
+	Force    bool `json:"force,omitempty" doc:"also pack an image directory that lacks the changes of another head"`
 	Rebuild  bool `json:"rebuild,omitempty" doc:"build the initrds even if nothing that goes into them has changed"`
 	Verbose  bool `json:"verbose,omitempty" doc:"send the log of dracut also if the build succeeds"`
 
@@ -355,7 +355,7 @@ type PackRequest struct {
 // CloneRequest is the name and the directory for the copy of an osimage.
 type CloneRequest struct {
 	To   string `json:"to" doc:"name of the new osimage"`
-	Path string `json:"path" doc:"directory for the tree of the new osimage, on the answering head"`
+	Path string `json:"path" doc:"image directory of the new osimage, on the answering head"`
 }
 
 // GrabRequest selects the host for a grab.
@@ -374,7 +374,7 @@ type JobEvent struct {
 	Done    int64            `json:"done,omitempty" doc:"completed bytes"`
 	Total   int64            `json:"total,omitempty" doc:"total bytes; 0 if not known yet"`
 	Message string           `json:"message,omitempty" doc:"text for the user"`
-	Version string           `json:"version,omitempty" doc:"ID of the new version, at the end of a pack"`
+	Version string           `json:"version,omitempty" doc:"ID of the new version, at the end of a build"`
 	Written *Written         `json:"written,omitempty" doc:"change of the inventory, at the end of the job"`
 	Error   *inventory.Error `json:"error,omitempty" doc:"reason of the failure, in the last event"`
 	Nodes   []string         `json:"nodes,omitempty" doc:"all nodes of a power command or a sync, in the first event"`

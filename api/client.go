@@ -537,7 +537,7 @@ func (c *Client) Backup(ctx context.Context) ([]byte, error) {
 	defer resp.Body.Close()
 	b, err := io.ReadAll(backup.Limit(resp.Body))
 	if n, _ := resp.Body.Read(make([]byte, 1)); err == nil && n > 0 {
-		err = errors.New("it is no backup, or is longer than its first line states")
+		err = errors.New("it is not a backup, or is longer than its first line states")
 	}
 	if err != nil {
 		return nil, inventory.Errorf(inventory.KindUnavailable, "", "", "the answer of %s broke off: %v", c.Base, err)

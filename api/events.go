@@ -54,7 +54,7 @@ func (s *server) eventQuery(v url.Values) (q EventQuery, err error) {
 	}
 	if since := v.Get("since"); since != "" {
 		if q.Since, err = time.Parse(time.RFC3339, since); err != nil {
-			return q, inventory.Errorf(inventory.KindInvalid, "", "", "since='%s' is no time in the format 2006-01-02T15:04:05Z", since)
+			return q, inventory.Errorf(inventory.KindInvalid, "", "", "since='%s' is not a time in the format 2006-01-02T15:04:05Z", since)
 		}
 	}
 	if q.Node != "" && !q.Local { // a remote head may not have new nodes yet

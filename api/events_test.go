@@ -50,8 +50,8 @@ func TestInvalidEventQueries(t *testing.T) {
 	for query, want := range map[string]string{
 		"node=node009":                   "node009",
 		"mac=zz":                         "Invalid MAC address",
-		"since=yesterday":                "since='yesterday' is no time",
-		"node=node001&since=2026-01-01T": "is no time",
+		"since=yesterday":                "since='yesterday' is not a time",
+		"node=node001&since=2026-01-01T": "is not a time",
 	} {
 		if status, answer, _ := h.ask(RoleReader, http.MethodGet, events+"?"+query, ""); status == http.StatusOK || !strings.Contains(answer, want) {
 			t.Errorf("%s: %d %s", query, status, answer)

@@ -37,7 +37,7 @@ func (c Caller) refusal() *inventory.Error {
 	if c.Refusal != nil {
 		return c.Refusal
 	}
-	return inventory.Errorf(inventory.KindDenied, "", "", "a client certificate of this cluster is needed: use a credential (`luna cluster credential` on a head makes one), or the head's own socket as root")
+	return inventory.Errorf(inventory.KindDenied, "", "", "a client certificate of this cluster is needed: use a credential (`luna credential add NAME --role ROLE` on a head makes one), or the head's own socket as root")
 }
 
 func (c Caller) asker() inventory.Asker { return inventory.Asker{By: c.Name, From: c.From} }

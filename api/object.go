@@ -61,8 +61,8 @@ func (n *Network) setFirstRange() {
 type OSImage struct {
 	Name string `json:"name"`
 	inventory.OSImageSettings
-	KernFile   string    `json:"kernfile" doc:"file name under /boot/; empty before the first pack"`
-	InitrdFile string    `json:"initrdfile" doc:"file name under /boot/; empty before the first pack"`
+	KernFile   string    `json:"kernfile" doc:"file name under /boot/; empty before the first build"`
+	InitrdFile string    `json:"initrdfile" doc:"file name under /boot/; empty before the first build"`
 	Tarball    *string   `json:"tarball" doc:"SHA-256 of the root file system for the next boot of nodes"`
 	Torrent    *string   `json:"torrent" doc:"ID of the version for the next boot of nodes"`
 	Versions   []Version `json:"versions"`
@@ -81,14 +81,14 @@ type Version struct {
 	State        string    `json:"state" enum:"replicating,ready,boots,withdrawn" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"`
 	Heads        []string  `json:"heads" doc:"heads with a verified copy"`
 	SHA256       string    `json:"sha256" doc:"SHA-256 of the packed root file system"`
-	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd is from an earlier release of Luna, or was copied from the tree: pack the osimage again"`
+	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd is from an earlier release of Luna, or was copied from the image directory: pack the osimage again"`
 	PinnedGroups string    `json:"pinned_groups,omitempty" doc:"hostlist of the groups whose field version has this ID"`
 	PinnedNodes  string    `json:"pinned_nodes,omitempty" doc:"hostlist of the nodes whose field version has this ID"`
 	Running      string    `json:"running,omitempty" doc:"hostlist of the nodes of the osimage that install or run the version"`
-	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose wanted version is a different one"`
-	Serial       uint64    `json:"serial,omitempty" doc:"place in the order of packs; missing for a version of an earlier release"`
+	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose target version is a different one"`
+	Serial       uint64    `json:"serial,omitempty" doc:"sequence number of the build; missing for a version of an earlier release"`
 	PackedBy     string    `json:"packed_by,omitempty" doc:"head that has packed the version; missing for a version of an earlier release"`
-	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary has returned with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
+	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
 	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the nodes whose failures count against the version"`
 	LastGood     bool      `json:"last_good,omitempty" doc:"nodes boot this version in place of a newer one that has failed, so the heads keep it"`
 }
@@ -179,7 +179,7 @@ type Node struct {
 	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
 	Settings       string     `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"`
 	Status         *Status    `json:"status"`
-	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or declared disks"`
+	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or a disk layout"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
 	Initrd   *Initrd             `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
 	Hardware *NodeHardware       `json:"hardware,omitempty" doc:"what the installer has found in the machine; only for nodes that are requested by name"`
@@ -209,7 +209,7 @@ func IsOutdated(s NodeState) bool {
 
 // Initrd is the initrd for the next boot of a node.
 type Initrd struct {
-	Kind   string `json:"kind" enum:"none,refused,small,small+complete,complete,copied" doc:"copied: the initrd of the tree; none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"`
+	Kind   string `json:"kind" enum:"none,refused,small,small+complete,complete,copied" doc:"copied: the initrd of the image directory; none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"`
 	Reason string `json:"reason"`
 }
 
@@ -256,9 +256,9 @@ type Head struct {
 	Version      string         `json:"version"`
 	Joined       time.Time      `json:"joined"`
 	Warnings     []string       `json:"warnings" doc:"problems of the head, one text for each"`
-	Drained      bool           `json:"drained" doc:"the head is drained: other heads take over the duties"`
+	Drained      bool           `json:"drained" doc:"the head is drained: other heads take over its services"`
 	Witness      bool           `json:"witness" doc:"the head only votes, holds no images and serves no nodes"`
-	Weight       int            `json:"weight" doc:"share of the duties, relative to the weights of the remaining heads"`
+	Weight       int            `json:"weight" doc:"share of the DHCP networks and polled switches, relative to the weights of the remaining heads"`
 	CutOff       float64        `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
 	ClockAhead   float64        `json:"clock_ahead" doc:"seconds by which the clock of the head is ahead of the clock of the answering head; 0 if the head does not answer"`
 	Disks        []Disk         `json:"disks" doc:"file systems with the data and the images of the head"`

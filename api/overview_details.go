@@ -13,9 +13,9 @@ import (
 // GroupProgress counts the nodes of a group on their way to the wanted version. A node is in at most one counter besides Nodes.
 type GroupProgress struct {
 	Group    string   `json:"group"`
-	Wanted   []string `json:"wanted" doc:"wanted image versions; several if nodes are pinned"`
+	Wanted   []string `json:"wanted" doc:"target image versions; several if nodes are pinned"`
 	Nodes    int      `json:"nodes" doc:"all nodes of the group"`
-	Current  int      `json:"current" doc:"nodes that have booted their wanted version, and are not known to lack a setting"`
+	Current  int      `json:"current" doc:"nodes that have booted their target version, and are not known to lack a setting"`
 	Booting  int      `json:"booting" doc:"nodes that boot, or start their system"`
 	Outdated int      `json:"outdated" doc:"nodes that have booted another version, or lack a setting"`
 	Problems int      `json:"problems" doc:"failed, looping, stalled and down nodes"`

@@ -70,7 +70,7 @@ func denied(c Caller, need Role) *inventory.Error {
 	case need == RoleLocal:
 		return refuse("'%s' (%s) may not do this: only root on the head itself may, over its socket", c.Name, c.Role)
 	}
-	return refuse("'%s' has the role %s, and this needs the role %s: root on a head makes such a credential with `luna cluster credential %s --role %s`", c.Name, c.Role, need, c.Name, need)
+	return refuse("'%s' has the role %s, and this needs the role %s: root on a head makes such a credential with `luna credential add %s --role %s`", c.Name, c.Role, need, c.Name, need)
 }
 
 // routes registers the operations of the API with their permissions. The library registers every operation through

@@ -31,10 +31,10 @@ type Deployment struct {
 	State      NodeState  `json:"state"`
 	Wanted     string     `json:"wanted,omitempty" doc:"image version for a redeployment of the node"`
 	Refusal    string     `json:"refusal,omitempty" doc:"reason why the node cannot boot its osimage"`
-	Rollback   string     `json:"rollback,omitempty" doc:"command that replaces the wanted version with an earlier version"`
+	Rollback   string     `json:"rollback,omitempty" doc:"command that replaces the target version with an earlier version"`
 	LocalBoot  bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
 	Installed  bool       `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
-	Reinstall  bool       `json:"reinstall,omitempty" doc:"an administrator has ordered a reinstallation"`
+	Reinstall  bool       `json:"reinstall,omitempty" doc:"an administrator has requested a reinstallation"`
 	Service    bool       `json:"service,omitempty" doc:"the node starts a shell or a netboot entry instead of an installation"`
 	Netboot    string     `json:"netboot,omitempty" doc:"netboot entry that the node runs, or starts at its next boot"`
 	BMC        bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`
@@ -75,7 +75,7 @@ func redeployRoute[I, O any](s *server, min Role, method, path, summary string, 
 
 // redeployRoutes registers the steps of a redeployment. The client combines the steps, so the failure of a head does not end a rollout.
 func redeployRoutes(s *server) {
-	redeployRoute(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their wanted version", func(ctx context.Context, b RedeployBackend, in *struct {
+	redeployRoute(s, RoleOperator, "GET", "/v1/nodes/{name}/deployment", "Show what nodes run, and how to bring them to their target version", func(ctx context.Context, b RedeployBackend, in *struct {
 		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
 		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
@@ -149,7 +149,7 @@ func (d *Deployment) adaptToFormatNine() {
 		d.State.Version = d.Standing.Restored
 	}
 	if d.Standing.Withheld != "" && d.State.Version == d.Wanted { // otherwise the client would call the node current
-		d.Refusal = "version " + d.Standing.Withheld + " has failed: luna cluster status names its canaries"
+		d.Refusal = "version " + d.Standing.Withheld + " has failed: luna status names its canaries"
 		d.State.Outdated = false
 	}
 }

@@ -218,7 +218,7 @@ func (s *server) objects() {
 	s.nodes()
 	s.states()
 	writeObjects[inventory.NodeSpec](s, "node", RoleOperator, "localboot", "service")
-	on(s, RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an osimage's tree on this head", func(_ context.Context, in *named) (*body[[]string], error) {
+	on(s, RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(_ context.Context, in *named) (*body[[]string], error) {
 		k, err := s.b.Kernels(in.Name)
 		return &body[[]string]{k}, err
 	})

@@ -15,12 +15,12 @@ import (
 // Reinstall has the options of a reinstallation.
 type Reinstall struct {
 	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin"`
-	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the kept file systems; needs the role admin"`
-	Cancel    bool   `json:"cancel,omitempty" doc:"withdraw an earlier request"`
-	Erase     string `json:"erase,omitempty" doc:"mount points of single kept file systems that the next installation erases, with commas between them; needs the role admin"`
+	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems; needs the role admin"`
+	Cancel    bool   `json:"cancel,omitempty" doc:"cancel an earlier request"`
+	Erase     string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them; needs the role admin"`
 	Adopt     bool   `json:"adopt,omitempty" doc:"the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin"`
 
-	EraseOthers bool `json:"erase_others,omitempty" doc:"with wipe: the next installation also erases the kept file systems of other nodes and clusters, but not those of the node; needs the role admin"`
+	EraseOthers bool `json:"erase_others,omitempty" doc:"with wipe: the next installation also erases the preserved file systems of other nodes and clusters, but not those of the node; needs the role admin"`
 }
 
 // Adoption is the body of a request for an adoption, which has no options.
@@ -28,13 +28,13 @@ type Adoption struct{}
 
 // NodeDisks is the state of the declared disks of a node.
 type NodeDisks struct {
-	State     string `json:"state" enum:"installed,install,reinstall,scratch" doc:"installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has ordered an installation; scratch: the root is in memory"`
+	State     string `json:"state" enum:"installed,install,reinstall,scratch" doc:"installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has requested an installation; scratch: the root is in memory"`
 	Wipe      bool   `json:"wipe,omitempty" doc:"the next installation may erase data that Luna did not write for the node"`
-	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the kept file systems"`
-	Erase     string `json:"erase,omitempty" doc:"mount points of single kept file systems that the next installation erases, with commas between them"`
+	EraseKept bool   `json:"erase_kept,omitempty" doc:"the next installation erases the preserved file systems"`
+	Erase     string `json:"erase,omitempty" doc:"mount points of single preserved file systems that the next installation erases, with commas between them"`
 	Adopt     bool   `json:"adopt,omitempty" doc:"the next boot adopts the partitions that Luna has created for another node or cluster"`
 
-	EraseOthers bool `json:"erase_others,omitempty" doc:"the next installation erases the kept file systems of other nodes and clusters"`
+	EraseOthers bool `json:"erase_others,omitempty" doc:"the next installation erases the preserved file systems of other nodes and clusters"`
 }
 
 // The values of NodeDisks.State.
@@ -78,7 +78,7 @@ type ArmedNodes struct {
 
 // diskRoutes registers the operations on declared disks.
 func diskRoutes(s *server) {
-	on(s, RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Install the declared disks of nodes again at their next boot", func(ctx context.Context, in *change[Reinstall]) (*body[Written], error) {
+	on(s, RoleOperator, "POST", "/v1/nodes/{name}/reinstall", "Reinstall nodes with a disk layout at their next boot", func(ctx context.Context, in *change[Reinstall]) (*body[Written], error) {
 		r := in.Body
 		if c := caller(ctx); r != (Reinstall{Cancel: r.Cancel}) && c.Role < RoleAdmin {
 			return nil, denied(c, RoleAdmin)
@@ -87,7 +87,7 @@ func diskRoutes(s *server) {
 			Wipe: r.Wipe, EraseOthers: r.EraseOthers, EraseKept: r.EraseKept, Erase: r.Erase, Adopt: r.Adopt, Cancel: r.Cancel,
 		})
 	})
-	on(s, RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the kept file systems on their disks at their next boot", func(ctx context.Context, in *change[Adoption]) (*body[Written], error) {
+	on(s, RoleAdmin, "POST", "/v1/nodes/{name}/adopt", "Give nodes the installation and the preserved file systems on their disks at their next boot", func(ctx context.Context, in *change[Adoption]) (*body[Written], error) {
 		return orderDisks(ctx, s, in.Name, inventory.ReinstallNodes{Adopt: true, KeepSystem: true})
 	})
 }
@@ -108,7 +108,7 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 			hasDisks[g.ID] = true
 		case !bootpath.HasForeignData(inv, g, n):
 			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
-				"group '%s' of node '%s' has no declared disks, so each boot without localboot installs the node", g.Name, n.Name)
+				"group '%s' of node '%s' has no disk layout, so each boot without localboot installs the node", g.Name, n.Name)
 		case !c.Wipe:
 			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name, "node '%s': %s. To permit this, add --wipe", n.Name, bootpath.MessageForeign)
 		}

@@ -120,7 +120,7 @@ func (s *server) heads() {
 		r, err := s.b.ReplaceHead(ctx, caller(ctx).asker(), in.Name, in.Body)
 		return &body[InviteReply]{r}, err
 	})
-	on(s, RoleAdmin, "POST", "/v1/heads/{name}/undrain", "Allow a drained head to take duties again", func(ctx context.Context, in *named) (*none, error) {
+	on(s, RoleAdmin, "POST", "/v1/heads/{name}/undrain", "Allow a drained head to run services again", func(ctx context.Context, in *named) (*none, error) {
 		return nil, s.b.Undrain(ctx, caller(ctx).asker(), in.Name)
 	})
 	on(s, RoleReader, "GET", "/v1/heads/{name}/safe", "Check whether a head can be stopped", func(ctx context.Context, in *named) (*body[Safety], error) {

@@ -143,7 +143,7 @@ func readDocument(b []byte, d *inventory.Document) error {
 	dec.DisallowUnknownFields()
 	err := dec.Decode(d)
 	if err == nil && dec.More() {
-		err = errors.New("there is more behind the document")
+		err = errors.New("unexpected data follows the JSON value")
 	}
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
@@ -154,5 +154,5 @@ func readDocument(b []byte, d *inventory.Document) error {
 	if _, known := errors.AsType[*inventory.Error](err); err == nil || known {
 		return err
 	}
-	return inventory.Errorf(inventory.KindInvalid, "document", "", "the document cannot be read: %s", strings.TrimPrefix(err.Error(), "json: "))
+	return inventory.Errorf(inventory.KindInvalid, "document", "", "the input cannot be read: %s", strings.TrimPrefix(err.Error(), "json: "))
 }

@@ -38,9 +38,9 @@ type ExportBackend interface {
 
 // jobs registers the long operations on osimages. The answer has a JobEvent in JSON on each line.
 func (s *server) jobs() {
-	job(s, RoleAdmin, "/v1/osimages/{name}/pack", "Pack the tree of an osimage on this head", s.b.Pack)
-	job(s, RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its tree on this head", s.b.Clone)
-	job(s, RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the tree of an osimage on this head",
+	job(s, RoleAdmin, "/v1/osimages/{name}/pack", "Pack the directory of an osimage on this head", s.b.Pack)
+	job(s, RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", s.b.Clone)
+	job(s, RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the directory of an osimage on this head",
 		func(ctx context.Context, _ inventory.Asker, image string, r GrabRequest, progress func(JobEvent)) error {
 			return s.b.Grab(ctx, image, r, progress)
 		})
@@ -50,7 +50,7 @@ func (s *server) jobs() {
 
 // headJobs registers the long operations on heads.
 func (s *server) headJobs() {
-	job(s, RoleAdmin, "/v1/heads/{name}/drain", "Move all duties of a head to other heads", s.b.Drain)
+	job(s, RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", s.b.Drain)
 	job(s, RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", s.b.Leave)
 }
 

@@ -33,7 +33,7 @@ type Netboot struct {
 
 // NetbootOnce selects a netboot entry for one boot.
 type NetbootOnce struct {
-	Entry string `json:"entry" doc:"name of the entry; an empty name withdraws the selection"`
+	Entry string `json:"entry" doc:"name of the entry; an empty name cancels the selection"`
 }
 
 const uploads = "/v1/uploads/"

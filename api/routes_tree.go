@@ -17,9 +17,9 @@ type TreeBackend interface {
 // ImportImageRequest names the source of an import. The head neither stores nor logs the credentials.
 type ImportImageRequest struct {
 	Source    string `json:"source" doc:"docker://REGISTRY/IMAGE:TAG, or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the answering head"`
-	Path      string `json:"path,omitempty" doc:"directory for the tree; by default the path of the osimage, or os/NAME in the directory of the cluster"`
+	Path      string `json:"path,omitempty" doc:"image directory; by default the path of the osimage, or os/NAME in the directory of the cluster"`
 	Platform  string `json:"platform,omitempty" doc:"platform of the image, such as linux/amd64/v2; by default the platform of the head"`
-	NoPack    bool   `json:"no_pack,omitempty" doc:"do not pack the tree"`
+	NoPack    bool   `json:"no_pack,omitempty" doc:"do not pack the image directory"`
 	Force     bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
 	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the osimage has the digest of the source already, and has a version or needs none"`
 
@@ -37,17 +37,17 @@ type ImportImageRequest struct {
 
 // UnpackImageRequest selects the version that becomes the tree.
 type UnpackImageRequest struct {
-	Version   string `json:"version,omitempty" doc:"ID of the version; by default the newest version that no rollback has withdrawn"`
-	Path      string `json:"path,omitempty" doc:"directory for the tree, which becomes the path of the osimage; by default the present path"`
+	Version   string `json:"version,omitempty" doc:"ID of the version; by default the newest version that has not been rolled back"`
+	Path      string `json:"path,omitempty" doc:"image directory, which becomes the path of the osimage; by default the present path"`
 	Force     bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
-	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the tree has the files of the version already; the last event has no version then"`
+	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the image directory has the files of the version already; the last event has no version then"`
 }
 
 // treeJobs registers the jobs that create trees.
 func treeJobs(s *server) {
-	job(s, RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the tree of an osimage on this head, and pack it",
+	job(s, RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the directory of an osimage on this head, and pack it",
 		treeJob(s.b, TreeBackend.ImportImage))
-	job(s, RoleAdmin, "/v1/osimages/{name}/unpack", "Recreate the tree of an osimage on this head from a version",
+	job(s, RoleAdmin, "/v1/osimages/{name}/unpack", "Recreate the directory of an osimage on this head from a version",
 		treeJob(s.b, TreeBackend.UnpackImage))
 }
 
@@ -57,7 +57,7 @@ func treeJob[R any](b Backend, do func(TreeBackend, context.Context, inventory.A
 	return func(ctx context.Context, by inventory.Asker, image string, r R, progress func(JobEvent)) error {
 		trees, ok := b.(TreeBackend)
 		if !ok {
-			return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot create trees")
+			return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot create image directories")
 		}
 		return do(trees, ctx, by, image, r, progress)
 	}

@@ -36,17 +36,17 @@ func versionRoutes(s *server) {
 
 // describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
 func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
-	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, packed at %s. The tree does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
+	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, packed at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
 	uses := boothistory.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {
-		line := "version " + id + " is withdrawn"
+		line := "version " + id + " is rolled back"
 		if running := uses[id].Running; running != nil {
 			line += ", and stays on these nodes until their next installation: " + inventory.CompressHostlist(running)
 		}
 		lines = append(lines, line)
 	}
 	if failedOn := canary.FailedOn(inv, r.To.ID); failedOn != "" {
-		lines[0] = fmt.Sprintf("version %s is the newest version of osimage '%s', but has failed on %s. While a good version exists, other nodes boot that one: see luna cluster status", r.To.ID, r.Image.Name, failedOn)
+		lines[0] = fmt.Sprintf("version %s is the newest version of osimage '%s', but has failed on %s. While a good version exists, other nodes boot that one: see luna status", r.To.ID, r.Image.Name, failedOn)
 	}
 	if w.Entry == 0 {
 		lines[0] = "after this change, " + lines[0]

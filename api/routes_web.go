@@ -34,7 +34,7 @@ type Overview struct {
 	Stages  map[string]int `json:"stages" doc:"number of these nodes by their last stage; node.up for a finished boot"`
 	Slowest []NodeState    `json:"slowest" doc:"booting nodes that have been booting for the longest time, at most 20"`
 
-	Groups []GroupProgress `json:"groups,omitempty" doc:"progress towards the wanted versions"`
+	Groups []GroupProgress `json:"groups,omitempty" doc:"progress towards the target versions"`
 }
 
 // OverviewRow has the nodes of a group, a tag or a switch.

@@ -16,7 +16,7 @@ type DiagnosisBackend interface {
 func (s *server) why() {
 	on(s, RoleReader, "GET", "/v1/why", "Explain the problems of nodes, unknown machines and heads", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; the whole cluster by default"`
-		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are no problems"`
+		Notes bool   `query:"notes" doc:"also return hints about the selected nodes that are not problems"`
 	},
 	) (*body[[]Finding], error) {
 		var names []string

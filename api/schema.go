@@ -12,7 +12,7 @@ import (
 const about = `The API of the heads. Every head has the same API and accepts all requests.
 
 Two connections are possible. Root on a head can use plain HTTP over the Unix socket
-/run/luna/luna.sock. All users with a credential (luna cluster credential NAME) can
+/run/luna/luna.sock. All users with a credential (luna credential add NAME --role ROLE) can
 use HTTPS on port 7051, with the credential as the TLS client certificate. The
 description of each operation names the lowest sufficient role: reader, operator,
 admin, or root on the head.

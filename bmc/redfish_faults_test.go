@@ -143,7 +143,7 @@ func TestRedfishBadAnswers(t *testing.T) {
 		{path: systems, body: `{"Members":[]}`, want: "manages 0 computer systems"},
 		{path: systems, body: `{"Members":[{"@odata.id":"/redfish/v1/Systems/1"},{"@odata.id":"/redfish/v1/Systems/1/"}]}`, want: "manages 2 computer systems"},
 		{path: redfishsim.System, body: strings.Repeat(" ", 2<<20), want: "has more than 1048576 bytes"},
-		{path: redfishsim.System, body: "null", want: "is no JSON object"},
+		{path: redfishsim.System, body: "null", want: "is not a JSON object"},
 		{path: redfishsim.System, body: `{"PowerState":"Off","Model":7}`, want: `offers no way to execute "on"`},
 		{path: redfishsim.Reset, status: 403, want: "does not let the user do this"},
 		{path: systems, status: 403, body: `{"error":{"code":"Base.1.8.PasswordChangeRequired"}}`, want: "demands a new password"},

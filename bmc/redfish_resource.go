@@ -144,7 +144,7 @@ func (w *wire) library(ctx context.Context) common.Client {
 	}}
 }
 
-var errNoJSON = errors.New("is no JSON object")
+var errNoJSON = errors.New("is not a JSON object")
 
 // UnmarshalJSON leaves out the properties with a wrong type, because a mistake in one property must not prevent all operations.
 func (r *resource) UnmarshalJSON(data []byte) error {

@@ -109,7 +109,7 @@ func (h *Handler) discovery(w http.ResponseWriter, r *http.Request) {
 			n, ok = s.Inventory.NodeByMAC(mac)
 		}
 		if !ok {
-			refuse(w, http.StatusNotFound, "no node has one of these hardware addresses: luna node change NODE --mac MAC")
+			refuse(w, http.StatusNotFound, "no node has one of these hardware addresses: luna node set NODE mac=MAC")
 			return
 		}
 	}
@@ -192,9 +192,9 @@ func claim(ctx context.Context, h *Handler, n *inventory.Node, mac inventory.MAC
 		return 0, nil
 	case n.MAC != "":
 		h.Logger.Warn("a machine selected the name of another machine in the boot menu", "node", n.Name, "mac", mac, "addr", from)
-		return http.StatusForbidden, fmt.Errorf("node '%s' is the machine with %s: luna node change %s --mac %s", n.Name, n.MAC, n.Name, mac)
+		return http.StatusForbidden, fmt.Errorf("node '%s' is the machine with %s: luna node set %s mac=%s", n.Name, n.MAC, n.Name, mac)
 	case !leased || lease.MAC != mac:
-		return http.StatusForbidden, fmt.Errorf("%s is not the address that the heads gave to %s: luna node change %s --mac %s", from, mac, n.Name, mac)
+		return http.StatusForbidden, fmt.Errorf("%s is not the address that the heads gave to %s: luna node set %s mac=%s", from, mac, n.Name, mac)
 	}
 	ctx, cancel := context.WithTimeout(ctx, bindTimeout)
 	defer cancel()
@@ -258,7 +258,7 @@ func (h *Handler) status(w http.ResponseWriter, r *http.Request) {
 	}
 	var report Report
 	if err := json.Unmarshal(body, &report); err != nil {
-		refuse(w, http.StatusBadRequest, "the report is no JSON of a report: %v", err)
+		refuse(w, http.StatusBadRequest, "the report is not valid JSON: %v", err)
 		return
 	}
 	// The token expires with the last report of an installation. If the answer was lost, the node repeats the report.

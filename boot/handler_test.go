@@ -169,9 +169,9 @@ func TestHandler(t *testing.T) {
 
 		"bind unknown node":         {"/luna?step=discovery&hwdata=x&node=nobody&ticket=" + new, fromPool, "", 400, "Object 'nobody' of type 'node' does not exist", ""},
 		"bind without a ticket":     {"/luna?step=discovery&hwdata=52:54:00:00:00:99&node=node003", fromPool, "", 403, "only a machine that boots can ask for this", ""},
-		"bind a name that is taken": {"/luna?step=discovery&hwdata=x&node=node001&ticket=" + new, fromPool, "", 403, "luna node change node001 --mac 52:54:00:00:00:99", ""},
-		"bind from elsewhere":       {"/luna?step=discovery&hwdata=x&node=node003&ticket=" + new, stranger, "", 403, "luna node change node003 --mac 52:54:00:00:00:99", ""},
-		"bind from another's lease": {"/luna?step=discovery&hwdata=x&node=node003&ticket=" + ticketOf("52:54:00:00:00:98"), fromPool, "", 403, "luna node change node003", ""},
+		"bind a name that is taken": {"/luna?step=discovery&hwdata=x&node=node001&ticket=" + new, fromPool, "", 403, "luna node set node001 mac=52:54:00:00:00:99", ""},
+		"bind from elsewhere":       {"/luna?step=discovery&hwdata=x&node=node003&ticket=" + new, stranger, "", 403, "luna node set node003 mac=52:54:00:00:00:99", ""},
+		"bind from another's lease": {"/luna?step=discovery&hwdata=x&node=node003&ticket=" + ticketOf("52:54:00:00:00:98"), fromPool, "", 403, "luna node set node003", ""},
 
 		"install without node":      {"/luna?step=install", fromNode1, "", 400, "name of the node is missing", ""},
 		"install of unknown node":   {"/luna?step=install&node=nobody", fromNode1, "", 400, "does not exist", ""},

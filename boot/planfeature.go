@@ -104,17 +104,17 @@ var planFeatures = []planFeature{
 			disks.sets.match.min_size disks.sets.match.max_size disks.sets.match.rotational disks.sets.match.transport disks.sets.match.model
 			disks.sets.match.serial disks.sets.match.wwn disks.sets.match.path disks.sets.volumes.mount disks.sets.volumes.filesystem
 			disks.sets.volumes.size disks.sets.volumes.percent disks.sets.volumes.raid disks.sets.volumes.options disks.sets.volumes.mode disks.sets.volumes.keep`,
-		what: "prepare declared disks", used: func(p Plan) bool { return p.Disks != nil },
+		what: "apply a disk layout", used: func(p Plan) bool { return p.Disks != nil },
 	},
 	{
-		name: "disk-orders", fields: "disks.erase disks.adopt disks.keep_system", what: "adopt disks or erase a single kept file system",
+		name: "disk-orders", fields: "disks.erase disks.adopt disks.keep_system", what: "adopt disks or erase a single preserved file system",
 		used: func(p Plan) bool {
 			return p.Disks != nil && (p.Disks.Erase != nil || p.Disks.Adopt || p.Disks.KeepSystem)
 		},
 	},
 	{
 		name: plan.FeatureDiskRecord, fields: "disks.moved disks.guarded disks.doubtful",
-		what: "recognize a finished installation on the disks, and would erase it. Only luna node reinstall permits the erasure",
+		what: "recognize a finished installation on the disks, and would erase it. Only luna node reinstall permits the wipe",
 		used: func(p Plan) bool { return p.Disks != nil && (p.Disks.Guarded || p.Disks.Doubtful) },
 	},
 	{
@@ -129,7 +129,7 @@ var planFeatures = []planFeature{
 		},
 	},
 	{
-		name: plan.FeatureEraseOthers, fields: "disks.erase_others", what: "erase the kept file systems of another node or cluster alone",
+		name: plan.FeatureEraseOthers, fields: "disks.erase_others", what: "erase the preserved file systems of another node or cluster alone",
 		used: func(p Plan) bool { return p.Disks != nil && p.Disks.EraseOthers },
 	},
 	{

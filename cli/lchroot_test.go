@@ -114,7 +114,7 @@ func TestChrootTwice(t *testing.T) {
 		}
 	}
 	again, _, stderr := invoke(t, "lchroot", "compute", "sh", "-c", "exit 0")
-	if again != exitInUse || !strings.Contains(stderr, "alice uses the tree since") {
+	if again != exitInUse || !strings.Contains(stderr, "alice has been using the image directory since") {
 		t.Errorf("the second: exit code %d\n%s", again, stderr)
 	}
 	_ = stop.Close() // EOF ends the read command of the shell

@@ -21,7 +21,7 @@ var bootRules = []rule{
 		cause:   "the installation succeeds, and the machine restarts soon after. Possible causes: the operating system crashes or hangs, or a service, the BMC or a person restarts the machine",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the postscript",
-			"luna osimage show {image} --all", "check whether the problem began with a new version",
+			"luna osimage versions {image}", "check whether the problem began with a new version",
 			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot"),
 	},
 	{
@@ -93,13 +93,13 @@ var bootRules = []rule{
 		heading: "network {network} is unreachable",
 		cause:   "no node in network {network} answers any longer: the head that answers DHCP has lost its link to the network, or the network or the power has failed",
 		remedies: try(
-			"luna cluster status", "find the head that answers DHCP, and check its link",
+			"luna status", "find the head that answers DHCP, and check its link",
 			"lpower {nodes} status", "check whether the machines are on"),
 	},
 	{
 		name: "stopped-answering", system: true, fields: networkFields, node: stoppedAnswering,
 		heading: "the system has crashed or lost its network",
-		cause:   "the operating system was up, and has stopped to answer: the system has crashed, is overloaded, or has lost its network",
+		cause:   "the operating system was up, and has stopped answering: the system has crashed, is overloaded, or has lost its network",
 		remedies: try(
 			"lpower {nodes} status", "check whether the machine is on",
 			"lpower {nodes} cycle", "restart the machine, if nobody can log in"),
@@ -135,7 +135,7 @@ var bootRules = []rule{
 		remedies: try(
 			"luna node show {node}", "show the state of the node",
 			"lpower {nodes} status", "check whether the machine is on",
-			"luna cluster status", "check the heads"),
+			"luna status", "check the heads"),
 	},
 }
 
@@ -413,8 +413,8 @@ var furtherRules = []rule{
 	{
 		name: "old-version", further: true, node: isOutdated,
 		heading:  "the image version is outdated",
-		cause:    "the node runs version {version} of osimage {image}, and its wanted version is {wanted}",
-		remedies: try("luna node redeploy {nodes}", "when no job runs: restart the nodes with the wanted version"),
+		cause:    "the node runs version {version} of osimage {image}, and its target version is {wanted}",
+		remedies: try("luna node redeploy {nodes}", "when no job runs: restart the nodes with the target version"),
 	},
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -60,10 +61,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 
 // othersEvidence says that other nodes run the version of a bad boot.
 func (n *node) othersEvidence(o onset, effects []reach.Edit) string {
-	text := fmt.Sprintf("%d other nodes run version %s", o.others, o.bad.Version)
-	if o.others == 1 {
-		text = "1 other node runs version " + o.bad.Version
-	}
+	text := plural.Count(o.others, "other node runs", "other nodes run") + " version " + o.bad.Version
 	isMachine := n.isRejected() && n.lastFailure().Suspect == inventory.SuspectMachine
 	if isMachine || len(effects) == 0 {
 		return text + ": suspect the machine"

@@ -297,7 +297,7 @@ var scenes = []scene{
 	{rule: "head-clock", state: api.NodeUp, facts: warning("h2: its clock is 2h0m0s ahead of the other heads: synchronize it (NTP)")},
 	{rule: "head-disk", state: api.NodeUp, facts: warning("h2: the disk of /var/lib/luna is 97 % full, 812 MiB are free: make room")},
 	{rule: "image-lost", state: api.NodeUp, facts: func(f *Facts) {
-		const text = ": 0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the tree"
+		const text = ": 0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the image directory"
 		f.Cluster.Warnings = []string{"h1" + text, "h2" + text}
 	}},
 	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventFile, File: "undionly.kpxe", Size: 74213, Failed: true, Message: "sendto: network is unreachable"}}},

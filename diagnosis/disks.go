@@ -20,10 +20,10 @@ var diskRules = []rule{
 	{
 		name: "disks-without-tools", fields: diskFields + " osimage version withdrawn", node: beforeInstaller(lacksDiskTools),
 		heading: "the image lacks tools for the disk layout",
-		cause:   "osimage {image} lacks tools for the declared disks",
+		cause:   "osimage {image} lacks tools for the disk layout",
 		remedies: try(
 			"lchroot {image}", "install the missing packages",
-			"luna osimage pack {image}", "make a version with the tools, on the head with the tree"),
+			"luna osimage pack {image}", "make a version with the tools, on the head with the image directory"),
 	},
 	{
 		name: "disks-other-card", fields: "mac other_macs", node: lacksFirstCard, apart: true,
@@ -36,12 +36,12 @@ var diskRules = []rule{
 	{
 		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
 		heading: "a preserved file system blocks an old installer",
-		cause:   "the installer has found a kept file system in its way: {reason}",
+		cause:   "the installer has found a preserved file system in its way: {reason}",
 		remedies: try(
-			"luna osimage pack {image}", "get an installer that advises only the necessary erasure",
+			"luna osimage pack {image}", "get an installer that advises wiping only what is necessary",
 			"lpower {nodes} reset", "start the new installer",
 			adopt, "keep the system and all its data, if all disks come from one earlier node",
-			"luna node reinstall {nodes} {options}", "lose these kept file systems on all selected disks, also the node's own"),
+			"luna node reinstall {nodes} {options}", "lose these preserved file systems on all selected disks, also the node's own"),
 	},
 	{
 		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
@@ -49,7 +49,7 @@ var diskRules = []rule{
 		cause:   "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
 		remedies: try(
 			adopt, "keep the system and all its data",
-			"luna node reinstall {nodes} --adopt", "erase the system, and preserve the kept file systems",
+			"luna node reinstall {nodes} --adopt", "erase the system, but not the preserved file systems",
 			"luna node reinstall {nodes} {options}", "{effect}"),
 	},
 	{
@@ -61,7 +61,7 @@ var diskRules = []rule{
 	{
 		name: "disks-kept", fields: diskFields, node: refusesDisks("--erase-kept"), apart: true,
 		heading: "the installation would erase preserved data",
-		cause:   "the installation would lose a kept file system: {reason}",
+		cause:   "the installation would lose a preserved file system: {reason}",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits",
 			"luna node reinstall {nodes} {options}", "{effect}"),
@@ -77,7 +77,7 @@ var diskRules = []rule{
 	{
 		name: "disks-installed", fields: diskFields, node: refusesDisks(reinstall),
 		heading: "the disks already hold an installation",
-		cause:   "the installer does not replace an installation without a new order: {reason}",
+		cause:   "the installer does not replace an installation without a new reinstall request: {reason}",
 		remedies: try(
 			"luna node set {nodes} localboot=yes", "start the system on the disks at the next boot",
 			"luna node reinstall {nodes} {options}", "erase the file systems without keep"),
@@ -85,7 +85,7 @@ var diskRules = []rule{
 	{
 		name: "disks-unsuitable", fields: diskFields + " osimage version kernmodules", node: refusesDisks(""),
 		heading: "the disks do not fit the disk layout",
-		cause:   "the machine cannot get the declared disks: {reason}",
+		cause:   "the disk layout cannot be applied to the machine: {reason}",
 		remedies: try(
 			"luna group edit {group}", "change the field disks; the node continues automatically",
 			"luna osimage pack {image}", "make a new version, if a tool or a driver was missing",
@@ -132,11 +132,11 @@ func effectOf(options string) string {
 	_, mounts, erasesOwn := strings.Cut(options, "--erase-kept")
 	switch {
 	case erasesOwn && mounts == "":
-		return "install again, and lose all the node's own kept file systems"
+		return "install again, and lose all the node's own preserved file systems"
 	case erasesOwn:
-		return "install again, and lose the node's own kept " + strings.ReplaceAll(mounts[1:], ",", " and ")
+		return "install again, and lose the node's own preserved " + strings.ReplaceAll(mounts[1:], ",", " and ")
 	}
-	return "install again, and erase the data of the other owner; the node's own kept file systems stay"
+	return "install again, and erase the data of the other owner; the node's own preserved file systems stay"
 }
 
 // hasWideAdvice matches a refusal whose advice may erase more than its cause.

@@ -64,7 +64,7 @@ var warningRules = []rule{
 		heading: "a disk of head {head} is full",
 		cause:   "a disk of head {head} is full",
 		remedies: try(
-			"luna osimage show IMAGE --all", "find old versions of the osimages",
+			"luna osimage versions IMAGE", "find old versions of the osimages",
 			"du -xsh /var/lib/luna/* /var/log", "find large files, on {head}"),
 	},
 	{
@@ -72,14 +72,14 @@ var warningRules = []rule{
 		heading: "no head has a copy of osimage {image}",
 		cause:   "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
 		remedies: try(
-			"luna osimage pack {image}", "make a new version, on the head with the tree",
-			"luna osimage grab {image} --host NODE", "if the tree is lost too: copy the files of a running node to a new tree"),
+			"luna osimage pack {image}", "make a new version, on the head with the image directory",
+			"luna osimage grab {image} --host NODE", "if the image directory is lost too: copy the files of a running node to a new one"),
 	},
 	{
 		name: "pool-full", warning: regexp.MustCompile(`every address of the DHCP range (?P<range>\S+) of network '(?P<network>[^']+)' is leased`),
 		heading:  "the DHCP range of network {network} is exhausted",
 		cause:    "the DHCP range {range} of network {network} has no free address for unknown machines",
-		remedies: try("luna cluster makedhcp -N {network} -s START -e END", "set a larger range"),
+		remedies: try("luna network set {network} dhcp_range=START-END", "set a larger range"),
 	},
 	{
 		name: "warning", warning: regexp.MustCompile(`^(?P<text>.*)$`),

@@ -8,7 +8,7 @@ var installerRules = []rule{{
 	heading: "the installer in the image is too old",
 	cause:   "the installer in osimage {image} does not support all settings of the node",
 	remedies: try(
-		"luna osimage pack {image}", "make a version with the installer of this release, on the head with the tree",
+		"luna osimage pack {image}", "make a version with the installer of this release, on the head with the image directory",
 		"lpower {nodes} reset", "restart the machine, if the old installer is running"),
 }, {
 	name: "other-architecture", fields: "group mac osimage version withdrawn", node: hasOtherArchitecture,

@@ -33,7 +33,7 @@ var requestRules = []rule{
 		heading: "a foreign DHCP server answers",
 		cause:   "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
 		remedies: try(
-			"luna cluster status", "show the MAC address and the switch port of the server, and stop the server",
+			"luna status", "show the MAC address and the switch port of the server, and stop the server",
 			"luna network set {network} dhcp=yes dhcp_range=", "if the server is for unknown machines: answer only nodes"),
 	},
 	{
@@ -48,7 +48,7 @@ var requestRules = []rule{
 		name: "no-loader", node: lacksLoader, warning: regexp.MustCompile(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),
 		heading:  "the heads lack a boot loader for the firmware",
 		cause:    "the heads have no boot loader for the firmware of the machine ({firmware})",
-		remedies: try("luna cluster status", "show the package with the boot loader, and install it on each head"),
+		remedies: try("luna status", "show the package with the boot loader, and install it on each head"),
 	},
 	{
 		name: "unknown-relay", fields: "network", node: usesUnknownRelay,
@@ -103,7 +103,7 @@ var requestRules = []rule{
 		heading: "the heads refuse a boot file",
 		cause:   "the heads refuse the request for {file}: {reason}",
 		remedies: try(
-			"luna cluster status", "check the heads and the osimages",
+			"luna status", "check the heads and the osimages",
 			"lpower {nodes} reset", "try again"),
 	},
 	{

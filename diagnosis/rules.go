@@ -22,7 +22,7 @@ var messageRules = []rule{
 		heading: "the image has no working init",
 		cause:   "the system of osimage {image} cannot start: {reason}",
 		remedies: try(
-			"lchroot {image}", "repair init in the tree, unless the postscript damages init",
+			"lchroot {image}", "repair init in the image directory, unless the postscript damages init",
 			"luna osimage pack {image}", "make a new version; the nodes continue automatically",
 			"luna log group/{group} --diff", "show the changes of the postscript"),
 	},
@@ -32,7 +32,7 @@ var messageRules = []rule{
 		cause:   "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
 		remedies: try(
 			"luna group show {group}", "check whether the nodes can use {alternative}",
-			"luna osimage show {image} --all", "compare the sizes of the versions"),
+			"luna osimage versions {image}", "compare the sizes of the versions"),
 	},
 	{
 		name: "disk-missing", fields: scriptFields, node: says(`(?P<disk>/dev/[\w/.-]+)[^\n]*(No such file or directory|does not exist|No such device|not found)`),
@@ -48,7 +48,7 @@ var messageRules = []rule{
 		cause:   "the file system for the installation is too small",
 		remedies: try(
 			"luna log group/{group} --diff", "show the changes of the partscript, which sets the sizes",
-			"luna osimage show {image} --all", "show the size of the osimage"),
+			"luna osimage versions {image}", "show the size of the osimage"),
 	},
 	{
 		name: "disk-busy", fields: scriptFields, node: says(`(?i)device or resource busy|/dev/\S+ is (already )?mounted|contains a mounted|is in use by the system|Cannot get exclusive access`),
@@ -81,7 +81,7 @@ var messageRules = []rule{
 		heading: "a command is missing from the image",
 		cause:   "the command {command} is missing in osimage {image}, or in its initrd",
 		remedies: try(
-			"lchroot {image}", "install the package with the command in the tree",
+			"lchroot {image}", "install the package with the command in the image directory",
 			"luna osimage pack {image}", "make a new version for the nodes"),
 	},
 	{
@@ -101,7 +101,7 @@ var messageRules = []rule{
 		heading: "a script cannot resolve a host name",
 		cause:   "a script of group {group} uses a name that the node cannot resolve",
 		remedies: try(
-			"luna cluster change dns_forwarders=ADDRESS", "let the heads resolve names outside of the cluster",
+			"luna cluster set dns_forwarders=ADDRESS", "let the heads resolve names outside of the cluster",
 			"luna network set {network} nameservers=ADDRESS", "use different name servers"),
 	},
 	{
@@ -125,7 +125,7 @@ var messageRules = []rule{
 		heading: "the image download has stalled",
 		cause:   "the node receives no data of the osimage: the ports 7050 and 7052-7200 must be open between nodes and heads",
 		remedies: try(
-			"luna cluster status", "check whether the heads have the version",
+			"luna status", "check whether the heads have the version",
 			"luna cluster listmacs", "find the switch port of the machine"),
 	},
 	{
@@ -164,7 +164,7 @@ var messageRules = []rule{
 		name: "killed", system: true, fields: softwareFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
 		heading:  "the system has run out of memory",
 		cause:    "the machine has too little memory: the kernel has killed {process}",
-		remedies: try("luna osimage show {image} --all", "show the size of the osimage"),
+		remedies: try("luna osimage versions {image}", "show the size of the osimage"),
 	},
 	{
 		name: "hardware", system: true, node: says(`(?i)\[Hardware Error\]|machine check exception|uncorrected error`),

@@ -24,7 +24,7 @@ var secureBootRules = []rule{
 		heading: "the image has no signed boot loader",
 		cause:   "the heads have no signed boot loader for osimage {image}, and Secure Boot refuses the unsigned iPXE: {reason}",
 		remedies: try(
-			"lchroot {image}", "install the shim and the signed GRUB in the tree",
+			"lchroot {image}", "install the shim and the signed GRUB in the image directory",
 			"luna osimage pack {image}", "make a version with these files",
 			"lpower {nodes} reset", "try again"),
 	},
@@ -83,7 +83,7 @@ var secureBootRules = []rule{
 		heading: "the shim refuses the boot loader",
 		cause:   "the shim has read {file}, and no boot script is requested: the shim does not trust the signature of the boot loader, or the machine has revoked the boot loader (SBAT)",
 		remedies: try(
-			"lchroot {image}", "update the shim and the signed GRUB in the tree",
+			"lchroot {image}", "update the shim and the signed GRUB in the image directory",
 			"luna osimage pack {image}", "make a new version",
 			"lpower {nodes} reset", "try again"),
 	},

@@ -51,7 +51,7 @@ var settingRules = []rule{
 		heading: "DHCP is off in network {network}",
 		cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
 		remedies: try(
-			"luna cluster makedhcp -N {network} -s START -e END", "answer nodes and unknown machines",
+			"luna network set {network} dhcp=yes dhcp_range=START-END", "answer nodes and unknown machines",
 			"luna network set {network} dhcp=yes", "answer only nodes"),
 	},
 	{
@@ -69,25 +69,25 @@ var settingRules = []rule{
 		name: "all-withdrawn", fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion),
 		warning: regexp.MustCompile(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
 		heading: "all versions of osimage {image} are rolled back",
-		cause:   "all versions of osimage {image} are withdrawn",
+		cause:   "all versions of osimage {image} are rolled back",
 		remedies: try(
-			"luna osimage show {image} --all", "list the versions",
-			"luna osimage rollback {image} --to VERSION", "let the nodes boot a withdrawn version"),
+			"luna osimage versions {image}", "list the versions",
+			"luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version"),
 	},
 	{
 		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
 		warning:  regexp.MustCompile(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
 		heading:  "osimage {image} has not been built",
 		cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
-		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the tree"),
+		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the image directory"),
 	},
 	{
 		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),
 		heading: "osimage {image} is still replicating",
 		cause:   "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
 		remedies: try(
-			"luna cluster status", "show why heads do not fetch the osimage",
-			"luna cluster change replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
+			"luna status", "show why heads do not fetch the osimage",
+			"luna cluster set replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
 	},
 	{
 		name: "address-retired", fields: "mac interfaces", node: beforeInstaller(waitsForAddress),
@@ -157,11 +157,11 @@ func lacksHolder(n *node) *match {
 	}
 	holder, ok := n.site.Inventory.HeadByID(n.network.Duty.Holder)
 	if !ok {
-		return because("no head has the duty")
+		return because("no head is the active DHCP server")
 	}
 	for _, h := range n.site.Cluster.Heads {
 		if h.Name == holder.Name && h.State != "alive" {
-			return because(fmt.Sprintf("head %s has the duty, and does not answer", h.Name))
+			return because(fmt.Sprintf("head %s is the active DHCP server, and does not answer", h.Name))
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@ var startRules = []rule{
 		node:     systemSays(`(?P<program>\S*(init|systemd|sshd)[\w-]*): error while loading shared libraries: (?P<library>[^:]+)`),
 		heading:  "a library is missing from the image",
 		cause:    "{program} of osimage {image} cannot load the library {library}",
-		remedies: try("lchroot {image}", "install the package with the library in the tree"),
+		remedies: try("lchroot {image}", "install the package with the library in the image directory"),
 	},
 	{
 		name: "fstab", system: true, fields: softwareFields, node: stopsAtMount,
@@ -26,7 +26,7 @@ var startRules = []rule{
 		cause:   "sshd refuses its configuration: {error}",
 		remedies: try(
 			"luna file list", "check whether the file is a file of the cluster",
-			"lchroot {image}", "otherwise correct the file in the tree"),
+			"lchroot {image}", "otherwise correct the file in the image directory"),
 	},
 }
 

@@ -24,7 +24,7 @@ func wrongPin(object string) rule {
 		heading: "the " + object + " is pinned to a missing version",
 		cause:   object + " {name} is pinned to version {version}, which osimage {image} does not have",
 		remedies: try(
-			"luna osimage show {image} --all", "list the versions",
+			"luna osimage versions {image}", "list the versions",
 			"luna "+object+" set {name} version=", "remove the pin"),
 		node: beforeInstaller(func(n *node) *match {
 			pin, _ := inventory.PinOf(n.group, n.Node)

@@ -58,7 +58,7 @@ var wiringRules = []rule{
 		cause:   "the netmask of head {head} is wrong: the head has {address}, but network {network} is {prefix}",
 		remedies: try(
 			"ip address", "find the address on head {head}, and give it the prefix length of the network",
-			"luna network change {network} -P LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
+			"luna network set {network} network=ADDRESS/LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
 	},
 	{
 		name: "router-not-managed", warning: regexp.MustCompile(`the IPv6 router (?P<router>\S+) advertises without the managed flag`),
@@ -74,7 +74,7 @@ var wiringRules = []rule{
 		cause:   "the DNS forwarder {server} does not answer, so names outside the cluster resolve slowly or not at all",
 		remedies: try(
 			"dig @{server} . NS", "on a head: test the server, the route and the firewall",
-			"luna cluster change dns_forwarders=ADDRESS", "use other name servers"),
+			"luna cluster set dns_forwarders=ADDRESS", "use other name servers"),
 	},
 }
 

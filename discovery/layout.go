@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // interfaces has the columns of the interfaces of a switch, by index. Each column can be incomplete.
@@ -59,7 +61,7 @@ func (b bridge) layout(f interfaces, description string) (ports map[int]int, dou
 	case possible && known < all && 2*differ < all:
 		return direct, ""
 	case possible && down > 0 && directDown == 0:
-		return nil, fmt.Sprintf("the tables of the switch contradict each other: they show addresses on %d ports that are down", down)
+		return nil, fmt.Sprintf("the tables of the switch contradict each other: they show addresses on %s down", plural.Count(down, "port that is", "ports that are"))
 	case len(claimed) == 0 && all == 0:
 		return direct, ""
 	}

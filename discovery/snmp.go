@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/gosnmp/gosnmp"
+
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 const (
@@ -152,7 +154,7 @@ func (a *agent) explain(err error) error {
 	case a.rows > 0 && !time.Now().Before(deadline):
 		return fmt.Errorf("the switch answers, but its tables are too large for its speed: the time has ended after %d rows. Raise the limit for SNMP requests in the switch", a.rows)
 	case a.rows > 0 && isSilence(err):
-		return fmt.Errorf("the switch has stopped answering after %d rows of its tables: check its load and the network", a.rows)
+		return fmt.Errorf("the switch has stopped answering after %s of its tables: check its load and the network", plural.Count(a.rows, "row", "rows"))
 	case isSilence(err):
 		return errors.New("no answer by SNMP in time: check the address, the SNMP community or user, and the access list of the switch")
 	case errors.Is(err, gosnmp.ErrUnknownUsername), errors.Is(err, gosnmp.ErrWrongDigest), errors.Is(err, gosnmp.ErrDecryption),

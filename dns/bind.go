@@ -66,7 +66,7 @@ var pathRE = regexp.MustCompile(`^/[^"\\\x00-\x1f\x7f]*$`)
 
 func checkPath(field, path string) error {
 	if path == "" {
-		return inventory.Errorf(inventory.KindRefused, "cluster", "general", "%s is not set: set it with luna cluster change --%s PATH", field, field)
+		return inventory.Errorf(inventory.KindRefused, "cluster", "general", "%s is not set: set it with luna cluster set %s=PATH", field, field)
 	}
 	if !pathRE.MatchString(path) {
 		return inventory.Errorf(inventory.KindInvalid, "cluster", "general", "%s '%s' must be an absolute path without quotes and backslashes", field, path)

@@ -171,5 +171,5 @@ func nameServer(inv *inventory.Inventory, n *inventory.Network) (ns host, notice
 			ns.name = short
 		}
 	}
-	return ns, fmt.Sprintf("network '%s' has no usable ns_hostname: its name server is called '%s'; set another with luna network change %s --ns_hostname NAME", n.Name, ns.name, n.Name)
+	return ns, fmt.Sprintf("network '%s' has no usable ns_hostname: its name server is called '%s'; set another with luna network set %s ns_hostname=NAME", n.Name, ns.name, n.Name)
 }

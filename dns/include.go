@@ -83,7 +83,7 @@ func invalid(rr miekg.RR, zone string) string {
 	owner, rrtype := h.Name, h.Rrtype
 	switch {
 	case !ownerRE.MatchString(owner):
-		return fmt.Sprintf("'%s' is no name for a record: use letters, digits, '-', '_', '/' and '*'", owner)
+		return fmt.Sprintf("'%s' is not a name for a record: use letters, digits, '-', '_', '/' and '*'", owner)
 	case !miekg.IsSubDomain(zone, owner):
 		return fmt.Sprintf("'%s' is not in zone %s", owner, zone)
 	case h.Class != miekg.ClassINET:

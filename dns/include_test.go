@@ -26,7 +26,7 @@ func TestFaultsNameTheLine(t *testing.T) {
 		"class":              {"a CH A 10.0.0.1", "", []string{"line 1" + include + "the class of 'a.cluster.' is not IN"}},
 		"type":               {"a DNAME b", "", []string{"line 1" + include + "records of type DNAME are not served"}},
 		"TTL":                {"a 2147483648 A 10.0.0.1", "", []string{"line 1" + include + "the TTL of 'a.cluster.' is too large"}},
-		"owner":              {"a\\;b A 10.0.0.1", "", []string{"line 1" + include + `'a\;b.cluster.' is no name for a record: use letters, digits, '-', '_', '/' and '*'`}},
+		"owner":              {"a\\;b A 10.0.0.1", "", []string{"line 1" + include + `'a\;b.cluster.' is not a name for a record: use letters, digits, '-', '_', '/' and '*'`}},
 		"target":             {"a CNAME b\\;c", "", []string{"line 1" + include + "'a.cluster.' leads to a name with escaped characters"}},
 		"alias of a device":  {"x A 10.0.0.1\ndev CNAME x", "", []string{"line 2" + include + "'dev.cluster.' is an alias (CNAME) and has other records too"}},
 		"lost name server":   {"sub NS ns.sub", "", []string{"line 1" + include + "name server 'ns.sub.cluster.' has no address in zone cluster."}},

@@ -126,7 +126,7 @@ func (s *Server) Listen(a netip.Addr) (*Listener, error) {
 // portError adds the remedy to the error of an occupied port.
 func portError(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("another program uses the port: stop the program, or switch DNS off with `luna cluster change --dns n`: %w", err)
+		return fmt.Errorf("another program uses the port: stop the program, or switch DNS off with `luna cluster set dns=no`: %w", err)
 	}
 	return err
 }

@@ -59,7 +59,7 @@ func replace(f File, group int) error {
 	dir := filepath.Dir(f.Path)
 	temp, err := os.CreateTemp(dir, ".luna-*")
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("write %s: there is no directory %s: install BIND, or name another with luna cluster change --named_zone_dir and --named_include_file: %w", f.Path, dir, err)
+		return fmt.Errorf("write %s: there is no directory %s: install BIND, or name another with luna cluster set named_zone_dir=DIR named_include_file=FILE: %w", f.Path, dir, err)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", f.Path, err)

@@ -228,7 +228,7 @@ func (b *builder) network(inv *inventory.Inventory, n *inventory.Network, hosts 
 		case valid:
 			s.hosts = append(s.hosts, h)
 		case !h.spare:
-			b.notice(n, "%s has no name in network '%s': %s.%s is no domain name", h.what, n.Name, h.name, n.Name)
+			b.notice(n, "%s has no name in network '%s': %s.%s is not a domain name", h.what, n.Name, h.name, n.Name)
 		}
 	}
 	return s, true

@@ -31,7 +31,7 @@ func blocked(tx *inventory.Tx, n *inventory.Network, a netip.Addr) (by string, y
 // checkHostAddress returns an error if the network cannot assign the address: see inventory.Hosts.
 func checkHostAddress(n *inventory.Network, a netip.Addr) error {
 	if !isHostAddress(n.Prefix, a) {
-		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is no address of network '%s' (%s)", a, n.Name, n.Prefix)
+		return inventory.Errorf(inventory.KindRefused, "network", n.Name, "%s is not an address of network '%s' (%s)", a, n.Name, n.Prefix)
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (d *document) setInterfaceNetwork(g *inventory.Group, i *inventory.Interfac
 	case !ok:
 		return inventory.NotFound("network", name)
 	case field != "network" && (field == "6") != n.Prefix.Addr().Is6():
-		return inventory.Errorf(inventory.KindInvalid, "group", g.Name, "network '%s' (%s) of interface '%s' is no IPv%s network", n.Name, n.Prefix, i.Name, field)
+		return inventory.Errorf(inventory.KindInvalid, "group", g.Name, "network '%s' (%s) of interface '%s' is not an IPv%s network", n.Name, n.Prefix, i.Name, field)
 	case n.Prefix.Addr().Is6():
 		i.Network6 = n.ID
 	default:

@@ -24,7 +24,7 @@ func leaseAddress(tx *inventory.Tx, c inventory.LeaseAddress) (any, error) {
 		}
 	}
 	if n.Range.IsZero() {
-		return nil, inventory.Errorf(inventory.KindRefused, "network", n.Name, "network '%s' has no DHCP range: luna cluster makedhcp gives it one", n.Name)
+		return nil, inventory.Errorf(inventory.KindRefused, "network", n.Name, "network '%s' has no DHCP range: set one with luna network set NETWORK dhcp_range=START-END", n.Name)
 	}
 	decline(tx, n, c, now)
 	lease := &inventory.Lease{Network: n.ID, MAC: c.MAC, Expires: now.Add(c.TTL + inventory.MaxAdvance)}

@@ -36,7 +36,7 @@ func rotateKeys(tx *inventory.Tx, c inventory.RotateKeys) error {
 	s, t := &n.Secrets, &n.Secrets.Trust
 	switch {
 	case c.Step != t.Step:
-		return refuse("the keys of the cluster were changed at the same time: see `luna cluster status`")
+		return refuse("the keys of the cluster were changed at the same time: see `luna status`")
 	case c.New != nil && s.Rotating():
 		return refuse("a rotation of the keys is not complete yet")
 	case c.New != nil:

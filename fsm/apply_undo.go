@@ -32,7 +32,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	case e.UndoneBy != 0:
 		return refuse("entry %d was undone already, by entry %d", c.Entry, e.UndoneBy)
 	case e.Forgotten:
-		return refuse("entry %d is too old: what it changed is not kept any more", c.Entry)
+		return refuse("entry %d is too old: what it changed is no longer stored", c.Entry)
 	}
 	var deletedNodes []*inventory.Node   // the nodes that the entry deleted
 	var restored, current, renamed []any // renamed: restored objects whose names must be free

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -48,8 +49,8 @@ func (a *allocator) checkDemand(d demand) error {
 		}
 		if free := a.free(n); free < d[id].count {
 			return inventory.Errorf(inventory.KindInvalid, "network", n.Name,
-				"Unable to allocate IP address for interface '%s': network '%s' (%s) has none left for all nodes: %d addresses are needed and %d are free%s",
-				d[id].iface, n.Name, n.Prefix, d[id].count, free, a.adviseRelease(n))
+				"Unable to allocate IP address for interface '%s': network '%s' (%s) has none left for all nodes: %s needed and %s free%s",
+				d[id].iface, n.Name, n.Prefix, plural.Count(d[id].count, "address is", "addresses are"), plural.Count(free, "is", "are"), a.adviseRelease(n))
 		}
 	}
 	return nil

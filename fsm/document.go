@@ -85,7 +85,7 @@ func applyDocument(tx *inventory.Tx, c inventory.Apply) (any, error) {
 	}
 	if c.Mode == inventory.ModePrune { // objects can refer to objects that are deleted
 		if err := Check(&tx.Inventory); err != nil {
-			return nil, inventory.Errorf(inventory.KindRefused, "document", "", "the document cannot be applied: %v", err)
+			return nil, inventory.Errorf(inventory.KindRefused, "document", "", "the input cannot be applied: %v", err)
 		}
 	}
 	return name, nil

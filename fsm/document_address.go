@@ -222,7 +222,7 @@ func (d *documentAddresses) claimSwitches() error {
 		s.Addr = p.Value.Addr
 		n, ok := d.tx.NetworkByID(s.Network)
 		if !ok {
-			return inventory.Errorf(inventory.KindRefused, "switch", name, "the network of switch '%s' is not in the document and would be deleted", name)
+			return inventory.Errorf(inventory.KindRefused, "switch", name, "the network of switch '%s' is not in the YAML file and would be deleted", name)
 		}
 		d.tx.Put(&s)
 		if err := d.claim(n, inventory.Owner{Addr: s.Addr, Type: inventory.OwnerSwitch, ID: s.ID}); err != nil {

@@ -206,7 +206,7 @@ func TestLossesOfMany(t *testing.T) {
 	c := inventory.Apply{Document: d}
 	r := s.apply(t, d, false)
 	e, _ := s.View().Entry(r.Entry)
-	want := "5 nodes have no MAC address now, for other nodes have theirs: old[0-4]"
+	want := "5 nodes have no MAC address now, because other nodes have theirs: old[0-4]"
 	if got := strings.Join(inventory.Losses(c, e.Changes, s.View()), "\n"); got != want {
 		t.Errorf("it says\n%s\nwant\n%s", got, want)
 	}

@@ -108,7 +108,7 @@ func TestRefusals(t *testing.T) {
 		{"same network", kit.AddNetwork{Name: "n", Prefix: netip.MustParsePrefix("10.30.0.1/16")}, inventory.KindExists, "defined already"},
 		{"overlap", kit.AddNetwork{Name: "n", Prefix: netip.MustParsePrefix("10.30.4.0/24")}, inventory.KindInvalid, "overlaps"},
 		{"bad name", kit.AddNetwork{Name: "we ird;$(id)", Prefix: netip.MustParsePrefix("10.40.0.0/16")}, inventory.KindInvalid, "cannot name"},
-		{"range outside", kit.SetRange{Network: "cluster", Range: inventory.AddrRange{Start: a("10.31.0.1"), End: a("10.31.0.9")}}, inventory.KindRefused, "no address of network"},
+		{"range outside", kit.SetRange{Network: "cluster", Range: inventory.AddrRange{Start: a("10.31.0.1"), End: a("10.31.0.9")}}, inventory.KindRefused, "not an address of network"},
 		{"range reversed", kit.SetRange{Network: "cluster", Range: inventory.AddrRange{Start: a("10.30.0.9"), End: a("10.30.0.1")}}, inventory.KindRefused, "Wrong range"},
 		{"range over a node", kit.SetRange{Network: "cluster", Range: inventory.AddrRange{Start: a("10.30.0.1"), End: a("10.30.0.9")}}, inventory.KindRefused, "node 'node001'"},
 		{"range over a head", kit.SetRange{Network: "cluster", Range: inventory.AddrRange{Start: a("10.30.255.1"), End: a("10.30.255.254")}}, inventory.KindRefused, "head 'h1'"},

@@ -19,7 +19,7 @@ func TestLockedErrorHasThePublicType(t *testing.T) {
 	defer lock.Close()
 	err = image.Clone(t.Context(), t.TempDir(), to, nil)
 	locked, ok := errors.AsType[*image.LockedError](err)
-	if !ok || locked.PID != os.Getpid() || !strings.HasPrefix(err.Error(), "clone ") || strings.Count(err.Error(), "alice uses the tree") != 1 {
+	if !ok || locked.PID != os.Getpid() || !strings.HasPrefix(err.Error(), "clone ") || strings.Count(err.Error(), "alice has been using the image directory") != 1 {
 		t.Errorf("got %v", err)
 	}
 }

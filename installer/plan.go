@@ -21,7 +21,7 @@ func parsePlan(data []byte, node string) (plan.Plan, error) {
 		return p, fmt.Errorf("the plan has version %d, but this luna-install supports version %d: pack the image again to update its initrd", p.Version, plan.Version)
 	}
 	if p.RootType == plan.RootDisk && p.Disks == nil {
-		return p, errors.New("the plan has the root on declared disks, but no disks")
+		return p, errors.New("the plan has the root on disk, but no disk layout")
 	}
 	if p.Node != node {
 		return p, fmt.Errorf("the plan is for node %q, but this is node %q", p.Node, node)

@@ -47,7 +47,7 @@ func TestSetup(t *testing.T) {
 	checkTree(t, cfg.Root) // has /etc/machine of the image again
 	want := []string{
 		"file /usr: the node has a directory or a special file at this path",
-		"file /etc/hosts: the head cannot render the file: `luna cluster status` has the reason",
+		"file /etc/hosts: the head cannot render the file: `luna status` has the reason",
 	}
 	if !slices.Equal(s.last().Problems, want) {
 		t.Errorf("the problems are %q, want %q", s.last().Problems, want)

@@ -25,7 +25,7 @@ const (
 func torrentInterface(p plan.Plan) (plan.Interface, error) {
 	at := slices.IndexFunc(p.Interfaces, func(i plan.Interface) bool { return i.Name == p.TorrentIF })
 	if at < 0 {
-		return plan.Interface{}, errors.New("it is no interface of the operating system")
+		return plan.Interface{}, errors.New("it is not an interface of the operating system")
 	}
 	switch i := p.Interfaces[at]; {
 	case len(i.Members) > 0 || i.Parent != "":

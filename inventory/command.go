@@ -48,7 +48,7 @@ func (inv *Inventory) CheckRequest(c Command) error {
 // encodeCommand returns the JSON of a command for the heads of a format.
 func encodeCommand(c Command, format int) ([]byte, error) {
 	refuse := func(what string) ([]byte, error) {
-		return nil, Errorf(KindUnavailable, "", "", "%s needs a newer release of Luna on all heads: upgrade all heads, and remove lost heads (`luna cluster status` shows the versions)", what)
+		return nil, Errorf(KindUnavailable, "", "", "%s needs a newer release of Luna on all heads: upgrade all heads, and remove lost heads (`luna status` shows the versions)", what)
 	}
 	if since[Verb(c)] > format {
 		return refuse("this change")

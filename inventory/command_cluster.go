@@ -41,7 +41,7 @@ func (c SetUpCluster) Validate() error {
 // checkNew returns an error if a new cluster cannot have the settings.
 func (c *Cluster) checkNew() error {
 	if !c.FrontendAddress.IsValid() {
-		return invalid(tCluster, "general", "a frontend address is needed: --frontend_address")
+		return invalid(tCluster, "general", "a frontend address is needed: --frontend-address")
 	}
 	return Whole(c.ClusterSettings).check(tCluster, "general")
 }

@@ -32,9 +32,9 @@ type Apply struct {
 func (c Apply) Validate() error {
 	switch deletes := c.Mode == ModeDelete || c.Mode == ModeAbsent; {
 	case !slices.Contains(Modes, c.Mode):
-		return invalid("document", "", "'%s' is no mode: choose from %v", c.Mode, Modes[1:])
+		return invalid("document", "", "'%s' is not a mode: choose from %v", c.Mode, Modes[1:])
 	case deletes && c.Document.Cluster != nil:
-		return invalid("document", "", "a document cannot delete the cluster: use `luna cluster delete`")
+		return invalid("document", "", "a YAML file cannot delete the cluster: use `luna cluster delete`")
 	}
 	return nil
 }

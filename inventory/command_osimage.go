@@ -11,7 +11,7 @@ type PublishVersion struct {
 
 func (c PublishVersion) Validate() error {
 	if len(c.Version.ID) != 16 {
-		return invalid("osimage", c.OSImage, "'%s' is no version ID", c.Version.ID)
+		return invalid("osimage", c.OSImage, "'%s' is not a version ID", c.Version.ID)
 	}
 	for _, a := range c.Version.Artifacts() {
 		if len(a.SHA256) != 64 || a.Size <= 0 || len(a.Descriptor) == 0 {

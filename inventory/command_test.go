@@ -17,7 +17,7 @@ func TestInvalidCommands(t *testing.T) {
 		{Rename{Object: "node", Name: "a", NewName: "b c"}, "cannot name a node"},
 		{Rename{Object: "node", Name: "a", NewName: "b..c"}, "no part between dots is empty"},
 		{Rename{Object: "cluster", Name: "a", NewName: "b"}, "cannot be renamed"},
-		{Apply{Mode: "merge"}, "'merge' is no mode"},
+		{Apply{Mode: "merge"}, "'merge' is not a mode"},
 		{Apply{Mode: ModeDelete, Document: Document{Cluster: &Patch[ClusterSettings]{}}}, "luna cluster delete"},
 		{ClaimNode{Node: "a", MAC: "ff:ff:ff:ff:ff:ff"}, "address of a group"},
 	} {

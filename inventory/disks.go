@@ -94,21 +94,21 @@ func (c ReinstallNodes) Validate() error {
 	erases := c.Wipe || c.EraseOthers || c.EraseKept || c.Erase != ""
 	switch {
 	case c.Cancel && (erases || c.Adopt):
-		return invalid(tNode, "", "a cancellation cannot permit an erasure")
+		return invalid(tNode, "", "a cancellation cannot permit a wipe")
 	case c.KeepSystem && (erases || !c.Adopt):
-		return invalid(tNode, "", "only an adoption without an erasure keeps the system")
+		return invalid(tNode, "", "only an adoption without a wipe keeps the system")
 	case c.EraseOthers && !c.Wipe:
-		return invalid(tNode, "", "the kept file systems of other nodes are foreign data: give --erase-others together with --wipe")
+		return invalid(tNode, "", "the preserved file systems of other nodes are foreign data: give --erase-others together with --wipe")
 	case c.EraseKept && c.Erase != "":
-		return invalid(tNode, "", "the order erases all kept file systems, but also names single ones: choose one form")
+		return invalid(tNode, "", "the request erases all preserved file systems, but also names single ones: choose one form")
 	case len(c.Erase) > maxErase:
-		return invalid(tNode, "", "the list of kept file systems is longer than %d bytes", maxErase)
+		return invalid(tNode, "", "the list of preserved file systems is longer than %d bytes", maxErase)
 	case c.Erase == "":
 		return nil
 	}
 	for mount := range strings.SplitSeq(c.Erase, ",") {
 		if !disklayout.IsMount(mount) {
-			return invalid(tNode, "", "%q is no mount point: name a kept file system as in the layout, such as /data", mount)
+			return invalid(tNode, "", "%q is not a mount point: name a preserved file system as in the layout, such as /data", mount)
 		}
 	}
 	return nil

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // DocumentVersion is the version of the format of Document.
@@ -138,7 +140,7 @@ func objectOf(spec reflect.Type) string {
 			return object
 		}
 	}
-	panic(fmt.Sprintf("inventory: %s is no object of a document", spec))
+	panic(fmt.Sprintf("inventory: %s is not an object of a document", spec))
 }
 
 // sections yields the sections of the document with the type of their objects.
@@ -173,7 +175,7 @@ func (o Objects[T]) Names() []string {
 // rise by 1 from object to object.
 func Edit[T any](names []string, p Patch[T], increment bool) (Document, error) {
 	if b, err := json.Marshal(p); err != nil || len(b)*len(names) > logBytes {
-		return Document{}, invalid(objectOf(reflect.TypeFor[T]()), names[0], "the change has %d bytes, for %d objects: at most %d bytes in all are possible", len(b), len(names), logBytes)
+		return Document{}, invalid(objectOf(reflect.TypeFor[T]()), names[0], "the change has %d bytes, for %s: at most %d bytes in all are possible", len(b), plural.Count(len(names), "object", "objects"), logBytes)
 	}
 	all := make(Objects[T], len(names))
 	for i, name := range names {

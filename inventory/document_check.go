@@ -15,7 +15,7 @@ func (d Document) Validate() error { return d.ValidateIn(nil) }
 // have had different rules, and an exported document must remain valid. The inventory may be nil.
 func (d Document) ValidateIn(inv *Inventory) error {
 	if d.Luna != DocumentVersion {
-		return invalid("document", "", "the document's format is %d: this agent reads %d (a line `luna: %d` must be in it)", d.Luna, DocumentVersion, DocumentVersion)
+		return invalid("document", "", "the file's format is %d: this agent reads %d (a line `luna: %d` must be in it)", d.Luna, DocumentVersion, DocumentVersion)
 	}
 	if d.Cluster != nil {
 		if err := checkPatch(tCluster, "general", *d.Cluster, inv); err != nil {
@@ -93,7 +93,7 @@ func (p Patch[T]) checkRules(name string) error {
 			return invalid(tSwitch, name, "a switch needs an IP address")
 		}
 		if has.Has("oid") && !oidRE.MatchString(v.OID) {
-			return invalid(tSwitch, name, "'%s' is no OID: an OID has numbers and dots, as in %s", v.OID, DefaultSwitchOID)
+			return invalid(tSwitch, name, "'%s' is not an OID: an OID has numbers and dots, as in %s", v.OID, DefaultSwitchOID)
 		}
 	case NodeSpec:
 		if v.MAC != nil {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // This file describes the recorded changes of a command as text. The functions work for every command.
@@ -53,7 +55,7 @@ func Summary(changes []Change, now *Inventory) string {
 			}
 			text := verb + describe(object, names)
 			if versions > 0 {
-				text += fmt.Sprintf(" with %d packed %s, kept for %d days", versions, plural(versions, "version", "versions"), int(DeletedFor.Hours()/24))
+				text += fmt.Sprintf(" with %d packed %s, kept for %d days", versions, plural.Form(versions, "version", "versions"), int(DeletedFor.Hours()/24))
 			}
 			parts, verb = append(parts, text), ""
 		}
@@ -66,13 +68,6 @@ func count[T any](all func(func(T) bool)) (n int) {
 		n++
 	}
 	return n
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }
 
 // describe returns the number, the type and the names of objects.
@@ -127,7 +122,7 @@ func unbootable(changes []Change, now *Inventory) []string {
 	var list []string
 	for _, c := range changes {
 		if c.Object == tOSImage && c.Before == nil && count(now.VersionsOf(c.ID)) == 0 {
-			list = append(list, fmt.Sprintf("nodes cannot boot osimage '%s' yet, for no head has a packed version of it: run `luna osimage pack %s` on the head that has its tree", c.Name, c.Name))
+			list = append(list, fmt.Sprintf("nodes cannot boot osimage '%s' yet, because no head has a packed version of it: run `luna osimage pack %s` on the head that has its image directory", c.Name, c.Name))
 		}
 	}
 	return list
@@ -281,11 +276,11 @@ const macsShown = 3
 func (l *losses) text() []string {
 	list := l.macs
 	if len(list) > macsShown {
-		list = []string{fmt.Sprintf("%d nodes have no MAC address now, for other nodes have theirs: %s", len(l.noMAC), hostlist(l.noMAC))}
+		list = []string{fmt.Sprintf("%d nodes have no MAC address now, because other nodes have theirs: %s", len(l.noMAC), hostlist(l.noMAC))}
 	}
 	list = append(list, l.cards[:min(len(l.cards), macsShown)]...)
 	if more := len(l.cards) - macsShown; more > 0 {
-		list = append(list, fmt.Sprintf("%d further %s about other_macs: `luna log` shows the changes", more, plural(more, "warning", "warnings")))
+		list = append(list, fmt.Sprintf("%d further %s about other_macs: `luna log` shows the changes", more, plural.Form(more, "warning", "warnings")))
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.without)) {
 		object, in, _ := strings.Cut(key, " ")

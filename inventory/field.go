@@ -162,7 +162,7 @@ func (f Field) Parse(text string) (any, error) {
 	case kind == "number":
 		n, err := strconv.Atoi(text)
 		if err != nil {
-			return nil, fmt.Errorf("'%s' is no whole number", text)
+			return nil, fmt.Errorf("'%s' is not a whole number", text)
 		}
 		return n, nil
 	case kind == "list":
@@ -206,17 +206,17 @@ func (f Field) check(object, name string, v reflect.Value) error {
 	case f.isText():
 		switch text := v.String(); {
 		case len(text) > f.Max:
-			return invalid(object, name, "the %s is %d bytes long: at most %d are possible", f.Name, len(text), f.Max)
+			return invalid(object, name, "%s is %d bytes long: at most %d are possible", f.Name, len(text), f.Max)
 		case f.Text != "long" && hasBreak(text):
-			return invalid(object, name, "the %s must be one line without control characters", f.Name)
+			return invalid(object, name, "%s must be one line without control characters", f.Name)
 		case f.Secret && strings.HasPrefix(text, Masked) && text != Masked && text != maskedOther:
-			return invalid(object, name, "the %s cannot begin with %s, which stands for the present value", f.Name, Masked)
+			return invalid(object, name, "%s cannot begin with %s, which stands for the present value", f.Name, Masked)
 		case f.Choices != nil && !slices.Contains(f.Choices, text) && (text != "" || f.Type.Kind() != reflect.Pointer):
-			return invalid(object, name, "the %s must be %s, not '%.40s'", f.Name, strings.Join(f.Choices, " or "), text)
+			return invalid(object, name, "%s must be %s, not '%.40s'", f.Name, strings.Join(f.Choices, " or "), text)
 		case f.Ref != "" && text == "" && f.Type.Kind() != reflect.Pointer:
-			return invalid(object, name, "the %s cannot be empty", f.Name)
+			return invalid(object, name, "%s cannot be empty", f.Name)
 		case f.Text == "path" && !path.IsAbs(text) && (text != "" || f.Type.Kind() != reflect.Pointer):
-			return invalid(object, name, "the %s must be an absolute path, not '%s'", f.Name, text)
+			return invalid(object, name, "%s must be an absolute path, not '%s'", f.Name, text)
 		}
 	}
 	return nil

@@ -161,9 +161,9 @@ func parseRange(r string) (numbers, error) {
 	case len(first) > MaxName || len(last) > MaxName:
 		return numbers{}, errTooLong
 	case !ok && hostlistOfRange(r) != "" && isDigit(r[0]):
-		return numbers{}, fmt.Errorf("'%s' is no number and no range of numbers: write %s", r, strings.TrimPrefix(hostlistOfRange(r), "node"))
+		return numbers{}, fmt.Errorf("'%s' is neither a number nor a range of numbers: write %s", r, strings.TrimPrefix(hostlistOfRange(r), "node"))
 	case !isNumber(first) || !isNumber(last):
-		return numbers{}, fmt.Errorf("'%s' is no number and no range of numbers", r)
+		return numbers{}, fmt.Errorf("'%s' is neither a number nor a range of numbers", r)
 	case compareNumbers(last, first) < 0:
 		return numbers{}, fmt.Errorf("the range '%s' runs backwards", r)
 	}

@@ -109,7 +109,7 @@ func (t *interfaceChanges) apply(c InterfaceChange, later []InterfaceChange) err
 	case InterfaceDelNet:
 		return t.delNet(c, i, later)
 	default:
-		return invalid(tGroup, t.group, "'%s' is no action on an interface", c.Action)
+		return invalid(tGroup, t.group, "'%s' is not an action on an interface", c.Action)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ type InterfaceSettings struct {
 	Options string   `json:"options,omitempty" words:" " doc:"options of the bond or bridge, such as mode=802.3ad miimon=100"`
 	MTU     int      `json:"mtu,omitempty" minimum:"0" maximum:"65535" doc:"largest packet in bytes; 0: the MTU of the network"`
 	Routes  []string `json:"routes,omitempty" doc:"static routes with their routers, such as 10.50.0.0/16=10.30.0.1"`
-	Params  string   `json:"params,omitempty" text:"long" doc:"additional lines of the interface's configuration file"`
+	Params  string   `json:"params,omitempty" text:"long" doc:"extra settings for the interface's configuration file"`
 }
 
 // The types of interfaces.
@@ -94,7 +94,7 @@ func (s InterfaceSettings) check(name string) error {
 	stacked := s.isStacked(name)
 	switch {
 	case !slices.Contains(interfaceTypes, s.Type):
-		return fmt.Errorf("'%s' is no type: choose from %s", s.Type, strings.Join(interfaceTypes, ", "))
+		return fmt.Errorf("'%s' is not a type: choose from %s", s.Type, strings.Join(interfaceTypes, ", "))
 	case name == BMC && (grouped || stacked || s.Type == TypeVLAN):
 		return fmt.Errorf("%s is a network card and cannot be a bond, a bridge or a VLAN of another interface: for a tagged BMC, set only BMC.vlan", name)
 	case name == BootIF && (grouped || stacked):
@@ -113,11 +113,11 @@ func (s InterfaceSettings) check(name string) error {
 	for _, option := range strings.Fields(s.Options) {
 		key, value, _ := strings.Cut(option, "=")
 		if value == "" || !slices.Contains(LinkOptions[s.Type], key) {
-			return fmt.Errorf("'%s' is no option of a %s: write KEY=VALUE, with a key from %s", option, s.Type, strings.Join(LinkOptions[s.Type], ", "))
+			return fmt.Errorf("'%s' is not an option of a %s: write KEY=VALUE, with a key from %s", option, s.Type, strings.Join(LinkOptions[s.Type], ", "))
 		}
 		if values := LinkValues[key]; values != nil && !slices.Contains(values, value) {
 			if n, err := strconv.Atoi(value); err != nil || n < 0 || n >= len(values) {
-				return fmt.Errorf("'%s' is no value of %s: choose from %s", value, key, strings.Join(values, ", "))
+				return fmt.Errorf("'%s' is not a value of %s: choose from %s", value, key, strings.Join(values, ", "))
 			}
 		}
 		if lacp := strings.Contains(s.Options, "mode=802.3ad") || strings.Contains(s.Options, "mode=4"); !lacp && (key == "lacp_rate" || key == "ad_select") {
@@ -132,7 +132,7 @@ func (s InterfaceSettings) check(name string) error {
 		prefix, err := netip.ParsePrefix(to)
 		router, err2 := netip.ParseAddr(via)
 		if err != nil || err2 != nil || prefix.Masked() != prefix || prefix.Addr().Is4() != router.Is4() || router.Zone() != "" {
-			return fmt.Errorf("'%s' is no route: write NETWORK=ROUTER, such as 10.50.0.0/16=10.30.0.1", route)
+			return fmt.Errorf("'%s' is not a route: write NETWORK=ROUTER, such as 10.50.0.0/16=10.30.0.1", route)
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func (g *Group) CheckInterfaces() error {
 		}
 		for _, m := range link.Members {
 			if _, ok := links[m]; !ok || m == BMC {
-				return g.faulty(i.Name, "'%s' is no network card of the group: add '%s' to the group, or remove '%s' from the members", m, m, m)
+				return g.faulty(i.Name, "'%s' is not a network card of the group: add '%s' to the group, or remove '%s' from the members", m, m, m)
 			}
 		}
 		if master := owner[i.Name]; master != "" && i.Name != BootIF && i.Network4+i.Network6 != 0 {

@@ -128,7 +128,7 @@ func DropMasked[T any](p Patch[T], exists bool, name string) (Patch[T], error) {
 		}
 		if p.given &^= 1 << i; !exists {
 			object := objectOf(reflect.TypeFor[T]())
-			return p, invalid(object, name, "the document masks the %s of %s '%s', which is new: write the %s into the document, or export it with --secrets", f.Name, object, name, f.Name)
+			return p, invalid(object, name, "the YAML file masks the %s of %s '%s', which is new: write the %s into the file, or export it with --secrets", f.Name, object, name, f.Name)
 		}
 	}
 	return p, nil

@@ -48,7 +48,7 @@ type ClusterSettings struct {
 	TorrentPidfile       *string    `json:"torrent_pidfile" text:"path" doc:"no effect, kept for compatibility with Luna 1.2"`
 	LwebPidfile          *string    `json:"lweb_pidfile" text:"path" doc:"no effect, kept for compatibility with Luna 1.2"`
 	LwebNumProc          int        `json:"lweb_num_proc" minimum:"0" maximum:"1024" doc:"no effect, kept for compatibility with Luna 1.2"`
-	ClusterIPs           *string    `json:"cluster_ips" doc:"addresses of two heads, comma separated, for makedhcp --export --native_dhcp_ha"`
+	ClusterIPs           *string    `json:"cluster_ips" doc:"addresses of two heads, comma separated, for makedhcp --export --native-dhcp-ha"`
 	NamedIncludeFile     *string    `json:"named_include_file" text:"path" doc:"file that makedns writes for the include statement of named.conf"`
 	NamedZoneDir         *string    `json:"named_zone_dir" text:"path" doc:"directory in which makedns writes the zone files"`
 	ReplaceMAC           bool       `json:"replace_mac" doc:"a new machine on the switch port of a node replaces the MAC address of the node; otherwise the heads only report the machine"`
@@ -120,18 +120,18 @@ type OSImage struct {
 
 // OSImageSettings are the settings of an osimage.
 type OSImageSettings struct {
-	Path            string  `json:"path" text:"path" doc:"directory of the tree, on the heads with a tree"`
-	KernVer         string  `json:"kernver" doc:"version of the kernel; a new osimage gets the newest kernel of the tree"`
+	Path            string  `json:"path" text:"path" doc:"image directory (chroot), on the heads that have one"`
+	KernVer         string  `json:"kernver" doc:"version of the kernel; a new osimage gets the newest kernel of the image directory"`
 	KernOpts        string  `json:"kernopts" words:" " doc:"kernel options"`
 	KernModules     string  `json:"kernmodules" words:"," doc:"kernel modules of the initrd, comma separated; -NAME excludes a module"`
 	DracutModules   string  `json:"dracutmodules" words:"," doc:"dracut modules of the initrd, comma separated; -NAME excludes a module"`
 	GrabExcludeList string  `json:"grab_exclude_list" text:"long" doc:"files that grab does not copy, as patterns of rsync"`
 	GrabFilesystems string  `json:"grab_filesystems" words:"," doc:"file systems that grab copies, comma separated"`
-	KeepIdentity    bool    `json:"keep_identity" doc:"nodes keep the machine-id, the SSH host keys and the storage names of the tree"`
+	KeepIdentity    bool    `json:"keep_identity" doc:"nodes keep the machine-id, the SSH host keys and the storage names of the image"`
 	Comment         *string `json:"comment" text:"long" doc:"comment"`
-	Source          *string `json:"source" maxLength:"4096" since:"6" doc:"origin of the tree, recorded by luna osimage import"`
+	Source          *string `json:"source" maxLength:"4096" since:"6" doc:"origin of the image, recorded by luna osimage import"`
 	Digest          *string `json:"digest" maxLength:"200" since:"6" doc:"digest of the source, recorded by luna osimage import"`
-	Withdrawn       string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that luna osimage rollback has withdrawn, comma separated"`
+	Withdrawn       string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that were rolled back with luna osimage rollback, comma separated"`
 }
 
 // ImageVersion is a packed, immutable version of an osimage: the root file system, the kernel and the initrd. A
@@ -227,11 +227,11 @@ type GroupSettings struct {
 	PostScript *string `json:"postscript" text:"long" doc:"bash script that runs after the installation"`
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
-	Root       *string `json:"root" choices:"tmpfs compressed@7 disk@8 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
+	Root       *string `json:"root" choices:"tmpfs compressed@7 disk@8 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
 	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; the newest version by default"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
-	Disks      *string `json:"disks" text:"long" since:"8" doc:"declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID"`
+	Disks      *string `json:"disks" text:"long" since:"8" doc:"disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"`
 }
 
 // Default scripts of groups, as in Luna 1.2: a node without a disk. The postscript appends DefaultFstab to /etc/fstab.

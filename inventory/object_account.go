@@ -121,7 +121,7 @@ func (a AccountSettings) check(name string, p Patch[AccountSettings]) error {
 	edited := AccountSettings{SSHKeys: new(strings.Join(p.words("ssh_keys"), "\n"))}
 	for i, key := range slices.Concat(edited.Keys(), a.Keys()) {
 		if _, _, _, _, err := ssh.ParseAuthorizedKey([]byte(key)); err != nil || hasBreak(strings.ReplaceAll(key, "\t", " ")) {
-			return invalid(tAccount, name, "key %d in the ssh_keys of account '%s' is no public key: use a file such as id_ed25519.pub, with one key in each line", i+1, name)
+			return invalid(tAccount, name, "key %d in the ssh_keys of account '%s' is not a public key: use a file such as id_ed25519.pub, with one key in each line", i+1, name)
 		}
 	}
 	return checkCount(tAccount, name, "members", len(a.Members), maxAccounts)

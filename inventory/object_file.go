@@ -134,7 +134,7 @@ func (f FileSettings) check(name string) error {
 	b, err := f.Bytes()
 	switch {
 	case err != nil:
-		return invalid(tFile, name, "the content of file '%s' begins with %s, but is no valid base64: %v", name, base64Mark, err)
+		return invalid(tFile, name, "the content of file '%s' begins with %s, but is not valid base64: %v", name, base64Mark, err)
 	case len(b) > MaxFileSize:
 		return invalid(tFile, name, "file '%s' has %d bytes: at most %d are possible. Put larger files into the osimage", name, len(b), MaxFileSize)
 	case f.Mode != nil && *f.Mode != "" && !modeRE.MatchString(*f.Mode):

@@ -107,7 +107,7 @@ func (s NetbootSettings) check(name string, p Patch[NetbootSettings]) error {
 	added := strings.Join(append(p.words("initrd"), p.words("files")...), ",")
 	for _, f := range append(s.AllFiles(), NetbootFiles(added)...) {
 		if !sha256RE.MatchString(f.SHA256) {
-			return invalid(tNetboot, name, "'%s' is no uploaded file, which is written NAME%sHASH: `luna netboot add` and `luna netboot set` upload files", shorten(f.Name), hashMark)
+			return invalid(tNetboot, name, "'%s' is not an uploaded file, which is written NAME%sHASH: `luna netboot add` and `luna netboot set` upload files", shorten(f.Name), hashMark)
 		}
 		if err := f.CheckName(); err != nil {
 			return err

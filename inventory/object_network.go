@@ -31,8 +31,8 @@ type NetworkSettings struct {
 	Relays     []netip.Addr `json:"relays" since:"5" doc:"trusted DHCP relays that serve the network from an address outside it, such as a loopback address"`
 	Reserved   []netip.Addr `json:"reservedips" doc:"addresses that no object gets automatically"`
 	Zone       *bool        `json:"zone" since:"5" doc:"the network has DNS zones, as by default. With no, the heads forward all names of the domain that are not in the inventory"`
-	Include    *string      `json:"include" text:"long" doc:"additional lines of the forward zone"`
-	RevInclude *string      `json:"rev_include" text:"long" doc:"additional lines of the reverse zone"`
+	Include    *string      `json:"include" text:"long" doc:"custom DNS records for the forward zone"`
+	RevInclude *string      `json:"rev_include" text:"long" doc:"custom DNS records for the reverse zone"`
 	Comment    *string      `json:"comment" text:"long" doc:"comment"`
 }
 
@@ -130,7 +130,7 @@ func (r *AddrRange) UnmarshalText(b []byte) error {
 	start, err := netip.ParseAddr(strings.TrimSpace(first))
 	end, err2 := netip.ParseAddr(strings.TrimSpace(last))
 	if err != nil || err2 != nil {
-		return fmt.Errorf("'%s' is no range of addresses: write the first and the last one, such as 10.30.128.1-10.30.140.255", shorten(string(b)))
+		return fmt.Errorf("'%s' is not a range of addresses: write the first and the last one, such as 10.30.128.1-10.30.140.255", shorten(string(b)))
 	}
 	*r = AddrRange{start.Unmap(), end.Unmap()}
 	return nil

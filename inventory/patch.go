@@ -166,7 +166,7 @@ func (l listChange) apply(f Field, list any) any {
 		}
 		return strings.Join(changed(words(list), words(l.items.(string)), l.remove), f.Words)
 	}
-	panic(fmt.Sprintf("inventory: field %s is no list", f.Name)) // a bug: Set refuses the change
+	panic(fmt.Sprintf("inventory: field %s is not a list", f.Name)) // a bug: Set refuses the change
 }
 
 // changed returns the list with the items appended or removed.
@@ -299,7 +299,7 @@ func (p *Patch[T]) Set(name string, value json.RawMessage) error {
 	f := p.table().fields[i]
 	if name != base {
 		if !f.IsList() {
-			return fmt.Errorf("field '%s': '%s' is no list", name, base)
+			return fmt.Errorf("field '%s': '%s' is not a list", name, base)
 		}
 		items := reflect.New(f.Type)
 		if err := readValue(value, items); err != nil {
@@ -333,7 +333,7 @@ func jsonError(err error) string {
 	text := err.Error()
 	if _, rest, ok := strings.Cut(text, "ParseAddr("); ok { // package netip does not export the error type
 		if quoted, err := strconv.QuotedPrefix(rest); err == nil {
-			return "'" + strings.Trim(quoted, `"`) + "' is no IP address"
+			return "'" + strings.Trim(quoted, `"`) + "' is not an IP address"
 		}
 	}
 	return strings.TrimPrefix(text, "json: ")
@@ -361,7 +361,7 @@ func (o *Objects[T]) UnmarshalJSON(b []byte) error {
 	object := objectOf(reflect.TypeFor[T]())
 	all, err := membersOf(b, nil)
 	if err != nil {
-		return invalid(object, "", "%s of the document: %s", plurals[object], jsonError(err))
+		return invalid(object, "", "%s of the input: %s", plurals[object], jsonError(err))
 	}
 	*o = make(Objects[T], len(all))
 	var p Patch[T]

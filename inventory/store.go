@@ -168,7 +168,7 @@ func tableOf(o any) string {
 	if name, ok := tableNames[reflect.TypeOf(o).Elem()]; ok {
 		return name
 	}
-	panic(fmt.Sprintf("inventory: %T is no object of the state", o))
+	panic(fmt.Sprintf("inventory: %T is not an object of the state", o))
 }
 
 // Put stores an object. The caller must not change the object afterwards.

@@ -22,7 +22,7 @@ func CheckPrefix(name string, p netip.Prefix) error {
 	case !p.IsValid():
 		return invalid("network", name, "the network needs an address and a prefix, as in 10.30.0.0/16")
 	case p.Addr().Is4In6() || p.Addr().Zone() != "":
-		return invalid("network", name, "'%s' is no network address", p.Addr())
+		return invalid("network", name, "'%s' is not a network address", p.Addr())
 	case p.Bits() < 1 || p.Bits() > top:
 		return invalid("network", name, "Prefix should be in the range [1..%d]", top)
 	}
@@ -33,7 +33,7 @@ func CheckPrefix(name string, p netip.Prefix) error {
 func checkIPv4List(list string) error {
 	for ip := range strings.SplitSeq(list, ",") {
 		if a, err := netip.ParseAddr(strings.TrimSpace(ip)); list != "" && (err != nil || !a.Is4()) {
-			return invalid(tCluster, "general", "'%s' in cluster_ips is no IPv4 address", ip)
+			return invalid(tCluster, "general", "'%s' in cluster_ips is not an IPv4 address", ip)
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
 		return v, nil
 	}
 	name := nameOf(inv, tOSImage, image)
-	why := "`luna osimage show " + name + " --all` lists the versions"
+	why := "`luna osimage versions " + name + "` lists the versions"
 	if ok {
 		why = fmt.Sprintf("The version belongs to osimage '%s'", nameOf(inv, tOSImage, v.Image))
 	}
@@ -79,7 +79,7 @@ func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
 func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	image, ok := inv.OSImageByID(g.OSImage)
 	if !ok {
-		return nil, Errorf(KindRefused, tGroup, g.Name, "group '%[1]s' has no osimage: luna group change %[1]s --osimage IMAGE", g.Name)
+		return nil, Errorf(KindRefused, tGroup, g.Name, "group '%[1]s' has no osimage: luna group set %[1]s osimage=IMAGE", g.Name)
 	}
 	refuse := func(format string, args ...any) (*ImageVersion, error) {
 		return nil, Errorf(KindRefused, tOSImage, image.Name, format, args...)
@@ -106,7 +106,7 @@ func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	case held > 0:
 		return refuse("osimage '%s' is packed and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, inv.Replicas())
 	case withdrawn != "":
-		return refuse("all versions of osimage '%[1]s' are withdrawn: pack a changed tree, or run luna osimage rollback %[1]s --to %[2]s", image.Name, withdrawn)
+		return refuse("all versions of osimage '%[1]s' are rolled back: pack a changed image directory, or run luna osimage rollback %[1]s --to %[2]s", image.Name, withdrawn)
 	}
 	return refuse("osimage '%[1]s' is not packed: luna osimage pack %[1]s", image.Name)
 }

@@ -31,7 +31,7 @@ func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 	at := slices.IndexFunc(versions, func(v *ImageVersion) bool { return v.ID == id })
 	switch {
 	case at < 0:
-		return Rollback{}, Errorf(KindNotFound, tVersion, shorten(to), "osimage '%[1]s' has no version '%[2]s': `luna osimage show %[1]s --all` lists the versions", osimage, shorten(to))
+		return Rollback{}, Errorf(KindNotFound, tVersion, shorten(to), "osimage '%[1]s' has no version '%[2]s': `luna osimage versions %[1]s` lists the versions", osimage, shorten(to))
 	case !versions[at].Ready:
 		return Rollback{}, Errorf(KindRefused, tOSImage, osimage, "version %s cannot be booted yet: %d of %d heads have fetched it", id, len(versions[at].Holders), inv.Replicas())
 	}
@@ -52,7 +52,7 @@ func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 	case len(ready) > 0 && !versions[0].Ready: // the user may mean either version
 		return "", Errorf(KindRefused, tOSImage, image.Name, "nodes boot version %[2]s, and the heads are still fetching version %[3]s. Name the good version: luna osimage rollback %[1]s --to VERSION", image.Name, ready[0].ID, versions[0].ID)
 	case len(ready) < 2:
-		return "", Errorf(KindRefused, tOSImage, image.Name, "osimage '%[1]s' has no earlier version that nodes can boot: `luna osimage show %[1]s --all` lists the versions", image.Name)
+		return "", Errorf(KindRefused, tOSImage, image.Name, "osimage '%[1]s' has no earlier version that nodes can boot: `luna osimage versions %[1]s` lists the versions", image.Name)
 	}
 	if good := inv.inPlaceOf(ready[0], 0); good != ready[0] { // nodes already boot this version
 		return good.ID, nil
@@ -62,7 +62,7 @@ func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 			return v.ID, nil
 		}
 	}
-	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: pack a corrected tree, or name a version with --to", image.Name)
+	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: pack a corrected image directory, or name a version with --to", image.Name)
 }
 
 // Command returns the change of the osimage.

@@ -45,7 +45,7 @@ func (b *builder) archive(r io.Reader) error {
 		return err
 	}
 	if !bytes.Equal(magic, archiveMagic) {
-		return errors.New("this is no mongodump archive: give an archive, or a directory with all collections")
+		return errors.New("this is not a mongodump archive: give an archive, or a directory with all collections")
 	}
 	streams := map[string]*stream{} // of Luna's database, by collection
 	err := eachInBlock(r, func(doc bson.Raw) error {

@@ -189,15 +189,15 @@ func (c *converter) cluster() {
 		{"cluster_ips", true, s.optionalText("cluster_ips", old.ClusterIPs)},
 	} {
 		if f.isSet {
-			set(s, &p, f.name, f.value, "luna cluster change")
+			set(s, &p, f.name, f.value, "luna cluster set")
 		}
 	}
 	if address := strings.TrimSpace(old.FrontendAddress.Value); address != "" {
 		if a, err := netip.ParseAddr(address); err != nil || a.Zone() != "" {
-			s.report(Dropped, "frontend_address '%s' is no IP address: the address of this site is not changed", printable(address))
+			s.report(Dropped, "frontend_address '%s' is not an IP address: the address of this site is not changed", printable(address))
 		} else {
 			c.frontend = a
-			set(s, &p, "frontend_address", a, "luna cluster change")
+			set(s, &p, "frontend_address", a, "luna cluster set")
 		}
 	}
 	c.doc.Cluster = &p

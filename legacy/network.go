@@ -122,11 +122,11 @@ func newNetwork(old *Network) (*network, error) {
 	}
 	a, ok := addrOf(old.Base.Int, bits)
 	if !ok {
-		return nil, fmt.Errorf("%s is no IPv%d address", old.Base, old.Version.Or(4))
+		return nil, fmt.Errorf("%s is not an IPv%d address", old.Base, old.Version.Or(4))
 	}
 	length := old.Prefix.Or(-1)
 	if length < 0 || length > bits {
-		return nil, fmt.Errorf("/%s is no prefix", old.Prefix)
+		return nil, fmt.Errorf("/%s is not a prefix", old.Prefix)
 	}
 	p := netip.PrefixFrom(a, length)
 	if err := inventory.CheckPrefix(old.Name.Value, p); err != nil {
@@ -145,7 +145,7 @@ func (c *converter) keepNetwork(n *network) {
 		Comment:    s.optionalText("comment", old.Comment),
 	}
 	if a, _ := addrOf(n.base, n.prefix.Addr().BitLen()); a != n.prefix.Addr() {
-		s.report(Adjusted, "its address %s is no base address of a /%d: the network is %s now, and the addresses of its objects are not changed", a, n.prefix.Bits(), n.prefix)
+		s.report(Adjusted, "its address %s is not a base address of a /%d: the network is %s now, and the addresses of its objects are not changed", a, n.prefix.Bits(), n.prefix)
 	}
 	if host := old.NSHostname.Value; host != "" {
 		if err := inventory.CheckName("name server", host); err != nil {
@@ -184,7 +184,7 @@ func (c *converter) dhcp() {
 		return
 	}
 	drop := func(format string, args ...any) {
-		c.about("cluster", "general").report(Dropped, "the DHCP range is not imported: %s. Set it with `luna cluster makedhcp -N NETWORK -s START -e END`", fmt.Sprintf(format, args...))
+		c.about("cluster", "general").report(Dropped, "the DHCP range is not imported: %s. Set it with `luna network set NETWORK dhcp_range=START-END`", fmt.Sprintf(format, args...))
 	}
 	n := c.network(old.DHCPNet)
 	if n == nil {

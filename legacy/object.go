@@ -35,7 +35,7 @@ func (c *converter) osimages() {
 		if old.Tarball.Value != "" {
 			packed = " (the tarball and the torrent of 1.2 are not used)"
 		}
-		s.report(Warning, "copy its tree to %s on a head, then run `luna osimage pack %s` there%s", printable(settings.Path), name, packed)
+		s.report(Warning, "copy its image directory to %s on a head, then run `luna osimage pack %s` there%s", printable(settings.Path), name, packed)
 		c.doc.OSImages[name] = inventory.Whole(settings)
 	}
 }
@@ -86,7 +86,7 @@ func (c *converter) bmcsetups() {
 			{"mgmtchannel", old.MgmtChannel.Or(0) != 0, old.MgmtChannel.Or(0)},
 		} {
 			if f.isSet {
-				set(s, &p, f.name, f.value, "luna bmcsetup change "+name)
+				set(s, &p, f.name, f.value, "luna bmcsetup set "+name)
 			}
 		}
 		c.doc.BMCSetups[name] = p
@@ -115,7 +115,7 @@ func (c *converter) makeSwitches() {
 		}
 		for field, value := range map[string]string{"read": old.Read.Value, "rw": old.RW.Value, "oid": old.OID.Value} {
 			if value != "" {
-				set(s, &p, field, value, "luna switch change "+name)
+				set(s, &p, field, value, "luna switch set "+name)
 			}
 		}
 		c.doc.Switches[name] = p
@@ -126,7 +126,7 @@ func (c *converter) makeSwitches() {
 // free address.
 func (s subject) switchAddress(offset Number, name string, n *network) (none netip.Addr) {
 	next := func(format string, args ...any) netip.Addr {
-		s.report(Adjusted, format+": it gets a free address. Set the real address with `luna switch change %s -i IP`", append(args, name)...)
+		s.report(Adjusted, format+": it gets a free address. Set the real address with `luna switch set %s ip=IP`", append(args, name)...)
 		return none
 	}
 	if offset.unset() {
@@ -159,7 +159,7 @@ func (c *converter) otherdevs() {
 func (s subject) connections(offsets map[string]Number, name string) map[string]netip.Addr {
 	connected := map[string]netip.Addr{}
 	drop := func(format string, args ...any) {
-		s.report(Dropped, format+". Connect it with `luna otherdev change %s -N NETWORK -i IP`", append(args, name)...)
+		s.report(Dropped, format+". Connect it with `luna otherdev set %s NETWORK=IP`", append(args, name)...)
 	}
 	networkOf := func(key string) *network {
 		id, _ := objectID(key)

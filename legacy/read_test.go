@@ -214,10 +214,10 @@ func TestReadRefuses(t *testing.T) {
 		files map[string][]byte // by the path after the argument of Read
 		want  string
 	}{
-		{"empty file", map[string][]byte{"": nil}, "this is no mongodump archive"},
-		{"a PDF", map[string][]byte{"": []byte("%PDF-1.7\n%\xe2\xe3\xcf\xd3\n1 0 obj\n")}, "this is no mongodump archive"},
-		{"a text", map[string][]byte{"": []byte("hello\n")}, "this is no mongodump archive"},
-		{"zeros", map[string][]byte{"": make([]byte, 100)}, "this is no mongodump archive"},
+		{"empty file", map[string][]byte{"": nil}, "this is not a mongodump archive"},
+		{"a PDF", map[string][]byte{"": []byte("%PDF-1.7\n%\xe2\xe3\xcf\xd3\n1 0 obj\n")}, "this is not a mongodump archive"},
+		{"a text", map[string][]byte{"": []byte("hello\n")}, "this is not a mongodump archive"},
+		{"zeros", map[string][]byte{"": make([]byte, 100)}, "this is not a mongodump archive"},
 		{"one collection", map[string][]byte{"": marshal(t, bson.D{{Key: "name", Value: "x"}})}, "or a directory with all collections"},
 		{"magic alone", map[string][]byte{"": archive[:4]}, "list of collections"},
 		{"cut in the list", map[string][]byte{"": archive[:300]}, "cut short"},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -98,11 +99,11 @@ func (n *network) addrRange(free Range, last netip.Addr) (r inventory.AddrRange,
 func (c *converter) checkReserved(n *network, list []netip.Addr, used map[netip.Addr]bool) []netip.Addr {
 	s := c.about("network", n.old.Name.Value)
 	if len(list) > maxReserved {
-		s.report(Dropped, "more than %d addresses are neither free nor used, from %s on: they are free now. Reserve addresses with `luna network change %s --reserve IP`", maxReserved, list[0], n.name)
+		s.report(Dropped, "more than %d addresses are neither free nor used, from %s on: they are free now. Reserve addresses with `luna network set %s reservedips+=IP`", maxReserved, list[0], n.name)
 		return []netip.Addr{}
 	}
 	if len(list) > 0 {
-		s.report(Warning, "%d addresses are neither free nor used, and are reserved now (%s). Luna 1.2 may have lost some of them: release these with `luna network change %s --release IP`", len(list), ranges(list), n.name)
+		s.report(Warning, "%s neither free nor used, and reserved now (%s). Luna 1.2 may have lost some of them: release these with `luna network set %s reservedips-=IP`", plural.Count(len(list), "address is", "addresses are"), ranges(list), n.name)
 	}
 	hosts := n.prefix.Addr().BitLen() - n.prefix.Bits()
 	if n.needs == 0 || hosts > 30 {
@@ -118,11 +119,12 @@ func (c *converter) checkReserved(n *network, list []netip.Addr, used map[netip.
 		first, last := n.pool.Start.As4(), n.pool.End.As4()
 		free -= int(binary.BigEndian.Uint32(last[:])-binary.BigEndian.Uint32(first[:])) + 1
 	}
+	needing := plural.Count(n.needs, "object needs", "objects need")
 	if free < n.needs {
-		s.report(Warning, "%d objects need a free address, but only %d are free: the import will be refused. Release addresses in the 1.2 database first", n.needs, max(free, 0))
+		s.report(Warning, "%s a free address, but only %s free: the import will be refused. Release addresses in the 1.2 database first", needing, plural.Count(max(free, 0), "is", "are"))
 	}
 	if free-len(list) < n.needs && len(list) > 0 {
-		s.report(Dropped, "its %d reservations are not imported, because %d objects need a free address", len(list), n.needs)
+		s.report(Dropped, "its %s not imported, because %s a free address", plural.Count(len(list), "reservation is", "reservations are"), needing)
 		return []netip.Addr{}
 	}
 	return list

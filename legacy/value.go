@@ -177,7 +177,7 @@ func (r *Ref) UnmarshalBSONValue(typ byte, data []byte) (err error) {
 func objectID(s string) (id bson.ObjectID, err error) {
 	b, err := hex.DecodeString(s)
 	if err != nil || len(b) != len(id) {
-		return id, fmt.Errorf("%.50q is no id of an object", s)
+		return id, fmt.Errorf("%.50q is not an object ID", s)
 	}
 	return bson.ObjectID(b), nil
 }

@@ -65,7 +65,7 @@ func TestValues(t *testing.T) {
 		{"ref", id, ":" + id.Hex()},
 		{"ref", id.Hex(), ":" + id.Hex()},
 		{"ref", "", ""},
-		{"ref", "x", "no id of an object"},
+		{"ref", "x", "not an object ID"},
 		{"ref", nil, ""},
 		{"ref", bson.D{{Key: "$ref", Value: "node"}}, "has no $id"},
 		{"ref", bson.D{{Key: "$id", Value: 1}}, "error decoding key"},

@@ -164,7 +164,7 @@ func Request(key crypto.Signer, name string) (pemText string, csr *x509.Certific
 func ParseRequest(text string) (*x509.CertificateRequest, error) {
 	b, _ := pem.Decode([]byte(text))
 	if b == nil || b.Type != "CERTIFICATE REQUEST" {
-		return nil, errors.New("this is no signing request")
+		return nil, errors.New("this is not a signing request")
 	}
 	return x509.ParseCertificateRequest(b.Bytes)
 }
@@ -173,7 +173,7 @@ func ParseRequest(text string) (*x509.CertificateRequest, error) {
 func ParseCert(text []byte) (*x509.Certificate, error) {
 	b, _ := pem.Decode(text)
 	if b == nil || b.Type != "CERTIFICATE" {
-		return nil, errors.New("this is no certificate in PEM")
+		return nil, errors.New("this is not a certificate in PEM")
 	}
 	return x509.ParseCertificate(b.Bytes)
 }
@@ -182,7 +182,7 @@ func ParseCert(text []byte) (*x509.Certificate, error) {
 func ParseKey(text []byte) (crypto.Signer, error) {
 	b, _ := pem.Decode(text)
 	if b == nil {
-		return nil, errors.New("this is no key in PEM")
+		return nil, errors.New("this is not a key in PEM")
 	}
 	k, err := x509.ParsePKCS8PrivateKey(b.Bytes)
 	if err != nil {

@@ -48,7 +48,7 @@ func HashSecret(secret []byte) string {
 func ParseToken(s string) (Token, error) {
 	part := strings.Split(strings.TrimSpace(s), ".")
 	if len(part) != 4 || part[0] != tokenPrefix {
-		return Token{}, errors.New("this is no join token: take the line that `luna head invite` printed")
+		return Token{}, errors.New("this is not a join token: take the line that `luna head invite` printed")
 	}
 	e := base64.RawURLEncoding
 	secret, err1 := e.DecodeString(part[2])

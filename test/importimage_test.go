@@ -148,8 +148,8 @@ func (s importSite) failures(t *testing.T) {
 	_, above := h1.Luna(t.Context(), "osimage", "add", "new", "-p", dir+"/ww/el9")
 	jobFails(t, above, "below the directory 'rootfs'")
 	fails("has no such image", "compute", good+"x")
-	fails("is not the tree of osimage 'new'", "new", good, "--path", dir+"/foreign")
-	fails("the tree of osimage 'compute'", "new", good, "--path", dir+"/os", "--force")
+	fails("is not the directory of osimage 'new'", "new", good, "--path", dir+"/foreign")
+	fails("the directory of osimage 'compute'", "new", good, "--path", dir+"/os", "--force")
 	fails("of this head, which must not be in an image", "new", good, "--path", h1.Dir()+"/tree")
 	must(t, unix.Mount(dir+"/foreign", s.tree+"/tmp", "", unix.MS_BIND, ""))
 	_, err := h1.Luna(t.Context(), "osimage", "import", "compute", good, "--force")
@@ -161,7 +161,7 @@ func (s importSite) failures(t *testing.T) {
 	must(t, cmd.Start())
 	draft := func() error { _, err := os.Stat(dir + "/os/.compute.new/tree"); return err }
 	must(t, site.Until(t.Context(), time.Minute, "the import runs", draft))
-	fails("uses the tree since", "compute", good)
+	fails("has been using the image directory since", "compute", good)
 	must(t, cmd.Process.Signal(os.Interrupt))
 	if cmd.Wait() == nil {
 		t.Error("a cancelled import succeeds")

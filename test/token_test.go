@@ -40,7 +40,7 @@ func TestJoinTokens(t *testing.T) {
 	good := luna(t, h1, "head", "invite")
 	short := luna(t, h1, "head", "invite", "--ttl", "1s")
 	expires := time.Now().Add(time.Second)
-	t.Run("garbage", testRefusal(fresh, h1, "hello", 255, "this is no join token"))
+	t.Run("garbage", testRefusal(fresh, h1, "hello", 255, "this is not a join token"))
 	t.Run("truncated", testRefusal(fresh, h1, good[:len(good)-10], 255, "damaged"))
 	t.Run("token of a different cluster", testRefusal(fresh, h1, luna(t, x1, "head", "invite"), 1, "another cluster"))
 	t.Run("head of a different cluster", testRefusal(fresh, x1, good, 1, "another cluster"))

@@ -68,7 +68,7 @@ func TestWiringFaults(t *testing.T) {
 	for problem, seen := range map[string]string{
 		"the netmask of head h1 differs from that of network narrow": "the head has the address 10.97.0.1/16, but the network is 10.97.0.0/24",
 		"head h1 has no route to network far":                        "no route leads to network 'far' (10.98.0.0/24), so the head cannot send files to its machines",
-		"head h1 has no route to network hidden":                     "the head looks for network 'hidden' (10.97.5.0/24) on its own wire, where the gateway 10.97.5.254 does not answer",
+		"head h1 has no route to network hidden":                     "the head looks for network 'hidden' (10.97.5.0/24) on its own layer-2 segment, where the gateway 10.97.5.254 does not answer",
 		"the DNS forwarder 10.30.9.9 does not answer":                "the DNS forwarder 10.30.9.9 does not answer",
 		"address conflict at 10.30.0.1":                              "several machines answer for the address 10.30.0.1 of node 'node001': " + strings.Join(both, ", "),
 		"address conflict at 10.30.0.2":                              "another machine answers for the address 10.30.0.2 of node 'node002': " + earlier.MAC().String(),

@@ -191,7 +191,7 @@ func (c *Config) Check() (all []Wrong) {
 	} {
 		switch other := taken[p.port]; {
 		case p.port < p.min || p.port > 65535:
-			wrong(p.key, "%d is no port", p.port)
+			wrong(p.key, "%d is not a port", p.port)
 		case other != "" && p.port > 0 && p.key != "swarm-port-max":
 			conflict(p.key, other, "%d is %s already", p.port, other)
 		default:

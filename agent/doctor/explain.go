@@ -20,7 +20,7 @@ var checks = []struct{ test, title, missing string }{
 	{testRoute, "routes", ""},
 	{testConflict, "address conflicts", ""},
 	{testForwarder, "DNS forwarders", ""},
-	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna cluster makedhcp`"},
+	{testDHCP, "foreign DHCP servers", "no head answers DHCP in a network with an address of the head: check `ip address`, or run `luna network set NETWORK dhcp=yes`"},
 	{testRequests, "DHCP between heads", noPartner},
 	{testRouters, "router advertisements", ""},
 	{testWire, "networks on one wire", ""},
@@ -91,12 +91,12 @@ func describe(r result) api.Finding {
 	switch r.Test {
 	case testHeads:
 		return finding(fmt.Sprintf("head %s has made no tests", r.Head), "the head is off, or has a problem",
-			api.Remedy{Command: "luna cluster status", Effect: "show the problems of the heads"})
+			api.Remedy{Command: "luna status", Effect: "show the problems of the heads"})
 	case testNetmask:
 		return finding(fmt.Sprintf("the netmask of head %s differs from that of network %s", r.Head, r.Network),
-			"the head and the machines disagree about the broadcast address, and about the addresses that are on the wire",
+			"the head and the machines disagree about the broadcast address, and about the addresses that are on the layer-2 segment",
 			api.Remedy{Command: "ip address", Effect: fmt.Sprintf("find the address on head %s, and give it the prefix length %d", r.Head, r.Prefix.Bits())},
-			api.Remedy{Command: "luna network change " + r.Network + " -P LENGTH --dry-run", Effect: "if the head is right: show what a correction of the network changes"})
+			api.Remedy{Command: "luna network set " + r.Network + " network=ADDRESS/LENGTH --dry-run", Effect: "if the head is right: show what a correction of the network changes"})
 	case testRoute:
 		return finding(fmt.Sprintf("head %s has no route to network %s", r.Head, r.Network),
 			"DHCP can work through the relay without a route, but TFTP and HTTP cannot",
@@ -113,7 +113,7 @@ func describe(r result) api.Finding {
 		return finding(fmt.Sprintf("the DNS forwarder %s does not answer", r.Addr),
 			"the server is off, or a route or a firewall is in the way. Names outside the cluster resolve slowly or not at all",
 			api.Remedy{Command: fmt.Sprintf("dig @%s . NS", r.Addr), Effect: "test the server, on a head"},
-			api.Remedy{Command: "luna cluster change dns_forwarders=ADDRESS", Effect: "use other name servers"})
+			api.Remedy{Command: "luna cluster set dns_forwarders=ADDRESS", Effect: "use other name servers"})
 	case testDHCP:
 		return finding(fmt.Sprintf("a foreign DHCP server answers in network %s: %s", r.Network, r.Addr),
 			"the address of the server belongs to no head. Machines that accept its offers do not boot from the heads",
@@ -123,7 +123,7 @@ func describe(r result) api.Finding {
 		return finding(fmt.Sprintf("the router %s does not announce DHCPv6 in network %s", r.Addr, r.Network),
 			"iPXE asks for its address by DHCPv6 only if the first router advertisement has the managed flag (M)",
 			api.Remedy{Command: "ipv6 nd managed-config-flag", Effect: "on the router, for the interface of this network. In radvd.conf, the setting is AdvManagedFlag on"},
-			api.Remedy{Command: "luna cluster listmacs", Effect: "if the machine is no router: find its switch port, and stop its advertisements"})
+			api.Remedy{Command: "luna cluster listmacs", Effect: "if the machine is not a router: find its switch port, and stop its advertisements"})
 	case testRequests:
 		port := 67
 		if r.Addr.Is6() {
@@ -134,7 +134,7 @@ func describe(r result) api.Finding {
 			openPorts(r.Head), showHead(r.Head))
 	case testWire:
 		return finding(fmt.Sprintf("the machines of network %s do not get their own addresses", r.Network),
-			"the network shares its wire with a network that has a DHCP range, but has no DHCP itself",
+			"the network shares its layer-2 segment with a network that has a DHCP range, but has no DHCP itself",
 			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes", Effect: "answer the known machines of the network"})
 	case testTFTP, testHTTP:
 		problem := fmt.Sprintf("%s to head %s fails in network %s", strings.ToUpper(r.Test), r.To, r.Network)
@@ -150,7 +150,7 @@ func describe(r result) api.Finding {
 		return finding("the MTU is not the same everywhere in network "+r.Network, "an interface or a switch with a smaller MTU drops large packets",
 			api.Remedy{Command: fmt.Sprintf("ip link set dev %s mtu %d", r.Device, cmp.Or(r.NodeMTU, 1500)), Effect: "on each head with a different MTU. All switch ports need at least this MTU"})
 	case testSTP:
-		return finding("the switch ports are no edge ports of the spanning tree",
+		return finding("the switch ports are not edge ports of the spanning tree",
 			fmt.Sprintf("the switch drops all packets of such a port for %.0f s after link up, so the first DHCP requests of the firmware are lost", r.wait()),
 			api.Remedy{Command: "spanning-tree portfast", Effect: "on the switch, for each port of a node. On many switches, the setting is called edge port"})
 	}
@@ -207,7 +207,7 @@ func slowPorts(all []result, ports []api.PortMAC) (list []result) {
 			continue
 		}
 		if reported = true; !*p.Edge {
-			r.Node, r.Problem = p.Node, fmt.Sprintf("switch %s reports ports of nodes that are no edge ports", p.Switch)
+			r.Node, r.Problem = p.Node, fmt.Sprintf("switch %s reports ports of nodes that are not edge ports", p.Switch)
 			list = append(list, r)
 		}
 	}

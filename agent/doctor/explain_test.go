@@ -86,7 +86,7 @@ func TestExplain(t *testing.T) {
 		},
 		"a silent head": {
 			all:  change(testHeads, func(r *result) { r.Problem = map[string]string{"h3": "the head does not answer"}[r.Head] }),
-			want: []string{"head h3 has made no tests; the head is off, or has a problem; head h3: the head does not answer; luna cluster status"},
+			want: []string{"head h3 has made no tests; the head is off, or has a problem; head h3: the head does not answer; luna status"},
 		},
 		"a test without permission": {
 			all: change(testSTP, func(r *result) {
@@ -143,8 +143,8 @@ func TestExplain(t *testing.T) {
 			all:   uses(15 * time.Second),
 			ports: []api.PortMAC{{Switch: "sw1", Node: "node001", Edge: &no}, {Switch: "sw1", Node: "node002", Edge: &no}, {Switch: "sw2", Node: "node003", Edge: &yes}, {Switch: "sw2", Edge: &no}},
 			want: []string{
-				"node001 node002: the switch ports are no edge ports of the spanning tree; the switch drops all packets of such a port for 30 s after link up, so the first DHCP requests of the firmware are lost; " +
-					"head h1: switch sw1 reports ports of nodes that are no edge ports; spanning-tree portfast",
+				"node001 node002: the switch ports are not edge ports of the spanning tree; the switch drops all packets of such a port for 30 s after link up, so the first DHCP requests of the firmware are lost; " +
+					"head h1: switch sw1 reports ports of nodes that are not edge ports; spanning-tree portfast",
 			},
 		},
 		"spanning tree with edge ports": {all: uses(15 * time.Second), ports: []api.PortMAC{{Switch: "sw2", Node: "node003", Edge: &yes}}},

@@ -77,7 +77,7 @@ func followRoute(head string, n *inventory.Network) result {
 	case err != nil:
 		r.Error = err.Error()
 	case route.Gw == nil && route.Via == nil:
-		r.Problem = fmt.Sprintf("the head looks for network '%s' (%s) on its own wire, where the gateway %s does not answer", n.Name, n.Prefix, *n.Gateway)
+		r.Problem = fmt.Sprintf("the head looks for network '%s' (%s) on its own layer-2 segment, where the gateway %s does not answer", n.Name, n.Prefix, *n.Gateway)
 	default:
 		r.Error = fmt.Sprintf("the route to network '%s' (%s) leads through %s, but the gateway %s does not answer pings: check that this is the right router",
 			n.Name, n.Prefix, route.Gw, *n.Gateway)

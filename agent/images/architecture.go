@@ -23,7 +23,7 @@ func installerFor(configured, arch string) (string, error) {
 	}
 	other := configured + "-" + arch
 	if imagecheck.ArchitectureOf(other) != arch {
-		return "", fmt.Errorf("the tree is for %[1]s, but the installer %[2]s is for %[3]s, and %[4]s is missing or is no program for %[1]s. "+
+		return "", fmt.Errorf("the image is for %[1]s, but the installer %[2]s is for %[3]s, and %[4]s is missing or is not a program for %[1]s. "+
 			"The package luna has installers for amd64 and arm64. To build the installer: CGO_ENABLED=0 GOARCH=%[1]s go build -o %[4]s ./cmd/luna-install", arch, configured, own, other)
 	}
 	return other, nil
@@ -47,7 +47,7 @@ func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) 
 	if failure == nil || ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
-	cause := fmt.Sprintf("this head has %s, and cannot run the dracut of a tree for %s", runtime.GOARCH, p.arch)
+	cause := fmt.Sprintf("this head has %s, and cannot run the dracut of an image for %s", runtime.GOARCH, p.arch)
 	// The new version would replace a version that the nodes can boot.
 	need := ""
 	if p.addsDracutModules() {

@@ -28,7 +28,7 @@ func TestPackOtherArchitecture(t *testing.T) {
 		t.Errorf("got the architecture %q with the installer %s: %v", v.Arch, p.installer, err)
 	}
 	p.oldBoot = &inventory.ImageVersion{ID: "1", Arch: "amd64"}
-	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "version 1 is for amd64, but the tree is for arm64") {
+	if _, err := p.pack(t.Context()); err == nil || !strings.Contains(err.Error(), "version 1 is for amd64, but the image is for arm64") {
 		t.Errorf("with the kernel of another architecture: %v", err)
 	}
 }

@@ -53,7 +53,7 @@ func wantsCompressed(inv *inventory.Inventory, o *inventory.OSImage) bool {
 // cannotMount returns why the initrds of a version cannot mount a compressed root, with the remedy, or "".
 func (p *packer) cannotMount(v *inventory.ImageVersion) string {
 	if !slices.Contains(v.Features, plan.FeatureCompressedRoot) {
-		return "the installer in its initrd is too old: pack again without --image and --copy_boot"
+		return "the installer in its initrd is too old: pack again without --image and --copy-boot"
 	}
 	kernel, err := kmod.Open(kmod.Tree{Dir: p.osimage.Path}, v.KernVer)
 	if err != nil {
@@ -65,9 +65,9 @@ func (p *packer) cannotMount(v *inventory.ImageVersion) string {
 		switch m := kernel.Modules[name]; {
 		case kernel.BuiltIn[name]:
 		case m == nil:
-			return fmt.Sprintf("kernel %s has no module %s: install all modules of the kernel in the tree", v.KernVer, name)
+			return fmt.Sprintf("kernel %s has no module %s: install all modules of the kernel in the image directory", v.KernVer, name)
 		case m.Command() != "": // hardening guides disable squashfs in this way
-			return fmt.Sprintf("modprobe.d of the tree has the line 'install %s %s': remove the line", name, m.Command())
+			return fmt.Sprintf("modprobe.d of the image directory has the line 'install %s %s': remove the line", name, m.Command())
 		case slices.ContainsFunc(omitted, isOmitted):
 			return fmt.Sprintf("the kernmodules of the osimage exclude the module %s: remove the entry", name)
 		}

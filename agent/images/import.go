@@ -36,7 +36,7 @@ func (t Trees) ImportImage(ctx context.Context, by inventory.Asker, name string,
 		err = fmt.Errorf("'%s' is a relative path: name the absolute path on the head", from.Path)
 	}
 	if r.Test != nil && r.NoPack {
-		err = errors.New("a test needs a pack: leave out no_pack")
+		err = errors.New("a test needs a build: leave out no_pack")
 	}
 	if err != nil {
 		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "%v", err)
@@ -132,7 +132,7 @@ func (j *treeJob) importFrom(ctx context.Context, from oci.Source, r api.ImportI
 	origin := lineage.Imported(inv, o, source.ReadOrigin(j.Tree))
 	if r.NoPack {
 		last, err = j.commit(ctx, origin, change, nil)
-		last.Message = "the tree is in " + j.path + "; nodes get it after luna osimage pack " + j.name
+		last.Message = "the files are in " + j.path + "; nodes get it after luna osimage pack " + j.name
 		return last, err
 	}
 	if noKernel != nil {

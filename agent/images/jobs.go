@@ -67,9 +67,9 @@ func needTree(inv *inventory.Inventory, o *inventory.OSImage) error {
 	if err == nil {
 		return nil
 	}
-	remedy := "use a head that has the tree"
+	remedy := "use a head that has the image directory"
 	if _, packed := inventory.NewestVersion(inv, o); packed {
-		remedy += ", or recreate the tree here with luna osimage unpack " + o.Name
+		remedy += ", or recreate the image directory here with luna osimage unpack " + o.Name
 	}
 	return inventory.Errorf(inventory.KindInvalid, "osimage", o.Name, "%v: %s", err, remedy)
 }

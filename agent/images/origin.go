@@ -26,7 +26,7 @@ func warnOfOrigin(inv *inventory.Inventory, o *inventory.OSImage, effect string,
 func extendOrigin(file source.OriginFile, before, after lineage.Origin, progress func(api.JobEvent)) {
 	added := slices.DeleteFunc(slices.Clone(after), func(mark string) bool { return slices.Contains(before, mark) })
 	if err := file.Add(added); err != nil {
-		progress(api.JobEvent{Phase: "warning", Message: fmt.Sprintf("the next pack cannot know that the tree has this version (%v): make the directory writable for the agent", err)})
+		progress(api.JobEvent{Phase: "warning", Message: fmt.Sprintf("the next build cannot know that the image directory has this version (%v): make the directory writable for the agent", err)})
 	}
 }
 

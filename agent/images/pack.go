@@ -43,7 +43,7 @@ const cleanupTime = 15 * time.Second
 // nodes can boot during a pack.
 func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r api.PackRequest, progress func(api.JobEvent)) error {
 	if r.Rebuild && (r.Tree || r.CopyBoot) {
-		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "--image and --copy_boot build no initrd: leave out that option or --rebuild")
+		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "--image and --copy-boot build no initrd: leave out that option or --rebuild")
 	}
 	limited, cancel := context.WithTimeout(ctx, cleanupTime)
 	defer cancel()
@@ -86,7 +86,7 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 // lockPacking waits for the lock packing. The result is false if ctx ends first.
 func (i *Images) lockPacking(ctx context.Context, progress func(api.JobEvent)) bool {
 	for !i.packing.TryLock() {
-		progress(api.JobEvent{Phase: "wait for another pack"})
+		progress(api.JobEvent{Phase: "waiting for another build on this head"})
 		if !mesh.Sleep(ctx, 200*time.Millisecond) {
 			return false
 		}
@@ -112,7 +112,7 @@ func newPacker(i *Images, inv *inventory.Inventory, o *inventory.OSImage, progre
 func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Origin, publish func(lineage.Decision) error) error {
 	o, message := p.osimage, p.kernel.Version
 	if newest, err := checks.Kernel(o.Name, o.Path, ""); err == nil && newest.Version != p.kernel.Version {
-		message += fmt.Sprintf(", as set; the tree also has %[2]s: luna osimage change %[1]s --kernver %[2]s", o.Name, newest.Version)
+		message += fmt.Sprintf(", as set; the image directory also has %[2]s: luna osimage set %[1]s kernver=%[2]s", o.Name, newest.Version)
 	}
 	p.progress(api.JobEvent{Phase: "kernel", Message: message})
 	p.copyBoot = r.CopyBoot
@@ -247,7 +247,7 @@ func (p *packer) pack(ctx context.Context) (inventory.ImageVersion, error) {
 		v.SecureBoot.Shim.SHA256 + v.SecureBoot.GRUB.SHA256 + v.SecureBoot.MokManager.SHA256))
 	v.ID = hex.EncodeToString(id[:8])
 	if p.osimage.IsWithdrawn(v.ID) {
-		p.warn(fmt.Sprintf("the result is the withdrawn version %[2]s again, so nodes do not boot it. Change the tree, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
+		p.warn(fmt.Sprintf("the result is the rolled-back version %[2]s again, so nodes do not boot it. Change the image directory, or run: luna osimage rollback %[1]s --to %[2]s", p.osimage.Name, v.ID))
 	}
 	return v, nil
 }
@@ -296,7 +296,7 @@ func (p *packer) packKernel(ctx context.Context, name string) (inventory.Artifac
 	run := func(recorder *inputs.Recorder) (stepResult, error) {
 		stored, err := p.add(ctx, name, p.kernel.WriteImage)
 		if now, _ := hashFile(p.kernel.Image); now != sum {
-			recorder.Doubt(errors.New("the kernel has changed during the last pack"))
+			recorder.Doubt(errors.New("the kernel has changed during the last build"))
 		}
 		return stepResult{Artifact: stored}, err
 	}

@@ -47,7 +47,7 @@ func startTreeJob(ctx context.Context, i *Images, by inventory.Asker, name, path
 	j.path = filepath.Clean(j.path)
 	for o := range inv.OSImages() {
 		if o.Name != name && (checks.Contains(o.Path, j.path) || checks.Contains(j.path, o.Path)) {
-			return nil, j.refuse("'%s' overlaps '%s', the tree of osimage '%s': choose another directory with --path", j.path, o.Path, o.Name)
+			return nil, j.refuse("'%s' overlaps '%s', the directory of osimage '%s': choose another directory with --path", j.path, o.Path, o.Name)
 		}
 	}
 	if err := checkWritable(name, filepath.Dir(j.path)); err != nil {
@@ -111,7 +111,7 @@ func (j *treeJob) protect(ctx context.Context) error {
 		return nil
 	}
 	if j.before == nil || j.before.Path != j.path {
-		return j.refuse("'%s' has files, and is not the tree of osimage '%s': choose another directory with --path, or delete the files with --force", j.path, j.name)
+		return j.refuse("'%s' has files, and is not the directory of osimage '%s': choose another directory with --path, or delete the files with --force", j.path, j.name)
 	}
 	for _, v := range j.mesh.View().SortedVersions(j.before.ID) {
 		if same, err := j.hasFilesOf(ctx, v); same || err != nil {

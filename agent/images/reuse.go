@@ -57,7 +57,7 @@ func checkKernel(p *packer, v *inventory.ImageVersion) error {
 	case p.oldBoot != nil:
 		return k.MayKeepBoot(p.osimage.Name, p.oldBoot)
 	case v.Kernel.SHA256 != "" && v.Kernel.SHA256 != k.SHA256:
-		return fmt.Errorf("%s has changed during the pack: pack again", p.kernel.Image)
+		return fmt.Errorf("%s has changed during the build: pack again", p.kernel.Image)
 	case p.oldTree != nil:
 		k.Modules = moduleFingerprints(p.osimage.Path)[k.Version]
 		return k.MayKeepRoot(p.osimage.Name, p.oldTree)

@@ -99,7 +99,7 @@ func checkNoCopy(o *inventory.OSImage, file string, secrets ...inventory.File) e
 		}
 		if same {
 			return inventory.Errorf(inventory.KindRefused, "osimage", o.Name,
-				"%s has the content of the secret file '%s', now or in the log, and every node could read it in the image: remove it from the tree, or give a file of Luna this content with secret=false", file, f.Name)
+				"%s has the content of the secret file '%s', now or in the log, and every node could read it in the image: remove it from the image directory, or give a file of Luna this content with secret=false", file, f.Name)
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func (i *Images) TestImage(ctx context.Context, _ inventory.Asker, name string, 
 		return err
 	}
 	if slices.ContainsFunc(v.Artifacts(), func(a inventory.Artifact) bool { return !i.store.Has(a.SHA256) }) {
-		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' does not hold version %s: `luna osimage show %s --all` names the heads with a copy", i.mesh.Name, v.ID, name)
+		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' does not hold version %s: `luna osimage versions %s` names the heads with a copy", i.mesh.Name, v.ID, name)
 	}
 	if err := i.reserveTest(o, r.TestOptions); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (p *packer) test(ctx context.Context, v inventory.ImageVersion, options *ap
 	p.recordTest(ctx)
 	effect := "Nodes do not get this version"
 	if _, published := p.mesh.View().Version(v.ID); published {
-		effect = "An earlier pack has published the same version"
+		effect = "An earlier build has published the same version"
 	}
 	return inventory.Errorf(inventory.AsError(err).Kind, "osimage", p.osimage.Name, "%v. %s", err, effect)
 }

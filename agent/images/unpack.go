@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/settings/lineage"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -62,7 +63,7 @@ func heldVersion(i *Images, name, id string) (*inventory.ImageVersion, error) {
 	}
 	switch {
 	case all == nil:
-		return refuse(inventory.KindRefused, "osimage '%s' was never packed, so no version has its tree: use the head that has the tree, or luna osimage import", name)
+		return refuse(inventory.KindRefused, "osimage '%s' was never packed, so there is no version to unpack: use the head that has the image directory, or luna osimage import", name)
 	case !ok || v.Image != o.ID:
 		return refuse(inventory.KindNotFound, "osimage '%s' has no such version: choose one of [%s] with --version", name, strings.Join(all, ", "))
 	case i.mesh.Config.Witness:
@@ -90,7 +91,7 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 			return last, err
 		}
 		if same {
-			return api.JobEvent{Phase: api.JobDone, Message: "the tree has the files of version " + v.ID + " already"}, source.WriteOrigin(j.Tree, origin)
+			return api.JobEvent{Phase: api.JobDone, Message: "the image directory has the files of version " + v.ID + " already"}, source.WriteOrigin(j.Tree, origin)
 		}
 	}
 	if !r.Force {
@@ -106,14 +107,15 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 	case s.SHA256 != v.Root.SHA256:
 		return last, fmt.Errorf("the copy on head '%s' is damaged: use another head", j.mesh.Name)
 	case s.LostXattrs > 0:
-		return last, fmt.Errorf("the file system of '%s' cannot store %d capabilities, ACLs or other attributes: choose a directory on a local file system with --path", j.path, s.LostXattrs)
+		lost := plural.Count(s.LostXattrs, "capability, ACL or other attribute", "capabilities, ACLs or other attributes")
+		return last, fmt.Errorf("the file system of '%s' cannot store %s: choose a directory on a local file system with --path", j.path, lost)
 	}
 	change, _, err := j.plan(ctx, inventory.OSImageSettings{KernVer: j.kernel(v.KernVer)})
 	if err != nil {
 		return last, err
 	}
 	last, err = j.commit(ctx, origin, change, nil)
-	last.Version, last.Message = v.ID, "the tree is in "+j.path
+	last.Version, last.Message = v.ID, "the files are in "+j.path
 	return last, err
 }
 

@@ -104,7 +104,7 @@ func (a *Authority) Admit(ctx context.Context, r api.AdmitRequest) (api.AdmitRep
 	}
 	if leader, ok := m.View().Head(m.Leader()); ok {
 		if s, _ := m.StatusOf(ctx, leader); s.Diverged { // without an answer of the leader, the admission fails later
-			return refuse("a new head copies the inventory of the leader '%s', which has diverged: repair the heads first, as `luna cluster status` describes", leader.Name)
+			return refuse("a new head copies the inventory of the leader '%s', which has diverged: repair the heads first, as `luna status` describes", leader.Name)
 		}
 	}
 	if err := checkPorts(ctx, m.Name, r); err != nil {

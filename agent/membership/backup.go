@@ -130,7 +130,7 @@ func (l *Lifecycle) Restore(ctx context.Context, file []byte) (api.RestoreReply,
 	reply := api.RestoreReply{UUID: c.UUID, Head: l.cfg.Name, Taken: header.Taken, Missing: []string{}, Revoked: []string{}}
 	reply.Warnings = erasure.AfterRestore(inv)
 	if len(inv.UsedUploads()) > 0 {
-		reply.Warnings = append(reply.Warnings, "a backup does not contain the files of netboot entries: luna cluster status names those to upload again")
+		reply.Warnings = append(reply.Warnings, "a backup does not contain the files of netboot entries: luna status names those to upload again")
 	}
 	for range inv.Nodes() {
 		reply.Nodes++

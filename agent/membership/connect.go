@@ -43,7 +43,7 @@ func (l *Lifecycle) ConnectHeads(ctx context.Context, r api.ConnectRequest) (api
 	}
 	for _, h := range silent {
 		reply.Warnings = append(reply.Warnings, fmt.Sprintf("head '%s' does not answer at %s: if it has a new address, run `luna head connect ADDRESS`. "+
-			"If that does not help, run `luna cluster status` on that head", h.Name, h.Address))
+			"If that does not help, run `luna status` on that head", h.Name, h.Address))
 	}
 	return reply, nil
 }

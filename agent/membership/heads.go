@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -39,7 +40,7 @@ func NewManager(m *mesh.Mesh, a *Authority) *Manager { return &Manager{m, a} }
 // ChangeHead changes the share of the duties of a head.
 func (h *Manager) ChangeHead(ctx context.Context, by inventory.Asker, name string, r api.HeadChange) error {
 	if r.Weight != nil && *r.Weight < 1 {
-		return inventory.Errorf(inventory.KindInvalid, "head", name, "the weight of a head is 1 to 100, not %d: to take all duties from it, run `luna head drain %s`", *r.Weight, name)
+		return inventory.Errorf(inventory.KindInvalid, "head", name, "the weight of a head is 1 to 100, not %d: to move all services off it, run `luna head drain %s`", *r.Weight, name)
 	}
 	return h.mesh.Do(ctx, by, inventory.ChangeHead{Name: name, Weight: r.Weight})
 }
@@ -118,7 +119,7 @@ func (h *Manager) waitDrained(ctx context.Context, name string, timeout time.Dur
 		}
 		text := strings.Join(activities, ", ")
 		if text != last && text != "" {
-			progress(api.JobEvent{Phase: "drain", Message: fmt.Sprintf("head '%s' still %s", name, text)})
+			progress(api.JobEvent{Phase: "drain", Message: fmt.Sprintf("waiting, because head '%s' still %s", name, text)})
 		}
 		last = text
 		if text != "" {
@@ -147,7 +148,7 @@ func (h *Manager) activities(ctx context.Context, name string) (list []string, e
 		list = append(list, "answers DHCP on "+network)
 	}
 	if n := status.SwitchesOf(inv, head); n > 0 {
-		list = append(list, fmt.Sprintf("polls %d switches", n))
+		list = append(list, "polls "+plural.Count(n, "switch", "switches"))
 	}
 	if h.mesh.Leader() == name && h.mesh.AbleVoter(name) {
 		list = append(list, "leads")
@@ -157,19 +158,12 @@ func (h *Manager) activities(ctx context.Context, name string) (list []string, e
 		list = append(list, "does not answer")
 	}
 	if s.Transfers > 0 {
-		list = append(list, "serves "+downloads(s.Transfers))
+		list = append(list, "serves "+plural.Count(s.Transfers, "download", "downloads"))
 	}
 	if len(s.Booting) > 0 {
-		list = append(list, "is what "+inventory.CompressHostlist(s.Booting)+" reports to")
+		list = append(list, "receives the boot reports of "+inventory.CompressHostlist(s.Booting))
 	}
 	return list, nil
-}
-
-func downloads(n int) string {
-	if n == 1 {
-		return "1 download"
-	}
-	return fmt.Sprintf("%d downloads", n)
 }
 
 // RemoveHead removes a head from the cluster, and returns when the leader has taken the vote.
@@ -191,7 +185,7 @@ func (h *Manager) RemoveHead(ctx context.Context, by inventory.Asker, name strin
 	defer cancel()
 	for voteRemoved(h.mesh, name) != nil {
 		if !mesh.Sleep(ctx, 50*time.Millisecond) {
-			return inventory.Errorf(inventory.KindUnavailable, "head", name, "head '%s' is removed, but its vote still counts: wait until `luna cluster status` does not count it any more, then make a token for the new head with `luna head invite`", name)
+			return inventory.Errorf(inventory.KindUnavailable, "head", name, "head '%s' is removed, but its vote still counts: wait until `luna status` does not count it any more, then make a token for the new head with `luna head invite`", name)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -95,7 +96,7 @@ func votesWithout(v mesh.Votes, name string, removed bool, answers map[string]ap
 			missing = append(missing, "the inventory of "+voter+" has diverged")
 		}
 	}
-	text := fmt.Sprintf("without it %d of %d voters are available, and changes need %d", count, votes, need)
+	text := fmt.Sprintf("without it %d of %d %s available, and changes need %d", count, votes, plural.Form(votes, "voter is", "voters are"), need)
 	if len(missing) > 0 {
 		text += " (" + strings.Join(missing, ", ") + ")"
 	}
@@ -111,7 +112,7 @@ func lagging(name string, answers map[string]api.HeadStatus) []string {
 	var list []string
 	for _, other := range slices.Sorted(maps.Keys(answers)) {
 		if lag := newest - answers[other].AppliedIndex; other != name && lag > maxLag {
-			list = append(list, fmt.Sprintf("head '%s' is still catching up: %d changes behind", other, lag))
+			list = append(list, fmt.Sprintf("head '%s' is still catching up: %s behind", other, plural.Count(int(lag), "change", "changes")))
 		}
 	}
 	return list

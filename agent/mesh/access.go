@@ -155,7 +155,7 @@ func (a *access) person(ctx context.Context, cert *x509.Certificate, c api.Calle
 		credential, ok = a.view().CredentialOf(key)
 	}
 	refuse := func(role, format string, args ...any) {
-		c.Refusal = inventory.Errorf(inventory.KindDenied, "credential", c.Name, "%s: root can make a new credential on a head with `luna cluster credential %s --role %s`", fmt.Sprintf(format, args...), c.Name, role)
+		c.Refusal = inventory.Errorf(inventory.KindDenied, "credential", c.Name, "%s: root can make a new credential on a head with `luna credential add %s --role %s`", fmt.Sprintf(format, args...), c.Name, role)
 	}
 	switch {
 	case !ok:

@@ -49,7 +49,7 @@ var (
 	queued    = describe("queued_nodes", "Number of nodes in the queue for the kernel and the initrd.")
 	requests  = describe("dhcp_requests_total", "Number of valid DHCP requests, also from machines that this head does not answer.")
 	replies   = describe("dhcp_replies_total", "Number of sent DHCP replies.")
-	unknown   = describe("unknown_machines", "Number of machines that are no node, and sent a DHCP request to this head in the last 24 hours.")
+	unknown   = describe("unknown_machines", "Number of machines that are not nodes, and sent a DHCP request to this head in the last 24 hours.")
 	foreign   = describe("foreign_dhcp_servers", "Number of foreign DHCP servers whose offers machines accepted in the last hour.")
 )
 

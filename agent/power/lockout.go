@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -113,7 +114,7 @@ func (g *guard) permit(l bmc.Login, sum refusals, now time.Time) error {
 	if repeated {
 		left = max(left, loginPause(sum.own.Count)-now.Sub(sum.own.At))
 	}
-	next := fmt.Sprintf("the next attempt is in %d minutes", int(left.Minutes())+1)
+	next := "the next attempt is in " + plural.Count(int(left.Minutes())+1, "minute", "minutes")
 	switch {
 	case repeated && (g.background || fromSheet), guess && sum.all >= safeRefusals && !retry: // time does not correct a sheet
 		next = "Luna does not repeat the login"

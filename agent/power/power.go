@@ -149,7 +149,7 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 	addr := addresses.Main()
 	network, hasAddress := inv.NetworkOf(addr)
 	if !hasAddress {
-		return refuse("its interface %s has no address: set a network with `luna group change %s -i %s --setnet NETWORK`", nic, g.Name, nic)
+		return refuse("its interface %s has no address: set a network with `luna group set %s %s=NETWORK`", nic, g.Name, nic)
 	}
 	t.network = network.Prefix
 	if nic == inventory.BMC {
@@ -160,7 +160,7 @@ func targetOf(inv *inventory.Inventory, n *inventory.Node, nic string) target {
 	}
 	t.Addr = netip.AddrPortFrom(addr, bmc.DefaultPort)
 	if _, ok := inv.BMCSetupOf(n); !ok {
-		return refuse("its group %s has no bmcsetup: give it one with `luna group change %s --bmcsetup NAME`", g.Name, g.Name)
+		return refuse("its group %s has no bmcsetup: give it one with `luna group set %s bmcsetup=NAME`", g.Name, g.Name)
 	}
 	t.logins = candidates(inv, n)
 	t.Target = t.With(t.logins...)

@@ -22,7 +22,7 @@ func TestExpiringCredentials(t *testing.T) {
 		c.ID, c.Key = inventory.ID(i+1), c.Name+c.Expires.String()
 		tx.Put(&c)
 	}
-	want := "the credential of 'soon' expires at 2026-06-30: make a new one with `luna cluster credential soon --role reader`, or end this warning with --revoke"
+	want := "the credential of 'soon' expires at 2026-06-30: make a new one with `luna credential add soon --role reader`, or end this warning with `luna credential revoke soon`"
 	if got := expiringCredentials(&tx.Inventory, now); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
 	}

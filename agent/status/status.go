@@ -208,7 +208,7 @@ func fullPools(inv *inventory.Inventory) []string {
 	var full []string
 	for n := range inv.Networks() {
 		if !n.Range.IsZero() && fsm.CheckPool(inv, n, inventory.LeaseAddress{}, 0, inv.Clock()) != nil {
-			full = append(full, fmt.Sprintf("every address of the DHCP range %s of network '%s' is leased: machines that are not in the inventory cannot boot. Leases expire after %d minutes. To set a larger range: luna cluster makedhcp -N %s -s START -e END",
+			full = append(full, fmt.Sprintf("every address of the DHCP range %s of network '%s' is leased: machines that are not in the inventory cannot boot. Leases expire after %d minutes. To set a larger range: luna network set %s dhcp_range=START-END",
 				n.Range, n.Name, mesh.LeaseTime/time.Minute, n.Name))
 		}
 	}
@@ -268,7 +268,7 @@ func expiringCredentials(inv *inventory.Inventory, now time.Time) []string {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(last)) {
 		if c := last[name]; now.Before(c.Expires) && now.AddDate(0, 0, 30).After(c.Expires) {
-			list = append(list, fmt.Sprintf("the credential of '%s' expires at %s: make a new one with `luna cluster credential %s --role %s`, or end this warning with --revoke", name, c.Expires.Format(time.DateOnly), name, c.Role))
+			list = append(list, fmt.Sprintf("the credential of '%s' expires at %s: make a new one with `luna credential add %s --role %s`, or end this warning with `luna credential revoke %[1]s`", name, c.Expires.Format(time.DateOnly), name, c.Role))
 		}
 	}
 	return list

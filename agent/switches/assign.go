@@ -100,12 +100,12 @@ func (t *snapshot) decide(inv *inventory.Inventory, mac inventory.MAC, now time.
 	case d.place.Uplink != "":
 		return refuse("this is the port of node %s, but not the port of a machine: %s", n.Name, d.place.Uplink)
 	case doubt != "":
-		return refuse("this is the port of node %s, but %s. If the machine is the node: luna node change %s --mac %s", n.Name, doubt, n.Name, mac)
+		return refuse("this is the port of node %s, but %s. If the machine is the node: luna node set %s mac=%s", n.Name, doubt, n.Name, mac)
 	case n.MAC == "":
 	case isOnSwitch || hasReported:
 		return refuse("this is the port of node %s, but the machine of the node is still running (%s)", n.Name, n.MAC)
 	case !cluster.ReplaceMAC:
-		return refuse("this is the port of node %s, which has the MAC address %s. If the mainboard was replaced: luna node change %s --mac %s", n.Name, n.MAC, n.Name, mac)
+		return refuse("this is the port of node %s, which has the MAC address %s. If the mainboard was replaced: luna node set %s mac=%s", n.Name, n.MAC, n.Name, mac)
 	}
 	if silent := t.silent(inv); n.MAC != "" && silent != "" {
 		return refuse("switch %s does not answer completely, so the machine of node %s may still be running (%s)", silent, n.Name, n.MAC)

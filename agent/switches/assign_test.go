@@ -37,7 +37,7 @@ func TestDecide(t *testing.T) {
 		"old table":                  {ports: []string{"eth1"}, table: time.Minute},
 		"two nodes on this port":     {ports: []string{"eth1", "1"}, refusal: "show its address: n1 (switch leaf, port eth1), n2 (switch leaf, port eth1)"},
 		"new mainboard":              {ports: []string{"eth1"}, mac: old, replace: true, node: "n1"},
-		"new mainboard, not allowed": {ports: []string{"eth1"}, mac: old, refusal: "luna node change n1 --mac " + string(new)},
+		"new mainboard, not allowed": {ports: []string{"eth1"}, mac: old, refusal: "luna node set n1 mac=" + string(new)},
 		"the old machine is visible": {ports: []string{"eth1"}, mac: old, replace: true, running: true, refusal: "still running"},
 		"the old machine installs":   {ports: []string{"eth1"}, mac: old, replace: true, report: time.Minute, refusal: "still running"},
 		"the old machine was off":    {ports: []string{"eth1"}, mac: old, replace: true, report: time.Hour, node: "n1"},

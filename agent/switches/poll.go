@@ -129,7 +129,7 @@ func problemOf(t discovery.Table) error {
 	}
 	switch {
 	case t.LacksAddresses():
-		return fmt.Errorf("the switch has not sent %s: give access to the contexts of all VLANs, or select one VLAN with --read COMMUNITY@VLAN or --snmp_context vlan-VLAN", parts)
+		return fmt.Errorf("the switch has not sent %s: give access to the contexts of all VLANs, or select one VLAN with read=COMMUNITY@VLAN or snmp_context=vlan-VLAN", parts)
 	case parts != "":
 		return fmt.Errorf("the switch has not sent %s: check its SNMP view", parts)
 	case len(t.Ports) == 0:

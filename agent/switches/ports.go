@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/discovery"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -60,7 +61,7 @@ func (s *Switches) PortNotices(c inventory.Command) (notices []string) {
 		}
 	}
 	if more := len(notices) - maxPortNotices; more > 0 {
-		notices = append(notices[:maxPortNotices], fmt.Sprintf("`luna switch show` describes %d further ports", more))
+		notices = append(notices[:maxPortNotices], "`luna switch show` describes "+plural.Count(more, "further port", "further ports"))
 	}
 	return notices
 }

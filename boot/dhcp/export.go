@@ -76,7 +76,7 @@ func failoverPair(inv *inventory.Inventory) (primary, secondary netip.Addr, err 
 		for s := range strings.FieldsFuncSeq(*c.ClusterIPs, func(r rune) bool { return r == ',' || r == ' ' }) {
 			a, err := netip.ParseAddr(s)
 			if err != nil {
-				return a, a, refused("cluster_ips: '%s' is no address: set them with luna cluster change --cluster_ips A,B", s)
+				return a, a, refused("cluster_ips: '%s' is not an address: set them with luna cluster set cluster_ips=A,B", s)
 			}
 			all = append(all, a)
 		}
@@ -87,7 +87,7 @@ func failoverPair(inv *inventory.Inventory) (primary, secondary netip.Addr, err 
 		}
 	}
 	if len(all) < 2 || !all[0].Is4() || !all[1].Is4() || all[0] == all[1] {
-		return primary, secondary, refused("a failover pair needs the IPv4 addresses of two servers: set them with luna cluster change --cluster_ips A,B")
+		return primary, secondary, refused("a failover pair needs the IPv4 addresses of two servers: set them with luna cluster set cluster_ips=A,B")
 	}
 	return all[0], all[1], nil
 }
@@ -187,7 +187,7 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 		if six := wireWith(inv, func(n *inventory.Network) bool { return n.Prefix.Addr().Is6() }); six != nil {
 			return "", refused("network '%s' is IPv6, and the configuration for dhcpd covers only IPv4 networks: let the heads answer DHCPv6", six[0].Name)
 		}
-		return "", refused("no network has a range of addresses for DHCP: set one with luna cluster makedhcp -N NETWORK -s FIRST -e LAST")
+		return "", refused("no network has a range of addresses for DHCP: set one with luna network set NETWORK dhcp=yes dhcp_range=START-END")
 	}
 	for n := range inv.Nodes() {
 		for _, h := range hostsOf(inv, n, data.Subnets) {

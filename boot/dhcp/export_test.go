@@ -150,7 +150,7 @@ func TestExportDHCPDRefuses(t *testing.T) {
 		"one server, failover": {exportFixture("10.30.0.251"), true, "needs the IPv4 addresses of two servers"},
 		"twice the same":       {exportFixture("10.30.0.251,10.30.0.251"), true, "needs the IPv4 addresses of two servers"},
 		"IPv6, failover":       {exportFixture("fd00::1,fd00::2"), true, "needs the IPv4 addresses of two servers"},
-		"no address":           {exportFixture("10.30.0.251,h2"), true, "'h2' is no address"},
+		"no address":           {exportFixture("10.30.0.251,h2"), true, "'h2' is not an address"},
 	} {
 		files, err := ExportDHCPD(test.inv, test.failover)
 		if !errors.Is(err, inventory.ErrRefused) || !strings.Contains(fmt.Sprint(err), test.want) || len(files) > 0 {

@@ -101,7 +101,7 @@ func New(c Config) (*Server, error) {
 		return nil, fmt.Errorf("serve DHCP on device %s: %w", c.Device, err)
 	}
 	if len(iface.HardwareAddr) != 6 {
-		return nil, fmt.Errorf("serve DHCP on device %s: it is no Ethernet device", c.Device)
+		return nil, fmt.Errorf("serve DHCP on device %s: it is not an Ethernet device", c.Device)
 	}
 	if c.Address.Is6() {
 		return newServer6(c, iface)
@@ -254,7 +254,7 @@ func (s *Server) countReload(v response) {
 	}
 }
 
-var errNoDuty = errors.New("this head has lost the DHCP duty")
+var errNoDuty = errors.New("this head is no longer the active DHCP server")
 
 // send sends the reply. Immediately before, send checks the duty again: if the process got no CPU time since the
 // request came, a different head may hold the network by now.

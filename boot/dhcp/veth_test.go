@@ -160,7 +160,7 @@ func TestPortTakenAndNoDevice(t *testing.T) {
 		t.Error(err)
 	}
 	c.Device = "lo"
-	if _, err := New(c); err == nil || !strings.Contains(err.Error(), "no Ethernet device") {
+	if _, err := New(c); err == nil || !strings.Contains(err.Error(), "not an Ethernet device") {
 		t.Errorf("on the loopback: got error %v", err)
 	}
 	c.Device = "nowhere"

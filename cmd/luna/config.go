@@ -98,7 +98,7 @@ func (s *settings) load(flags *pflag.FlagSet) error {
 const commandLine = "command line"
 
 // typeErrors describes an invalid value, by the type of the flag.
-var typeErrors = map[string]string{"int": "no number", "bool": "neither true nor false"}
+var typeErrors = map[string]string{"int": "not a number", "bool": "neither true nor false"}
 
 // complete sets the configuration of the agent from the flags, adds the defaults and checks the result.
 func (s *settings) complete() error {
@@ -107,7 +107,7 @@ func (s *settings) complete() error {
 	if s.bind != "" {
 		var err error
 		if c.Bind, err = netip.ParseAddr(s.bind); err != nil {
-			errs = append(errs, s.settingError("bind", fmt.Errorf("'%s' is no IP address", s.bind)))
+			errs = append(errs, s.settingError("bind", fmt.Errorf("'%s' is not an IP address", s.bind)))
 		}
 	}
 	if parseLevel(s.level) == nil {
@@ -198,7 +198,7 @@ func readConfig(flags *pflag.FlagSet, file string) (map[string]setting, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if err := documents.Decode(&second); err == nil {
-		return nil, fmt.Errorf("%s:%d: a second document begins here, which nobody would read: take the line --- away", file, second.Line)
+		return nil, fmt.Errorf("%s:%d: a second YAML document begins here and would be ignored: remove the line ---", file, second.Line)
 	}
 	values := map[string]setting{}
 	if len(doc.Content) == 0 {

@@ -63,21 +63,21 @@ func TestInvalidConfiguration(t *testing.T) {
 		"twice":         {"bind: 10.0.0.1\nbind: 10.0.0.2\n", "agent.yaml:2: 'bind' was given before, in agent.yaml:1"},
 		"empty":         {"data-dir:\n", "agent.yaml:1: 'data-dir' needs a plain value"},
 		"a map":         {"bind:\n  to: 10.0.0.1\n", "agent.yaml:1: 'bind' needs a plain value"},
-		"types":         {"api-port: http\nwitness: yes\n", "agent.yaml:1: api-port: 'http' is no number\nagent.yaml:2: witness: 'yes' is neither true nor false"},
+		"types":         {"api-port: http\nwitness: yes\n", "agent.yaml:1: api-port: 'http' is not a number\nagent.yaml:2: witness: 'yes' is neither true nor false"},
 		"values": {
 			"log-level: loud\nlog-format: xml\nbind: here\napi-port: 99999\ndhcp-port: -2\n",
-			"agent.yaml:3: bind: 'here' is no IP address\n" +
+			"agent.yaml:3: bind: 'here' is not an IP address\n" +
 				"agent.yaml:1: log-level: 'loud' is none of debug, info, warn, error\n" +
 				"agent.yaml:2: log-format: 'xml' is none of text, json\n" +
-				"agent.yaml:4: api-port: 99999 is no port\n" +
-				"agent.yaml:5: dhcp-port: -2 is no port",
+				"agent.yaml:4: api-port: 99999 is not a port\n" +
+				"agent.yaml:5: dhcp-port: -2 is not a port",
 		},
 		"ports that meet":   {"http-port: 8300\n", "agent.yaml:1: raft-port: 8300 is http-port already"},
 		"relative":          {"socket: run/luna.sock\n", "agent.yaml:1: socket: must be an absolute path, not 'run/luna.sock'"},
-		"a second document": {"bind: 10.0.0.1\n---\nbind: 10.0.0.2\n", "agent.yaml:2: a second document begins here, which nobody would read: take the line --- away"},
+		"a second document": {"bind: 10.0.0.1\n---\nbind: 10.0.0.2\n", "agent.yaml:2: a second YAML document begins here and would be ignored: remove the line ---"},
 		"a list of maps":    {"ipxe-dir: [{a: b}]\n", "agent.yaml:1: 'ipxe-dir' needs a plain value"},
 		"help":              {"help: true\n", "agent.yaml:1: unknown key 'help'"},
-		"several faults":    {"nam: h1\napi-port: 99999999999999999999\nsocket: ''\n", "agent.yaml:1: unknown key 'nam'\nagent.yaml:2: api-port: '99999999999999999999' is no number\nagent.yaml:3: socket: must be an absolute path, not ''"},
+		"several faults":    {"nam: h1\napi-port: 99999999999999999999\nsocket: ''\n", "agent.yaml:1: unknown key 'nam'\nagent.yaml:2: api-port: '99999999999999999999' is not a number\nagent.yaml:3: socket: must be an absolute path, not ''"},
 		"empty path":        {"data-dir: ''\n", "agent.yaml:1: data-dir: must be an absolute path, not ''"},
 		"the swarm's":       {"swarm-port-min: 8000\n", "agent.yaml:1: swarm-port-max: 7200 is below swarm-port-min 8000"},
 	} {
@@ -103,7 +103,7 @@ func TestCheckReportsAllErrors(t *testing.T) {
 	if code := cli.Run(t.Context(), root, []string{"agent", "--check", "--config", path}); code != exitConfig {
 		t.Errorf("exit code %d", code)
 	}
-	for _, want := range []string{"variable LUNA_NAME: name: 'my head' cannot name a head", path + ":1: api-port: 70000 is no port"} {
+	for _, want := range []string{"variable LUNA_NAME: name: 'my head' cannot name a head", path + ":1: api-port: 70000 is not a port"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it does not say %q:\n%s", want, out.String())
 		}

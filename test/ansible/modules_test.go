@@ -49,11 +49,11 @@ func steps(tree string) []step {
 		{"network", `{"name":"lab","network":"10.40.0.0/20","prefix":24}`, "the prefixes 20 and 24 differ", ""},
 		{"network", `{"name":"cluster","dhcp_range":"10.30.128.1-10.30.140.255"}`, leaves, ""},
 		{"network", `{"name":"cluster","dhcp_range":""}`, would, `"dhcp_range": null`},
-		{"network", `{"name":"cluster","dhcp_range":"10.30.128.1"}`, "is no range of addresses", ""},
+		{"network", `{"name":"cluster","dhcp_range":"10.30.128.1"}`, "is not a range of addresses", ""},
 		{"network", `{"name":"lab","include":"www IN A bogus"}`, "include of network 'lab'", ""},
 		{"network", `{"name":"new"}`, "network 'new' is new: its network is needed", ""},
 		{"network", `{"name":"new","network":"10.30.4.0","prefix":24}`, "10.30.0.0/16", ""}, // overlaps
-		{"network", `{"name":"new","network":"10.50.0.300","prefix":24}`, "'10.50.0.300' is no IP address", ""},
+		{"network", `{"name":"new","network":"10.50.0.300","prefix":24}`, "'10.50.0.300' is not an IP address", ""},
 		{"network", `{"name":"new","network":"10.50.0.0","prefix":31}`, "Prefix should be in the range [1..30]", ""},
 		{"network", `{"name":"six","network":"fd00:1::","prefix":64}`, makes, "fd00:1::/64"},
 
@@ -99,7 +99,7 @@ func steps(tree string) []step {
 		{"switch", `{"name":"lab","network":"lab","ip":"10.40.0.50"}`, leaves, ""},
 		{"switch", `{"name":"lab","network":"ipmi","ip":"10.31.0.50","oid":".1.3.6.1.2.1.17.4.3.1.2"}`, makes, "10.31.0.50"},
 		{"switch", `{"name":"lab","ip":"10.31.253.21"}`, "10.31.253.21 is taken by switch 'switch01'", ""},
-		{"switch", `{"name":"lab","oid":"x"}`, "is no OID", ""},
+		{"switch", `{"name":"lab","oid":"x"}`, "is not an OID", ""},
 		{"switch", `{"name":"new"}`, "switch 'new' is new: its network is needed", ""},
 
 		{"otherdev", `{"name":"lab","connected":[{"network":"lab","ip":"10.40.0.60"}]}`, would, "10.40.0.60"},
@@ -122,7 +122,7 @@ func steps(tree string) []step {
 		{"otherdev", `{"name":"lab","connected":[{"network":"ipmi","ip":"10.31.0.60"}]}`, makes, "10.31.0.60"},
 		{"otherdev", `{"name":"lab","connected":[{"network":"lab","ip":"10.40.0.60"},{"network":"lab","ip":"10.40.0.61"}]}`, "two addresses in one network", ""},
 		{"otherdev", `{"name":"lab","connected":[]}`, "must be connected", ""},
-		{"otherdev", `{"name":"lab","connected":[{"network":"lab","ip":"10.31.0.1"}]}`, "10.31.0.1 is no address of network 'lab'", ""},
+		{"otherdev", `{"name":"lab","connected":[{"network":"lab","ip":"10.31.0.1"}]}`, "10.31.0.1 is not an address of network 'lab'", ""},
 
 		{"node", `{"name":"lab1","group":"lab","mac":"52:54:00:00:07:07"}`, would, "52:54:00:00:07:07"},
 		{"node", `{"name":"lab1","group":"lab","mac":"52-54-00-00-07-07","service":true,"switch":"lab","port":"7"}`, makes, "52:54:00:00:07:07"},
@@ -134,7 +134,7 @@ func steps(tree string) []step {
 		{"node", `{"name":"lab1","port":"","mac":""}`, makes, `"mac": null`},
 		{"node", `{"name":"lab1","mac":"zz"}`, "Invalid MAC address 'zz'", ""},
 		{"node", `{"name":"lab1","interfaces":[{"name":"eth9","ip":"10.40.0.9"}]}`, "No such interface 'eth9'", ""},
-		{"node", `{"name":"lab1","interfaces":[{"name":"BOOTIF","ip":"10.30.0.1"}]}`, "10.30.0.1 is no address of network 'lab'", ""},
+		{"node", `{"name":"lab1","interfaces":[{"name":"BOOTIF","ip":"10.30.0.1"}]}`, "10.30.0.1 is not an address of network 'lab'", ""},
 		{"node", `{"name":"new"}`, "node 'new' is new: its group is needed", ""},
 		{"node", `{"name":"node[1-3]","state":"absent"}`, "for many nodes in one task use luna_document", ""},
 		{"node", `{"name":"","state":"absent"}`, "cannot name a node", ""},
@@ -148,7 +148,7 @@ func steps(tree string) []step {
 		{"document", `{"document":{"nodes":{"many01":{"service":false}},"groups":{"lab":{"colour":1}}}}`, "group 'lab': unknown field", ""},
 		{"document", `{"nodes":[{"name":"many[01-02]","mac":"52:54:00:00:07:08"}]}`, "'many01' and 'many02' have the same MAC address", ""},
 		{"document", `{"nodes":[{"name":"more[1-9]","group":"nosuch"}]}`, "field 'group' of node 'more1': Object 'nosuch'", ""},
-		{"document", `{"nodes":[{"name":"many[2-1]"}]}`, "'2-1' is no number and no range of numbers", ""},
+		{"document", `{"nodes":[{"name":"many[2-1]"}]}`, "'2-1' is neither a number nor a range of numbers", ""},
 		{"document", `{"nodes":[{"name":"many01","service":true}]}`, leaves, ""}, // the failed tasks changed nothing
 		{"document", `{"nodes":[],"prune":true}`, "would delete everything", ""},
 		{"document", `{"document":{"groups":{"lab":{}}},"state":"absent"}`, "[node/lab1]", ""},
@@ -193,7 +193,7 @@ func steps(tree string) []step {
 		{"cluster", `{"makedns":true}`, would, ""},
 		{"cluster", `{"makedns":true}`, makes, ""},
 		{"cluster", `{"makedns":true}`, leaves, ""},
-		{"cluster", `{"server":"https://10.30.255.254/x"}`, "is no address of a head", ""},
+		{"cluster", `{"server":"https://10.30.255.254/x"}`, "is not an address of a head", ""},
 	}
 }
 

@@ -87,7 +87,7 @@ func newCluster(t *testing.T, tree string) cluster {
 	start := time.Now()
 	script := fmt.Sprintf("luna() { %s --server unix://%s \"$@\"; }\n%s", filepath.Join(bin, "luna"), h.Socket(), commands)
 	out, err := h.Command(t.Context(), "sh", "-ec", script).CombinedOutput()
-	if err != nil || strings.Contains(string(out), "dracut of a tree") {
+	if err != nil || strings.Contains(string(out), "dracut of an image") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	t.Logf("packed in %.0f s:\n%s", time.Since(start).Seconds(), out)

@@ -62,7 +62,7 @@ func TestDataSurvives(t *testing.T) {
 		m.hasFiles()
 	}
 	c.luna("node", "reinstall", node, "--wipe", "--erase-kept")
-	c.await("status", `Armed node001: the next boot erases all declared file systems`)
+	c.await("status", `Armed node001: the next boot erases all file systems of the layout`)
 	backup := filepath.Join(c.dir, "backup")
 	c.luna("cluster", "backup", backup)
 
@@ -171,6 +171,6 @@ func (c cluster) restore(backup string) {
 	c.stopHead()
 	must(c.t, exec.CommandContext(c.t.Context(), "find", head.Dir(), "-mindepth", "1", "-maxdepth", "1", "!", "-name", "artifacts", "-exec", "rm", "-r", "{}", "+").Run())
 	must(c.t, head.Start(c.t.Context()))
-	c.says("is withdrawn", "cluster", "restore", backup)
+	c.says("is cancelled", "cluster", "restore", backup)
 	c.awaitDHCP()
 }

@@ -98,7 +98,7 @@ func withoutQuorum(t *testing.T, h head, l *lab.Lab, tree, dist string, debs []s
 	start := time.Now()
 	h.dpkg("--install", debs[1])
 	t.Logf("without quorum, installed and started in %.1f s", time.Since(start).Seconds())
-	if state, status := h.unit("ActiveState"), h.unit("StatusText"); state != "active" || !strings.Contains(status, "cut off") {
+	if state, status := h.unit("ActiveState"), h.unit("StatusText"); state != "active" || !strings.Contains(status, "without quorum") {
 		t.Errorf("without quorum, the agent is %s: %q", state, status)
 	}
 

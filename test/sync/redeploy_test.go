@@ -199,7 +199,7 @@ node003: redeployed to version %[1]s through the BMC
 	c.contains(c.redeploy(0, "node002", "--overrule", "--dry-run"), "node002: canary")
 	forOldClient, err := c.client().Deployments(t.Context(), "node002", false)
 	c.must(err)
-	c.contains(forOldClient[0].Refusal, "the canary node001 has not returned")
+	c.contains(forOldClient[0].Refusal, "the canary node001 has not come back healthy")
 	resets(2, 1, 2)
 	c.luna(strings.Fields(report.Rollback[0])[1:]...)
 	c.contains(c.luna(strings.Fields(report.Rollback[1])[1:]...), "node001: redeployed to version "+good+" through the BMC")
@@ -223,7 +223,7 @@ node003: redeployed to version %[1]s through the BMC
 	c.contains(out, "vars.cpus")
 	c.luna("group", "set", "compute", "vars.cpus=8")
 	c.equal(c.redeploy(0, "*"), "node001: redeployed to version "+good+" by a reboot over SSH\n"+
-		"node[002-003]: skipped: the node has its wanted version, but older files or accounts: luna node sync is enough")
+		"node[002-003]: skipped: the node has its target version, but older files or accounts: luna node sync is enough")
 	otherMachine(c, machines[2])
 }
 

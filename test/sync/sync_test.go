@@ -253,7 +253,7 @@ func fullDisk(c *cluster) {
 
 func keys(c *cluster) {
 	c.contains(c.sync(1, "*", "-i", c.path("user")), "node[001-003]: missed: root cannot log in with your SSH keys")
-	c.contains(c.sync(255, "*", "-i", c.path("user.pub")), "the file is no private key")
+	c.contains(c.sync(255, "*", "-i", c.path("user.pub")), "the file is not a private key")
 	c.must(os.Rename(c.path(".ssh/id_ed25519"), c.path("admin")))
 	c.contains(c.sync(1, "*"), "no SSH key for the login on the nodes")
 	c.sync(0, "node001", "-i", c.path("admin"))

@@ -49,18 +49,18 @@ func (t Test) Check() error {
 func (t Test) checkOptions() error {
 	for _, pattern := range t.AllowFailed {
 		if _, err := path.Match(pattern, ""); err != nil {
-			return fmt.Errorf("'%s' is no pattern for units: write a name with * and ?, such as 'gpu-*'", pattern)
+			return fmt.Errorf("'%s' is not a pattern for units: write a name with * and ?, such as 'gpu-*'", pattern)
 		}
 	}
 	switch {
 	case t.Group != "" && t.Node != "":
 		return errors.New("a test takes its settings from a group or from a node: name only one of them")
 	case !slices.Contains([]string{"", api.FirmwareBIOS, api.FirmwareUEFI, api.FirmwareInsecure}, t.Firmware):
-		return fmt.Errorf("'%s' is no firmware: choose bios, uefi or uefi-insecure", t.Firmware)
+		return fmt.Errorf("'%s' is not a firmware type: choose bios, uefi or uefi-insecure", t.Firmware)
 	case t.MemoryMiB != 0 && (t.MemoryMiB < 256 || t.MemoryMiB > 1<<30):
 		return fmt.Errorf("a machine cannot have %d MiB of memory: write a number of MiB from 256 on, such as 8192", t.MemoryMiB)
 	case t.Port < 0 || t.Port > 65535:
-		return fmt.Errorf("%d is no port: write a number from 1 to 65535", t.Port)
+		return fmt.Errorf("%d is not a port: write a number from 1 to 65535", t.Port)
 	case t.Timeout < 0:
 		return errors.New("the timeout cannot be negative")
 	case slices.ContainsFunc(t.Checks, func(c string) bool { return strings.TrimSpace(c) == "" }):

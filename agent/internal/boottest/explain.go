@@ -116,4 +116,4 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 }
 
 // harmless matches the remedies that suit a test. Other remedies would restart the real node, or publish an untested version.
-var harmless = regexp.MustCompile(`^(lchroot |luna (log|file list|(osimage|group|network) show)\b)`)
+var harmless = regexp.MustCompile(`^(lchroot |luna (log|file list|osimage versions|(osimage|group|network) show)\b)`)

@@ -117,7 +117,7 @@ func unproven(c *cluster, h hardware) []string {
 		}
 	}
 	if h.layout != "" {
-		list = append(list, "the selection and the sizes of the declared disks")
+		list = append(list, "the disk selection and the sizes in the disk layout")
 	}
 	if bootpath.Root(c.group.GroupSettings) == plan.RootScript {
 		list = append(list, "a boot from the disk that the scripts have installed")

@@ -33,7 +33,7 @@ options:
       - name: LUNA_SERVER
   credential:
     description:
-      - File with a credential, for https. The role reader is sufficient. C(luna cluster credential NAME --role reader) creates a credential.
+      - File with a credential, for https. The role reader is sufficient. C(luna credential add NAME --role reader) creates a credential.
       - The default is all files C(~/.luna/*.pem) and C(/etc/luna/admin.pem).
     type: path
     env:

@@ -77,7 +77,7 @@ class _Head:
             self.host = None
         if not (url.scheme == "unix" and self.socket and not url.netloc
                 or url.scheme == "https" and self.host and not url.path.strip("/")):
-            raise Refused("invalid", "'%s' is no address of a head: use unix:///PATH or https://HOST[:%d]" % (address, PORT))
+            raise Refused("invalid", "'%s' is not an address of a head: use unix:///PATH or https://HOST[:%d]" % (address, PORT))
 
     def send(self, method, path, body, timeout):
         """Send a request, and return the HTTPResponse and the connection."""
@@ -95,7 +95,7 @@ class _Head:
             connection.close()
             if "alert" not in str(e).lower():
                 raise _NoAnswer("%s: %s" % (self.address, e))
-            raise Refused("denied", "%s refuses the credential (%s): create a credential with `luna cluster credential` as root on a head "
+            raise Refused("denied", "%s refuses the credential (%s): create a credential with `luna credential add` as root on a head "
                           "of the cluster" % (self.address, e.reason))
         except socket.timeout:
             connection.close()
@@ -158,7 +158,7 @@ def context_of(credential):
     authorities = {ssl.DER_cert_to_PEM_cert(der).strip() for der in context.get_ca_certs(binary_form=True)}
     own = [c for c in certificates if ssl.DER_cert_to_PEM_cert(ssl.PEM_cert_to_DER_cert(c)).strip() not in authorities]
     if not authorities or not own:
-        raise ValueError("the file is no credential from `luna cluster credential`, with authority, certificate and key")
+        raise ValueError("the file is not a credential from `luna credential add`, with authority, certificate and key")
     with tempfile.NamedTemporaryFile("w", prefix="luna-") as f:  # mode 0600; the module ssl reads only files
         f.write("\n".join(own) + "\n" + key)
         f.flush()
@@ -212,7 +212,7 @@ class Client:
                     self._warn_once("the credential %s is ignored: %s" % (f, e))
             if not self._contexts:
                 raise Refused("denied", "https needs a credential, but ~/.luna and /etc/luna/admin.pem have none: create a credential with "
-                              "`luna cluster credential` as root on a head, and set the option credential")
+                              "`luna credential add` as root on a head, and set the option credential")
         return self._contexts
 
     def _warn_once(self, text):

@@ -188,7 +188,7 @@ class Task:
         try:
             return str(ipaddress.ip_address(text).version)
         except ValueError:
-            self.refuse("'%s' is no IP address" % text)
+            self.refuse("'%s' is not an IP address" % text)
 
     def fields(self):
         """Return the fields of the object that the playbook sets."""

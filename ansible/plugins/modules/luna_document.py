@@ -195,7 +195,7 @@ class Document(Task):
             first, dash, last = one.partition("-")
             last = last if dash else first
             if not (re.match("^[0-9]+$", first) and re.match("^[0-9]+$", last) and int(first) <= int(last)):
-                self.refuse("'%s' is no hostlist: '%s' is no number and no range of numbers such as 001-010" % (text, one))
+                self.refuse("'%s' is not a hostlist: '%s' is neither a number nor a range of numbers such as 001-010" % (text, one))
             if int(last) - int(first) >= MOST_NODES:
                 self.refuse("'%s' stands for more than %d nodes" % (text, MOST_NODES))
             result += [str(n).zfill(len(first)) for n in range(int(first), int(last) + 1)]
@@ -212,7 +212,7 @@ class Document(Task):
                     try:
                         result[interface][family] = str(ipaddress.ip_address(ip[:-1]) + index)
                     except ipaddress.AddressValueError:
-                        self.refuse("node '%s': %s + %d is no address" % (name, ip[:-1], index))
+                        self.refuse("node '%s': %s + %d is not an address" % (name, ip[:-1], index))
         return result
 
     def expand(self, entries):

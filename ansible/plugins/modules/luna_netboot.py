@@ -70,7 +70,7 @@ MAX_FILES = 256  # as on the heads
 def hash_of(path: Path) -> str:
     """Return the SHA-256 of a file."""
     if not path.is_file():
-        raise OSError("%s is no regular file. Write several paths as one text, with commas between them" % path)
+        raise OSError("%s is not a regular file. Write several paths as one text, with commas between them" % path)
     digest = hashlib.sha256()
     with path.open("rb") as source:
         for block in iter(lambda: source.read(1 << 20), b""):

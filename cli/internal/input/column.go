@@ -251,7 +251,7 @@ func (o *TableOptions) parseChoices() error {
 		if meant := (&TableOptions{fields: o.fields, Interfaces: o.Interfaces}).meaning(target); meant.rank == certain && meant.key != "" {
 			c.key = meant.key
 		} else if target != "" {
-			return BadFile("--column '%s': '%s' is no field%s: choose from %s", text, target, o.suggestion(target), strings.Join(o.keys(), ", "))
+			return BadFile("--column '%s': '%s' is not a field%s: choose from %s", text, target, o.suggestion(target), strings.Join(o.keys(), ", "))
 		}
 		o.choices = append(o.choices, c)
 	}

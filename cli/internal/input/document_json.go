@@ -34,7 +34,7 @@ func parseJSONDocument(name string, text []byte) (*Document, error) {
 		return r.add(&yaml.Node{Kind: yaml.MappingNode, Content: content}, continued)
 	}
 	if s.peek() != '{' {
-		return nil, BadFile("%s:%d: a document is an object with fields, such as {\"luna\": 1, \"nodes\": {}}", name, s.line)
+		return nil, BadFile("%s:%d: the file must hold an object with fields, such as {\"luna\": 1, \"nodes\": {}}", name, s.line)
 	}
 	for s.open(); s.more(); {
 		section := s.node()

@@ -82,8 +82,8 @@ func TestInvalidDocuments(t *testing.T) {
 		aliases += "a" + string(rune('1'+i)) + ": &a" + string(rune('1'+i)) + " [" + strings.TrimSuffix(strings.Repeat("*a"+string(rune('0'+i))+",", 9), ",") + "]\n"
 	}
 	for name, tc := range map[string]struct{ file, want string }{
-		"recursive alias":    {"luna: 1\nx: &a [*a]\n", "f:2: the document is too large or too deep: "},
-		"alias bomb":         {aliases, "the document is too large or too deep: "},
+		"recursive alias":    {"luna: 1\nx: &a [*a]\n", "f:2: the file is too large or too deep: "},
+		"alias bomb":         {aliases, "the file is too large or too deep: "},
 		"long texts":         {"luna: 1\na: &a " + strings.Repeat("x", 1<<20) + "\nb: [" + strings.Repeat("*a,", 70) + "]\n", "at most 2000000 values, 64 MB and 50 levels are possible"},
 		"list as document":   {"- luna\n", "f:1: a list stands where an object with fields is needed"},
 		"text as document":   {"luna\n", "f:1: 'luna' stands where an object with fields is needed"},
@@ -93,8 +93,8 @@ func TestInvalidDocuments(t *testing.T) {
 		"mapping as text":    {"luna: 1\nnodes: {n: {port: {a: b}}}\n", "f:2: fields stand where a text is needed"},
 		"mapping as address": {"luna: 1\nswitches: {s: {ip: {a: b}}}\n", "f:2: fields stand where a text is needed"},
 		"text as list":       {"luna: 1\nnodes: {n: {tags: a}}\n", "f:2: 'a' stands where a list is needed"},
-		"syntax error":       {"luna: 1\n\tnodes: {}\n", "f:2: this is no YAML: found a tab character that violates indentation"},
-		"control character":  {"luna: \x01\n", "f: this is no YAML: control characters are not allowed"},
+		"syntax error":       {"luna: 1\n\tnodes: {}\n", "f:2: this is not valid YAML: found a tab character that violates indentation"},
+		"control character":  {"luna: \x01\n", "f: this is not valid YAML: control characters are not allowed"},
 	} {
 		if _, err := ParseDocument("f", []byte(tc.file)); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want %s", name, err, tc.want)

@@ -53,10 +53,10 @@ func (r *documentReader) value(n *yaml.Node, t reflect.Type) (any, error) {
 	r.atOnce++
 	r.size += len(n.Value)
 	if r.values > maxValues { // aliases can make a small file very large
-		return r.bad(n, "the document has more than %d values", maxValues)
+		return r.bad(n, "the file has more than %d values", maxValues)
 	}
 	if r.atOnce > maxAtOnce || r.size > MaxDocument || r.depth > maxDepth {
-		return r.bad(n, "the document is too large or too deep: at most %d values, %d MB and %d levels are possible", maxAtOnce, MaxDocument>>20, maxDepth)
+		return r.bad(n, "the file is too large or too deep: at most %d values, %d MB and %d levels are possible", maxAtOnce, MaxDocument>>20, maxDepth)
 	}
 	t = plainType(t)
 	switch n.Kind {

@@ -75,7 +75,7 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 			err = dec.Decode(&more)
 		}
 		if err == nil {
-			return nil, BadFile("%s:%d: a second document begins here: a file holds one", name, more.Line+shift)
+			return nil, BadFile("%s:%d: a second YAML document begins here, but a file may hold only one", name, more.Line+shift)
 		}
 		if errors.Is(err, io.EOF) {
 			shiftLines(&root, shift)
@@ -86,13 +86,13 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 		return nil, BadFile("%s is too deep: at most %d levels are possible", name, maxDepth)
 	}
 	if strings.Contains(err.Error(), "unknown anchor") { // the error of the library would quote a password
-		return nil, BadFile("%s: this is no YAML: a value begins with '*', and names an unknown anchor: put the value into quotes", name)
+		return nil, BadFile("%s: this is not valid YAML: a value begins with '*', and names an unknown anchor: put the value into quotes", name)
 	}
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line, _ := strconv.Atoi(m[1]) // digits
-		return nil, BadFile("%s:%d: this is no YAML: %s", name, line+shift, m[2])
+		return nil, BadFile("%s:%d: this is not valid YAML: %s", name, line+shift, m[2])
 	}
-	return nil, BadFile("%s: this is no YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))
+	return nil, BadFile("%s: this is not valid YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))
 }
 
 // yamlLine matches the errors of yaml.v3 that contain a line number.
@@ -121,10 +121,10 @@ var pasted = []struct {
 
 // withCause returns a better error for a file that is neither YAML nor JSON.
 func withCause(name string, text []byte, err error) error {
-	if strings.Contains(err.Error(), "this is no YAML") && looksLikeJSON.Match(text) {
+	if strings.Contains(err.Error(), "this is not valid YAML") && looksLikeJSON.Match(text) {
 		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &struct{}{})); ok {
 			line := 1 + bytes.Count(bytes.TrimRight(text[:syntax.Offset], "\n"), []byte("\n"))
-			err = BadFile("%s:%d: this is no JSON: %s", name, line, strings.Replace(syntax.Error(), "'/'", "'/' (JSON has no comments)", 1))
+			err = BadFile("%s:%d: this is not valid JSON: %s", name, line, strings.Replace(syntax.Error(), "'/'", "'/' (JSON has no comments)", 1))
 		}
 	}
 	var named int // the parser can name the beginning of the object with the cause, or the line after the cause

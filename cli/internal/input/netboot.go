@@ -81,7 +81,7 @@ func (f *BootFile) measure() error {
 	case err != nil:
 		return BadFile("cannot read %s: %v", f.Path, errors.Unwrap(err))
 	case !info.Mode().IsRegular():
-		return BadFile("%s is no regular file", f.Path)
+		return BadFile("%s is not a regular file", f.Path)
 	case info.Size() > inventory.MaxUpload:
 		return BadFile("%s is too large: at most %d GiB are possible", f.Path, inventory.MaxUpload>>30)
 	}

@@ -237,7 +237,7 @@ func (r *csvReader) next() (row, error) {
 	case isMalformed && err != nil && marked && malformed.StartLine == malformed.Line:
 		return row{}, nil // a comment
 	case isMalformed && err != nil:
-		return row{}, BadFile("%s:%d:%d: this is no CSV: a cell that begins with a quote must end with a quote. Write a quote within the cell twice",
+		return row{}, BadFile("%s:%d:%d: this is not valid CSV: a cell that begins with a quote must end with a quote. Write a quote within the cell twice",
 			r.file, malformed.StartLine, malformed.Column)
 	case err != nil:
 		return row{}, err

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -44,7 +45,7 @@ func ReadTable(file string, content []byte, o TableOptions) (_ *Document, notes 
 	case bytes.HasPrefix(content, []byte(zipMagic)), bytes.HasPrefix(content, []byte(compoundMagic)):
 		s, err = o.workbookSheet(file, content)
 	case o.Sheet != "":
-		err = BadFile("%s is no workbook: leave out --sheet", file)
+		err = BadFile("%s is not a workbook: leave out --sheet", file)
 	default:
 		s, err = o.csvSheet(file, content)
 	}
@@ -198,7 +199,7 @@ func (t *tableReader) withoutPassword(r row, err error) error {
 	if !moved || !slices.ContainsFunc(t.columns, func(c column) bool { return c.key == passwordKey }) {
 		return err
 	}
-	return r.errorAt(t.name, 0, "this row has %d cells, but the header has %d: add the missing cells, and put a password with a delimiter into quotes", len(r.cells), len(t.sheet.header.cells))
+	return r.errorAt(t.name, 0, "this row has %s, but the header has %d: add the missing cells, and put a password with a delimiter into quotes", plural.Count(len(r.cells), "cell", "cells"), len(t.sheet.header.cells))
 }
 
 // readRow returns the node in a row.

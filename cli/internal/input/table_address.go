@@ -55,10 +55,10 @@ func (t *tableReader) parseAddress(iface, text string) (netip.Addr, error) {
 	address, length, hasLength := strings.Cut(text, "/")
 	a, err := netip.ParseAddr(address)
 	if err != nil && parsePadded(address).IsValid() {
-		return a, fmt.Errorf("'%s' is no IP address, because leading zeros can mean octal numbers. If they are decimal, write %s", text, parsePadded(address))
+		return a, fmt.Errorf("'%s' is not an IP address, because leading zeros can mean octal numbers. If they are decimal, write %s", text, parsePadded(address))
 	}
 	if err != nil || a.Zone() != "" {
-		return a, fmt.Errorf("'%s' is no IP address", text)
+		return a, fmt.Errorf("'%s' is not an IP address", text)
 	}
 	a = a.Unmap()
 	switch network := t.networkOf(iface, a); {

@@ -168,7 +168,7 @@ func TestAmbiguousTables(t *testing.T) {
 func TestColumnOption(t *testing.T) {
 	for option, want := range map[string]string{
 		"LAN2 MAC=mac": "mac=0c:42:a1:22:00:02 |", "Serial No=comment": "comment=S0001", "B=comment": "comment=S0001",
-		"LAN3 MAC=mac": "no column has the title or the letter 'LAN3 MAC'", "Pos=prot": "'prot' is no field", "Pos": "write TITLE=FIELD",
+		"LAN3 MAC=mac": "no column has the title or the letter 'LAN3 MAC'", "Pos=prot": "'prot' is not a field", "Pos": "write TITLE=FIELD",
 	} {
 		if got, _, err := readNodes(t, sample(t, "delivery.csv"), TableOptions{Columns: []string{option}}); !strings.Contains(fmt.Sprint(got, err), want) {
 			t.Errorf("%s: got %s, %v, want %s", option, got, err, want)

@@ -98,7 +98,7 @@ func (k *Keys) add(name, text, open, known string) (added bool) {
 		}
 	}
 	if len(invalid) > 0 {
-		k.LeftOut = append(k.LeftOut, fmt.Sprintf("the lines of %s that are no public keys: %d in all, the first is line %d", name, len(invalid), invalid[0]))
+		k.LeftOut = append(k.LeftOut, fmt.Sprintf("the lines of %s that are not public keys: %d in all, the first is line %d", name, len(invalid), invalid[0]))
 	}
 	return added
 }

@@ -173,7 +173,7 @@ func (c *converter) setNetwork(object string, n, from *network) {
 func (c *converter) servers(object string, values ...value) (list []netip.Addr) {
 	for _, v := range values {
 		if a, err := netip.ParseAddr(v.text); err != nil {
-			c.drop(object, v, fmt.Sprintf("'%.60s' is no IP address, so the nodes do not get it: luna network set", v.text))
+			c.drop(object, v, fmt.Sprintf("'%.60s' is not an IP address, so the nodes do not get it: luna network set", v.text))
 		} else if !a.IsUnspecified() {
 			v.use() // the caller stores or drops the list as a whole
 			list = append(list, a)
@@ -186,7 +186,7 @@ func (c *converter) servers(object string, values ...value) (list []netip.Addr) 
 func (s *site) parseNumber(v value) int {
 	n, err := strconv.Atoi(v.text)
 	if v.text != "" && err != nil {
-		s.fail(v.line, "%s: '%.60s' is no whole number", v.key, v.text)
+		s.fail(v.line, "%s: '%.60s' is not a whole number", v.key, v.text)
 	}
 	return n
 }

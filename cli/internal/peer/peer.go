@@ -189,7 +189,7 @@ func (s *site) fail(line int, format string, args ...any) {
 func (s *site) parseAddr(v value) netip.Addr {
 	a, err := netip.ParseAddr(v.text)
 	if v.text != "" && (err != nil || a.Zone() != "") {
-		s.fail(v.line, "%s: '%.60s' is no IP address", v.key, v.text)
+		s.fail(v.line, "%s: '%.60s' is not an IP address", v.key, v.text)
 	}
 	return a.Unmap()
 }
@@ -198,7 +198,7 @@ func (s *site) parseAddr(v value) netip.Addr {
 func (s *site) parseMask(v value) int {
 	bits, ok := maskBits(v.text)
 	if v.text != "" && !ok {
-		s.fail(v.line, "%s: '%.60s' is no netmask", v.key, v.text)
+		s.fail(v.line, "%s: '%.60s' is not a netmask", v.key, v.text)
 	}
 	return bits
 }

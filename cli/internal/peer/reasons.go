@@ -8,7 +8,7 @@ const (
 	noKernel        = "the node boots the kernel in the field kernver of the osimage"
 	noLayout        = "the field disks of the group does not get this value, so it has no effect on the disks"
 	noAlias         = "these host names do not resolve: add aliases to the field include of the network"
-	noBuild         = "Luna does not build images, so the node has only what the imported tree has"
+	noBuild         = "Luna does not build images, so the node has only what the imported image has"
 	noServer        = "the heads serve the node in place of this server"
 	noBMCVLAN       = "the BMC has no address in the file: set BMC.vlan for the node or its group"
 	noState         = "this is a state of xCAT, which has no effect on the node"
@@ -44,7 +44,7 @@ var xcatReasons = map[string]string{
 	"postscripts":         "the scripts do not run: use the postscript of the group, or luna file add",
 	"postbootscripts":     "the scripts do not run: use a service in the osimage, or luna file add",
 	"synclists":           "the node lacks these files: luna file add",
-	"partitionfile":       "the node does not get these partitions: declare them in the field disks of the group",
+	"partitionfile":       "the node does not get these partitions: add them to the field disks of the group",
 	"template":            "Luna runs no installer of a distribution, so the node lacks these settings and partitions: see the field disks of the group",
 	"kcmdline":            "xCAT generates this line. addkcmdline and the serial console become kernel options",
 	"kernelver":           noKernel,

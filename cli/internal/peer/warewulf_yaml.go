@@ -51,7 +51,7 @@ func (r *yamlReader) parse(text []byte) *yaml.Node {
 			before, _, _ := strings.Cut(string(text), "*"+anchor)
 			line, reason = 1+strings.Count(before, "\n"), "a value that begins with '*' needs quotes"
 		}
-		r.fail(line, "this is no valid YAML: %s", reason)
+		r.fail(line, "this is not valid YAML: %s", reason)
 	}
 	if len(root.Content) == 0 {
 		return &yaml.Node{}
@@ -206,7 +206,7 @@ func (f nodeFields) list(path ...string) (values []value) {
 	key := strings.Join(path, sep)
 	for _, v := range f.fields[key].values {
 		if v.text == "" {
-			f.ledger.drop(f.node, v, "an element is no text, so it has no effect on the node")
+			f.ledger.drop(f.node, v, "an element is not text, so it has no effect on the node")
 			continue
 		}
 		values = append(values, f.ledger.track(f.node, v))

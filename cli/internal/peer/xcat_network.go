@@ -146,7 +146,7 @@ func (x *xcat) nic(o *stanza, name string) *link {
 	kind.use()
 	for _, v := range ips.words("|") {
 		if _, err := netip.ParseAddr(v.text); err != nil && len(l.addresses) > 0 {
-			x.drop(o.name, v.named("further addresses in "+v.key), "the alias is no IP address, so the node does not get it")
+			x.drop(o.name, v.named("further addresses in "+v.key), "the alias is not an IP address, so the node does not get it")
 			continue
 		}
 		a := address{Addr: x.parseAddr(v), from: v}

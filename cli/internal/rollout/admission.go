@@ -206,6 +206,6 @@ func (r *rollout) describePlan(n *node) {
 		n.Method = ByReboot
 	}
 	if isReinstalled(n.api) {
-		n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has ordered: see luna status")
+		n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has requested: see luna status")
 	}
 }

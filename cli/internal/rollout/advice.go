@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -59,10 +60,8 @@ func (r *rollout) blamesVersion(n *node) bool {
 // causeOf returns a note about a failure that a rollback would not correct, or "".
 func causeOf(n *node) string {
 	others := "other nodes run this version"
-	if n.afterwards.Others == 1 {
-		others = "1 other node runs this version"
-	} else if n.afterwards.Others > 1 {
-		others = fmt.Sprint(n.afterwards.Others, " ", others)
+	if n.afterwards.Others > 0 {
+		others = plural.Count(n.afterwards.Others, "other node runs this version", others)
 	}
 	goOn := "--max-failures lets the command continue"
 	if n.Canary || n.action == test {
@@ -128,11 +127,11 @@ func explain(o canary.TurnObstacle) string {
 	}
 	switch {
 	case o.Retry && o.Test == canary.TestScheduler:
-		text += "Correct the cause and run `luna node redeploy " + o.Node + "`, or take the change back. Then reboot the node through Slurm. "
+		text += "Correct the cause and run `luna node redeploy " + o.Node + "`, or revert the change. Then reboot the node through Slurm. "
 	case o.Retry && o.ByCheck:
-		text += "Run `luna node redeploy " + o.Node + " --force` with the same --check, or take the change back. "
+		text += "Run `luna node redeploy " + o.Node + " --force` with the same --check, or revert the change. "
 	case o.Retry:
-		text += "Run `luna node redeploy " + o.Node + " --force` to try again, or take the change back. "
+		text += "Run `luna node redeploy " + o.Node + " --force` to try again, or revert the change. "
 	}
 	return text + "With --overrule, another node becomes the canary"
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -126,7 +127,7 @@ func (b *batch) handle(e event) {
 	case n.State == Failed || n.State == Missed:
 		b.progress(n.Node + ": " + n.State + ": " + n.Reason)
 	case n.State == Redeployed && n.Canary:
-		b.progress(fmt.Sprintf("%s: returned after %.0f s", n.Node, n.Seconds))
+		b.progress(fmt.Sprintf("%s: back and healthy after %.0f s", n.Node, n.Seconds))
 	}
 }
 
@@ -147,7 +148,7 @@ func (b *batch) poll(ctx context.Context) error {
 	for _, s := range states {
 		replace(b.open[b.byName[s.Name]], observation{s, b.clock})
 	}
-	line := fmt.Sprintf("%s: %s; %d of %d nodes done", b.title, stages(states), len(b.nodes)-len(b.in(Pending)), len(b.nodes))
+	line := fmt.Sprintf("%s: waiting for nodes (%s); %d of %s done", b.title, stages(states), len(b.nodes)-len(b.in(Pending)), plural.Count(len(b.nodes), "node", "nodes"))
 	silence := b.clock - b.logged
 	isNews := silence >= logInterval && line != b.lastLine
 	if isNews || silence >= repeatInterval {

@@ -92,7 +92,7 @@ func (r *rollout) decide(n *node) (state, reason string) {
 	case d.LocalBoot:
 		return n.decideLocal()
 	case hasWanted && d.State.State == api.NodeDown && !history.MayBeBroken():
-		return Skipped, "the node has its wanted version, but is down"
+		return Skipped, "the node has its target version, but is down"
 	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
 		return Pending, ""
 	case r.needsSettings(d):
@@ -113,7 +113,7 @@ func (n *node) decideLocal() (state, reason string) {
 	case n.isCurrent(), hasWanted && d.Standing.Failure != "":
 		return Current, ""
 	case hasWanted:
-		return Skipped, "the node has its wanted version on its disk, but does not answer"
+		return Skipped, "the node has its target version on its disk, but does not answer"
 	case d.Installed:
 		return Skipped, "the node boots from its disk: an installation needs luna node reinstall"
 	}
@@ -227,9 +227,9 @@ func (n *node) qualify() {
 		return
 	}
 	if n.api.Standing.Blocks {
-		n.Notes = append(n.Notes, "the version counts as failed until this canary has restarted and returned: add --force")
+		n.Notes = append(n.Notes, "the version counts as failed until this canary has restarted and is healthy: add --force")
 	}
-	const lacks = "the node has its wanted version, but older "
+	const lacks = "the node has its target version, but older "
 	switch nodeconfig.Need(n.api.Standing.Settings) {
 	case nodeconfig.Restart:
 		n.State, n.Reason = Skipped, lacks+"settings: --settings restarts it"

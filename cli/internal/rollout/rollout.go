@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -266,9 +267,6 @@ func (r *rollout) review(batch []*node) string {
 	return ""
 }
 
-func haveFailed(nodes []*node, singular, plural string) string {
-	if len(nodes) == 1 {
-		return singular + " " + hostlist(nodes) + " has failed"
-	}
-	return plural + " " + hostlist(nodes) + " have failed"
+func haveFailed(nodes []*node, one, many string) string {
+	return plural.Form(len(nodes), one, many) + " " + hostlist(nodes) + plural.Form(len(nodes), " has failed", " have failed")
 }

@@ -305,7 +305,7 @@ var scenarios = []scenario{
 	{"a current node without pings fails the check", func(s *site, o *Options) {
 		m := s.machines[1]
 		o.Check, m.State.Version, m.State.State, m.State.Up, m.fault = "gpu", "new", api.NodeBooted, false, "check"
-	}, "", "pending failed (not restarted, because it has its wanted version: the check has failed: no GPU) pending pending; the current node n2 has failed"},
+	}, "", "pending failed (not restarted, because it has its target version: the check has failed: no GPU) pending pending; the current node n2 has failed"},
 	{"a dry run checks nothing", func(s *site, o *Options) {
 		o.DryRun, o.Check, s.machines[1].State.Version, s.machines[1].fault = true, "gpu", "new", "check"
 	}, "", "planned current planned planned"},
@@ -412,7 +412,7 @@ func TestRepetitionPassesNoFailedCanary(t *testing.T) {
 			}
 			for range 2 {
 				s.check(t.Context(), t, o, "0 n2 reset",
-					"pending failed (not restarted, because it has its wanted version: "+tt.reason+") pending; the current node n2 has failed")
+					"pending failed (not restarted, because it has its target version: "+tt.reason+") pending; the current node n2 has failed")
 			}
 			if o.Force = true; tt.check != "" {
 				s.check(t.Context(), t, o, "0 n2 reset, 45 n2 reset", "pending failed (not back within 15m0s: "+tt.reason+") pending; the canary n2 has failed")

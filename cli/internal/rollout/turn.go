@@ -13,7 +13,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 )
 
-const notRestarted = "not restarted, because it has its wanted version: "
+const notRestarted = "not restarted, because it has its target version: "
 
 // failureKind says why a turn has not ended with a healthy node.
 type failureKind int

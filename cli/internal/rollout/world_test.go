@@ -751,7 +751,7 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 	})
 	p.logf("redeploy %s: force %t, settings %t, kexec %t, batch %d, timeout %v", selection, o.Force, o.Settings, o.Kexec, o.Batch, o.Timeout)
 	report, err := Run(ctx, p, selection, o, func(line string) {
-		if !strings.HasSuffix(line, "nodes done") {
+		if !strings.Contains(line, "waiting for nodes") {
 			p.logf("  [%s] %s", selection, line)
 			p.locked(func() { p.printed = append(p.printed, line) })
 		}

@@ -115,9 +115,9 @@ func TestSelection(t *testing.T) {
 	})
 	checkPlans(t, []planCase{
 		{"the only local disk", "{}", "", append(slices.Clone(others), a), "/ a:0+100"},
-		{"no local disk", "{}", "wipe", others, "0 of 1 disks for / were found []"},
+		{"no local disk", "{}", "wipe", others, "0 of 1 disk for / were found []"},
 		{"USB on request", "match: {transport: usb}", "", append(slices.Clone(others), a), "/ usb:0+50"},
-		{"a serial does not select a SAN", "match: {serial: Sfc}", "", others, "0 of 1 disks for / were found []"},
+		{"a serial does not select a SAN", "match: {serial: Sfc}", "", others, "0 of 1 disk for / were found []"},
 		{"a named removable disk", "match: {serial: scard}", "", others, "/ card:0+50"},
 		{"ambiguous", "{}", "", []Disk{a, big}, "2 disks match for /, but the count is 1 [--wipe]"},
 		{"a wipe takes the small disk", "{}", "wipe", []Disk{a, big}, "/ a:0+100"},

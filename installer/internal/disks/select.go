@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // mismatch returns why a set cannot select a disk, or "".
@@ -106,7 +107,7 @@ func selectDisks(p plan.Disks, disks []Disk, r *Refusal) [][]Disk {
 		ambiguous := fmt.Sprintf("%d disks match for %s, but the count is %d", len(all), describe(set), count)
 		switch {
 		case len(all) < count:
-			r.add(&r.missing, "%d of %d disks for %s were found", len(all), count, describe(set))
+			r.add(&r.missing, "%d of %s for %s were found", len(all), plural.Count(count, "disk", "disks"), describe(set))
 			r.final = true
 			continue
 		case len(all) == count || len(own) == count:

@@ -85,7 +85,7 @@ func (t *Target) limitForLargePages(artifact, tree int64) int64 {
 	estimate := artifact + tree + padding
 	usable := available - ownMemory
 	if estimate > usable {
-		t.log.Warn("the tree may not fit, because the kernel has large pages: root=compressed needs less memory",
+		t.log.Warn("the image may not fit, because the kernel has large pages: root=compressed needs less memory",
 			"page_kib", t.pageSize>>10, "estimate_mib", estimate/mib, "free_mib", usable/mib)
 	}
 	return min(estimate, usable)

@@ -89,7 +89,7 @@ func checkProgram(ctx context.Context, dir, program string, depth int) error {
 	}
 	binary, err := elf.NewFile(f)
 	if err != nil {
-		return fmt.Errorf("%s is no program", program)
+		return fmt.Errorf("%s is not a program", program)
 	}
 	return checkLibraries(ctx, dir, strings.TrimPrefix(file, dir), binary)
 }

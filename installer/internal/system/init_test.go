@@ -26,10 +26,10 @@ func TestCheckStart(t *testing.T) {
 		{name: "missing", fault: "/sbin/init: no such file"},
 		{name: "link to a program of the initrd", tree: []string{"sbin/init -> /usr/bin/env"}, fault: "/sbin/init: no such file"},
 		{name: "not executable", tree: []string{"sbin/init = plain"}, fault: "permission denied"},
-		{name: "empty", tree: []string{"sbin/init"}, fault: "/sbin/init is no program"},
-		{name: "directory", tree: []string{"sbin/init/"}, fault: "/sbin/init is no program"},
+		{name: "empty", tree: []string{"sbin/init"}, fault: "/sbin/init is not a program"},
+		{name: "directory", tree: []string{"sbin/init/"}, fault: "/sbin/init is not a program"},
 		{name: "no interpreter", tree: []string{"sbin/init = #!/bin/bash\n"}, fault: "the interpreter of /sbin/init: /bin/bash: no such file"},
-		{name: "own interpreter", tree: []string{"sbin/init = #!/sbin/init\n"}, fault: "is no program"},
+		{name: "own interpreter", tree: []string{"sbin/init = #!/sbin/init\n"}, fault: "is not a program"},
 	} {
 		dir := t.TempDir()
 		nodetest.StaticProgram(t, dir+"/bin/sh")

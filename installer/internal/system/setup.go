@@ -31,7 +31,7 @@ func ApplySetup(dir string, setup *plan.Setup, log *slog.Logger) (problems []pro
 	}
 	problems = problem.Join(result.Problems, result.Topics)
 	for _, path := range setup.Unrendered {
-		text := "file " + path + ": the head cannot render the file: `luna cluster status` has the reason"
+		text := "file " + path + ": the head cannot render the file: `luna status` has the reason"
 		problems = append(problems, problem.New(problem.Template, path, text))
 	}
 	if err != nil {

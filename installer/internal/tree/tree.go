@@ -21,7 +21,7 @@ type Tree struct {
 func Open(dir string) (Tree, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return Tree{}, fmt.Errorf("open the tree: %w", err)
+		return Tree{}, fmt.Errorf("open the root file system: %w", err)
 	}
 	return Tree{root}, nil
 }

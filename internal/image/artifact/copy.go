@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // copyChunk is the size in bytes of a read during a copy.
@@ -99,7 +101,7 @@ func (c *copier) copyTree(ctx context.Context, entries []entry) error {
 		return err
 	}
 	if n := c.to.lost.Load(); n > 0 {
-		return fmt.Errorf("the file system of the target does not support %d extended attributes of the tree: choose another one", n)
+		return fmt.Errorf("the file system of the target does not support %s of the image directory: choose another one", plural.Count(int(n), "extended attribute", "extended attributes"))
 	}
 	return nil
 }

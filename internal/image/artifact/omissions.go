@@ -111,16 +111,16 @@ func MountsBelow(tree string) (points []string, err error) {
 // Warnings has a text for each kind of omission. result is the version or the copy.
 func (o Omissions) Warnings(result string) (warnings []string) {
 	for _, point := range o.Mounts {
-		warnings = append(warnings, fmt.Sprintf("a file system is mounted at %s in the tree, so %s lacks its content: "+
-			"unmount it, and copy the files that nodes need into the tree", point, result))
+		warnings = append(warnings, fmt.Sprintf("a file system is mounted at %s in the image directory, so %s lacks its content: "+
+			"unmount it, and copy the files that nodes need into the image directory", point, result))
 	}
 	for _, kind := range []struct {
 		format string
 		items  []string
 	}{
-		{"%s lacks the sockets %s: their programs create them again, so you can delete them in the tree", o.Sockets},
-		{"%s lacks the extended attributes %s: set them in a postscript if nodes need them, and remove them in the tree with setfattr -x", o.Attributes},
-		{"%s lacks the flags immutable and append-only of %s: set them in a postscript if nodes need them, and remove them in the tree with chattr -ia", o.Flags},
+		{"%s lacks the sockets %s: their programs create them again, so you can delete them in the image directory", o.Sockets},
+		{"%s lacks the extended attributes %s: set them in a postscript if nodes need them, and remove them in the image directory with setfattr -x", o.Attributes},
+		{"%s lacks the flags immutable and append-only of %s: set them in a postscript if nodes need them, and remove them in the image directory with chattr -ia", o.Flags},
 	} {
 		if kind.items != nil {
 			warnings = append(warnings, fmt.Sprintf(kind.format, result, abridged(kind.items)))

@@ -158,7 +158,7 @@ func TestPackErrorsNameTheFile(t *testing.T) {
 			}
 		})
 	}
-	for tree, want := range map[string]string{"/nonexistent": "open the tree: no such file", "/etc/passwd": "not a directory"} {
+	for tree, want := range map[string]string{"/nonexistent": "open the image directory: no such file", "/etc/passwd": "not a directory"} {
 		if _, err := artifact.Pack(t.Context(), tree, io.Discard, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("pack %s: got %v, want %q", tree, err, want)
 		}

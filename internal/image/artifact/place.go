@@ -37,7 +37,7 @@ func (p *place) close() {
 func (p *place) find(name string) (dir int, base string, err error) {
 	clean := path.Clean(name)
 	if name == "" || path.IsAbs(clean) || clean == ".." || strings.HasPrefix(clean, "../") || strings.ContainsRune(clean, 0) {
-		return -1, "", fmt.Errorf("the path '%s' leads out of the tree", name)
+		return -1, "", fmt.Errorf("the path '%s' leads out of the image directory", name)
 	}
 	parent, base := path.Split(clean)
 	parent = strings.TrimSuffix(parent, "/")

@@ -16,7 +16,7 @@ import (
 )
 
 // errChanged is returned if a file changes while its tree is read. The artifact or clone would be inconsistent.
-var errChanged = errors.New("changed while the tree was read: stop the programs that write to the tree and try again")
+var errChanged = errors.New("changed while the image directory was read: stop the programs that write to it and try again")
 
 // root is the top directory of a tree that is read.
 type root struct {
@@ -30,7 +30,7 @@ type root struct {
 // read.
 func openRoot(tree string) (*root, error) {
 	if err := unix.Stat(tree, new(unix.Stat_t)); err != nil {
-		return nil, fmt.Errorf("open the tree: %w", err)
+		return nil, fmt.Errorf("open the image directory: %w", err)
 	}
 	fd, err := unix.OpenTree(unix.AT_FDCWD, tree, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
 	cloned := err == nil
@@ -40,12 +40,12 @@ func openRoot(tree string) (*root, error) {
 			Attr_set: unix.MOUNT_ATTR_NOATIME | unix.MOUNT_ATTR_RDONLY, Attr_clr: unix.MOUNT_ATTR__ATIME,
 		})
 	} else if fd, err = unix.Open(tree, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err != nil {
-		return nil, fmt.Errorf("open the tree: %w", err)
+		return nil, fmt.Errorf("open the image directory: %w", err)
 	}
 	r := &root{fd: os.NewFile(uintptr(fd), tree), path: fmt.Sprintf("/proc/self/fd/%d", fd), cloned: cloned}
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil || st.Mode&unix.S_IFMT != unix.S_IFDIR {
-		return nil, errors.Join(errors.New("open the tree: the path is not a directory"), err, r.close())
+		return nil, errors.Join(errors.New("open the image directory: the path is not a directory"), err, r.close())
 	}
 	return r, nil
 }

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	cpioCommand  = "mkdir TREE && cpio -idm --no-absolute-filenames -D TREE <FILE"
-	guestCommand = "mkdir TREE && guestfish --ro -a FILE -i tar-out / - numericowner:true xattrs:true | tar -x --xattrs --xattrs-include='*' -C TREE"
-	mountCommand = "mount -o loop,ro FILE /mnt && cp -a /mnt TREE && umount /mnt"
+	cpioCommand  = "mkdir DIR && cpio -idm --no-absolute-filenames -D DIR <FILE"
+	guestCommand = "mkdir DIR && guestfish --ro -a FILE -i tar-out / - numericowner:true xattrs:true | tar -x --xattrs --xattrs-include='*' -C DIR"
+	mountCommand = "mount -o loop,ro FILE /mnt && cp -a /mnt DIR && umount /mnt"
 )
 
 // formats has the files that an import cannot read. The first match decides: an ISO image can also have a partition table.
@@ -22,14 +22,14 @@ var formats = []struct {
 }{
 	{0, "07070", "a cpio archive", cpioCommand},
 	{0, "\xc7\x71", "a cpio archive", cpioCommand},
-	{0, "hsqs", "a squashfs image", "unsquashfs -d TREE FILE"},
-	{32, "SIF_MAGIC", "a SIF image of Apptainer or Singularity", "apptainer build --sandbox TREE FILE"},
+	{0, "hsqs", "a squashfs image", "unsquashfs -d DIR FILE"},
+	{32, "SIF_MAGIC", "a SIF image of Apptainer or Singularity", "apptainer build --sandbox DIR FILE"},
 	{0, "QFI\xfb", "a qcow2 disk image", guestCommand},
 	{0, "KDMV", "a VMDK disk image", guestCommand},
 	{0, "vhdxfile", "a VHDX disk image", guestCommand},
-	{0, "PK\x03\x04", "a zip archive", "unzip -K -X -d TREE FILE"},
-	{0, "\x04\x22\x4d\x18", "compressed with lz4", "mkdir TREE && lz4 -dc FILE | tar -x --numeric-owner -C TREE"},
-	{32769, "CD001", "an ISO image, which has a tree only if it is a live system", "mount -o loop,ro FILE /mnt && unsquashfs -d TREE /mnt/PATH_OF_THE_SQUASHFS"},
+	{0, "PK\x03\x04", "a zip archive", "unzip -K -X -d DIR FILE"},
+	{0, "\x04\x22\x4d\x18", "compressed with lz4", "mkdir DIR && lz4 -dc FILE | tar -x --numeric-owner -C DIR"},
+	{32769, "CD001", "an ISO image, which has a root file system only if it is a live system", "mount -o loop,ro FILE /mnt && unsquashfs -d DIR /mnt/PATH_OF_THE_SQUASHFS"},
 	{0, "XFSB", "an XFS file system", mountCommand},
 	{1024, "\xe2\xe1\xf5\xe0", "an EROFS file system", mountCommand},
 	{510, "\x55\xaa", "a raw disk image", guestCommand},
@@ -52,9 +52,9 @@ func OtherFormat(file string) error {
 		command := strings.ReplaceAll(f.command, "FILE", quoted)
 		if compressor != "" {
 			name += ", compressed with " + compressor
-			command = compressor + " -dc <" + quoted + " >TREE.plain && " + strings.ReplaceAll(f.command, "FILE", "TREE.plain")
+			command = compressor + " -dc <" + quoted + " >DIR.plain && " + strings.ReplaceAll(f.command, "FILE", "TREE.plain")
 		}
-		return fmt.Errorf("the file is %s, and not a tar file: as root, unpack it into a new directory TREE with `%s`, and run `luna osimage add NAME -p TREE`", name, command)
+		return fmt.Errorf("the file is %s, and not a tar file: as root, unpack it into a new directory DIR with `%s`, and run `luna osimage add NAME path=DIR`", name, command)
 	}
 	return nil
 }

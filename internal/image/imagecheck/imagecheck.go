@@ -84,11 +84,11 @@ func (c checker) initProgram() string {
 	case c.tree.hasProgram(program):
 		return ""
 	case c.option("init") != "":
-		return fmt.Sprintf("the tree has no program %s, so nodes cannot start the system: correct the kernel option init=", program)
+		return fmt.Sprintf("the image has no program %s, so nodes cannot start the system: correct the kernel option init=", program)
 	case c.tree.hasSystemd():
-		return fmt.Sprintf("the tree has no program %s, so nodes start systemd directly, and may lack commands such as reboot: install %s in the image", program, c.packages.init)
+		return fmt.Sprintf("the image has no program %s, so nodes start systemd directly, and may lack commands such as reboot: install %s in the image", program, c.packages.init)
 	default:
-		return fmt.Sprintf("the tree has no program %s, so nodes cannot start the system: install %s in the image", program, c.packages.init)
+		return fmt.Sprintf("the image has no program %s, so nodes cannot start the system: install %s in the image", program, c.packages.init)
 	}
 }
 
@@ -145,7 +145,7 @@ func (c checker) microcode() string {
 	if intel == nil || hasAMD {
 		return ""
 	}
-	return "the tree has microcode only for Intel, so nodes with AMD processors get no updates: install amd-ucode-firmware in the image (linux-firmware before version 10)"
+	return "the image has microcode only for Intel, so nodes with AMD processors get no updates: install amd-ucode-firmware in the image (linux-firmware before version 10)"
 }
 
 // modulesFiles returns the possible paths of a file in the directory of the kernel's modules.
@@ -167,7 +167,7 @@ func (c checker) container() string {
 	if _, info := c.tree.find("/.dockerenv"); info == nil {
 		return ""
 	}
-	return "the tree has /.dockerenv, so systemd will assume a container and skip the services for hardware: rm " + filepath.Join(c.Tree, ".dockerenv")
+	return "the image has /.dockerenv, so systemd will assume a container and skip the services for hardware: rm " + filepath.Join(c.Tree, ".dockerenv")
 }
 
 // setting returns the last value of a variable in a file with lines NAME=VALUE, or "".

@@ -171,7 +171,7 @@ func TestDistributions(t *testing.T) {
 			image := d.with(selinux).image(t)
 			if d.selinuxOptions != "" {
 				image.KernelOptions = "quiet"
-				expect(t, image, "without SELinux: luna osimage change compute --kernopts 'quiet "+d.selinuxOptions+"'")
+				expect(t, image, "without SELinux: luna osimage set compute kernopts='quiet "+d.selinuxOptions+"'")
 			}
 			image.KernelOptions = d.selinuxOptions
 			expect(t, image, "")
@@ -249,7 +249,7 @@ func TestModes(t *testing.T) {
 	must(t, os.Chmod(image.Tree, 0o700))
 	must(t, os.Chmod(image.Tree+"/etc", 0o750))
 	must(t, os.Chmod(image.Tree+"/usr", 0o555))
-	expect(t, image, "users cannot enter / and /etc of the tree, so only the logins and services of root will work: chmod 755 TREE TREE/etc")
+	expect(t, image, "users cannot enter / and /etc of the image directory, so only the logins and services of root will work: chmod 755 TREE TREE/etc")
 
 	image = rhel9.image(t)
 	must(t, os.Chmod(image.Tree+"/usr/lib/systemd/systemd", 0o644))

@@ -16,7 +16,7 @@ func Imported(dir string, hasKernel, noPack bool) (warnings []string, err error)
 	if !hasKernel {
 		err = fmt.Errorf("the image has no kernel with modules, so nodes cannot boot it: install %s in the image, or use --no-pack and lchroot", c.packages.kernel)
 		if nested := Nested(dir); nested != "" {
-			message := fmt.Sprintf("all files are below the directory '%[1]s', so the tree has no kernel: create the tar file with tar -C TREE ., where TREE is the path of %[1]s", nested)
+			message := fmt.Sprintf("all files are below the directory '%[1]s', so the image has no kernel: create the tar file with tar -C DIR ., where DIR is the path of %[1]s", nested)
 			if noPack {
 				warnings = []string{message}
 			}

@@ -69,7 +69,7 @@ func (c checker) cloudInit() []string {
 	if isOff || !c.tree.hasCommand("cloud-init") {
 		return nil
 	}
-	return []string{"the tree has cloud-init, which replaces the network settings, the host name and the SSH host keys of a node when it finds a data source: touch " + c.onHead(marker)}
+	return []string{"the image has cloud-init, which replaces the network settings, the host name and the SSH host keys of a node when it finds a data source: touch " + c.onHead(marker)}
 }
 
 // blockedKeyLine is how cloud-init disables a key of root. sshd takes the first line with a key, and the keys of Luna come last.

@@ -47,7 +47,7 @@ func (c checker) login() string {
 	case !hasKey:
 		return fmt.Sprintf("no account has a password in /etc/shadow or an authorized SSH key, so nobody can log in to the nodes: chroot %s passwd, or luna account add root", c.Tree)
 	case !c.tree.hasCommand("sshd", "dropbear"):
-		return "no account has a password in /etc/shadow, and the tree has no sshd for the SSH keys, so nobody can log in to the nodes: install openssh-server in the image"
+		return "no account has a password in /etc/shadow, and the image has no sshd for the SSH keys, so nobody can log in to the nodes: install openssh-server in the image"
 	}
 	return ""
 }

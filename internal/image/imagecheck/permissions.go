@@ -45,9 +45,9 @@ func (c checker) owners() string {
 		return ""
 	case slices.Contains(names, "/etc/passwd") || slices.Contains(names, "/bin/sh"):
 		return fmt.Sprintf("the owner of the system files is uid %d and not root, as after a build without root, so sudo and mount will fail, and this user controls the nodes: "+
-			"build and archive the tree as root, or in podman unshare", owner)
+			"build and archive the image directory as root, or in podman unshare", owner)
 	}
-	return fmt.Sprintf("the owner of %s in the tree is uid %d and not root, so this user can replace system files on the nodes: chown root:root %s",
+	return fmt.Sprintf("the owner of %s in the image directory is uid %d and not root, so this user can replace system files on the nodes: chown root:root %s",
 		strings.Join(names, " and "), owner, strings.Join(paths, " "))
 }
 
@@ -56,7 +56,7 @@ func (c checker) directories() string {
 	if names == nil {
 		return ""
 	}
-	return fmt.Sprintf("users cannot enter %s of the tree, so only the logins and services of root will work: chmod 755 %s",
+	return fmt.Sprintf("users cannot enter %s of the image directory, so only the logins and services of root will work: chmod 755 %s",
 		strings.Join(names, " and "), strings.Join(paths, " "))
 }
 
@@ -65,7 +65,7 @@ func (c checker) writable() string {
 	if names == nil {
 		return ""
 	}
-	return fmt.Sprintf("all users can write to %s of the tree, so they can change the system of a node: chmod go-w %s",
+	return fmt.Sprintf("all users can write to %s of the image directory, so they can change the system of a node: chmod go-w %s",
 		strings.Join(names, " and "), strings.Join(paths, " "))
 }
 
@@ -75,7 +75,7 @@ func (c checker) temporary() string {
 	if names == nil {
 		return ""
 	}
-	return fmt.Sprintf("the mode of %s in the tree is not 1777, so users may have no safe place for temporary files: chmod 1777 %s",
+	return fmt.Sprintf("the mode of %s in the image directory is not 1777, so users may have no safe place for temporary files: chmod 1777 %s",
 		strings.Join(names, " and "), strings.Join(paths, " "))
 }
 
@@ -95,7 +95,7 @@ func (c checker) setuid() string {
 		return ""
 	}
 	return fmt.Sprintf("the setuid bit is missing on %s, as after chown -R or a copy without root, so users cannot use these programs: "+
-		"build and copy the tree as root, or reinstall the packages in the image", strings.Join(plain, ", "))
+		"build and copy the image directory as root, or reinstall the packages in the image", strings.Join(plain, ", "))
 }
 
 // nologin ignores /run/nologin, because /run is a new file system on a node.
@@ -103,5 +103,5 @@ func (c checker) nologin() string {
 	if path, info := c.tree.find("/etc/nologin"); info == nil || strings.HasSuffix(path, "/run/nologin") {
 		return ""
 	}
-	return "the tree has /etc/nologin, so only root can log in: rm " + filepath.Join(c.Tree, "etc/nologin")
+	return "the image has /etc/nologin, so only root can log in: rm " + filepath.Join(c.Tree, "etc/nologin")
 }

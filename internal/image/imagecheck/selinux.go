@@ -34,7 +34,7 @@ func (c checker) selinuxFiles() string {
 	if missing == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s says %s, but the tree has no %s, so nodes cannot start SELinux: install %s in the image, or set SELINUX=disabled",
+	return fmt.Sprintf("%s says %s, but the image has no %s, so nodes cannot start SELinux: install %s in the image, or set SELINUX=disabled",
 		selinuxConfig, mode, strings.Join(missing, " and no "), c.packages.selinux)
 }
 
@@ -43,7 +43,7 @@ func (c checker) selinuxKernel() string {
 	if c.selinuxMode() != "enforcing" || config == "" || c.securityModule(config) == "selinux" {
 		return ""
 	}
-	cure := fmt.Sprintf("luna osimage change %s --kernopts '%s'", c.Name, strings.TrimSpace(c.KernelOptions+" "+c.packages.selinuxOptions))
+	cure := fmt.Sprintf("luna osimage set %s kernopts='%s'", c.Name, strings.TrimSpace(c.KernelOptions+" "+c.packages.selinuxOptions))
 	switch {
 	case setting(config, "CONFIG_SECURITY_SELINUX") != "y":
 		cure = "install a kernel with SELinux"

@@ -89,7 +89,7 @@ func TestChangeDuringTheBuild(t *testing.T) {
 		shell(t, tree, c.during)
 		record := r.Finish()
 		shell(t, tree, c.afterwards)
-		if got := record.Change(tree); got != "the tree has changed during the last build" {
+		if got := record.Change(tree); got != "the image directory has changed during the last build" {
 			t.Errorf("%s: got %q", c.during, got)
 		}
 	}

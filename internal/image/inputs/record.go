@@ -103,7 +103,7 @@ func (r Record) listChange(tree, dir string) string {
 func checkMounts(tree string) error {
 	points, err := artifact.MountsBelow(tree)
 	if len(points) > 0 {
-		return fmt.Errorf("a file system is mounted at %s in the tree", points[0])
+		return fmt.Errorf("a file system is mounted at %s in the image directory", points[0])
 	}
 	return err
 }

@@ -78,7 +78,7 @@ func (r *Recorder) Complete() bool {
 // Finish returns the record after the build. If an input has changed meanwhile, the build may have read either state, so
 // the record fits no tree.
 func (r *Recorder) Finish() Record {
-	const unstable = "the tree has changed during the last build"
+	const unstable = "the image directory has changed during the last build"
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.record.Doubt != "" {

@@ -106,7 +106,7 @@ func encodeACL(text string, ids map[string]map[string]uint32) ([]byte, error) {
 				id, known = uint32(number), true
 			}
 			if !known {
-				return nil, fmt.Errorf("the ACL names the %s '%s', which the tree does not have: create the tar file with --xattrs --xattrs-include='*', which stores numbers", kind, who)
+				return nil, fmt.Errorf("the ACL names the %s '%s', which the image directory does not have: create the tar file with --xattrs --xattrs-include='*', which stores numbers", kind, who)
 			}
 			e.ID = id
 		}

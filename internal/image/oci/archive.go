@@ -55,7 +55,7 @@ func (i *Image) fromPath(ctx context.Context, s Source, scratch string, platform
 		return err
 	case info.IsDir():
 		if _, err := os.Stat(path.Join(s.Path, ociIndex)); err != nil {
-			return fmt.Errorf("the directory is not an OCI layout, because it has no %s: to use a directory as a tree, run luna osimage add NAME -p %s", ociIndex, s.Path)
+			return fmt.Errorf("the directory is not an OCI layout, because it has no %s: to use it as an image directory, run luna osimage add NAME path=%s", ociIndex, s.Path)
 		}
 		return i.fromLayout(inDirectory(s.Path), s.name, platform)
 	case !info.Mode().IsRegular():
@@ -72,7 +72,7 @@ func (i *Image) fromPath(ctx context.Context, s Source, scratch string, platform
 	case err != nil:
 		return err
 	case !isImage && (s.name != "" || s.prefix != "" && s.prefix != "file://"):
-		return fmt.Errorf("%s is a tar file of a tree, not an archive of images: use only the name of the file", s.Path)
+		return fmt.Errorf("%s is a tar file of a root file system, not an archive of images: use only the name of the file", s.Path)
 	case !isImage:
 		digest, _, err := v1.SHA256(whole())
 		i.Digest, i.plain = digest.String(), true
@@ -110,7 +110,7 @@ func holdsImages(r io.Reader) (bool, error) {
 	for entries := tar.NewReader(plain); ; {
 		hdr, err := entries.Next()
 		if err != nil {
-			return false, fmt.Errorf("the file is empty or not a tar file (%w): import an OCI archive, a Docker archive, or a tar file of a tree", err)
+			return false, fmt.Errorf("the file is empty or not a tar file (%w): import an OCI archive, a Docker archive, or a tar file of a root file system", err)
 		}
 		if name := cleanName(hdr.Name); name != "" && hdr.Typeflag != tar.TypeXGlobalHeader {
 			return archiveMember.MatchString(name), nil

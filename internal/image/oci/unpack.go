@@ -214,7 +214,7 @@ func (u *unpacker) attributes(hdr *tar.Header) map[string]string {
 func setAttribute(file, name string, value []byte) error {
 	err := unix.Lsetxattr(file, name, value, 0)
 	if errors.Is(err, unix.ENOTSUP) {
-		return fmt.Errorf("the file system of the tree cannot store the attribute %s: choose a directory on a local file system with --path", name)
+		return fmt.Errorf("the file system of the image directory cannot store the attribute %s: choose a directory on a local file system with --path", name)
 	} else if err != nil {
 		return fmt.Errorf("set the attribute %s: %w", name, err)
 	}

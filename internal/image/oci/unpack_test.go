@@ -103,7 +103,7 @@ func TestTarOfTree(t *testing.T) {
 
 	must(t, os.Remove(tree+"/etc/passwd"))
 	run(t, "tar", "-C", tree, "--acls", "-cf", file, "a/zeros")
-	refused(t, file, Options{}, "/a/zeros: the ACL names the user 'daemon', which the tree does not have")
+	refused(t, file, Options{}, "/a/zeros: the ACL names the user 'daemon', which the image directory does not have")
 }
 
 // TestTarFormats: the formats and compressions of tar keep the holes of a sparse file.
@@ -189,8 +189,8 @@ func TestBadSources(t *testing.T) {
 		dir + "/two":                       "has 2 images: append a colon and one of the names [v1, v2]",
 		dir + "/two:v2":                    "the image is for linux/riscv64",
 		dir + "/docker.tar:x:2":            "has no image 'x:2': its names are [docker.io/library/x:1]",
-		"oci-archive:" + layer:             "is a tar file of a tree",
-		dir:                                "luna osimage add NAME -p",
+		"oci-archive:" + layer:             "is a tar file of a root file system",
+		dir:                                "luna osimage add NAME path=",
 		dir + "/fifo":                      "not a regular file",
 		dir + "/nosuch":                    "the head has no file",
 		"debian:12":                        "needs the prefix docker://",

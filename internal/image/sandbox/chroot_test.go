@@ -299,7 +299,7 @@ func TestChrootIsExclusive(t *testing.T) {
 		locked.Since.Before(start) || locked.Since.After(time.Now()) {
 		t.Errorf("the holder is %+v", locked)
 	}
-	if want := fmt.Sprintf("alice uses the tree since %s, with process %d on %s: wait", locked.Since.Local().Format(time.DateTime), v.cmd.Process.Pid, hostname); !strings.Contains(locked.Error(), want) {
+	if want := fmt.Sprintf("alice has been using the image directory since %s, with process %d on %s: wait", locked.Since.Local().Format(time.DateTime), v.cmd.Process.Pid, hostname); !strings.Contains(locked.Error(), want) {
 		t.Errorf("got %q, want %q", locked.Error(), want)
 	}
 	v.stdin.Close()

@@ -32,7 +32,7 @@ func emulatorEnv(tree string) []string {
 // withAdvice adds the remedy to the error of a program that the kernel cannot execute.
 func withAdvice(err error) error {
 	if errors.Is(err, unix.ENOEXEC) {
-		return fmt.Errorf("%w (for a tree of another architecture, %s)", err, EmulatorAdvice)
+		return fmt.Errorf("%w (for an image of another architecture, %s)", err, EmulatorAdvice)
 	}
 	return err
 }

@@ -202,7 +202,7 @@ func (c isolatedJob) mountOverlay(upper, merged string) error {
 	}
 	options := fmt.Sprintf("upperdir=%s,workdir=%s,lowerdir=%s", fds[0], fds[1], strings.Join(fds[2:], ":"))
 	if err := unix.Mount("overlay", merged, "overlay", unix.MS_NODEV, options); err != nil {
-		return fmt.Errorf("mount an overlay over the tree, with changes in %s (which must not be on an overlay or network file system): %w", c.Work, err)
+		return fmt.Errorf("mount an overlay over the image directory, with changes in %s (which must not be on an overlay or network file system): %w", c.Work, err)
 	}
 	return nil
 }

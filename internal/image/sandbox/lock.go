@@ -23,9 +23,9 @@ type LockedError struct {
 
 func (e *LockedError) Error() string {
 	if e.PID == 0 {
-		return "another process uses the tree: wait until the process has ended"
+		return "another process uses the image directory: wait until the process has ended"
 	}
-	return fmt.Sprintf("%s uses the tree since %s, with process %d on %s: wait until the process has ended",
+	return fmt.Sprintf("%s has been using the image directory since %s, with process %d on %s: wait until the process has ended",
 		e.User, e.Since.Local().Format(time.DateTime), e.PID, e.Host)
 }
 
@@ -36,7 +36,7 @@ func LockTree(tree, user string) (*os.File, error) {
 	name := filepath.Join(filepath.Dir(tree), "."+filepath.Base(tree)+".lock")
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
 	if err != nil {
-		return nil, fmt.Errorf("lock the tree: %w", err)
+		return nil, fmt.Errorf("lock the image directory: %w", err)
 	}
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {

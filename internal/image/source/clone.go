@@ -70,7 +70,7 @@ func cloneTarget(from, to string) (string, error) {
 	}
 	to = filepath.Join(parent, filepath.Base(to))
 	if rel, err := filepath.Rel(from, to); err == nil && filepath.IsLocal(rel) {
-		return "", errors.New("the target is inside the tree: choose another path")
+		return "", errors.New("the target is inside the image directory: choose another path")
 	}
 	var st, above unix.Stat_t
 	if err := unix.Lstat(to, &st); errors.Is(err, unix.ENOENT) {

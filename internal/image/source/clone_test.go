@@ -102,16 +102,16 @@ func TestCloneRefuses(t *testing.T) {
 	t.Cleanup(func() { must(t, unix.Unmount(mounted, 0)) })
 	empty := t.TempDir()
 	tests := map[string]struct{ from, to, want string }{
-		"no tree":        {"/nonexistent", place + "/new", "no such file"},
-		"a file":         {"/etc/passwd", place + "/new", "not a directory"},
-		"no place":       {tree, place + "/no/new", "create the directory first"},
-		"a full one":     {tree, place + "/full", "is not an empty directory: choose another path"},
-		"a file there":   {tree, place + "/file", "is not an empty directory: choose another path"},
-		"a link there":   {tree, place + "/link", "is not an empty directory: choose another path"},
-		"a mount":        {tree, mounted, "is a mount point"},
-		"in the tree":    {tree, tree + "/etc/new", "inside the tree"},
-		"itself":         {empty, empty, "inside the tree"},
-		"no room for it": {"/usr/bin", mounted + "/new", "MiB are needed"},
+		"no tree":                {"/nonexistent", place + "/new", "no such file"},
+		"a file":                 {"/etc/passwd", place + "/new", "not a directory"},
+		"no place":               {tree, place + "/no/new", "create the directory first"},
+		"a full one":             {tree, place + "/full", "is not an empty directory: choose another path"},
+		"a file there":           {tree, place + "/file", "is not an empty directory: choose another path"},
+		"a link there":           {tree, place + "/link", "is not an empty directory: choose another path"},
+		"a mount":                {tree, mounted, "is a mount point"},
+		"in the image directory": {tree, tree + "/etc/new", "inside the image directory"},
+		"itself":                 {empty, empty, "inside the image directory"},
+		"no room for it":         {"/usr/bin", mounted + "/new", "MiB are needed"},
 	}
 	must(t, unix.Mount("", mounted, "", unix.MS_REMOUNT, "size=4m"))
 	for name, tt := range tests {

@@ -97,17 +97,17 @@ func (spec *GrabSpec) check() error {
 	}
 	tree, err := filepath.EvalSymlinks(spec.Tree)
 	if err != nil {
-		return fmt.Errorf("the tree: %w", err)
+		return fmt.Errorf("the image directory: %w", err)
 	}
 	var st, root unix.Stat_t
 	if err := errors.Join(unix.Stat(tree, &st), unix.Stat("/", &root)); err != nil {
-		return fmt.Errorf("the tree: %w", err)
+		return fmt.Errorf("the image directory: %w", err)
 	}
 	switch {
 	case st.Mode&unix.S_IFMT != unix.S_IFDIR || !filepath.IsAbs(tree):
-		return fmt.Errorf("the tree '%s' is not the absolute path of a directory", spec.Tree)
+		return fmt.Errorf("the image path '%s' is not the absolute path of a directory", spec.Tree)
 	case st.Ino == root.Ino && st.Dev == root.Dev:
-		return errors.New("the tree is '/': this would overwrite the system of this machine")
+		return errors.New("the image directory is '/': this would overwrite the system of this machine")
 	case slices.ContainsFunc(strings.Split(spec.Exclude, "\n"), func(l string) bool { return strings.TrimSpace(l) == "!" }):
 		return errors.New("the exclude list has a line '!', which would clear the list: remove the line")
 	case len(spec.Filesystems) == 0:

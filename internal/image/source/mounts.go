@@ -28,7 +28,7 @@ func (spec *GrabSpec) warnOfMounts(ctx context.Context, warn func(string)) {
 	for _, m := range mounts {
 		isExpected := artifact.IsVolatile(m.Mountpoint) || slices.Contains(madeByPrograms, m.FSType) || spec.excludes(m.Mountpoint)
 		if !isExpected && spec.passesOver(m, mounts) {
-			warn(fmt.Sprintf("%s has a separate file system (%s) at %s, so the tree lacks its content: "+
+			warn(fmt.Sprintf("%s has a separate file system (%s) at %s, so the image directory lacks its content: "+
 				"add the path to grab_filesystems of the osimage, or to grab_exclude_list if nodes do not need it", spec.Host, m.FSType, m.Mountpoint))
 		}
 	}

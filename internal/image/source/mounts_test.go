@@ -31,7 +31,7 @@ func TestGrabNamesMounts(t *testing.T) {
 	spec.Exclude = source.DefaultGrabExclude
 	var named []string
 	must(t, source.GrabWithout(t.Context(), spec, source.Secrets{}, func(text string) {
-		named = append(named, regexp.MustCompile(`at (.*), so the tree lacks`).FindStringSubmatch(text)[1])
+		named = append(named, regexp.MustCompile(`at (.*), so the image directory lacks`).FindStringSubmatch(text)[1])
 	}))
 	if got := strings.Join(named, ","); got != "/opt,/var,/var/lib/my data" {
 		t.Errorf("the warnings name %s", got)

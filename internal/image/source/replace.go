@@ -89,7 +89,7 @@ func (r *Replacement) examine(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if _, err := os.Lstat(filepath.Join(r.Tree, "usr")); err != nil && slices.Contains(systemDirs, filepath.Dir(r.Tree)) {
-		return "", fmt.Errorf("'%s' is a directory of this head, not a tree: choose a path below it", r.Tree)
+		return "", fmt.Errorf("'%s' is a system directory of this head: choose a path below it", r.Tree)
 	}
 	return fingerprint(ctx, r.Tree)
 }
@@ -146,7 +146,7 @@ func (r *Replacement) Commit(ctx context.Context, record func() error) error {
 	if now, err := r.examine(ctx); err != nil {
 		return err
 	} else if now != r.old {
-		return fmt.Errorf("'%s' has changed meanwhile: stop the programs that write to the tree, and try again", r.Tree)
+		return fmt.Errorf("'%s' has changed meanwhile: stop the programs that write to the image directory, and try again", r.Tree)
 	}
 	// No tree may have the origin of the other tree, also after a power cut.
 	origin := ReadOrigin(r.Tree)

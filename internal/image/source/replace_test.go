@@ -47,7 +47,7 @@ func TestReplace(t *testing.T) {
 
 	defer func(old []string) { systemDirs = old }(systemDirs)
 	systemDirs = []string{dir}
-	if err := replaceWith(t, tree, "third", accept); err == nil || !strings.Contains(err.Error(), "is a directory of this head") {
+	if err := replaceWith(t, tree, "third", accept); err == nil || !strings.Contains(err.Error(), "is a system directory of this head") {
 		t.Errorf("a directory of the system: %v", err)
 	}
 	imagetest.Must(t, os.Mkdir(tree+"/usr", 0o755))

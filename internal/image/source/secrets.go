@@ -176,7 +176,7 @@ func (s *secretSearch) correctRecord() error {
 	}
 	corrected, err := nodefiles.WithoutFiles(text, s.paths)
 	if err != nil {
-		return fmt.Errorf("in the tree %s, %w: grab again", s.spec.Tree, err)
+		return fmt.Errorf("in the image directory %s, %w: grab again", s.spec.Tree, err)
 	}
 	if bytes.Equal(text, corrected) {
 		return nil

@@ -174,7 +174,7 @@ func (zeros) Read(p []byte) (int, error) {
 func readSupplements(r io.ReaderAt) (list []supplement, err error) {
 	head := make([]byte, superblockSize)
 	if _, err := r.ReadAt(head, 0); err != nil || !bytes.HasPrefix(head, []byte(magic)) {
-		return nil, errors.Join(errors.New("the file is no squashfs"), err)
+		return nil, errors.Join(errors.New("the file is not a squashfs"), err)
 	}
 	const bytesUsed = 40 // offset of superblock.BytesUsed
 	end := int64(littleEndian.Uint64(head[bytesUsed:]))

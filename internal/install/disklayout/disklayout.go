@@ -155,7 +155,7 @@ func (p parser) volume(n *yaml.Node, raid string) (plan.Volume, error) {
 	case p.mounts[v.Mount] != nil:
 		return v, at(n, "line %d has the mount %s, too. A set without partitions has the mount /", p.mounts[v.Mount].Line, v.Mount)
 	case v.Keep && slices.Contains([]string{"/", "/boot", "/usr"}, v.Mount):
-		return v, at(n, "%s cannot be kept, because each installation writes the image to it", v.Mount)
+		return v, at(n, "%s cannot be preserved, because each installation writes the image to it", v.Mount)
 	}
 	p.mounts[v.Mount] = n
 	return v, nil

@@ -79,7 +79,7 @@ func TestErrors(t *testing.T) {
 		"partitions: []":                                    "1 to 32 partitions",
 		"partitions:\n- {mount: /, size: 50}":               "line 2: '50' is not valid: write a size with a unit",
 		"partitions:\n- mount: /\n- mount: /a":              "line 3: only one partition",
-		"partitions: {mount: /, keep: true}":                "cannot be kept",
+		"partitions: {mount: /, keep: true}":                "cannot be preserved",
 		"partitions: {mount: /a/../etc}":                    "belongs to the system",
 		"partitions: {mount: /boot/efi}":                    "adds /boot/efi itself",
 		"partitions: {mount: /boot}":                        "same set as /",

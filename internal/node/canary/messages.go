@@ -32,7 +32,7 @@ type TurnRequest struct {
 	Tests []string `json:"tests,omitempty" maxItems:"8" enum:"login,scheduler" doc:"further tests that the rollout can make"`
 	Keys  string   `json:"keys,omitempty" maxLength:"64" doc:"digest of the public SSH keys of the rollout"`
 
-	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their wanted systems"`
+	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their target systems"`
 	Results  []TurnResult `json:"results,omitempty" doc:"results of earlier turns"`
 	Wishes   []TurnWish   `json:"wishes,omitempty" doc:"nodes that need a turn, the best canary first"`
 }
@@ -63,7 +63,7 @@ func (r TurnRequest) failedTest(result TurnResult) string {
 // TurnWish asks for the turn of a node.
 type TurnWish struct {
 	Node     string           `json:"node"`
-	System   inventory.System `json:"system,omitzero" doc:"wanted system, as the rollout has read it"`
+	System   inventory.System `json:"system,omitzero" doc:"target system, as the rollout has read it"`
 	Reported time.Time        `json:"reported,omitzero" doc:"field of the state of the node, as the rollout has read it"`
 	Restart  bool             `json:"restart,omitempty" doc:"the turn begins with a restart, and not with the wait for a boot"`
 	SSH      bool             `json:"ssh,omitempty" doc:"the SSH server of the node answers"`
@@ -91,7 +91,7 @@ type TurnResult struct {
 	Restarted bool   `json:"restarted,omitempty" doc:"the rollout has restarted the node in this turn"`
 	SSH       bool   `json:"ssh,omitempty" doc:"the SSH server of the new system answers"`
 	Kexec     bool   `json:"kexec,omitempty" doc:"a kexec has begun"`
-	NoKexec   string `json:"no_kexec,omitempty" doc:"why the kexec has not begun, or why the node has not returned from it"`
+	NoKexec   string `json:"no_kexec,omitempty" doc:"why the kexec has not begun, or why the node has not come back from it"`
 
 	Login    bool   `json:"login,omitempty" doc:"the rollout can log in to the new system"`
 	Test     string `json:"test,omitempty" enum:"login,scheduler" doc:"further test that the node has not passed"`

@@ -10,9 +10,9 @@ import (
 
 // Standing is what the records say about a node. It is part of the API, so its flags stay. [Standing.State] turns them into the state.
 type Standing struct {
-	System    inventory.System `json:"system,omitzero" doc:"wanted system"`
-	Exact     bool             `json:"exact,omitempty" doc:"the present boot has the wanted system, or will get it"`
-	Proven    bool             `json:"proven,omitempty" doc:"the wanted version is proven, perhaps with other settings"`
+	System    inventory.System `json:"system,omitzero" doc:"target system"`
+	Exact     bool             `json:"exact,omitempty" doc:"the present boot has the target system, or will get it"`
+	Proven    bool             `json:"proven,omitempty" doc:"the target version is proven, perhaps with other settings"`
 	Busy      bool             `json:"busy,omitempty" doc:"a rollout works on the node"`
 	Open      bool             `json:"open,omitempty" doc:"the last turn has no result"`
 	Resumable bool             `json:"resumable,omitempty" doc:"the result of the open turn needs no further restart"`
@@ -30,7 +30,7 @@ type Standing struct {
 	Restored string `json:"restored,omitempty" doc:"version that the node ran at the time of a restored backup, until its next installation"`
 	Suspect  string `json:"suspect,omitempty" doc:"probable cause of the failure: version, version-in-group, settings or machine"`
 	Keys     string `json:"keys,omitempty" doc:"digest of the public SSH keys with which a rollout has last logged in"`
-	Blocks   bool   `json:"blocks,omitempty" doc:"the wanted version counts as failed until this canary has restarted and returned"`
+	Blocks   bool   `json:"blocks,omitempty" doc:"the target version counts as failed until this canary has restarted and is healthy"`
 	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
 
 	Warnings []string `json:"warnings,omitempty" doc:"failed versions and settings that concern the node"`

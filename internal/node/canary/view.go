@@ -132,7 +132,7 @@ func (v *View) Refusal(n *inventory.Node) string {
 	if f.Local || len(blockers) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the canary %s has not returned with version %s: repeat the command with the luna of a head", nameOf(v.inv, blockers[0].Canary), f.Wanted.Version)
+	return fmt.Sprintf("the canary %s has not come back healthy with version %s: repeat the command with the luna of a head", nameOf(v.inv, blockers[0].Canary), f.Wanted.Version)
 }
 
 func (v *View) sample(group inventory.ID) Sample {

@@ -115,9 +115,9 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) string {
 		text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
 	}
 	if command := Rollback(v.inv, g, nil); command != "" {
-		return text + ". Pack a corrected tree, or take the version back: " + command
+		return text + ". Pack a corrected image directory, or roll back: " + command
 	}
-	return text + ". Pack a corrected tree"
+	return text + ". Pack a corrected image directory"
 }
 
 // pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, or returns "".

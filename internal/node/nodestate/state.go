@@ -42,7 +42,7 @@ type NodeState = struct {
 	Queued   float64   `json:"queued,omitempty" doc:"seconds in the queue for the kernel or the initrd"`
 	Boots    int       `json:"boots,omitempty" doc:"looping: number of boots since the start of the state"`
 	Version  string    `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
-	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not the wanted one"`
+	Outdated bool      `json:"outdated,omitempty" doc:"the node runs an image version that is not its target version"`
 	Wanted   string    `json:"wanted,omitempty" doc:"outdated: image version for the next installation"`
 	Settings string    `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the node up to date, as in the field settings of a node"`
 

@@ -140,7 +140,7 @@ func readPrivate(file string) (ssh.Signer, ssh.PublicKey, error) {
 		return nil, locked.PublicKey, errors.New("the key has a passphrase: load it with ssh-add")
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("the file is no private key that Luna can read (%w): load the key with ssh-add", err)
+		return nil, nil, fmt.Errorf("the file is not a private key that Luna can read (%w): load the key with ssh-add", err)
 	}
 	return key, key.PublicKey(), nil
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/internal/install/nodefiles"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -73,7 +74,7 @@ const (
 func (r SyncRequest) Check() error {
 	switch {
 	case r.Port < 0 || r.Port > 65535:
-		return inventory.Errorf(inventory.KindInvalid, "", "", "%d is no port: write a number from 1 to 65535", r.Port)
+		return inventory.Errorf(inventory.KindInvalid, "", "", "%d is not a port: write a number from 1 to 65535", r.Port)
 	case r.Parallel < 0 || r.Parallel > MaxParallel:
 		return inventory.Errorf(inventory.KindInvalid, "", "", "parallel cannot be %d: write a number from 1 to %d", r.Parallel, MaxParallel)
 	case r.Timeout < 0:
@@ -169,7 +170,8 @@ func textDiff(old, wanted []byte) string {
 	text = text[bytes.Index(text, []byte("\n@@"))+1:]
 	if len(text) > maxDiff {
 		end := bytes.LastIndexByte(text[:maxDiff], '\n') + 1
-		return fmt.Sprintf("%s(%d more lines)\n", text[:end], bytes.Count(text[end:], []byte("\n")))
+		more := bytes.Count(text[end:], []byte("\n"))
+		return fmt.Sprintf("%s(%s)\n", text[:end], plural.Count(more, "more line", "more lines"))
 	}
 	return string(text)
 }

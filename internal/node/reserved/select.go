@@ -47,7 +47,7 @@ func selectAddresses(inv *inventory.Inventory, list string) (found []*inventory.
 	for text := range strings.SplitSeq(list, ",") {
 		a, err := netip.ParseAddr(text)
 		if err != nil {
-			return nil, inventory.Errorf(inventory.KindInvalid, "address", text, "'%s' is no IP address: `luna address list` shows the reserved addresses", text)
+			return nil, inventory.Errorf(inventory.KindInvalid, "address", text, "'%s' is not an IP address: `luna address list` shows the reserved addresses", text)
 		}
 		if u, ok := inv.Used(a.Unmap()); ok {
 			found = append(found, u)

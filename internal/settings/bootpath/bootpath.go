@@ -51,7 +51,7 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(options); {
 	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
-		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy_boot, or by an early release of Luna", v.ID)}
+		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy-boot, or by an early release of Luna", v.ID)}
 	case n.Service:
 		return Path{Initrd: Complete, Reason: shell}
 	case v.SmallInitrd.SHA256 == "":
@@ -89,7 +89,7 @@ func ShellReason(g *inventory.Group) string {
 	names := strings.Join(p.Scripts().Names(), " and ")
 	switch sets, _ := DiskSets(g.GroupSettings); {
 	case sets != nil:
-		return fmt.Sprintf("group '%s' has declared disks", g.Name)
+		return fmt.Sprintf("group '%s' has a disk layout", g.Name)
 	case names == "":
 		return ""
 	case p.RootType == plan.RootScript:
@@ -124,7 +124,7 @@ func Refusal(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, v 
 	switch {
 	case shell != "" && v.NoShell:
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-			"osimage '%[1]s' has no dracut: install dracut in the tree, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
+			"osimage '%[1]s' has no dracut: install dracut in the image directory, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
 	// A version with added dracut modules has no small initrd.
 	case WantsFIPS(settings) && CheckFIPS(image.Name, settings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,

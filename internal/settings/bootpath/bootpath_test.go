@@ -61,7 +61,7 @@ func TestOf(t *testing.T) {
 		{"localboot", func(s *site) { s.node.LocalBoot = true }, None, "localboot"},
 		{"service", func(s *site) { s.node.Service = true }, Complete, "service"},
 		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage pack debian"},
-		{"initrd of the tree", func(s *site) { s.version.SmallInitrd, s.version.TokenInInitrd = inventory.Artifact{}, false }, Copied, "--copy_boot"},
+		{"initrd of the image directory", func(s *site) { s.version.SmallInitrd, s.version.TokenInInitrd = inventory.Artifact{}, false }, Copied, "--copy_boot"},
 		{"option of dracut", func(s *site) { s.image.KernOpts = "quiet rd.luks.key=secret" }, Complete, "option rd.luks.key"},
 		{"similar option", func(s *site) { s.image.KernOpts = "keyboard.rd.x net.ifnames=0 net.ifnames=1" }, Small, "tmpfs"},
 		{"names of the kernel", func(s *site) { s.image.KernOpts = "net.ifnames=0" }, Complete, "net.ifnames=0"},
@@ -136,7 +136,7 @@ func TestStoredScriptsRunWithoutMarks(t *testing.T) {
 
 func TestRemedyForNoCompressedRoot(t *testing.T) {
 	const pack = "run 'luna osimage pack debian', which builds a compressed root or says what to correct first"
-	const repair = "the newest version is withdrawn, so repair the tree, and " + pack
+	const repair = "the newest version was rolled back, so repair the image directory, and " + pack
 	for _, tt := range []struct {
 		pin                   *string
 		root, withdrawn, want string // root belongs to the newer version v2

@@ -109,7 +109,7 @@ func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.Ima
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-		"osimage '%[1]s' lacks tools for the disks: install them in the tree, and run 'luna osimage pack %[1]s'. %[2]s", image.Name, MissingTools+strings.Join(missing, "; "))
+		"osimage '%[1]s' lacks tools for the disks: install them in the image directory, and run 'luna osimage pack %[1]s'. %[2]s", image.Name, MissingTools+strings.Join(missing, "; "))
 }
 
 // lacks returns the tools that a version does not have, each with its packages.

@@ -53,7 +53,7 @@ func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) s
 	case usable == 0:
 		return "wait until the nodes boot version " + versions[0].ID
 	case len(versions) > 0 && image.IsWithdrawn(versions[0].ID): // the tree is probably that of the withdrawn version
-		text = "the newest version is withdrawn, so repair the tree, and " + text
+		text = "the newest version was rolled back, so repair the image directory, and " + text
 	}
 	if isPinned {
 		text += ". Then change the pinned version"

@@ -24,7 +24,7 @@ func Torrent(inv *inventory.Inventory, g *inventory.Group) (used bool, problem s
 	case len(i.Members) > 0 || i.Resolve(i.Name).Parent != "":
 		return false, "is not a network card: the installer creates no bonds, bridges, VLANs or partitions"
 	case i.Network4 == 0 && i.Network6 == 0:
-		return false, fmt.Sprintf("has no network: luna group change %s -i %s --setnet NETWORK", g.Name, i.Name)
+		return false, fmt.Sprintf("has no network: luna group set %s %s=NETWORK", g.Name, i.Name)
 	}
 	bootIF, _ := g.Interface(inventory.BootIF)
 	for _, id := range []inventory.ID{i.Network4, i.Network6} {

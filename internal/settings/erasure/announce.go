@@ -39,7 +39,7 @@ func Announce(before, after *inventory.Inventory) []string {
 		}
 		hasOldOrder := n.Reinstall.Order > 0 && (!existed || old.Reinstall != n.Reinstall)
 		if hasOldOrder && was.order.Order == 0 && is.order.Order == 0 {
-			all.add(n, "no order is pending for the disks of "+nodes+": an undo never gives an order again")
+			all.add(n, "no reinstall request is pending for "+nodes+": luna undo cannot restore a reinstall request")
 		}
 	}
 	return append(all.texts(), emptyGroups(before, after)...)
@@ -62,13 +62,13 @@ func differences(was, is outlook) (texts []string) {
 	isNewOrder := is.order.Order > was.order.Order
 	switch {
 	case was.order.Order > 0 && is.order.Order == 0:
-		texts = append(texts, "the pending order for the disks of "+nodes+" is withdrawn")
+		texts = append(texts, "the pending reinstall request for "+nodes+" is cancelled")
 	case was.order.Order == is.order.Order && was.order != is.order:
-		texts = append(texts, "the order for the disks of "+nodes+" loses "+was.order.Permissions()+", because the machine, the group or the layout changes")
+		texts = append(texts, "the reinstall request for "+nodes+" loses "+was.order.Permissions()+", because the machine, the group or the layout changes")
 	case isNewOrder && was.erases != "" && was.erases != is.erases:
-		texts = append(texts, "the new order for "+nodes+" replaces the pending one, with all its options")
+		texts = append(texts, "the new reinstall request for "+nodes+" replaces the pending one, with all its options")
 	case was.erases != "" && is.erases == "" && is.order.Replaces():
-		texts = append(texts, "the order for the disks of "+nodes+" stays pending, but erases nothing until the group uses declared disks again")
+		texts = append(texts, "the reinstall request for "+nodes+" stays pending, but erases nothing until the group uses a disk layout again")
 	case was.erases != "" && is.erases == "":
 		texts = append(texts, "the next boot of "+nodes+" no longer erases "+was.erases)
 	}

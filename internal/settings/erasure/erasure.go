@@ -106,7 +106,7 @@ func (r reader) erasedOn(g *inventory.Group, n *inventory.Node, order inventory.
 	text := erasedBy(order)
 	waits := boot.OldInstaller(r.inv, n) != ""
 	if order.Wipe && !order.EraseKept && !waits && oldImage(r.inv, g, n) != "" {
-		text = strings.TrimSuffix(text, " that is not kept") + ", which for the old installer includes the kept file systems of " + plan.OtherOwner
+		text = strings.TrimSuffix(text, " that is not preserved") + ", which for the old installer includes the preserved file systems of " + plan.OtherOwner
 	}
 	switch {
 	case n.LocalBoot:
@@ -122,37 +122,37 @@ func (r reader) erasedOn(g *inventory.Group, n *inventory.Node, order inventory.
 func erasedByScript(s inventory.Status, g *inventory.Group) (erases, note string) {
 	switch {
 	case s.Disks.Bootable:
-		return "whatever the partscript erases, also the finished installation and its kept file systems", ""
+		return "whatever the partscript erases, also the finished installation and its preserved file systems", ""
 	case s.Disks.MAC == "" && !bootpath.MayHaveSystem(s, g):
 		return "", ""
 	case s.Disks.Scripted:
-		return "", "the disks of " + nodes + " may have a finished installation and kept file systems, which the partscript can erase"
+		return "", "the disks of " + nodes + " may have a finished installation and preserved file systems, which the partscript can erase"
 	}
-	return "whatever the partscript erases, also any installation and kept file systems of an earlier layout", ""
+	return "whatever the partscript erases, also any installation and preserved file systems of an earlier layout", ""
 }
 
 // erasedBy returns what an order erases.
 func erasedBy(order inventory.Reinstallation) string {
-	text := "the declared file systems without keep"
+	text := "the layout's file systems without keep"
 	if order.EraseKept {
-		text = "all declared file systems, also the node's own kept ones"
+		text = "all file systems of the layout, also the node's own preserved ones"
 	} else if order.Erase != "" {
-		text += ", and the node's own kept " + strings.ReplaceAll(order.Erase, ",", " and ")
+		text += ", and the node's own preserved " + strings.ReplaceAll(order.Erase, ",", " and ")
 	}
 	if order.Wipe {
 		text += ", and all other data on the selected disks"
 	}
 	if order.Wipe && !order.EraseKept {
-		text += " that is not kept"
+		text += " that is not preserved"
 	}
 	switch {
 	case order.EraseKept:
 	case order.EraseOthers && order.Erase == "":
-		text += ", and the kept file systems of other nodes and clusters, but not the node's own"
+		text += ", and the preserved file systems of other nodes and clusters, but not the node's own"
 	case order.EraseOthers:
-		text += ", and the kept file systems of other nodes and clusters"
+		text += ", and the preserved file systems of other nodes and clusters"
 	case order.Wipe && order.Erase != "":
-		text += ", and the kept " + strings.ReplaceAll(order.Erase, ",", " and ") + " of other nodes and clusters"
+		text += ", and the preserved " + strings.ReplaceAll(order.Erase, ",", " and ") + " of other nodes and clusters"
 	}
 	return text
 }
@@ -189,10 +189,10 @@ func AfterRestore(backup *inventory.Inventory) []string {
 	r := newReader(backup)
 	for n := range backup.Nodes() {
 		if backup.PendingReinstallation(n).Order > 0 {
-			all.add(n, "the pending order for the disks of "+nodes+" is withdrawn, because it may have been carried out after the backup")
+			all.add(n, "the pending reinstall request for "+nodes+" is cancelled, because it may have been carried out after the backup")
 		}
 		if n.NetbootOnce != 0 {
-			all.add(n, "the netboot entry for the next boot of "+nodes+" is withdrawn, because it may have run after the backup")
+			all.add(n, "the netboot entry for the next boot of "+nodes+" is cancelled, because it may have run after the backup")
 		}
 		if _, permanent := r.selections(n); permanent.warning != "" {
 			all.add(n, permanent.warning)

@@ -45,7 +45,7 @@ func (r reader) selection(n *inventory.Node, entry *inventory.Netboot, when stri
 		text += ". Afterwards, the partscript waits for luna node reinstall, unless the entry has after=osimage"
 	}
 	if entry.MayWrite() && r.inv.PendingReinstallation(n).Order > 0 {
-		text += ". The pending order for the disks ends when the entry starts"
+		text += ". The pending reinstall request ends when the entry starts"
 	}
 	program := entry.NetbootSettings
 	program.After, program.Comment = nil, nil
@@ -69,7 +69,7 @@ func (r reader) holdsPartscript(n *inventory.Node) bool {
 // selectionChanges returns a warning for each new or changed selection.
 func selectionChanges(was, is outlook) (texts []string) {
 	if is.once != was.once && is.once.warning == "" {
-		texts = append(texts, "the netboot entry for the next boot of "+nodes+" is withdrawn")
+		texts = append(texts, "the netboot entry for the next boot of "+nodes+" is cancelled")
 	} else if is.once != was.once {
 		texts = append(texts, is.once.warning)
 	}

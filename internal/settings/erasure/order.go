@@ -14,7 +14,7 @@ import (
 func Describe(c inventory.ReinstallNodes) string {
 	effect := "erases " + erasedBy(inventory.Reinstallation{Wipe: c.Wipe, EraseOthers: c.EraseOthers, EraseKept: c.EraseKept, Erase: c.Erase})
 	if c.KeepSystem {
-		effect = "keeps their finished installation and their kept file systems"
+		effect = "keeps their finished installation and their preserved file systems"
 	}
 	if c.Adopt {
 		effect = "adopts the disks, and " + effect
@@ -50,15 +50,15 @@ func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []
 		case c.Adopt || c.Erase != "":
 			all.add(n, tooOld+image)
 		case c.Wipe && !c.EraseKept:
-			all.add(n, "the old installer of "+nodes+" also erases the kept file systems of "+plan.OtherOwner+". To protect them: luna osimage pack "+image)
+			all.add(n, "the old installer of "+nodes+" also erases the preserved file systems of "+plan.OtherOwner+". To protect them: luna osimage pack "+image)
 		}
 	}
 	return all.texts()
 }
 
-const tooLate = "the installer of " + nodes + " has started, and may still carry out the order: switch the machine off to stop it"
+const tooLate = "the installer of " + nodes + " has started, and may still carry out the reinstall request: switch the machine off to stop it"
 
-const tooOld = "the installer of " + nodes + " is too old for this order, so the boot waits: luna osimage pack "
+const tooOld = "the installer of " + nodes + " is too old for this reinstall request, so the boot waits: luna osimage pack "
 
 const wideAdvice = "the old installer of " + nodes + " advises --erase-kept even if only one disk is in the way, and the option also erases " +
 	"the node's own data on the healthy disks. For a used replacement disk, pack the osimage again, and give --wipe --erase-others"

@@ -21,7 +21,7 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 	}
 	for id := range strings.SplitSeq(o.Withdrawn, ",") {
 		if !versionID.MatchString(id) {
-			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is no ID of a version, which has 16 hex digits. To withdraw a version: luna osimage rollback %[1]s", o.Name, id)
+			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is not a version ID, which has 16 hex digits. To roll back a version: luna osimage rollback %[1]s", o.Name, id)
 			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), invalid})
 		}
 	}

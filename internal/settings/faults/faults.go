@@ -6,9 +6,9 @@
 package faults
 
 import (
-	"fmt"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -68,7 +68,8 @@ func texts(all []fault, most int, remedy string) (lines []string) {
 		objects[f.text] = append(objects[f.text], f.name)
 	}
 	if len(lines) > most {
-		lines = append(lines[:most], fmt.Sprintf("%d more settings or names have faults: %s", len(lines)-most, remedy))
+		more := plural.Count(len(lines)-most, "more setting or name has a fault", "more settings or names have faults")
+		lines = append(lines[:most], more+": "+remedy)
 	}
 	for i, text := range lines {
 		if strings.Contains(text, names) {

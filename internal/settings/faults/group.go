@@ -20,7 +20,7 @@ func ofUnusedPartScript(_ *inventory.Inventory, g *inventory.Group) []fault {
 	if !bootpath.SkipsPartScript(g.GroupSettings) {
 		return nil
 	}
-	place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on declared disks").Replace(bootpath.Root(g.GroupSettings))
+	place := strings.NewReplacer(plan.RootTmpfs, "a tmpfs", plan.RootDisk, "on the disks of the layout").Replace(bootpath.Root(g.GroupSettings))
 	return plain(advice, fmt.Sprintf("the partscript of group '%[1]s' does not run, because the root is %[2]s. To run the partscript: luna group set %[1]s root=script", g.Name, place))
 }
 

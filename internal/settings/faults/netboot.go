@@ -41,9 +41,9 @@ func contradiction(inv *inventory.Inventory, entry *inventory.Netboot) string {
 	case entry.Initrd != "" && entry.Kernel == "":
 		return "has an initrd without a kernel: give kernel=FILE, or put the initrd into files"
 	case hasEFI && efi.EFI == "":
-		return "has a file in efi that is no EFI program: check the download, or use kernel=FILE for a program in the format of Linux"
+		return "has a file in efi that is not an EFI program: check the download, or use kernel=FILE for a program in the format of Linux"
 	case hasKernel && kernel.EFI == "" && !kernel.Linux:
-		return "has a file in kernel that is no Linux kernel: check the download, unpack a compressed kernel, or start another format from a script"
+		return "has a file in kernel that is not a Linux kernel: check the download, unpack a compressed kernel, or start another format from a script"
 	}
 	return ""
 }

@@ -41,7 +41,7 @@ func Review(c inventory.Command, before, after *inventory.Inventory) (warnings [
 // warningsOf returns the messages for a command, with the problems first.
 func warningsOf(all []fault) []string {
 	problems, advised := split(all)
-	return texts(append(problems, advised...), maxWarnings, "luna cluster status")
+	return texts(append(problems, advised...), maxWarnings, "luna status")
 }
 
 func (f fault) refusal() error {

@@ -51,7 +51,7 @@ func (l logins) secret(field, value string) {
 		return
 	}
 	if artifact := textfile.Artifact(value); artifact != "" {
-		l.add(invalid, field, value, "has "+artifact+": type the value again, and do not copy it from a document")
+		l.add(invalid, field, value, "has "+artifact+": type the value again, and do not copy it from an export")
 	} else if value != strings.TrimSpace(value) {
 		l.add(advice, field, value, "begins or ends with a blank, which is a part of the secret: set the value again if this is a mistake")
 	}

@@ -36,7 +36,7 @@ func TestBootNetworks(t *testing.T) {
 		}
 	}
 	want := []string{
-		"the nodes of group 'g1' are to boot from network 'silent', on which no head answers DHCP: luna cluster makedhcp -N silent -s START -e END",
+		"the nodes of group 'g1' boot from network 'silent', on which no head answers DHCP: luna network set silent dhcp=yes dhcp_range=START-END",
 		"the nodes of group 'g2' boot from network 'away', in which no head has an address, and which has no gateway: luna network set away gateway=ADDRESS",
 		"the nodes of group 'g4' boot from network 'away', in which no head has an address, and which has no gateway: luna network set away gateway=ADDRESS",
 	}

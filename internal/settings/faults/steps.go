@@ -31,7 +31,7 @@ func ofNoDHCP(inv *inventory.Inventory, g *inventory.Group) []fault {
 	if !ok || hasDHCP(inv, i) || !awaitsFirstBoot(inv, g) || inventory.Unreachable(inv, g) != "" {
 		return nil
 	}
-	return plain(warning, fmt.Sprintf("the nodes of group '%s' are to boot from network '%s', on which no head answers DHCP: luna cluster makedhcp -N %[2]s -s START -e END", g.Name, n.Name))
+	return plain(warning, fmt.Sprintf("the nodes of group '%s' boot from network '%s', on which no head answers DHCP: luna network set %[2]s dhcp=yes dhcp_range=START-END", g.Name, n.Name))
 }
 
 // hasDHCP reports whether the heads answer the firmware on a boot interface. Without an IPv4 network, it can use any IPv4 range.
@@ -58,12 +58,12 @@ func ofForwarders(inv *inventory.Inventory, _ scope) []fault {
 	if !ok || !c.DNS || len(dns.Forwarders(inv)) > 0 || inv.Count("network") == 0 {
 		return nil
 	}
-	return plain(advice, "the heads resolve only names of the cluster. For other names, set name servers: luna cluster change dns_forwarders=ADDRESS")
+	return plain(advice, "the heads resolve only names of the cluster. For other names, set name servers: luna cluster set dns_forwarders=ADDRESS")
 }
 
 // ofSwitches returns the switches without an SNMP login. luna switch add prints the same text.
 func ofSwitches(inv *inventory.Inventory, s scope) []fault {
-	const text = "Luna cannot read the MAC addresses on the ports of " + names + " without an SNMP community: luna switch change " + names + " --read COMMUNITY"
+	const text = "Luna cannot read the MAC addresses on the ports of " + names + " without an SNMP community: luna switch set " + names + " read=COMMUNITY"
 	return each(s.zones, inv.Switches(), func(w *inventory.Switch) []fault {
 		if w.HasLogin() {
 			return nil

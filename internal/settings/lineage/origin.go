@@ -64,7 +64,7 @@ func (o Origin) Doubt(osimage string, v *inventory.ImageVersion) string {
 	if len(o) == 0 {
 		verb = "is not known to"
 	}
-	text := fmt.Sprintf("the tree of osimage '%s' %s stem from version %s", osimage, verb, v.ID)
+	text := fmt.Sprintf("the directory of osimage '%s' %s derive from version %s", osimage, verb, v.ID)
 	if v.PackedBy != "" {
 		text += fmt.Sprintf(", which head '%s' has packed", v.PackedBy)
 	}

@@ -59,7 +59,7 @@ func check(inv *inventory.Inventory, files iter.Seq[*inventory.File], nodes iter
 		paths := map[string]*inventory.File{}
 		for _, f := range FilesOf(inv, n) {
 			if above := fileAbove(paths, f); above != nil && !failed[f] {
-				fail(f, fmt.Errorf("%s: node '%s' cannot get the file, because %s is no directory: delete or rename one of the two", f.Name, n.Name, above.Name), false)
+				fail(f, fmt.Errorf("%s: node '%s' cannot get the file, because %s is not a directory: delete or rename one of the two", f.Name, n.Name, above.Name), false)
 			}
 			if failed[f] {
 				continue

@@ -61,7 +61,7 @@ func Check(name string, text []byte) error {
 			break
 		}
 	}
-	return fmt.Errorf("%s is no text in UTF-8: line %d has another encoding. Save the file as UTF-8", name, number)
+	return fmt.Errorf("%s is not UTF-8 text: line %d has another encoding. Save the file as UTF-8", name, number)
 }
 
 // UnixLines replaces every kind of line end with a line feed.
