@@ -107,7 +107,7 @@ func (j *treeJob) unpack(ctx context.Context, v *inventory.ImageVersion, r api.U
 	case s.SHA256 != v.Root.SHA256:
 		return last, fmt.Errorf("the copy on head '%s' is damaged: use another head", j.mesh.Name)
 	case s.LostXattrs > 0:
-		lost := plural.Count(s.LostXattrs, "capability, ACL or other attribute", "capabilities, ACLs or other attributes")
+		lost := plural.Count(int(s.LostXattrs), "capability, ACL or other attribute", "capabilities, ACLs or other attributes")
 		return last, fmt.Errorf("the file system of '%s' cannot store %s: choose a directory on a local file system with --path", j.path, lost)
 	}
 	change, _, err := j.plan(ctx, inventory.OSImageSettings{KernVer: j.kernel(v.KernVer)})

@@ -36,7 +36,7 @@ func (h *Manager) Safe(ctx context.Context, name string) (api.Safety, error) {
 	case len(status.Booting) > 0:
 		s.Reasons = append(s.Reasons, fmt.Sprintf("%s boots from it now", inventory.CompressHostlist(status.Booting)))
 	case status.Transfers > 0:
-		s.Reasons = append(s.Reasons, fmt.Sprintf("it serves %s now", downloads(status.Transfers)))
+		s.Reasons = append(s.Reasons, fmt.Sprintf("it serves %s now", plural.Count(status.Transfers, "download", "downloads")))
 	}
 	switch m.Leader() {
 	case "":

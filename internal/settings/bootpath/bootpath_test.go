@@ -61,7 +61,7 @@ func TestOf(t *testing.T) {
 		{"localboot", func(s *site) { s.node.LocalBoot = true }, None, "localboot"},
 		{"service", func(s *site) { s.node.Service = true }, Complete, "service"},
 		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage pack debian"},
-		{"initrd of the image directory", func(s *site) { s.version.SmallInitrd, s.version.TokenInInitrd = inventory.Artifact{}, false }, Copied, "--copy_boot"},
+		{"initrd of the image directory", func(s *site) { s.version.SmallInitrd, s.version.TokenInInitrd = inventory.Artifact{}, false }, Copied, "--copy-boot"},
 		{"option of dracut", func(s *site) { s.image.KernOpts = "quiet rd.luks.key=secret" }, Complete, "option rd.luks.key"},
 		{"similar option", func(s *site) { s.image.KernOpts = "keyboard.rd.x net.ifnames=0 net.ifnames=1" }, Small, "tmpfs"},
 		{"names of the kernel", func(s *site) { s.image.KernOpts = "net.ifnames=0" }, Complete, "net.ifnames=0"},
