@@ -297,7 +297,7 @@ var scenes = []scene{
 	{rule: "head-clock", state: api.NodeUp, facts: warning("h2: its clock is 2h0m0s ahead of the other heads: synchronize it (NTP)")},
 	{rule: "head-disk", state: api.NodeUp, facts: warning("h2: the disk of /var/lib/luna is 97 % full, 812 MiB are free: make room")},
 	{rule: "image-lost", state: api.NodeUp, facts: func(f *Facts) {
-		const text = ": 0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the tree"
+		const text = ": 0123456789abcdef: no head holds it any more (its file is gone): nodes cannot boot it: run `luna osimage pack compute` on the head that has the image directory"
 		f.Cluster.Warnings = []string{"h1" + text, "h2" + text}
 	}},
 	{rule: "no-route", reports: dhcpOnly, events: []api.Event{offer, {Type: api.EventFile, File: "undionly.kpxe", Size: 74213, Failed: true, Message: "sendto: network is unreachable"}}},
@@ -372,6 +372,22 @@ func TestRules(t *testing.T) {
 	}
 }
 
+// The heading alone must tell two causes apart, and leave room for the names of nodes in a line.
+func TestEachRuleHasItsOwnHeading(t *testing.T) {
+	const longest = 56
+	ruleOf := map[string]string{}
+	for _, r := range rules {
+		if r.heading == "" || len(r.heading) > longest {
+			t.Errorf("rule %s has the heading %q, want 1 to %d characters", r.name, r.heading, longest)
+		}
+		words := inBraces.ReplaceAllString(r.heading, "")
+		if other, isTaken := ruleOf[words]; isTaken {
+			t.Errorf("the rules %s and %s share the heading %q", other, r.name, r.heading)
+		}
+		ruleOf[words] = r.name
+	}
+}
+
 // testedApart lists the rules with a test of their own, here or in agent/status.
 var testedApart = []string{"failed-redeployment", "failed-change", "disks-without-tools", "other-architecture", "installer-too-old", "image-not-replicated", "address-retired", "earlier-machine", "exchanged-machines", "slow-download", "booting", "network-silent", "disk-skipped", "restarts-from-disk"}
 
@@ -389,9 +405,9 @@ func writeFinding(b *strings.Builder, f api.Finding) {
 }
 
 // After a restart by an administrator, a node is booting before its first request.
-func TestProblemWithoutStage(t *testing.T) {
+func TestSymptomWithoutStage(t *testing.T) {
 	var n node
-	if n.state.State = api.NodeBooting; n.problem() != "is booting" {
-		t.Errorf("the node %s", n.problem())
+	if n.state.State = api.NodeBooting; n.symptom() != "is booting" {
+		t.Errorf("the node %s", n.symptom())
 	}
 }

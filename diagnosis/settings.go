@@ -15,26 +15,30 @@ import (
 var settingRules = []rule{
 	{
 		name: "service-mode", fields: "service", node: inService,
-		cause: "the node is in service mode: it starts a shell instead of an installation",
+		heading: "service mode is on",
+		cause:   "the node is in service mode: it starts a shell instead of an installation",
 		remedies: try(
 			"luna node set {nodes} service=no", "install the node at the next boot",
 			"lpower {nodes} reset", "restart the machine"),
 	},
 	{
 		name: "no-mac", fields: "mac", node: beforeInstaller(lacksMAC),
-		cause: "the node has no MAC address, so the heads do not recognize the machine",
+		heading: "no MAC address is set",
+		cause:   "the node has no MAC address, so the heads do not recognize the machine",
 		remedies: try(
 			"luna node list --unknown", "list the unknown machines",
 			"luna node assign {node} MAC", "assign a machine to the node"),
 	},
 	{
 		name: "no-boot-network", fields: "group interfaces", node: beforeInstaller(lacksNetwork),
+		heading:  "group {group} has no boot network",
 		cause:    "group {group} has no network for the interface BOOTIF",
 		remedies: try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot. It must be untagged on their switch ports"),
 	},
 	{
 		name: "unreachable-network", fields: networkFields, node: beforeInstaller(cannotReachHeads),
 		warning: regexp.MustCompile(`the nodes of group '(?P<group>[^']+)' boot from network '(?P<network>[^']+)', in which no head has an address`),
+		heading: "network {network} has neither a head nor a gateway",
 		cause:   "the nodes of group {group} boot from network {network}, in which no head has an address, and which has no gateway. Witnesses do not count",
 		remedies: try(
 			"luna group set {group} BOOTIF=NETWORK", "use a network of the heads",
@@ -44,14 +48,16 @@ var settingRules = []rule{
 	{
 		name: "no-dhcp", fields: "group interfaces dhcp dhcp_range", node: beforeInstaller(lacksDHCP),
 		warning: regexp.MustCompile(`boot from network '(?P<network>[^']+)', on which no head answers DHCP`),
+		heading: "DHCP is off in network {network}",
 		cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
 		remedies: try(
-			"luna cluster makedhcp -N {network} -s START -e END", "answer nodes and unknown machines",
+			"luna network set {network} dhcp=yes dhcp_range=START-END", "answer nodes and unknown machines",
 			"luna network set {network} dhcp=yes", "answer only nodes"),
 	},
 	{
 		name: "no-dhcp-head", node: beforeInstaller(lacksHolder),
 		warning: regexp.MustCompile(`no head answers DHCP on network '(?P<network>[^']+)'`),
+		heading: "network {network} has no active DHCP server",
 		cause:   "no live head answers DHCP on network {network}: the heads with an address in the network are off or drained",
 		remedies: try(
 			"luna head list", "show the state of the heads",
@@ -62,26 +68,30 @@ var settingRules = []rule{
 	{
 		name: "all-withdrawn", fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion),
 		warning: regexp.MustCompile(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
-		cause:   "all versions of osimage {image} are withdrawn",
+		heading: "all versions of osimage {image} are rolled back",
+		cause:   "all versions of osimage {image} are rolled back",
 		remedies: try(
-			"luna osimage show {image} --all", "list the versions",
-			"luna osimage rollback {image} --to VERSION", "let the nodes boot a withdrawn version"),
+			"luna osimage versions {image}", "list the versions",
+			"luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version"),
 	},
 	{
 		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
 		warning:  regexp.MustCompile(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
+		heading:  "osimage {image} has not been built",
 		cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
-		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the tree"),
+		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the image directory"),
 	},
 	{
 		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),
-		cause: "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
+		heading: "osimage {image} is still replicating",
+		cause:   "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
 		remedies: try(
-			"luna cluster status", "show why heads do not fetch the osimage",
-			"luna cluster change replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
+			"luna status", "show why heads do not fetch the osimage",
+			"luna cluster set replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
 	},
 	{
 		name: "address-retired", fields: "mac interfaces", node: beforeInstaller(waitsForAddress),
+		heading:  "the address is not free yet",
 		cause:    "the node must wait for its address: {reason}",
 		remedies: try("luna head list", "find the heads that are away, and start or remove them"),
 	},
@@ -147,11 +157,11 @@ func lacksHolder(n *node) *match {
 	}
 	holder, ok := n.site.Inventory.HeadByID(n.network.Duty.Holder)
 	if !ok {
-		return because("no head has the duty")
+		return because("no head is the active DHCP server")
 	}
 	for _, h := range n.site.Cluster.Heads {
 		if h.Name == holder.Name && h.State != "alive" {
-			return because(fmt.Sprintf("head %s has the duty, and does not answer", h.Name))
+			return because(fmt.Sprintf("head %s is the active DHCP server, and does not answer", h.Name))
 		}
 	}
 	return nil
