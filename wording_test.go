@@ -41,9 +41,6 @@ func TestMessagesUseTheUsualTerms(t *testing.T) {
 		patterns[regexp.MustCompile(phrase)] = better
 	}
 	for _, s := range sources(t) {
-		if slices.Contains([]string{"cli", "cli/internal/view", "cli/internal/syntax12", "cli/internal/terminal", "agent/web"}, s.pkg) { // not converted yet
-			continue
-		}
 		if strings.HasPrefix(s.path, "test/") || slices.Contains(fixedTexts, s.path) {
 			continue
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -265,14 +266,14 @@ func stayingObjects(ctx context.Context, s *session, d *input.Document, changes 
 			}
 		}
 		if n := staying[of.Object]; n > 0 {
-			parts = append(parts, view.Counted(n, of.Object, of.Section))
+			parts = append(parts, plural.Count(n, of.Object, of.Section))
 		}
 	}
 	if interfaces > 0 {
-		parts = append(parts, view.Counted(interfaces, "interface of a group", "interfaces of groups"))
+		parts = append(parts, plural.Count(interfaces, "interface of a group", "interfaces of groups"))
 	}
 	if connections > 0 {
-		parts = append(parts, view.Counted(connections, "connection of an otherdev", "connections of otherdevs"))
+		parts = append(parts, plural.Count(connections, "connection of an otherdev", "connections of otherdevs"))
 	}
 	return strings.Join(parts, ", "), nil
 }

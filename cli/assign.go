@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -98,7 +99,7 @@ such as a hostlist.
 // assignMACs gives nodes their MAC addresses in one change, after a confirmation.
 func assignMACs(ctx context.Context, s *session, macs map[string]inventory.MAC, yes bool) error {
 	if !yes && !s.DryRun {
-		if err := confirm(ctx, s, fmt.Sprintf("Assign %s?", view.Counted(len(macs), "machine", "machines"))); err != nil {
+		if err := confirm(ctx, s, fmt.Sprintf("Assign %s?", plural.Count(len(macs), "machine", "machines"))); err != nil {
 			return err
 		}
 	}
@@ -123,7 +124,7 @@ func pairMachines(nodes []api.Node, machines []api.Machine, by string) ([]view.P
 	}
 	if len(nodes) != len(machines) {
 		return nil, refusef("node", "", "%s and %s: the numbers must be equal, see `luna node list --unknown`, --switch and --network",
-			view.Counted(len(nodes), "node", "nodes"), view.Counted(len(machines), "unknown machine", "unknown machines"))
+			plural.Count(len(nodes), "node", "nodes"), plural.Count(len(machines), "unknown machine", "unknown machines"))
 	}
 	order := func(a, b api.Machine) int { return cmp.Or(a.First.Compare(b.First), cmp.Compare(a.MAC, b.MAC)) }
 	if by == "port" {

@@ -18,6 +18,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/formats/backup"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -109,7 +110,7 @@ old head stops its services when it detects the restored cluster.`,
 			if err != nil {
 				return err
 			}
-			s.note("head '%s' is now the only one of cluster %s, as it was at %s: %d nodes", r.Head, r.UUID, view.LocalTime(r.Taken), r.Nodes)
+			s.note("head '%s' is now the only one of cluster %s, as it was at %s: %s", r.Head, r.UUID, view.LocalTime(r.Taken), plural.Count(r.Nodes, "node", "nodes"))
 			if r.Nodes > 0 {
 				s.note("Luna does not know which versions and settings the nodes run, until each node boots again")
 			}

@@ -41,7 +41,7 @@ with DHCP.
 
 For a site with ISC dhcpd, --export writes dhcpd.conf to DIR on this machine. With
 --native-dhcp-ha, the command writes one file for each server of a failover pair.`,
-		Example: `  luna cluster makedhcp -N cluster -s 10.30.128.1 -e 10.30.140.255
+		Example: `  luna cluster makedhcp --network cluster -s 10.30.128.1 -e 10.30.140.255
   luna cluster makedhcp --off -N cluster
   luna cluster makedhcp --export /etc/dhcp`,
 		Args: noArgs,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/legacy"
 )
@@ -58,8 +59,11 @@ With --dry-run, the command only prints the report and the expected changes.`,
 			if err := s.done(s.Apply(ctx, b, "")); err != nil || s.DryRun {
 				return err
 			}
-			s.note("imported %d networks, %d osimages, %d bmcsetups, %d groups, %d switches, %d otherdevs and %d nodes",
-				len(d.Networks), len(d.OSImages), len(d.BMCSetups), len(d.Groups), len(d.Switches), len(d.OtherDevs), len(d.Nodes))
+			s.note("imported %s, %s, %s, %s, %s, %s and %s",
+				plural.Count(len(d.Networks), "network", "networks"), plural.Count(len(d.OSImages), "osimage", "osimages"),
+				plural.Count(len(d.BMCSetups), "bmcsetup", "bmcsetups"), plural.Count(len(d.Groups), "group", "groups"),
+				plural.Count(len(d.Switches), "switch", "switches"), plural.Count(len(d.OtherDevs), "otherdev", "otherdevs"),
+				plural.Count(len(d.Nodes), "node", "nodes"))
 			return nil
 		}),
 	}

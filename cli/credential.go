@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -53,7 +54,7 @@ func issueCredential(ctx context.Context, s *session, name string, r api.Credent
 	if err != nil {
 		return err
 	}
-	defer s.hint("issued the credential '%s' with the role %s for %s", name, r.Role, view.Counted(r.Days, "day", "days"))
+	defer s.hint("issued the credential '%s' with the role %s for %s", name, r.Role, plural.Count(r.Days, "day", "days"))
 	return view.WriteText(s.stdout(), credential)
 }
 
@@ -124,7 +125,7 @@ func clusterCredential(a *app) *cobra.Command {
 		Short: "Issue, list and revoke credentials",
 		Long: `This is the older form of luna credential. Without --list or --revoke, it issues a new
 credential for NAME (default admin), and prints it with its private key.`,
-		Example: "  luna cluster credential alice --role operator > alice.pem",
+		Example: "  luna credential add alice --role operator > alice.pem",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			switch {
 			case list:

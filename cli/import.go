@@ -10,7 +10,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/peer"
 	"github.com/clustervision/luna/cli/internal/syntax12"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -71,9 +71,9 @@ changes and the fields that it cannot carry over, and asks for confirmation on a
 			case !out.isTable():
 				return out.print(s.stdout(), w, nil)
 			case w.Entry == 0:
-				s.note("nothing was changed: %s already as the table says", view.Counted(len(d.Lines), "node", "nodes"))
+				s.note("nothing was changed: %s already as the table says", plural.Count(len(d.Lines), "node", "nodes"))
 			default:
-				s.note("imported %s", view.Counted(len(d.Lines), "node", "nodes"))
+				s.note("imported %s", plural.Count(len(d.Lines), "node", "nodes"))
 			}
 			return nil
 		}),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/peer"
-	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // importPeer imports a file of Warewulf or xCAT. It prints the difference and the losses before the confirmation.
@@ -43,7 +43,7 @@ func importPeer(ctx context.Context, s *session, p *applying, name string, conte
 		if err := p.commit(ctx, s, r.Document); err != nil {
 			return err
 		}
-		s.note("\nimported %s", view.Counted(r.Nodes, "node", "nodes"))
+		s.note("\nimported %s", plural.Count(r.Nodes, "node", "nodes"))
 	}
 	if peer.Recognize(content) == peer.Warewulf && len(r.WithoutDHCP) > 0 {
 		s.note("\nThe address of the old server is ipaddr in warewulf.conf. Unless it is the gateway or reserved, a node can get it:")

@@ -80,7 +80,7 @@ func TestChroot(t *testing.T) {
 		{[]string{"--dry-run", "compute", "sh"}, 0, "IMAGE PATH: " + tree + "\n", ""},
 		{[]string{"nope", "sh"}, 7, "", "ERROR:luna.osimage:Object 'nope' of type 'osimage' does not exist"},
 		{nil, 7, "", "the name of an osimage is missing"},
-		{[]string{"elsewhere", "sh"}, 1, "", "its tree /nonexistent/tree is not on this machine"},
+		{[]string{"elsewhere", "sh"}, 1, "", "its directory /nonexistent/tree is not on this machine"},
 	} {
 		code, stdout, stderr := invoke(t, append([]string{"lchroot"}, tc.args...)...)
 		if code != tc.code || stdout != tc.stdout || !strings.Contains(stderr, tc.stderr) {

@@ -167,7 +167,9 @@ func explainUndo(ctx context.Context, s *session, e api.Entry) {
 	entries, _ := s.Log(ctx, "", "", searched) // only for the hint
 	isEarlier := func(o api.Entry) bool { return o.ID < e.ID && o.UndoneBy == 0 && o.Verb != undo }
 	if i := slices.IndexFunc(entries, isEarlier); i >= 0 {
-		further += "; the one before is " + view.Described(entries[i])
+		if _, err := s.dry().Undo(ctx, entries[i].ID); err == nil {
+			further += "; the one before is " + view.Described(entries[i])
+		}
 	}
 	if e.Verb != undo {
 		s.hint("%s", further)

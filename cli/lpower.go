@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -192,7 +193,7 @@ func (p *power) warnOfUnverified(s *session) {
 		}
 	}
 	if setting != "" && count > 0 && !p.DryRun {
-		s.warn("the change is not verified for %d of %d nodes: their BMCs have accepted it, but do not report %s", count, len(p.nodes), setting)
+		s.warn("the change is not verified for %d of %s: their BMCs have accepted it, but do not report %s", count, plural.Count(len(p.nodes), "node", "nodes"), setting)
 	}
 }
 
@@ -235,7 +236,7 @@ func (p *power) failures() error {
 	if failed == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("%d of %s failed", failed, view.Counted(len(p.nodes), "node", "nodes"))
+	text := fmt.Sprintf("%d of %s failed", failed, plural.Count(len(p.nodes), "node", "nodes"))
 	if len(silent) > 0 {
 		text += fmt.Sprintf("\nBMCs are asked by the heads, here by head %s: it needs a way to their network", strings.Join(slices.Sorted(maps.Keys(silent)), ", "))
 	}

@@ -105,7 +105,7 @@ func TestPower(t *testing.T) {
 		{"on", 2, "", []string{"NAME, or -g GROUPS"}},
 		{"node001", 2, "", []string{"\"node001\" is not an operation: choose from status, on"}},
 		{"node001 on -w 0", 2, "", []string{"it cannot be less than 1"}},
-		{"node001 node002 on", 2, "", []string{"unrecognized arguments: node002"}},
+		{"node001 nosuch on", 255, "", []string{"'nosuch'"}},
 	} {
 		code, stdout, stderr := invoke(t, append([]string{"lpower"}, strings.Fields(tc.line)...)...)
 		if code != tc.code || stdout != tc.stdout {

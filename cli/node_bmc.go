@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -123,7 +124,7 @@ func printFailures(s *session, results []api.PowerResult) error {
 		}
 	}
 	if lines.Flush(); failed > 0 {
-		return refusef("node", "", "%d of %d nodes failed", failed, len(results))
+		return refusef("node", "", "%d of %s failed", failed, plural.Count(len(results), "node", "nodes"))
 	}
 	return nil
 }
@@ -154,7 +155,7 @@ func acceptCertificates(ctx context.Context, s *session, out *output, results []
 	}
 	if len(changed) > 0 && !s.DryRun {
 		if !yes {
-			if err := confirm(ctx, s, fmt.Sprintf("Accept %s?", view.Counted(len(changed), "certificate", "certificates"))); err != nil {
+			if err := confirm(ctx, s, fmt.Sprintf("Accept %s?", plural.Count(len(changed), "certificate", "certificates"))); err != nil {
 				return err
 			}
 		}

@@ -12,7 +12,7 @@ func TestRedeployTimeout(t *testing.T) {
 		t.Errorf("the help describes the timeout as %q", lines)
 	}
 	code, _, stderr := runLuna(t, "--server", populatedHead(t), "node", "redeploy", "node001", "--timeout=-1s")
-	if code != 2 || !strings.Contains(stderr, "-1s is no time to wait") {
+	if code != 2 || !strings.Contains(stderr, "-1s is not a valid timeout") {
 		t.Errorf("negative timeout: exit status %d: %s", code, stderr)
 	}
 }

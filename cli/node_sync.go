@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -89,7 +90,7 @@ func (o *syncing) run(ctx context.Context, s *session) error {
 		}
 		if nodes = append(nodes, e.Nodes...); e.Sync != nil {
 			if done[e.Sync.Node] = *e.Sync; counting {
-				fmt.Fprintf(s.cmd.ErrOrStderr(), "\r%d of %d nodes done\x1b[K", len(done), len(nodes))
+				fmt.Fprintf(s.cmd.ErrOrStderr(), "\r%d of %s done\x1b[K", len(done), plural.Count(len(nodes), "node", "nodes"))
 			}
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -132,7 +133,8 @@ func replicationState(ctx context.Context, s *session, version string) (string, 
 			return "", nil
 		}
 		if v.ID == version {
-			state := fmt.Sprintf("held by %d of %d heads", len(v.Heads), max(1, min(cluster.Replicas, hold)))
+			needed := max(1, min(cluster.Replicas, hold))
+			state := fmt.Sprintf("held by %d of %s", len(v.Heads), plural.Count(needed, "head", "heads"))
 			return state + warningsAbout(version, heads), nil
 		}
 	}

@@ -86,12 +86,12 @@ a list, and KEY=@FILE reads a long text from a file. These are the keys:
 }
 
 // newerSet returns the command set for a type of objects that Luna 1.2 did not have.
-func newerSet(a *app, object, plural, example string) *cobra.Command {
+func newerSet(a *app, object, objects, example string) *cobra.Command {
 	return exactOptions(a.editCommand(&cobra.Command{
 		Use:     "set NAME KEY=VALUE...",
 		Aliases: []string{"change"},
-		Short:   "Change the settings of " + plural,
-		Long:    "Change the settings of " + plural + ". NAME can be a hostlist.\n" + aboutAssignments(object),
+		Short:   "Change the settings of " + objects,
+		Long:    "Change the settings of " + objects + ". NAME can be a hostlist.\n" + aboutAssignments(object),
 		Example: "  luna " + object + " set " + example,
 	}, object, "", nil))
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +27,8 @@ func (s *session) explain(ctx context.Context, err error) {
 		return
 	}
 	missing, exists := e.Text == inventory.NotFound(e.Object, e.Name).Text, e.Text == inventory.Exists(e.Object, e.Name).Text
-	if e.Object == "cluster" && missing {
-		e.Text = "there is no cluster yet: `luna cluster init` makes one, `luna join` adds this head to another one"
+	if advice, ok := strings.CutPrefix(e.Text, inventory.NotFound("cluster", e.Name).Text); ok {
+		e.Text = cmp.Or(strings.TrimSpace(advice), "there is no cluster yet: `luna cluster init` makes one, `luna join` adds this head to another one")
 	}
 	if e.Object == "cluster" || !missing && !exists {
 		return
@@ -136,7 +137,7 @@ func usageText(cmd *cobra.Command, err error) string {
 // optionName returns the name of an option in the form of Luna 1.2, for example --network/-N.
 func optionName(f *pflag.Flag) string {
 	if f.Shorthand == "" {
-		return "--" + syntax12.Hyphens(f.Name)
+		return "--" + f.Name
 	}
-	return "--" + syntax12.Hyphens(f.Name) + "/-" + f.Shorthand
+	return "--" + f.Name + "/-" + f.Shorthand
 }

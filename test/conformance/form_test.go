@@ -111,6 +111,27 @@ var formChecks = []check{
 		d.fails(2, "ambiguous", "luna cluster change --tracker 100")
 		d.fails(2, "error:", "luna node change node001 --nosuch")
 	}},
+	{"credentials have their own command, and a verb is no name", fixture, func(d *shell) {
+		before := d.ok("luna credential list -o names")
+		for _, line := range []string{"list", "ls", "help", "revoke", "revoke alice", "ca", "--name list"} {
+			d.fails(2, "luna credential list", "luna cluster credential "+line)
+		}
+		d.fails(2, "--role", "luna credential add alice")
+		ca := d.ok("luna credential ca")
+		d.prints(before, "luna credential list -o names")
+		if strings.Count(ca, "BEGIN") != 1 || !strings.Contains(d.ok("luna credential add list role=reader"), ca) {
+			d.Errorf("want only the CA certificate of a credential, got\n%s", ca)
+		}
+		d.has("luna credential list list", "reader")
+		d.ok("luna cluster credential list --revoke", "luna cluster credential alice", "luna credential revoke alice")
+		d.prints(before, "luna credential list -o names")
+	}},
+	{"events lists the changes of a node", 2, func(d *shell) {
+		d.ok("luna node set node001 port=1", "luna node set node002 port=2")
+		d.has("luna events 10.30.0.1 --limit 1", "node/node001")
+		d.fails(255, "does not exist", "luna events nosuch")
+		d.prints("[]\n", "luna events 52:54:00:99:99:99 -o json")
+	}},
 	{"options: help at each level, and --debug before the object", 1, func(d *shell) {
 		d.has("luna -h", "cluster", "otherdev")
 		d.has("luna node -h", "change")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/hardware"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // BIOSTable returns the settings in which nodes differ from their groups.
@@ -27,7 +28,7 @@ func BIOSSummary(g hardware.GroupBIOS) string {
 	if g.Reported < 2 {
 		text += ", too few for a comparison"
 	} else {
-		text += ", " + Counted(len(g.Differences), "difference", "differences")
+		text += ", " + plural.Count(len(g.Differences), "difference", "differences")
 	}
 	if g.Unreported != "" {
 		text += "; no settings from " + g.Unreported

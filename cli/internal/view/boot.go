@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 const (
@@ -317,7 +318,7 @@ func (v *Boots) rackLines(s *Screen, now time.Time) {
 		s.row([]int{40}, cells[i], strings.Join(cells[min(i+rows, len(cells)):min(i+rows+1, len(cells))], ""))
 	}
 	if more := len(names) - maxRacks; more > 0 {
-		s.line("%d more racks", more)
+		s.line("%s", plural.Count(more, "more rack", "more racks"))
 	}
 }
 

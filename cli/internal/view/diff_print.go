@@ -9,6 +9,7 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -163,7 +164,7 @@ func (r valueRange) arrow(action action) string {
 }
 
 func countLines(text string) string {
-	return Counted(strings.Count(strings.TrimRight(text, "\n"), "\n")+1, "line", "lines")
+	return plural.Count(strings.Count(strings.TrimRight(text, "\n"), "\n")+1, "line", "lines")
 }
 
 // longText prints the difference of a text with several lines, with some lines of context.

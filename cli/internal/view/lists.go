@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -40,13 +39,13 @@ func dhcpServer(n api.Network) string {
 }
 
 // GroupList returns the plain form of luna group list.
-var GroupList = List([]string{"Name", "Nodes", "Osimage", "Root", "Netboot", "Interfaces"}, func(g api.Group) []any {
+var GroupList = List([]string{"Name", "Nodes", "Osimage", "Netboot", "Interfaces"}, func(g api.Group) []any {
 	var interfaces []string
 	for _, name := range slices.Sorted(maps.Keys(g.Interfaces)) {
 		networks := strings.Trim(g.Interfaces[name].Network4+","+g.Interfaces[name].Network6, ",")
 		interfaces = append(interfaces, strings.TrimSuffix(name+"="+networks, "="))
 	}
-	return []any{g.Name, g.Nodes, g.OSImage, bootpath.Root(g.GroupSettings), g.Netboot, strings.Join(interfaces, " ")}
+	return []any{g.Name, g.Nodes, g.OSImage, g.Netboot, strings.Join(interfaces, " ")}
 })
 
 // OSImageList returns the plain form of luna osimage list.

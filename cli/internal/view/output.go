@@ -12,14 +12,6 @@ import (
 	"github.com/clustervision/luna/cli/internal/terminal"
 )
 
-// Counted returns a number with its noun.
-func Counted(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 // Deref returns a text, or "" if it is not set.
 func Deref(s *string) string {
 	if s == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // maxOverview is the maximum number of problems in the overview.
@@ -60,7 +61,7 @@ func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 		}
 	}
 	if more := len(rows) - maxOverview; more > 0 {
-		s.row(widths, "", fmt.Sprintf("%d more problems", more), "luna status")
+		s.row(widths, "", plural.Count(more, "more problem", "more problems"), "luna status")
 	}
 	s.line("")
 	for _, r := range [][2]string{

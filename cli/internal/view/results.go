@@ -99,10 +99,10 @@ func objectsText(objects []string) string {
 		if n := len(names[object]); n == 1 {
 			types[i] = object + " " + list
 		} else {
-			types[i] = fmt.Sprintf("%d %s: %s", n, plural(object), list)
+			types[i] = fmt.Sprintf("%d %s: %s", n, pluralOf(object), list)
 		}
 	}
 	return strings.Join(types, "; ")
 }
 
-func plural(object string) string { return cmp.Or(inventory.SectionOf(object), object+"s") }
+func pluralOf(object string) string { return cmp.Or(inventory.SectionOf(object), object+"s") }

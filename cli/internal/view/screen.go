@@ -10,6 +10,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/plural"
 )
 
 // This file prints the states of nodes on terminals: in columns without borders, which fit into 80 characters.
@@ -98,12 +99,7 @@ func totalText(c api.NodeCounts) string {
 	return strings.TrimSuffix(nodesText(c.Total)+": "+CountsText(c), ": ")
 }
 
-func nodesText(n int) string {
-	if n == 1 {
-		return "1 node"
-	}
-	return fmt.Sprintf("%d nodes", n)
-}
+func nodesText(n int) string { return plural.Count(n, "node", "nodes") }
 
 func countStates(states []api.NodeState) api.NodeCounts {
 	c := api.NodeCounts{Total: len(states)}

@@ -62,13 +62,12 @@ func (t *Table) addEntries(field string, entries map[string]any) {
 // maxTextLines is the length of the longest text that luna OBJECT show prints without --all.
 const maxTextLines = 12
 
-// Abridge replaces the end of each long text with the number of its lines.
+// Abridge replaces each long text with the number of its lines.
 func (t *Table) Abridge() {
-	const shown = 3
 	for _, cells := range t.rows {
 		lines := strings.Split(plainCell(cells[1]), "\n")
 		if len(lines) > maxTextLines {
-			cells[1] = fmt.Sprintf("%s\n(%d more lines: --all prints them)", strings.Join(lines[:shown], "\n"), len(lines)-shown)
+			cells[1] = fmt.Sprintf("(%d lines: --all prints them)", len(lines))
 		}
 	}
 }
@@ -92,7 +91,9 @@ func NetworkSettings(n api.Network) *Table {
 
 // GroupSettings returns the plain form of luna group show.
 func GroupSettings(g api.Group) *Table {
-	g.Root = new(bootpath.Root(g.GroupSettings))
+	if Deref(g.PartScript) != inventory.Masked { // the default depends on the script
+		g.Root = new(bootpath.Root(g.GroupSettings))
+	}
 	t := Settings("group", g)
 	t.Add("Nodes", g.Nodes)
 	return t

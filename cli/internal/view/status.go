@@ -100,6 +100,9 @@ func SomeNodes(nodes []string) string {
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
 	const shown = 5
+	if len(nodes) <= shown+1 { // few nodes with long names
+		return all
+	}
 	return fmt.Sprintf("%s and %d more nodes", inventory.CompressHostlist(nodes[:shown]), len(nodes)-shown)
 }
 
