@@ -92,7 +92,7 @@ func TestWebLinkOnlyReads(t *testing.T) {
 		}
 	}
 	want := []string{
-		"GET /v1/events", "GET /v1/log", "GET /v1/machines", "GET /v1/nodes/{name}", "GET /v1/nodes/{name}/overview", "GET /v1/osimages", "GET /v1/overview", "GET /v1/states", "GET /v1/status", "GET /v1/why",
+		"GET /v1/events", "GET /v1/log", "GET /v1/machines", "GET /v1/nodes/{name}", "GET /v1/nodes/{name}/overview", "GET /v1/osimages", "GET /v1/overview", "GET /v1/overview/nodes", "GET /v1/states", "GET /v1/status", "GET /v1/why",
 	}
 	for _, r := range readable {
 		if !slices.Contains(want, r) {

@@ -56,6 +56,7 @@ const (
 )
 
 func (s *server) web() {
+	on(s, RoleReader, "GET", "/v1/overview/nodes", "Show one page of the filtered and sorted table of nodes", s.nodeTable)
 	on(s, RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (*body[WebLink], error) {
 		l, err := s.b.WebLink(ctx, caller(ctx))
 		return &body[WebLink]{l}, err

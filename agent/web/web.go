@@ -43,7 +43,7 @@ type Page struct {
 // requests are the requests that a link permits, all with the method GET.
 var requests = []string{
 	"/v1/overview", "/v1/status", "/v1/why", "/v1/events", "/v1/nodes/{name}", "/v1/states", "/v1/osimages", "/v1/machines", "/v1/log",
-	"/v1/nodes/{name}/overview",
+	"/v1/nodes/{name}/overview", "/v1/overview/nodes",
 }
 
 // New returns a Page.

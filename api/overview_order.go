@@ -1,0 +1,58 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// rowColumn is a column by which a [NodeTable] can be sorted.
+type rowColumn struct {
+	compare func(a, b *NodeRow) int // for rows that have a value
+	isEmpty rowTest                 // nil if every row has a value
+}
+
+var rowColumns = map[string]rowColumn{
+	"name":    {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Name, b.Name) }},
+	"group":   {compare: func(a, b *NodeRow) int { return inventory.Natural(a.Group, b.Group) }},
+	"osimage": {compare: func(a, b *NodeRow) int { return inventory.Natural(a.OSImage, b.OSImage) }},
+	"state": {compare: func(a, b *NodeRow) int {
+		return slices.Index(NodeStates, a.State) - slices.Index(NodeStates, b.State)
+	}},
+	"version": {
+		compare: func(a, b *NodeRow) int { return cmp.Compare(a.Version, b.Version) },
+		isEmpty: func(r *NodeRow) bool { return r.Version == "" },
+	},
+	"address": {
+		compare: func(a, b *NodeRow) int { return a.Addresses[0].Address.Compare(b.Addresses[0].Address) },
+		isEmpty: func(r *NodeRow) bool { return len(r.Addresses) == 0 },
+	},
+	"mac": {
+		compare: func(a, b *NodeRow) int { return cmp.Compare(a.MACs[0], b.MACs[0]) },
+		isEmpty: func(r *NodeRow) bool { return len(r.MACs) == 0 },
+	},
+}
+
+func (c rowColumn) hasValue(r *NodeRow) bool { return c.isEmpty == nil || !c.isEmpty(r) }
+
+// order returns the order of rows by the column. In both directions, empty cells come last, and equal rows are sorted by name.
+func (c rowColumn) order(descending bool) func(a, b *NodeRow) int {
+	direction := 1
+	if descending {
+		direction = -1
+	}
+	return func(a, b *NodeRow) int {
+		switch {
+		case c.hasValue(a) && c.hasValue(b):
+			if order := c.compare(a, b); order != 0 {
+				return direction * order
+			}
+		case c.hasValue(a):
+			return -1
+		case c.hasValue(b):
+			return 1
+		}
+		return inventory.Natural(a.Name, b.Name)
+	}
+}

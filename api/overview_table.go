@@ -1,0 +1,140 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/clustervision/luna/inventory"
+)
+
+// NodeTable is one page of the table of nodes. The head filters and sorts, so the answer stays small in a cluster of any size.
+type NodeTable struct {
+	Total    int            `json:"total" doc:"number of all nodes"`
+	Matching int            `json:"matching" doc:"number of nodes that pass the filters"`
+	Page     int            `json:"page" doc:"number of this page; the last page if the requested one does not exist"`
+	Pages    int            `json:"pages" doc:"number of pages, at least 1"`
+	Counts   map[string]int `json:"counts" doc:"number of nodes in each state that pass the other filters"`
+	Groups   []string       `json:"groups" doc:"groups that have nodes"`
+	OSImages []string       `json:"osimages" doc:"osimages of these groups"`
+	Rows     []NodeRow      `json:"rows" doc:"at most 100 nodes"`
+}
+
+// NodeRow is a node in a [NodeTable].
+type NodeRow struct {
+	Name      string           `json:"name"`
+	State     string           `json:"state" doc:"as in /v1/states"`
+	Group     string           `json:"group"`
+	OSImage   string           `json:"osimage"`
+	Version   string           `json:"version,omitempty" doc:"image version of the last boot; for a local boot, the installed version"`
+	Outdated  bool             `json:"outdated,omitempty" doc:"the node does not run its target version"`
+	Addresses []NodeRowAddress `json:"addresses,omitempty" doc:"those of BOOTIF first, and those of the BMC last"`
+	MACs      []inventory.MAC  `json:"macs,omitempty" doc:"the fields mac and other_macs of the node"`
+}
+
+// NodeRowAddress is an IP address in a [NodeRow].
+type NodeRowAddress struct {
+	Interface string     `json:"interface"`
+	Address   netip.Addr `json:"address"`
+}
+
+const rowsPerPage = 100
+
+type nodeTableQuery struct {
+	Search  string `query:"search" maxLength:"1000" doc:"a part of a name or an address; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses"`
+	State   string `query:"state" doc:"only nodes in this state"`
+	Group   string `query:"group" doc:"only nodes of this group"`
+	OSImage string `query:"osimage" doc:"only nodes with this osimage"`
+	Sort    string `query:"sort" enum:"name,state,group,osimage,version,address,mac" default:"name" doc:"column to sort by; the most urgent state is the first"`
+	Order   string `query:"order" enum:"asc,desc" default:"asc" doc:"nodes without a value are the last in both orders"`
+	Page    int    `query:"page" minimum:"1" default:"1" doc:"number of the page"`
+}
+
+func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
+	states := s.b.States(ctx, nil)
+	table, err := q.table(nodeRowsOf(s.b.View(), states))
+	return &body[NodeTable]{table}, err
+}
+
+func nodeRowsOf(inv *inventory.Inventory, states []NodeState) []NodeRow {
+	renderer := newNodeRenderer(inv)
+	rows := make([]NodeRow, 0, len(states))
+	for _, s := range states {
+		n, ok := inv.Node(s.Name)
+		if !ok {
+			continue // deleted a moment ago
+		}
+		g := renderer.group(n.Group)
+		row := NodeRow{Name: n.Name, State: s.State, Group: g.name, OSImage: g.osimage, Version: s.Version, Outdated: s.Outdated}
+		row.Addresses = rowAddressesOf(inv, n, g.interfaces)
+		if n.MAC != "" {
+			row.MACs = append([]inventory.MAC{n.MAC}, n.OtherMACs...)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// interfaceRanks puts the address by which people know a node before its other addresses.
+var interfaceRanks = map[string]int{inventory.BootIF: -1, inventory.BMC: 1}
+
+func rowAddressesOf(inv *inventory.Inventory, n *inventory.Node, interfaces []inventory.Interface) []NodeRowAddress {
+	all := make([]NodeRowAddress, 0, len(interfaces))
+	for _, i := range interfaces {
+		addresses := n.Interfaces[i.ID]
+		if i.Name == inventory.BMC {
+			addresses = inv.BMCAddresses(n) // the BMC may belong to another node
+		}
+		for _, a := range []netip.Addr{addresses.V4, addresses.V6} {
+			if a.IsValid() {
+				all = append(all, NodeRowAddress{i.Name, a})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b NodeRowAddress) int { return interfaceRanks[a.Interface] - interfaceRanks[b.Interface] })
+	return all
+}
+
+// table filters and sorts the rows, and returns the requested page.
+func (q *nodeTableQuery) table(rows []NodeRow) (NodeTable, error) {
+	found, err := parseSearch(q.Search)
+	if err != nil {
+		return NodeTable{}, inventory.Errorf(inventory.KindInvalid, "", "", "%v", err)
+	}
+	t := NodeTable{Total: len(rows), Counts: map[string]int{}, Rows: []NodeRow{}}
+	groups, images := map[string]bool{}, map[string]bool{}
+	passes := func(filter, value string) bool { return filter == "" || filter == value }
+	var matching []*NodeRow
+	for i := range rows {
+		r := &rows[i]
+		groups[r.Group] = true
+		images[r.OSImage] = true
+		if !passes(q.Group, r.Group) || !passes(q.OSImage, r.OSImage) || !found(r) {
+			continue
+		}
+		t.Counts[r.State]++
+		if passes(q.State, r.State) {
+			matching = append(matching, r)
+		}
+	}
+	slices.SortFunc(matching, rowColumns[q.Sort].order(q.Order == "desc"))
+
+	t.Groups = filterChoices(groups)
+	t.OSImages = filterChoices(images)
+	t.Matching = len(matching)
+	t.Pages = max(1, (t.Matching+rowsPerPage-1)/rowsPerPage)
+	t.Page = min(q.Page, t.Pages)
+	first := (t.Page - 1) * rowsPerPage
+	for _, r := range matching[first:min(first+rowsPerPage, t.Matching)] {
+		t.Rows = append(t.Rows, *r)
+	}
+	return t, nil
+}
+
+func filterChoices(values map[string]bool) []string {
+	delete(values, "")
+	names := slices.AppendSeq([]string{}, maps.Keys(values))
+	slices.SortFunc(names, inventory.Natural)
+	return names
+}
