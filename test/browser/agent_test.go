@@ -31,7 +31,7 @@ func TestAgent(t *testing.T) {
 	b := open(t, link.URL)
 	for _, v := range views {
 		evaluate[string](t, b, fmt.Sprintf("location.hash = %q", v.hash))
-		b.wait(t, `document.querySelector("#source").textContent !== "" && [...document.querySelectorAll("section:not([hidden]) > div")].every(e => e.childNodes.length > 0)`)
+		b.wait(t, `document.querySelector("#source").textContent !== "" && !document.querySelector(".loading")`)
 		if text := evaluate[string](t, b, `document.querySelector("#alarm").textContent`); text != "" {
 			t.Errorf("%s: the page shows the error %q", v.name, text)
 		}

@@ -119,7 +119,8 @@ type view struct {
 }
 
 var views = []view{
-	{"nodes", "#/", fmt.Sprintf(`[...document.querySelectorAll("#grid .squares")].reduce((sum, e) => sum + e.textContent.length, 0) === %d && document.body.innerText.includes("luna doctor")`, nodes)},
+	{"overview", "#/", fmt.Sprintf(`[...document.querySelectorAll("#grid .squares")].reduce((sum, e) => sum + e.textContent.length, 0) === %d && document.body.innerText.includes("luna doctor")`, nodes)},
+	{"nodes", "#/nodes?sort=state", `document.querySelector("#nodes tbody a")?.textContent === "node00182" && document.body.innerText.includes("Page 1 of 100")`},
 	{"boot", "#/boot", `document.body.innerText.includes("Longest boots") && document.querySelectorAll("progress").length === 7`},
 	{"node", "#/node/" + nameOf(1), `document.querySelector("#state b")?.innerText === "up" && document.body.innerText.includes("This node has no problem") && ` +
 		`["install.download", "ipxe.efi", "Check B2", "/etc/munge/munge.key", "erases"].every(text => document.body.innerText.includes(text))`},

@@ -65,11 +65,12 @@ func TestPictures(t *testing.T) {
 	s.addNodeWithTypo("node36", "compute")
 	const noDisk = "The machine has no disk /dev/nvme9n1"
 	s.photograph("nodes.png", "#/", 846,
-		"2 failed", "1 new", "45 up", noDisk+" F store01, store02: failed at install.partscript", `luna undo \d+`,
-		`The node has the MAC address \S+, but its machine probably has`, "luna node assign node36", "3 of 3 voters are alive")
+		"2 failed", "1 new", "45 up", "A disk is missing F store01, store02: failed", noDisk, `luna undo \d+`,
+		`The node has the MAC address \S+, but its machine probably has`, "luna node assign node36", "3 of 3 voting heads are online")
 	if cards := evaluate[int](t, s.tab, `document.querySelectorAll(".card").length`); cards != 2 {
 		t.Errorf("the page has %d cards, want one for each of the two faults: %s", cards, s.text())
 	}
+	s.photograph("table.png", "#/nodes?sort=state", 700, "48 nodes", "store01 F failed storage base", "node36 N new compute", "gpu01 U up gpu")
 	s.photograph("node.png", "#/node/store01", 984,
 		"failed since", noDisk, `luna undo \d+`, "No difference from group storage", "install.success")
 	s.tab.noErrors(t, "pictures")

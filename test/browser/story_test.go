@@ -103,7 +103,7 @@ func (s story) show(hash string, texts ...string) {
 func (s story) offered(hashes ...string) (commands []string) {
 	for _, hash := range hashes {
 		s.show(hash)
-		for _, line := range evaluate[[]string](s, s.tab, `[...document.querySelectorAll(".command code")].filter(e => e.offsetParent).map(e => e.textContent)`) {
+		for _, line := range evaluate[[]string](s, s.tab, `[...document.querySelectorAll(".command code")].filter(e => e.checkVisibility()).map(e => e.textContent)`) {
 			commands = append(commands, strings.TrimPrefix(line, "luna "))
 		}
 	}
@@ -115,7 +115,7 @@ func TestNormalBootsAreNoProblem(t *testing.T) {
 	s := newStory(t, agenttest.Mesh(t, 1)[0])
 	look := func(counters string) {
 		t.Helper()
-		s.show("#/boot", "1 node boots", "compute "+counters)
+		s.show("#/boot", "1 node is booting", "compute "+counters)
 		s.tab.wait(t, `!document.querySelector(".card .cell")`) // a problem of a node; the disk of the head may be full
 		s.show("#/node/n1", "This node has no problem")
 	}
@@ -211,14 +211,13 @@ func TestHeadingsNameCauses(t *testing.T) {
 	s.luna("node add n2 -g compute")
 	s.luna("node add n3 -g far --mac 52:54:00:00:00:03")
 
-	s.show("#/", "n1: has never booted from a head", "n2: has never booted from a head", "n3: has never booted from a head",
-		"Witnesses do not count")
+	s.show("#/", "n1: new", "n2: new", "n3: new", "has no DHCP range", "The node has no MAC address", "Witnesses do not count")
 	got := evaluate[[]string](t, s.tab, `[...document.querySelectorAll(".card:has(.cell) h3")].map(e => e.textContent)`)
 	slices.Sort(got)
 	want := []string{
-		"No head answers DHCP on network cluster, because the network has no DHCP range",
-		"The node has no MAC address, so the heads do not recognize the machine",
-		"The nodes of group far boot from network storage, in which no head has an address, and which has no gateway",
+		"DHCP is off in network cluster",
+		"Network storage has neither a head nor a gateway",
+		"No MAC address is set",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the headings are %q, want %q", got, want)

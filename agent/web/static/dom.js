@@ -10,6 +10,16 @@ export function el(tag, attributes, ...children) {
 	return e;
 }
 
+/**
+ * setText leaves an unchanged text alone, which a screen reader would announce again.
+ * @param {Element} element
+ * @param {string} text
+ * @returns {void}
+ */
+export function setText(element, text) {
+	if (element.textContent !== text) element.textContent = text;
+}
+
 // table returns a table. Each row is a list of cells: text or elements.
 export function table(header, rows) {
 	return el("div", {class: "scroll"}, el("table", {},
@@ -20,7 +30,7 @@ export function table(header, rows) {
 const asText = c => typeof c === "number" ? c.toLocaleString() : c;
 
 // command returns a command with a button that copies the command.
-export function command(text, effect) {
+export function command(text, effect = "") {
 	const button = el("button", {type: "button", "aria-label": "Copy " + text}, "Copy");
 	const code = el("code", {}, text);
 	button.onclick = async () => {
@@ -39,7 +49,7 @@ export const nodeLink = name => el("a", {href: "#/node/" + encodeURIComponent(na
 // nodeLinks returns links to the first nodes of a list.
 export function nodeLinks(names, most = 8) {
 	const links = names.slice(0, most).flatMap((name, i) => [i > 0 ? ", " : "", nodeLink(name)]);
-	return names.length > most ? [...links, ` and ${names.length - most} more`] : links;
+	return names.length > most ? [...links, ` and ${(names.length - most).toLocaleString()} more`] : links;
 }
 
 // time returns the local time of a timestamp. Earlier days have the date.
@@ -61,12 +71,16 @@ export function bytes(n) {
 	return (n / 2 ** (10 * unit)).toLocaleString(undefined, {maximumSignificantDigits: 3}) + " " + ["B", "KiB", "MiB", "GiB", "TiB"][unit];
 }
 
-// replace replaces the content of a box. A control that had the focus, and open details, keep their state.
+// replace replaces the content of a box. The focus, open details and scrolled tables keep their state.
 export function replace(box, ...children) {
-	const key = e => e.tagName + (e.getAttribute("aria-label") ?? e.textContent);
+	const key = e => e.tagName + (e.dataset.key ?? e.getAttribute("aria-label") ?? e.textContent);
 	const focus = box.contains(document.activeElement) ? key(document.activeElement) : "";
 	const open = new Set([...box.querySelectorAll("details[open] > summary")].map(key));
+	const offsets = [...box.querySelectorAll(".scroll")].map(e => e.scrollLeft);
 	box.replaceChildren(...children.flat().filter(Boolean));
+	box.querySelectorAll(".scroll").forEach((e, i) => {
+		if (offsets[i]) e.scrollLeft = offsets[i];
+	});
 	for (const s of box.querySelectorAll("summary")) s.parentNode.open = open.has(key(s));
-	if (focus) [...box.querySelectorAll("a, button, summary, [tabindex]")].find(e => key(e) === focus)?.focus();
+	if (focus) [...box.querySelectorAll("a, button, summary, [tabindex]")].find(e => key(e) === focus)?.focus({preventScroll: true});
 }

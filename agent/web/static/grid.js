@@ -5,6 +5,16 @@ import {el} from "./dom.js";
 // states maps the letters of the API to the names of the states, the most urgent first.
 export const states = {f: "failed", l: "looping", s: "stalled", d: "down", b: "booting", v: "service", e: "netboot", n: "new", o: "off", i: "booted", u: "up"};
 
+/**
+ * badge returns the square of a state.
+ * @param {string} state
+ * @returns {HTMLElement}
+ */
+export function badge(state) {
+	const letter = Object.keys(states).find(s => states[s] === state) ?? "n";
+	return el("span", {class: "cell " + letter, "aria-hidden": "true"}, letter.toUpperCase());
+}
+
 // runs returns the elements of a row. Neighbours with the same state share an element, so the browser shows 10,000 nodes quickly.
 const runs = letters => letters.match(/(.)\1*/g).map(run => el("span", {class: run[0]}, el("i", {}, run.toUpperCase())));
 

@@ -1,13 +1,17 @@
 // The views of the page. A view is a list of panels. A panel has a path of the API, and a function that shows the answer.
 
 import {bytes, command, duration, el, nodeLink, nodeLinks, replace, table, time} from "./dom.js";
-import {newGrid, states} from "./grid.js";
+import {badge, newGrid, states} from "./grid.js";
+import {noNodes, tablePanel} from "./nodes.js";
+import {tableLink} from "./query.js";
+import {counted, describeEvent} from "./words.js";
 
 const none = text => el("p", {class: "soft"}, text);
+const loading = () => el("p", {class: "loading"}, "Loading…");
 
 // panel returns a panel that shows the answer again whenever the answer has changed. show returns elements, or false to hide the panel.
 function panel(title, path, show, size = "") {
-	const body = el("div");
+	const body = el("div", {}, loading());
 	let last = "";
 	return {
 		path: () => path,
@@ -21,11 +25,6 @@ function panel(title, path, show, size = "") {
 	};
 }
 
-const badge = state => {
-	const letter = Object.keys(states).find(s => states[s] === state) ?? "n";
-	return el("span", {class: "cell " + letter, "aria-hidden": "true"}, letter.toUpperCase());
-};
-
 // nodesPanel shows a square for each node.
 function nodesPanel(page) {
 	const grid = newGrid(page.open);
@@ -33,17 +32,22 @@ function nodesPanel(page) {
 	by.value = localStorage.by ?? "group";
 	by.onchange = () => {
 		localStorage.by = by.value;
-		page.refresh();
+		page.refresh(by);
 	};
-	const counts = el("ul", {class: "counts"});
+	const counts = el("div", {class: "counts"}, loading());
+	const firstStep = noNodes();
+	const squares = el("div", {hidden: ""}, el("p", {class: "corner"}, el("label", {for: "by"}, "Rows by "), by), grid.elements);
+	const countLink = (state, count) => el("a", {href: tableLink({state}), "data-key": state}, badge(state), " ", el("b", {}, count.toLocaleString()), " " + state);
+	let last = "";
 	return {
 		path: () => "/v1/overview?by=" + by.value,
-		section: el("section", {class: "wide"}, el("h2", {}, "Nodes"), counts,
-			el("p", {}, el("label", {for: "by"}, "A row for each "), by), grid.elements),
+		section: el("section", {class: "wide"}, el("h2", {}, "Nodes"), counts, firstStep, squares),
 		update(o) {
-			counts.replaceChildren(...Object.values(states).filter(s => o.counts[s]).map(s =>
-				el("li", {}, badge(s), " ", el("b", {}, o.counts[s].toLocaleString()), " " + s)));
-			if (o.total === 0) counts.replaceChildren(el("li", {}, "There are no nodes yet."));
+			const now = JSON.stringify(o.counts);
+			if (now !== last) replace(counts, Object.values(states).filter(s => o.counts[s]).map(s => countLink(s, o.counts[s])));
+			last = now;
+			firstStep.hidden = o.total > 0;
+			squares.hidden = o.total === 0;
 			grid.update(o.rows);
 		},
 	};
@@ -52,35 +56,16 @@ function nodesPanel(page) {
 // worksWithoutQuorum reports whether the commands of a finding repair heads without a change of the cluster.
 const worksWithoutQuorum = f => /^(no-quorum|head-)/.test(f.rule);
 
-// A heading has a whole cause of up to longHeading characters. A longer cause is cut after a clause with at least shortHeading characters.
-const shortHeading = 20, longHeading = 110;
-
 // capitalized begins a text with a capital, unless the first word may be a name, such as iPXE or sshd.
-const capitalized = text => text.replace(/^(the|an?|no|all|another|nodes?|group|osimage) /, word => word[0].toUpperCase() + word.slice(1));
-
-// splitCause returns the first clause of a long cause, and the rest.
-function splitCause(cause) {
-	const found = cause.slice(shortHeading).search(/[:.] /);
-	if (cause.length <= longHeading || found < 0) return [cause, ""];
-	const end = shortHeading + found;
-	return [cause.slice(0, end), cause.slice(end + 2)];
-}
-
-// textsOf returns the texts of a card. The problem of nodes only describes their state, which many causes share, so the cause is the heading.
-function textsOf(f) {
-	if (!f.nodes?.length) return {heading: f.problem, detail: f.cause !== f.problem && f.cause};
-	const [heading, detail] = splitCause(f.cause);
-	return {heading: capitalized(heading), symptom: f.problem, detail: capitalized(detail)};
-}
+const capitalized = text => text.replace(/^(the|an?|no|all|another|nodes?|group|osimage|network|heads?|disks?) /, word => word[0].toUpperCase() + word.slice(1));
 
 function findingCard(f) {
-	const {heading, symptom, detail} = textsOf(f);
-	const nodes = symptom && [badge(f.state), " ", ...nodeLinks(f.nodes), ": " + symptom];
+	const nodes = f.nodes?.length > 0 && [badge(f.state), " ", ...nodeLinks(f.nodes), ": " + f.state];
 	const machines = (f.machines ?? []).join(", ");
 	return el("div", {class: "card" + (worksWithoutQuorum(f) ? " heads" : "")},
-		el("h3", {}, heading),
-		el("p", {}, nodes, nodes && machines ? ` (${machines})` : machines, f.since && `${nodes ? "," : ""} since ${time(f.since)}`),
-		detail && el("p", {}, detail),
+		el("h3", {}, capitalized(f.problem)),
+		el("p", {}, nodes, nodes && machines ? ` (${machines})` : machines, f.since && ` since ${time(f.since)}`),
+		f.cause !== f.problem && el("p", {}, capitalized(f.cause)),
 		f.evidence?.length > 0 && el("details", {}, el("summary", {"aria-label": "Observations: " + f.cause}, "Observations"), el("ul", {}, f.evidence.map(e => el("li", {}, e)))),
 		(f.changes ?? []).map(c => el("p", {}, `Change ${c.id} by ${c.by} at ${time(c.time)}: ${c.objects.join(", ")}`)),
 		(f.remedies ?? []).map(r => command(r.command, r.effect)));
@@ -95,23 +80,23 @@ const problemsPanel = name => panel("Problems", "/v1/why" + (name ? "?names=" + 
 	return [none(name ? "This node has no problem." : "No node has a problem."), ...waiting];
 }, "wide");
 
-// armedPanel shows what the next boot of a node, or of any node, erases.
-function armedPanel(name) {
-	const armed = panel("Armed erasures", "/v1/status", s => (s.armed ?? []).filter(a => !name || a.nodes.includes(name)).map(a =>
+// wipesPanel shows what the next boot of a node, or of any node, erases.
+function wipesPanel(name) {
+	const wipes = panel("Pending wipes", "/v1/status", s => (s.armed ?? []).filter(a => !name || a.nodes.includes(name)).map(a =>
 		el("div", {class: "card notice"}, "The next boot of ", name ?? nodeLinks(a.nodes), " erases ", el("b", {}, a.erases), ".")), "full");
-	armed.section.hidden = true;
-	return armed;
+	wipes.section.hidden = true;
+	return wipes;
 }
 
-const progressPanel = () => panel("Wanted versions", "/v1/overview", o => o.groups &&
-	table(["Group", "Progress", "Booting", "Outdated", "Problems", "Other", "Wanted version"], o.groups.map(g => [
+const progressPanel = () => panel("Target versions", "/v1/overview", o => o.groups &&
+	table(["Group", "Progress", "Booting", "Outdated", "Problems", "Other", "Target version"], o.groups.map(g => [
 		g.group,
 		[el("div", {class: "nowrap"}, `${g.current.toLocaleString()} of ${g.nodes.toLocaleString()}`), el("progress", {max: g.nodes, value: g.current, "aria-label": g.group})],
 		g.booting, g.outdated, g.problems, g.nodes - g.current - g.booting - g.outdated - g.problems, g.wanted.map(id => id.slice(0, 12)).join(", ") || "none",
 	])), "full");
 
 const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?check_undo=true&limit=" + limit, entries =>
-	entries.length === 0 ? none("There are no changes.") : table(["Number", "Time", "User", "Change", "Objects", "Command"], entries.map(e => [
+	entries.length === 0 ? none("There are no changes.") : table(["ID", "Time", "User", "Change", "Objects", "Command"], entries.map(e => [
 		e.id, time(e.at), e.by, e.verb.replaceAll("-", " ") + (e.undone_by ? ` (reverted by ${e.undone_by})` : ""), e.objects.join(", "),
 		e.undoable && command(`luna undo ${e.id}`),
 	])), size);
@@ -127,12 +112,12 @@ const milestones = {
 const bootPanel = () => panel("Boot", "/v1/overview", o => {
 	const reached = stage => Object.entries(o.stages).reduce((sum, [s, n]) => order.indexOf(s) >= order.indexOf(stage) ? sum + n : sum, 0);
 	return [
-		el("p", {}, o.booting ? `${o.booting.toLocaleString()} ${o.booting === 1 ? "node boots, or has" : "nodes boot, or have"} booted in the last 15 minutes.` : "No node boots."),
+		el("p", {}, o.booting ? `${counted(o.booting, "node is booting or has", "nodes are booting or have")} booted in the last 15 minutes.` : "No node is booting."),
 		o.booting > 0 && table(["Reached stage", "Nodes", "Share"], Object.entries(milestones).map(([stage, name]) => [
 			name, reached(stage), el("progress", {max: o.booting, value: reached(stage), "aria-label": name}),
 		])),
 		o.slowest.length > 0 && [el("h3", {}, "Longest boots"), table(["Node", "Since", "Stage", "Image"], o.slowest.map(n => [
-			nodeLink(n.name), time(n.since), n.stage ?? "restarts", n.queued ? `waits for ${duration(n.queued)}` : n.percent ? Math.round(n.percent) + " %" : "",
+			nodeLink(n.name), time(n.since), n.stage ?? "restarting", n.queued ? `queued for ${duration(n.queued)}` : n.percent ? Math.round(n.percent) + " %" : "",
 		]))],
 	].flat().filter(Boolean);
 }, "wide");
@@ -161,12 +146,14 @@ const nodePanel = name => panel("Settings", "/v1/nodes/" + encodeURIComponent(na
 	const addresses = Object.entries(n.interfaces).map(([i, a]) => `${i} ${Object.values(a).filter(Boolean).join(" ")}`);
 	const fields = {
 		"Last report": n.status ? `${n.status.stage}${n.status.failed ? " failed" : ""}, ${time(n.status.time)}` : "none",
-		"Message": n.status?.message, "Group": n.group, "MAC": [n.mac, ...n.other_macs ?? []].join(", "), "Addresses": addresses.join(", "), "Image": imageOf(n),
-		"Wanted version": n.wanted_version !== n.osimage_version && n.wanted_version, "Kernel options of the node": n.kernopts,
+		"Message": n.status?.message, "Group": el("a", {href: tableLink({group: n.group})}, n.group),
+		"MAC": [n.mac, ...n.other_macs ?? []].join(", "), "Addresses": addresses.join(", "), "Image": imageOf(n),
+		"Target version": n.wanted_version !== n.osimage_version && n.wanted_version, "Kernel options": n.kernopts,
 		"Switch": [n.switch, n.port].filter(Boolean).join(" "), "Tags": n.tags.join(", "), "Comment": n.comment,
 	};
 	return [
 		el("dl", {}, Object.entries(fields).filter(([, value]) => value).flatMap(([key, value]) => [el("dt", {}, key), el("dd", {}, value)])),
+		el("details", {}, el("summary", {}, "Change a setting"), command(`luna node set ${n.name} KEY=VALUE`, "luna node set --help lists the keys")),
 	];
 }, "wide");
 
@@ -188,43 +175,44 @@ const hardwarePanel = name => panel("Hardware", overviewOf(name), n => {
 }, "wide");
 
 const filesPanel = name => panel("Files", overviewOf(name), n =>
-	n.files.length === 0 ? none("Luna gives the node no files.") : table(["Path", "For", "Owner", "Mode", "Kind"], n.files.map(f => [
+	n.files.length === 0 ? none("No files are configured for this node.") : table(["Path", "For", "Owner", "Mode", "Kind"], n.files.map(f => [
 		f.path, f.scope || "all nodes", f.owner, f.link ? "" : f.mode, ["secret", "template", "link"].filter(kind => f[kind]).join(", "),
 	])), "wide");
 
 const bootsPanel = name => panel("Boots", "/v1/nodes/" + encodeURIComponent(name), n => boots(n.boots ?? []), "wide");
 
 const eventsPanel = name => panel("Events", "/v1/events?node=" + encodeURIComponent(name), events =>
-	events.length === 0 ? none("No head has seen the node since the start of its agent.") : table(["Time", "Event", "Head"], events.slice(-100).toReversed().map(e => [
-		time(e.time), [e.type, e.firmware, e.stage, e.file, e.address, e.server, e.failed && "failed", e.message].filter(Boolean).join(" "), e.head,
+	events.length === 0 ? none("No head has seen the node since the start of its agent.") : table(["Time", "Event", "Details", "Head"], events.slice(-100).toReversed().map(e => [
+		time(e.time), ...describeEvent(e), e.head,
 	])), "wide");
 
 const quorum = s =>
-	el("p", {}, s.leader ? `${s.leader} is the leader. ` : "There is no leader. ", `${s.alive} of ${s.voters} voters are alive, and changes need ${s.quorum}.`);
+	el("p", {}, s.leader ? `${s.leader} is the leader. ` : "There is no leader. ",
+		`${s.alive} of ${counted(s.voters, "voting head", "voting heads")} ${s.alive === 1 ? "is" : "are"} online, and the quorum is ${s.quorum}.`);
 
 const quorumPanel = () => panel("Heads", "/v1/status", s => [quorum(s)]);
 
 const headsPanel = () => panel("Heads", "/v1/status", s => [
 	quorum(s),
 	s.warnings.length > 0 && el("ul", {class: "card"}, s.warnings.map(w => el("li", {}, w))),
-	table(["Head", "State", "Address", "DHCP on", "Disks", "Version"], s.heads.map(h => [
+	table(["Head", "State", "Address", "DHCP server for", "Disks", "Version"], s.heads.map(h => [
 		h.name, h.state + (h.drained ? ", drained" : "") + (h.witness ? ", witness" : ""), h.address, h.networks.join(", "),
 		h.disks.map(d => `${d.path} ${Math.round(d.used)} % used`).join(", "), h.version,
 	])),
 ], "full");
 
 const imagesPanel = () => panel("Images", "/v1/osimages", images =>
-	images.length === 0 ? none("There are no images.") : images.map(i => el("div", {}, el("h3", {}, i.name),
-		i.versions.length === 0 ? command("luna osimage pack " + i.name, `packs the first version, on the head with ${i.path}`) :
-			table(["Version", "Packed", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
+	images.length === 0 ? [none("There are no images yet."), command("luna osimage add NAME path=DIRECTORY")] : images.map(i => el("div", {}, el("h3", {}, i.name),
+		i.versions.length === 0 ? command("luna osimage pack " + i.name, `builds the first version, on the head with ${i.path}`) :
+			table(["Version", "Built", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
 				v.id.slice(0, 12), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
-				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "withdrawn"}[v.state] +
+				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "rolled back"}[v.state] +
 					(v.failed_on ? "; failed on " + v.failed_on : v.result ? "; " + v.result : ""), v.heads.join(", "),
 				[v.pinned_groups && "group " + v.pinned_groups, v.pinned_nodes].filter(Boolean).join(", "),
 				[v.running, v.outdated && "outdated: " + v.outdated].filter(Boolean).join("; "),
 			])))), "full");
 
-const machinesPanel = () => panel("Unknown machines", "/v1/machines", machines =>
+const machinesPanel = () => panel("Node discovery", "/v1/machines", machines =>
 	machines.length === 0 ? none("No unknown machine has sent a DHCP request.") :
 		table(["MAC", "Network", "Address", "Port", "Firmware", "Last request", "Similar nodes", "Command"], machines.map(m => [
 			[m.mac, m.vendor].filter(Boolean).join(" "), m.network, m.address ?? "", [m.switch, m.port].filter(Boolean).join(" "), m.firmware ?? "",
@@ -232,15 +220,16 @@ const machinesPanel = () => panel("Unknown machines", "/v1/machines", machines =
 		])), "full");
 
 // panelsOf returns the title and the panels of a view. path is the address after #/. page.open shows a node, and page.refresh loads
-// the data of the panels at once.
+// the data of the panel with a control at once.
 export function panelsOf(path, page) {
 	const node = path.startsWith("node/") && decodeURIComponent(path.slice(5));
-	if (node) return [node, [statePanel, armedPanel, nodePanel, problemsPanel, hardwarePanel, filesPanel, bootsPanel, eventsPanel].map(p => p(node))];
+	if (node) return [node, [statePanel, wipesPanel, nodePanel, problemsPanel, hardwarePanel, filesPanel, bootsPanel, eventsPanel].map(p => p(node))];
 	return {
+		nodes: ["Nodes", [tablePanel(page)]],
 		boot: ["Boot", [progressPanel(), bootPanel(), problemsPanel()]],
 		heads: ["Heads", [headsPanel()]],
 		images: ["Images", [imagesPanel(), progressPanel()]],
-		machines: ["Unknown machines", [machinesPanel()]],
+		machines: ["Node discovery", [machinesPanel()]],
 		changes: ["Changes", [changesPanel(100, "full")]],
-	}[path] ?? ["Nodes", [armedPanel(), nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
+	}[path] ?? ["Overview", [wipesPanel(), nodesPanel(page), problemsPanel(), changesPanel(5, "wide"), quorumPanel()]];
 }
