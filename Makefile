@@ -189,7 +189,7 @@ test-race: deps ## run the tests of consensus, fsm and swarm with the race detec
 race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)
 	$(RACETEST) -json -count 1 -timeout 2h $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS)
 
-lint: ## run golangci-lint and actionlint (installs them), and flake8, mypy and shellcheck on new files
+lint: ## run golangci-lint and actionlint (installs them), and flake8, mypy, shellcheck and tsc on new files
 	@test/lab/deps.sh --lint
 	test/lint-scripts.sh
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Check the Python files and shell scripts that were added after release 033978d. Older files are not checked.
+# Check the Python files, shell scripts and scripts of the web page that were added after release 033978d. Older files are not checked.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -9,11 +9,12 @@ if ! git cat-file -e "$release^{commit}"; then
 	exit 1
 fi
 
-python=() shell=()
+python=() shell=() javascript=()
 while IFS= read -r -d '' file; do
 	[ -f "$file" ] || continue
 	case $file in
 	*.py) python+=("$file") ;;
+	agent/web/*.js) javascript+=("$file") ;;
 	*.sh | *.bash) shell+=("$file") ;;
 	*)
 		case $(head -c 80 "$file" | tr -d '\0' | sed -n 1p) in
@@ -35,5 +36,13 @@ for file in "${python[@]}"; do
 	mypy --cache-dir .cache/mypy --no-error-summary --disallow-untyped-defs --explicit-package-bases \
 		--ignore-missing-imports --follow-imports silent "$file" || status=1
 done
-echo "lint: checked ${#python[@]} Python files and ${#shell[@]} shell scripts"
+# tsc checks only the files that ask for it, and so leaves out the older files that they import.
+for file in "${javascript[@]}"; do
+	if ! grep -qx '// @ts-check' "$file"; then
+		echo "$file: the first line must be // @ts-check" >&2
+		status=1
+	fi
+done
+tsc --allowJs --noEmit --strict --noUnusedLocals --noUnusedParameters --skipLibCheck --target es2022 "${javascript[@]}" || status=1
+echo "lint: checked ${#python[@]} Python files, ${#shell[@]} shell scripts and ${#javascript[@]} JavaScript files"
 exit $status
