@@ -56,7 +56,7 @@ func TestPictures(t *testing.T) {
 	must(t, firstWave.Wait())
 	secondWave := s.switchOn(compute[19:])
 	s.openPage()
-	s.photograph("boot.png", "#/boot", 866,
+	s.photograph("boot.png", "#/boot", 875,
 		"compute 19 of 35 16 0 0 0", "gpu 8 of 8", "storage 4 of 4", "Image 47", `install.download [1-9]\d %`, "No node has a problem")
 	must(t, secondWave.Wait())
 	s.waitFor("#/", "47 up")
@@ -64,14 +64,14 @@ func TestPictures(t *testing.T) {
 	s.breakPartscript("storage", storage[:2])
 	s.addNodeWithTypo("node36", "compute")
 	const noDisk = "The machine has no disk /dev/nvme9n1"
-	s.photograph("nodes.png", "#/", 846,
+	s.photograph("nodes.png", "#/", 654,
 		"2 failed", "1 new", "45 up", "A disk is missing F store01, store02: failed", noDisk, `luna undo \d+`,
 		`The node has the MAC address \S+, but its machine probably has`, "luna node assign node36", "3 of 3 voting heads are online")
 	if cards := evaluate[int](t, s.tab, `document.querySelectorAll(".card").length`); cards != 2 {
 		t.Errorf("the page has %d cards, want one for each of the two faults: %s", cards, s.text())
 	}
-	s.photograph("table.png", "#/nodes?sort=state", 700, "48 nodes", "store01 F failed storage base", "node36 N new compute", "gpu01 U up gpu")
-	s.photograph("node.png", "#/node/store01", 984,
+	s.photograph("table.png", "#/nodes?sort=state", 688, "48 nodes", "store01 F failed storage base", "node36 N new compute", "gpu01 U up gpu")
+	s.photograph("node.png", "#/node/store01", 853,
 		"failed since", noDisk, `luna undo \d+`, "No difference from group storage", "install.success")
 	s.tab.noErrors(t, "pictures")
 }

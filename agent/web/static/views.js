@@ -25,6 +25,8 @@ function panel(title, path, show, size = "") {
 	};
 }
 
+const fewNodes = 200; // a cluster up to this size has room for larger squares
+
 // nodesPanel shows a square for each node.
 function nodesPanel(page) {
 	const grid = newGrid(page.open);
@@ -48,6 +50,7 @@ function nodesPanel(page) {
 			last = now;
 			firstStep.hidden = o.total > 0;
 			squares.hidden = o.total === 0;
+			squares.classList.toggle("few", o.total <= fewNodes);
 			grid.update(o.rows);
 		},
 	};
@@ -125,7 +128,7 @@ const bootPanel = () => panel("Boot", "/v1/overview", o => {
 function boots(list) {
 	return list.toReversed().map(b => {
 		const stages = b.stages ?? [], end = Math.max(...stages.map(s => s.after), 1);
-		return el("div", {}, el("h3", {}, `Boot of ${time(b.start)} `, b.failed && badge("failed")),
+		return el("div", {}, el("h3", {}, `Boot of ${time(b.start)} `, b.failed && [badge("failed"), " failed"]),
 			b.message && el("p", {}, b.message),
 			table(["Stage", "After", "Duration", "Head"], stages.map((s, i) => {
 				const took = (stages[i + 1]?.after ?? s.after) - s.after;

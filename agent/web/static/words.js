@@ -27,7 +27,7 @@ export const counted = (count, one, many) => `${count.toLocaleString()} ${count 
 
 /** @type {Record<string, string>} */
 const eventNames = {
-	dhcp: "DHCP request", foreign: "Other DHCP server", file: "Download", report: "Boot stage", up: "Node up", down: "Node down", change: "Inventory",
+	dhcp: "DHCP request", foreign: "Other DHCP server", file: "Download", report: "Stage", up: "Node up", down: "Node down", change: "Inventory",
 };
 
 /**
@@ -37,8 +37,9 @@ const eventNames = {
  */
 export function describeEvent(e) {
 	const details = [
-		e.firmware, e.stage, e.file, e.address, e.server, e.failed && "failed", e.message,
+		e.firmware, e.stage, e.file, e.address, e.server, e.message,
 		e.count && counted(e.count, "time", "times"), e.change && `log entry ${e.change}`,
 	];
-	return [eventNames[e.type] ?? e.type, details.filter(Boolean).join(", ")];
+	const kind = eventNames[e.type] ?? e.type;
+	return [e.failed ? kind + " failed" : kind, details.filter(Boolean).join(", ")];
 }
