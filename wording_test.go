@@ -29,10 +29,10 @@ var avoided = map[string]string{
 	`\b(node|head|file|address)\(e?s\)`: "plural.Count",
 }
 
-// fixedTexts lists the files with texts that other releases parse, or that are stored on disks or in the state.
+// fixedTexts lists the files with texts that scripts or other releases parse, or that are stored on disks or in the state.
 var fixedTexts = []string{
 	"diagnosis/rules.go", "installer/deliver.go", "installer/internal/disks/layout.go", "installer/internal/root/space.go",
-	"internal/image/imagecheck/secureboot.go", "internal/install/bootfiles/declared.go",
+	"internal/image/imagecheck/secureboot.go", "internal/install/bootfiles/declared.go", "cli/internal/view/node_screen.go",
 }
 
 func TestMessagesUseTheUsualTerms(t *testing.T) {

@@ -30,6 +30,9 @@ func (ch *fieldChanges) assign(text string) error {
 	}
 	base := strings.TrimRight(key, "+-")
 	sign := key[len(base):]
+	if ch.object == "group" && base == "network" && !ch.edits { // like the option of luna group add
+		base = inventory.BootIF
+	}
 	field, ok := findField(ch.object, fieldOfKey(ch.object, base))
 	if name, isVar := strings.CutPrefix(key, "vars."); isVar && slices.Contains(fieldNames(ch.object), "vars") {
 		ch.inside("vars+")[name] = value // an empty value deletes the variable
@@ -41,18 +44,12 @@ func (ch *fieldChanges) assign(text string) error {
 	return ch.put(ch.fields, field, base, sign, value)
 }
 
-// fieldOfKey returns the name of the field that a key stands for. A node has the same key for the VLAN of its BMC as its group.
+// fieldOfKey returns the name that a key stands for. A key can be an alias, or have the hyphens of its option.
 func fieldOfKey(object, key string) string {
-	if object == "node" && strings.TrimPrefix(key, "interfaces.") == inventory.BMC+".vlan" {
-		return "bmc_vlan"
-	}
-	if field, ok := findField(object, strings.ReplaceAll(key, "-", "_")); ok { // as the option is written
+	if field, ok := findField(object, strings.ReplaceAll(key, "-", "_")); ok {
 		return field.Name
 	}
-	if object == "group" { // the options of luna group add
-		return cmp.Or(map[string]string{"network": inventory.BootIF, "bmcnetwork": inventory.BMC}[key], key)
-	}
-	return key
+	return cmp.Or(keyAliases[object][key], key)
 }
 
 func findField(object, name string) (inventory.Field, bool) {
@@ -75,7 +72,7 @@ func (ch *fieldChanges) put(object map[string]any, field inventory.Field, key, s
 	case !repeated:
 	case sign == "":
 		if !reflect.DeepEqual(earlier, v) {
-			ch.warnings = append(ch.warnings, fmt.Sprintf("%s is given more than once: only the last value counts", key))
+			ch.warnings = append(ch.warnings, fmt.Sprintf("%s is given more than once: only the last value counts, and KEY=VALUE comes after all options", key))
 		}
 	case field.Kind() == "list":
 		more, _ := v.([]string)
@@ -144,6 +141,8 @@ func (ch *fieldChanges) assignInside(key, sign, value string) error {
 	_, err := netip.ParseAddr(strings.TrimSuffix(value, "+"))
 	isAddress := err == nil && sign == ""
 	switch {
+	case ch.object == "node" && isAddress && addressAliases[name] != "":
+		ch.setAddress(name, value)
 	case name == key && len(spelling.Nearest(name, fieldNames(ch.object))) > 0:
 		return unknownKey(ch.object, name)
 	case ch.object == "node" && isAddress:
@@ -221,6 +220,9 @@ type sendFunc = func(ctx context.Context, object, name string, fields map[string
 func (ch *fieldChanges) send(ctx context.Context, s *session, method sendFunc) (api.Written, error) {
 	if ch.object == "netboot" {
 		method = withUploads(s, method)
+	}
+	if err := ch.resolveAddresses(ctx, s); err != nil {
+		return api.Written{}, err
 	}
 	if err := ch.splitFamilies(ctx, s); err != nil {
 		return api.Written{}, err
@@ -310,6 +312,9 @@ func ownersOf(key string) []string {
 func unknownKey(object, key string) error {
 	names := taughtKeys(object)
 	text := fmt.Sprintf("%s has no field '%s'", withArticle(object), key)
+	if hint := keyHint(object, key); hint != "" {
+		return inventory.Errorf(inventory.KindInvalid, object, "", "%s: %s", text, hint)
+	}
 	if owners := ownersOf(key); len(owners) > 0 {
 		for i, o := range owners {
 			owners[i] = withArticle(o)

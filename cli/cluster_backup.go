@@ -140,9 +140,9 @@ func clusterRecover(a *app) *cobra.Command {
 command only as the last resort, if the remaining heads have no quorum.
 
   - This head keeps its data. Changes that this head has not received are lost.
-    Run the command on the head with the highest applied_index in luna head show.
+    Choose the head with the highest applied_index in luna head show.
   - Pending reinstall requests are cancelled. --dry-run names their nodes.
-  - The lost heads are removed from the cluster. Make sure that they are off, and
+  - The lost heads are removed from the cluster. Switch them off, and
     wipe their data before you use them again. If a lost head starts again, it
     answers nodes until it detects this head. Then it stops its services.
 

@@ -15,7 +15,7 @@ func clusterSafe(a *app) *cobra.Command {
 the answering head. A head can be stopped if
 
   - the remaining heads have a quorum and all changes,
-  - the remaining heads have all images of the head, and reach all of its networks,
+  - the remaining heads have all its images, and reach all its networks,
   - no node boots from the head.
 
 The exit status is 0 if the head can be stopped. Otherwise the exit status is 1, and

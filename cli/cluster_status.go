@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/cli/internal/terminal"
 	"github.com/clustervision/luna/cli/internal/view"
 )
 
@@ -37,7 +38,8 @@ a problem. Use --check for monitoring.`,
 			if err != nil {
 				return err
 			}
-			err = out.text(s.stdout(), status, view.StatusText(status, out.isPlain()))
+			columns, _ := terminal.Size(s.stdout())
+			err = out.text(s.stdout(), status, view.StatusText(status, out.isPlain(), columns))
 			if err == nil && check && len(status.Warnings)+len(status.Problems) > 0 {
 				return &exitError{code: exitRefused}
 			}

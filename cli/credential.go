@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -26,7 +28,7 @@ func credentialAdd(a *app) *cobra.Command {
 		Short: "Issue a credential, and print it",
 		Long: `Print a new credential for NAME, with which luna and other programs reach the heads from
 any machine. It contains a private key and is printed only once, so redirect it to a file,
-and keep the file in ~/.luna with mode 0600. The role defines the rights of the owner:
+which the command closes to other users. luna looks for such files in ~/.luna. The role defines the rights of the owner:
   reader    read the inventory and the states, except passwords and scripts
   operator  also switch nodes on and off, and set localboot and service
   admin     everything but the tasks of root on a head; includes root on nodes
@@ -34,11 +36,29 @@ and keep the file in ~/.luna with mode 0600. The role defines the rights of the 
 Only root on a head can issue credentials, and needs none. Earlier credentials of NAME
 stay valid.`,
 		Example: "  luna credential add alice --role operator > alice.pem\n  luna credential add prometheus role=reader days=90 > luna.pem",
-		RunE:    a.do(func(ctx context.Context, s *session) error { return issueCredential(ctx, s, s.name, r) }),
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			if err := protectOutput(s.stdout()); err != nil {
+				s.warn("all users can read the file with the private key: %v", err)
+			}
+			return issueCredential(ctx, s, s.name, r)
+		}),
 	})
 	declareCredential(c, &r)
 	required(c, "role")
 	return optionsAsKeys(c, "role", "days")
+}
+
+// protectOutput gives a file that the shell has created for all users the mode 0600. A stricter mode is deliberate, and stays.
+func protectOutput(w io.Writer) error {
+	f, ok := w.(*os.File)
+	if !ok {
+		return nil
+	}
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() || info.Mode()&0o004 == 0 {
+		return err
+	}
+	return f.Chmod(0o600)
 }
 
 func declareCredential(c *cobra.Command, r *api.CredentialRequest) {

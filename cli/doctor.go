@@ -22,7 +22,7 @@ Each live head tests each network of the inventory in which the head has an addr
   DHCP                  arrival of these requests at the other heads
   TFTP, HTTP            downloads from each other head, like a node
   MTU                   packets with the full MTU to each other head
-  spanning tree         switch ports that drop the packets of a node after link up
+  spanning tree         switch ports that drop packets after link up
   clocks                differences between the clocks of the heads
   netmasks              the prefix length of the head and that of the network
   address conflicts     requests for the addresses of heads, nodes and devices

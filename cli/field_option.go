@@ -39,6 +39,7 @@ func (ch *fieldChanges) declare(c *cobra.Command, except ...string) {
 			syntax12.Modern(c, field.Name)
 		}
 	}
+	ch.declareAliases(c, except)
 	if ch.edits {
 		ch.editor.declare(c)
 	}

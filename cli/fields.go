@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -128,6 +127,9 @@ func (a *app) editCommand(c *cobra.Command, object, except string, translate fun
 			send = s.Add
 		}
 		w, err := ch.send(ctx, s, send)
+		if err == nil && w.Entry == 0 && !s.DryRun {
+			s.hint("no difference")
+		}
 		if err = s.done(w, err); err == nil && adds && object == "node" && !s.DryRun && !(terminal.Is(s.stdout()) && terminal.Is(s.cmd.ErrOrStderr())) {
 			return view.WriteText(s.stdout(), strings.Join(w.Names, "\n")) // on a terminal the summary names the nodes
 		}
@@ -215,46 +217,21 @@ func withAssignments(c *cobra.Command, ch *fieldChanges, run func(*cobra.Command
 			return errors.New("--help prints the help, and --name help adds an object with this name")
 		}
 		names, assignments := splitAssignments(args)
-		if len(assignments) > 0 { // assignments can replace required options, so the command checks the fields
+		if len(assignments)+len(ch.options) > 0 { // assignments can replace required options, so the command checks the fields
 			cmd.Flags().VisitAll(func(f *pflag.Flag) { delete(f.Annotations, cobra.BashCompOneRequiredFlag) })
 		}
 		return check(cmd, names)
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		names, assignments := splitAssignments(args)
-		err := ch.assignAll(cmd, assignments)
-		if err == nil {
-			err = run(cmd, names)
+		ch.stdin = cmd.InOrStdin()
+		for _, text := range slices.Concat(ch.options, assignments) {
+			if err := ch.assign(text); err != nil {
+				return err
+			}
 		}
-		return withKeyHints(err, ch.object, assignments)
+		return run(cmd, names)
 	}
-}
-
-// assignAll adds the arguments KEY=VALUE, and the options that stand for such arguments.
-func (ch *fieldChanges) assignAll(cmd *cobra.Command, assignments []string) error {
-	ch.stdin = cmd.InOrStdin()
-	for _, text := range slices.Concat(ch.options, assignments) {
-		if err := ch.assign(text); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// withKeyHints adds the advice for guessed keys to an error that names them. Such a key can also be the name of an interface.
-func withKeyHints(err error, object string, assignments []string) error {
-	e, ok := errors.AsType[*inventory.Error](err)
-	if !ok {
-		return err
-	}
-	for _, text := range assignments {
-		key, _, _ := strings.Cut(text, "=")
-		key = strings.TrimRight(key, "+-")
-		if hint := keyHint(object, key); hint != "" && strings.Contains(e.Text, "'"+key+"'") {
-			e.Text += fmt.Sprintf("\ninstead of %s, %s", key, hint)
-		}
-	}
-	return err
 }
 
 // extend adds words to a list of the request, such as tags+.

@@ -85,9 +85,6 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 		if _, field := splitInterfaceKey(key, ""); object == "group" && field != "" && !isInterfaceKey(field) {
 			return unknownKey("interface", field)
 		}
-		if meant := map[string]string{"ip": inventory.BootIF, "address": inventory.BootIF, "image": "osimage"}[key]; meant != "" && object == "node" {
-			return inventory.Errorf(inventory.KindInvalid, object, "", "a node has no field '%s': use %s", key, meant)
-		}
 		return unknownKey(object, key)
 	}
 	return out.print(s.stdout(), rows, func() *view.Table { return t })
@@ -189,6 +186,9 @@ func valueAt(object string, fields map[string]any, key string) (any, bool) {
 			v, set := iface[field]
 			return v, set || field == "4" || field == "6" || object == "group" && isInterfaceKey(field)
 		}
+	}
+	if name, isAlias := addressAliases[key]; isAlias && object == "node" {
+		return valueAt(object, fields, name)
 	}
 	return nil, false
 }

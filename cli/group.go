@@ -99,7 +99,7 @@ nodes without a disk. With a BMC network, the group also gets an interface BMC.
 ` + aboutAssignments("group"),
 		Example: `  luna group add compute osimage=compute BOOTIF=cluster
   luna group add gpu osimage=cuda BOOTIF=cluster BMC=ipmi bmcsetup=base`,
-	}, "group", "", func(_ context.Context, s *session, ch *fieldChanges) error {
+	}, "group", "bmcnetwork", func(_ context.Context, s *session, ch *fieldChanges) error {
 		if network != "" {
 			ch.groupInterface(inventory.BootIF)["network"] = network
 		}

@@ -37,7 +37,7 @@ An option such as --postscript without a value opens the text in $EDITOR, or rea
   luna group set compute BMC=ipmi bmcsetup=base
   luna group set compute ib0=ib ib0.mtu=4092
   luna group set compute postscript=@postscript.sh`,
-	}, "group", "", func(ctx context.Context, s *session, ch *fieldChanges) error { return i.translate(ctx, s, ch) })
+	}, "group", "bmcnetwork", func(ctx context.Context, s *session, ch *fieldChanges) error { return i.translate(ctx, s, ch) })
 	f := c.Flags()
 	f.StringVarP(&i.name, "interface", "i", "", "interface to change, in this order: --add, --delete, --delnet, --setnet, --rename, --edit")
 	f.BoolVar(&i.bmc, "bmcnetwork", false, "same as -i BMC; a missing interface BMC is added")

@@ -32,12 +32,12 @@ func (s synonyms) of(word string) (answers []string) {
 // guessedActions apply to every type of object that has the action.
 var guessedActions = synonyms{
 	"add":    "create new issue import",
-	"clone":  "copy cp",
+	"clone":  "cp",
 	"delete": "remove del destroy",
 	"invite": "add",
 	"list":   "status show",
 	"remove": "delete rm",
-	"revoke": "delete remove rm",
+	"revoke": "remove rm",
 	"set":    "modify update unset config configure chmod chown edit",
 	"show":   "info describe inspect cat view",
 }
@@ -83,23 +83,23 @@ var guessedCommands = map[string]synonyms{
 // guessedKeys has the guesses for the keys and the options of each type of object.
 var guessedKeys = map[string]synonyms{
 	"node": {
-		"BOOTIF=ADDRESS": "ip ipaddr address",
-		"BMC=ADDRESS":    "ipmi ipmiaddr bmc bmcip bmc_ip",
-		"mac=MAC":        "hwaddr",
-		"group=GROUP, because a node gets its osimage from its group": "image osimage container",
-		"group=GROUP":      "profile",
-		"kernopts=OPTIONS": "kernelargs cmdline",
-		"tags+=TAG, or vars.NAME=VALUE for templates":             "tagadd",
-		"luna group set GROUP INTERFACE=NETWORK for an interface": "netdev netname network",
+		"BMC=ADDRESS":      "ipmi bmc",
+		"kernopts+=OPTION": "cmdline",
+		"luna node list --unknown, and then luna node assign":        "discoverable",
+		"luna bmcsetup set NAME user=USER password=PASSWORD":         "ipmiuser ipmipass",
+		"group=GROUP, or luna group set GROUP osimage=OSIMAGE":       "osimage container",
+		"tags+=TAG, or vars.NAME=VALUE for templates":                "tagadd",
+		"luna group set GROUP INTERFACE=NETWORK to add an interface": "netdev netname network",
 	},
 	"group": {
-		"osimage=OSIMAGE":   "image container",
-		"kernopts=OPTIONS":  "kernelargs cmdline",
-		"INTERFACE=NETWORK": "netdev netname",
-		"vars.NAME=VALUE":   "tagadd",
+		"osimage=OSIMAGE":  "container",
+		"kernopts+=OPTION": "cmdline",
+		"vars.NAME=VALUE":  "tagadd",
+		"INTERFACE=NETWORK, such as BOOTIF=cluster or ib0=ib": "netdev netname network",
+		"luna bmcsetup set NAME user=USER password=PASSWORD":  "ipmiuser ipmipass",
 	},
 	"network":  {"network=ADDRESS/PREFIX": "netmask subnet cidr prefix", "nameservers=ADDRESS": "dns", "dhcp_range=FIRST-LAST": "range"},
-	"osimage":  {"kernopts=OPTIONS": "kernelargs cmdline", "kernver=VERSION": "kernel"},
+	"osimage":  {"kernopts+=OPTION": "cmdline", "kernver=VERSION": "kernel"},
 	"otherdev": {"NETWORK=ADDRESS, such as cluster=10.30.250.1": "network ip"},
 	"switch":   {"read=COMMUNITY": "community"},
 }

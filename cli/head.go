@@ -205,7 +205,7 @@ The command is refused in these cases:
 
   - The remaining heads would have no quorum.
   - The head has the only copy of an image.
-  - The head does not answer. The head may still run without contact to the cluster,
+  - The head does not answer. It may still run, apart from the cluster,
     and continue to boot the nodes that it knows.
 
 --force confirms that the head stays off, and accepts the loss of the quorum or of the

@@ -27,10 +27,10 @@ tabs or '|'. FILE can be - for stdin. Title rows, empty rows and lines that begi
 are ignored. One row contains the titles of the columns, in any order:
   name                            name of the node; a missing node is added
   group, mac, switch, port, ...   fields of luna node set
-  tags                            all tags of the node, separated by blanks or commas
+  tags                            all tags, separated by blanks or commas
   ip, or BOOTIF                   address of the boot interface
   bmc, bmcip                      address of the BMC
-  bmc_user, bmc_password          factory login of the BMC, for luna node bmc --setup
+  bmc_user, bmc_password          factory login, for luna node bmc --setup
   any INTERFACE                   address of the interface with this name
 Usual titles such as Hostname, MAC Address, BMC MAC and IPMI IP work too. Of LAN1 MAC and
 LAN2 MAC, the first is the mac. Other columns are skipped, and a message names them.

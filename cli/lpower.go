@@ -53,8 +53,8 @@ The output has one line for each node, in the order of NAME. On a terminal, node
 the same result share a line, printed at the end. The lines have these forms:
   NODE: on, NODE: off      power state, for status
   NODE: OPERATION          the BMC has confirmed the result of the operation
-  NODE: cycle accepted     the BMC accepted the power cycle, and the node is on, but the
-                           node was never seen off
+  NODE: cycle accepted     the BMC accepted the cycle, and the node is on, but
+                           was never seen off
   NODE: Error ...          reason of a failure, on stderr
 If a node or group does not exist, no node is switched.
 

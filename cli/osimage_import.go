@@ -27,8 +27,8 @@ func osimageImport(a *app) *cobra.Command {
 		Short: "Import a container image or a tar file, and build a version",
 		Long: `Unpack a container image or a tar file into the directory of an osimage on the answering head, and
 pack it. A missing osimage is added. SOURCE is one of:
-  docker://REGISTRY/IMAGE:TAG   an image in a registry; @sha256:DIGEST selects a digest
-  FILE                          an OCI archive, a Docker archive or a tar file of a chroot
+  docker://REGISTRY/IMAGE:TAG   an image in a registry, also with @sha256:DIGEST
+  FILE                          an OCI or Docker archive, or a chroot as tar
   DIRECTORY                     an OCI layout
 Files must be on the head, and may be compressed. FILE:NAME selects one of several
 images. The prefixes oci:, oci-archive: and docker-archive: are optional.

@@ -66,6 +66,7 @@ has packed that version, the command publishes nothing without --force.`,
 				err = waitReplicated(ctx, s, version)
 			}
 			fmt.Fprintln(s.stdout(), version)
+			s.hint("`luna osimage versions %s` lists the versions, and `luna node redeploy` updates running nodes", s.name)
 			return err
 		})),
 	})

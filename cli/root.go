@@ -53,8 +53,8 @@ Select nodes by hostlist (node[001-100]), pattern ('gpu*'), IP or MAC address, g
 (%compute) or tag (@gpu). A command changes either all selected objects or none. --dry-run
 shows what it would change, luna log lists all changes, and luna undo reverts one.
 
-A terminal gets plain columns. A pipe gets the bordered tables of Luna 1.2, which scripts
-parse, unless you give -o plain or set LUNA_OUTPUT=plain. Results go to stdout, and
+A terminal gets plain columns. A pipe gets the tables of Luna 1.2, which scripts parse
+and which have other columns, so add -o plain before | grep, or set LUNA_OUTPUT=plain. Results go to stdout, and
 messages to stderr.
 
 Luna has no central server: every head accepts all commands. They go to the agent on this
@@ -113,7 +113,7 @@ func noun(use, short, example string, verbs ...*cobra.Command) *cobra.Command {
 		RunE: chooseCommand, DisableFlagsInUseLine: true,
 	}
 	for _, v := range verbs {
-		if short := map[string]string{"list": "ls", "delete": "rm", "rename": "mv"}[v.Name()]; short != "" {
+		if short := map[string]string{"list": "ls", "delete": "rm", "rename": "mv", "clone": "copy", "revoke": "delete"}[v.Name()]; short != "" {
 			v.Aliases = []string{short}
 		}
 	}

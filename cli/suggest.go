@@ -53,6 +53,9 @@ func (s *session) explain(ctx context.Context, err error) {
 	if e.Object != "node" {
 		return
 	}
+	if strings.Contains(e.Name, "=") {
+		e.Text += "; select nodes as in `luna node list new %GROUP`"
+	}
 	if strings.EqualFold(e.Name, "all") {
 		e.Text += "; all nodes are '*'"
 	}
@@ -129,6 +132,9 @@ func usageText(cmd *cobra.Command, err error) string {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, syntax12.Hyphens(f.Name)) })
 		if near := spelling.Nearest(name, names); len(near) > 0 {
 			return fmt.Sprintf("%s (did you mean --%s?)", text, strings.Join(near, " or --"))
+		}
+		if cmd.Annotations[annotationKeys] != "" && strings.ContainsAny(name, ".0123456789") {
+			return fmt.Sprintf("%s (write %s=VALUE)", text, name)
 		}
 	}
 	return text

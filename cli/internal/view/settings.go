@@ -111,7 +111,7 @@ func OSImageSettings(o api.OSImage) *Table {
 	if len(o.Versions) == 0 {
 		t.Add("Versions", "none: luna osimage pack "+o.Name)
 	} else {
-		t.Add("Versions", fmt.Sprintf("%d: luna osimage versions %s", len(o.Versions), o.Name))
+		t.Add("Versions", fmt.Sprintf("%d (see luna osimage versions %s)", len(o.Versions), o.Name))
 	}
 	if v, ok := bootVersion(o); ok {
 		t.Add("Nodes boot", fmt.Sprintf("%s, built %s, %s", v.ID, shortTime(v.Created), size(v.Size)))

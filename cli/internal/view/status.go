@@ -22,7 +22,7 @@ var statusTemplate = template.Must(template.New("status").Funcs(template.FuncMap
 }).Parse(statusSource))
 
 // StatusText returns the text of luna status. Unless it is plain, it has the tables and the labels that scripts know.
-func StatusText(s api.ClusterStatus, plain bool) string {
+func StatusText(s api.ClusterStatus, plain bool, columns int) string {
 	data := struct {
 		api.ClusterStatus
 		Release, Tables string
@@ -40,7 +40,7 @@ func StatusText(s api.ClusterStatus, plain bool) string {
 		switch {
 		case len(t.rows) == 0:
 		case plain: // the name of the first column replaces the title
-			tables.WriteString("\n" + t.plainText(0))
+			tables.WriteString("\n" + t.plainText(columns))
 		default:
 			t.Tight = true
 			fmt.Fprintf(&tables, "\n%s\n", title)
@@ -81,7 +81,29 @@ func StatusText(s api.ClusterStatus, plain bool) string {
 	if err := statusTemplate.Execute(&b, data); err != nil {
 		panic(err) // the template does not match its data: a bug that the tests find
 	}
-	return strings.TrimRight(b.String(), "\n") + "\n"
+	text := strings.TrimRight(b.String(), "\n") + "\n"
+	if !plain || columns < 2*minPlainWrapped {
+		return text
+	}
+	before, after, _ := strings.Cut(text, data.Tables)
+	return wrapLabelled(before, columns) + data.Tables + wrapLabelled(after, columns)
+}
+
+// wrapLabelled wraps the long lines of luna status, and aligns their rest with the text after the labels.
+func wrapLabelled(text string, columns int) string {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if terminal.Width(line) <= columns {
+			continue
+		}
+		label := line[:len("Outdated ")]
+		indent := strings.Repeat(" ", len(label))
+		if strings.HasPrefix(line, "  ") { // a problem
+			label, indent = "  ", "    "
+		}
+		lines[i] = label + strings.Join(terminal.WrapLine(line[len(label):], columns-len(indent)), "\n"+indent)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // maxProblems is the maximum number of node problems in the output.

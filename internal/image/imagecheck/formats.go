@@ -52,7 +52,7 @@ func OtherFormat(file string) error {
 		command := strings.ReplaceAll(f.command, "FILE", quoted)
 		if compressor != "" {
 			name += ", compressed with " + compressor
-			command = compressor + " -dc <" + quoted + " >DIR.plain && " + strings.ReplaceAll(f.command, "FILE", "TREE.plain")
+			command = compressor + " -dc <" + quoted + " >DIR.plain && " + strings.ReplaceAll(f.command, "FILE", "DIR.plain")
 		}
 		return fmt.Errorf("the file is %s, and not a tar file: as root, unpack it into a new directory DIR with `%s`, and run `luna osimage add NAME path=DIR`", name, command)
 	}

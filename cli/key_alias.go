@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clustervision/luna/cli/internal/syntax12"
+	"github.com/clustervision/luna/inventory"
+)
+
+// keyAliases has the other names of keys, for each type of object. Most are those of Warewulf. The help does not teach them.
+var keyAliases = map[string]map[string]string{
+	"node":    {"hwaddr": "mac", "profile": "group", "kernelargs": "kernopts", "image": "osimage", "BMC.vlan": "bmc_vlan", "interfaces.BMC.vlan": "bmc_vlan"},
+	"group":   {"image": "osimage", "kernelargs": "kernopts", "bmcnetwork": inventory.BMC},
+	"osimage": {"kernelargs": "kernopts"},
+}
+
+// addressAliases has the other names for the addresses of a node. An interface with such a name has priority.
+var addressAliases = map[string]string{
+	"ip": inventory.BootIF, "ipaddr": inventory.BootIF, "address": inventory.BootIF,
+	"ipmiaddr": inventory.BMC, "bmc_ip": inventory.BMC,
+}
+
+// aliasOption is a hidden option that stands for KEY=VALUE.
+type aliasOption struct {
+	changes *fieldChanges
+	key     string
+}
+
+func (aliasOption) String() string { return "" }
+func (aliasOption) Type() string   { return "string" }
+
+func (o aliasOption) Set(value string) error {
+	o.changes.options = append(o.changes.options, o.key+"="+value)
+	return nil
+}
+
+// declareAliases adds the options for the aliases, and for the two interfaces with a fixed name.
+func (ch *fieldChanges) declareAliases(c *cobra.Command, except []string) {
+	keys := slices.Collect(maps.Keys(keyAliases[ch.object]))
+	switch ch.object {
+	case "node":
+		keys = slices.AppendSeq(keys, maps.Keys(addressAliases))
+		fallthrough
+	case "group":
+		keys = append(keys, inventory.BootIF, inventory.BMC)
+	}
+	for _, key := range keys {
+		if !slices.Contains(except, key) {
+			c.Flags().VarPF(aliasOption{ch, key}, key, "", "").Hidden = true
+			syntax12.Exact(c, key)
+		}
+	}
+}
+
+// resolveAddresses moves the addresses of a request from aliases such as ip to their interfaces.
+func (ch *fieldChanges) resolveAddresses(ctx context.Context, s *session) error {
+	interfaces, _ := ch.fields["interfaces"].(map[string]map[string]string)
+	for _, alias := range slices.Sorted(maps.Keys(interfaces)) {
+		name, isAlias := addressAliases[alias]
+		if !isAlias {
+			continue
+		}
+		existing, err := interfaceNames(ctx, s.Client, "group", "")
+		if err != nil {
+			return err
+		}
+		if slices.Contains(existing, alias) {
+			continue
+		}
+		if interfaces[name] != nil {
+			return usagef("%s is another name for %s: give only one of them", alias, name)
+		}
+		interfaces[name] = interfaces[alias]
+		delete(interfaces, alias)
+	}
+	return nil
+}
