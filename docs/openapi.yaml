@@ -750,7 +750,7 @@ components:
       additionalProperties: false
       properties:
         cluster_ips:
-          description: addresses of two heads, comma separated, for makedhcp --export --native_dhcp_ha
+          description: addresses of two heads, comma separated, for makedhcp --export --native-dhcp-ha
           type:
             - string
             - "null"
@@ -931,7 +931,7 @@ components:
       additionalProperties: false
       properties:
         cluster_ips:
-          description: addresses of two heads, comma separated, for makedhcp --export --native_dhcp_ha
+          description: addresses of two heads, comma separated, for makedhcp --export --native-dhcp-ha
           type:
             - string
             - "null"
@@ -1095,7 +1095,7 @@ components:
       additionalProperties: false
       properties:
         advice:
-          description: recommended settings; without an effect on the exit status of luna cluster status --check
+          description: recommended settings; without an effect on the exit status of luna status --check
           items:
             type: string
           type:
@@ -1106,7 +1106,7 @@ components:
           format: int64
           type: integer
         armed:
-          description: nodes whose next boot erases a finished installation, a kept file system or foreign data
+          description: nodes whose next boot erases a finished installation, a preserved file system or foreign data
           items:
             $ref: "#/components/schemas/ArmedNodes"
           type:
@@ -1179,7 +1179,7 @@ components:
           format: int64
           type: integer
         warnings:
-          description: problems of heads, duties, images and networks, one text for each; the problem of a head begins with the name of the head
+          description: problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head
           items:
             type: string
           type:
@@ -1342,10 +1342,10 @@ components:
           description: reason why the node cannot boot its osimage
           type: string
         reinstall:
-          description: an administrator has ordered a reinstallation
+          description: an administrator has requested a reinstallation
           type: boolean
         rollback:
-          description: command that replaces the wanted version with an earlier version
+          description: command that replaces the target version with an earlier version
           type: string
         service:
           description: the node starts a shell or a netboot entry instead of an installation
@@ -1446,12 +1446,12 @@ components:
             - dhcp
           type: string
         epoch:
-          description: number of changes of the holder
+          description: number of times that the service has moved to another head
           format: int64
           minimum: 0
           type: integer
         holder:
-          description: name of the head responsible for the duty; empty if no head can take the duty
+          description: name of the head that runs the service; empty if no head can run it
           type: string
         "on":
           description: name of the network
@@ -1752,7 +1752,7 @@ components:
             - array
             - "null"
         evidence:
-          description: observations, one text for each
+          description: observations, one text for each, beginning with the symptom
           items:
             type: string
           type:
@@ -1790,7 +1790,7 @@ components:
             - array
             - "null"
         problem:
-          description: the problem in one sentence
+          description: heading that names the cause in a few words
           type: string
         remedies:
           description: commands to type, the best first
@@ -1843,7 +1843,7 @@ components:
           description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
           type: boolean
         disks:
-          description: "declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID"
+          description: "disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"
           type:
             - string
             - "null"
@@ -1883,7 +1883,7 @@ components:
             - string
             - "null"
         root:
-          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
           type:
             - string
             - "null"
@@ -1985,7 +1985,7 @@ components:
           description: options of the bond or bridge, such as mode=802.3ad miimon=100
           type: string
         params:
-          description: additional lines of the interface's configuration file
+          description: extra settings for the interface's configuration file
           type: string
         parent:
           description: interface that carries the VLAN
@@ -2032,7 +2032,7 @@ components:
           format: int64
           type: integer
         current:
-          description: nodes that have booted their wanted version, and are not known to lack a setting
+          description: nodes that have booted their target version, and are not known to lack a setting
           format: int64
           type: integer
         group:
@@ -2050,7 +2050,7 @@ components:
           format: int64
           type: integer
         wanted:
-          description: wanted image versions; several if nodes are pinned
+          description: target image versions; several if nodes are pinned
           items:
             type: string
           type:
@@ -2082,7 +2082,7 @@ components:
           description: the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines
           type: boolean
         disks:
-          description: "declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID"
+          description: "disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"
           type:
             - string
             - "null"
@@ -2123,7 +2123,7 @@ components:
             - string
             - "null"
         root:
-          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
+          description: "place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"
           type:
             - string
             - "null"
@@ -2249,7 +2249,7 @@ components:
             - array
             - "null"
         drained:
-          description: "the head is drained: other heads take over the duties"
+          description: "the head is drained: other heads take over its services"
           type: boolean
         joined:
           format: date-time
@@ -2285,7 +2285,7 @@ components:
             - array
             - "null"
         weight:
-          description: share of the duties, relative to the weights of the remaining heads
+          description: share of the DHCP networks and polled switches, relative to the weights of the remaining heads
           format: int64
           type: integer
         witness:
@@ -2315,7 +2315,7 @@ components:
       additionalProperties: false
       properties:
         weight:
-          description: "share of the duties, relative to the weights of the remaining heads: 1 to 100; 1 by default"
+          description: "share of the DHCP networks and polled switches, relative to the weights of the remaining heads: 1 to 100; 1 by default"
           format: int64
           type: integer
       type: object
@@ -2493,7 +2493,7 @@ components:
         name:
           type: string
         outdated:
-          description: nodes that run a version of the osimage, and whose wanted version is a different one
+          description: nodes that run a version of the osimage, and whose target version is a different one
           items:
             type: string
           type:
@@ -2534,7 +2534,7 @@ components:
       additionalProperties: false
       properties:
         kind:
-          description: "copied: the initrd of the tree; none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"
+          description: "copied: the initrd of the image directory; none: the node boots from its disk; refused: the node cannot boot; small+complete: the small initrd downloads and starts the complete initrd"
           enum:
             - none
             - refused
@@ -2584,7 +2584,7 @@ components:
           description: options of the bond or bridge, such as mode=802.3ad miimon=100
           type: string
         params:
-          description: additional lines of the interface's configuration file
+          description: extra settings for the interface's configuration file
           type: string
         parent:
           description: interface that carries the VLAN
@@ -2826,7 +2826,7 @@ components:
       additionalProperties: false
       properties:
         entry:
-          description: name of the entry; an empty name withdraws the selection
+          description: name of the entry; an empty name cancels the selection
           type: string
       required:
         - entry
@@ -2914,7 +2914,7 @@ components:
             - string
             - "null"
         include:
-          description: additional lines of the forward zone
+          description: custom DNS records for the forward zone
           type:
             - string
             - "null"
@@ -2975,7 +2975,7 @@ components:
             - array
             - "null"
         rev_include:
-          description: additional lines of the reverse zone
+          description: custom DNS records for the reverse zone
           type:
             - string
             - "null"
@@ -3042,7 +3042,7 @@ components:
             - string
             - "null"
         include:
-          description: additional lines of the forward zone
+          description: custom DNS records for the forward zone
           type:
             - string
             - "null"
@@ -3097,7 +3097,7 @@ components:
             - array
             - "null"
         rev_include:
-          description: additional lines of the reverse zone
+          description: custom DNS records for the reverse zone
           type:
             - string
             - "null"
@@ -3199,7 +3199,7 @@ components:
             - "null"
         disks:
           $ref: "#/components/schemas/NodeDisks"
-          description: only if the group has root=disk or declared disks
+          description: only if the group has root=disk or a disk layout
         group:
           type: string
         hardware:
@@ -3406,16 +3406,16 @@ components:
           description: the next boot adopts the partitions that Luna has created for another node or cluster
           type: boolean
         erase:
-          description: mount points of single kept file systems that the next installation erases, with commas between them
+          description: mount points of single preserved file systems that the next installation erases, with commas between them
           type: string
         erase_kept:
-          description: the next installation erases the kept file systems
+          description: the next installation erases the preserved file systems
           type: boolean
         erase_others:
-          description: the next installation erases the kept file systems of other nodes and clusters
+          description: the next installation erases the preserved file systems of other nodes and clusters
           type: boolean
         state:
-          description: "installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has ordered an installation; scratch: the root is in memory"
+          description: "installed: the node boots from its disk; install: the heads know no finished installation on this machine; reinstall: an administrator has requested an installation; scratch: the root is in memory"
           enum:
             - installed
             - install
@@ -3585,6 +3585,56 @@ components:
         - stage
         - reason
         - nodes
+      type: object
+    NodeRow:
+      additionalProperties: false
+      properties:
+        addresses:
+          description: those of BOOTIF first, and those of the BMC last
+          items:
+            $ref: "#/components/schemas/NodeRowAddress"
+          type:
+            - array
+            - "null"
+        group:
+          type: string
+        macs:
+          description: the fields mac and other_macs of the node
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        name:
+          type: string
+        osimage:
+          type: string
+        outdated:
+          description: the node does not run its target version
+          type: boolean
+        state:
+          description: as in /v1/states
+          type: string
+        version:
+          description: image version of the last boot; for a local boot, the installed version
+          type: string
+      required:
+        - name
+        - state
+        - group
+        - osimage
+      type: object
+    NodeRowAddress:
+      additionalProperties: false
+      properties:
+        address:
+          format: ip
+          type: string
+        interface:
+          type: string
+      required:
+        - interface
+        - address
       type: object
     NodeSetup:
       additionalProperties: false
@@ -3803,7 +3853,7 @@ components:
           description: netboot entry that the next boot starts
           type: string
         outdated:
-          description: the node runs an image version that is not the wanted one
+          description: the node runs an image version that is not its target version
           type: boolean
         percent:
           description: progress of the download in percent, 0 to 100
@@ -3871,6 +3921,62 @@ components:
         - name
         - state
       type: object
+    NodeTable:
+      additionalProperties: false
+      properties:
+        counts:
+          additionalProperties:
+            format: int64
+            type: integer
+          description: number of nodes in each state that pass the other filters
+          type: object
+        groups:
+          description: groups that have nodes
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        matching:
+          description: number of nodes that pass the filters
+          format: int64
+          type: integer
+        osimages:
+          description: osimages of these groups
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        page:
+          description: number of this page; the last page if the requested one does not exist
+          format: int64
+          type: integer
+        pages:
+          description: number of pages, at least 1
+          format: int64
+          type: integer
+        rows:
+          description: at most 100 nodes
+          items:
+            $ref: "#/components/schemas/NodeRow"
+          type:
+            - array
+            - "null"
+        total:
+          description: number of all nodes
+          format: int64
+          type: integer
+      required:
+        - total
+        - matching
+        - page
+        - pages
+        - counts
+        - groups
+        - osimages
+        - rows
+      type: object
     OSImage:
       additionalProperties: false
       properties:
@@ -3895,13 +4001,13 @@ components:
           description: file systems that grab copies, comma separated
           type: string
         initrdfile:
-          description: file name under /boot/; empty before the first pack
+          description: file name under /boot/; empty before the first build
           type: string
         keep_identity:
-          description: nodes keep the machine-id, the SSH host keys and the storage names of the tree
+          description: nodes keep the machine-id, the SSH host keys and the storage names of the image
           type: boolean
         kernfile:
-          description: file name under /boot/; empty before the first pack
+          description: file name under /boot/; empty before the first build
           type: string
         kernmodules:
           description: kernel modules of the initrd, comma separated; -NAME excludes a module
@@ -3910,15 +4016,15 @@ components:
           description: kernel options
           type: string
         kernver:
-          description: version of the kernel; a new osimage gets the newest kernel of the tree
+          description: version of the kernel; a new osimage gets the newest kernel of the image directory
           type: string
         name:
           type: string
         path:
-          description: directory of the tree, on the heads with a tree
+          description: image directory (chroot), on the heads that have one
           type: string
         source:
-          description: origin of the tree, recorded by luna osimage import
+          description: origin of the image, recorded by luna osimage import
           maxLength: 4096
           type:
             - string
@@ -3947,7 +4053,7 @@ components:
             - array
             - "null"
         withdrawn:
-          description: IDs of the versions that luna osimage rollback has withdrawn, comma separated
+          description: IDs of the versions that were rolled back with luna osimage rollback, comma separated
           type: string
       required:
         - name
@@ -3993,7 +4099,7 @@ components:
           description: file systems that grab copies, comma separated
           type: string
         keep_identity:
-          description: nodes keep the machine-id, the SSH host keys and the storage names of the tree
+          description: nodes keep the machine-id, the SSH host keys and the storage names of the image
           type: boolean
         kernmodules:
           description: kernel modules of the initrd, comma separated; -NAME excludes a module
@@ -4002,19 +4108,19 @@ components:
           description: kernel options
           type: string
         kernver:
-          description: version of the kernel; a new osimage gets the newest kernel of the tree
+          description: version of the kernel; a new osimage gets the newest kernel of the image directory
           type: string
         path:
-          description: directory of the tree, on the heads with a tree
+          description: image directory (chroot), on the heads that have one
           type: string
         source:
-          description: origin of the tree, recorded by luna osimage import
+          description: origin of the image, recorded by luna osimage import
           maxLength: 4096
           type:
             - string
             - "null"
         withdrawn:
-          description: IDs of the versions that luna osimage rollback has withdrawn, comma separated
+          description: IDs of the versions that were rolled back with luna osimage rollback, comma separated
           type: string
       required:
         - path
@@ -4094,7 +4200,7 @@ components:
           description: number of nodes in each state
           type: object
         groups:
-          description: progress towards the wanted versions
+          description: progress towards the target versions
           items:
             $ref: "#/components/schemas/GroupProgress"
           type:
@@ -4333,16 +4439,16 @@ components:
           description: the next installation treats the partitions that Luna has created for another node or cluster as its own; needs the role admin
           type: boolean
         cancel:
-          description: withdraw an earlier request
+          description: cancel an earlier request
           type: boolean
         erase:
-          description: mount points of single kept file systems that the next installation erases, with commas between them; needs the role admin
+          description: mount points of single preserved file systems that the next installation erases, with commas between them; needs the role admin
           type: string
         erase_kept:
-          description: the next installation erases the kept file systems; needs the role admin
+          description: the next installation erases the preserved file systems; needs the role admin
           type: boolean
         erase_others:
-          description: "with wipe: the next installation also erases the kept file systems of other nodes and clusters, but not those of the node; needs the role admin"
+          description: "with wipe: the next installation also erases the preserved file systems of other nodes and clusters, but not those of the node; needs the role admin"
           type: boolean
         wipe:
           description: the next installation may erase data that Luna did not write for the node, and may choose among disks that match; needs the role admin
@@ -4758,7 +4864,7 @@ components:
       additionalProperties: false
       properties:
         blocks:
-          description: the wanted version counts as failed until this canary has restarted and returned
+          description: the target version counts as failed until this canary has restarted and is healthy
           type: boolean
         busy:
           description: a rollout works on the node
@@ -4773,7 +4879,7 @@ components:
           description: the node has failed as a canary, so its hardware is probably not the cause
           type: boolean
         exact:
-          description: the present boot has the wanted system, or will get it
+          description: the present boot has the target system, or will get it
           type: boolean
         failure:
           description: why the last turn has failed
@@ -4806,7 +4912,7 @@ components:
             - array
             - "null"
         proven:
-          description: the wanted version is proven, perhaps with other settings
+          description: the target version is proven, perhaps with other settings
           type: boolean
         restored:
           description: version that the node ran at the time of a restored backup, until its next installation
@@ -4822,7 +4928,7 @@ components:
           type: string
         system:
           $ref: "#/components/schemas/System"
-          description: wanted system
+          description: target system
         warnings:
           description: failed versions and settings that concern the node
           items:
@@ -5358,7 +5464,7 @@ components:
           maxLength: 64
           type: string
         overrule:
-          description: nodes for which the heads forget all failures, also those of their wanted systems
+          description: nodes for which the heads forget all failures, also those of their target systems
           items:
             type: string
           type:
@@ -5420,7 +5526,7 @@ components:
           description: the rollout can log in to the new system
           type: boolean
         no_kexec:
-          description: why the kexec has not begun, or why the node has not returned from it
+          description: why the kexec has not begun, or why the node has not come back from it
           type: string
         node:
           type: string
@@ -5477,7 +5583,7 @@ components:
           type: boolean
         system:
           $ref: "#/components/schemas/System"
-          description: wanted system, as the rollout has read it
+          description: target system, as the rollout has read it
       required:
         - node
       type: object
@@ -5525,10 +5631,10 @@ components:
           description: nodes boot this version in place of a newer one that has failed, so the heads keep it
           type: boolean
         old_initrd:
-          description: "the initrd is from an earlier release of Luna, or was copied from the tree: pack the osimage again"
+          description: "the initrd is from an earlier release of Luna, or was copied from the image directory: pack the osimage again"
           type: boolean
         outdated:
-          description: hostlist of the running nodes whose wanted version is a different one
+          description: hostlist of the running nodes whose target version is a different one
           type: string
         packed_by:
           description: head that has packed the version; missing for a version of an earlier release
@@ -5540,7 +5646,7 @@ components:
           description: hostlist of the nodes whose field version has this ID
           type: string
         result:
-          description: "proven: a canary has returned with the version; failed: the version is the probable cause of a failure, in all groups or in some"
+          description: "proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"
           enum:
             - proven
             - failed
@@ -5549,7 +5655,7 @@ components:
           description: hostlist of the nodes of the osimage that install or run the version
           type: string
         serial:
-          description: place in the order of packs; missing for a version of an earlier release
+          description: sequence number of the build; missing for a version of an earlier release
           format: int64
           minimum: 0
           type: integer
@@ -5651,7 +5757,7 @@ info:
     The API of the heads. Every head has the same API and accepts all requests.
 
     Two connections are possible. Root on a head can use plain HTTP over the Unix socket
-    /run/luna/luna.sock. All users with a credential (luna cluster credential NAME) can
+    /run/luna/luna.sock. All users with a credential (luna credential add NAME --role ROLE) can
     use HTTPS on port 7051, with the credential as the TLS client certificate. The
     description of each operation names the lowest sufficient role: reader, operator,
     admin, or root on the head.
@@ -6223,6 +6329,26 @@ paths:
       summary: Add bmcsetups
       tags:
         - bmcsetups
+  /v1/ca:
+    get:
+      description: "Role: reader"
+      operationId: get-ca
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: string
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show the CA certificates of the cluster in PEM
+      tags:
+        - ca
   /v1/cluster:
     delete:
       description: "Role: admin"
@@ -6457,7 +6583,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -7537,7 +7663,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -7546,7 +7672,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Move all duties of a head to other heads
+      summary: Move all services of a head to other heads
       tags:
         - heads
   /v1/heads/{name}/leave:
@@ -7617,7 +7743,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -7706,7 +7832,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: Allow a drained head to take duties again
+      summary: Allow a drained head to run services again
       tags:
         - heads
   /v1/join:
@@ -8654,7 +8780,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: Give nodes the installation and the kept file systems on their disks at their next boot
+      summary: Give nodes the installation and the preserved file systems on their disks at their next boot
       tags:
         - nodes
   /v1/nodes/{name}/bmc:
@@ -8831,7 +8957,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -8936,7 +9062,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: Show what nodes run, and how to bring them to their wanted version
+      summary: Show what nodes run, and how to bring them to their target version
       tags:
         - nodes
   /v1/nodes/{name}/kexec:
@@ -9133,7 +9259,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -9179,7 +9305,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: Install the declared disks of nodes again at their next boot
+      summary: Reinstall nodes with a disk layout at their next boot
       tags:
         - nodes
   /v1/nodes/{name}/restarts:
@@ -9348,7 +9474,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -9590,7 +9716,7 @@ paths:
               additionalProperties: false
               properties:
                 path:
-                  description: directory for the tree of the new osimage, on the answering head
+                  description: image directory of the new osimage, on the answering head
                   type: string
                 to:
                   description: name of the new osimage
@@ -9640,7 +9766,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -9649,7 +9775,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Copy an osimage and its tree on this head
+      summary: Copy an osimage and its directory on this head
       tags:
         - osimages
   /v1/osimages/{name}/grab:
@@ -9721,7 +9847,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -9730,7 +9856,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Copy the files of a running host to the tree of an osimage on this head
+      summary: Copy the files of a running host to the directory of an osimage on this head
       tags:
         - osimages
   /v1/osimages/{name}/import:
@@ -9771,7 +9897,7 @@ paths:
                   description: allow plain HTTP, and any certificate
                   type: boolean
                 no_pack:
-                  description: do not pack the tree
+                  description: do not pack the image directory
                   type: boolean
                 no_proxy:
                   description: hosts that need no proxy, comma separated
@@ -9780,7 +9906,7 @@ paths:
                   description: password of the user
                   type: string
                 path:
-                  description: directory for the tree; by default the path of the osimage, or os/NAME in the directory of the cluster
+                  description: image directory; by default the path of the osimage, or os/NAME in the directory of the cluster
                   type: string
                 platform:
                   description: platform of the image, such as linux/amd64/v2; by default the platform of the head
@@ -9838,7 +9964,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -9847,7 +9973,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Make a container image or a tar file the tree of an osimage on this head, and pack it
+      summary: Make a container image or a tar file the directory of an osimage on this head, and pack it
       tags:
         - osimages
   /v1/osimages/{name}/kernels:
@@ -9877,7 +10003,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/Refusal"
           description: Error
-      summary: List the kernels in an osimage's tree on this head
+      summary: List the kernels in an image directory on this head
       tags:
         - osimages
   /v1/osimages/{name}/pack:
@@ -9900,10 +10026,10 @@ paths:
                   description: pack only the kernel and the initrd
                   type: boolean
                 copy_boot:
-                  description: copy the initrd from the osimage's tree instead of building an initrd
+                  description: copy the initrd from the image directory instead of building an initrd
                   type: boolean
                 force:
-                  description: also pack a tree that lacks the changes of another head
+                  description: also pack an image directory that lacks the changes of another head
                   type: boolean
                 rebuild:
                   description: build the initrds even if nothing that goes into them has changed
@@ -9959,7 +10085,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -9968,7 +10094,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Pack the tree of an osimage on this head
+      summary: Pack the directory of an osimage on this head
       tags:
         - osimages
   /v1/osimages/{name}/rollback:
@@ -10109,7 +10235,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -10159,7 +10285,7 @@ paths:
                   description: allow plain HTTP, and any certificate
                   type: boolean
                 no_pack:
-                  description: do not pack the tree
+                  description: do not pack the image directory
                   type: boolean
                 no_proxy:
                   description: hosts that need no proxy, comma separated
@@ -10168,7 +10294,7 @@ paths:
                   description: password of the user
                   type: string
                 path:
-                  description: directory for the tree; by default the path of the osimage, or os/NAME in the directory of the cluster
+                  description: image directory; by default the path of the osimage, or os/NAME in the directory of the cluster
                   type: string
                 platform:
                   description: platform of the image, such as linux/amd64/v2; by default the platform of the head
@@ -10226,7 +10352,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -10258,10 +10384,10 @@ paths:
                   description: pack only the kernel and the initrd
                   type: boolean
                 copy_boot:
-                  description: copy the initrd from the osimage's tree instead of building an initrd
+                  description: copy the initrd from the image directory instead of building an initrd
                   type: boolean
                 force:
-                  description: also pack a tree that lacks the changes of another head
+                  description: also pack an image directory that lacks the changes of another head
                   type: boolean
                 rebuild:
                   description: build the initrds even if nothing that goes into them has changed
@@ -10317,7 +10443,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -10349,13 +10475,13 @@ paths:
                   description: also replace a directory with files that no version has
                   type: boolean
                 if_changed:
-                  description: do nothing if the tree has the files of the version already; the last event has no version then
+                  description: do nothing if the image directory has the files of the version already; the last event has no version then
                   type: boolean
                 path:
-                  description: directory for the tree, which becomes the path of the osimage; by default the present path
+                  description: image directory, which becomes the path of the osimage; by default the present path
                   type: string
                 version:
-                  description: ID of the version; by default the newest version that no rollback has withdrawn
+                  description: ID of the version; by default the newest version that has not been rolled back
                   type: string
               type: object
       responses:
@@ -10399,7 +10525,7 @@ paths:
                     format: int64
                     type: integer
                   version:
-                    description: ID of the new version, at the end of a pack
+                    description: ID of the new version, at the end of a build
                     type: string
                   written:
                     $ref: "#/components/schemas/Written"
@@ -10408,7 +10534,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Recreate the tree of an osimage on this head from a version
+      summary: Recreate the directory of an osimage on this head from a version
       tags:
         - osimages
   /v1/otherdevs:
@@ -10655,6 +10781,93 @@ paths:
                 $ref: "#/components/schemas/Refusal"
           description: Error
       summary: Show the states of all nodes in a compact form
+      tags:
+        - overview
+  /v1/overview/nodes:
+    get:
+      description: "Role: reader"
+      operationId: get-overview-nodes
+      parameters:
+        - description: a part of a name or an address; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses
+          explode: false
+          in: query
+          name: search
+          schema:
+            description: a part of a name or an address; or a list of hostlists, patterns with * and ?, IP addresses, subnets and MAC addresses
+            maxLength: 1000
+            type: string
+        - description: only nodes in this state
+          explode: false
+          in: query
+          name: state
+          schema:
+            description: only nodes in this state
+            type: string
+        - description: only nodes of this group
+          explode: false
+          in: query
+          name: group
+          schema:
+            description: only nodes of this group
+            type: string
+        - description: only nodes with this osimage
+          explode: false
+          in: query
+          name: osimage
+          schema:
+            description: only nodes with this osimage
+            type: string
+        - description: column to sort by; the most urgent state is the first
+          explode: false
+          in: query
+          name: sort
+          schema:
+            default: name
+            description: column to sort by; the most urgent state is the first
+            enum:
+              - name
+              - state
+              - group
+              - osimage
+              - version
+              - address
+              - mac
+            type: string
+        - description: nodes without a value are the last in both orders
+          explode: false
+          in: query
+          name: order
+          schema:
+            default: asc
+            description: nodes without a value are the last in both orders
+            enum:
+              - asc
+              - desc
+            type: string
+        - description: number of the page
+          explode: false
+          in: query
+          name: page
+          schema:
+            default: 1
+            description: number of the page
+            format: int64
+            minimum: 1
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NodeTable"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Show one page of the filtered and sorted table of nodes
       tags:
         - overview
   /v1/recover:
@@ -11322,12 +11535,12 @@ paths:
           schema:
             description: "selection of nodes: a hostlist, @tag or %group; the whole cluster by default"
             type: string
-        - description: also return hints about the selected nodes that are no problems
+        - description: also return hints about the selected nodes that are not problems
           explode: false
           in: query
           name: notes
           schema:
-            description: also return hints about the selected nodes that are no problems
+            description: also return hints about the selected nodes that are not problems
             type: boolean
       responses:
         "200":

@@ -122,6 +122,7 @@ var formChecks = []check{
 		if strings.Count(ca, "BEGIN") != 1 || !strings.Contains(d.ok("luna credential add list role=reader"), ca) {
 			d.Errorf("want only the CA certificate of a credential, got\n%s", ca)
 		}
+		d.prints("600\n", "umask 022; luna credential add alice --role reader >$D/alice.pem; stat -c %a $D/alice.pem")
 		d.has("luna credential list list", "reader")
 		d.ok("luna cluster credential list --revoke", "luna cluster credential alice", "luna credential revoke alice")
 		d.prints(before, "luna credential list -o names")

@@ -155,7 +155,7 @@ func (p *page) before(line string) {
 	switch line = strings.TrimSpace(line); {
 	case strings.Contains(line, "ssh h2 reboot"):
 		p.shell.ok(fmt.Sprintf("printf '#!/bin/sh\\nkill %d\\n' >$D/bin/ssh && chmod +x $D/bin/ssh", p.site.Head("h2").Agent.Pid()))
-	case strings.HasPrefix(line, "luna osimage show compute --all"):
+	case strings.HasPrefix(line, "luna osimage versions compute"):
 		p.shell.ok("cp -r $IMG $D/tree", "luna osimage set compute path=$D/tree", "luna osimage pack compute --copy_boot",
 			"date >$D/tree/broken", "luna osimage pack compute --copy_boot")
 	case strings.HasPrefix(line, "luna group set compute version=5"):

@@ -59,7 +59,7 @@ options:
     description: "No effect, kept for compatibility with Luna 1.2."
     type: int
   cluster_ips:
-    description: "Addresses of two heads, comma separated, for makedhcp --export --native_dhcp_ha. An empty text unsets it."
+    description: "Addresses of two heads, comma separated, for makedhcp --export --native-dhcp-ha. An empty text unsets it."
     type: str
   named_include_file:
     description: "File that makedns writes for the include statement of named.conf. An empty text unsets it."
@@ -135,10 +135,10 @@ options:
     description: "The network has DNS zones, as by default. With no, the heads forward all names of the domain that are not in the inventory. An empty text unsets it."
     type: bool
   include:
-    description: "Additional lines of the forward zone. An empty text unsets it."
+    description: "Custom DNS records for the forward zone. An empty text unsets it."
     type: str
   rev_include:
-    description: "Additional lines of the reverse zone. An empty text unsets it."
+    description: "Custom DNS records for the reverse zone. An empty text unsets it."
     type: str
   comment:
     description: "Comment. An empty text unsets it."
@@ -148,10 +148,10 @@ options:
     OSIMAGE = r"""
 options:
   path:
-    description: "Directory of the tree, on the heads with a tree."
+    description: "Image directory (chroot), on the heads that have one."
     type: str
   kernver:
-    description: "Version of the kernel; a new osimage gets the newest kernel of the tree."
+    description: "Version of the kernel; a new osimage gets the newest kernel of the image directory."
     type: str
   kernopts:
     description: "Kernel options."
@@ -169,19 +169,19 @@ options:
     description: "File systems that grab copies, comma separated."
     type: str
   keep_identity:
-    description: "Nodes keep the machine-id, the SSH host keys and the storage names of the tree."
+    description: "Nodes keep the machine-id, the SSH host keys and the storage names of the image."
     type: bool
   comment:
     description: "Comment. An empty text unsets it."
     type: str
   source:
-    description: "Origin of the tree, recorded by luna osimage import. An empty text unsets it."
+    description: "Origin of the image, recorded by luna osimage import. An empty text unsets it."
     type: str
   digest:
     description: "Digest of the source, recorded by luna osimage import. An empty text unsets it."
     type: str
   withdrawn:
-    description: "IDs of the versions that luna osimage rollback has withdrawn, comma separated."
+    description: "IDs of the versions that were rolled back with luna osimage rollback, comma separated."
     type: str
 """
 
@@ -280,7 +280,7 @@ options:
     description: "The heads keep a connection to the serial console of each node over the BMC, and the last 500 lines."
     type: bool
   root:
-    description: "Place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the declared disks) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
+    description: "Place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs. An empty text unsets it."
     type: str
   version:
     description: "ID of the version of the osimage that the nodes boot; the newest version by default. An empty text unsets it."
@@ -292,7 +292,7 @@ options:
     description: "Signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE. An empty text unsets it."
     type: str
   disks:
-    description: "Declared disks as a YAML text: the selection of disks, partitions, file systems, swap and RAID. An empty text unsets it."
+    description: "Disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID. An empty text unsets it."
     type: str
   vars:
     description: "Variables for the templates of files, with priority over those of the cluster."
