@@ -65,7 +65,7 @@ func TestUndoIsShownOnTerminals(t *testing.T) {
 		{"node add -g compute -n node[001-100]", "created 100 nodes: node[001-100]\n`luna undo 5` reverts this\n"},
 		{"node change node002 --mac 52:54:00:00:00:02", "changed node node002\n`luna undo 6` reverts this\n"},
 		{"node change node001 --mac 52:54:00:00:00:02", "warning: 52:54:00:00:00:02 was the MAC address of node002 and goes to node001: node002 has none now\nchanged 2 nodes: node[001-002]\n`luna undo 7` reverts this\n"},
-		{"node change node001 --mac 52:54:00:00:00:02", ""},
+		{"node change node001 --mac 52:54:00:00:00:02", "no difference\n"},
 		{"node delete node001 --dry-run", ""},
 		{"node delete node[041-100]", "deleted 60 nodes: node[041-100]\n`luna undo 8` reverts this\n"},
 		{"node list", ""},

@@ -61,12 +61,14 @@ machine. With --follow and -o json, each event is one line.
 	return c
 }
 
-// eventQuery selects the nodes in NAME, or else the unknown machine with this MAC address.
+// eventQuery selects the nodes in NAME, or else the unknown machine with this MAC address. An address is replaced by the name
+// of its node, because it can change while the command follows the events.
 func eventQuery(ctx context.Context, s *session) api.EventQuery {
+	if name, err := s.nodeName(ctx, s.name); err == nil {
+		return api.EventQuery{Node: name}
+	}
 	if mac, err := inventory.ParseMAC(s.name); err == nil {
-		if _, err := s.nodeName(ctx, s.name); err != nil {
-			return api.EventQuery{MAC: mac}
-		}
+		return api.EventQuery{MAC: mac}
 	}
 	return api.EventQuery{Node: s.name}
 }

@@ -207,6 +207,16 @@ func splitAssignments(args []string) (names, assignments []string) {
 	return names, assignments
 }
 
+// split is like splitAssignments, but the prefix of a new network needs no key.
+func (ch *fieldChanges) split(args []string) (names, assignments []string) {
+	names, assignments = splitAssignments(args)
+	addsNetwork := ch.object == "network" && !ch.edits
+	if addsNetwork && len(names) == 2 && strings.Contains(names[1], "/") {
+		return names[:1], append(assignments, "network="+names[1])
+	}
+	return names, assignments
+}
+
 // withAssignments makes a command accept arguments KEY=VALUE that set fields.
 func withAssignments(c *cobra.Command, ch *fieldChanges, run func(*cobra.Command, []string) error) {
 	annotate(c, annotationKeys, ch.object)
@@ -216,14 +226,14 @@ func withAssignments(c *cobra.Command, ch *fieldChanges, run func(*cobra.Command
 		if wantsHelp && cmd.Name() == "add" {
 			return errors.New("--help prints the help, and --name help adds an object with this name")
 		}
-		names, assignments := splitAssignments(args)
+		names, assignments := ch.split(args)
 		if len(assignments)+len(ch.options) > 0 { // assignments can replace required options, so the command checks the fields
 			cmd.Flags().VisitAll(func(f *pflag.Flag) { delete(f.Annotations, cobra.BashCompOneRequiredFlag) })
 		}
 		return check(cmd, names)
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		names, assignments := splitAssignments(args)
+		names, assignments := ch.split(args)
 		ch.stdin = cmd.InOrStdin()
 		for _, text := range slices.Concat(ch.options, assignments) {
 			if err := ch.assign(text); err != nil {

@@ -41,9 +41,13 @@ func (f *fileScope) declare(c *cobra.Command, node string) {
 }
 
 // split returns the scope and the path of the command's file.
-func (f *fileScope) split(s *session) (scope, file string, err error) {
+func (f *fileScope) split(ctx context.Context, s *session) (scope, file string, err error) {
+	node, err := s.nodeName(ctx, f.node)
+	if err != nil {
+		return "", "", err
+	}
 	scope, file = inventory.SplitFileName(s.name)
-	for option, value := range map[string]string{"group": "%" + strings.TrimPrefix(f.group, "%"), "tag": "@" + strings.TrimPrefix(f.tag, "@"), "node": f.node} {
+	for option, value := range map[string]string{"group": "%" + strings.TrimPrefix(f.group, "%"), "tag": "@" + strings.TrimPrefix(f.tag, "@"), "node": node} {
 		switch {
 		case !s.given(option):
 		case strings.Trim(value, "%@") == "": // probably an unset variable in a script; must not select all nodes
@@ -97,7 +101,7 @@ command prints all fields. The content of a secret file needs the role admin.
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			name := s.name
 			if scope.node == "" {
-				of, file, err := scope.split(s)
+				of, file, err := scope.split(ctx, s)
 				if err != nil {
 					return err
 				}
@@ -171,7 +175,11 @@ machine, or - for stdin. Without SOURCE, the command reads PATH on this machine.
 The owner and the mode are those of the source, but the files of a personal working copy
 belong to root. A file that not all users can reach and read stays closed, and is secret.
 A source NAME.tmpl is a template, and in a directory it gives the file NAME. If one file
-is refused, nothing is changed.`,
+is refused, nothing is changed.
+
+A template has the syntax of Go, with values such as {{ .Node.Name }} and {{ .Vars.site }}.
+luna group set GROUP vars.site=lab sets such a variable. docs/reference/templates.md has
+all values and functions.`,
 		Example: `  luna file add /etc/motd ./motd
   luna file add /etc/munge/munge.key --owner munge --mode 0400 --secret
   luna file add /etc/hosts ./hosts.tmpl --template
@@ -238,7 +246,7 @@ type fileChange struct {
 }
 
 func (w *fileChange) run(ctx context.Context, s *session) error {
-	scope, target, err := w.scope.split(s)
+	scope, target, err := w.scope.split(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -305,7 +313,7 @@ PATH. Nodes lose the files at their next boot, or with luna node sync.
 		Example: "  luna file delete /etc/motd\n  luna file delete /etc/sysctl.d/ --group gpu",
 		Args:    oneArgument("PATH"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			of, target, err := scope.split(s)
+			of, target, err := scope.split(ctx, s)
 			if err != nil {
 				return err
 			}

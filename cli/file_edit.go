@@ -27,7 +27,7 @@ stdin. luna file set changes the owner, the mode and the other fields.
 		Example: "  luna file edit /etc/motd\n  luna file edit /etc/hosts --group gpu",
 		Args:    oneArgument("PATH"),
 		RunE: a.do(func(ctx context.Context, s *session) error {
-			of, target, err := scope.split(s)
+			of, target, err := scope.split(ctx, s)
 			if err != nil {
 				return err
 			}

@@ -52,6 +52,10 @@ func printFields(ctx context.Context, s *session, out *output, object string, ke
 	if len(keys) == 0 {
 		keys = allKeys(object, out)
 	}
+	keys = strings.Split(strings.Join(keys, ","), ",")
+	if out.isPlain() { // the name is always the first column
+		keys = slices.DeleteFunc(keys, func(key string) bool { return key == "name" })
+	}
 	objects, err := objectsNamed(ctx, s, object, keys)
 	if err != nil {
 		return err

@@ -45,7 +45,7 @@ var guessedActions = synonyms{
 // guessedCommands has the guesses after each command.
 var guessedCommands = map[string]synonyms{
 	"luna": {
-		"luna group":      "profile profiles",
+		"luna group":      "profiles",
 		"luna file":       "overlay overlays template",
 		"luna osimage":    "container images kernel",
 		"luna account":    "user users",
@@ -71,11 +71,10 @@ var guessedCommands = map[string]synonyms{
 		"luna import FILE":                                    "import",
 	},
 	"luna osimage": {
-		"luna osimage show NAME --kernver": "kernels",
-		"luna osimage versions NAME":       "history",
-		"luna osimage shell NAME":          "chroot run",
-		"luna osimage import NAME SOURCE":  "pull",
-		"luna account add USER":            "syncuser",
+		"luna osimage versions NAME":      "history",
+		"luna osimage shell NAME":         "chroot run",
+		"luna osimage import NAME SOURCE": "pull",
+		"luna account add USER":           "syncuser",
 	},
 	"luna file": {"luna node sync NAME": "build push sync"},
 }
@@ -83,7 +82,6 @@ var guessedCommands = map[string]synonyms{
 // guessedKeys has the guesses for the keys and the options of each type of object.
 var guessedKeys = map[string]synonyms{
 	"node": {
-		"BMC=ADDRESS":      "ipmi bmc",
 		"kernopts+=OPTION": "cmdline",
 		"luna node list --unknown, and then luna node assign":        "discoverable",
 		"luna bmcsetup set NAME user=USER password=PASSWORD":         "ipmiuser ipmipass",
@@ -98,8 +96,9 @@ var guessedKeys = map[string]synonyms{
 		"INTERFACE=NETWORK, such as BOOTIF=cluster or ib0=ib": "netdev netname network",
 		"luna bmcsetup set NAME user=USER password=PASSWORD":  "ipmiuser ipmipass",
 	},
-	"network":  {"network=ADDRESS/PREFIX": "netmask subnet cidr prefix", "nameservers=ADDRESS": "dns", "dhcp_range=FIRST-LAST": "range"},
+	"network":  {"network=ADDRESS/PREFIX": "netmask subnet cidr prefix", "dhcp_range=FIRST-LAST": "range"},
 	"osimage":  {"kernopts+=OPTION": "cmdline", "kernver=VERSION": "kernel"},
+	"file":     {"--group, --tag or --node": "group tag node profile"},
 	"otherdev": {"NETWORK=ADDRESS, such as cluster=10.30.250.1": "network ip"},
 	"switch":   {"read=COMMUNITY": "community"},
 }
@@ -163,16 +162,16 @@ func commandHint(cmd *cobra.Command, args, names []string) string {
 	return ""
 }
 
-// commandsNamed returns the paths of the commands with a name or an alias.
-func commandsNamed(c *cobra.Command, name string) (paths []string) {
+// commandsNamed returns the usage lines of the commands with a name or an alias.
+func commandsNamed(c *cobra.Command, name string) (lines []string) {
 	for _, sub := range c.Commands() {
 		matches := sub.Name() == name || sub.HasAlias(name)
 		if matches && sub.Annotations[annotationOlder] == "" {
-			paths = append(paths, sub.CommandPath())
+			lines = append(lines, usageOf(sub))
 		}
-		paths = append(paths, commandsNamed(sub, name)...)
+		lines = append(lines, commandsNamed(sub, name)...)
 	}
-	return paths
+	return lines
 }
 
 // isVerb reports whether a word after a noun, such as credential or backup, is meant as an action rather than a name.

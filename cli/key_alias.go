@@ -15,13 +15,14 @@ import (
 var keyAliases = map[string]map[string]string{
 	"node":    {"hwaddr": "mac", "profile": "group", "kernelargs": "kernopts", "image": "osimage", "BMC.vlan": "bmc_vlan", "interfaces.BMC.vlan": "bmc_vlan"},
 	"group":   {"image": "osimage", "kernelargs": "kernopts", "bmcnetwork": inventory.BMC},
+	"network": {"dns": "nameservers"},
 	"osimage": {"kernelargs": "kernopts"},
 }
 
 // addressAliases has the other names for the addresses of a node. An interface with such a name has priority.
 var addressAliases = map[string]string{
 	"ip": inventory.BootIF, "ipaddr": inventory.BootIF, "address": inventory.BootIF,
-	"ipmiaddr": inventory.BMC, "bmc_ip": inventory.BMC,
+	"ipmiaddr": inventory.BMC, "ipmi": inventory.BMC, "bmc": inventory.BMC, "bmc_ip": inventory.BMC,
 }
 
 // aliasOption is a hidden option that stands for KEY=VALUE.

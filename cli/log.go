@@ -51,7 +51,7 @@ entries may be deleted earlier.`,
 				return err
 			}
 			if len(entries) == 0 && name != "" {
-				s.hint("the log has no change of an object named '%s': `luna log` lists all changes, and `luna diff ID` shows one", name)
+				s.hint("the log has no change of an object named '%s': `luna log` lists all changes, and `luna events` takes a selection of nodes", name)
 			}
 			if differences {
 				return printDifferences(ctx, s, &out, entries)
@@ -159,22 +159,33 @@ disk space.`,
 
 // explainUndo says how to go further back, because people expect that from a repeated luna undo. e is the reverted entry.
 func explainUndo(ctx context.Context, s *session, e api.Entry) {
-	const undo, searched = "undo", 100
-	if s.name != "" && e.Verb != undo {
+	const searched = 100
+	if s.name != "" && e.Verb != undoVerb {
 		return
 	}
 	further := "to go further back, use `luna undo ID` with an ID from `luna log`"
 	entries, _ := s.Log(ctx, "", "", searched) // only for the hint
-	isEarlier := func(o api.Entry) bool { return o.ID < e.ID && o.UndoneBy == 0 && o.Verb != undo }
+	isEarlier := func(o api.Entry) bool { return o.ID < e.ID && o.UndoneBy == 0 && !reverts(o, entries) }
 	if i := slices.IndexFunc(entries, isEarlier); i >= 0 {
 		if _, err := s.dry().Undo(ctx, entries[i].ID); err == nil {
 			further += "; the one before is " + view.Described(entries[i])
 		}
 	}
-	if e.Verb != undo {
+	if e.Verb != undoVerb {
 		s.hint("%s", further)
 		return
 	}
 	s.note("change %d was itself an undo, so this reverts the undo and does not go further back", e.ID)
 	s.note("%s", further)
+}
+
+const undoVerb = "undo"
+
+// reverts reports whether an entry takes a change back. The undo of an undo makes the change again.
+func reverts(e api.Entry, log []api.Entry) bool {
+	if e.Verb != undoVerb {
+		return false
+	}
+	i := slices.IndexFunc(log, func(o api.Entry) bool { return o.UndoneBy == e.ID })
+	return i < 0 || !reverts(log[i], log)
 }

@@ -136,6 +136,9 @@ func networkAdd(a *app) *cobra.Command {
 			}
 			return nil
 		}
+		if ch.fields["network"] != nil {
+			s.warn("the network is given more than once: only --network counts")
+		}
 		prefix, err := networkPrefix(s.name, base, length)
 		ch.fields["network"] = prefix
 		return err

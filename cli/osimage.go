@@ -18,7 +18,7 @@ import (
 func osimageCommand(a *app) *cobra.Command {
 	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage pack compute",
 		osimageList(a), osimageShow(a), osimageAdd(a), exactOptions(osimageSet(a)), asChange(osimageSet(a), fieldNames("osimage")...),
-		osimageVersions(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
+		osimageVersions(a), osimageKernels(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
 }
 
 func osimageList(a *app) *cobra.Command {
@@ -31,8 +31,8 @@ func osimageShow(a *app) *cobra.Command {
 	var out output
 	c := named(&cobra.Command{
 		Use:     "show NAME",
-		Short:   "Show the settings of an osimage, or its kernels",
-		Example: "  luna osimage show compute\n  luna osimage show compute --kernver",
+		Short:   "Show the settings of an osimage",
+		Example: "  luna osimage show compute",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			o, err := s.OSImage(ctx, s.name)
 			if err != nil {
@@ -90,6 +90,21 @@ group or a node to a version, set its key version. A version has one of these st
 	})
 	out.list(c)
 	return c
+}
+
+func osimageKernels(a *app) *cobra.Command {
+	return named(&cobra.Command{
+		Use:     "kernels NAME",
+		Short:   "List the kernels in the image directory; <= marks the selected one",
+		Example: "  luna osimage kernels compute",
+		RunE: a.do(func(ctx context.Context, s *session) error {
+			o, err := s.OSImage(ctx, s.name)
+			if err != nil {
+				return err
+			}
+			return printKernels(ctx, s, o)
+		}),
+	})
 }
 
 // osimageShell returns lchroot as an action of luna osimage.

@@ -156,6 +156,7 @@ func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Com
 		s.Wrote = func(w api.Written) { s.wrote = append(s.wrote, w) }
 		return orInterrupted(cmd.Context(), func() error {
 			defer s.tellChanges()
+			s.checkExclusions(cmd.Context())
 			err := fn(cmd.Context(), s)
 			s.explain(cmd.Context(), err)
 			return strayArgument(cmd, args, err)
@@ -248,7 +249,7 @@ func takesName(c *cobra.Command, meaning string, required bool) {
 			return nil
 		case option.Changed && option.Value.String() != args[0]:
 			return fmt.Errorf("unrecognized arguments: %s (--name is '%s')", strings.Join(args, " "), option.Value)
-		case selectsNodes(cmd):
+		case selectsNodes(cmd), cmd.Name() == "add" && isSeries(args):
 			return nil
 		case cmd.Name() == "add" && len(args) > 1:
 			return fmt.Errorf("%w (write several names as A,B, and settings as KEY=VALUE)", noArgs(cmd, args[1:]))

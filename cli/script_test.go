@@ -62,7 +62,6 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:             "testdata/script",
 		UpdateScripts:   *update,
-		ContinueOnError: true, // TEMP
 		Setup: func(env *testscript.Env) error {
 			h := newTestHead()
 			env.Values[key{}] = h

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,6 +31,34 @@ func isPlainName(selection string) bool { return !strings.ContainsAny(selection,
 
 // selectsNodes reports whether NAME is a selection of nodes, which can consist of several arguments. The help says so.
 func selectsNodes(c *cobra.Command) bool { return strings.Contains(c.Long, aboutSelections) }
+
+var numbers = regexp.MustCompile(`[0-9]+`)
+
+// isSeries reports whether words differ only in their numbers, like login1 and login2. Such words are names of new objects, while
+// others may be values without a key.
+func isSeries(words []string) bool {
+	stem := numbers.ReplaceAllString(words[0], "0")
+	return !slices.ContainsFunc(words, func(w string) bool { return numbers.ReplaceAllString(w, "0") != stem })
+}
+
+var exclusion = regexp.MustCompile(`(?:,-|!)([^,!&]+)`)
+
+// checkExclusions warns about an excluded name that no node has. It is probably mistyped, but scripts may exclude deleted nodes.
+func (s *session) checkExclusions(ctx context.Context) {
+	const most = 20 // more are not typed by hand
+	if !selectsNodes(s.cmd) {
+		return
+	}
+	for _, m := range exclusion.FindAllStringSubmatch(s.name, most) {
+		name := m[1]
+		if !isPlainName(name) {
+			continue
+		}
+		if _, err := s.NodesNamed(ctx, name); err != nil && inventory.AsError(err).Text == inventory.NotFound("node", name).Text {
+			s.warn("there is no node '%s', so this name excludes nothing", name)
+		}
+	}
+}
 
 // strayArgument turns the error for a missing node into a usage error if the command has several arguments, because
 // the word may be meant as something else, such as a value without its key.

@@ -133,6 +133,9 @@ func usageText(cmd *cobra.Command, err error) string {
 		if near := spelling.Nearest(name, names); len(near) > 0 {
 			return fmt.Sprintf("%s (did you mean --%s?)", text, strings.Join(near, " or --"))
 		}
+		if cmd.CommandPath() == "luna node list" {
+			return text + " (use --long, or choose the columns: luna node get '*' mac BOOTIF BMC)"
+		}
 		if cmd.Annotations[annotationKeys] != "" && strings.ContainsAny(name, ".0123456789") {
 			return fmt.Sprintf("%s (write %s=VALUE)", text, name)
 		}

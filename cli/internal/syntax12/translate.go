@@ -35,9 +35,10 @@ var outputOr = map[string]string{
 
 // Shortcuts are short names for commands, valid directly after luna.
 var Shortcuts = map[string]string{
-	"image":  "osimage",
-	"power":  "lpower",
-	"chroot": "lchroot",
+	"image":   "osimage",
+	"profile": "group",
+	"power":   "lpower",
+	"chroot":  "lchroot",
 }
 
 // translator rewrites a command line.

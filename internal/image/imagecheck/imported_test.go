@@ -97,8 +97,12 @@ func TestOtherFormat(t *testing.T) {
 		dir := files{"image": content}.image(t).Tree
 		for _, program := range []string{"cat", "gzip", "xz", "zstd"} {
 			shell(t, dir, program+" <image >source")
-			if err := OtherFormat(dir + "/source"); !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("%s: got %v, want %s", program, err, want)
+			text := fmt.Sprint(OtherFormat(dir + "/source"))
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: got %s, want %s", program, text, want)
+			}
+			if strings.Count(text, "DIR.plain") == 1 {
+				t.Errorf("%s: the command does not read the file that it writes: %s", program, text)
 			}
 		}
 	}
