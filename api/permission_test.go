@@ -51,7 +51,7 @@ func newFullHead(t *testing.T) *fullHead {
 		inventory.InitCluster{
 			Cluster: inventory.Cluster{
 				UUID: "0123", ClusterSettings: kit.Settings("10.30.255.254"),
-				Secrets: inventory.Secrets{CACert: secret, CAKey: secret, GossipKey: key, BootKey: key},
+				Secrets: inventory.Secrets{CACert: "public, as in each credential", CAKey: secret, GossipKey: key, BootKey: key},
 			},
 			Head: inventory.Head{Name: "h1", Address: yes},
 		},
