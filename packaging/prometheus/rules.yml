@@ -39,14 +39,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ if lt $value 0.0 }}The cluster has no quorum, and refuses changes.{{ else }}The failure of one more head stops all changes.{{ end }}"
-          command: luna cluster status
+          command: luna status
 
       - alert: LunaStateDiverged
         expr: luna_state_diverged * on (job, instance) group_left (head) luna_info == 1
         labels: {severity: critical}
         annotations:
           summary: "The inventory of head {{ $labels.head }} differs from that of the other heads. The wrong head must leave the cluster and join again."
-          command: luna cluster status
+          command: luna status
 
       - alert: LunaDiskAlmostFull
         expr: luna_disk_used_ratio * on (job, instance) group_left (head) luna_info > 0.9
@@ -65,4 +65,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Live heads with the newest version of osimage {{ $labels.osimage }}: {{ $value }}. More copies are required."
-          command: luna osimage show {{ $labels.osimage }} --all
+          command: luna osimage versions {{ $labels.osimage }}

@@ -65,7 +65,7 @@ tests:
         alertname: LunaQuorumAtRisk
         exp_alerts:
           - exp_labels: {job: luna, severity: critical}
-            exp_annotations: {summary: The failure of one more head stops all changes., command: luna cluster status}
+            exp_annotations: {summary: The failure of one more head stops all changes., command: luna status}
       - eval_time: 10m
         alertname: LunaNodesFailed
         exp_alerts:
@@ -80,7 +80,7 @@ tests:
         alertname: LunaImageNotReplicated
         exp_alerts:
           - exp_labels: {job: luna, severity: warning, osimage: compute}
-            exp_annotations: {summary: "Live heads with the newest version of osimage compute: 1. More copies are required.", command: luna osimage show compute --all}
+            exp_annotations: {summary: "Live heads with the newest version of osimage compute: 1. More copies are required.", command: luna osimage versions compute}
 
   # Clusters of one and two heads have no margin.
   - interval: 1m
@@ -98,7 +98,7 @@ tests:
         alertname: LunaQuorumAtRisk
         exp_alerts:
           - exp_labels: {job: luna-b, severity: critical}
-            exp_annotations: {summary: "The cluster has no quorum, and refuses changes.", command: luna cluster status}
+            exp_annotations: {summary: "The cluster has no quorum, and refuses changes.", command: luna status}
 
   # h3 is cut off from the other heads, but Prometheus reaches it. One osimage was never packed, and one has lost all copies.
   - interval: 1m
@@ -118,12 +118,12 @@ tests:
         alertname: LunaQuorumAtRisk
         exp_alerts:
           - exp_labels: {job: luna, severity: critical}
-            exp_annotations: {summary: The failure of one more head stops all changes., command: luna cluster status}
+            exp_annotations: {summary: The failure of one more head stops all changes., command: luna status}
       - eval_time: 40m
         alertname: LunaImageNotReplicated
         exp_alerts:
           - exp_labels: {job: luna, severity: warning, osimage: lost}
-            exp_annotations: {summary: "Live heads with the newest version of osimage lost: 0. More copies are required.", command: luna osimage show lost --all}
+            exp_annotations: {summary: "Live heads with the newest version of osimage lost: 0. More copies are required.", command: luna osimage versions lost}
 
   # All heads are off.
   - interval: 1m
@@ -154,4 +154,4 @@ tests:
           - exp_labels: {job: luna, severity: critical, instance: b, head: h2}
             exp_annotations:
               summary: The inventory of head h2 differs from that of the other heads. The wrong head must leave the cluster and join again.
-              command: luna cluster status
+              command: luna status
