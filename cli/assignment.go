@@ -234,6 +234,7 @@ func (ch *fieldChanges) send(ctx context.Context, s *session, method sendFunc) (
 	if err != nil {
 		return w, ch.explainKey(err)
 	}
+	ch.checkUnsetWords()
 	for _, warning := range ch.warnings {
 		s.warn("%s", warning)
 	}

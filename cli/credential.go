@@ -36,12 +36,12 @@ which the command closes to other users. luna looks for such files in ~/.luna. T
 Only root on a head can issue credentials, and needs none. Earlier credentials of NAME
 stay valid.`,
 		Example: "  luna credential add alice --role operator > alice.pem\n  luna credential add prometheus role=reader days=90 > luna.pem",
-		RunE: a.do(func(ctx context.Context, s *session) error {
+		RunE: a.do(noDryRun(func(ctx context.Context, s *session) error {
 			if err := protectOutput(s.stdout()); err != nil {
 				s.warn("all users can read the file with the private key: %v", err)
 			}
 			return issueCredential(ctx, s, s.name, r)
-		}),
+		})),
 	})
 	declareCredential(c, &r)
 	required(c, "role")

@@ -76,6 +76,9 @@ func printHelp(c *cobra.Command, _ []string) {
 		fmt.Fprintf(&b, "\nRun \"%s --help\" for details.\n", c.UseLine())
 	}
 	fmt.Fprint(c.OutOrStdout(), b.String())
+	if words := c.Flags().Args(); c.HasSubCommands() && len(words) > 0 && words[0] != "help" {
+		fmt.Fprintf(c.ErrOrStderr(), "\n%s: %v\n", c.CommandPath(), chooseCommand(c, words))
+	}
 }
 
 // description returns the long text of a command.

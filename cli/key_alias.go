@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -79,4 +80,13 @@ func (ch *fieldChanges) resolveAddresses(ctx context.Context, s *session) error 
 		delete(interfaces, alias)
 	}
 	return nil
+}
+
+// checkUnsetWords warns about the words with which Warewulf unsets a field. For Luna, they are text.
+func (ch *fieldChanges) checkUnsetWords() {
+	for _, key := range fieldNames(ch.object) {
+		if v := ch.fields[key]; v == "UNDEF" || v == "UNSET" {
+			ch.warnings = append(ch.warnings, fmt.Sprintf("%s gets the text %s: to unset it, write %[1]s=", key, v))
+		}
+	}
 }

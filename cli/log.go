@@ -175,7 +175,7 @@ func explainUndo(ctx context.Context, s *session, e api.Entry) {
 		s.hint("%s", further)
 		return
 	}
-	s.note("change %d was itself an undo, so this reverts the undo and does not go further back", e.ID)
+	s.note("change %d was itself an undo, so this command reverts an undo", e.ID)
 	s.note("%s", further)
 }
 

@@ -34,6 +34,7 @@ func powerCommand(a *app) *cobra.Command {
 		Short: "Switch nodes on and off through their BMCs, or show the power state",
 		Long: `Switch nodes on and off through their BMCs, show the power state, or switch the
 identification light (with IPMI for 255 seconds). The operation can also come first.
+luna node nextboot selects the boot device.
 
 The heads connect to the BMCs over IPMI 2.0, or over Redfish if a BMC does not work
 with IPMI. If possible, a head with an address in the network of the BMCs is used,
@@ -56,7 +57,7 @@ the same result share a line, printed at the end. The lines have these forms:
   NODE: cycle accepted     the BMC accepted the cycle, and the node is on, but
                            was never seen off
   NODE: Error ...          reason of a failure, on stderr
-If a node or group does not exist, no node is switched.
+If a selected node or group does not exist, no node is switched.
 
 Many nodes that start at the same time need much current: see --parallel. The timeout
 for each BMC is 20 seconds, or the time in --timeout. Without --timeout, status waits

@@ -134,7 +134,7 @@ func usageText(cmd *cobra.Command, err error) string {
 			return fmt.Sprintf("%s (did you mean --%s?)", text, strings.Join(near, " or --"))
 		}
 		if cmd.CommandPath() == "luna node list" {
-			return text + " (use --long, or choose the columns: luna node get '*' mac BOOTIF BMC)"
+			return text + " (filter as in luna node list failed %GROUP, or choose columns as in luna node get '*' mac BMC)"
 		}
 		if cmd.Annotations[annotationKeys] != "" && strings.ContainsAny(name, ".0123456789") {
 			return fmt.Sprintf("%s (write %s=VALUE)", text, name)

@@ -225,9 +225,11 @@ func (t *translator) outputOr(old, glued string) *pflag.Flag {
 // textFollows reports whether the next word is the value of an option such as --comment. In Luna 1.2, these options took no value,
 // so NAME can follow them, and KEY=VALUE in a command without NAME.
 func (t *translator) textFollows() bool {
-	takesName := t.cmd.Flag("name") != nil
-	if takesName {
-		return t.named || t.cmd.Name() != "change"
+	if t.cmd.Name() != "change" {
+		return true
+	}
+	if takesName := t.cmd.Flag("name") != nil; takesName {
+		return t.named
 	}
 	return !strings.Contains(t.peek(""), "=")
 }

@@ -3,7 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
-	"path"
+	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
@@ -69,7 +69,7 @@ func dhcpText(e api.Event) string {
 }
 
 func downloadText(e api.Event) string {
-	file := path.Base(e.File)
+	file := strings.TrimSuffix(e.File, "/TICKET")
 	switch {
 	case e.Failed:
 		return fmt.Sprintf("download of %s failed after %s of %s", file, size(e.Sent), size(e.Size))

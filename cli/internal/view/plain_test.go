@@ -49,8 +49,8 @@ func TestEventLine(t *testing.T) {
 		"DHCP request from iPXE, got 10.30.0.1":        {Type: api.EventDHCP, Firmware: "iPXE", Address: address, Accepted: true},
 		"DHCP request, offered 10.30.0.1":              {Type: api.EventDHCP, Address: address},
 		"DHCP request, not answered":                   {Type: api.EventDHCP},
-		"downloads initrd, 1 B of 2 B":                 {Type: api.EventFile, File: "/boot/initrd", Sent: 1, Size: 2},
-		"downloaded initrd, 2 B":                       {Type: api.EventFile, File: "/boot/initrd", Sent: 2, Size: 2, Last: time.Now()},
+		"downloads /boot/initrd, 1 B of 2 B":           {Type: api.EventFile, File: "/boot/initrd", Sent: 1, Size: 2},
+		"downloaded /boot/initrd, 2 B":                 {Type: api.EventFile, File: "/boot/initrd/TICKET", Sent: 2, Size: 2, Last: time.Now()},
 		"install.partscript failed: no disk � is here": {Type: api.EventReport, Stage: "install.partscript", Failed: true, Message: "no disk\n\x1b is here"},
 	} {
 		if got := EventLine(e); !strings.HasSuffix(got, "  "+want) {
