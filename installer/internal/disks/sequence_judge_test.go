@@ -203,7 +203,7 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 		switch {
 		case isOrdered && slices.Contains(l.order.spares, d):
 			j.w.t.Fatalf("%s loses its healthy %s by following the advice", r.node.Name, d.mount)
-		case isOrdered && isOwn && d.kind == "kept" && !strings.Contains(l.order.said, "own kept"):
+		case isOrdered && isOwn && d.kind == "kept" && !strings.Contains(l.order.said, "own preserved"):
 			j.w.t.Fatalf("%s loses its own %s after the announcement %q", r.node.Name, d.mount, l.order.said)
 		case isOrdered && !l.announced:
 			j.w.t.Fatalf("%s loses %s %s without an announcement", r.node.Name, d.kind, d.mount)
