@@ -225,7 +225,7 @@ func printScripts(ctx context.Context, s *session, nodes []api.Node, step string
 // printNodes prints the output of luna node show.
 func printNodes(ctx context.Context, s *session, out *output, listed []api.Node) error {
 	if out.isBordered() {
-		return printSelected(s, out, listed, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now(), "") })
+		return printSelected(s, out, listed, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now()) })
 	}
 	nodes, err := withStates(ctx, s, listed)
 	if err != nil {

@@ -144,7 +144,7 @@ func (l *nodeListing) borderedTable(nodes []view.Node) *view.Table {
 	for i, n := range nodes {
 		all[i] = n.Node
 	}
-	return view.NodesTable(all, l.oneLine, "")
+	return view.NodesTable(all, l.oneLine)
 }
 
 // withStates adds the present states to the nodes of the command.

@@ -97,7 +97,7 @@ type Node struct {
 var nodeHeader = []string{"Name", "State", "Group", "Osimage", "Address", "MAC"}
 
 func nodeRow(n Node) []any {
-	boot := addresses(n.Interfaces[inventory.BootIF], "")
+	boot := addresses(n.Interfaces[inventory.BootIF])
 	return []any{n.Name, n.State, n.Group, n.OSImage, boot[0], n.MAC}
 }
 
@@ -108,7 +108,7 @@ var NodeList = List(nodeHeader, nodeRow)
 func LongNodeList(nodes []Node, now time.Time) *Table {
 	t := &Table{Header: slices.Concat(nodeHeader, []string{"BMC", "Switch", "Port", "Tags", "Since", "Version"})}
 	for _, n := range nodes {
-		bmc := addresses(n.Interfaces[inventory.BMC], "")
+		bmc := addresses(n.Interfaces[inventory.BMC])
 		version := released(versionText(n.Details.Version, n.Details))
 		t.Add(append(nodeRow(n), bmc[0], n.Switch, n.Port, strings.Join(n.Tags, ","), sinceText(n.Details, now), version)...)
 	}
@@ -126,7 +126,7 @@ func AddressList(nodes []Node) *Table {
 	for _, n := range nodes {
 		cells := []any{n.Name, n.State, n.Group, n.MAC}
 		for _, name := range interfaces {
-			cells = append(cells, strings.Join(addresses(n.Interfaces[name], ""), ","))
+			cells = append(cells, strings.Join(addresses(n.Interfaces[name]), ","))
 		}
 		t.Add(cells...)
 	}

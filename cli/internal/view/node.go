@@ -42,15 +42,15 @@ func PairsTable(pairs []Pair) *Table {
 	return t
 }
 
-// NodesTable returns the rows of luna node list. none is the text for a missing address.
-func NodesTable(nodes []api.Node, oneLine bool, none string) *Table {
+// NodesTable returns the rows of luna node list.
+func NodesTable(nodes []api.Node, oneLine bool) *Table {
 	t := &Table{Header: []string{"Name", "Group", "MAC", "IPs"}}
 	var flat []string
 	if oneLine {
-		flat, t.bars = oneLineCells(nodes, none)
+		flat, t.bars = oneLineCells(nodes)
 	}
 	for i, n := range nodes {
-		ips := nodeInterfacesCell(n, none)
+		ips := nodeInterfacesCell(n)
 		if oneLine {
 			ips = flat[i]
 		}
@@ -60,17 +60,17 @@ func NodesTable(nodes []api.Node, oneLine bool, none string) *Table {
 }
 
 // nodeInterfacesCell returns NAME:ADDRESS for each interface, sorted by name. An IPv6 address after
-// an IPv4 address has a separate line. The argument none is the text for an interface without an
-// address.
-func nodeInterfacesCell(n api.Node, none string) string {
+// an IPv4 address has a separate line.
+func nodeInterfacesCell(n api.Node) string {
 	values := map[string][]string{}
 	for name, a := range n.Interfaces {
-		values[name] = addresses(a, none)
+		values[name] = addresses(a)
 	}
 	return labelled("%s:", values)
 }
 
-func addresses(a inventory.Addresses, none string) []string {
+// addresses returns the addresses of an interface, or one empty text.
+func addresses(a inventory.Addresses) []string {
 	var list []string
 	for _, ip := range []netip.Addr{a.V4, a.V6} {
 		if ip.IsValid() {
@@ -78,19 +78,19 @@ func addresses(a inventory.Addresses, none string) []string {
 		}
 	}
 	if list == nil {
-		return []string{none}
+		return []string{""}
 	}
 	return list
 }
 
 // oneLineCells returns the cells of luna node list -1, with the interfaces of all nodes aligned,
 // and the offsets of the bars between the interfaces.
-func oneLineCells(nodes []api.Node, none string) (cells []string, bars []int) {
+func oneLineCells(nodes []api.Node) (cells []string, bars []int) {
 	var widths []int
 	split := make([][]string, len(nodes))
 	for i, n := range nodes {
 		for j, name := range slices.Sorted(maps.Keys(n.Interfaces)) {
-			cell := strings.TrimSpace(name + ": " + strings.Join(addresses(n.Interfaces[name], none), " "))
+			cell := strings.TrimSpace(name + ": " + strings.Join(addresses(n.Interfaces[name]), " "))
 			split[i] = append(split[i], cell)
 			if j == len(widths) {
 				widths = append(widths, 0)
@@ -113,10 +113,10 @@ func oneLineCells(nodes []api.Node, none string) (cells []string, bars []int) {
 	return cells, bars
 }
 
-// NodeTable returns the rows of luna node show. none is the text for a missing address.
-func NodeTable(n api.Node, now time.Time, none string) *Table {
+// NodeTable returns the rows of luna node show.
+func NodeTable(n api.Node, now time.Time) *Table {
 	fields := map[string]any{
-		"group": Ref(n.Group), "mac": orNil(string(n.MAC)), "interfaces": nodeInterfacesCell(n, none),
+		"group": Ref(n.Group), "mac": orNil(string(n.MAC)), "interfaces": nodeInterfacesCell(n),
 		"localboot": n.LocalBoot, "setupbmc": n.SetupBMC, "service": n.Service,
 		"switch": Ref(n.Switch), "port": n.Port,
 	}

@@ -73,7 +73,7 @@ func TestOneLineCellsOfMixedGroups(t *testing.T) {
 		{Name: "c", Group: "h", Interfaces: map[string]inventory.Addresses{}},
 	}
 	var b strings.Builder
-	if err := NodesTable(nodes, true, "").Write(&b); err != nil {
+	if err := NodesTable(nodes, true).Write(&b); err != nil {
 		t.Fatal(err)
 	}
 	want := `
@@ -120,7 +120,7 @@ func TestNodeProblems(t *testing.T) {
 	} {
 		var b strings.Builder
 		n := api.Node{Name: "node001", Group: "g", Status: &api.Status{Stage: "install.success", Time: created, Problems: problems}}
-		if err := NodeTable(n, created, "").Write(&b); err != nil {
+		if err := NodeTable(n, created).Write(&b); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "problems") != (problems != nil) || !strings.Contains(b.String(), "install.success - 0:00:00") {
