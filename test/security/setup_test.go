@@ -251,6 +251,7 @@ func (c *cluster) inventory(t *testing.T) string {
 	must(t, c.first.JSON(t.Context(), &nodes, "node", "list"))
 	for _, n := range nodes {
 		delete(n, "status")
+		delete(n, "state") // follows from the status
 	}
 	text, err := json.Marshal(nodes)
 	must(t, err)
