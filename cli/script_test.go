@@ -60,8 +60,8 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	type key struct{}
 	testscript.Run(t, testscript.Params{
-		Dir:             "testdata/script",
-		UpdateScripts:   *update,
+		Dir:           "testdata/script",
+		UpdateScripts: *update,
 		Setup: func(env *testscript.Env) error {
 			h := newTestHead()
 			env.Values[key{}] = h
