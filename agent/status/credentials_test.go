@@ -14,7 +14,8 @@ func TestExpiringCredentials(t *testing.T) {
 	defer tx.Abort()
 	for i, c := range []inventory.Credential{
 		{Name: "later", Expires: now.AddDate(0, 0, 31)},
-		{Name: "soon", Role: "reader", Expires: now.AddDate(0, 0, 29)},
+		{Name: "soon", Role: "operator", Expires: now.AddDate(0, 0, 29)},
+		{Name: "soon", Role: "reader", Expires: now.AddDate(0, 0, 300)},
 		{Name: "replaced", Expires: now.AddDate(0, 0, 2)},
 		{Name: "replaced", Expires: now.AddDate(0, 0, 300)},
 		{Name: "ended", Expires: now.AddDate(0, 0, -1)},
@@ -22,7 +23,7 @@ func TestExpiringCredentials(t *testing.T) {
 		c.ID, c.Key = inventory.ID(i+1), c.Name+c.Expires.String()
 		tx.Put(&c)
 	}
-	want := "the credential of 'soon' expires at 2026-06-30: make a new one with `luna credential add soon --role reader`, or end this warning with `luna credential revoke soon`"
+	want := "the credential of 'soon' expires at 2026-06-30: make a new one with `luna credential add soon --role operator`, or end this warning with `luna credential revoke soon`"
 	if got := expiringCredentials(&tx.Inventory, now); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
 	}

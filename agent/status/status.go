@@ -256,19 +256,19 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 	return images
 }
 
-// expiringCredentials describes the credentials with an end within 30 days and without a successor of the same
-// name.
+// expiringCredentials describes the credentials with an end within 30 days and without a successor of the same name and role.
 func expiringCredentials(inv *inventory.Inventory, now time.Time) []string {
 	last := map[string]*inventory.Credential{}
 	for c := range inv.Credentials() {
-		if before, ok := last[c.Name]; !c.Outdated && (!ok || c.Expires.After(before.Expires)) {
-			last[c.Name] = c
+		owner := c.Name + " " + c.Role
+		if before, ok := last[owner]; !c.Outdated && (!ok || c.Expires.After(before.Expires)) {
+			last[owner] = c
 		}
 	}
 	var list []string
-	for _, name := range slices.Sorted(maps.Keys(last)) {
-		if c := last[name]; now.Before(c.Expires) && now.AddDate(0, 0, 30).After(c.Expires) {
-			list = append(list, fmt.Sprintf("the credential of '%s' expires at %s: make a new one with `luna credential add %s --role %s`, or end this warning with `luna credential revoke %[1]s`", name, c.Expires.Format(time.DateOnly), name, c.Role))
+	for _, owner := range slices.Sorted(maps.Keys(last)) {
+		if c := last[owner]; now.Before(c.Expires) && now.AddDate(0, 0, 30).After(c.Expires) {
+			list = append(list, fmt.Sprintf("the credential of '%s' expires at %s: make a new one with `luna credential add %s --role %s`, or end this warning with `luna credential revoke %[1]s`", c.Name, c.Expires.Format(time.DateOnly), c.Name, c.Role))
 		}
 	}
 	return list
