@@ -86,12 +86,13 @@ type backend struct {
 }
 
 var (
-	_ api.Backend         = backend{}
-	_ api.ConnectBackend  = backend{}
-	_ api.RedeployBackend = backend{}
-	_ api.UploadBackend   = backend{}
-	_ api.TurnBackend     = backend{}
-	_ api.BMCFactsBackend = backend{}
+	_ api.Backend            = backend{}
+	_ api.ConnectBackend     = backend{}
+	_ api.RedeployBackend    = backend{}
+	_ api.UploadBackend      = backend{}
+	_ api.TurnBackend        = backend{}
+	_ api.BMCFactsBackend    = backend{}
+	_ api.BriefStatesBackend = backend{}
 )
 
 // Machines returns the unknown machines with their switch ports.

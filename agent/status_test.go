@@ -86,6 +86,11 @@ func TestStatusListsProblems(t *testing.T) {
 	if len(states) != 1 || states[0].State != api.NodeFailed || states[0].Reason != "no disk" {
 		t.Errorf("states: %+v", states)
 	}
+	brief, err := h.Client.BriefStates(t.Context(), "")
+	noError(t, err)
+	if len(brief) != 2 || brief[0].State != api.NodeNew || brief[1].State != api.NodeFailed {
+		t.Errorf("brief states: %+v", brief)
+	}
 	n, err := h.Client.Node(t.Context(), "node002")
 	noError(t, err)
 	if len(n.Boots) != 1 || !n.Boots[0].Failed {

@@ -52,7 +52,7 @@ type nodeTableQuery struct {
 }
 
 func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
-	states := s.b.States(ctx, nil)
+	states := s.briefStates(ctx, nil)
 	table, err := q.table(nodeRowsOf(s.b.View(), states))
 	return &body[NodeTable]{table}, err
 }

@@ -105,26 +105,6 @@ func hideOutput(ctx context.Context, nodes []Node) {
 	}
 }
 
-func (s *server) states() {
-	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *struct {
-		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
-	},
-	) (*body[[]NodeState], error) {
-		if in.Names == "" {
-			return &body[[]NodeState]{s.b.States(ctx, nil)}, nil
-		}
-		nodes, err := selectNodes(s.b.View(), "", in.Names)
-		if err != nil {
-			return nil, err
-		}
-		names := make([]string, 0, len(nodes))
-		for _, n := range nodes {
-			names = append(names, n.Name)
-		}
-		return &body[[]NodeState]{s.b.States(ctx, names)}, nil
-	})
-}
-
 // selectNodes returns the nodes in both the group and the selection. An empty group or selection means all nodes.
 func selectNodes(inv *inventory.Inventory, group, names string) ([]*inventory.Node, error) {
 	var groupID inventory.ID

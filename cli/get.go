@@ -142,7 +142,7 @@ func objectsNamed(ctx context.Context, s *session, object string, keys []string)
 		}
 		all = nodes
 		if slices.Contains(keys, "state") {
-			all, err = withStates(ctx, s, nodes)
+			all, err = withStates(ctx, s, nodes, s.BriefStates)
 		}
 	case "file": // lists of files have no contents
 		f, err := s.File(ctx, s.name, "", false)

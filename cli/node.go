@@ -227,7 +227,11 @@ func printNodes(ctx context.Context, s *session, out *output, listed []api.Node)
 	if out.isBordered() {
 		return printSelected(s, out, listed, func(n api.Node) *view.Table { return view.NodeTable(n, time.Now()) })
 	}
-	nodes, err := withStates(ctx, s, listed)
+	states := s.BriefStates
+	if out.isPlain() { // it also says whether the settings are out of date
+		states = s.States
+	}
+	nodes, err := withStates(ctx, s, listed, states)
 	if err != nil {
 		return err
 	}

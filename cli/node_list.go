@@ -48,6 +48,7 @@ luna node assign gives their MAC addresses to nodes.
   luna node list failed,stalled
   luna node list 10.30.0.7
   luna node list up %compute --long
+  luna node list %gpu -o names
   luna node list --unknown
   luna node list --known-hosts >/etc/ssh/ssh_known_hosts`,
 		Args: cobra.ArbitraryArgs,
@@ -98,7 +99,7 @@ func (l *nodeListing) run(ctx context.Context, s *session) error {
 	return l.out.print(s.stdout(), nodes, func() *view.Table { return l.table(nodes) })
 }
 
-// selected returns the nodes of the list. Their states cost a request to every head, so they are read only where needed.
+// selected returns the nodes of the list. It asks the head only for as much of their states as the list needs.
 func (l *nodeListing) selected(ctx context.Context, s *session, states []string) ([]view.Node, error) {
 	all, err := listNodes(ctx, s, l.group)
 	if err != nil {
@@ -117,7 +118,7 @@ func (l *nodeListing) selected(ctx context.Context, s *session, states []string)
 	if l.out.isBordered() || l.out.format == view.FormatNames {
 		return joinStates(all, nil), nil
 	}
-	return withStates(ctx, s, all)
+	return withStates(ctx, s, all, s.BriefStates)
 }
 
 func (l *nodeListing) table(nodes []view.Node) *view.Table {
@@ -147,9 +148,12 @@ func (l *nodeListing) borderedTable(nodes []view.Node) *view.Table {
 	return view.NodesTable(all, l.oneLine)
 }
 
+// statesFunc is the method States or BriefStates of a client.
+type statesFunc = func(ctx context.Context, names string) ([]api.NodeState, error)
+
 // withStates adds the present states to the nodes of the command.
-func withStates(ctx context.Context, s *session, nodes []api.Node) ([]view.Node, error) {
-	states, err := s.States(ctx, s.name)
+func withStates(ctx context.Context, s *session, nodes []api.Node, method statesFunc) ([]view.Node, error) {
+	states, err := method(ctx, s.name)
 	if err != nil && !errors.Is(err, inventory.ErrNotFound) { // the first release has no states
 		return nil, err
 	}

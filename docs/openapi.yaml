@@ -11048,6 +11048,13 @@ paths:
           schema:
             description: "selection of nodes: a hostlist, @tag or %group; all nodes by default"
             type: string
+        - description: leave out the field settings, for which the head renders the templates of the nodes
+          explode: false
+          in: query
+          name: brief
+          schema:
+            description: leave out the field settings, for which the head renders the templates of the nodes
+            type: boolean
       responses:
         "200":
           content:

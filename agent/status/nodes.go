@@ -20,8 +20,28 @@ func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
 	inv := r.mesh.View()
 	now := r.mesh.Clocks.Now()
 	progress := r.Progress(ctx, nil)
+	return withSettings(inv, statesOf(inv, now, names, progress))
+}
+
+// BriefStates implements [api.BriefStatesBackend].
+func (r *Reporter) BriefStates(ctx context.Context, names []string) []api.NodeState {
+	askHeads := func() map[string]api.Progress { return r.Progress(ctx, nil) }
+	return briefStates(r.mesh.View(), r.mesh.Clocks.Now(), names, askHeads)
+}
+
+// briefStates asks the heads only if a state depends on the progress of a download, because a silent head delays the answer.
+func briefStates(inv *inventory.Inventory, now time.Time, names []string, askHeads func() map[string]api.Progress) []api.NodeState {
+	states := statesOf(inv, now, names, nil)
+	mayDownload := func(s api.NodeState) bool { return s.State == api.NodeBooting || s.State == api.NodeStalled }
+	if !slices.ContainsFunc(states, mayDownload) {
+		return states
+	}
+	return statesOf(inv, now, names, askHeads())
+}
+
+func statesOf(inv *inventory.Inventory, now time.Time, names []string, progress map[string]api.Progress) []api.NodeState {
 	if names == nil {
-		return withSettings(inv, reviewNodes(inv, now, progress).states)
+		return reviewNodes(inv, now, progress).states
 	}
 	var nodes []*inventory.Node
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
@@ -33,7 +53,7 @@ func (r *Reporter) States(ctx context.Context, names []string) []api.NodeState {
 	if len(nodes) > 0 && len(nodes) < speedSample {
 		compared = inv.NodesAround(nodes[0].Name, speedSample)
 	}
-	return withSettings(inv, reviewSome(inv, now, progress, slices.Values(nodes), slices.Values(compared)).states)
+	return reviewSome(inv, now, progress, slices.Values(nodes), slices.Values(compared)).states
 }
 
 // Booting returns the names of the booting nodes.

@@ -17,6 +17,20 @@ import (
 
 var reviewed = time.Date(2026, 9, 1, 12, 0, 0, 0, time.UTC)
 
+// checkBriefStates demands the same states as in a complete review, and no request to other heads outside of a boot.
+func checkBriefStates(t *testing.T, inv *inventory.Inventory, progress map[string]api.Progress, want []api.NodeState) {
+	t.Helper()
+	got := briefStates(inv, reviewed, nil, func() map[string]api.Progress {
+		if state := want[0].State; state != api.NodeBooting && state != api.NodeStalled {
+			t.Errorf("the heads were asked about a node that is %s", state)
+		}
+		return progress
+	})
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("brief states: %s", diff)
+	}
+}
+
 func TestReviewNodes(t *testing.T) {
 	const ago = -time.Minute
 	type status = inventory.Status
@@ -101,7 +115,9 @@ func TestReviewNodes(t *testing.T) {
 				tt.status.Node = n.ID
 				tx.Put(tt.status)
 			}
-			r := reviewNodes(tx.Commit(1), reviewed, tt.progress)
+			inv := tx.Commit(1)
+			r := reviewNodes(inv, reviewed, tt.progress)
+			checkBriefStates(t, inv, tt.progress, r.states)
 			if got := r.states[0].State; got != tt.state || r.counts.Total != 1 || *r.counts.Counter(got) != 1 {
 				t.Errorf("state %s, want %s; counts: %+v", got, tt.state, r.counts)
 			}

@@ -1,0 +1,50 @@
+package api
+
+import (
+	"context"
+	"net/url"
+)
+
+// BriefStatesBackend returns the states for lists of nodes. It is an optional part of a [Backend].
+type BriefStatesBackend interface {
+	// BriefStates is like States, but leaves out the comparison of settings, which renders the templates of every node.
+	BriefStates(ctx context.Context, names []string) []NodeState
+}
+
+type statesQuery struct {
+	Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
+	Brief bool   `query:"brief" doc:"leave out the field settings, for which the head renders the templates of the nodes"`
+}
+
+func (s *server) states() {
+	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]NodeState], error) {
+		states := s.b.States
+		if in.Brief {
+			states = s.briefStates
+		}
+		if in.Names == "" {
+			return &body[[]NodeState]{states(ctx, nil)}, nil
+		}
+		nodes, err := selectNodes(s.b.View(), "", in.Names)
+		if err != nil {
+			return nil, err
+		}
+		names := make([]string, 0, len(nodes))
+		for _, n := range nodes {
+			names = append(names, n.Name)
+		}
+		return &body[[]NodeState]{states(ctx, names)}, nil
+	})
+}
+
+func (s *server) briefStates(ctx context.Context, names []string) []NodeState {
+	if b, ok := s.b.(BriefStatesBackend); ok {
+		return b.BriefStates(ctx, names)
+	}
+	return s.b.States(ctx, names)
+}
+
+// BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.
+func (c *Client) BriefStates(ctx context.Context, names string) ([]NodeState, error) {
+	return fetch[[]NodeState](ctx, c, "GET", "/v1/states?brief=true&names="+url.QueryEscape(names), nil)
+}
