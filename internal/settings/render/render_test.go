@@ -85,7 +85,7 @@ func TestDataAndFunctions(t *testing.T) {
 		`{{define "x"}}<{{.}}>{{end}}{{template "x" .Node.Name}}`:                                                                         "<n2>",
 		"\ufeffa\r\n{{.Node.Name}}\r\n":          "a\nn2\n",
 		"":                                       "",
-		"a\n\n{{.Vars.cpus}}":                    `error: /f:3: the template fails for node 'n2': at <.Vars.cpus>: nothing has the name "cpus"`,
+		"a\n\n{{.Vars.cpus}}":                    `error: /f:3: the template fails for node 'n2': at <.Vars.cpus>: nothing has the name "cpus". Set vars.cpus=VALUE on the cluster, a group or a node`,
 		"a\n{{range .Nodes}}\n{{.Title}}{{end}}": `error: /f:3: the template fails for node 'n2': at <.Title>: there is no field Title in a Node`,
 		"{{$unused := .Nope}}":                   `error: /f:1: the template fails for node 'n2': at <.Nope>: there is no field Nope in the template's data`,
 		"a\n{{if .Node}}":                        "error: /f:2: the template is invalid: unexpected EOF",

@@ -396,6 +396,15 @@ var reasons = strings.NewReplacer(
 	"in type *render.", "in a ", "in type render.", "in a ", "in type ", "in ", "started at "+mainName+":", "started in line ",
 )
 
+// variableHint returns the end of an error about a missing variable, or "".
+func variableHint(action, reason string) string {
+	_, name, _ := strings.Cut(action, ".Vars.")
+	if reason != fmt.Sprintf("map has no entry for key %q", name) {
+		return ""
+	}
+	return fmt.Sprintf(". Set vars.%.60s=VALUE on the cluster, a group or a node", name)
+}
+
 // explain returns an error with the file, the line and the culprit. The reason can quote the template, so a secret file has none.
 func (s *source) explain(err error, culprit string) error {
 	if err == nil {
@@ -405,7 +414,7 @@ func (s *source) explain(err error, culprit string) error {
 	reason := err.Error()
 	if m := errorRE.FindStringSubmatch(reason); m != nil {
 		place = place + ":" + m[1]
-		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3])) + counterpart(m[3])
+		reason = fmt.Sprintf("%.300s", reasons.Replace(m[3])) + counterpart(m[3]) + variableHint(m[2], m[3])
 		if m[2] != "" {
 			reason = fmt.Sprintf("at <%.60s>: %s", m[2], reason)
 		}
