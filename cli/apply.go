@@ -47,6 +47,9 @@ masked.`,
 			if err != nil {
 				return err
 			}
+			if !secrets && bytes.Contains(d, []byte(strconv.Quote(inventory.Masked))) {
+				defer s.hint("secrets are masked: to rebuild a cluster from an export, add --secrets")
+			}
 			if file == "" || file == "-" {
 				if secrets && readableByOthers(s.stdout()) {
 					s.warn("others can read this file, which has passwords: use --file, which makes it readable by you alone")

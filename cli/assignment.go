@@ -235,6 +235,9 @@ func (ch *fieldChanges) send(ctx context.Context, s *session, method sendFunc) (
 		return w, ch.explainKey(err)
 	}
 	ch.checkUnsetWords()
+	if name, ok := ch.fields["osimage"].(string); ok && ch.edits { // a new group has no nodes
+		hintUnbuilt(ctx, s, name)
+	}
 	for _, warning := range ch.warnings {
 		s.warn("%s", warning)
 	}

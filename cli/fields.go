@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -186,10 +187,13 @@ func renameCommand(a *app, object string) *cobra.Command {
 func secondArgument(c *cobra.Command, option string) *cobra.Command {
 	check, run := c.Args, c.RunE
 	c.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 2 && !cmd.Flags().Changed(option) {
-			return cmd.Flags().Set(option, args[1])
+		if len(args) < 2 || cmd.Flags().Changed(option) {
+			return check(cmd, args)
 		}
-		return check(cmd, args)
+		if err := noArgs(cmd, args[2:]); err != nil {
+			return fmt.Errorf("%w (change settings afterwards, with luna %s set)", err, nounOf(cmd))
+		}
+		return cmd.Flags().Set(option, args[1])
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:min(1, len(args))]) }
 	return c

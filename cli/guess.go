@@ -79,13 +79,19 @@ var guessedCommands = map[string]synonyms{
 	"luna file": {"luna node sync NAME": "build push sync"},
 }
 
+// anotherImage is the advice for the osimage of a node. A change of its present group would reach all nodes of that group.
+const anotherImage = `group=GROUP, because all nodes of a group boot the same osimage. To create such a group:
+  luna group clone PRESENT_GROUP GROUP
+  luna group set GROUP osimage=OSIMAGE
+  luna node set NAME group=GROUP`
+
 // guessedKeys has the guesses for the keys and the options of each type of object.
 var guessedKeys = map[string]synonyms{
 	"node": {
 		"kernopts+=OPTION": "cmdline",
-		"luna node list --unknown, and then luna node assign":        "discoverable",
-		"luna bmcsetup set NAME user=USER password=PASSWORD":         "ipmiuser ipmipass",
-		"group=GROUP, or luna group set GROUP osimage=OSIMAGE":       "osimage container",
+		"luna node list --unknown, and then luna node assign": "discoverable",
+		"luna bmcsetup set NAME user=USER password=PASSWORD":  "ipmiuser ipmipass",
+		anotherImage: "osimage container",
 		"tags+=TAG, or vars.NAME=VALUE for templates":                "tagadd",
 		"luna group set GROUP INTERFACE=NETWORK to add an interface": "netdev netname network",
 	},

@@ -56,6 +56,9 @@ entries may be deleted earlier.`,
 			if differences {
 				return printDifferences(ctx, s, &out, entries)
 			}
+			if len(entries) > 0 && out.isPlain() {
+				defer s.hint("`luna diff ID` shows the old and the new values of a change")
+			}
 			return out.print(s.stdout(), nonNil(entries), func() *view.Table { return view.LogTable(entries) })
 		}),
 	}
@@ -115,8 +118,8 @@ func undoCommand(a *app) *cobra.Command {
 		Use:   "undo [ID]",
 		Short: "Revert a change",
 		Long: `Revert the change with this ID in luna log. Without an ID, revert the newest change.
-An undo is also a change, so a second luna undo reverts the undo. To go further back, give
-the IDs of the earlier changes, the newest first. An undo is refused if a later change affected the same data: undo the
+An undo is also a change, so a second luna undo reverts the undo. To go further back, run
+luna undo ID for each earlier change, the newest first. An undo is refused if a later change affected the same data: undo the
 later change first.
 
 A deleted osimage is restored with its packed versions, so nodes can boot the osimage

@@ -188,3 +188,10 @@ kernel version is accepted, because kernels can be built by hand.
   luna osimage set compute grab_exclude_list=@list`,
 	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error { return a.setTreePath(ch) })
 }
+
+// hintUnbuilt tells people that the nodes of an osimage have nothing to boot yet. luna status has the same warning for scripts.
+func hintUnbuilt(ctx context.Context, s *session, name string) {
+	if img, err := s.OSImage(ctx, name); err == nil && len(img.Versions) == 0 {
+		s.hint("nodes cannot boot osimage '%s' until it is built: luna osimage pack %[1]s", name)
+	}
+}

@@ -69,5 +69,5 @@ Nodes can boot the copy after luna osimage pack.`,
 	f.StringVarP(&r.To, "to", "t", "", "NEW as an option")
 	f.StringVarP(&r.Path, "path", "p", "", "directory of the copy, on the head")
 	required(c, "to", "path")
-	return secondArgument(c, "to")
+	return optionsAsKeys(secondArgument(c, "to"), "path")
 }

@@ -38,7 +38,7 @@ func (o *output) show(c *cobra.Command) {
 // showAll declares the options --output, --raw and --all.
 func (o *output) showAll(c *cobra.Command) {
 	o.show(c)
-	c.Flags().BoolVarP(&o.all, "all", "a", false, "print all settings, and long texts completely")
+	c.Flags().BoolVarP(&o.all, "all", "a", false, "print long texts completely, and in a bordered table all settings")
 	syntax12.Modern(c, "all")
 }
 

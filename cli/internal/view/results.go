@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -50,10 +52,20 @@ func (r *Results) Add(w io.Writer, name string, address netip.Addr, text string)
 // Flush prints the stored lines in the order of their first result.
 func (r *Results) Flush() {
 	for _, l := range r.lines {
-		text := strings.ReplaceAll(l.text, ownAddress, addressesText(l.addresses))
-		fmt.Fprintf(l.w, "%s: %s\n", inventory.CompressHostlist(l.names), text)
+		fmt.Fprintf(l.w, "%s: %s\n", inventory.CompressHostlist(l.names), l.sharedText())
 	}
 	r.lines = nil
+}
+
+var ownAddressWithPort = regexp.MustCompile(`\[?` + ownAddress + `\]?:([0-9]+)`)
+
+// sharedText returns the text with the addresses of all its objects.
+func (l *resultLine) sharedText() string {
+	text := l.text
+	if len(l.addresses) > 1 {
+		text = ownAddressWithPort.ReplaceAllString(text, ownAddress+" (port $1)")
+	}
+	return strings.ReplaceAll(text, ownAddress, addressesText(l.addresses))
 }
 
 // addressesText returns consecutive addresses as a range. For non-consecutive addresses the result
@@ -62,7 +74,7 @@ func addressesText(all []netip.Addr) string {
 	all = slices.Compact(slices.SortedFunc(slices.Values(all), netip.Addr.Compare))
 	for i, a := range all[1:] {
 		if all[i].Next() != a {
-			return fmt.Sprintf("%s and %d other addresses", all[0], len(all)-1)
+			return fmt.Sprintf("%s and %s", all[0], plural.Count(len(all)-1, "other address", "other addresses"))
 		}
 	}
 	if len(all) == 1 {
