@@ -23,7 +23,7 @@ type HandlerConfig struct {
 	// View returns the current state of this head.
 	View func() *inventory.Inventory
 	// Current reports whether View is up to date. While it is not, machines are sent to the other heads,
-	// because the settings of their nodes may have changed.
+	// because the settings of their nodes may have changed. Current may wait for a newer state, so call View after it.
 	Current func() bool
 	// Live reports whether a head, by name, is alive and serves nodes. Nil: all heads are.
 	Live func(head string) bool

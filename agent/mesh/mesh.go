@@ -91,7 +91,7 @@ func New(cfg *config.Config, machine *fsm.Machine, o Options) (*Mesh, error) {
 	m.Clocks = &Clocks{name: cfg.Name, local: cfg.Now, members: m.Members}
 	m.Monitor = &Monitor{
 		name: cfg.Name, generation: id.Generation, holderTimeout: holderTimeout(cfg.Timing), peer: m.Peer, view: machine.View,
-		record: confirmationFile{path: filepath.Join(cfg.DataDir, "confirmed")}, log: cfg.Logger,
+		record: confirmationFile{path: filepath.Join(cfg.DataDir, "confirmed")}, log: cfg.Logger, resumed: make(chan struct{}, 1),
 	}
 	m.Replica = &Replica{
 		name: cfg.Name, peer: m.Peer, machine: machine, members: m.Members, monitor: m.Monitor, clients: m.clients,

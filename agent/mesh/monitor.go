@@ -21,6 +21,7 @@ type Monitor struct {
 	view          func() *inventory.Inventory
 	record        confirmationFile
 	log           *slog.Logger
+	resumed       chan struct{} // has room for one event: a pause of the process has ended
 
 	mu           sync.Mutex
 	checked      time.Time // the last check that the process runs
@@ -57,6 +58,22 @@ func (m *Monitor) State() State {
 		sinceConfirmed: time.Since(m.confirmed), confirmed: m.confirmed.After(m.doubted),
 		holderTimeout: m.holderTimeout, keysReplaced: m.keysReplaced,
 	})
+}
+
+// SettledState is State for a request that can wait. Right after a start or a pause of the process, the
+// confirmation by the leader is only moments away, and GRUB cannot ask another head after a refusal.
+func (m *Monitor) SettledState(ctx context.Context) State {
+	resumed := time.Now()
+	if m.Responsive(pauseTimeout) { // otherwise, check has not recorded the end of the pause yet
+		resumed = m.Started()
+	}
+	for {
+		state := m.State()
+		settled := state != CatchingUp || time.Since(resumed) > contactTimeout
+		if settled || !Sleep(ctx, settleInterval) {
+			return state
+		}
+	}
 }
 
 // Excluded returns an error if the local head does not belong to the cluster any more.
@@ -111,6 +128,10 @@ func (m *Monitor) check() {
 	now := time.Now()
 	if now.Sub(m.checked) > pauseTimeout {
 		m.started, m.doubted = now, now
+		select {
+		case m.resumed <- struct{}{}:
+		default:
+		}
 	}
 	if contact > contactTimeout {
 		m.doubted = now
@@ -168,7 +189,7 @@ func (m *Monitor) run(ctx context.Context, catchUp func(context.Context) error, 
 	var parts sync.WaitGroup
 	defer parts.Wait()
 	parts.Go(func() {
-		for wait := checkInterval; Sleep(ctx, wait); {
+		for wait := checkInterval; Wait(ctx, m.resumed, wait); {
 			m.confirm(ctx, catchUp)
 			if wait = checkInterval; m.State().Rights().Newest {
 				wait = confirmInterval

@@ -25,6 +25,8 @@ const (
 	confirmTimeout = 4 * time.Second
 	// catchUpTimeout bounds an attempt to get a confirmation.
 	catchUpTimeout = confirmTimeout / 2
+	// settleInterval is the time between two looks at the state by a request that waits for a confirmation.
+	settleInterval = 20 * time.Millisecond
 
 	// readTimeout bounds the wait of a read for the newest state. During the wait, a head without a leader
 	// notices the state CutOff, and answers from the last inventory.

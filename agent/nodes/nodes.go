@@ -92,7 +92,7 @@ func (s *Server) Busy() bool { return len(s.reports.progress()) >= 4 }
 // Run serves nodes until ctx ends. The listener is the main HTTP port.
 func (s *Server) Run(ctx context.Context, l *netguard.Listener) error {
 	h := boot.NewHandler(boot.HandlerConfig{
-		View: s.mesh.Present, Current: func() bool { return s.mesh.State().Rights().Boot }, Live: s.mesh.Serves,
+		View: s.mesh.Present, Current: func() bool { return s.mesh.Monitor.SettledState(ctx).Rights().Boot }, Live: s.mesh.Serves,
 		Files: s.images.Path, Parts: s.images.Parts, Queue: &s.queue, Loaders: s.loaders.installed, Tracker: s.images.Tracker(),
 		Torrent: s.images.Torrent, BindMAC: s.bindMAC, AssignByPort: s.ports.Assign, RenewLease: s.leases.renew,
 		StartNetboot: s.startNetboot, Report: s.reports.handle, Sent: s.sent.add, Logger: s.mesh.Log,
