@@ -556,9 +556,12 @@ func (s *state) checkRetired() error {
 }
 
 // lowestFree returns the lowest free address of a network by a linear search. If a head is away, retired addresses are
-// in use.
+// in use. So are the addresses that machines still have.
 func (s *state) lowestFree(n inventory.Network) netip.Addr {
 	used := s.heads()
+	for _, u := range s.Used {
+		used[u.Addr] = used[u.Addr] || u.Reserved
+	}
 	if s.Sequence.Held {
 		for _, r := range s.Retired {
 			used[r.Addr] = true
