@@ -244,12 +244,15 @@ func (h *Handler) checkToken(r *http.Request, inv *inventory.Inventory, n *inven
 	return t, nil
 }
 
-// isOtherMachine reports whether a request comes from the lease of an unknown machine, although the node has a fixed address. A released
-// installer asks DHCP if no card has the MAC address of its node.
+// isOtherMachine reports whether a request comes from the range for unknown machines, although the node has a fixed address. A released
+// installer asks DHCP if no card has the MAC address of its node. It keeps the address when the heads lose its lease, as in a restore.
 func isOtherMachine(inv *inventory.Inventory, n *inventory.Node, from netip.Addr) bool {
+	network, ok := inv.NetworkOf(from)
+	isInRange := ok && network.Range.Contains(from)
 	lease, isLeased := inv.LeaseAt(from)
+	isOwnLease := isLeased && n.HasMAC(lease.MAC)
 	hasFixedAddress := n.MAC != "" && Site{Inventory: inv}.bootAddress(n).IsValid()
-	return isLeased && hasFixedAddress && !n.HasMAC(lease.MAC)
+	return isInRange && hasFixedAddress && !isOwnLease
 }
 
 // mayFetch reports whether the request may have artifacts, and refuses the request if not. Heads and booting nodes

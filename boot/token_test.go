@@ -174,8 +174,12 @@ func TestTokenOfAMachine(t *testing.T) {
 }
 
 // TestTokenOnAnotherMachine: after a kexec on the wrong machine, a released installer asks with an address from the DHCP range.
+// It keeps asking when the heads have forgotten its lease.
 func TestTokenOnAnotherMachine(t *testing.T) {
-	if text := read(t, newServer(t).ask("GET", "/plan?node=node001", fromPool, nodeToken, "")); !strings.Contains(text, ErrTokenElsewhere.Error()) {
-		t.Errorf("the answer is %.200s", text)
+	const withoutLease = "10.30.128.2"
+	for _, from := range []string{fromPool, withoutLease} {
+		if text := read(t, newServer(t).ask("GET", "/plan?node=node001", from, nodeToken, "")); !strings.Contains(text, ErrTokenElsewhere.Error()) {
+			t.Errorf("the answer to %s is %.200s", from, text)
+		}
 	}
 }
