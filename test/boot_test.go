@@ -218,12 +218,15 @@ func addBondedGroup(t *testing.T, h *site.Head, node string) {
 // checkBond verifies the bond and the VLAN of a node in the group of addBondedGroup.
 func checkBond(ctx context.Context, t *testing.T, m *lab.Machine) {
 	t.Helper()
-	state, err := m.Run(ctx, `timeout 60 sh -c 'until ip address show dev bond0.100 | grep fd00:60::; do sleep 1; done'; `+
-		`ip -brief address; ip -brief link; cat /proc/net/bonding/bond0`)
+	// One card is enough for the addresses. The other joins the bond when udev has found it.
+	const complete = `ip address show dev bond0.100 | grep fd00:60:: && [ $(grep -cE "(Primary Slave|Slave Interface): enp" /proc/net/bonding/bond0) = 3 ]`
+	state, err := m.Run(ctx, `timeout 60 sh -c 'until `+complete+`; do sleep 1; done'; `+
+		`ip -brief address; ip -brief link; cat /proc/net/bonding/bond0; grep ^NETWORK_FILE= /run/systemd/netif/links/*`)
 	must(t, err)
 	checkMatches(t, state,
 		`fd00:60::1/64`, `bond0 +UP +10\.30\.0\.1/16`, `bond0 +UP +`+m.MAC().String(), `bond0.100@bond0 +UP`,
 		`Mode: fault-tolerance \(active-backup\)`, `Primary Slave: enp0s1 `, `Polling Interval \(ms\): 50`, `Slave Interface: enp0s1\s`, `Slave Interface: enp0s16\s`,
+		`NETWORK_FILE=\S+/10-luna-enp0s16\.network`, // although the card now has the MAC address of BOOTIF
 	)
 }
 
