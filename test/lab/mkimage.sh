@@ -76,6 +76,12 @@ ln -s /lib/systemd/system/systemd-networkd.service "$units"/multi-user.target.wa
 ln -s /lib/systemd/system/serial-getty@.service "$units"/getty.target.wants/serial-getty@ttyS0.service
 # Type=idle would delay the login prompt until all jobs are finished.
 printf '[Service]\nType=simple\n' >"$units"/serial-getty@ttyS0.service.d/lab.conf
+# systemd-networkd abandons a bond if the rest of its own start takes more than 25 s, and systemd 252 has no setting for this limit.
+# An emulated machine on a busy host can need that long while udev and other services use its only CPU.
+mkdir "$units"/systemd-networkd.service.d "$units"/dev-ttyS0.device.d
+printf '[Service]\nCPUWeight=10000\n' >"$units"/systemd-networkd.service.d/lab.conf
+# udev then finds the console later, and after 90 s the machine would have no login prompt.
+printf '[Unit]\nJobRunningTimeoutSec=infinity\n' >"$units"/dev-ttyS0.device.d/lab.conf
 
 # Units that a machine of the lab does not need.
 for unit in \
@@ -101,13 +107,14 @@ mkdir -p "$tree"/etc/tmpfiles.d
 # The line OS-READY reports to the tests that the system runs, with host name and addresses.
 cat >"$tree"/usr/local/sbin/os-ready <<'SCRIPT'
 #!/bin/sh
-# Wait until the network has an address, and print the address on the console. After two minutes, print the line without
-# an address, and the test fails.
+# Wait until the network has an address, and print the address on the console. After two minutes, print the warnings
+# of the network manager instead of an address, and the test fails.
 for _ in $(seq 240); do
 	addr=$(ip -4 -brief address show scope global | awk '{for (i = 3; i <= NF; i++) print $i}' | paste -sd,)
 	[ -z "$addr" ] || break
 	sleep 0.5
 done
+[ -n "$addr" ] || addr="none: $(journalctl --boot --unit systemd-networkd --priority warning --output cat | paste -sd';')"
 echo "OS-READY hostname=$(hostname) addr=$addr" >/dev/console
 SCRIPT
 chmod 755 "$tree"/usr/local/sbin/os-ready
