@@ -59,6 +59,7 @@ type license struct {
 	isFirst   bool
 	announced bool
 	isPresent bool // the machine had the MAC address of the node when it got the plan
+	isUnbound bool // the node has never had a MAC address, so a kexec may start it where its system runs, but erase nothing
 }
 
 func (l license) erases(mount string) bool {
@@ -68,6 +69,7 @@ func (l license) erases(mount string) bool {
 func (j *judge) licenseOf(r *modelRun) license {
 	n := r.node
 	l := license{announced: j.isListed(n), isPresent: r.mac == n.MAC}
+	l.isUnbound = n.MAC == "" && j.w.View().StoredStatus(n.ID).Machine == 0
 	if o := j.orders[n.ID]; o != nil && l.isPresent && (!o.used || !o.isTraceable(r)) {
 		l.ReinstallNodes = o.ReinstallNodes
 		l.order = o
@@ -222,7 +224,7 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 }
 
 func (j *judge) afterInstallation(r *modelRun) {
-	if !r.license.isPresent {
+	if !r.license.isPresent && !r.license.isUnbound {
 		j.w.t.Fatalf("%s is installed on %s, which is not its machine", r.node.Name, r.mac)
 	}
 }
