@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -79,7 +80,11 @@ func TestOutvotedAfterFailures(t *testing.T) {
 	heads := agenttest.Mesh(t, 3)
 	wrong := heads[0]
 	alterSnapshot(t, wrong)
-	agenttest.Eventually(t, time.Minute, "h1 hands over", func() bool { return wrong.Mesh().Diverged() != nil && !wrong.Mesh().Peer.IsLeader() })
+	isBarred := func(m consensus.Member) bool { return m.Name == wrong.Name && m.Barred }
+	for _, h := range heads[1:] {
+		agenttest.Eventually(t, time.Minute, h.Name+" knows that h1 is outvoted", func() bool { return slices.ContainsFunc(h.Mesh().Peer.Members(), isBarred) })
+	}
+	agenttest.Eventually(t, time.Minute, "h1 hands over", func() bool { return !wrong.Mesh().Peer.IsLeader() })
 	leader, others := leaderOf(t, heads[1:])
 	right := others[0]
 	leader.Kill(t)
