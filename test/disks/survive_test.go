@@ -123,7 +123,7 @@ func TestNewIdentity(t *testing.T) {
 	c.luna("node", "reinstall", node, "--wipe")
 	m = boot()
 	m.wait(`the stage failed.*has the kept /data of a different node`)
-	c.await("why "+node, "luna node adopt "+node, "--wipe --erase-kept=/data")
+	c.await("why "+node, "luna node adopt "+node, "--wipe --erase-others")
 	if c.sums("left", "right") != before {
 		t.Fatal("the installer has written to a disk without permission")
 	}
