@@ -177,7 +177,7 @@ var stories = map[string]func(w *world){
 		w.expect("n1", with(""), "", "failed .*")
 	},
 	"after a restore, no node is current": func(w *world) {
-		backup := len(w.log)
+		backup := w.backup()
 		w.pack("")
 		w.expectCanaries("*", with(""), "n1")
 		w.restore(backup)

@@ -148,7 +148,7 @@ func (s *sequence) breakMachine() {
 }
 
 func (s *sequence) backUp() {
-	s.locked(func() { s.backups = append(s.backups, len(s.log)) })
+	s.backups = append(s.backups, s.backup())
 }
 
 func (s *sequence) restoreBackup() {

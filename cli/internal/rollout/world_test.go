@@ -206,6 +206,12 @@ func (w *world) addSpare() {
 	w.apply(fmt.Sprintf(`{"nodes": {"spare%d": {"group": "cpu"}}}`, w.spares))
 }
 
+// backup returns the number of commands so far, for restore.
+func (w *world) backup() (commands int) {
+	w.locked(func() { commands = len(w.log) })
+	return commands
+}
+
 // restore replaces the state of the heads by a backup with a number of commands. No rollout may run.
 func (w *world) restore(commands int) {
 	w.logf("restore")
