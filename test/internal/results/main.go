@@ -4,6 +4,7 @@
 package main
 
 import (
+	"bytes"
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -24,6 +25,10 @@ var expectedSkips string
 
 const module = "github.com/clustervision/luna/"
 
+// raceWarning begins a report of the race detector. go test adds the report to the output of the test that has printed last.
+// Among parallel tests, this can be one that passes.
+const raceWarning = "WARNING: DATA RACE"
+
 func main() {
 	all := flag.Bool("v", false, "print the output of all tests at once")
 	flag.Parse()
@@ -37,7 +42,8 @@ func main() {
 	}
 }
 
-// report prints the result of each package, the reason of each skip, and the output of each test that fails or does not end.
+// report prints the result of each package, the reason of each skip, and the output of each test that fails, does not end,
+// or has a report of the race detector.
 // expected has a line "PACKAGE TEST" for each test outside the soak that may be skipped. verbose gets all output without a delay.
 func report(events io.Reader, out, verbose io.Writer, expected string) (failures error) {
 	maySkip := strings.Split(expected, "\n")
@@ -69,6 +75,8 @@ func report(events io.Reader, out, verbose io.Writer, expected string) (failures
 		case e.Action != "pass":
 			running[name] = append(running[name], e.Output...)
 			continue
+		case bytes.Contains(running[name], []byte(raceWarning)):
+			fmt.Fprintf(out, "%s", running[name])
 		}
 		delete(running, name)
 	}

@@ -18,6 +18,7 @@ func TestReport(t *testing.T) {
 		return event("output", name, "    a_test.go:5: step\n    a_test.go:7: "+reason+"\n--- SKIP: "+name+"\n") + event("skip", name, "")
 	}
 	passed := test("TestB", "pass")
+	raced := event("output", "TestB", "WARNING: DATA RACE\n") + passed
 	const oneSkipped, nothing = "1 passed, 0 failed, 1 skipped\n", "0 passed, 0 failed, 0 skipped\n"
 	for name, c := range map[string]struct{ events, output, failure string }{
 		"success":         {passed + event("output", "", "PASS\n") + event("output", "", "ok\n"), "ok\n1 passed, 0 failed, 0 skipped\n", "<nil>"},
@@ -28,6 +29,7 @@ func TestReport(t *testing.T) {
 		"unexpected skip": {passed + skip("TestA", "needs root"), "skip\tfsm TestA: needs root\n" + oneSkipped, "fsm TestA was skipped: needs root"},
 		"skipped subtest": {passed + test("TestLong/a", "skip"), "skip\tfsm TestLong/a: no reason\n" + oneSkipped, "fsm TestLong/a was skipped"},
 		"failure":         {test("TestA", "fail"), "reason\n0 passed, 1 failed, 0 skipped\n", "FAIL: fsm TestA"},
+		"data race":       {raced + test("TestA", "fail"), "WARNING: DATA RACE\nreason\nreason\n1 passed, 1 failed, 0 skipped\n", "FAIL: fsm TestA"},
 		"timeout":         {event("output", "TestA", "panic\n") + event("fail", "", ""), "panic\n" + nothing, "FAIL: fsm"},
 		"compiler error":  {event("build-output", "", "syntax\n") + event("fail", "", ""), "syntax\n" + nothing, "FAIL: fsm"},
 		"no JSON":         {"ok", nothing, "go test -json"},
