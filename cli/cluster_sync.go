@@ -29,17 +29,17 @@ command only waits. --timeout sets the maximum waiting time.`,
 			if err != nil {
 				return err
 			}
-			committed := self.CommitIndex
-			var heads []view.HeadSync
-			var late []string
+			first, err := s.Heads(ctx)
+			if err != nil {
+				return err
+			}
+			committed := max(self.CommitIndex, view.MaxAppliedIndex(first)) // a follower may not know the latest commit index
+			heads, late := syncStates(first, committed)
 			waitsFor := s.waitNotes()
-			done, err := await(ctx, a.timeout, syncPoll, func(ctx context.Context) (bool, error) {
+			_, err = await(ctx, a.timeout, syncPoll, func(ctx context.Context) (bool, error) {
 				all, err := s.Heads(ctx)
 				if err != nil {
 					return false, err
-				}
-				if heads == nil { // a follower may not know the latest commit index
-					committed = max(committed, view.MaxAppliedIndex(all))
 				}
 				heads, late = syncStates(all, committed)
 				if len(late) > 0 {
@@ -54,7 +54,7 @@ command only waits. --timeout sets the maximum waiting time.`,
 			if err := out.print(s.stdout(), nonNil(heads), func() *view.Table { return view.SyncTable(heads) }); err != nil {
 				return err
 			}
-			if !done {
+			if len(late) > 0 {
 				return inventory.Errorf(inventory.KindUnavailable, "cluster", "general",
 					"after %v not every head has what is committed (%s): they go on by themselves, see `luna head list`", a.timeout, inventory.CompressHostlist(late))
 			}

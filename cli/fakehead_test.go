@@ -39,6 +39,7 @@ type testHead struct {
 	failing  *inventory.Error    // the error of Pack
 	behind   uint64              // replication lag of h2; each call of Heads reduces the lag
 	dead     bool                // h2 failed
+	silent   bool                // Heads does not answer
 	warnings []string            // of h2
 	hang     chan struct{}       // if set, Networks' View waits for it
 	stale    string              // the error of Fresh
@@ -123,7 +124,14 @@ func (h *testHead) Self(context.Context) (api.HeadStatus, error) {
 	return s, nil
 }
 
-func (h *testHead) Heads(context.Context) ([]api.Head, error) {
+func (h *testHead) Heads(ctx context.Context) ([]api.Head, error) {
+	h.mu.Lock()
+	silent := h.silent
+	h.mu.Unlock()
+	if silent {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	if err := h.step(); err != nil {
 		return nil, err
 	}

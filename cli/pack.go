@@ -172,10 +172,12 @@ boot it yet. A witness needs no copy.`,
 			if s.given("timeout") {
 				limit = a.timeout
 			}
-			var heads []view.ImageSync
-			var late []string
+			heads, late, err := versionCopies(ctx, s)
+			if err != nil {
+				return err
+			}
 			waitsFor := s.waitNotes()
-			done, err := await(ctx, limit, replicatePoll, func(ctx context.Context) (bool, error) {
+			_, err = await(ctx, limit, replicatePoll, func(ctx context.Context) (bool, error) {
 				all, missing, err := versionCopies(ctx, s)
 				if err != nil {
 					return false, err // after the deadline, the previous answer is the result
@@ -194,7 +196,7 @@ boot it yet. A witness needs no copy.`,
 			if err := out.print(s.stdout(), nonNil(heads), func() *view.Table { return view.ImageSyncTable(heads) }); err != nil {
 				return err
 			}
-			if !done {
+			if len(late) > 0 {
 				return inventory.Errorf(inventory.KindUnavailable, "osimage", s.name,
 					"after %v not every head holds the version (%s): they go on by themselves, see `luna head list`", limit, inventory.CompressHostlist(late))
 			}

@@ -146,6 +146,11 @@ func (h *testHead) arrange(args ...string) error {
 		defer h.mu.Unlock()
 		h.dead = true
 		return nil
+	case "silent", "answers":
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.silent = args[0] == "silent"
+		return nil
 	case "failing":
 		h.mu.Lock()
 		defer h.mu.Unlock()
