@@ -27,6 +27,26 @@ func TestEachMachineHasItsNumber(t *testing.T) {
 	}
 }
 
+// TestMachineSurvivesDeletion: with the number of its first machine, the node would get tokens that an older backup accepts.
+func TestMachineSurvivesDeletion(t *testing.T) {
+	t.Parallel()
+	for _, story := range []string{"delete undo", "disk reinstall delete undo", "delete undo undo undo"} {
+		a := newStoryActor(t, inventory.FormatVersion)
+		a.tell("card")
+		was, _ := a.site.View().Node("n1")
+		want := a.site.View().StoredStatus(was.ID).Machine
+		for word := range strings.FieldsSeq(story) {
+			a.act(word)
+		}
+		if _, exists := a.site.View().NodeByID(was.ID); !exists {
+			t.Fatalf("%s: the node is not back", story)
+		}
+		if got := a.site.View().StoredStatus(was.ID).Machine; got != want || got == 0 {
+			t.Errorf("%s: the node has machine %d, and had %d", story, got, want)
+		}
+	}
+}
+
 func TestResultsStayWithTheirMachine(t *testing.T) {
 	t.Parallel()
 	type facts struct{ hasBoots, isInstalled, hasOrder, isUnsure bool }

@@ -336,9 +336,10 @@ func (s *state) checkReferences() error {
 		}
 	}
 	for _, o := range s.Statuses {
-		// A deleted node leaves the facts about its disks for an undo, and nothing else.
-		facts := inventory.Status{Node: o.Node, Installed: o.Installed, Disks: o.Disks}
-		if !reflect.DeepEqual(o, facts) || o.Disks == (inventory.DiskStatus{}) {
+		// A deleted node leaves the facts about its disks and the number of its machine for an undo, and nothing else.
+		facts := inventory.Status{Node: o.Node, Machine: o.Machine, Installed: o.Installed, Disks: o.Disks}
+		isEmpty := o.Disks == (inventory.DiskStatus{}) && o.Machine == 0
+		if !reflect.DeepEqual(o, facts) || isEmpty {
 			refs = append(refs, ref("node", o.Node))
 		}
 	}

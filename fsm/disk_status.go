@@ -26,11 +26,13 @@ func diskFacts(tx *inventory.Tx, n *inventory.Node) inventory.Status {
 	return inventory.Status{Node: n.ID, Installed: s.Installed, Disks: s.Disks}
 }
 
-// forgetBoots deletes the status of a deleted node. The facts about its disks stay for an undo.
+// forgetBoots deletes the status of a deleted node. The facts about its disks and the number of its machine stay for an undo.
 func forgetBoots(tx *inventory.Tx, n *inventory.Node) {
 	facts := diskFacts(tx, n)
+	facts.Machine = tx.StoredStatus(n.ID).Machine
 	tx.ForgetStatus(n.ID)
-	if facts.Node != 0 {
+	if facts.Node != 0 || facts.Machine != 0 {
+		facts.Node = n.ID
 		tx.Put(&facts)
 	}
 }

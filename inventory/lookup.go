@@ -256,7 +256,7 @@ func (inv *Inventory) FinishedBoots(node ID) uint64 {
 // become invalid.
 func (tx *Tx) SkipBoots(node ID, finished uint64) {
 	s := tx.StoredStatus(node)
-	tx.Put(&Status{Node: node, FinishedBoots: finished, Installed: s.Installed, Disks: s.Disks})
+	tx.Put(&Status{Node: node, Machine: s.Machine, FinishedBoots: finished, Installed: s.Installed, Disks: s.Disks})
 }
 
 // ForgetStatus deletes the status of a deleted node.
