@@ -1,7 +1,7 @@
 ---
 namespace: clustervision
 name: luna
-version: 2.1.0
+version: 2.2.0
 readme: README.md
 authors:
   - ClusterVision (https://github.com/clustervision)

@@ -32,6 +32,7 @@ var sampleObjects = []struct {
 	{"node", "n3", 1},
 	{"account", "carol", 6},
 	{"file", "/etc/secret.key", 6},
+	{"netboot", "tools", 10},
 }
 
 // nextValues sets the fields and the choice of the next release. Only the later fields tell the groups compute and another apart.
@@ -40,7 +41,7 @@ const nextValues = `{"luna": 1, "cluster": {"next_tag": "a"}, "networks": {"clus
 	"groups": {"compute": {"next_tag": "e", "kernopts": "nosmt", "vars": {"a": "b"}, "interfaces": {"BMC": {"next_zone": "f"}}},
 		"another": {"next_tag": "g"}},
 	"switches": {"sw1": {"next_tag": "h", "snmp_auth_type": "next"}}, "nodes": {"n3": {"next_tag": "i"}},
-	"accounts": {"carol": {"next_tag": "j"}}, "files": {"/etc/secret.key": {"next_tag": "k"}}}`
+	"accounts": {"carol": {"next_tag": "j"}}, "files": {"/etc/secret.key": {"next_tag": "k"}}, "netboots": {"tools": {"next_tag": "l"}}}`
 
 // TestOlderClients runs the luna of each release and of this source against a head of the next release.
 func TestOlderClients(t *testing.T) {
@@ -160,7 +161,7 @@ func (u *user) change(ctx context.Context) {
 		u.at(section, o.name)["comment"] = "set"
 		u.run(ctx, "", o.object+" set "+o.name+" comment=set")
 		if o.since > 1 {
-			continue // accounts and files have no commands of Luna 1.2
+			continue // later objects have no commands of Luna 1.2
 		}
 		u.at(section, o.name)["comment"] = long
 		u.run(ctx, long, o.object+" change "+o.name+" --comment")

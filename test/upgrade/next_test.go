@@ -80,6 +80,7 @@ func buildNext(t *testing.T, dir string) {
 		{"inventory/object_device.go", "type SwitchSettings struct {", field("NextTag", "next_tag")},
 		{"inventory/object_account.go", "type AccountSettings struct {", field("NextTag", "next_tag")},
 		{"inventory/object_file.go", "type FileSettings struct {", field("NextTag", "next_tag")},
+		{"inventory/object_netboot.go", "type NetbootSettings struct {", field("NextTag", "next_tag")},
 		{"inventory/object_device.go", `choices:"md5`, fmt.Sprint("$0 next@", newFormat)},
 		{"inventory/object.go", "type Status struct {", field("NextFact", "next_fact")},
 		{"inventory/head.go", "type Head struct {", field("NextRack", "next_rack")},

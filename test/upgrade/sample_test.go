@@ -78,6 +78,9 @@ func outputFields(ctx context.Context, t *testing.T, h *site.Head, r release.Rel
 	if r.Format >= 9 {
 		commands = append(commands, "node show b2", "node show s2", "bmcsetup show blades", "account show dave", "group show blades")
 	}
+	if r.Format >= 10 {
+		commands = append(commands, "netboot list", "netboot show installer", "netboot show tools", "node show n2", "node show b1", "address list")
+	}
 	for _, command := range commands {
 		var v any
 		must(t, site.Until(ctx, time.Minute, command, func() error { return h.JSON(ctx, &v, strings.Fields(command)...) }))

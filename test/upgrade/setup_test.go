@@ -287,6 +287,9 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 		if m.from.Format >= 9 {
 			m.writeFormat9(ctx, t, h)
 		}
+		if m.from.Format >= 10 {
+			m.writeFormat10(ctx, t, h)
+		}
 		for _, args := range []string{
 			"node add -g compute -n " + name,
 			"node change " + name + " --mac " + fmt.Sprintf("02:00:00:00:00:%02x", m.nodes) + " --switch switch01 --tag " + h.Name,
@@ -341,6 +344,17 @@ func (m *mesh) writeFormat9(ctx context.Context, t *testing.T, h *site.Head) {
 	_, err := socket(h).Apply(ctx, document, inventory.ModeApply)
 	must(t, err)
 	luna(ctx, t, h, "account", "rename", name, "renamed"+name)
+}
+
+// writeFormat10 makes changes that release 2.0.0 does not have.
+func (m *mesh) writeFormat10(ctx context.Context, t *testing.T, h *site.Head) {
+	t.Helper()
+	name := fmt.Sprint("tool", m.nodes)
+	document := fmt.Appendf(nil, `{"luna": 1, "netboots": {"%[1]s": {"script": "#!ipxe\nexit\n", "after": "osimage"}},
+		"nodes": {"%[1]s": {"group": "compute", "mac": "02:00:00:00:02:%02[2]x", "other_macs": ["02:00:00:00:03:%02[2]x"]}}}`, name, m.nodes)
+	_, err := socket(h).Apply(ctx, document, inventory.ModeApply)
+	must(t, err)
+	luna(ctx, t, h, "node", "netboot", name, name)
 }
 
 // leader returns the current leader, according to the head asked.
