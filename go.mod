@@ -2,6 +2,8 @@ module github.com/clustervision/luna
 
 go 1.26.0
 
+toolchain go1.26.8
+
 // The certificates of some BMCs have a negative serial number.
 godebug x509negativeserial=1
 
