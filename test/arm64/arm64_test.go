@@ -31,16 +31,18 @@ const (
 
 var must = imagetest.Must
 
-// registerEmulator does the work of systemd-binfmt, for machines without systemd.
+// registerEmulator does the work of systemd-binfmt, for machines without systemd, until the test ends.
 func registerEmulator(t *testing.T) {
 	t.Helper()
 	if _, err := os.Stat(binfmt + "/register"); errors.Is(err, fs.ErrNotExist) {
 		must(t, unix.Mount("binfmt_misc", binfmt, "binfmt_misc", 0, ""))
+		t.Cleanup(func() { must(t, unix.Unmount(binfmt, unix.MNT_DETACH)) })
 	}
 	if _, err := os.Stat(binfmt + "/qemu-aarch64"); errors.Is(err, fs.ErrNotExist) {
 		rule, err := os.ReadFile("/usr/lib/binfmt.d/qemu-aarch64.conf")
 		must(t, err)
 		must(t, os.WriteFile(binfmt+"/register", rule, 0o200))
+		t.Cleanup(func() { must(t, os.WriteFile(binfmt+"/qemu-aarch64", []byte("-1"), 0o200)) })
 	}
 }
 

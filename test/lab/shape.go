@@ -2,10 +2,10 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
+	"sync"
 )
 
 // Shape is like [Host.Limit], for measurements. The cards get a small burst, and new connections use cubic, because the kernel of
@@ -25,17 +25,19 @@ func (h *Host) Shape(ctx context.Context, rateMbit int) error {
 	})
 }
 
-// UseCubic selects the congestion control. A namespace can select only from the list of the machine.
+// allowedList serializes the changes of tcp_allowed_congestion_control.
+var allowedList sync.Mutex
+
+// UseCubic selects the congestion control. A namespace can select only from the list of the machine, so cubic is added to the list
+// for a moment. If a container forbids that, the host keeps the default of the machine.
 func (h *Host) UseCubic() error {
-	const list = "/proc/sys/net/ipv4/tcp_allowed_congestion_control"
-	text, err := os.ReadFile(list)
-	if err != nil {
-		return err
+	allowedList.Lock()
+	defer allowedList.Unlock()
+	restore := ChangeSysctl("net/ipv4/tcp_allowed_congestion_control", func(list string) string { return "cubic " + list })
+	defer restore()
+	err := h.Do(func() error { return os.WriteFile("/proc/sys/net/ipv4/tcp_congestion_control", []byte("cubic"), 0) })
+	if errors.Is(err, os.ErrPermission) {
+		return nil
 	}
-	if !slices.Contains(strings.Fields(string(text)), "cubic") {
-		if err := os.WriteFile(list, append([]byte("cubic "), text...), 0); err != nil {
-			return err
-		}
-	}
-	return h.Do(func() error { return os.WriteFile("/proc/sys/net/ipv4/tcp_congestion_control", []byte("cubic"), 0) })
+	return err
 }

@@ -123,6 +123,8 @@ func (b *bench) compare(ctx context.Context) error {
 	if err := b.checkSpace(); err != nil {
 		return err
 	}
+	restore := b.enlargeARPCache()
+	defer restore()
 	if err := b.prepare(ctx); err != nil {
 		return err
 	}

@@ -9,10 +9,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/clustervision/luna/swarm"
+	"github.com/clustervision/luna/test/lab"
 )
 
 // method is a way to distribute the image. The functions return the command line of the program of a head or node.
@@ -80,9 +82,6 @@ func self(program string) func(*peer) []string {
 
 // prepare creates the image and the files that the programs share.
 func (b *bench) prepare(ctx context.Context) error {
-	if err := enlargeARPCache(); err != nil {
-		return err
-	}
 	for i := range b.extraImages {
 		if _, err := b.writeImage(ctx, imageName(i+1)); err != nil {
 			return err
@@ -127,14 +126,19 @@ func (b *bench) writeImage(ctx context.Context, name string) (desc swarm.Descrip
 	return desc, os.WriteFile(image+".json", text, 0o644)
 }
 
-// enlargeARPCache changes limits that apply to all network namespaces.
-func enlargeARPCache() error {
-	for _, limit := range []string{"gc_thresh2", "gc_thresh3"} { // 1,024 entries are too few for BitTorrent
-		if err := os.WriteFile("/proc/sys/net/ipv4/neigh/default/"+limit, []byte("65536"), 0); err != nil {
-			return err
-		}
+// enlargeARPCache makes room for each host to know all others, as with BitTorrent. All network namespaces share the limits.
+func (b *bench) enlargeARPCache() (restore func()) {
+	hosts := b.nodeCount + b.headCount
+	enlarge := func(old string) string {
+		limit, _ := strconv.Atoi(old)
+		return strconv.Itoa(max(limit, 2*hosts*hosts))
 	}
-	return nil
+	restoreSoft := lab.ChangeSysctl("net/ipv4/neigh/default/gc_thresh2", enlarge)
+	restoreHard := lab.ChangeSysctl("net/ipv4/neigh/default/gc_thresh3", enlarge)
+	return func() {
+		restoreSoft()
+		restoreHard()
+	}
 }
 
 const trackerPort = ":6969"
