@@ -10,7 +10,15 @@ import (
 // than valuesUpTo. lost is the name of a removed field with a value, or "".
 func FilterExport(export []byte, format, valuesUpTo int) (filtered []byte, lost string, err error) {
 	f := formatFilter{format: format, valuesUpTo: valuesUpTo, anyChoice: true}
-	filtered, err = f.filter(export, reflect.TypeFor[Document]())
+	document := reflect.TypeFor[Document]()
+	if newestField(document) <= format {
+		return export, "", nil
+	}
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, export); err != nil {
+		return nil, "", err
+	}
+	filtered, err = f.filter(compact.Bytes(), document)
 	return filtered, f.lost, err
 }
 

@@ -114,24 +114,18 @@ type formatFilter struct {
 	lost       string
 }
 
-// filter returns the filtered JSON of a value of type t.
+// filter returns the filtered JSON of a value of type t. The JSON must be valid and compact.
 func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 	if newestField(t) <= f.format || value[0] != '{' && value[0] != '[' {
 		return value, nil
 	}
 	t = jsonType(t)
-	dec := json.NewDecoder(bytes.NewReader(value))
-	if _, err := dec.Token(); err != nil {
-		return nil, err
-	}
-	out := []byte{value[0]}
-	for dec.More() {
-		key, field, err := nextMember(dec, t)
+	out := append(make([]byte, 0, len(value)), value[0])
+	for rest := value[1 : len(value)-1]; len(rest) > 0; {
+		var key, member []byte
+		key, member, rest = cutMember(rest)
+		field, err := memberField(t, key)
 		if err != nil {
-			return nil, err
-		}
-		var member json.RawMessage
-		if err := dec.Decode(&member); err != nil {
 			return nil, err
 		}
 		if field.Since > f.format {
@@ -162,27 +156,42 @@ func (f *formatFilter) filter(value []byte, t reflect.Type) ([]byte, error) {
 	return append(out, value[len(value)-1]), nil
 }
 
-// nextMember reads the key of the next member of a struct or a map, and returns the key with the colon. Elements of a
-// list have no key.
-func nextMember(dec *json.Decoder, t reflect.Type) (key []byte, _ Field, err error) {
-	if t.Kind() == reflect.Slice {
-		return nil, Field{Type: t.Elem()}, nil
+// cutMember splits the first member from the content of an object or a list. The key includes the colon, and is empty in a list.
+// A json.Decoder would take several times as long as the encoding itself.
+func cutMember(members []byte) (key, value, rest []byte) {
+	depth, inString := 0, false
+	for i := 0; i < len(members); i++ {
+		switch c := members[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
+		case c == ':' && depth == 0:
+			key = members[:i+1]
+		case c == ',' && depth == 0:
+			return key, members[len(key):i], members[i+1:]
+		}
 	}
-	token, err := dec.Token()
-	if err != nil {
-		return nil, Field{}, err
-	}
-	key, err = json.Marshal(token)
-	key = append(key, ':')
-	if t.Kind() == reflect.Map {
-		return key, Field{Type: t.Elem()}, err
+	return key, members[len(key):], nil
+}
+
+// memberField describes the member with a key of cutMember in a value of type t.
+func memberField(t reflect.Type, key []byte) (Field, error) {
+	if t.Kind() != reflect.Struct {
+		return Field{Type: t.Elem()}, nil
 	}
 	table := fieldsOf(t)
-	i, ok := table.byName[strings.TrimRight(token.(string), "+-")] // a Patch has keys such as "tags+"
+	name := bytes.Trim(key, `":+-`) // a Patch has keys such as "tags+"
+	i, ok := table.byName[string(name)]
 	if !ok {
-		return nil, Field{}, fmt.Errorf("field %s of %s has no tag json", token, t)
+		return Field{}, fmt.Errorf("field %s of %s has no tag json", name, t)
 	}
-	return key, table.fields[i], err
+	return table.fields[i], nil
 }
 
 // jsonType returns the type that defines the JSON of t: T for *T and for Patch[T].

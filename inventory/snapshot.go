@@ -58,13 +58,13 @@ var tableNames = func() map[reflect.Type]string {
 func (inv *Inventory) WriteTo(w io.Writer) (int64, error) {
 	b := bufio.NewWriterSize(w, 1<<16)
 	n := &counter{w: b}
-	enc := json.NewEncoder(n)
-	if err := enc.Encode(header{snapshotFormat, inv.Format(), inv.Index}); err != nil {
+	if err := json.NewEncoder(n).Encode(header{snapshotFormat, inv.Format(), inv.Index}); err != nil {
 		return n.n, err
 	}
 	for _, table := range tableOrder {
 		for o := range inv.scan(table, "id", nil) {
-			if err := enc.Encode(record{table, inv.Marshal(o)}); err != nil {
+			// This is a record. An encoder would parse the JSON of the object again.
+			if _, err := fmt.Fprintf(n, `{"t":"%s","o":%s}`+"\n", table, []byte(inv.Marshal(o))); err != nil {
 				return n.n, err
 			}
 		}
