@@ -30,3 +30,19 @@ func TestMainJob(t *testing.T) {
 		}
 	}
 }
+
+// TestSoakParts verifies that the tests in test/soak-parts.txt exist. A renamed test would make the last part of its package too long.
+func TestSoakParts(t *testing.T) {
+	parts, err := os.ReadFile("test/soak-parts.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, part := range regexp.MustCompile(`(?m)^([^#\s]+):(.*)$`).FindAllStringSubmatch(string(parts), -1) {
+		for selection := range strings.SplitSeq(part[2], ",") {
+			name, _, _ := strings.Cut(selection, "/")
+			if exec.CommandContext(t.Context(), "sh", "-c", `grep -qE "^func $0\(" "$1"/*_test.go`, name, part[1]).Run() != nil {
+				t.Errorf("package %s has no %s", part[1], name)
+			}
+		}
+	}
+}

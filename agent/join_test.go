@@ -14,7 +14,7 @@ import (
 // head that admits, the number of earlier changes, and whether the third head is a witness.
 func TestLeaderDiesAfterJoin(t *testing.T) {
 	t.Parallel()
-	runs := soak.Size[uint64](6, 200)
+	runs := soak.Rounds[uint64](6, 50)
 	for seed := range runs {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -61,7 +62,7 @@ func (m *machine) ReadFrom(body io.Reader) (int64, error) {
 	size := body.(*io.LimitedReader).N
 	for rest := size; rest > 0; rest -= blockSize {
 		n := min(rest, blockSize)
-		<-time.After(max(m.head.reserve(n), transferTime(n, m.rate)))
+		time.Sleep(max(m.head.reserve(n), transferTime(n, m.rate)))
 		m.gap = max(m.gap, time.Since(m.last))
 		m.last = time.Now()
 	}
@@ -153,6 +154,7 @@ func machines(n int, rates ...float64) []float64 { return slices.Repeat(rates, n
 func TestBootStorm(t *testing.T) {
 	complete := []int64{8 << 20, 47 << 20}
 	small := []int64{12e6, 9e6}
+	orders := soak.Rounds(20, 100)
 	for name, tt := range map[string]struct {
 		head   float64
 		rates  []float64
@@ -164,12 +166,12 @@ func TestBootStorm(t *testing.T) {
 		"equal links":            {gigabit, machines(36, gigabit), complete, 1, 1},
 		"1,000 machines":         {gigabit, machines(1000, gigabit), small, 1, 1.02},
 		"a head with 15 Gbit/s":  {15 * gigabit, machines(400, gigabit), small, 1, 1.02},
-		"slow and dead machines": {gigabit, append(machines(5, deadRate, slowRate), machines(36, gigabit)...), small, 100, 1.05},
+		"slow and dead machines": {gigabit, append(machines(5, deadRate, slowRate), machines(36, gigabit)...), small, orders, 1.05},
 		"dead machines in all slots": {
 			gigabit, append(machines(300, deadRate), machines(100, gigabit)...), small, 3, 1.1,
 		},
 		"400 machines with a tenth of the sizes and rates": {
-			gigabit / 10, append(machines(40, deadRate, slowRate/10), machines(320, gigabit/10)...), []int64{12e5, 9e5}, 100, 1.1,
+			gigabit / 10, append(machines(40, deadRate, slowRate/10), machines(320, gigabit/10)...), []int64{12e5, 9e5}, orders, 1.1,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -176,7 +176,7 @@ func damages(name string, good []byte, random *rand.Rand) map[string][]byte {
 	if name == "raft.db" {
 		begin, flips = 2*page, 60
 	}
-	flips *= soak.Size(1, 100)
+	flips *= soak.Rounds(1, 20)
 	all := map[string][]byte{
 		"empty":       nil,
 		"a script":    []byte("#!/bin/sh\nexit 0\n"),

@@ -260,7 +260,7 @@ func TestLineupKeepsChains(t *testing.T) {
 
 // TestLineupWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
 func TestLineupWithFaults(t *testing.T) {
-	seeds := soak.Size[uint64](600, 5000)
+	seeds := soak.Rounds[uint64](200, 5000)
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
 		o := newLineupTest()

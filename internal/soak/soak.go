@@ -1,9 +1,10 @@
 // Package soak decides what runs only in `make soak`, which sets LUNA_SOAK. A test leaves a case out with [Only], so the
-// results show the omission. It repeats a case less often with [Size] or [Duration]. Only tests import the package.
+// results show the omission. It repeats a case less often with [Rounds], [Size] or [Duration]. Only tests import the package.
 package soak
 
 import (
 	"os"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -25,7 +26,7 @@ func Only(tb testing.TB, reason string) {
 	}
 }
 
-// Size returns long in the soak, and short otherwise: a number of rounds, of objects or of bytes.
+// Size returns long in the soak, and short otherwise: a number of objects or of bytes.
 func Size[T ~int | ~int64 | ~uint64](short, long T) T {
 	if _, isSoak := setting(); isSoak {
 		return long
@@ -33,11 +34,18 @@ func Size[T ~int | ~int64 | ~uint64](short, long T) T {
 	return short
 }
 
-// Duration is like [Size] for the length of a test. A duration in the variable, such as LUNA_SOAK=5m, replaces long.
+// Rounds is like [Size] for repetitions. A number in the variable, such as LUNA_SOAK=10, multiplies long.
+func Rounds[T ~int | ~int64 | ~uint64](short, long T) T {
+	value, _ := setting()
+	factor, _ := strconv.Atoi(value)
+	return Size(short, long*T(max(1, factor)))
+}
+
+// Duration is like [Rounds] for the length of a test. A duration in the variable, such as LUNA_SOAK=5m, replaces long.
 func Duration(short, long time.Duration) time.Duration {
 	value, _ := setting()
 	if given, err := time.ParseDuration(value); err == nil {
 		return given
 	}
-	return Size(short, long)
+	return Rounds(short, long)
 }

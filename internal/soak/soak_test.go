@@ -16,12 +16,13 @@ func (r *recorder) Skip(args ...any) { r.skipped = args[0].(string) }
 func TestSettings(t *testing.T) {
 	for _, test := range []struct {
 		value, skipped string
-		size           int
+		size, rounds   int
 		length         time.Duration
 	}{
-		{"", "only in make soak: slow", 1, time.Second},
-		{"1", "", 100, time.Hour},
-		{"5m", "", 100, 5 * time.Minute},
+		{"", "only in make soak: slow", 1, 1, time.Second},
+		{"1", "", 100, 100, time.Hour},
+		{"3", "", 100, 300, 3 * time.Hour},
+		{"5m", "", 100, 100, 5 * time.Minute},
 	} {
 		t.Setenv("LUNA_SOAK", test.value)
 		r := &recorder{TB: t}
@@ -31,6 +32,9 @@ func TestSettings(t *testing.T) {
 		}
 		if got := Size(1, 100); got != test.size {
 			t.Errorf("%q: the size is %d, want %d", test.value, got, test.size)
+		}
+		if got := Rounds(1, 100); got != test.rounds {
+			t.Errorf("%q: got %d rounds, want %d", test.value, got, test.rounds)
 		}
 		if got := Duration(time.Second, time.Hour); got != test.length {
 			t.Errorf("%q: the duration is %s, want %s", test.value, got, test.length)

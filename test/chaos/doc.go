@@ -9,7 +9,7 @@
 // TLS.
 //
 // LUNA_SOAK=1 (make soak) runs the full test time instead of the short time of make test-timing.
-// LUNA_SOAK=5m does the same, but limits TestLinearizable to five minutes. LUNA_PROGRAMS names a
+// LUNA_SOAK=5m does the same, but runs TestLinearizable for five minutes. LUNA_PROGRAMS names a
 // directory with programs to test instead of bin. Each run injects the faults in a new random order
 // and logs the order.
 package chaos

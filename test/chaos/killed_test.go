@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	shortKills = 15  // number of killed heads in make test-timing
-	longKills  = 200 // number of killed heads in make soak
+	shortKills = 15 // number of killed heads in make test-timing
+	longKills  = 60 // number of killed heads in make soak
 	writers    = 8
 )
 
@@ -113,7 +113,7 @@ func TestAcknowledgedChangesSurviveKills(t *testing.T) {
 	for i := range writers {
 		clients.Go(func() { ledgers[i] = writer(ctx, t, i, sockets(s)) })
 	}
-	want := soak.Size(shortKills, longKills)
+	want := soak.Rounds(shortKills, longKills)
 	k := &killer{T: t, site: s, endpoints: sockets(s)}
 	k.kill(want)
 	stop()

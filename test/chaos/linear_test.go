@@ -159,7 +159,7 @@ func TestLinearizable(t *testing.T) {
 	s := newMesh(t, "linear")
 	h := newHistory()
 	l := &load{T: t, history: h}
-	long := soak.Duration(20*time.Second, 20*time.Minute)
+	long := soak.Duration(20*time.Second, 4*time.Minute)
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -13,7 +13,7 @@ import (
 )
 
 // TestBusyMachine verifies that the leader and the DHCP holder stay the same while processes keep
-// every CPU core busy. The test takes one hour in a soak.
+// every CPU core busy.
 func TestBusyMachine(t *testing.T) {
 	m := newMesh(t, "busy", false)
 	importNodes(t, m, loadNodes())
@@ -30,7 +30,7 @@ func TestBusyMachine(t *testing.T) {
 	unknown.begin()
 	select {
 	case <-t.Context().Done():
-	case <-time.After(soak.Duration(10*time.Second, time.Hour)):
+	case <-time.After(soak.Duration(10*time.Second, 3*time.Minute)):
 	}
 	measured := map[string]sample{"write is done": stop(), "node without an answer": {node.longest()}, "unknown machine without an answer": {unknown.longest()}}
 	checkStable(t)

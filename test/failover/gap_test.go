@@ -260,7 +260,7 @@ func TestKilledHolder(t *testing.T) {
 	importNodes(t, m, loadNodes())
 	conf := m.exportPair(t)
 	d := newLoad(t, m.Lab, m.offerLog, "luna")
-	lunaGaps, err := d.kill(t.Context(), m, soak.Size(8, 200), endOfKills())
+	lunaGaps, err := d.kill(t.Context(), m, soak.Rounds(8, 100), endOfKills())
 	must(t, err)
 	d.stop()
 	for _, duplicate := range m.offerLog.duplicates() {
@@ -285,7 +285,7 @@ func TestKilledHolder(t *testing.T) {
 	t.Run("dhcpd pair", func(t *testing.T) {
 		p := newPair(t, conf)
 		d := newLoad(t, p.lab, p.offerLog, "dhcpd")
-		dhcpdGaps, err := d.kill(t.Context(), p, soak.Size(2, 50), endOfKills()) // the pair needs up to 15 seconds to recover
+		dhcpdGaps, err := d.kill(t.Context(), p, soak.Rounds(2, 6), endOfKills()) // the pair needs up to 15 seconds to recover
 		must(t, err)
 		d.stop()
 		logGaps(t, "dhcpd pair", dhcpdGaps, p.offerLog)

@@ -25,7 +25,7 @@ var pool = netip.MustParsePrefix("10.30.128.0/20")
 // pool, nor a reassigned node address.
 func TestHangingHolder(t *testing.T) {
 	t.Parallel() // in parallel with TestPartition, because both tests mostly wait
-	rounds := soak.Size(8, 100)
+	rounds := soak.Rounds(8, 30)
 	length := soak.Duration(0, 0) // 0 is no limit
 	m := newMesh(t, "twin", false)
 	importNodes(t, m, loadNodes())

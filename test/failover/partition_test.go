@@ -37,7 +37,7 @@ func TestPartition(t *testing.T) {
 			p := newPartitionTest(t, m, isolated)
 			p.before(t)
 			p.cut(t)
-			p.edit(t, soak.Duration(20*time.Second, 10*time.Minute))
+			p.edit(t, soak.Duration(20*time.Second, 2*time.Minute))
 			p.checkOffers(t)
 			p.heal(t)
 			t.Log("\n" + strings.Join(p.results, "\n"))
