@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -77,8 +78,10 @@ var mayImport = map[string][]string{
 		"agent/config", "agent/mesh", "api", "diagnosis", "internal/formats/backup", "internal/image/qemu", "internal/install/plan", "internal/node/boothistory",
 		"internal/node/nodeconfig", "internal/node/nodesync", "internal/settings/bootpath", "internal/settings/render", "inventory",
 	},
-	"cmd/luna":         {"agent", "cli", "consensus", "image", "internal/text/textfile"},
+	"cmd/luna":         {"agent", "cli", "cmd/luna/internal/firstgc", "consensus", "image", "internal/text/textfile"},
 	"cmd/luna-install": {"installer", "smallinitrd"},
+
+	"cmd/luna/internal/firstgc": {},
 
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
@@ -150,8 +153,8 @@ var mayImport = map[string][]string{
 	"installer/internal/bootloader": {"internal/install/bootfiles", "installer/internal/disks", "installer/internal/efi", "installer/internal/tree", "internal/install/plan"},
 }
 
-// forAll lists the packages that every package may import. They import no package of this module.
-var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/plural"}
+// forAll lists the packages that every package may import. They import only each other.
+var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/lazyregexp", "internal/text/plural"}
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{
@@ -187,8 +190,15 @@ type source struct {
 
 func sources(t *testing.T) []source {
 	t.Helper()
-	var all []source
-	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
+	all, err := parsedSources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+var parsedSources = sync.OnceValues(func() (all []source, err error) {
+	err = filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -212,11 +222,8 @@ func sources(t *testing.T) []source {
 		all = append(all, source{p, path.Dir(p), f})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return all
-}
+	return all, err
+})
 
 func TestImports(t *testing.T) {
 	for _, s := range sources(t) {

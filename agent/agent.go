@@ -15,7 +15,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -32,6 +31,7 @@ import (
 	"github.com/clustervision/luna/agent/status"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/internal/text/hostlog"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -143,7 +143,7 @@ func matches(cfg *Config, id *identity.Identity) error {
 }
 
 // temporary matches half-written files of a killed agent.
-var temporary = regexp.MustCompile(`^(` + images.WorkDir + `|(identity\.json|addresses\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
+var temporary = lazyregexp.New(`^(` + images.WorkDir + `|(identity\.json|addresses\.json|confirmed|join\.key|restore\.snap)\.)[0-9]+$`)
 
 // removeTemporary removes temporary files of a former run.
 func removeTemporary(cfg *Config) {

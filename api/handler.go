@@ -143,11 +143,12 @@ func (s *server) whileAllowed(ctx context.Context, r *http.Request, min Role, en
 const roleInterval = time.Second
 
 func newServer(b Backend, version string) (*server, *routes) {
+	registering.Lock()
+	defer registering.Unlock()
 	setErrorFormat()
 	s := &server{b: b}
 	mux := &routes{ServeMux: http.NewServeMux(), wrap: s.translating}
 	s.api, s.mux = humago.New(mux, describe(version)), mux
-	describeTypes(s.api.OpenAPI().Components.Schemas)
 	s.cluster()
 	s.credentials()
 	s.objects()

@@ -5,15 +5,15 @@ import (
 	"net"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
 // searchTerm matches a term of a search. Blanks and commas separate the terms, except in the brackets of a hostlist.
-var searchTerm = regexp.MustCompile(`(?:[^\s,\[]|\[[^\]]*\]?)+`)
+var searchTerm = lazyregexp.New(`(?:[^\s,\[]|\[[^\]]*\]?)+`)
 
 // rowTest reports whether a search finds a row.
 type rowTest func(*NodeRow) bool

@@ -4,14 +4,15 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 var (
 	// secretSetting matches the names of passwords, of their hashes, and of keys. Some BMCs show these values.
-	secretSetting = regexp.MustCompile(`(?i)passw|passphrase|passcode|pwd|pswd|secret|credential|(private|shared|auth)[ _]?key`)
+	secretSetting = lazyregexp.New(`(?i)passw|passphrase|passcode|pwd|pswd|secret|credential|(private|shared|auth)[ _]?key`)
 	// loginInURL matches the login in the address of a boot file.
-	loginInURL = regexp.MustCompile(`://[^/]*@`)
+	loginInURL = lazyregexp.New(`://[^/]*@`)
 )
 
 // bios returns the present settings of the firmware.

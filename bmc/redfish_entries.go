@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"net/http"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/stmcginnis/gofish/common"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // This file reads the newest entries of a log. Redfish defines no order, and a log can have thousands of entries.
@@ -58,7 +59,7 @@ func byAge(a, b logEntry) int {
 }
 
 // recordFields matches the technical fields with which some BMCs fill a message, so that the event would not fit into maxText.
-var recordFields = regexp.MustCompile(`(Record_Type|Record_ID|Timestamp|EvM_Rev|Generator_ID|Event_Data_\d) : [^,]*, ?`)
+var recordFields = lazyregexp.New(`(Record_Type|Record_ID|Timestamp|EvM_Rev|Generator_ID|Event_Data_\d) : [^,]*, ?`)
 
 func (e logEntry) event(t Target) Event {
 	text := cmp.Or(e.Message, e.MessageID)

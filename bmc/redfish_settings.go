@@ -6,11 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/stmcginnis/gofish/common"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // This file changes the next boot device and the identification light. Some BMCs accept a change and discard it, so each
@@ -67,7 +68,7 @@ var (
 	overrideTargets = map[Device]string{PXE: "Pxe", Disk: "Hdd", CD: "Cd", Setup: "BiosSetup"}
 	overrideModes   = map[Firmware]string{UEFI: "UEFI", BIOS: "Legacy"}
 	// futureState finds the link in the error with which the firmware of AMI names the resource for the override.
-	futureState = regexp.MustCompile(`FutureState URI ?\(([^)]+)\)`)
+	futureState = lazyregexp.New(`FutureState URI ?\(([^)]+)\)`)
 )
 
 func (r *redfish) nextBoot(ctx context.Context, b Boot) (verified bool, _ error) {

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +35,7 @@ const (
 )
 
 // stageRE matches the names of stages that Luna 1.2 accepted, with a limited length.
-var stageRE = regexp.MustCompile(`^[ a-zA-Z0-9.\-_]{1,64}$`)
+var stageRE = lazyregexp.New(`^[ a-zA-Z0-9.\-_]{1,64}$`)
 
 // luna answers /luna, which has the steps of Luna 1.2.
 func (h *Handler) luna(w http.ResponseWriter, r *http.Request) {

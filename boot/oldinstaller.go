@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -41,10 +42,11 @@ func (in installation) features() []string {
 // text is empty. optional selects the features without which the node can boot.
 func (in installation) unsupported(optional bool) problem.Problem {
 	has := in.features()
+	planOfNode := sync.OnceValue(in.plan)
 	var missing []string
 	var lack problem.Topic
 	for _, f := range planFeatures {
-		if f.optional == optional && !slices.Contains(has, f.name) && f.isUsedBy(in) {
+		if f.optional == optional && !slices.Contains(has, f.name) && f.isUsedBy(in.node, planOfNode) {
 			missing = append(missing, f.what)
 			lack = cmp.Or(lack, f.lack)
 		}

@@ -3,12 +3,12 @@ package boot
 import (
 	"bytes"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -142,12 +142,12 @@ var planFeatures = []planFeature{
 	},
 }
 
-// isUsedBy reports whether an installation needs the feature.
-func (f planFeature) isUsedBy(in installation) bool {
+// isUsedBy reports whether the installation of a node needs the feature.
+func (f planFeature) isUsedBy(n *inventory.Node, planOfNode func() Plan) bool {
 	if f.usedBy != nil {
-		return f.usedBy(in.node)
+		return f.usedBy(n)
 	}
-	return f.used != nil && f.used(in.plan())
+	return f.used != nil && f.used(planOfNode())
 }
 
 func anyInterface(is func(PlanInterface) bool) func(Plan) bool {
@@ -173,7 +173,7 @@ func behindRouter(p Plan) bool {
 	})
 }
 
-var installerMarkRE = regexp.MustCompile(`luna-install features: ([a-z0-9 -]+)\n`)
+var installerMarkRE = lazyregexp.New(`luna-install features: ([a-z0-9 -]+)\n`)
 
 // InstallerFeatures returns the features of a program luna-install, from the content of its file. The program is not
 // started, because it can come from the tree of an osimage. The result is nil for an unknown program.

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 	"time"
 
@@ -28,17 +29,19 @@ var templateFiles embed.FS
 //   - "chain --replace" never returns once the next script has been fetched.
 //   - "--timeout" is the time in ms without progress. Without it, iPXE waits for ever for a head that fails
 //     in the middle of a transfer.
-var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"quote":   quote,
-	"netmask": func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), p.Addr().BitLen())).String() },
-	"comment": func(s string) string { return "#   " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n#   ") },
-	"join":    strings.Join,
-	"next":    func(i int) int { return i + 1 },
-}).ParseFS(templateFiles, "templates/*"))
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(template.FuncMap{
+		"quote":   quote,
+		"netmask": func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), p.Addr().BitLen())).String() },
+		"comment": func(s string) string { return "#   " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n#   ") },
+		"join":    strings.Join,
+		"next":    func(i int) int { return i + 1 },
+	}).ParseFS(templateFiles, "templates/*"))
+})
 
 func render(name string, data any) string {
 	var b bytes.Buffer
-	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
+	if err := templates().ExecuteTemplate(&b, name, data); err != nil {
 		panic(err) // the template does not match its data: a bug that the golden tests find
 	}
 	return b.String()

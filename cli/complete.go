@@ -55,7 +55,7 @@ func completeAll(a *app, c *cobra.Command) {
 	}
 	c.Flags().VisitAll(option)
 	c.PersistentFlags().VisitAll(option)
-	if c.ValidArgsFunction == nil && !c.HasSubCommands() {
+	if c.ValidArgsFunction == nil && !c.HasAvailableSubCommands() { // the request for a completion is a hidden command
 		c.ValidArgsFunction = a.completeArgument
 	}
 }

@@ -70,6 +70,7 @@ func TestPagesHaveValidCommands(t *testing.T) {
 	if len(pages) < 20 {
 		t.Fatalf("the manual has %d pages", len(pages))
 	}
+	root := Root()
 	for _, page := range append(pages, "../README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
@@ -86,7 +87,7 @@ func TestPagesHaveValidCommands(t *testing.T) {
 		for _, code := range inline.FindAllStringSubmatch(strings.ReplaceAll(string(text), "\n", " "), -1) {
 			words := split(withoutShell(code[1]))
 			if words[0] == "luna" && words[1] != "agent" {
-				if _, _, err := programOf("luna").Find(words[1:]); err != nil {
+				if _, _, err := root.Find(words[1:]); err != nil {
 					t.Errorf("%s: '%s': %v", page, code[1], err)
 				}
 			}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -201,7 +201,7 @@ the existing files and adds the new files.`,
 }
 
 // assignmentRE matches an argument KEY=VALUE. A path can contain a '=' too.
-var assignmentRE = regexp.MustCompile(`^[a-z_]+=`)
+var assignmentRE = lazyregexp.New(`^[a-z_]+=`)
 
 // fileWriter completes the command add or set.
 func fileWriter(a *app, c *cobra.Command) *cobra.Command {

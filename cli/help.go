@@ -157,13 +157,16 @@ func columns(facts []fact) string {
 
 // wrapWords fills lines with the words of a text. Unlike [terminal.WrapLine], it never splits a word, which may be an example.
 func wrapWords(text string, room int) (lines []string) {
-	for word := range strings.FieldsSeq(text) {
-		last := len(lines) - 1
-		if last >= 0 && terminal.Width(lines[last]+" "+word) <= room {
-			lines[last] += " " + word
-		} else {
-			lines = append(lines, word)
+	for words := strings.Fields(text); len(words) > 0; {
+		count, width := 1, terminal.Width(words[0])
+		for ; count < len(words); count++ {
+			width += 1 + terminal.Width(words[count])
+			if width > room {
+				break
+			}
 		}
+		lines = append(lines, strings.Join(words[:count], " "))
+		words = words[count:]
 	}
 	return lines
 }

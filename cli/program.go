@@ -31,7 +31,11 @@ func (a *app) program(c *cobra.Command) *cobra.Command {
 	c.CompletionOptions.DisableDefaultCmd = true
 	c.SetHelpFunc(printHelp)
 	c.SetFlagErrorFunc(explainFlag)
-	completeAll(a, c)
+	c.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
+		if cmd.Name() == cobra.ShellCompRequestCmd { // other commands start faster without
+			completeAll(a, c)
+		}
+	}
 	markFailures(c)
 	return c
 }

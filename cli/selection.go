@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -32,7 +32,7 @@ func isPlainName(selection string) bool { return !strings.ContainsAny(selection,
 // selectsNodes reports whether NAME is a selection of nodes, which can consist of several arguments. The help says so.
 func selectsNodes(c *cobra.Command) bool { return strings.Contains(c.Long, aboutSelections) }
 
-var numbers = regexp.MustCompile(`[0-9]+`)
+var numbers = lazyregexp.New(`[0-9]+`)
 
 // isSeries reports whether words differ only in their numbers, like login1 and login2. Such words are names of new objects, while
 // others may be values without a key.
@@ -41,7 +41,7 @@ func isSeries(words []string) bool {
 	return !slices.ContainsFunc(words, func(w string) bool { return numbers.ReplaceAllString(w, "0") != stem })
 }
 
-var exclusion = regexp.MustCompile(`(?:,-|!)([^,!&]+)`)
+var exclusion = lazyregexp.New(`(?:,-|!)([^,!&]+)`)
 
 // checkExclusions warns about an excluded name that no node has. It is probably mistyped, but scripts may exclude deleted nodes.
 func (s *session) checkExclusions(ctx context.Context) {

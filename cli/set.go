@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -54,8 +55,19 @@ func asChange(c *cobra.Command, exclusive ...string) *cobra.Command {
 // isChange reports whether the command runs under its name of Luna 1.2.
 func (s *session) isChange() bool { return s.cmd.Name() == "change" }
 
-// aboutAssignments explains KEY=VALUE for a type of objects.
+var assignmentTexts sync.Map // by the type of objects
+
+// aboutAssignments explains KEY=VALUE for a type of objects. Each start of luna needs each text for several commands.
 func aboutAssignments(object string) string {
+	text, known := assignmentTexts.Load(object)
+	if !known {
+		text = describeAssignments(object)
+		assignmentTexts.Store(object, text)
+	}
+	return text.(string)
+}
+
+func describeAssignments(object string) string {
 	var keys []fact
 	for _, f := range inventory.FieldsOf(object) {
 		switch {

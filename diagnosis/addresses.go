@@ -1,10 +1,9 @@
 package diagnosis
 
 import (
-	"regexp"
-
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -14,7 +13,7 @@ const powerOff = "ssh {node} poweroff"
 var waitRules = []rule{
 	{
 		name: "earlier-machine", alone: true, node: func(n *node) *match { return n.waitsFor(false) },
-		warning: regexp.MustCompile(`while an earlier machine runs \(.* still has (?P<address>\S+), an address of node '(?P<node>[^']+)'`),
+		warning: lazyregexp.New(`while an earlier machine runs \(.* still has (?P<address>\S+), an address of node '(?P<node>[^']+)'`),
 		heading: "the replaced machine is still running",
 		cause:   "the node has a new MAC address, but its earlier machine still runs, or has only just stopped. DHCP gives the node no address until a minute after the last answer of that machine",
 		remedies: try(
@@ -23,7 +22,7 @@ var waitRules = []rule{
 	},
 	{
 		name: "exchanged-machines", alone: true, node: func(n *node) *match { return n.waitsFor(true) },
-		warning: regexp.MustCompile(`while the machine of another node has it \(.* an address of node '(?P<node>[^']+)'`),
+		warning: lazyregexp.New(`while the machine of another node has it \(.* an address of node '(?P<node>[^']+)'`),
 		heading: "a swapped machine still uses its old address",
 		cause: "a MAC address has moved to another node, but its machine still runs with the old address, so DHCP cannot give out this address. " +
 			"Switch that machine off, or both machines after an exchange, and wait a minute before the next start",

@@ -1,13 +1,13 @@
 package diagnosis
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -16,11 +16,11 @@ const erases = ". An installation can erase the disk"
 
 var (
 	// bootsAgain matches the commands after which a machine boots from the heads.
-	bootsAgain = regexp.MustCompile(`^lpower \S+ (on|reset|cycle)$|^ssh \S+ reboot$| nextboot \S+ pxe| service=no$|^luna node (assign|redeploy) `)
+	bootsAgain = lazyregexp.New(`^lpower \S+ (on|reset|cycle)$|^ssh \S+ reboot$| nextboot \S+ pxe| service=no$|^luna node (assign|redeploy) `)
 	// aboutImage matches the commands for the osimage and the scripts, which a system on a disk no longer uses.
-	aboutImage = regexp.MustCompile(`^(lchroot|luna osimage|luna log group/)`)
+	aboutImage = lazyregexp.New(`^(lchroot|luna osimage|luna log group/)`)
 	// needsBMC matches the commands that work only with a BMC.
-	needsBMC = regexp.MustCompile(`^(lpower|luna node bmc|luna node console|luna node nextboot) `)
+	needsBMC = lazyregexp.New(`^(lpower|luna node bmc|luna node console|luna node nextboot) `)
 )
 
 // hasScriptRoot reports whether a script provides the root file system. Such a script usually creates partitions.

@@ -7,13 +7,13 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -230,7 +230,7 @@ const (
 )
 
 // inBraces matches a name in the text of a rule.
-var inBraces = regexp.MustCompile(`\{\w+\}`)
+var inBraces = lazyregexp.New(`\{\w+\}`)
 
 // fill replaces the names in braces.
 func (m *match) fill(text string) string {
@@ -238,10 +238,10 @@ func (m *match) fill(text string) string {
 }
 
 // unquoted matches a value that a shell does not change.
-var unquoted = regexp.MustCompile(`^[\w@%+=:,./\[\]-]*$`)
+var unquoted = lazyregexp.New(`^[\w@%+=:,./\[\]-]*$`)
 
 // optionList matches several options that a shell does not change.
-var optionList = regexp.MustCompile(`^( ?--[\w@+=,./-]+)+$`)
+var optionList = lazyregexp.New(`^( ?--[\w@+=,./-]+)+$`)
 
 // command replaces the names in braces with quoted values, because a machine or a switch can choose a value.
 func (m *match) command(text string) string {

@@ -1,18 +1,18 @@
 package diagnosis
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
 // warningRules recognize a problem of the heads by a warning of the cluster. The last rule applies to each warning.
 var warningRules = []rule{
 	{
-		name: "no-quorum", warning: regexp.MustCompile(`there is no leader, so nothing can be changed: (?P<reason>.*)`),
+		name: "no-quorum", warning: lazyregexp.New(`there is no leader, so nothing can be changed: (?P<reason>.*)`),
 		heading: "the heads have lost their quorum",
 		cause:   "the majority of the heads does not answer. Known nodes still boot, and changes are refused",
 		remedies: try(
@@ -21,7 +21,7 @@ var warningRules = []rule{
 			"luna cluster recover --help", "only if the heads are lost for ever: read how to continue with this head alone"),
 	},
 	{
-		name: "head-failed", warning: regexp.MustCompile(`^(?P<head>\S+): (has not answered|does not answer|its agent was stopped)`),
+		name: "head-failed", warning: lazyregexp.New(`^(?P<head>\S+): (has not answered|does not answer|its agent was stopped)`),
 		heading: "head {head} is down",
 		cause:   "head {head} is off, or its agent does not run",
 		remedies: try(
@@ -30,13 +30,13 @@ var warningRules = []rule{
 			"luna head replace --help", "if the machine is lost: read how to replace the head"),
 	},
 	{
-		name: "head-cut-off", warning: regexp.MustCompile(`^(?P<head>\S+): (has no contact to a leader|is alive, but has not answered)`),
+		name: "head-cut-off", warning: lazyregexp.New(`^(?P<head>\S+): (has no contact to a leader|is alive, but has not answered)`),
 		heading:  "head {head} cannot reach the other heads",
 		cause:    "head {head} has no contact to the other heads. If these heads run, check the network: the ports 7051, 7946 and 8300 must be open",
 		remedies: try("luna head show {head}", "show the state of the head"),
 	},
 	{
-		name: "head-address", warning: regexp.MustCompile(`^(?P<head>\S+): address: no active interface has the address (?P<address>\S+)`),
+		name: "head-address", warning: lazyregexp.New(`^(?P<head>\S+): address: no active interface has the address (?P<address>\S+)`),
 		heading: "head {head} has lost its address",
 		cause:   "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
 		remedies: try(
@@ -44,7 +44,7 @@ var warningRules = []rule{
 			"luna head connect --address ADDRESS", "on {head}, if the head has a new address"),
 	},
 	{
-		name: "head-moved", warning: regexp.MustCompile(`^(?P<head>\S+): address: this head has moved from (?P<old>\S+) to (?P<address>\S+),`),
+		name: "head-moved", warning: lazyregexp.New(`^(?P<head>\S+): address: this head has moved from (?P<old>\S+) to (?P<address>\S+),`),
 		heading: "the address of head {head} has changed",
 		cause:   "head {head} has moved from {old} to {address}, and does not find the other heads from there",
 		remedies: try(
@@ -52,7 +52,7 @@ var warningRules = []rule{
 			"luna head connect ADDRESS", "on {head}, if the other heads have new addresses too"),
 	},
 	{
-		name: "head-clock", warning: regexp.MustCompile(`^(?P<head>\S+): (its clock is|the clocks of)`),
+		name: "head-clock", warning: lazyregexp.New(`^(?P<head>\S+): (its clock is|the clocks of)`),
 		heading: "the clock of head {head} is wrong",
 		cause:   "the clock of head {head} is wrong",
 		remedies: try(
@@ -60,7 +60,7 @@ var warningRules = []rule{
 			"systemctl enable --now chronyd", "synchronize the clock with NTP, on {head}"),
 	},
 	{
-		name: "head-disk", warning: regexp.MustCompile(`^(?P<head>\S+): .*(the disk of (?P<path>\S+) (is|has)|no space left on device)`),
+		name: "head-disk", warning: lazyregexp.New(`^(?P<head>\S+): .*(the disk of (?P<path>\S+) (is|has)|no space left on device)`),
 		heading: "a disk of head {head} is full",
 		cause:   "a disk of head {head} is full",
 		remedies: try(
@@ -68,7 +68,7 @@ var warningRules = []rule{
 			"du -xsh /var/lib/luna/* /var/log", "find large files, on {head}"),
 	},
 	{
-		name: "image-lost", warning: regexp.MustCompile(`no head holds it any more .*luna osimage pack (?P<image>[\w.-]+)`),
+		name: "image-lost", warning: lazyregexp.New(`no head holds it any more .*luna osimage pack (?P<image>[\w.-]+)`),
 		heading: "no head has a copy of osimage {image}",
 		cause:   "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
 		remedies: try(
@@ -76,13 +76,13 @@ var warningRules = []rule{
 			"luna osimage grab {image} --host NODE", "if the image directory is lost too: copy the files of a running node to a new one"),
 	},
 	{
-		name: "pool-full", warning: regexp.MustCompile(`every address of the DHCP range (?P<range>\S+) of network '(?P<network>[^']+)' is leased`),
+		name: "pool-full", warning: lazyregexp.New(`every address of the DHCP range (?P<range>\S+) of network '(?P<network>[^']+)' is leased`),
 		heading:  "the DHCP range of network {network} is exhausted",
 		cause:    "the DHCP range {range} of network {network} has no free address for unknown machines",
 		remedies: try("luna network set {network} dhcp_range=START-END", "set a larger range"),
 	},
 	{
-		name: "warning", warning: regexp.MustCompile(`^(?P<text>.*)$`),
+		name: "warning", warning: lazyregexp.New(`^(?P<text>.*)$`),
 		heading: "{text}",
 		cause:   "{text}",
 	},

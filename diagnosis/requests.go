@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,7 +29,7 @@ var requestRules = []rule{
 		remedies: try("lpower {nodes} on", "switch the machine on"),
 	},
 	{
-		name: "foreign-dhcp", node: usesForeignServer, warning: regexp.MustCompile(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
+		name: "foreign-dhcp", node: usesForeignServer, warning: lazyregexp.New(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
 		heading: "a foreign DHCP server answers",
 		cause:   "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
 		remedies: try(
@@ -45,7 +45,7 @@ var requestRules = []rule{
 			"luna network set {network} reservedips+={address}", "then reserve the old address for the other machine"),
 	},
 	{
-		name: "no-loader", node: lacksLoader, warning: regexp.MustCompile(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),
+		name: "no-loader", node: lacksLoader, warning: lazyregexp.New(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),
 		heading:  "the heads lack a boot loader for the firmware",
 		cause:    "the heads have no boot loader for the firmware of the machine ({firmware})",
 		remedies: try("luna status", "show the package with the boot loader, and install it on each head"),

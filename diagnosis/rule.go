@@ -2,11 +2,11 @@ package diagnosis
 
 import (
 	"maps"
-	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -36,7 +36,7 @@ type rule struct {
 	// change of these fields, because the undo of an unrelated change would do harm.
 	fields string
 	// warning is a pattern for the warnings of the cluster.
-	warning *regexp.Regexp
+	warning *lazyregexp.Regexp
 }
 
 // match has the result of a rule that applies.
@@ -74,7 +74,7 @@ func (m *match) with(name, value string) *match {
 }
 
 // named returns a match with the named groups of a regular expression, or nil if the text does not match.
-func named(re *regexp.Regexp, text string) *match {
+func named(re *lazyregexp.Regexp, text string) *match {
 	found := re.FindStringSubmatch(text)
 	if found == nil {
 		return nil
@@ -100,7 +100,7 @@ const (
 // says returns a function that looks for a regular expression in the message of a failed stage, and in the last lines of the
 // console.
 func says(pattern string) func(*node) *match {
-	re := regexp.MustCompile(pattern)
+	re := lazyregexp.New(pattern)
 	return func(n *node) *match {
 		if n.status.Failed {
 			output := lines(n.status.Message, outputLines)

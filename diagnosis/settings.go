@@ -2,12 +2,12 @@ package diagnosis
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -37,7 +37,7 @@ var settingRules = []rule{
 	},
 	{
 		name: "unreachable-network", fields: networkFields, node: beforeInstaller(cannotReachHeads),
-		warning: regexp.MustCompile(`the nodes of group '(?P<group>[^']+)' boot from network '(?P<network>[^']+)', in which no head has an address`),
+		warning: lazyregexp.New(`the nodes of group '(?P<group>[^']+)' boot from network '(?P<network>[^']+)', in which no head has an address`),
 		heading: "network {network} has neither a head nor a gateway",
 		cause:   "the nodes of group {group} boot from network {network}, in which no head has an address, and which has no gateway. Witnesses do not count",
 		remedies: try(
@@ -47,7 +47,7 @@ var settingRules = []rule{
 	},
 	{
 		name: "no-dhcp", fields: "group interfaces dhcp dhcp_range", node: beforeInstaller(lacksDHCP),
-		warning: regexp.MustCompile(`boot from network '(?P<network>[^']+)', on which no head answers DHCP`),
+		warning: lazyregexp.New(`boot from network '(?P<network>[^']+)', on which no head answers DHCP`),
 		heading: "DHCP is off in network {network}",
 		cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
 		remedies: try(
@@ -56,7 +56,7 @@ var settingRules = []rule{
 	},
 	{
 		name: "no-dhcp-head", node: beforeInstaller(lacksHolder),
-		warning: regexp.MustCompile(`no head answers DHCP on network '(?P<network>[^']+)'`),
+		warning: lazyregexp.New(`no head answers DHCP on network '(?P<network>[^']+)'`),
 		heading: "network {network} has no active DHCP server",
 		cause:   "no live head answers DHCP on network {network}: the heads with an address in the network are off or drained",
 		remedies: try(
@@ -67,7 +67,7 @@ var settingRules = []rule{
 	wrongPin("group"),
 	{
 		name: "all-withdrawn", fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion),
-		warning: regexp.MustCompile(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
+		warning: lazyregexp.New(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
 		heading: "all versions of osimage {image} are rolled back",
 		cause:   "all versions of osimage {image} are rolled back",
 		remedies: try(
@@ -76,7 +76,7 @@ var settingRules = []rule{
 	},
 	{
 		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
-		warning:  regexp.MustCompile(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
+		warning:  lazyregexp.New(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
 		heading:  "osimage {image} has not been built",
 		cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
 		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the image directory"),

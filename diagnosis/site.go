@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,7 +29,7 @@ type site struct {
 	changes   *reach.Log
 	undos     map[uint64]undoFacts            // by log entry
 	ranWell   map[inventory.ID]map[string]int // results of goodRuns
-	byPattern map[*regexp.Regexp][]*match     // the warnings of the cluster
+	byPattern map[*lazyregexp.Regexp][]*match // the warnings of the cluster
 	atPort    map[place][]string              // nodes with the switch port in the inventory
 
 	findings []*finding
@@ -65,7 +65,7 @@ type node struct {
 func newSite(f Facts) *site {
 	s := &site{
 		Facts: f, undos: map[uint64]undoFacts{}, ranWell: map[inventory.ID]map[string]int{}, byName: map[string]*node{}, works: map[inventory.ID]bool{},
-		explained: map[inventory.MAC]bool{}, byCause: map[string]*finding{}, atPort: map[place][]string{}, byPattern: map[*regexp.Regexp][]*match{},
+		explained: map[inventory.MAC]bool{}, byCause: map[string]*finding{}, atPort: map[place][]string{}, byPattern: map[*lazyregexp.Regexp][]*match{},
 		booting: booting(f), bootingIn: map[string][]api.Machine{}, ports: map[string]api.PortMAC{}, answers: map[inventory.ID]bool{}, silent: map[inventory.ID]int{},
 	}
 	for _, m := range s.booting {

@@ -1,12 +1,12 @@
 package diagnosis
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/reach"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,7 +20,7 @@ func isPinned(n *node) bool {
 func wrongPin(object string) rule {
 	return rule{
 		name: "wrong-" + object + "-pin", fields: "group osimage version",
-		warning: regexp.MustCompile(`^` + object + ` '(?P<name>[^']+)' has version=(?P<version>\S+), and osimage '(?P<image>[^']+)' has no such version`),
+		warning: lazyregexp.New(`^` + object + ` '(?P<name>[^']+)' has version=(?P<version>\S+), and osimage '(?P<image>[^']+)' has no such version`),
 		heading: "the " + object + " is pinned to a missing version",
 		cause:   object + " {name} is pinned to version {version}, which osimage {image} does not have",
 		remedies: try(

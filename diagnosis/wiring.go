@@ -1,17 +1,17 @@
 package diagnosis
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // The warnings about the addresses, the routes and the name servers of the heads.
 var (
-	warnsOfRoute    = regexp.MustCompile(`^(?P<head>\S+): no route leads to network '(?P<network>[^']+)' \((?P<prefix>[^)]+)\)`)
-	warnsOfConflict = regexp.MustCompile(`answers? for the address (?P<address>\S+) of node '(?P<name>[^']+)': (?P<macs>.*)`)
-	warnsOfHead     = regexp.MustCompile(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), which belongs to node '(?P<name>[^']+)'`)
+	warnsOfRoute    = lazyregexp.New(`^(?P<head>\S+): no route leads to network '(?P<network>[^']+)' \((?P<prefix>[^)]+)\)`)
+	warnsOfConflict = lazyregexp.New(`answers? for the address (?P<address>\S+) of node '(?P<name>[^']+)': (?P<macs>.*)`)
+	warnsOfHead     = lazyregexp.New(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), which belongs to node '(?P<name>[^']+)'`)
 )
 
 const findPort = "find the switch ports of the machines"
@@ -41,19 +41,19 @@ var wiringRules = []rule{
 			"sysctl net.ipv4.conf.all.arp_ignore=1", "on the node, only if the answers come from two of its own cards"),
 	},
 	{
-		name: "head-address-conflict", warning: regexp.MustCompile(`answers? for the address (?P<address>\S+) of head '(?P<head>[^']+)': (?P<macs>.*)`),
+		name: "head-address-conflict", warning: lazyregexp.New(`answers? for the address (?P<address>\S+) of head '(?P<head>[^']+)': (?P<macs>.*)`),
 		heading:  "another machine uses the address of head {head}",
 		cause:    "address conflict: another machine uses the address {address} of head {head}. The answers come from {macs}",
 		remedies: try("luna cluster listmacs", findPort+", and switch the other machine off or change its address"),
 	},
 	{
-		name: "head-has-device-address", warning: regexp.MustCompile(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), which belongs to (?P<device>(switch|otherdev) '[^']+')`),
+		name: "head-has-device-address", warning: lazyregexp.New(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), which belongs to (?P<device>(switch|otherdev) '[^']+')`),
 		heading:  "head {head} uses the address of {device}",
 		cause:    "address conflict: head {head} has the address {address} of {device}",
 		remedies: try("ip address", "find the address on head {head}, and give the head or the device another one"),
 	},
 	{
-		name: "head-netmask", warning: regexp.MustCompile(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), but network '(?P<network>[^']+)' is (?P<prefix>\S+)\. `),
+		name: "head-netmask", warning: lazyregexp.New(`^head '(?P<head>[^']+)' has the address (?P<address>\S+), but network '(?P<network>[^']+)' is (?P<prefix>\S+)\. `),
 		heading: "the netmask of head {head} is wrong",
 		cause:   "the netmask of head {head} is wrong: the head has {address}, but network {network} is {prefix}",
 		remedies: try(
@@ -61,7 +61,7 @@ var wiringRules = []rule{
 			"luna network set {network} network=ADDRESS/LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
 	},
 	{
-		name: "router-not-managed", warning: regexp.MustCompile(`the IPv6 router (?P<router>\S+) advertises without the managed flag`),
+		name: "router-not-managed", warning: lazyregexp.New(`the IPv6 router (?P<router>\S+) advertises without the managed flag`),
 		heading: "the IPv6 router does not set the managed flag",
 		cause:   "the advertisements of the IPv6 router {router} lack the managed flag, so iPXE does not ask the heads for an address",
 		remedies: try(
@@ -69,7 +69,7 @@ var wiringRules = []rule{
 			"luna doctor", "show the MAC address of the router"),
 	},
 	{
-		name: "dns-forwarder", warning: regexp.MustCompile(`^\S+: the DNS forwarder (?P<server>\S+) does not answer`),
+		name: "dns-forwarder", warning: lazyregexp.New(`^\S+: the DNS forwarder (?P<server>\S+) does not answer`),
 		heading: "the DNS forwarder {server} does not answer",
 		cause:   "the DNS forwarder {server} does not answer, so names outside the cluster resolve slowly or not at all",
 		remedies: try(
@@ -79,7 +79,7 @@ var wiringRules = []rule{
 }
 
 // warnedOf returns a function that finds a warning whose group "name" is the name of a node.
-func warnedOf(pattern *regexp.Regexp) func(*node) *match {
+func warnedOf(pattern *lazyregexp.Regexp) func(*node) *match {
 	return func(n *node) *match {
 		for _, m := range n.site.warnings(pattern) {
 			if m.values["name"] == n.Name {
@@ -91,7 +91,7 @@ func warnedOf(pattern *regexp.Regexp) func(*node) *match {
 }
 
 // warnings returns the warnings of the cluster that fit a pattern.
-func (s *site) warnings(pattern *regexp.Regexp) []*match {
+func (s *site) warnings(pattern *lazyregexp.Regexp) []*match {
 	found, known := s.byPattern[pattern]
 	if known {
 		return found

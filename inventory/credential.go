@@ -2,9 +2,10 @@ package inventory
 
 import (
 	"iter"
-	"regexp"
 	"slices"
 	"time"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // Credential allows a person or a program to use the API of the heads. The heads accept a certificate of a person
@@ -31,7 +32,7 @@ const (
 	MaxCredentialLife = 3 * CredentialLife
 )
 
-var keyRE = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var keyRE = lazyregexp.New(`^[0-9a-f]{64}$`)
 
 // Check returns an error if a credential cannot have the name, the role or the lifetime.
 func (c *Credential) Check() error {

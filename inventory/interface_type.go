@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // InterfaceSettings are the settings of a group interface that do not refer to networks.
@@ -35,8 +35,8 @@ const (
 
 var (
 	interfaceTypes = []string{TypeEthernet, TypeInfiniBand, TypeBond, TypeBridge, TypeVLAN}
-	bondRE         = regexp.MustCompile(`^bond[0-9]+$`)
-	bridgeRE       = regexp.MustCompile(`^br[0-9]+$`)
+	bondRE         = lazyregexp.New(`^bond[0-9]+$`)
+	bridgeRE       = lazyregexp.New(`^br[0-9]+$`)
 )
 
 // LinkOptions lists the supported options of bonds and bridges. The names are those of the kernel.

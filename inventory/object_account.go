@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/authkeys"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // Account is a user, a group of users, or both with one name. Every node merges the accounts by name into those of its
@@ -47,10 +47,10 @@ const maxAccounts = 10_000
 const accountName = `[A-Za-z0-9_][A-Za-z0-9_.@-]{0,30}[A-Za-z0-9_.$-]?`
 
 var (
-	accountRE = regexp.MustCompile(`^` + accountName + `$`)
-	agingRE   = regexp.MustCompile(`^\d{0,7}(:\d{0,7}){4}$`)
+	accountRE = lazyregexp.New(`^` + accountName + `$`)
+	agingRE   = lazyregexp.New(`^\d{0,7}(:\d{0,7}){4}$`)
 	// hashRE matches the hashes of crypt(5) with a prefix, and locked passwords. So a plain password is refused.
-	hashRE = regexp.MustCompile(`^[!*]*(\$[0-9a-z]+\$[!-9;-~]+)?$`)
+	hashRE = lazyregexp.New(`^[!*]*(\$[0-9a-z]+\$[!-9;-~]+)?$`)
 )
 
 // Account returns the account with the given name.

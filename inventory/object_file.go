@@ -4,11 +4,12 @@ import (
 	"encoding/base64"
 	"iter"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // File is a file that nodes get in addition to their osimage. The name is PATH for all nodes, %GROUP:PATH, @TAG:PATH or
@@ -125,8 +126,8 @@ func checkFileName(name string) error {
 }
 
 var (
-	modeRE  = regexp.MustCompile(`^0?[0-7]{3,4}$`)
-	ownerRE = regexp.MustCompile(`^` + accountName + `(:` + accountName + `)?$`)
+	modeRE  = lazyregexp.New(`^0?[0-7]{3,4}$`)
+	ownerRE = lazyregexp.New(`^` + accountName + `(:` + accountName + `)?$`)
 )
 
 // check checks each field alone. No error contains the content.

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 	"time"
 
@@ -203,7 +204,7 @@ func dhcpdConf(inv *inventory.Inventory, peer dhcpdPeer, wires []sharedWire) (st
 		}
 	}
 	var text strings.Builder
-	if err := dhcpdTemplate.Execute(&text, data); err != nil {
+	if err := dhcpdTemplate().Execute(&text, data); err != nil {
 		return "", fmt.Errorf("write a configuration for dhcpd: %w", err)
 	}
 	return text.String(), nil
@@ -263,30 +264,32 @@ func hostsOf(inv *inventory.Inventory, n *inventory.Node, subnets []dhcpdSubnet)
 //go:embed dhcpd.conf.tmpl
 var dhcpdText string
 
-var dhcpdTemplate = template.Must(template.New("dhcpd").Funcs(template.FuncMap{
-	// mac returns an expression for the machine's hardware address. dhcpd prints octets without a leading zero.
-	"mac": func() string {
-		var octets []string
-		for i := 1; i <= 6; i++ {
-			octets = append(octets, fmt.Sprintf(`suffix(concat("0", binary-to-ascii(16, 8, "", substring(hardware, %d, 1))), 2)`, i))
-		}
-		return strings.Join(octets, ", \":\",\n\t\t\t")
-	},
-	"arch": func(arches []boot.Arch) string {
-		var tests []string
-		for _, a := range arches {
-			tests = append(tests, fmt.Sprintf("substring(option luna-arch, 0, 2) = %02x:%02x", a>>8, a&0xff))
-		}
-		return strings.Join(tests, " or ")
-	},
-	// file returns an expression for the boot file of a platform, with the prefixes of a shim and of iPXE.
-	"file": func(signed bool, p boot.Platform, shimPrefix, prefix string) string {
-		before, after, hasShim := strings.Cut(boot.ShimFile("*", p.Arches[0]), "*")
-		if !signed || !hasShim {
-			return fmt.Sprintf("%q", prefix+p.Loader)
-		}
-		return fmt.Sprintf("= pick-first-value(concat(%q, config-option luna.signed, %q), %q)", shimPrefix+before, after, prefix+p.Loader)
-	},
-	"octets":       func(a netip.Addr) string { return net.HardwareAddr(a.AsSlice()).String() },
-	"configPrefix": func() string { return boot.ConfigPrefix },
-}).Parse(dhcpdText))
+var dhcpdTemplate = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("dhcpd").Funcs(template.FuncMap{
+		// mac returns an expression for the machine's hardware address. dhcpd prints octets without a leading zero.
+		"mac": func() string {
+			var octets []string
+			for i := 1; i <= 6; i++ {
+				octets = append(octets, fmt.Sprintf(`suffix(concat("0", binary-to-ascii(16, 8, "", substring(hardware, %d, 1))), 2)`, i))
+			}
+			return strings.Join(octets, ", \":\",\n\t\t\t")
+		},
+		"arch": func(arches []boot.Arch) string {
+			var tests []string
+			for _, a := range arches {
+				tests = append(tests, fmt.Sprintf("substring(option luna-arch, 0, 2) = %02x:%02x", a>>8, a&0xff))
+			}
+			return strings.Join(tests, " or ")
+		},
+		// file returns an expression for the boot file of a platform, with the prefixes of a shim and of iPXE.
+		"file": func(signed bool, p boot.Platform, shimPrefix, prefix string) string {
+			before, after, hasShim := strings.Cut(boot.ShimFile("*", p.Arches[0]), "*")
+			if !signed || !hasShim {
+				return fmt.Sprintf("%q", prefix+p.Loader)
+			}
+			return fmt.Sprintf("= pick-first-value(concat(%q, config-option luna.signed, %q), %q)", shimPrefix+before, after, prefix+p.Loader)
+		},
+		"octets":       func(a netip.Addr) string { return net.HardwareAddr(a.AsSlice()).String() },
+		"configPrefix": func() string { return boot.ConfigPrefix },
+	}).Parse(dhcpdText))
+})

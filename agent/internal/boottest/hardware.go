@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/clustervision/luna/internal/image/qemu"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +35,7 @@ type hardware struct {
 	written int64  // bytes that the installation writes to all disks
 }
 
-var mentionsUEFI = regexp.MustCompile(`(?i)\b(u?efi|esp)\b|efibootmgr`)
+var mentionsUEFI = lazyregexp.New(`(?i)\b(u?efi|esp)\b|efibootmgr`)
 
 func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions) (hardware, error) {
 	h := hardware{Machine: qemu.Machine{Name: ownName, Arch: cmp.Or(v.Arch, runtime.GOARCH), Tap: "test0", Variables: "variables"}}
@@ -78,7 +78,7 @@ func hardwareFor(g inventory.Group, v inventory.ImageVersion, o api.TestOptions)
 	return h, nil
 }
 
-var diskName = regexp.MustCompile(`/dev/(?:(sd|vd)([a-z])|nvme(\d)n1)`)
+var diskName = lazyregexp.New(`/dev/(?:(sd|vd)([a-z])|nvme(\d)n1)`)
 
 // addScriptDisks adds the disks that scripts name. Linux names the disks of a bus in their order.
 func (h *hardware) addScriptDisks(scripts string) {
@@ -147,7 +147,7 @@ func (h *hardware) selectCPU(ctx context.Context, kernel string) error {
 }
 
 // needsAVX matches the kernels of the RHEL family since version 10. The builds of AlmaLinux for older CPUs end with _v2.
-var needsAVX = regexp.MustCompile(`\.el[1-9]\d.*\.x86_64($|\+)`)
+var needsAVX = lazyregexp.New(`\.el[1-9]\d.*\.x86_64($|\+)`)
 
 func (h hardware) describe(root string) string {
 	firmware, speed := "BIOS", "emulation"

@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -211,7 +212,7 @@ func messagesOf(p problem.Problem, console []string) []string {
 	if program == "" {
 		return nil
 	}
-	messages := matching(console, regexp.MustCompile(`(^|[ /])`+regexp.QuoteMeta(program)+`: `))
+	messages := matching(console, lazyregexp.New(`(^|[ /])`+regexp.QuoteMeta(program)+`: `))
 	return lastLines(slices.DeleteFunc(messages, func(line string) bool { return strings.Contains(line, p.Text) }))
 }
 

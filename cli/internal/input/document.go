@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -112,7 +112,7 @@ func (d *Document) merge(all, fields map[string]any, root *yaml.Node, continued 
 }
 
 // unknownField matches the error of encoding/json for an unknown field.
-var unknownField = regexp.MustCompile(`unknown field "([^"]*)"`)
+var unknownField = lazyregexp.New(`unknown field "([^"]*)"`)
 
 // Explain adds the file name and the line number of the object, address or field to an error of
 // the head.

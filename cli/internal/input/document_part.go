@@ -2,9 +2,10 @@ package input
 
 import (
 	"bytes"
-	"regexp"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // continues reports whether the part continues the last section of the part before.
@@ -33,9 +34,9 @@ type yamlPart struct {
 
 var (
 	// sectionLine matches the first line of a section.
-	sectionLine = regexp.MustCompile(`^[a-z]+: *(#.*)?$`)
+	sectionLine = lazyregexp.New(`^[a-z]+: *(#.*)?$`)
 	// blockHeader matches the beginning of a text with several lines.
-	blockHeader = regexp.MustCompile(`^[|>][-+1-9]{0,2}( +#.*)?$`)
+	blockHeader = lazyregexp.New(`^[|>][-+1-9]{0,2}( +#.*)?$`)
 )
 
 // exceedsText reports whether a document has more than limit bytes without its indentation. Escape sequences count less,

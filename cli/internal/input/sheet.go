@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -145,7 +145,7 @@ func noHeader(file string, rows []row) error {
 }
 
 // separatorLine matches the first line with which a file tells Excel its delimiter.
-var separatorLine = regexp.MustCompile(`^"?sep=([,;\t|])"?[,;\t]*\n`)
+var separatorLine = lazyregexp.New(`^"?sep=([,;\t|])"?[,;\t]*\n`)
 
 // csvSheet finds the delimiter and the header of a table in a text file. The best header determines the delimiter.
 func (o *TableOptions) csvSheet(file string, content []byte) (*sheet, error) {

@@ -3,9 +3,10 @@ package local
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // SSHD has the settings of the local sshd for logins by key.
@@ -17,9 +18,9 @@ type SSHD struct {
 }
 
 var (
-	settingRE = regexp.MustCompile(`^\s*(\w+)[\s=]+(.*)`)
-	valueRE   = regexp.MustCompile(`"[^"]*"|#.*|\S+`)
-	ruleRE    = regexp.MustCompile(`(?i)^((Allow|Deny)(Users|Groups)|RevokedKeys|AuthorizedKeys(File|Command)|ForceCommand|ChrootDirectory|AuthenticationMethods|TrustedUserCAKeys) ` +
+	settingRE = lazyregexp.New(`^\s*(\w+)[\s=]+(.*)`)
+	valueRE   = lazyregexp.New(`"[^"]*"|#.*|\S+`)
+	ruleRE    = lazyregexp.New(`(?i)^((Allow|Deny)(Users|Groups)|RevokedKeys|AuthorizedKeys(File|Command)|ForceCommand|ChrootDirectory|AuthenticationMethods|TrustedUserCAKeys) ` +
 		`|^PubkeyAuthentication no$|^PermitRootLogin (no|forced-commands-only)$`)
 )
 

@@ -9,9 +9,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
-	"regexp"
 
 	"github.com/clustervision/luna/cli/internal/input"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -29,9 +29,9 @@ const (
 )
 
 var (
-	warewulfKey = regexp.MustCompile(`(?m)^["']?(WW_INTERNAL|nodeprofiles|nodes)["']? *:(\s|$)`)
-	lunaKey     = regexp.MustCompile(`(?m)^["']?luna["']? *:`)
-	xcatLine    = regexp.MustCompile(`(?m)^(# <xCAT data object stanza file>|[ \t]*objtype[ \t]*=|Object name: )`)
+	warewulfKey = lazyregexp.New(`(?m)^["']?(WW_INTERNAL|nodeprofiles|nodes)["']? *:(\s|$)`)
+	lunaKey     = lazyregexp.New(`(?m)^["']?luna["']? *:`)
+	xcatLine    = lazyregexp.New(`(?m)^(# <xCAT data object stanza file>|[ \t]*objtype[ \t]*=|Object name: )`)
 )
 
 // Recognize returns the program that has written a file, or "".

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/disklayout"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // disk is a disk of a node as a set of the field disks.
@@ -101,7 +101,7 @@ func (d *disk) take(f nodeFields, keys ...string) value {
 }
 
 // partitionSuffix matches what the name of a partition adds to the name of its disk.
-var partitionSuffix = regexp.MustCompile(`^(?:p|-part)?([0-9]+)$`)
+var partitionSuffix = lazyregexp.New(`^(?:p|-part)?([0-9]+)$`)
 
 // addPartition adds a partition with its file system.
 func (d *disk) addPartition(f nodeFields, label string) {

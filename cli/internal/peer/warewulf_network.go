@@ -2,10 +2,10 @@ package peer
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -210,7 +210,7 @@ func (d *netdev) readType(kind value) {
 	}
 }
 
-var nameserverTag = regexp.MustCompile(`^DNS[0-9]*$`)
+var nameserverTag = lazyregexp.New(`^DNS[0-9]*$`)
 
 // networkTag reads a tag of a device, if the network files of Warewulf use the tag.
 func (w *warewulf) networkTag(d *netdev, tag string) {

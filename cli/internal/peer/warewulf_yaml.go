@@ -3,12 +3,13 @@ package peer
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // sep separates the keys of a path. Keys can contain dots and slashes.
@@ -36,7 +37,7 @@ type yamlReader struct {
 	budget int // of values. Aliases can multiply the values of a small file
 }
 
-var yamlLine = regexp.MustCompile(`line (\d+): (.*)`)
+var yamlLine = lazyregexp.New(`line (\d+): (.*)`)
 
 // parse returns the top mapping of a file. Messages of the library can quote the file, so quotations are removed.
 func (r *yamlReader) parse(text []byte) *yaml.Node {

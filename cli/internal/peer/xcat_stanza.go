@@ -3,8 +3,9 @@ package peer
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // stanza is an object of xCAT.
@@ -17,10 +18,10 @@ type stanza struct {
 }
 
 var (
-	defaultStanza = regexp.MustCompile(`^default-([^-]+)$`)
-	attributeName = regexp.MustCompile(`^[\w.:@/-]+$`)
+	defaultStanza = lazyregexp.New(`^default-([^-]+)$`)
+	attributeName = lazyregexp.New(`^[\w.:@/-]+$`)
 	// expression matches the two forms of values that xCAT computes from the name of a node.
-	expression = regexp.MustCompile(`^(\|.*\||/[^/]*/[^/]*/)$`)
+	expression = lazyregexp.New(`^(\|.*\||/[^/]*/[^/]*/)$`)
 )
 
 // readStanzas parses a stanza file. Each object has the values of the default stanzas before it. No error quotes a value.

@@ -1,9 +1,10 @@
 package slurm
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // node is a node as Slurm sees it.
@@ -15,7 +16,7 @@ type node struct {
 }
 
 // author is the user and the time after a reason.
-var author = regexp.MustCompile(` \[[^\[]*@[^\[]*\]$`)
+var author = lazyregexp.New(` \[[^\[]*@[^\[]*\]$`)
 
 // parseNodes reads the output of scontrol show node.
 func parseNodes(text string) map[string]node {

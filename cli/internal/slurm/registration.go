@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/cli/internal/rollout"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // rejected begins the text about a node with the flag INVALID_REG.
@@ -58,7 +59,7 @@ func (c Control) cause(ctx context.Context, name string, n node) string {
 }
 
 // logFile matches the setting in the output of scontrol show config. Without a file, slurmctld writes to the journal.
-var logFile = regexp.MustCompile(`(?m)^SlurmctldLogFile *= (/.*)`)
+var logFile = lazyregexp.New(`(?m)^SlurmctldLogFile *= (/.*)`)
 
 // recentLog returns the end of the log of slurmctld, as far as the log is readable.
 func (c Control) recentLog(ctx context.Context) string {

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -57,7 +57,7 @@ func (r *Results) Flush() {
 	r.lines = nil
 }
 
-var ownAddressWithPort = regexp.MustCompile(`\[?` + ownAddress + `\]?:([0-9]+)`)
+var ownAddressWithPort = lazyregexp.New(`\[?` + ownAddress + `\]?:([0-9]+)`)
 
 // sharedText returns the text with the addresses of all its objects.
 func (l *resultLine) sharedText() string {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 	"time"
 
@@ -17,9 +18,11 @@ import (
 //go:embed templates/status
 var statusSource string
 
-var statusTemplate = template.Must(template.New("status").Funcs(template.FuncMap{
-	"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText,
-}).Parse(statusSource))
+var statusTemplate = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("status").Funcs(template.FuncMap{
+		"hosts": SomeNodes, "printable": terminal.Printable, "line": terminal.SingleLine, "counts": CountsText,
+	}).Parse(statusSource))
+})
 
 // StatusText returns the text of luna status. Unless it is plain, it has the tables and the labels that scripts know.
 func StatusText(s api.ClusterStatus, plain bool, columns int) string {
@@ -78,7 +81,7 @@ func StatusText(s api.ClusterStatus, plain bool, columns int) string {
 	section("Images", images)
 	data.Release, data.Tables = release, tables.String()
 	var b strings.Builder
-	if err := statusTemplate.Execute(&b, data); err != nil {
+	if err := statusTemplate().Execute(&b, data); err != nil {
 		panic(err) // the template does not match its data: a bug that the tests find
 	}
 	text := strings.TrimRight(b.String(), "\n") + "\n"

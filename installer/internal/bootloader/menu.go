@@ -2,18 +2,18 @@ package bootloader
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // The installer writes the menu itself. grub-mkconfig would start the newest kernel instead of the kernel of the version, and would add
 // the systems on other disks. A later grub-mkconfig or kernel-install on the node finds the same options in the usual files.
 
-var plainRE = regexp.MustCompile(`^[\w.,:=/@+-]+$`)
+var plainRE = lazyregexp.New(`^[\w.,:=/@+-]+$`)
 
 // options returns the kernel options without the root. The options for the root of a network boot are left out.
 func (s System) options() (words []string) {

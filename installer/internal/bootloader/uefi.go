@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/disks"
 	"github.com/clustervision/luna/installer/internal/efi"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 const (
@@ -138,7 +138,7 @@ func (s System) writeFallback() (loader string, _ error) {
 	return strings.TrimPrefix(vendor, espDir) + "/" + first, err
 }
 
-var ownEntry = regexp.MustCompile(`(?m)^Boot([0-9A-F]{4})\*? +Luna disk \d`)
+var ownEntry = lazyregexp.New(`(?m)^Boot([0-9A-F]{4})\*? +Luna disk \d`)
 
 // addEntries replaces the boot entries of earlier installations. The network stays first in the boot order.
 func (s System) addEntries(ctx context.Context, loader string) error {

@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // Disk is a disk of the machine.
@@ -91,10 +92,10 @@ func List(root string) ([]Disk, error) {
 }
 
 var (
-	notADisk = regexp.MustCompile(`^(sr\d|fd\d|mmcblk\d+(boot|rpmb))`)
+	notADisk = lazyregexp.New(`^(sr\d|fd\d|mmcblk\d+(boot|rpmb))`)
 	// virtualMedia matches the models of BMCs. RAID controllers and hypervisors call real disks "Virtual Disk".
-	virtualMedia = regexp.MustCompile(`(?i)virtual[ _]?(cd|dvd|floppy|hdisk|media|flash)|mass storage|lcdrive`)
-	scsiHost     = regexp.MustCompile(`/(host\d+)/`)
+	virtualMedia = lazyregexp.New(`(?i)virtual[ _]?(cd|dvd|floppy|hdisk|media|flash)|mass storage|lcdrive`)
+	scsiHost     = lazyregexp.New(`/(host\d+)/`)
 )
 
 // read returns the properties of a block device. ok is false for devices such as loop, md and drives without a medium.

@@ -3,12 +3,12 @@ package script
 import (
 	_ "embed"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // failuresBash makes bash record the failed commands of a script in the file SCRIPT.failed. For a script that runs in
@@ -33,7 +33,7 @@ type failure struct {
 }
 
 // program matches the first word of a command: the name of a program, or a variable with the character '='.
-var program = regexp.MustCompile(`^[\w./+-]+=?`)
+var program = lazyregexp.New(`^[\w./+-]+=?`)
 
 // String returns a description without the arguments of the command, because the arguments may contain passwords, and all readers
 // can see the description.

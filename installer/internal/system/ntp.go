@@ -1,13 +1,13 @@
 package system
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // timeClient is a program that sets the clock by NTP.
@@ -62,8 +62,8 @@ const (
 )
 
 var (
-	sourceRE = regexp.MustCompile(`(?m)^[ \t]*(server|pool)[ \t]`)
-	markRE   = regexp.MustCompile(`(?m)^(` + replacedMark + `|` + addedMark + `.*\n)`)
+	sourceRE = lazyregexp.New(`(?m)^[ \t]*(server|pool)[ \t]`)
+	markRE   = lazyregexp.New(`(?m)^(` + replacedMark + `|` + addedMark + `.*\n)`)
 )
 
 // configure replaces the servers of the client. Without servers in the plan, the client has those of the image.

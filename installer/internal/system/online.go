@@ -3,12 +3,12 @@ package system
 import (
 	_ "embed" // for the script
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // The number of seconds for which services wait for the boot interface, and for the other interfaces.
@@ -41,7 +41,7 @@ WantedBy=network-online.target
 var waitScript string
 
 // notAtBoot matches the params with which a manager does not start an interface at boot, or does not wait for it.
-var notAtBoot = regexp.MustCompile(`(?im)^\s*(` +
+var notAtBoot = lazyregexp.New(`(?im)^\s*(` +
 	`(RequiredForOnline|autoconnect|ONBOOT)\s*=\s*["']?(no|false|off|0)\b|` +
 	`(STARTMODE|ActivationPolicy|activation-mode)\s*[=:]\s*["']?(manual|off|hotplug|down|always-down)\b|` +
 	`optional:\s*(true|yes)\b)`)

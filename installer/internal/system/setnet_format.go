@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"regexp"
 	"strings"
+	"sync"
 	"text/template"
 
 	"github.com/clustervision/luna/installer/internal/network"
@@ -19,24 +20,26 @@ var templateFiles embed.FS
 
 // templates has a template for each format, with the settings of one interface. The golden files in testdata show
 // examples of the output.
-var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"next":     func(i int) int { return i + 1 },
-	"upper":    strings.ToUpper,
-	"title":    func(s string) string { return strings.ToUpper(s[:1]) + s[1:] },
-	"join":     strings.Join,
-	"netmask":  func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), 32)).String() },
-	"networkd": option.networkd,
-	"netplan":  option.netplan,
-	"lines": func(params string) []string {
-		return strings.FieldsFunc(params, func(r rune) bool { return r == '\n' })
-	},
-	"indent": func(params string) (text string) {
-		for line := range strings.Lines(params) {
-			text += "\n\t" + strings.TrimLeft(strings.TrimSuffix(line, "\n"), " \t")
-		}
-		return text
-	},
-}).ParseFS(templateFiles, "templates/*"))
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(template.FuncMap{
+		"next":     func(i int) int { return i + 1 },
+		"upper":    strings.ToUpper,
+		"title":    func(s string) string { return strings.ToUpper(s[:1]) + s[1:] },
+		"join":     strings.Join,
+		"netmask":  func(p netip.Prefix) string { return net.IP(net.CIDRMask(p.Bits(), 32)).String() },
+		"networkd": option.networkd,
+		"netplan":  option.netplan,
+		"lines": func(params string) []string {
+			return strings.FieldsFunc(params, func(r rune) bool { return r == '\n' })
+		},
+		"indent": func(params string) (text string) {
+			for line := range strings.Lines(params) {
+				text += "\n\t" + strings.TrimLeft(strings.TrimSuffix(line, "\n"), " \t")
+			}
+			return text
+		},
+	}).ParseFS(templateFiles, "templates/*"))
+})
 
 // optionNames has the names of the options of a bond in systemd.netdev(5) and netplan(5), and the unit of numbers. The
 // option primary is missing, because both formats have a setting for the member.
@@ -79,7 +82,7 @@ func (o option) netplan() string {
 // render returns the configuration of an interface in a format. For netplan, data has all interfaces.
 func render(format string, data any) string {
 	var b strings.Builder
-	if err := templates.ExecuteTemplate(&b, format, data); err != nil {
+	if err := templates().ExecuteTemplate(&b, format, data); err != nil {
 		panic(err) // the template does not match its data: a bug that the golden tests find
 	}
 	return b.String()

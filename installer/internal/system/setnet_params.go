@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // withUsableParams returns the plan without the entries of params that the manager cannot use, and a problem for each of
@@ -67,7 +67,7 @@ func (m manager) withUsableParams(t tree.Tree, p plan.Plan, booted network.Inter
 const parseTimeout = 20 * time.Second
 
 // placeRE matches the file name and the line number at the start of a message.
-var placeRE = regexp.MustCompile(`^(\S+: )?/\S+: `)
+var placeRE = lazyregexp.New(`^(\S+: )?/\S+: `)
 
 // parse runs the parser of the manager in the tree, with a copy of the file in a temporary directory.
 func (m manager) parse(t tree.Tree, f file) error {

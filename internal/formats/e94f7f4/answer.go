@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"context"
 	"net/http"
-	"regexp"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 type connectionKey struct{}
@@ -17,7 +18,7 @@ func WithConnection(ctx context.Context) context.Context {
 }
 
 // oneRange matches a single DHCP range in JSON. A text cannot match, because the quotes in a text are escaped.
-var oneRange = regexp.MustCompile(`"dhcp_range":"([0-9a-f.:]+)-([0-9a-f.:]+)"`)
+var oneRange = lazyregexp.New(`"dhcp_range":"([0-9a-f.:]+)-([0-9a-f.:]+)"`)
 
 // Documents wraps a handler of /v1/document, so that "luna apply" and "luna diff" of e94f7f4 work.
 //

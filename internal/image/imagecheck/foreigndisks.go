@@ -3,20 +3,20 @@ package imagecheck
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/bootfiles"
 	"github.com/clustervision/luna/internal/install/netconf"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 var (
 	// diskSource matches the ways to name a disk, and captures the name.
-	diskSource = regexp.MustCompile(`^(?:(?:PART)?(?:UUID|LABEL)=|ID=|/dev/(?:.*/)?)"?([^"]+)`)
+	diskSource = lazyregexp.New(`^(?:(?:PART)?(?:UUID|LABEL)=|ID=|/dev/(?:.*/)?)"?([^"]+)`)
 	// optionalDisk matches the options with which the boot does not depend on a disk.
-	optionalDisk = regexp.MustCompile(`(^|,)(nofail|noauto|_netdev|x-systemd\.automount|r?bind)(,|$)`)
+	optionalDisk = lazyregexp.New(`(^|,)(nofail|noauto|_netdev|x-systemd\.automount|r?bind)(,|$)`)
 )
 
 // lacksDisk reports whether a source is a disk that nothing creates. A script that names the disk may create it.

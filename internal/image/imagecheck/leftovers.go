@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/netconf"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // Group is what a group of the osimage does with the tree. The zero value is a diskless group without further settings.
@@ -37,7 +37,7 @@ func (c checker) isManaged(name string) bool {
 	return !slices.ContainsFunc(c.groups(), func(g Group) bool { return !slices.Contains(g.Files, name) })
 }
 
-var comment = regexp.MustCompile(`(?m)^[ \t]*[#;].*`)
+var comment = lazyregexp.New(`(?m)^[ \t]*[#;].*`)
 
 // settingsIn returns the text of a file without its comments, or "" if nodes do not get this file.
 func (c checker) settingsIn(name string) string {
@@ -73,7 +73,7 @@ func (c checker) cloudInit() []string {
 }
 
 // blockedKeyLine is how cloud-init disables a key of root. sshd takes the first line with a key, and the keys of Luna come last.
-var blockedKeyLine = regexp.MustCompile(`command="[^\n]*Please login as the user`)
+var blockedKeyLine = lazyregexp.New(`command="[^\n]*Please login as the user`)
 
 func (c checker) blockedKeys() []string {
 	const name = "/root/.ssh/authorized_keys"

@@ -3,15 +3,16 @@ package imagecheck
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 var (
-	keyLine = regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
+	keyLine = lazyregexp.New(`(?m)^[ \t]*[^#\s]`)
 	// otherKeys matches the settings with which sshd accepts keys that are not in home directories.
-	otherKeys = regexp.MustCompile(`(?im)^[ \t]*(AuthorizedKeysCommand[ \t]+/|TrustedUserCAKeys[ \t]+/|AuthorizedKeysFile.*[ \t]/|HostbasedAuthentication[ \t]+yes)`)
+	otherKeys = lazyregexp.New(`(?im)^[ \t]*(AuthorizedKeysCommand[ \t]+/|TrustedUserCAKeys[ \t]+/|AuthorizedKeysFile.*[ \t]/|HostbasedAuthentication[ \t]+yes)`)
 )
 
 func (c checker) login() string {

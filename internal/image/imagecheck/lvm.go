@@ -2,18 +2,19 @@ package imagecheck
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 var (
 	// lvmFilter captures the name of a filter and its list of patterns.
-	lvmFilter = regexp.MustCompile(`(?:^|[\s{])((?:global_)?filter)\s*=\s*\[((?:"[^"]*"|[\s,]|#.*)*)`)
+	lvmFilter = lazyregexp.New(`(?:^|[\s{])((?:global_)?filter)\s*=\s*\[((?:"[^"]*"|[\s,]|#.*)*)`)
 	// lvmPattern captures the action and the expression of a pattern. LVM accepts any character as the delimiter.
-	lvmPattern = regexp.MustCompile(`"([ar])[^"]([^"]*)[^"]"`)
+	lvmPattern = lazyregexp.New(`"([ar])[^"]([^"]*)[^"]"`)
 	// diskID matches a UUID, a WWID or a serial number, but not the prefix that the disks of a vendor or a model share.
-	diskID = regexp.MustCompile(`(?:pv-uuid-|uuid/)[0-9A-Za-z]{4,}-|[0-9a-fA-F]{15}|/(?:ata|nvme|scsi|usb)-.*_[0-9A-Z-]*[0-9][0-9A-Z]{5,}(?:\$|-part|\.\*$|$)`)
+	diskID = lazyregexp.New(`(?:pv-uuid-|uuid/)[0-9A-Za-z]{4,}-|[0-9a-fA-F]{15}|/(?:ata|nvme|scsi|usb)-.*_[0-9A-Z-]*[0-9][0-9A-Z]{5,}(?:\$|-part|\.\*$|$)`)
 )
 
 // isForOneMachine reports whether a filter rejects all disks but those with certain IDs. The first pattern that matches a device decides,

@@ -5,14 +5,14 @@ import (
 	"maps"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/image/kmod"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
-var moduleFile = regexp.MustCompile(`\.ko(\.gz|\.xz|\.zst)?$`)
+var moduleFile = lazyregexp.New(`\.ko(\.gz|\.xz|\.zst)?$`)
 
 // vendorModules finds the drivers that a kernel update has left behind. A directory without a kernel counts too: a kmod package
 // installs its files for the kernel of its build, and only compatible kernels get links.

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/clustervision/luna/internal/image/inputs"
 	"github.com/clustervision/luna/internal/image/kmod"
 	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 //go:embed dracut/95luna
@@ -282,7 +282,7 @@ func (spec InitrdSpec) drivers(kernel *kmod.Kernel) []string {
 	return all
 }
 
-var comment = regexp.MustCompile(`#.*`)
+var comment = lazyregexp.New(`#.*`)
 
 // command returns the command line of dracut. dracut writes its command line into the initrd, so the command
 // line must be the same in each build.
@@ -366,9 +366,9 @@ func HasOption(tree string, kernel Kernel, option string) bool {
 
 var (
 	// dracutError matches error messages of dracut. New versions have a letter in brackets.
-	dracutError = regexp.MustCompile(`dracut\[[EF]\]|FAILED|ERROR|cannot |can't |could not `)
+	dracutError = lazyregexp.New(`dracut\[[EF]\]|FAILED|ERROR|cannot |can't |could not `)
 	// noSpace matches error messages for a full disk. Many other messages follow.
-	noSpace = regexp.MustCompile(`No space left on device|Disk quota exceeded`)
+	noSpace = lazyregexp.New(`No space left on device|Disk quota exceeded`)
 )
 
 // lastWords returns the error messages in the output of dracut, or else its last lines, to be appended to an error.

@@ -24,7 +24,7 @@ type Console struct {
 	ended  bool
 }
 
-// pollInterval is the interval in which WaitFor searches the text. A search after every byte would take too much CPU
+// pollInterval is the shortest interval in which WaitFor searches the text. A search after every byte would take too much CPU
 // time.
 const pollInterval = 100 * time.Millisecond
 
@@ -77,9 +77,8 @@ func (c *Console) From(offset int) string {
 
 // WaitFor waits until the pattern matches text after the previous match, and returns the lines with the match.
 func (c *Console) WaitFor(ctx context.Context, pattern *regexp.Regexp) (string, error) {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
 	for {
+		began := time.Now()
 		line, found, ended := c.match(pattern)
 		if found {
 			return line, nil
@@ -87,8 +86,9 @@ func (c *Console) WaitFor(ctx context.Context, pattern *regexp.Regexp) (string, 
 		if ended {
 			return "", fmt.Errorf("it is off and has not printed %q; its last lines:\n%s", pattern, lastLines(c.String(), 5))
 		}
+		pause := min(pollInterval+100*time.Since(began), 5*pollInterval) // the search in a long text must not slow down the machine
 		select {
-		case <-ticker.C:
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return "", fmt.Errorf("it has not printed %q: %w; its last lines:\n%s", pattern, ctx.Err(), lastLines(c.String(), 5))
 		}

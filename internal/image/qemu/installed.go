@@ -6,10 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // system has the installed packages. Tests replace it.
@@ -90,7 +91,7 @@ func (m Machine) firmware() (args []string, _ error) {
 	if f.smm {
 		args = []string{"-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on"}
 	}
-	unused := "IPv6PXESupport" // OVMF would wait for minutes in a family without a boot server
+	unused := "IPv6Support" // OVMF would wait for minutes in a family without a boot server
 	if m.OnlyIPv6 {
 		unused = "IPv4Support"
 	}
@@ -108,7 +109,7 @@ func (m Machine) firmware() (args []string, _ error) {
 	return args, os.WriteFile(m.Variables, vars, 0o600)
 }
 
-var virtualization = regexp.MustCompile(`(?m)^flags\s*:.* (vmx|svm)\b`)
+var virtualization = lazyregexp.New(`(?m)^flags\s*:.* (vmx|svm)\b`)
 
 // HasKVM reports whether the processor can run the machine. /dev/kvm alone is no proof: without the extensions of the
 // processor, some kernels interpret each instruction, which is slower than the emulation of QEMU.

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/image/sandbox"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/textfile"
 )
 
@@ -85,7 +85,7 @@ func Grab(ctx context.Context, spec GrabSpec) error {
 
 // grabHost matches host names and addresses. rsync and ssh would parse other strings as options, users or
 // paths.
-var grabHost = regexp.MustCompile(`^[A-Za-z0-9:][A-Za-z0-9._:%-]*$`)
+var grabHost = lazyregexp.New(`^[A-Za-z0-9:][A-Za-z0-9._:%-]*$`)
 
 // check validates the specification and cleans its paths.
 func (spec *GrabSpec) check() error {

@@ -1,9 +1,10 @@
 package bootfiles
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // The lines for declared disks are between these two comments. The installer of release 0b8a2b7 writes only the first comment.
@@ -12,7 +13,7 @@ const (
 	declaredEnd   = "# End of the declared disks.\n"
 )
 
-var declaredRE = regexp.MustCompile(`^(UUID=\S+ \S+ \S+ \S+ 0 \d|ARRAY /dev/md/\S+ metadata=1.2 UUID=\S+)\n$`)
+var declaredRE = lazyregexp.New(`^(UUID=\S+ \S+ \S+ \S+ 0 \d|ARRAY /dev/md/\S+ metadata=1.2 UUID=\S+)\n$`)
 
 // WithDeclared puts the lines for declared disks at the beginning of the file with a name.
 func WithDeclared(name, text string, lines []string) string {

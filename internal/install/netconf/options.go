@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // Option is an option of a bond or a bridge, with the name and the value of the kernel.
@@ -80,8 +80,8 @@ func SplitOptions(text string) (usable Options, dropped []DroppedOption) {
 }
 
 var (
-	numberRE = regexp.MustCompile(`^(0|[1-9][0-9]{0,8})$`) // ip(8) reads 010 as 8
-	nameRE   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+	numberRE = lazyregexp.New(`^(0|[1-9][0-9]{0,8})$`) // ip(8) reads 010 as 8
+	nameRE   = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 )
 
 // maxARPTargets is BOND_MAX_ARP_TARGETS of the kernel.

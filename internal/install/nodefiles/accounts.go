@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // noPassword matches no password. Without PAM, sshd would refuse every login of a user whose field begins with "!".
@@ -265,7 +265,7 @@ func (r merger) mergeMembers(a plan.Account) {
 	r.tables[tGshadow].join(a.Name, members)
 }
 
-var directoryRE = regexp.MustCompile(`(?m)^\s*passwd:[^#\n]*\b(sss|ldap|nis|winbind)\b`)
+var directoryRE = lazyregexp.New(`(?m)^\s*passwd:[^#\n]*\b(sss|ldap|nis|winbind)\b`)
 
 // hasDirectory reports whether the node also gets users from a directory service.
 func hasDirectory(r *run) bool {

@@ -2,7 +2,6 @@ package nodesync
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/authkeys"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // authorized returns the key that authorized_keys must have for a login, as in [authkeys.Line]. For a certificate, this is the key
@@ -23,7 +23,7 @@ func authorized(s ssh.Signer) string {
 }
 
 // authorityRE matches the options of an authority that do not restrict a session.
-var authorityRE = regexp.MustCompile(`(?i)^cert-authority(,principals="[^"]*")?$`)
+var authorityRE = lazyregexp.New(`(?i)^cert-authority(,principals="[^"]*")?$`)
 
 // preferring returns a Login that first tries the keys which root has in a setup, without options. So the owner of an old and a new
 // key removes the old key as soon as the node has the new one.

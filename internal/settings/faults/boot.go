@@ -2,17 +2,17 @@ package faults
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file has the faults of the settings that osimages, groups and nodes determine together: the version and the kernel options.
 
-var versionID = regexp.MustCompile(`^[0-9a-f]{16}$`)
+var versionID = lazyregexp.New(`^[0-9a-f]{16}$`)
 
 // ofWithdrawn returns the faults of the withdrawn versions.
 func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {

@@ -3,10 +3,10 @@ package faults
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -56,4 +56,4 @@ func bracketHint(name string) string {
 	return fmt.Sprintf("'%s' looks like a range: write %s[%s-%s]", name, prefix, first, last)
 }
 
-var withoutBrackets = regexp.MustCompile(`^(.*\D)(\d{3,})-(\d{3,})$`)
+var withoutBrackets = lazyregexp.New(`^(.*\D)(\d{3,})-(\d{3,})$`)

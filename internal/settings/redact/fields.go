@@ -9,12 +9,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -34,7 +34,7 @@ var publicOptions = strings.Fields(`
 	debug noapic nomodeset nosmt quiet rd.debug rd.shell rhgb ro rw single splash`)
 
 // namedOption matches a kernel option whose first part is a name. Other words can be parts of a secret.
-var namedOption = regexp.MustCompile(`^[a-z][a-z0-9_.-]*=[^=]`)
+var namedOption = lazyregexp.New(`^[a-z][a-z0-9_.-]*=[^=]`)
 
 // maxList limits the elements of a list in a tree.
 const maxList = 1000

@@ -6,11 +6,11 @@ import (
 	"iter"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -109,7 +109,7 @@ func (c *comparison) lookAlike(was, is *inventory.Node) bool {
 }
 
 // nodeLists matches the ways in which a template reads other nodes.
-var nodeLists = regexp.MustCompile(`\b(Nodes|Groups|nodes)\b`)
+var nodeLists = lazyregexp.New(`\b(Nodes|Groups|nodes)\b`)
 
 // listsNodes reports whether a template may read other nodes than its own.
 func (r *Renderer) listsNodes() bool {

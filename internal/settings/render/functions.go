@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"text/template"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -129,7 +129,7 @@ func limited(f func(...any) string) func(...any) (string, error) {
 }
 
 // wideVerb matches a verb of printf with a large or variable width, or with a repeated argument.
-var wideVerb = regexp.MustCompile(`%[-+# 0-9.]*([0-9]{4}|[*\[])`)
+var wideVerb = lazyregexp.New(`%[-+# 0-9.]*([0-9]{4}|[*\[])`)
 
 func printf(format string, values ...any) (string, error) {
 	const widest = 1_000_000 // the limit of package fmt
@@ -145,6 +145,6 @@ func printf(format string, values ...any) (string, error) {
 }
 
 // formatError matches what package fmt writes for a wrong verb, or for a wrong number of values.
-var formatError = regexp.MustCompile(`(?s)%!.?\(`)
+var formatError = lazyregexp.New(`(?s)%!.?\(`)
 
 var errFormat = errors.New("the format does not fit the types or the number of its values")

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"text/template/parse"
 	"time"
 
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -388,7 +388,7 @@ func (o *output) Write(p []byte) (int, error) {
 }
 
 // errorRE matches an error of text/template: the line, the action and the reason.
-var errorRE = regexp.MustCompile(`(?s)^template: ` + mainName + `:([0-9]+)(?::[0-9]+)?: (?:executing ".*?" at <(.*?)>: )?(.*)`)
+var errorRE = lazyregexp.New(`(?s)^template: ` + mainName + `:([0-9]+)(?::[0-9]+)?: (?:executing ".*?" at <(.*?)>: )?(.*)`)
 
 // reasons translates the parts of errors that name Go types.
 var reasons = strings.NewReplacer(

@@ -1,9 +1,10 @@
 package render
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // counterparts translate the fields and functions of Warewulf's templates. docs/reference/warewulf-overlays.md has the same table.
@@ -39,7 +40,7 @@ var counterparts = []struct{ names, luna string }{
 }
 
 // unknownName matches an unknown field with its type, or an unknown function, in an error of text/template.
-var unknownName = regexp.MustCompile(`can't evaluate field (\w+) in type (\S+)|function "(\w+)" not defined`)
+var unknownName = lazyregexp.New(`can't evaluate field (\w+) in type (\S+)|function "(\w+)" not defined`)
 
 // counterpart returns the end of an error about a name of Warewulf, or "".
 func counterpart(reason string) string {

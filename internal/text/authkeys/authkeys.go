@@ -6,9 +6,10 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
 // Line is a line with a public key.
@@ -20,7 +21,7 @@ type Line struct {
 }
 
 // lineRE matches the options, the type, the key and the comment. Every key begins with AAAA in base64.
-var lineRE = regexp.MustCompile(`^(?:((?:[^\s"]|"(?:\\"|[^"])*")+)\s+)??([^\s"]+)\s+(AAAA\S+)\s*(.*)$`)
+var lineRE = lazyregexp.New(`^(?:((?:[^\s"]|"(?:\\"|[^"])*")+)\s+)??([^\s"]+)\s+(AAAA\S+)\s*(.*)$`)
 
 // parse returns a Line without a Key for a comment or an invalid line.
 func parse(text string) Line {
