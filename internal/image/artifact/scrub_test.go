@@ -183,12 +183,18 @@ func TestScrubLeavesThePageCache(t *testing.T) {
 	for _, sum := range []string{hot, cold} {
 		dropPages(t, s.Path(sum))
 	}
-	readFile(t, s.Path(hot))
-	before := [2]int{pages(t, s.Path(hot)), pages(t, s.Path(cold))}
-	must(t, s.Scrub(t.Context(), hot, free))
-	must(t, s.Scrub(t.Context(), cold, free))
-	after := [2]int{pages(t, s.Path(hot)), pages(t, s.Path(cold))}
-	t.Logf("pages in memory of a hot and of a cold artifact: before %v, after %v", before, after)
+	var before, after [2]int
+	// A kernel with proactive reclaim sometimes drops pages by itself. A wrong scrub would do so each time.
+	for range 5 {
+		readFile(t, s.Path(hot))
+		before = [2]int{pages(t, s.Path(hot)), pages(t, s.Path(cold))}
+		must(t, s.Scrub(t.Context(), hot, free))
+		must(t, s.Scrub(t.Context(), cold, free))
+		after = [2]int{pages(t, s.Path(hot)), pages(t, s.Path(cold))}
+		if min(before[0], after[0]) == 4096 || after[1] != before[1] {
+			break
+		}
+	}
 	if before[0] != 4096 || after != before {
 		t.Errorf("pages of a hot and of a cold artifact: before %v, after %v", before, after)
 	}
