@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -35,9 +34,10 @@ func TestBootWhileAHeadFails(t *testing.T) {
 	t.Parallel()
 	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
 	must(t, err)
+	tree = labtest.Reduced(t, tree, "bonding", "8021q", "loop", "squashfs", "overlay")
 	s := newMesh(t, "boot", 3)
 	h1 := s.Heads[0]
-	sitetest.AddCompute(t, s, tree, "console=ttyS0")
+	sitetest.AddCompute(t, s, tree, "console=ttyS0 "+lab.FastKernel)
 	luna(t, h1, "node", "add", "-g", "compute", "-n", "node[001-003]")
 	for i := range 3 {
 		luna(t, h1, "node", "change", nodeName(i+1), "--mac", nodeMAC(i+1).String())
@@ -58,22 +58,18 @@ func TestBootWhileAHeadFails(t *testing.T) {
 	killSender(t, s)
 	h := s.Other(nil)
 
-	// The subtests run at the same time without t.Parallel, which would make them wait for the other tests of the package.
-	var machines sync.WaitGroup
-	defer machines.Wait()
-	machines.Go(func() {
-		t.Run("BIOS", func(t *testing.T) {
-			defer first.Kill()
-			ctx := labtest.Context(t, bootTimeout)
-			first.waitForSystem(t)
-			if strings.Contains(first.Console(), "the installation begins again") {
-				t.Error("the installation has restarted instead of continuing with another head")
-			}
-			checkNoSecrets(ctx, t, first.Machine, h.Addr, first.Name())
-			checkBond(ctx, t, first.Machine)
-			checkCompressedNode(ctx, t, first.Machine, "first")
-			redeployByKexec(t, h, first.Machine, key)
-		})
+	// One machine runs at a time, because a machine that shares its core needs twice the CPU time.
+	t.Run("BIOS", func(t *testing.T) {
+		defer first.Kill()
+		ctx := labtest.Context(t, bootTimeout)
+		first.waitForSystem(t)
+		if strings.Contains(first.Console(), "the installation begins again") {
+			t.Error("the installation has restarted instead of continuing with another head")
+		}
+		checkNoSecrets(ctx, t, first.Machine, h.Addr, first.Name())
+		checkBond(ctx, t, first.Machine)
+		checkCompressedNode(ctx, t, first.Machine, "first")
+		redeployByKexec(t, h, first.Machine, key)
 	})
 	t.Run("UEFI", func(t *testing.T) {
 		ctx := labtest.Context(t, bootTimeout)

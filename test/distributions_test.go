@@ -21,7 +21,7 @@ const (
 	recipesPage = "../docs/first-image.md"
 	disksPage   = "../docs/reference/disk-scripts.md"
 	// On a busy host, systemd would give up the serial port after 90 seconds, and show no login prompt.
-	recipeKernOpts = "console=ttyS0 systemd.default_device_timeout_sec=1800"
+	recipeKernOpts = "console=ttyS0 systemd.default_device_timeout_sec=1800 " + lab.FastKernel
 	cellTimeout    = 30 * time.Minute
 )
 
@@ -30,7 +30,8 @@ func TestSecureBootOnRAID(t *testing.T) {
 	t.Parallel()
 	// With zstd, dracut compresses the initrds in a format that an emulated machine reads faster.
 	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed", "zstd"}}
-	d := newUnchangedDistribution(t, recipe.Tree(t, recipesPage))
+	tree := labtest.Reduced(t, recipe.Tree(t, recipesPage), "nvme", "raid1", "dm_mod", "ext4", "vfat", "nls_ascii", "nls_cp437")
+	d := newUnchangedDistribution(t, tree)
 	t.Log(d.pack(t))
 	d.onRAIDWithSecureBoot(t, 1)
 }
@@ -230,8 +231,9 @@ func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) (r
 func (d distribution) onRAIDWithSecureBoot(t *testing.T, number int) {
 	ctx := labtest.Context(t, cellTimeout)
 	config := d.addNode(t, number, lab.UEFI, "", ": >$SYSROOT/boot/luna-keep-initrd") // TestGoodImages has the minutes for a new initrd
-	luna(t, d.head, "group", "set", groupName(number), "secureboot=grub", "root=disk", "disks=[{count: 2, raid: 1, partitions: [{mount: /, size: 2G}]}]")
+	luna(t, d.head, "group", "set", groupName(number), "secureboot=grub", "root=disk", "disks=[{count: 2, raid: 1, partitions: [{mount: /, size: 1G}]}]")
 	config.SecureBoot, config.NVMe = true, []string{"left", "right"}
+	config.MemoryMiB = 1024
 	machine, err := d.site.Lab.Machine(ctx, config)
 	must(t, err)
 	installToDisk(ctx, t, d.head, machine, nil)

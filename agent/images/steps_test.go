@@ -52,10 +52,14 @@ func packAndCompare(t *testing.T, p packer) (r bootResult, messages string) {
 	if !strings.Contains(messages, "up to date") {
 		return r, messages
 	}
-	p.rebuild = true
+	unwanted := "up to date" // both initrds
+	if p.rebuild = strings.Contains(messages, "the complete initrd is up to date"); !p.rebuild {
+		unwanted = "the small initrd is up to date" // dracut has just run
+		imagetest.Must(t, os.Remove(p.store.Path(r.Version.SmallInitrd.SHA256)))
+	}
 	forced, said, err := packBootFiles(t, p)
 	imagetest.Must(t, err)
-	if strings.Contains(said, "up to date") {
+	if strings.Contains(said, unwanted) {
 		t.Fatalf("a forced rebuild says:\n%s", said)
 	}
 	if diff := cmp.Diff(forced, r); diff != "" {
@@ -135,10 +139,10 @@ func TestSignaturesAreCheckedAfterAChange(t *testing.T) {
 func debianPacker(t *testing.T) *packer {
 	t.Helper()
 	imagetest.NeedRoot(t)
-	debian, version := imagetest.DebianTree(t)
+	debian, version := imagetest.SmallDebianTree(t)
 	p := packerWithoutDracut(t, "", "")
 	p.mesh.Config.DataDir = t.TempDir()
-	p.osimage.Path = imagetest.Overlay(t, debian)
+	p.osimage.Path = debian
 	p.osimage.KernModules = "nosuchdriver" // causes a warning
 	driver := imagetest.KernelModule(t, "alias=pci:v0000ACDEd00000001sv*sd*bc*sc*i*", "register_netdev", "firmware=acme.bin", "firmware=acme/*.bin")
 	imagetest.Write(t, p.osimage.Path, map[string]string{

@@ -47,6 +47,10 @@ func (f Firmware) String() string {
 	return "firmware " + strconv.Itoa(int(f))
 }
 
+// FastKernel has kernel options that save work in an emulator: no protection against speculation, which QEMU does not have, fixed addresses,
+// with which QEMU can reuse its translations, no self-tests, and no clearing of memory that is overwritten anyway.
+const FastKernel = "mitigations=off norandmaps cryptomgr.notests init_on_alloc=0"
+
 // MachineConfig describes a machine. Only Name is required.
 type MachineConfig struct {
 	Name     string
@@ -269,7 +273,8 @@ func (m *Machine) switchOn(config MachineConfig) error {
 	}
 	// The machine runs longer than the call, so the context of the call is not used.
 	ctx, cancel := context.WithTimeout(context.Background(), life)
-	cmd := inNamespace(ctx, m.lab.bridges(), args)
+	// The timers of a guest also run while it waits for a core, so a guest that waits less also needs less CPU time.
+	cmd := inNamespace(ctx, m.lab.bridges(), append([]string{"nice", "-n", "-5"}, args...))
 	m.console = qemu.NewConsole(consoleLog)
 	cmd.Stdout, cmd.Stderr = m.console, errorLog
 	if m.stdin, err = cmd.StdinPipe(); err == nil {

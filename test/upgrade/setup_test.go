@@ -53,8 +53,9 @@ type mesh struct {
 	made    int             // number of heads created so far: h1 and so on
 	clients []*client
 
-	random   *rand.Rand
-	undoable []uint64 // entries of the change log, the oldest first
+	random     *rand.Rand
+	undoable   []uint64 // entries of the change log, the oldest first
+	hasFullLog bool
 }
 
 // newMesh returns a cluster with objects of several types. Two machines send DHCP requests until
@@ -185,15 +186,12 @@ func unsetNewField(oldFormat int) *regexp.Regexp {
 
 // everything returns the complete inventory and the change log of a head.
 func (m *mesh) everything(ctx context.Context, h *site.Head) (string, error) {
-	var all strings.Builder
-	for _, what := range []string{"export --no-secrets", "log -n 0 -o json"} {
-		out, err := m.ask(ctx, h, strings.Fields(what)...)
-		if err != nil {
-			return "", err
-		}
-		all.WriteString(unsetNewField(m.from.Format).ReplaceAllString(out, ""))
+	export, err := m.ask(ctx, h, "export", "--no-secrets")
+	if err != nil {
+		return "", err
 	}
-	return all.String(), nil
+	log, err := m.ask(ctx, h, "log", "-n", "0", "-o", "json")
+	return unsetNewField(m.from.Format).ReplaceAllString(export, "") + log, err
 }
 
 // socket returns an API client for the Unix socket of a head.

@@ -61,11 +61,29 @@ func (m *mesh) sameOnAllHeads(ctx context.Context, read func(context.Context, *s
 	return texts[0], nil
 }
 
-// waitForSameState waits until the snapshots of all running heads have the same bytes.
+// checksumOf returns the checksum of the state of a head. It covers the same bytes as a snapshot.
+func checksumOf(ctx context.Context, h *site.Head) (string, error) {
+	s, err := socket(h).Self(ctx)
+	if err == nil && s.Checksum == "" {
+		err = errors.New(h.Name + " has no checksum")
+	}
+	return fmt.Sprint(s.AppliedIndex, " ", s.Checksum), err
+}
+
+// waitForSameState waits until all running heads have the same state. A snapshot shows a difference better, but takes a second with a full log.
 func (m *mesh) waitForSameState(ctx context.Context, t *testing.T) {
 	t.Helper()
+	if m.hasFullLog && m.from.Format >= 10 {
+		m.waitForSame(ctx, t, checksumOf)
+	} else {
+		m.waitForSame(ctx, t, snapshotOf)
+	}
+}
+
+func (m *mesh) waitForSame(ctx context.Context, t *testing.T, state func(context.Context, *site.Head) (string, error)) {
+	t.Helper()
 	must(t, site.Until(ctx, time.Minute, "every head has the same state", func() error {
-		_, err := m.sameOnAllHeads(ctx, snapshotOf)
+		_, err := m.sameOnAllHeads(ctx, state)
 		return err
 	}))
 }
@@ -101,6 +119,7 @@ func (m *mesh) fillLog(ctx context.Context, t *testing.T) {
 	}
 	_, err := h.Luna(ctx, "undo", fmt.Sprint(m.undoable[0]))
 	refused(t, err, "too old")
+	m.hasFullLog = true
 }
 
 // randomChanges makes seeded random changes through all running heads. Then the oldest change that the heads remember is
@@ -108,7 +127,9 @@ func (m *mesh) fillLog(ctx context.Context, t *testing.T) {
 func (m *mesh) randomChanges(ctx context.Context, t *testing.T) {
 	t.Helper()
 	heads, r := m.running(), m.random
-	m.largeChange(ctx, t, heads[r.IntN(len(heads))])
+	if m.hasFullLog { // the heads must forget the same changes
+		m.largeChange(ctx, t, heads[r.IntN(len(heads))])
+	}
 	entries := []uint64{1 << 40}
 	for range 40 {
 		c, node := socket(heads[r.IntN(len(heads))]), fmt.Sprint("random", r.IntN(6))

@@ -54,7 +54,7 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 	}
 	step("the old release packs an image", func(t *testing.T) { luna(ctx, t, h1, "osimage", "pack", "compute", "--copy_boot") })
 	slowStep("the old release packs a bootable image", func(t *testing.T) {
-		luna(ctx, t, h1, "osimage", "add", "-n", "debian", "-o", "console=ttyS0", "-p", labtest.Tree(t))
+		luna(ctx, t, h1, "osimage", "add", "-n", "debian", "-o", "console=ttyS0 quiet "+lab.FastKernel, "-p", labtest.Reduced(t, labtest.Tree(t)))
 		luna(ctx, t, h1, "osimage", "pack", "debian")
 		luna(ctx, t, h1, "group", "set", "compute", "osimage=debian")
 	})
@@ -83,7 +83,10 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 	step("two of three heads are upgraded", func(t *testing.T) { m.upgrade(ctx, t, h2) })
 	// A full log makes each later comparison of the heads slow. Both releases still apply it, and h3 is upgraded with it.
 	slowStep("the change log is full", func(t *testing.T) { m.fillLog(ctx, t) })
-	slowStep("both releases lead two upgraded heads", func(t *testing.T) { m.testMixedReleases(ctx, t) })
+	slowStep("both releases lead two upgraded heads", func(t *testing.T) {
+		m.testMixedReleases(ctx, t)
+		m.waitForSame(ctx, t, snapshotOf)
+	})
 	step("every head is upgraded", func(t *testing.T) {
 		m.upgrade(ctx, t, h3)
 		for _, h := range m.Heads {

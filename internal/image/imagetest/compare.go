@@ -2,9 +2,9 @@
 package imagetest
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -113,7 +113,7 @@ func content(path string) (sum, holes string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	h := sha256.New()
+	h := crc32.NewIEEE()
 	if info.Size() < 1<<30 { // a huge sparse file is known by its data alone
 		if _, err := io.Copy(h, f); err != nil {
 			return "", "", err

@@ -61,7 +61,7 @@ func EveryKind(t testing.TB) string {
 		Must(t, os.Chmod(p(rel), 0o664))
 	}
 
-	Sparse(t, p("a/sparse"), 100<<20, map[int64]string{0: "start", 50 << 20: "middle", 100<<20 - 3: "end"})
+	Sparse(t, p("a/sparse"), 20<<20, map[int64]string{0: "start", 10 << 20: "middle", 20<<20 - 3: "end"})
 	Sparse(t, p("a/hole-at-both-ends"), 10<<20+77, map[int64]string{5 << 20: "only"})
 	Sparse(t, p("a/all-hole"), 3<<20, nil)
 	Sparse(t, p("a/small-hole"), 12288, map[int64]string{8192: "x"})
@@ -199,6 +199,19 @@ func DebianTree(t testing.TB) (tree, kernel string) {
 	kernels, err := initrd.Kernels(tree)
 	Must(t, err)
 	return tree, kernels[0].Version
+}
+
+// SmallDebianTree returns a writable copy of [DebianTree] for tests that run dracut repeatedly. It has only a few drivers and tools for disks.
+func SmallDebianTree(t *testing.T) (tree, kernel string) {
+	t.Helper()
+	debian, kernel := DebianTree(t)
+	tree = Overlay(t, debian)
+	Run(t, "chroot", tree, "bash", "-O", "extglob", "-ec", `
+		find /lib/modules -name '*.ko' ! -name 'virtio*' ! -name '*failover.ko' ! -name '[cf]use.ko' ! -name ena.ko -delete
+		depmod "$0"
+		rm -r /usr/lib/dracut/modules.d/[0-9][0-9]!(bash|base|udev-rules|fs-lib|debian)
+		rm /usr/sbin/{*fdisk,*2fs,e2*,mkfs*,fsck.*,*swap*,ip} /usr/bin/{ip,tar,lsblk,partx}`, kernel)
+	return tree, kernel
 }
 
 // DummyInstaller builds a replacement for luna-install.

@@ -19,6 +19,7 @@ import (
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/inputs"
+	"github.com/clustervision/luna/test/lab"
 )
 
 func TestInitrdOfDebian(t *testing.T) {
@@ -169,8 +170,8 @@ func TestInitrdBoots(t *testing.T) {
 	defer cancel()
 	disk := filepath.Join(t.TempDir(), "disk")
 	must(t, os.WriteFile(disk, make([]byte, 1<<20), 0o600))
-	// KVM is not used, because nested virtualization can be slower than emulation.
-	out, err := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35", "-accel", "tcg,thread=multi,tb-size=256",
+	// KVM is not used, because nested virtualization can be slower than emulation. With a core of its own, the guest needs less CPU time.
+	out, err := exec.CommandContext(ctx, "nice", "-n", "-10", "qemu-system-x86_64", "-machine", "q35", "-accel", "tcg,thread=multi,tb-size=256",
 		"-smp", "1", "-m", "768", "-display", "none", "-nodefaults", "-no-reboot", "-serial", "stdio", "-serial", "null",
 		"-netdev", "user,id=n0,restrict=on", "-device", "virtio-net-pci,netdev=n0,mac=52:54:00:12:34:56,romfile=",
 		"-device", "virtio-scsi-pci", "-device", "virtio-rng-pci",
@@ -178,7 +179,7 @@ func TestInitrdBoots(t *testing.T) {
 		"-netdev", "user,id=n3,restrict=on", "-device", "virtio-net-pci,netdev=n3,mac=52:54:00:00:00:03,romfile=",
 		"-drive", "if=none,id=d,format=raw,file="+disk, "-device", "virtio-blk-pci,drive=d",
 		"-kernel", kernel.Image, "-initrd", file,
-		"-append", "root=luna console=ttyS0 panic=1 luna.ctty=/dev/ttyS1 rd.driver.blacklist=a,virtio_rng rd.driver.pre=bonding rd.driver.post=squashfs").CombinedOutput()
+		"-append", lab.FastKernel+" root=luna console=ttyS0 panic=1 luna.ctty=/dev/ttyS1 rd.driver.blacklist=a,virtio_rng rd.driver.pre=bonding rd.driver.post=squashfs").CombinedOutput()
 	said := string(out)
 	for _, want := range []string{
 		"DUMMY: crash",
@@ -292,8 +293,7 @@ func TestInitrdWithMissingModules(t *testing.T) {
 // The configuration of dracut in the image is for the image's own initrd.
 func TestInitrdIgnoresTheDracutConfigurationOfTheImage(t *testing.T) {
 	needRoot(t)
-	debian, kernel := imagetest.DebianTree(t)
-	tree := imagetest.Overlay(t, debian)
+	tree, kernel := imagetest.SmallDebianTree(t)
 	spec := initrd.InitrdSpec{Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir()}
 	must(t, initrd.BuildInitrd(t.Context(), spec))
 	before, err := os.ReadFile(spec.Out)

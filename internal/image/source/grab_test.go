@@ -49,6 +49,8 @@ func startHost(t *testing.T) *runningHost {
 	config := filepath.Join(dir, "sshd_config")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 		HostKey %[1]s/host_key
+		# The default costs several times as much for each connection.
+		KexAlgorithms ecdh-sha2-nistp256
 		AuthorizedKeysFile %[1]s/authorized_keys
 		ChrootDirectory %[2]s
 		PermitRootLogin prohibit-password

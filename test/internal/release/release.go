@@ -116,7 +116,7 @@ func Run(tb testing.TB, dir string, argv ...string) string {
 	cmd := exec.CommandContext(tb.Context(), argv[0], argv[1:]...)
 	var errs bytes.Buffer
 	cmd.Dir, cmd.Stderr = dir, &errs
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOGC=400") // compiles faster
 	out, err := cmd.Output()
 	if err != nil {
 		tb.Fatalf("%s: %v\n%s%s", strings.Join(argv, " "), err, out, &errs)

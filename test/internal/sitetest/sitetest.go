@@ -17,7 +17,7 @@ import (
 )
 
 // KernOpts are kernel options for emulated machines. On a busy host, systemd would give up the serial port after 90 seconds.
-const KernOpts = "console=ttyS0 quiet systemd.default_device_timeout_sec=1800"
+const KernOpts = "console=ttyS0 quiet systemd.default_device_timeout_sec=1800 " + lab.FastKernel
 
 var must = imagetest.Must
 

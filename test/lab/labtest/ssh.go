@@ -26,6 +26,7 @@ func SSHAs(ctx context.Context, tb testing.TB, from *lab.Host, tree, user, addre
 	const noConnection = 255 // exit code of ssh
 	for {
 		cmd := from.Command(ctx, "ssh", "-i", filepath.Join(tree, keyFile), "-F", "none", "-o", "BatchMode=yes", "-o", "ConnectTimeout=60",
+			"-o", "KexAlgorithms=curve25519-sha256", // the default takes seconds in an emulator
 			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", user+"@"+address, "--", command)
 		var stderr strings.Builder
 		cmd.Stderr = &stderr
