@@ -11,9 +11,24 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 export CGO_ENABLED ?= 0
 # All go commands use -trimpath, also in tests. Otherwise each package would be compiled twice.
 export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
+# Fewer garbage collections speed up the compiler, the linters and the unit tests. See also test/cost.sh.
+LESS_GC := GOGC=400
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build build-native install install-client install-head packages release generate check test race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
+.PHONY: help deps build build-native install install-client install-head packages release generate check test test-steps test-changed race lint pictures bench bench-limits bench-scale bench-import bench-imagetest bench-repack bench-sync bench-redfish bench-boot bench-kernel bench-cluster bench-root bench-swarm demo vagrant-test rocky-test soak soak-jobs clean
+
+# The targets that install Debian packages say (root). On other systems, they run in a container.
+# CONTAINER=podman or CONTAINER=docker asks for the container on any system, and for any target.
+NEED_DEBIAN := check lint $(shell sed -n 's/^\([a-z-]*\):.*(root)$$/\1/p' Makefile)
+CONTAINER ?= $(if $(filter $(NEED_DEBIAN),$(MAKECMDGOALS)),$(shell test/lab/deps.sh --supported || echo auto))
+
+ifneq ($(and $(CONTAINER),$(MAKECMDGOALS)),)
+.PHONY: in-container $(MAKECMDGOALS)
+$(MAKECMDGOALS): in-container
+	@:
+in-container:
+	@GO='$(GO)' test/container.sh '$(CONTAINER)' $(MAKECMDGOALS)
+else # until the end of the file
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -25,11 +40,11 @@ deps: ## install the missing packages for all suites with apt (root)
 OTHER = $(if $(filter arm64,$(shell $(GO) env GOARCH)),amd64,arm64)
 
 build: build-native ## build bin/luna, bin/luna-install, and the installer for the other architecture
-	GOARCH=$(OTHER) $(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install-$(OTHER) ./cmd/luna-install
+	GOARCH=$(OTHER) $(LESS_GC) $(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install-$(OTHER) ./cmd/luna-install
 
 build-native:
-	$(GO) build -ldflags '$(LDFLAGS)' -o bin/luna ./cmd/luna
-	$(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install ./cmd/luna-install
+	$(LESS_GC) $(GO) build -ldflags '$(LDFLAGS)' -o bin/luna ./cmd/luna
+	$(LESS_GC) $(GO) build -ldflags '$(LDFLAGS)' -o bin/luna-install ./cmd/luna-install
 
 PREFIX ?= /usr
 BIN    ?= bin
@@ -115,27 +130,38 @@ UNIT = $(shell $(GO) list ./... | grep -v /luna/test) $(shell $(GO) list ./test/
 # The tests of the lab that `make test` runs. The suites have all others.
 MAIN_JOB = '^Test(BootWhileAHeadFails|SecureBootOnRAID|UpgradeToThisSource|RollingUpgrade)$$'
 # golangci-lint includes go vet.
-TEST = $(GO) test -vet=off -timeout 35m
+TEST = $(LESS_GC) $(GO) test -vet=off -timeout 35m -exec '"$(CURDIR)/test/cost.sh" --package'
 # The race detector needs cgo. The tags leave out C libraries that Luna does not use.
 # By default, each program that a test starts would sleep for a second at its end.
 RACETEST = GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 $(TEST) -race -tags nosqlite,disable_libutp
 # Prints the results of -json, and fails after an unexpected skip.
 RESULTS = $(GO) run ./test/internal/results
+# $(call measured,COMMAND) runs a command, and prints its CPU time and its most expensive packages.
+measured = test/cost.sh 'make $@' $(SHELL) $(.SHELLFLAGS) '$(subst ','\'',$(1))'
 
 check: lint ## lint, the unit tests and three agents in one process, without root
 	$(TEST) -p 6 $(filter-out %/luna/agent,$(UNIT)) # most tests wait more than they compute
 	$(TEST) ./agent -run 'TestAnyHeadMayDie$$'
 
-# $(call both,A,B) runs two commands at the same time, and fails if one of them fails.
-# Without the subshell, wait can return the status of only the last command of a pipeline.
-both = ($(1)) & $(2); status=$$?; wait $$! && exit $$status
-
 test: ## install the missing packages, run the unit tests, and boot and upgrade clusters in the lab (root)
-	@test/lab/deps.sh --build
-	@$(call both,test/lab/deps.sh --test,$(MAKE) -s build-native)
+	@test/lab/deps.sh --test
+	@$(call measured,$(MAKE) -s test-steps)
+
+test-steps: build-native
 	@# The packages that wait longest start first, so that both cores have work until the end.
 	@echo 'unit tests' && $(TEST) -json -p 5 ./agent ./consensus ./swarm ./installer ./bmc $(UNIT) | $(RESULTS)
-	@echo 'boots and an upgrade in QEMU' && $(TEST) -json -p 2 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
+	@echo 'boots and an upgrade in QEMU' && $(TEST) -json -p 1 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
+
+SINCE ?= HEAD
+
+test-changed: ## test the packages that your uncommitted changes affect, or with SINCE=main those of a branch (root)
+	@test/lab/deps.sh --test
+	@$(call measured,$(test_changed))
+
+# The lab runs bin/luna, so nearly every change would affect all of it.
+test_changed = changed=$$(GO='$(GO)' test/changed.sh '$(SINCE)') || exit; \
+	unit=$$(grep -xF $(addprefix -e ,$(UNIT)) <<<"$$changed") || { echo 'nothing has changed since $(SINCE)'; exit 0; }; \
+	echo 'unit tests; make test and make suites also run the lab' && $(TEST) -json -p 5 $$unit | $(RESULTS)
 
 # The suites that can share the cores, the longest first.
 SHARING = test-lab test-ansible test-packages test-race lint test-releases test-browser
@@ -145,7 +171,7 @@ PREPARED = -s --assume-old deps --assume-old build
 
 suites: ## run the checks that make test leaves out: lint and all targets test-NAME (root)
 	@$(MAKE) -s deps build
-	@$(MAKE) $(PREPARED) --jobs 2 --output-sync=target $(SHARING); status=$$?; $(MAKE) $(PREPARED) test-timing && exit $$status
+	@$(call measured,$(MAKE) $(PREPARED) --jobs 2 --output-sync=target $(SHARING); status=$$?; $(MAKE) $(PREPARED) test-timing && exit $$status)
 
 # The jobs of the workflow for each change, as JSON.
 suite-jobs:
@@ -161,7 +187,7 @@ OTHER_TESTS    = $(UNIT) $(shell $(GO) list $(ANSIBLE_TESTS) $(BROWSER_TESTS) $(
 LAB_TESTS      = $(filter-out $(OTHER_TESTS),$(shell $(GO) list ./test/...))
 
 # $(call suite,ARGUMENTS) runs the tests of a suite.
-suite = @echo 'make $@' && $(TEST) -json -skip $(MAIN_JOB) $(1) | $(RESULTS)
+suite = @echo 'make $@' && $(call measured,$(TEST) -json -skip $(MAIN_JOB) $(1) | $(RESULTS))
 
 test-lab: deps build ## test heads with simulated nodes, BMCs and switches, and the commands of the manual (root)
 	$(call suite,-p 2 $(LAB_TESTS))
@@ -185,16 +211,19 @@ test-timing: deps build ## test failovers, floods, partitions and downloads, one
 SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|RandomCommands|ReleasedLogs|RecordedLogsAreComplete)$$'
 
 test-race: deps ## run the tests of consensus, fsm and swarm with the race detector (root)
-	@echo 'make $@' && $(RACETEST) -json -p 3 -skip $(SEQUENTIAL) ./consensus/... ./fsm/... ./swarm/... | $(RESULTS)
+	@echo 'make $@' && $(call measured,$(RACETEST) -json -p 3 -skip $(SEQUENTIAL) ./consensus/... ./fsm/... ./swarm/... | $(RESULTS))
+
+# These tests change the addresses of heads, which provokes a harmless race in hashicorp/raft: see docs/known-issues.md.
+RAFT_RACE = '^Test(HeadsExchangeAddresses|ConnectAfterNewAddresses)$$'
 
 race: deps build ## run all unit tests with the race detector; PACKAGES="agent/... cli" selects (root)
-	$(RACETEST) -json -count 1 -timeout 2h $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS)
+	@$(call measured,$(RACETEST) -json -timeout 2h -skip $(RAFT_RACE) $(or $(addprefix ./,$(PACKAGES)),$(UNIT)) | $(RESULTS))
 
 lint: ## run golangci-lint and actionlint (installs them), and flake8, mypy, shellcheck and tsc on new files
 	@test/lab/deps.sh --lint
 	test/lint-scripts.sh
-	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
+	$(LESS_GC) $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+	$(LESS_GC) $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.6.2 run ./...
 
 pictures: deps build-native ## make the pictures of the README and the manual from real heads (root)
 	$(TEST) -count 1 ./test/browser -run TestPictures -update
@@ -202,7 +231,7 @@ pictures: deps build-native ## make the pictures of the README and the manual fr
 bench-limits: deps build ## check the limits of time and memory in the lab; needs an idle machine (root)
 	LUNA_LIMITS=1 $(TEST) -count 1 -p 1 -bench 'Idle$$|FirstPaint$$' -benchtime 1x ./test ./test/{ansible,bootkill,bootstorm,browser,failover,swarmbench}
 
-bench: deps build ## run the benchmarks, with competitors in the same run
+bench: deps build ## run the benchmarks, with competitors in the same run (root)
 	$(GO) test -run '^$$' -bench . -benchtime 3x ./...
 
 METHODS ?= http aria2 libtorrent relay luna
@@ -250,7 +279,7 @@ bench-kernel: deps build-native ## compare the CPU time of a head for kernels an
 bench-root: deps build ## compare memory and boot time of root=compressed and root=tmpfs, with a tree of 2 GB; RUNS=1 is shorter (root)
 	$(TEST) -timeout 3h -run '^$$' -bench Root -benchtime 1x ./test/compressed -runs $(RUNS)
 
-RELEASE ?= 6c9c6288
+RELEASE ?= c251b9e7
 
 bench-boot: deps build ## compare the stages of the boot of one node with the previous release (root)
 	rm -rf .cache/release && mkdir -p .cache/release && git archive $(RELEASE) | tar -x -C .cache/release
@@ -280,9 +309,9 @@ rocky-test: deps build-native ## build the Containerfile for Rocky Linux, and ru
 
 SOAK_DIR ?= .soak
 
-soak: build ## run all tests with their full length, for hours, or continue such a run; PACKAGES="test/slurm agent/..." selects (root)
+soak: build ## run all tests with their full length, overnight, or continue such a run; PACKAGES="test/slurm agent/..." selects (root)
 	@test/lab/deps.sh --soak
-	@GO='$(GO)' RESULTS='$(RESULTS)' test/soak.sh '$(SOAK_DIR)' $(PACKAGES)
+	@GO='$(GO)' RESULTS='$(RESULTS)' ALONE='$(TIMING_TESTS)' test/cost.sh 'make soak' test/soak.sh '$(SOAK_DIR)' $(PACKAGES)
 
 # The jobs of the nightly workflow as JSON: one for each package in test/, and one for all other packages.
 soak-jobs:
@@ -291,3 +320,5 @@ soak-jobs:
 
 clean: ## remove the programs, the packages and the cached image of the lab
 	rm -rf bin dist site .cache /var/cache/luna-lab
+
+endif

@@ -5,7 +5,11 @@
 # and demos. Without an argument, the script installs the packages of all suites, and `deps.sh --list` prints them.
 # --build, --demo, --docs, --lint and --test install only the packages for the target of this name.
 # --soak adds the packages that only `make soak` needs, and --bench the competitors of `make bench-swarm`.
+# --supported only tells by its exit status whether this system has these packages. Others use test/container.sh.
 set -eu
+
+system=$(. /etc/os-release && echo "$ID-${VERSION_ID:-}") || system=unknown
+supported() { [ "$system" = debian-12 ] || [ "$system" = debian-13 ]; }
 
 # make, git, ca-certificates    build Luna, and download the Go modules
 # gcc, libc6-dev                for the race detector
@@ -55,7 +59,7 @@ set -eu
 # prometheus                    scrapes the heads; has promtool, which checks metrics and alert rules
 # sbsigntool, openssl           sign UEFI programs with test keys
 # nftables                      firewalls of heads
-# memtest86+, debian-installer-12-netboot-amd64
+# memtest86+, debian-installer-*-netboot-amd64
 #                               netboot entries
 # mkdocs, python3-markdown-it   build the site of the manual
 docs="mkdocs python3-markdown-it"
@@ -66,7 +70,7 @@ test="$demo ovmf zstd acl fdisk libcap2-bin cpio aria2 openipmi ipmitool bash-co
 bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server docker-registry skopeo umoci
 e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl"
 packages="$test $docs flake8 mypy shellcheck node-typescript gcc libc6-dev procps dnsmasq-base attr lz4 bind9-dnsutils
-memtest86+ debian-installer-12-netboot-amd64 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
+memtest86+ debian-installer-${system#debian-}-netboot-amd64 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
 systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light pigz nftables"
 
 # qemu-system-arm,
@@ -77,6 +81,7 @@ systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chro
 soak="qemu-system-arm qemu-efi-aarch64 qemu-user-static arch-test firewalld dbus-daemon radvd isc-dhcp-relay"
 
 case ${1:-} in
+--supported) supported && exit 0 || exit 1 ;;
 --soak) packages="$packages $soak" ;;
 --build) packages=$build ;;
 --docs) packages=$docs ;;
@@ -85,13 +90,14 @@ case ${1:-} in
 --test) packages=$test ;;
 --bench) packages="$packages python3-libtorrent iptables" ;;
 esac
+[ -z "${LUNA_IN_CONTAINER:-}" ] || packages="$packages tini" # process 1 of test/container.sh
 if [ "${1:-}" = --list ]; then
 	printf '%s\n' $packages
 	exit 0
 fi
 
-if ! command -v apt-get >/dev/null; then
-	echo "deps: this is not Debian: install the equivalents of these by hand:" $packages >&2
+if ! supported; then
+	echo "deps: the packages are those of Debian 12 and 13, and this is $system: install make and Podman, and let make use a container" >&2
 	exit 1
 fi
 
@@ -116,26 +122,33 @@ if [ "$(id -u)" != 0 ]; then
 fi
 
 # Mask the services of new packages, because they would use the ports 22, 53 and 67, or configure network cards or a firewall.
-mask() { mkdir -p /etc/systemd/system && ln -sfn /dev/null "/etc/systemd/system/$1.service"; }
-case "$missing " in *" bind9 "*) mask named ;; esac
-case "$missing " in *" openssh-server "*) mask ssh ;; esac
-case "$missing " in *" isc-dhcp-server "*) mask isc-dhcp-server ;; esac
-case "$missing " in *" ifupdown "*) mask networking ;; esac
-case "$missing " in *" network-manager "*) mask NetworkManager ;; esac
-case "$missing " in *" docker-registry "*) mask docker-registry ;; esac
-case "$missing " in *" snmpd "*) mask snmpd ;; esac
-case "$missing " in *" nginx-light "*) mask nginx ;; esac
-case "$missing " in *" prometheus "*) mask prometheus ;; esac
-case "$missing " in *" nftables "*) mask nftables ;; esac
-case "$missing " in *" firewalld "*) mask firewalld ;; esac
-case "$missing " in *" radvd "*) mask radvd ;; esac
-case "$missing " in *" isc-dhcp-relay "*) mask isc-dhcp-relay ;; esac
+units=
+for package in $missing; do
+	case $package in
+	bind9) units="$units named" ;;
+	openssh-server) units="$units ssh" ;;
+	ifupdown) units="$units networking" ;;
+	network-manager) units="$units NetworkManager" ;;
+	nginx-light) units="$units nginx" ;;
+	isc-dhcp-* | docker-registry | snmpd | prometheus | nftables | firewalld | radvd) units="$units $package" ;;
+	esac
+done
+
+echo "deps: these packages will be installed:$missing" >&2
+[ -z "$units" ] || echo "deps: these services will be masked, so that they never start (systemctl unmask undoes it):$units" >&2
+if [ -t 2 ] && [ -z "${LUNA_IN_CONTAINER:-}" ]; then
+	echo "deps: starting in 10 seconds. To leave this machine as it is, press Ctrl-C and run make with CONTAINER=podman" >&2
+	sleep 10
+fi
+for unit in $units; do
+	mkdir -p /etc/systemd/system
+	ln -sfn /dev/null "/etc/systemd/system/$unit.service"
+done
 
 # Wait for the lock if a different apt process runs.
 apt="apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3"
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-echo "deps: installing$missing" >&2
 export DEBIAN_FRONTEND=noninteractive
 # The package lists can be missing or old. A failed update is not an error, because the mirror of an unrelated package
 # may be unavailable.
