@@ -33,8 +33,12 @@ func (k *Checker) Tree(osimage, tree string) error {
 	return nil
 }
 
-// resolve follows the links of a path as far as the path exists.
+// resolve follows the links of a path as far as the path exists. It leaves those in /proc alone, whose text can be
+// meant for another mount namespace.
 func resolve(path string) string {
+	if contains("/proc", path) {
+		return filepath.Clean(path)
+	}
 	real, err := filepath.EvalSymlinks(path)
 	if parent := filepath.Dir(path); err != nil && parent != path {
 		return filepath.Join(resolve(parent), filepath.Base(path))

@@ -34,7 +34,7 @@ func TestTreeIsNotOfTheHead(t *testing.T) {
 	}
 	for tree, refused := range map[string]bool{
 		"/": true, "/.": true, "/tmp/..": true, "/proc/self/root": true, "/proc/1/root/opt": true, "/etc": true, "/etc/luna": true, "/boot": true,
-		"/root": true, "/var/..": true, "/run/x": true, "/opt/luna/os/compute": false, "/nowhere/at/all": false,
+		"/proc/self/root/opt": true, "/root": true, "/var/..": true, "/run/x": true, "/opt/luna/os/compute": false, "/nowhere/at/all": false,
 		dir: true, dir + "/lib": true, dir + "/lib/luna": true, dir + "/lib/luna/raft": true, dir + "/lib/luna/new": true,
 		dir + "/lib/trees/../luna": true, dir + "/lib/trees/compute": false, dir + "/lib/trees/new": false, dir + "/lib/luna-trees": false,
 		dir + "/link": true, dir + "/link/raft": true, dir + "/up": true, dir + "/system": true, dir + "/etc": true, dir + "/etc/new": true, dir + "/good": false,
