@@ -30,7 +30,7 @@ func TestSingleHead(t *testing.T) {
 	if err != nil || holder != h {
 		t.Fatalf("%v holds DHCP: %v", holder, err)
 	}
-	tree := labtest.Tree(t)
+	tree := labtest.SmallTree(t)
 	addGroup(t, h, tree)
 	luna(t, h, "node", "add", "-g", "compute", "-n", "node[001-002]")
 	for i := range 2 {

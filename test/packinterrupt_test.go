@@ -17,7 +17,7 @@ func TestPackAfterInterrupt(t *testing.T) {
 	ctx := labtest.Context(t, 5*time.Minute)
 	h := s.Heads[0]
 	tree := filepath.Join(s.Lab.Dir(), "tree")
-	shell(t, "", `cp -a "$1" "$2"`, labtest.Tree(t), tree)
+	shell(t, "", `cp -a "$1" "$2"`, labtest.SmallTree(t), tree)
 	luna(t, h, "osimage", "add", "compute", "-p", tree)
 	client := agenttest.Client(h.Socket())
 	for attempt := range 3 {

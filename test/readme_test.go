@@ -26,7 +26,7 @@ func TestREADME(t *testing.T) {
 	must(t, err)
 	lines := commands(labtest.CodeBlocks(t, "../README.md", "Use it", 2))
 	ctx := labtest.Context(t, 10*time.Minute)
-	tree := labtest.Tree(t)
+	tree := labtest.SmallTree(t)
 	programs := filepath.Join(l.Dir(), "bin") // outside the directories hidden by isolateShell
 	shell(t, "", `cp -r "$1" "$2"`, bin, programs)
 

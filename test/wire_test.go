@@ -159,7 +159,7 @@ func testSettings(ctx context.Context, t *testing.T, h *site.Head, node *lab.Nod
 func TestBootOnSharedWire(t *testing.T) {
 	soak.Only(t, "boots a machine twice")
 	ctx := labtest.Context(t, 2*bootTimeout)
-	s := newSharedWire(ctx, t, "wireboot", func(*lab.Lab) string { return labtest.Tree(t) })
+	s := newSharedWire(ctx, t, "wireboot", func(*lab.Lab) string { return labtest.SmallTree(t) })
 	h := s.Heads[0]
 	luna(t, h, "osimage", "set", "compute", "kernopts=console=ttyS0")
 	luna(t, h, "network", "add", "six", "-N", "fd00:6::/64", "gateway=fe80::1")

@@ -17,7 +17,7 @@ const maxDuration = 3 * time.Minute
 // test also verifies check mode on new servers, the installation of nodes while a head fails, the replacement of a lost head,
 // and the refusal to create a second cluster.
 func TestRole(t *testing.T) {
-	tree := labtest.Tree(t)
+	tree := labtest.SmallTree(t)
 	s := newServers(t, "role", 4, tree)
 	for _, v := range s.all[:3] {
 		v.vars = map[string]any{}

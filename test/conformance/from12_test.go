@@ -42,7 +42,7 @@ func TestFromLuna12(t *testing.T) {
 	d.must(err)
 	d.env = append(d.env, "TREE="+filepath.Join(l.Dir(), "tree"), "DUMP="+filepath.Join(root, "legacy", "testdata", "clean", "dump"))
 	// The tree is a Debian image. Its kernel gets the version from the database.
-	d.ok("cp -a "+labtest.Tree(t)+" $TREE", `cd $TREE && k=$(ls lib/modules) && new=3.10.0-862.el7.x86_64 && mv lib/modules/$k lib/modules/$new &&
+	d.ok("cp -a "+labtest.SmallTree(t)+" $TREE", `cd $TREE && k=$(ls lib/modules) && new=3.10.0-862.el7.x86_64 && mv lib/modules/$k lib/modules/$new &&
 		mv boot/vmlinuz-$k boot/vmlinuz-$new && chroot . depmod $new`)
 	inside := fmt.Sprintf("nsenter --mount=/proc/%d/ns/mnt sh -c ", h.Agent.Pid())
 	d.ok(inside + `'mkdir -p /opt/luna/os/compute && mount --bind $TREE /opt/luna/os/compute && cp -r $DUMP /root/dump'`)

@@ -32,7 +32,7 @@ func TestQuickstart(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := shellAt(t, l, h).forTest(t)
-	tree := labtest.Tree(t)
+	tree := labtest.SmallTree(t)
 	kernels, err := filepath.Glob(filepath.Join(tree, "boot", "vmlinuz-*"))
 	if err != nil || len(kernels) != 1 {
 		t.Fatalf("the kernels of the tree are %q: %v", kernels, err)

@@ -102,7 +102,7 @@ var serveChecks = []check{
 		}
 	}},
 	{"check 76: lchroot locks the image and shows the configured kernel", fixture, func(d *shell) {
-		tree := labtest.Tree(d)
+		tree := labtest.SmallTree(d)
 		d.ok("cp -a "+tree+" $D/deb", "luna osimage add -n deb -p $D/deb", "luna osimage change deb -k 1.0-custom")
 		if got := strings.TrimSpace(lastLine(d.ok("lchroot deb uname -r"))); got != "1.0-custom" {
 			d.Errorf("in the image, uname -r is %q", got)

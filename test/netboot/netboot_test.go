@@ -37,7 +37,7 @@ func macOf(node int) net.HardwareAddr { return net.HardwareAddr{0x52, 0x54, 0, 0
 
 func newCluster(t *testing.T, name string) cluster {
 	s := sitetest.Mesh(t.Context(), t, labtest.New(t, name), sitetest.Bin(t), 3)
-	sitetest.AddCompute(t, s, labtest.Tree(t), sitetest.KernOpts)
+	sitetest.AddCompute(t, s, labtest.SmallTree(t), sitetest.KernOpts)
 	for i := 1; i <= 2; i++ {
 		sitetest.Luna(t, s, "node", "add", "-g", "compute", "--mac", macOf(i).String(), "setupbmc=no")
 	}

@@ -31,7 +31,7 @@ func TestPackages(t *testing.T) {
 
 // debs runs the steps from installation to removal on one head. Each step depends on the previous steps.
 func debs(t *testing.T, dist string) {
-	tree, image := labtest.HeadTree(t), labtest.Tree(t)
+	tree, image := labtest.HeadTree(t), labtest.SmallTree(t)
 	l := labtest.New(t, "pkgs")
 	ctx := labtest.Context(t, 5*time.Minute)
 	host, err := l.Host(ctx, "head1", netip.MustParsePrefix("10.30.255.254/16"))

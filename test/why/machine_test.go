@@ -22,7 +22,7 @@ func TestWhyWithMachines(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "whyvm")
 	ctx := labtest.Context(t, 30*time.Minute)
-	c.luna(t, "osimage add -n debian -p "+labtest.Tree(t))
+	c.luna(t, "osimage add -n debian -p "+labtest.SmallTree(t))
 	c.luna(t, "osimage pack debian")
 	c.luna(t, "group add -n debian -o debian -N cluster")
 	vars, err := os.ReadFile(secureVars)
