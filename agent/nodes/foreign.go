@@ -24,7 +24,8 @@ const (
 	// arpTimeout is the time in which a machine on the local network answers an ARP request. The kernel sends three requests, one
 	// each second.
 	arpTimeout = 3 * time.Second
-	// placeInterval is the time between two searches for the switch port of a server. The table of a switch can be old or missing.
+	// placeInterval is the time between two searches for the MAC address and the switch port of a server. ARP can fail, and the
+	// table of a switch can be old or missing.
 	placeInterval = 5 * time.Second
 	// arpInterval is the time between two reads of arpTable.
 	arpInterval = 250 * time.Millisecond
@@ -41,7 +42,8 @@ type foreignServer struct {
 
 // foreignServers has the foreign DHCP servers whose offers were accepted by machines.
 type foreignServers struct {
-	found chan foreignServer // new entries without a place
+	found   chan foreignServer // new entries without a place
+	resolve func(context.Context, netip.Addr) inventory.MAC
 
 	mu  sync.Mutex
 	all map[foreignServer]*foreignUse
@@ -49,14 +51,24 @@ type foreignServers struct {
 
 // foreignUse records the use of a foreign DHCP server.
 type foreignUse struct {
-	clients  map[inventory.MAC]bool
-	last     time.Time
-	unplaced inventory.MAC // of the server, while its switch port is unknown
-	place    string        // MAC address and switch port of the server, if known
+	clients map[inventory.MAC]bool
+	last    time.Time
+	at      api.Machine // MAC address and switch port of the server, as far as they are known
+}
+
+// place returns the MAC address and the switch port for a warning.
+func (u *foreignUse) place() string {
+	switch {
+	case u.at.Switch != "":
+		return fmt.Sprintf(" (%s, at switch %s, port %s)", u.at.MAC, u.at.Switch, u.at.Port)
+	case u.at.MAC != "":
+		return fmt.Sprintf(" (%s)", u.at.MAC)
+	}
+	return ""
 }
 
 func newForeignServers() *foreignServers {
-	return &foreignServers{found: make(chan foreignServer, maxForeign), all: map[foreignServer]*foreignUse{}}
+	return &foreignServers{found: make(chan foreignServer, maxForeign), resolve: resolve, all: map[foreignServer]*foreignUse{}}
 }
 
 // add records that a machine accepted the offer of a foreign DHCP server.
@@ -97,7 +109,7 @@ func (f *foreignServers) warnings(inv *inventory.Inventory) []string {
 		}
 		list = append(list, fmt.Sprintf("a foreign DHCP server answers on network '%s': %s%s. Machines that accepted its offers, and so do not boot from the heads: %d. "+
 			"Stop the server, or configure it to ignore the nodes. If the server is for unknown machines, remove the DHCP range of the network: luna network set %s dhcp=y dhcp_range=",
-			s.network, s.addr, use.place, len(use.clients), s.network))
+			s.network, s.addr, use.place(), len(use.clients), s.network))
 	}
 	slices.Sort(list)
 	return list
@@ -110,48 +122,46 @@ func (f *foreignServers) run(ctx context.Context, m *mesh.Mesh, ports SwitchPort
 		case <-ctx.Done():
 			return nil
 		case <-time.After(placeInterval):
-			for s, mac := range f.withoutPort() {
-				at := []api.Machine{{MAC: mac}}
-				ports.Locate(ctx, at)
-				f.setPlace(s, at[0])
+			for _, s := range f.withoutPort() {
+				f.search(ctx, s, ports)
 			}
 		case s := <-f.found:
-			mac := resolve(ctx, s.addr)
-			at := []api.Machine{{MAC: mac}}
-			if mac != "" {
-				ports.Locate(ctx, at)
-			}
-			m.Log.Warn("machines accept the offers of a foreign DHCP server", "addr", s.addr, "network", s.network, "mac", mac, "switch", at[0].Switch, "port", at[0].Port)
-			f.setPlace(s, at[0])
+			at := f.search(ctx, s, ports)
+			m.Log.Warn("machines accept the offers of a foreign DHCP server", "addr", s.addr, "network", s.network, "mac", at.MAC, "switch", at.Switch, "port", at.Port)
 		}
 	}
 }
 
-// withoutPort returns the MAC addresses of the servers whose switch port is unknown.
-func (f *foreignServers) withoutPort() map[foreignServer]inventory.MAC {
+// search records and returns what it finds of the MAC address and the switch port of a server.
+func (f *foreignServers) search(ctx context.Context, s foreignServer, ports SwitchPorts) api.Machine {
+	mac := f.resolve(ctx, s.addr)
+	if mac == "" {
+		return api.Machine{}
+	}
+	at := []api.Machine{{MAC: mac}}
+	ports.Locate(ctx, at)
+	f.setPlace(s, at[0])
+	return at[0]
+}
+
+// withoutPort returns the servers whose switch port is unknown.
+func (f *foreignServers) withoutPort() []foreignServer {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	macs := map[foreignServer]inventory.MAC{}
+	var list []foreignServer
 	for s, use := range f.all {
-		if use.unplaced != "" && time.Since(use.last) < foreignTimeout {
-			macs[s] = use.unplaced
+		if use.at.Switch == "" && time.Since(use.last) < foreignTimeout {
+			list = append(list, s)
 		}
 	}
-	return macs
+	return list
 }
 
 func (f *foreignServers) setPlace(s foreignServer, at api.Machine) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	use, ok := f.all[s]
-	if !ok || at.MAC == "" {
-		return
-	}
-	use.place = fmt.Sprintf(" (%s)", at.MAC)
-	use.unplaced = at.MAC
-	if at.Switch != "" {
-		use.unplaced = ""
-		use.place = fmt.Sprintf(" (%s, at switch %s, port %s)", at.MAC, at.Switch, at.Port)
+	if use, ok := f.all[s]; ok {
+		use.at = at
 	}
 }
 

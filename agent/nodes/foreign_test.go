@@ -128,18 +128,26 @@ func (onePort) Locate(_ context.Context, machines []api.Machine) {
 	machines[0].Port = "eth7"
 }
 
-// TestLatePortOfForeignServer: the first search has not found the port.
-func TestLatePortOfForeignServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newForeignServers()
-		f.add(netip.MustParseAddr("10.30.0.7"), "cluster", "52:54:00:00:00:01")
-		server := <-f.found
-		f.setPlace(server, api.Machine{MAC: "52:54:00:00:00:07"})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		err := f.run(ctx, nil, onePort{})
-		if err != nil || !strings.Contains(f.all[server].place, "port eth7") || len(f.withoutPort()) > 0 {
-			t.Errorf("the place is %q: %v", f.all[server].place, err)
-		}
-	})
+// TestLatePlaceOfForeignServer: the first search has not found the port, or not even the MAC address. The latter happens if the
+// kernel is just giving up an earlier resolution of the address, for example for a ping.
+func TestLatePlaceOfForeignServer(t *testing.T) {
+	const mac = "52:54:00:00:00:07"
+	for name, first := range map[string]api.Machine{"no port": {MAC: mac}, "no MAC address": {}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newForeignServers()
+				f.resolve = func(context.Context, netip.Addr) inventory.MAC { return mac }
+				f.add(netip.MustParseAddr("10.30.0.7"), "cluster", "52:54:00:00:00:01")
+				server := <-f.found
+				f.setPlace(server, first)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				err := f.run(ctx, nil, onePort{})
+				place := f.all[server].place()
+				if err != nil || place != " ("+mac+", at switch leaf, port eth7)" || len(f.withoutPort()) > 0 {
+					t.Errorf("the place is %q: %v", place, err)
+				}
+			})
+		})
+	}
 }
