@@ -32,9 +32,7 @@ const bootTimeout = 12 * time.Minute
 // as its root. The other uses HTTP boot, and runs only until the boot script, because the remaining steps are the same.
 func TestBootWhileAHeadFails(t *testing.T) {
 	t.Parallel()
-	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
-	must(t, err)
-	tree = labtest.Reduced(t, tree, "bonding", "8021q", "loop", "squashfs", "overlay")
+	tree := labtest.SmallKexecTree(t)
 	s := newMesh(t, "boot", 3)
 	h1 := s.Heads[0]
 	sitetest.AddCompute(t, s, tree, "console=ttyS0 "+lab.FastKernel)

@@ -58,7 +58,7 @@ func nodeMAC(i int) net.HardwareAddr { return net.HardwareAddr{0x52, 0x54, 0, 0,
 func specialTree(t *testing.T, l *lab.Lab) string {
 	t.Helper()
 	tree := filepath.Join(l.Dir(), "debian")
-	shell(t, "", `cp -a "$1" "$2" && mkdir "$2/odd"`, labtest.Tree(t), tree)
+	shell(t, "", `cp -a "$1" "$2" && mkdir "$2/odd"`, labtest.SmallTree(t), tree)
 	shell(t, filepath.Join(tree, "odd"), specialFiles)
 	return tree
 }

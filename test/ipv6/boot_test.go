@@ -12,7 +12,7 @@ import (
 
 // TestPXE boots a node whose DHCP server fails while iPXE still waits for DHCPv4. Another head must then send the first script.
 func TestPXE(t *testing.T) {
-	c := newCluster(t, "pxe6", smallTree(t))
+	c := newCluster(t, "pxe6", labtest.SmallKexecTree(t))
 	c.pack()
 	m := c.switchOn(node001(lab.UEFI))
 	m.wait(`(?s)Start PXE over IPv6.*NBP file downloaded successfully.*Configuring`)
@@ -28,7 +28,7 @@ func TestPXE(t *testing.T) {
 // TestHTTPBoot boots a node whose DHCP server fails when iPXE starts. Another head must then send the advertisement and the address.
 func TestHTTPBoot(t *testing.T) {
 	soak.Only(t, reason)
-	c := newCluster(t, "http6", smallTree(t))
+	c := newCluster(t, "http6", labtest.SmallKexecTree(t))
 	c.pack()
 	holder := c.holder("cluster")
 	m := c.switchOn(node001(lab.UEFIHTTP))
@@ -41,7 +41,7 @@ func TestHTTPBoot(t *testing.T) {
 // TestUnknownMachine enters the name of a node in the boot menu, which works only from a leased address.
 func TestUnknownMachine(t *testing.T) {
 	soak.Only(t, reason)
-	c := newCluster(t, "unknown6", smallTree(t))
+	c := newCluster(t, "unknown6", labtest.SmallKexecTree(t))
 	c.pack()
 	c.shell(labtest.CodeBlocks(t, page, "Unknown machines", 1)[0])
 	m := c.switchOn(lab.MachineConfig{Name: "node002", MAC: mac(2), Firmware: lab.UEFI, OnlyIPv6: true})
@@ -84,7 +84,7 @@ func TestSecureBoot(t *testing.T) {
 
 func TestNetbootEntry(t *testing.T) {
 	soak.Only(t, reason)
-	c := newCluster(t, "entry6", smallTree(t))
+	c := newCluster(t, "entry6", labtest.SmallKexecTree(t))
 	c.shell(`printf '#!ipxe\nchain memtest86+x64.efi console=ttyS0\n' | luna netboot add memtest script=@- files=/boot/memtest86+x64.efi`)
 	c.luna("node", "netboot", "node001", "memtest")
 	config := node001(lab.UEFI)
@@ -107,7 +107,7 @@ func (c cluster) addIPv4(settings ...string) {
 // TestBothFamilies has DHCP and DHCPv6 on one wire. A node with both addresses gets its scripts over IPv4, whatever its firmware uses.
 func TestBothFamilies(t *testing.T) {
 	soak.Only(t, reason)
-	c := newCluster(t, "both", smallTree(t))
+	c := newCluster(t, "both", labtest.SmallKexecTree(t))
 	c.pack()
 	c.addIPv4("dhcp_range=10.30.128.1-10.30.128.99")
 	c.luna("group", "add", "both", "-o", "compute", "-N", "four")
@@ -130,7 +130,7 @@ func TestBothFamilies(t *testing.T) {
 // TestBootTimes prints how long the same machine needs with each family.
 func TestBootTimes(t *testing.T) {
 	soak.Only(t, "a measurement with two boots")
-	c := newCluster(t, "times", smallTree(t))
+	c := newCluster(t, "times", labtest.SmallKexecTree(t))
 	c.pack()
 	table := "seconds after power-on:\nfamily   iPXE  script  installer  login\n"
 	measure := func(family string, config lab.MachineConfig) {

@@ -68,7 +68,7 @@ func (c cluster) logSizes(h *site.Head) (entries, lines int) {
 // TestFlood boots a simulated node while another machine of the lab invents MAC addresses.
 func TestFlood(t *testing.T) {
 	const pool, invented = 256, 20000
-	c := newCluster(t, "flood6", smallTree(t))
+	c := newCluster(t, "flood6", labtest.SmallKexecTree(t))
 	c.pack()
 	c.says("more than 4096 addresses", "network", "set", "cluster", "dhcp_range=fd00:30::1:0-fd00:30::ffff:ffff:ffff")
 	c.luna("network", "set", "cluster", "dhcp_range=fd00:30::8000-fd00:30::80ff")

@@ -52,7 +52,7 @@ func (c cluster) addRack() lab.MachineConfig {
 // TestRelay boots a node behind radvd and the relay of ISC, which does not name the MAC address.
 func TestRelay(t *testing.T) {
 	soak.Only(t, reason)
-	c := newCluster(t, "relay6", smallTree(t))
+	c := newCluster(t, "relay6", labtest.SmallKexecTree(t))
 	c.pack()
 	m := c.switchOn(c.addRack())
 	holder := c.holder("rack4")
@@ -65,7 +65,7 @@ func TestRelay(t *testing.T) {
 // TestRouterOnAHead starts and stops radvd on the head that answers DHCP, in a network without a gateway.
 func TestRouterOnAHead(t *testing.T) {
 	soak.Only(t, "the heads look for a router only twice a minute")
-	c := newCluster(t, "router6", smallTree(t))
+	c := newCluster(t, "router6", labtest.SmallKexecTree(t))
 	holder := c.holder("cluster")
 	radvd := startRadvd(t, holder.Host, "interface eth0 { AdvSendAdvert on; };")
 	c.says(holder.Name+`.*advertises without the managed flag`, "cluster", "status")

@@ -35,14 +35,6 @@ type cluster struct {
 	keys string // directory with root/.ssh
 }
 
-func smallTree(t *testing.T) string {
-	t.Helper()
-	labtest.RequireRoot(t)
-	tree, err := lab.KexecTree(t.Context(), labtest.Log(t))
-	must(t, err)
-	return tree
-}
-
 // newCluster returns a cluster with the network, the group and the node of the manual. The osimage is not packed.
 func newCluster(t *testing.T, name, tree string) cluster {
 	t.Helper()

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
 )
 
@@ -80,9 +79,7 @@ func buildOriginal(t *testing.T) {
 
 // addDirectory puts a small Debian 12 into /opt/luna/os on h1.
 func (c *cluster) addDirectory(name string) {
-	debian, err := lab.KexecTree(c.Context(), labtest.Log(c))
-	c.must(err)
-	c.copy(debian, c.disk("h1")+"/opt/luna/os/"+name)
+	c.copy(labtest.SmallKexecTree(c), c.disk("h1")+"/opt/luna/os/"+name)
 }
 
 func (c *cluster) copy(from, to string) {

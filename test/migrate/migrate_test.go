@@ -156,7 +156,7 @@ func TestDocumentedSteps(t *testing.T) {
 
 func TestOldImageBoots(t *testing.T) {
 	ctx, c := newCluster(t, "oldboot")
-	tree := labtest.Tree(t)
+	tree := labtest.SmallTree(t)
 	c.startOld(ctx, t)
 	mac := net.HardwareAddr{0x52, 0x54, 0, 0, 9, 9}
 	c.shell(ctx, t, c.Heads[0], c.old, "luna cluster change --frontend_https n; luna osimage add -n real -o console=ttyS0 -p "+tree+

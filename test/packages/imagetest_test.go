@@ -89,9 +89,7 @@ func unitIn(name, lines string) string {
 
 // imageTest verifies luna osimage test under the restrictions of the systemd unit.
 func imageTest(t *testing.T, dist string) {
-	image, err := lab.KexecTree(t.Context(), labtest.Log(t))
-	must(t, err)
-	h := newTester(t, dist, image)
+	h := newTester(t, dist, labtest.SmallKexecTree(t))
 	h.expect(0, unitIn("licence", `Type=oneshot\nExecStart=/bin/bash -c "</dev/tcp/10.30.255.254/27000"`)+`
 		echo 'secret of {{.Node.Name}}' | luna file add /etc/secret content=@/dev/stdin secret=yes template=yes
 		luna account add ann uid=2000

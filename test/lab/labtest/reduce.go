@@ -37,3 +37,14 @@ func SmallTree(tb testing.TB) string {
 	tb.Helper()
 	return Reduced(tb, Tree(tb))
 }
+
+// SmallKexecTree returns the [Reduced] copy of [lab.KexecTree], which has sshd.
+func SmallKexecTree(tb testing.TB) string {
+	tb.Helper()
+	RequireRoot(tb)
+	tree, err := lab.KexecTree(tb.Context(), Log(tb))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return Reduced(tb, tree, "bonding", "8021q", "loop", "squashfs", "overlay")
+}
