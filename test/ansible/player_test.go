@@ -91,8 +91,16 @@ func newPlayer(t testing.TB, s *site.Site, h *site.Head) *player {
 	p.env = append(os.Environ(),
 		"PATH="+programs+":/usr/sbin:/usr/bin:/sbin:/bin", "HOME="+s.Lab.Dir(), "LC_ALL=C.UTF-8", "LUNA_SERVER=", "LUNA_CREDENTIAL=", "LUNA_LCHROOT=lchroot",
 		"ANSIBLE_STDOUT_CALLBACK=lines", "ANSIBLE_CALLBACK_PLUGINS="+callback, "ANSIBLE_PIPELINING=1", "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3",
-		"ANSIBLE_LOCALHOST_WARNING=0", "ANSIBLE_NOCOLOR=1")
+		"ANSIBLE_LOCALHOST_WARNING=0", "ANSIBLE_NOCOLOR=1", configuration(t))
 	return p
+}
+
+// configuration returns the environment variable that selects testdata/ansible.cfg.
+func configuration(t testing.TB) string {
+	t.Helper()
+	path, err := filepath.Abs("testdata/ansible.cfg")
+	must(t, err)
+	return "ANSIBLE_CONFIG=" + path
 }
 
 // with returns a copy of the player for a different test, with additional environment variables.

@@ -142,7 +142,7 @@ func (s *servers) play(playbook, version string, options ...string) played {
 	book := filepath.Join(s.collections, "ansible_collections/clustervision/luna/playbooks", playbook+".yml")
 	cmd := s.client.Command(ctx, append([]string{"ansible-playbook", "-i", s.write(version), book}, options...)...)
 	cmd.Env = append(os.Environ(), "HOME="+s.dir, "LC_ALL=C.UTF-8", "ANSIBLE_NOCOLOR=1", "ANSIBLE_PIPELINING=1",
-		"ANSIBLE_COLLECTIONS_PATH="+s.collections, "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3", "ANSIBLE_HOST_KEY_CHECKING=0")
+		"ANSIBLE_COLLECTIONS_PATH="+s.collections, "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3", "ANSIBLE_HOST_KEY_CHECKING=0", configuration(s))
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	began := time.Now()
