@@ -189,8 +189,9 @@ LAB_TESTS      = $(filter-out $(OTHER_TESTS),$(shell $(GO) list ./test/...))
 # $(call suite,ARGUMENTS) runs the tests of a suite.
 suite = @echo 'make $@' && $(call measured,$(TEST) -json -skip $(MAIN_JOB) $(1) | $(RESULTS))
 
+# These tests wait for most of their time. The longest packages start first.
 test-lab: deps build ## test heads with simulated nodes, BMCs and switches, and the commands of the manual (root)
-	$(call suite,-p 2 $(LAB_TESTS))
+	$(call suite,-p 3 ./test ./test/sync ./test/manual $(LAB_TESTS))
 
 test-ansible: deps build ## test the Ansible collection, and check the Vagrant site (root)
 	$(call suite,$(ANSIBLE_TESTS))
