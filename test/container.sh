@@ -108,6 +108,14 @@ for bundle in "${SSL_CERT_FILE:-}" /etc/ssl/certs/ca-certificates.crt /etc/pki/c
 	fi
 done
 
+# The lab measures CPU time with version 2 of control groups. If this machine uses version 1, the engine mounts only that.
+start='
+if ! grep -qw cgroup2 /proc/mounts; then
+	mkdir -p /sys/fs/cgroup/unified
+	mount -t cgroup2 cgroup2 /sys/fs/cgroup/unified
+fi
+exec make --no-print-directory CONTAINER= GO=go "$@"'
+
 echo "container: running make $* in $image" >&2
 # tini passes Ctrl-C to all processes, and removes orphaned processes.
-"$engine" run --rm "${options[@]}" "$image" tini -g -- make --no-print-directory CONTAINER= GO=go "$@"
+"$engine" run --rm "${options[@]}" "$image" tini -g -- sh -ec "$start" sh "$@"
