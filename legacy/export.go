@@ -23,7 +23,7 @@ func (b *builder) export(r io.Reader, collection string) error {
 	text = bytes.TrimLeft(textfile.Decode(text), " \t\r\n")
 	dec := json.NewDecoder(bytes.NewReader(text))
 	if bytes.HasPrefix(text, []byte("[")) {
-		if err := b.exportedList(dec, collection); err != nil {
+		if err := b.exportedList(dec, text, collection); err != nil {
 			return err
 		}
 	}
@@ -43,7 +43,8 @@ func (b *builder) export(r io.Reader, collection string) error {
 }
 
 // exportedList adds the documents of a JSON array one by one, because a whole array of small values needs much memory.
-func (b *builder) exportedList(dec *json.Decoder, collection string) error {
+// dec reads from text.
+func (b *builder) exportedList(dec *json.Decoder, text []byte, collection string) error {
 	_, err := dec.Token()
 	for n := 1; err == nil && dec.More(); n++ {
 		var doc json.RawMessage
@@ -57,13 +58,14 @@ func (b *builder) exportedList(dec *json.Decoder, collection string) error {
 	if err == nil {
 		_, err = dec.Token()
 	}
-	if errors.Is(err, io.EOF) {
+	if err == nil {
+		return nil
+	}
+	// The error for a text that ends between two documents depends on the release of Go.
+	if rest := bytes.Trim(text[dec.InputOffset():], ", \t\r\n"); len(rest) == 0 {
 		err = io.ErrUnexpectedEOF
 	}
-	if err != nil {
-		return fmt.Errorf("not JSON: %w", err)
-	}
-	return nil
+	return fmt.Errorf("not JSON: %w", err)
 }
 
 // exported adds a document.
