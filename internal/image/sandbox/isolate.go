@@ -91,6 +91,9 @@ func runIsolated(job []byte, command []string, _ func(string)) (exitCode int, er
 		return exitFailed, err
 	}
 	runtime.LockOSThread() // capabilities belong to a thread, and the command inherits the capabilities of this thread
+	if err := withholdFiles(); err != nil {
+		return exitFailed, err
+	}
 	if err := c.mount(); err != nil {
 		return exitFailed, err
 	}
@@ -102,6 +105,21 @@ func runIsolated(job []byte, command []string, _ func(string)) (exitCode int, er
 	}
 	unix.Umask(0o022)
 	return exitFailed, fmt.Errorf("run %s: %w", command[0], withAdvice(syscall.Exec(command[0], command, os.Environ())))
+}
+
+// withholdFiles gives the command only stdin, stdout and stderr. The agent can have inherited other open files from the program that
+// has started it, and an open directory would lead out of the tree. close_range(2) would need Linux 5.11.
+func withholdFiles() error {
+	open, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		return err
+	}
+	for _, file := range open {
+		if fd, _ := strconv.Atoi(file.Name()); fd > unix.Stderr {
+			unix.CloseOnExec(fd)
+		}
+	}
+	return nil
 }
 
 // enterRoot makes a mounted directory the root and detaches the mounts of this machine. The working directory is empty, so

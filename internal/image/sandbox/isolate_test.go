@@ -23,12 +23,16 @@ func TestImageProgramsAreIsolated(t *testing.T) {
 	must(t, os.WriteFile(secret, []byte("the key of a head"), 0o600))
 	var st unix.Stat_t
 	must(t, unix.Stat(secret, &st))
+	inherited, err := unix.Open(filepath.Dir(secret), unix.O_RDONLY, 0) // without O_CLOEXEC
+	must(t, err)
+	defer unix.Close(inherited)
 	const attacks = `
 		secret=$1 major=$2 minor=$3
 		try() { name=$1; shift; if said=$("$@" 2>&1); then echo "WORKS: $name: $said"; else echo "fails: $name: $said"; fi; }
 		quietly() { sh -c "$1"; }
 		try 'read a file of the machine' cat "$secret"
 		try 'read it through a process' quietly "cat /proc/[0-9]*/root$secret"
+		try 'read it through an inherited directory' cat /proc/self/fd/$5/identity.json
 		try 'see a process of the machine' cat /proc/$4/cmdline
 		try 'make a device and read a disk' quietly "mknod /disk b $major $minor && dd if=/disk bs=512 count=1"
 		try 'make a device in /dev' mknod /dev/disk b "$major" "$minor"
@@ -46,13 +50,13 @@ func TestImageProgramsAreIsolated(t *testing.T) {
 		echo kept >/etc/written`
 	work := t.TempDir()
 	var said bytes.Buffer
-	err := sandbox.Isolated{Tree: tree, Work: work}.Run(t.Context(), &said, "/bin/sh", "-c", attacks, "sh", secret,
-		strconv.Itoa(int(unix.Major(st.Dev))), strconv.Itoa(int(unix.Minor(st.Dev))), strconv.Itoa(os.Getpid()))
+	err = sandbox.Isolated{Tree: tree, Work: work}.Run(t.Context(), &said, "/bin/sh", "-c", attacks, "sh", secret,
+		strconv.Itoa(int(unix.Major(st.Dev))), strconv.Itoa(int(unix.Minor(st.Dev))), strconv.Itoa(os.Getpid()), strconv.Itoa(inherited))
 	t.Logf("%s", said.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(said.String(), "WORKS") || strings.Count(said.String(), "fails: ") != 14 {
+	if strings.Contains(said.String(), "WORKS") || strings.Count(said.String(), "fails: ") != 15 {
 		t.Error("the program of the image reaches the machine")
 	}
 	// CHOWN, DAC_OVERRIDE, FOWNER, FSETID, SYS_CHROOT, MKNOD, SETFCAP
