@@ -69,6 +69,7 @@ func TestSecureBoot(t *testing.T) {
 			config.MemoryMiB = 1536
 			failAt := `Luna: node001 boots compute`
 			if firmware == lab.UEFIHTTP {
+				config.HTTPOverIPv6 = true
 				config.OnlyIPv6 = false      // GRUB finds the card only through the IPv4 driver of the firmware, which gets no address here
 				failAt = `received the plan` // with either family, a download by the firmware can hang if its head fails
 			}

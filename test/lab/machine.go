@@ -61,6 +61,8 @@ type MachineConfig struct {
 	SecureBoot bool
 	// OnlyIPv6 makes UEFI boot over IPv6 instead of IPv4.
 	OnlyIPv6 bool
+	// HTTPOverIPv6 lets UEFI try an HTTP boot over IPv6 after the attempts over IPv4.
+	HTTPOverIPv6 bool
 	// SecondCard adds a second network card in the same network. Debian names the card enp0s16.
 	SecondCard bool
 	// SecondMAC gives the second card an address and a boot ROM. The firmware tries this card before the first one.
@@ -186,7 +188,7 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	}
 	machine := qemu.Machine{
 		Name: m.name, Arch: qemu.AMD64, UEFI: config.Firmware != BIOS, SecureBoot: config.SecureBoot, Variables: m.file("vars"),
-		CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks, OnlyIPv6: config.OnlyIPv6,
+		CPU: config.CPU, MemoryMiB: cmp.Or(config.MemoryMiB, 1024), Tap: m.link.port, MAC: m.link.mac.String(), Disks: disks, OnlyIPv6: config.OnlyIPv6, HTTPOverIPv6: config.HTTPOverIPv6,
 	}
 	if config.Firmware == ARM64 {
 		machine.Arch = qemu.ARM64

@@ -94,6 +94,8 @@ func (m Machine) firmware() (args []string, _ error) {
 	unused := "IPv6Support" // OVMF would wait for minutes in a family without a boot server
 	if m.OnlyIPv6 {
 		unused = "IPv4Support"
+	} else if m.HTTPOverIPv6 {
+		unused = "IPv6PXESupport"
 	}
 	args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+f.code,
 		"-drive", "if=pflash,format=raw,file="+optionValue(m.Variables),

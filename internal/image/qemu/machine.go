@@ -32,6 +32,8 @@ type Machine struct {
 	SecureBoot bool
 	// OnlyIPv6 makes UEFI boot over IPv6 instead of IPv4.
 	OnlyIPv6 bool
+	// HTTPOverIPv6 lets UEFI try an HTTP boot over IPv6 after the attempts over IPv4.
+	HTTPOverIPv6 bool
 	// Variables is the file with the variables of UEFI. Command creates a missing file.
 	Variables string
 
