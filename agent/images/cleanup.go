@@ -24,6 +24,11 @@ func (k *keeper) cleanUp(ctx context.Context) {
 			delete(k.warned, id)
 		}
 	}
+	for v := range k.parsed {
+		if present, _ := inv.Version(v.ID); present != v {
+			delete(k.parsed, v)
+		}
+	}
 	for hash, sum := range k.seeded {
 		if !needed[sum] {
 			k.stopSeeding(hash)

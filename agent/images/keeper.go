@@ -37,12 +37,16 @@ type keeper struct {
 	warned map[string]bool   // versions with a warning
 	wake   chan struct{}     // an artifact was damaged
 	faults sync.Map          // errors of damaged artifacts, by SHA-256
+
+	// parsed has the descriptors of each version. They grow with the image, and the keeper runs after each change of the inventory.
+	parsed map[*inventory.ImageVersion][]swarm.Descriptor
 }
 
 // Run keeps and verifies the images until ctx ends. Verification waits while busy reports many downloads by
 // nodes.
 func (i *Images) Run(ctx context.Context, busy func() bool) error {
 	k := &keeper{Images: i, seeded: map[string]string{}, warned: map[string]bool{}, wake: make(chan struct{}, 1)}
+	k.parsed = map[*inventory.ImageVersion][]swarm.Descriptor{}
 	s := newScrubber(i.store, i.mesh.Log)
 	s.busy = func() bool { return i.store.Writing() || busy() }
 	s.damaged = k.damaged
@@ -107,14 +111,15 @@ func (k *keeper) keep(ctx context.Context, v *inventory.ImageVersion) error {
 	if !ok || self.Witness {
 		return nil
 	}
-	if err := k.findLost(ctx, v); err != nil {
+	descriptors, err := k.descriptors(v)
+	if err != nil {
 		return err
 	}
-	for _, a := range v.Artifacts() {
-		d, err := descriptor(a)
-		if err != nil {
-			return err
-		}
+	if err := k.findLost(ctx, v, descriptors); err != nil {
+		return err
+	}
+	for i, a := range v.Artifacts() {
+		d := descriptors[i]
 		if self.Drained {
 			k.stopSeeding(d.InfoHash)
 		}
@@ -142,6 +147,23 @@ func (k *keeper) keep(ctx context.Context, v *inventory.ImageVersion) error {
 	}
 	k.mesh.Log.Info("image version held by this head", "image", v.ID)
 	return k.recordCopy(ctx, v.ID, true)
+}
+
+// descriptors returns the descriptors of a version, in the order of its artifacts.
+func (k *keeper) descriptors(v *inventory.ImageVersion) ([]swarm.Descriptor, error) {
+	if all, ok := k.parsed[v]; ok {
+		return all, nil
+	}
+	var all []swarm.Descriptor
+	for _, a := range v.Artifacts() {
+		d, err := descriptor(a)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, d)
+	}
+	k.parsed[v] = all
+	return all, nil
 }
 
 func (k *keeper) stopSeeding(infoHash string) {
@@ -245,14 +267,11 @@ func (k *keeper) checkSize(sha256 string, size int64) {
 // findLost looks for missing and damaged artifacts of a version. After a loss, the inventory no longer lists
 // the local head as a holder, and nodes ask remote heads first. A damaged file is kept if no remote head holds
 // the version.
-func (k *keeper) findLost(ctx context.Context, v *inventory.ImageVersion) error {
+func (k *keeper) findLost(ctx context.Context, v *inventory.ImageVersion, descriptors []swarm.Descriptor) error {
 	var lost []inventory.Artifact
 	var reasons []string
-	for _, a := range v.Artifacts() {
-		d, err := descriptor(a)
-		if err != nil {
-			return err
-		}
+	for i, a := range v.Artifacts() {
+		d := descriptors[i]
 		k.checkSize(a.SHA256, a.Size)
 		if k.store.Has(a.SHA256) {
 			continue
