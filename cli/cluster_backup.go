@@ -186,6 +186,9 @@ the head can run the command.`,
 // second. Files with a higher work factor are refused.
 const workFactor = 18
 
+// newBackupWorkFactor is lower in tests.
+var newBackupWorkFactor = workFactor
+
 // ageHeader is the beginning of every file that age encrypted.
 const ageHeader = "age-encryption.org/"
 
@@ -249,7 +252,7 @@ func encrypt(backup []byte, secret string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	recipient.SetWorkFactor(workFactor)
+	recipient.SetWorkFactor(newBackupWorkFactor)
 	var out bytes.Buffer
 	w, err := age.Encrypt(&out, recipient)
 	if err != nil {

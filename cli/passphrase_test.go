@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,6 +59,24 @@ func TestPassphraseWithFurtherLines(t *testing.T) {
 		if err != nil || p.isCut != want || !strings.HasPrefix(text, p.text) {
 			t.Errorf("%q gives %+v, %v", text, p, err)
 		}
+	}
+}
+
+// The scripts encrypt with a lower work factor.
+func TestWorkFactor(t *testing.T) {
+	sealed, err := encrypt([]byte("backup"), "word")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !regexp.MustCompile(`\n-> scrypt \S+ 18\n`).Match(sealed) {
+		t.Errorf("the header has no work factor of 18: %.80q", sealed)
+	}
+	identities, err := passphrase{text: "word", raw: "word"}.identities()
+	if err == nil {
+		_, err = age.Decrypt(bytes.NewReader(sealed), identities...)
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }
 

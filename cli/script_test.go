@@ -28,6 +28,7 @@ func TestMain(m *testing.M) {
 	image.ChrootChild() // lchroot starts the test binary again
 	program := func(root func() *cobra.Command) func() {
 		return func() {
+			newBackupWorkFactor = 1 // TestWorkFactor has the real one
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 			root := root()
 			root.Version = "1.2.3"

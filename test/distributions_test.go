@@ -231,7 +231,7 @@ func (d distribution) onDisk(t *testing.T, number int, firmware lab.Firmware) (r
 func (d distribution) onRAIDWithSecureBoot(t *testing.T, number int) {
 	ctx := labtest.Context(t, cellTimeout)
 	config := d.addNode(t, number, lab.UEFI, "", ": >$SYSROOT/boot/luna-keep-initrd") // TestGoodImages has the minutes for a new initrd
-	luna(t, d.head, "group", "set", groupName(number), "secureboot=grub", "root=disk", "disks=[{count: 2, raid: 1, partitions: [{mount: /, size: 1G}]}]")
+	luna(t, d.head, "group", "set", groupName(number), "secureboot=grub", "root=disk", "disks=[{count: 2, raid: 1, partitions: [{mount: /, size: 400M}]}]")
 	config.SecureBoot, config.NVMe = true, []string{"left", "right"}
 	config.MemoryMiB = 1024
 	machine, err := d.site.Lab.Machine(ctx, config)

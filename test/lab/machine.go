@@ -48,8 +48,9 @@ func (f Firmware) String() string {
 }
 
 // FastKernel has kernel options that save work in an emulator: no protection against speculation, which QEMU does not have, fixed addresses,
-// with which QEMU can reuse its translations, no self-tests, and no clearing of memory that is overwritten anyway.
-const FastKernel = "mitigations=off norandmaps cryptomgr.notests init_on_alloc=0"
+// with which QEMU can reuse its translations, no self-tests, no hardening, and no tracing.
+const FastKernel = "mitigations=off norandmaps cryptomgr.notests initcall_blacklist=crypto_kdf108_init,tracer_init_tracefs " +
+	"init_on_alloc=0 hardened_usercopy=off randomize_kstack_offset=off"
 
 // MachineConfig describes a machine. Only Name is required.
 type MachineConfig struct {

@@ -17,7 +17,6 @@ import (
 	"github.com/clustervision/luna/internal/image/imagetest"
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/sandbox"
-	"github.com/clustervision/luna/internal/image/source"
 )
 
 // forbidSeccomp makes seccomp(2) fail in this process and its children, as on an old kernel.
@@ -89,8 +88,7 @@ func (term *terminal) send(keys string) {
 // At the end the terminal must belong to the caller again.
 func TestChrootOnATerminal(t *testing.T) {
 	base, kernel := imagetest.DebianTree(t)
-	tree := filepath.Join(t.TempDir(), "tree")
-	must(t, source.Clone(t.Context(), base, tree, nil))
+	tree := imagetest.Overlay(t, base)
 	ownInitrd(t, tree, kernel)
 	before := imagetest.Look(t, tree)
 	exe, err := os.Executable()
@@ -143,7 +141,7 @@ func ownInitrd(t *testing.T, tree, kernel string) {
 	t.Helper()
 	var said bytes.Buffer
 	exit, err := sandbox.Chroot(t.Context(), sandbox.ChrootSpec{
-		Tree: tree, KernelVersion: kernel, Command: []string{"dracut", "--no-hostonly", "--no-kernel", "--modules", "bash base"},
+		Tree: tree, KernelVersion: kernel, Command: []string{"dracut", "--no-hostonly", "--no-kernel", "--no-compress", "--modules", "bash base"},
 		Stdout: &said, Stderr: &said,
 	})
 	if err != nil || exit != 0 {
