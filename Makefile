@@ -136,6 +136,9 @@ TEST = $(LESS_GC) $(GO) test -vet=off -timeout 35m -exec '"$(CURDIR)/test/cost.s
 RACETEST = GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 $(TEST) -race -tags nosqlite,disable_libutp
 # Prints the results of -json, and fails after an unexpected skip.
 RESULTS = $(GO) run ./test/internal/results
+# Go links each test program again at each run, unless it has a place for the programs. The names there must differ.
+KEEP_LINKED = -o .cache/tests/ -ldflags '-s -w'
+REPEATED_NAMES = $(shell printf '%s\n' $(UNIT) | awk -F / 'seen[$$NF]++')
 # $(call measured,COMMAND) runs a command, and prints its CPU time and its most expensive packages.
 measured = test/cost.sh 'make $@' $(SHELL) $(.SHELLFLAGS) '$(subst ','\'',$(1))'
 
@@ -149,8 +152,10 @@ test: ## install the missing packages, run the unit tests, and boot and upgrade 
 
 test-steps: build-native
 	@# The packages that wait longest start first, so that both cores have work until the end.
-	@echo 'unit tests' && $(TEST) -json -p 5 ./agent ./consensus ./swarm ./installer ./bmc $(UNIT) | $(RESULTS)
-	@echo 'boots and an upgrade in QEMU' && $(TEST) -json -p 1 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
+	@echo 'unit tests' && { \
+		$(TEST) -json $(KEEP_LINKED) -p 5 ./agent ./consensus ./swarm ./installer ./bmc $(filter-out $(REPEATED_NAMES),$(UNIT)) && \
+		$(TEST) -json $(REPEATED_NAMES); } | $(RESULTS)
+	@echo 'boots and an upgrade in QEMU' && $(TEST) -json $(KEEP_LINKED) -p 1 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
 
 SINCE ?= HEAD
 
