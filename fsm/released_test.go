@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,17 +87,26 @@ func replayFile(t *testing.T, file string, n int) {
 }
 
 // firstDifference applies the entries, and returns the first entry after which the state is wrong. To save time, only
-// every nth state and the last state of each log are compared.
+// every nth state and the last state of each log are compared, and the steps with which several logs begin only once.
 func firstDifference(t *testing.T, entries []recordedEntry, n int) json.RawMessage {
 	var m *fsm.Machine
+	var history [sha256.Size]byte // of the entries and states of a log so far
+	compared := map[[sha256.Size]byte]bool{}
 	for i, e := range entries {
 		if e.Index == 1 {
-			m = fsm.New()
+			m, history = fsm.New(), [sha256.Size]byte{}
 		}
 		m.Apply(&raft.Log{Index: e.Index, Data: e.Data})
-		if last := i+1 == len(entries) || entries[i+1].Index == 1; (last || i%n == 0) && stateHash(t, m) != e.State {
+		history = sha256.Sum256(slices.Concat(history[:], e.Data, []byte(e.State)))
+		last := i+1 == len(entries) || entries[i+1].Index == 1
+		due := last || i%n == 0
+		if !due || compared[history] {
+			continue
+		}
+		if stateHash(t, m) != e.State {
 			return e.Data
 		}
+		compared[history] = true
 	}
 	return nil
 }

@@ -29,10 +29,13 @@ func check(t testing.TB, err error) {
 
 // text returns lines that compress to about a half, and that compress fast.
 func text(seed uint64, size int) []byte {
-	rng, b := rand.New(rand.NewPCG(seed, 0)), make([]byte, 0, size+64)
+	rng, b := rand.New(rand.NewPCG(seed, 0)), make([]byte, 0, size+2048)
+	line := strings.Repeat(" is a line of the file\n", 32)
 	for len(b) < size {
-		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, rng.Uint64()), rng.Uint64())
-		b = append(b, " is a line of the file\n"...)
+		for range 64 { // with long lines, the compressor has few matches to find
+			b = binary.LittleEndian.AppendUint64(b, rng.Uint64())
+		}
+		b = append(b, line...)
 	}
 	return b[:size]
 }

@@ -262,7 +262,12 @@ func TestInitrdOnAFullDisk(t *testing.T) {
 // The initrd is built without missing modules and drivers, with a warning for each.
 func TestInitrdWithMissingModules(t *testing.T) {
 	needRoot(t)
-	tree, kernel := imagetest.DebianTree(t)
+	debian, kernel := imagetest.DebianTree(t)
+	tree := imagetest.Overlay(t, debian)
+	// Copying and compressing all drivers would take most of the time.
+	imagetest.Run(t, "chroot", tree, "sh", "-ec", `
+		find /lib/modules -name '*.ko' ! -name 'virtio*' ! -name '*failover.ko' ! -name ext4.ko ! -name xfs.ko -delete
+		depmod "$0"`, kernel)
 	var warnings []string
 	spec := initrd.InitrdSpec{
 		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
