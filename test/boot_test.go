@@ -35,7 +35,7 @@ func TestBootWhileAHeadFails(t *testing.T) {
 	tree := labtest.SmallKexecTree(t)
 	s := newMesh(t, "boot", 3)
 	h1 := s.Heads[0]
-	sitetest.AddCompute(t, s, tree, "console=ttyS0 "+lab.FastKernel)
+	sitetest.AddCompute(t, s, tree, "console=ttyS0 "+lab.FastKernel+" "+lab.LeanSystem)
 	luna(t, h1, "node", "add", "-g", "compute", "-n", "node[001-003]")
 	for i := range 3 {
 		luna(t, h1, "node", "change", nodeName(i+1), "--mac", nodeMAC(i+1).String())

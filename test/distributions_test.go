@@ -32,6 +32,7 @@ func TestSecureBootOnRAID(t *testing.T) {
 	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed", "zstd"}}
 	tree := labtest.Reduced(t, recipe.Tree(t, recipesPage), "nvme", "raid1", "dm_mod", "ext4", "vfat", "nls_ascii", "nls_cp437")
 	d := newUnchangedDistribution(t, tree)
+	luna(t, d.head, "osimage", "change", "compute", "--kernopts", recipeKernOpts+" "+lab.LeanSystem)
 	t.Log(d.pack(t))
 	d.onRAIDWithSecureBoot(t, 1)
 }

@@ -385,7 +385,7 @@ func Until(ctx context.Context, within time.Duration, what string, ok func() err
 		if err == nil {
 			return nil
 		}
-		pause := max(50*time.Millisecond, min(time.Since(start)/50, 500*time.Millisecond))
+		pause := max(50*time.Millisecond, min(time.Since(start)/10, 500*time.Millisecond))
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("not within %s: %s: %w", within, what, err)

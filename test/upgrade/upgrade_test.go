@@ -54,7 +54,8 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 	}
 	step("the old release packs an image", func(t *testing.T) { luna(ctx, t, h1, "osimage", "pack", "compute", "--copy_boot") })
 	slowStep("the old release packs a bootable image", func(t *testing.T) {
-		luna(ctx, t, h1, "osimage", "add", "-n", "debian", "-o", "console=ttyS0 quiet "+lab.FastKernel, "-p", labtest.SmallTree(t))
+		const kernOpts = "console=ttyS0 " + lab.FastKernel + " " + lab.LeanSystem + " quiet"
+		luna(ctx, t, h1, "osimage", "add", "-n", "debian", "-o", kernOpts, "-p", labtest.SmallTree(t))
 		luna(ctx, t, h1, "osimage", "pack", "debian")
 		luna(ctx, t, h1, "group", "set", "compute", "osimage=debian")
 	})
