@@ -204,13 +204,25 @@ func DebianTree(t testing.TB) (tree, kernel string) {
 // SmallDebianTree returns a writable copy of [DebianTree] for tests that run dracut repeatedly. It has only a few drivers and tools for disks.
 func SmallDebianTree(t *testing.T) (tree, kernel string) {
 	t.Helper()
+	tree, kernel = DebianTreeWith(t, "cuse", "ena")
+	Run(t, "chroot", tree, "bash", "-O", "extglob", "-ec", `
+		rm -r /usr/lib/dracut/modules.d/[0-9][0-9]!(bash|base|udev-rules|fs-lib|debian)
+		rm /usr/sbin/{*fdisk,*2fs,e2*,mkfs*,fsck.*,*swap*,ip} /usr/bin/{ip,tar,lsblk,partx}`)
+	return tree, kernel
+}
+
+// DebianTreeWith returns a writable DebianTree whose only drivers are the named ones, those of virtio, and their dependencies.
+// Copying and compressing all drivers would take most of the time of a build.
+func DebianTreeWith(t *testing.T, drivers ...string) (tree, kernel string) {
+	t.Helper()
 	debian, kernel := DebianTree(t)
 	tree = Overlay(t, debian)
-	Run(t, "chroot", tree, "bash", "-O", "extglob", "-ec", `
-		find /lib/modules -name '*.ko' ! -name 'virtio*' ! -name '*failover.ko' ! -name '[cf]use.ko' ! -name ena.ko -delete
-		depmod "$0"
-		rm -r /usr/lib/dracut/modules.d/[0-9][0-9]!(bash|base|udev-rules|fs-lib|debian)
-		rm /usr/sbin/{*fdisk,*2fs,e2*,mkfs*,fsck.*,*swap*,ip} /usr/bin/{ip,tar,lsblk,partx}`, kernel)
+	const script = `
+		virtio=$(find /lib/modules -name 'virtio*.ko' -exec basename -s .ko {} +)
+		needed=$(modprobe --set-version "$0" --show-depends --all $virtio $1 | cut -s -d ' ' -f 2)
+		find /lib/modules -name '*.ko' | grep -vxF "$needed" | xargs rm
+		depmod "$0"`
+	Run(t, "chroot", tree, "bash", "-o", "pipefail", "-ec", script, kernel, strings.Join(drivers, " "))
 	return tree, kernel
 }
 

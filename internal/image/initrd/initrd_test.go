@@ -98,8 +98,7 @@ func TestInitrdOfDebian(t *testing.T) {
 // firmware and microcode.
 func siteTree(t *testing.T) (tree, version string) {
 	t.Helper()
-	debian, version := imagetest.DebianTree(t)
-	tree = imagetest.Overlay(t, debian)
+	tree, version = imagetest.DebianTreeWith(t, "ena", "vfat", "nls_cp437", "bonding", "squashfs")
 	modules := "usr/lib/modules/" + version
 	const card = "alias=pci:v0000ACDEd00000001sv*sd*bc*sc*i*"
 	imagetest.Write(t, tree, map[string]string{
@@ -262,12 +261,7 @@ func TestInitrdOnAFullDisk(t *testing.T) {
 // The initrd is built without missing modules and drivers, with a warning for each.
 func TestInitrdWithMissingModules(t *testing.T) {
 	needRoot(t)
-	debian, kernel := imagetest.DebianTree(t)
-	tree := imagetest.Overlay(t, debian)
-	// Copying and compressing all drivers would take most of the time.
-	imagetest.Run(t, "chroot", tree, "sh", "-ec", `
-		find /lib/modules -name '*.ko' ! -name 'virtio*' ! -name '*failover.ko' ! -name ext4.ko ! -name xfs.ko -delete
-		depmod "$0"`, kernel)
+	tree, kernel := imagetest.DebianTreeWith(t, "ext4", "xfs")
 	var warnings []string
 	spec := initrd.InitrdSpec{
 		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir(),
