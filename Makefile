@@ -159,14 +159,16 @@ test-steps: build-native
 
 SINCE ?= HEAD
 
-test-changed: ## test the packages that your uncommitted changes affect, or with SINCE=main those of a branch (root)
+test-changed: ## run the unit tests that your uncommitted changes affect, or with SINCE=main those of a branch (root)
 	@test/lab/deps.sh --test
 	@$(call measured,$(test_changed))
 
 # The lab runs bin/luna, so nearly every change would affect all of it.
 test_changed = changed=$$(GO='$(GO)' test/changed.sh '$(SINCE)') || exit; \
 	unit=$$(grep -xF $(addprefix -e ,$(UNIT)) <<<"$$changed") || { echo 'nothing has changed since $(SINCE)'; exit 0; }; \
-	echo 'unit tests; make test and make suites also run the lab' && $(TEST) -json -p 5 $$unit | $(RESULTS)
+	lab=$$(grep -vxF "$$unit" <<<"$$changed" | sed 's,.*/luna/,,'); \
+	[ -z "$$lab" ] || echo 'left to make test and make suites:' $$lab; \
+	echo 'unit tests' && $(TEST) -json -p 5 $$unit | $(RESULTS)
 
 # The suites that can share the cores, the longest first.
 SHARING = test-lab test-ansible test-packages test-race lint test-releases test-browser

@@ -21,7 +21,7 @@ cache=$(realpath -m "${LUNA_LAB_CACHE:-/var/cache/luna-lab}")
 
 case $engine in
 auto) engine=$(command -v podman || command -v docker) || fail "make $* needs Debian 12 or 13, or a container with Debian: install Podman or Docker" ;;
-podman | docker) command -v "$engine" >/dev/null || fail "$engine is not installed: install it, or leave out CONTAINER" ;;
+podman | docker) command -v "$engine" >/dev/null || fail "$engine is not installed: install it, or on Debian 12 and 13 leave out CONTAINER to install the packages on this machine" ;;
 *) fail "CONTAINER is '$engine': use podman or docker" ;;
 esac
 [ "$(id -u)" = 0 ] || fail "the lab creates namespaces and mounts file systems: run make $* as root"

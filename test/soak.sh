@@ -120,6 +120,7 @@ fi
 touch "$results"
 tools=$(realpath "$(dirname "$0")")
 commit=$(state)
+[[ $commit != *-dirty ]] || echo 'soak: git status shows uncommitted files, so a later call cannot continue this run'
 summary=$(mktemp)
 interrupted=''
 trap 'rm "$summary"' EXIT
