@@ -18,8 +18,9 @@ import (
 	"github.com/clustervision/luna/test/site"
 )
 
-// playTimeout is the timeout of a playbook on a busy machine.
-const playTimeout = 5 * time.Minute
+// playTimeout ends a playbook that hangs. Beside the emulated machines of another suite, which have priority, a working playbook
+// can take more than five minutes.
+const playTimeout = 15 * time.Minute
 
 // asInstalled prepares the directories of a head like the packages do, in a new mount namespace, and then runs the
 // command. The script installs the collection with install.sh, the inventory script at the path of Luna 1.2, and a link
