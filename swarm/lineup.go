@@ -53,36 +53,37 @@ func newLineup(pieces int, pieceLength int64, link int, call func(netip.AddrPort
 	return o
 }
 
-// member is a node in a lineup.
+// member is a node in a lineup. Each arrival reads the first fields of all members, so these fields share few cache lines.
 type member struct {
-	report // the last one
 	place
-	pace
 	assigned netip.AddrPort // the predecessor
 	up       *member        // the predecessor, if the predecessor is a member
-	told     netip.AddrPort // the predecessor in the last answer
 	avoided  map[netip.AddrPort]time.Time
+	joined   time.Time // of the first report
+	report             // the last one
 
-	joined, reported, due time.Time // of the first, the last and the next report
-	advanced              time.Time // of the last report with a new position
-	expires               time.Time
-	settled               time.Time // until then, unknown nodes of a failed head may read from the node
-	isIsolated            bool      // the node cannot reach nodes in different networks
+	pace
+	told          netip.AddrPort // the predecessor in the last answer
+	reported, due time.Time      // of the last and the next report
+	advanced      time.Time      // of the last report with a new position
+	expires       time.Time
+	settled       time.Time // until then, unknown nodes of a failed head may read from the node
+	isIsolated    bool      // the node cannot reach nodes in different networks
 }
 
 // report is the state of a node.
 type report struct {
 	addr       netip.AddrPort
-	id         string         // random name of the process
+	position   int            // index of the first missing piece
+	oldest     int            // index of the first piece that is not deleted
 	network    string         // the network of the node, or ""
+	id         string         // random name of the process
 	location   string         // the switch or rack of the node, or ""
 	ownNetwork bool           // the node wants only predecessors and successors in its network
 	canPause   bool           // the node follows the pause in an answer. The oldest installers report every 200 ms
 	takesCalls bool           // see [Swarm.call]
 	link       int            // speed of the node in Mbit/s, or 0
-	position   int            // index of the first missing piece
 	ahead      int            // position of the present predecessor, or 0
-	oldest     int            // index of the first piece that is not deleted
 	from       netip.AddrPort // the present predecessor, if any
 	failed     netip.AddrPort // the assigned predecessor, if the node cannot use this predecessor
 }
