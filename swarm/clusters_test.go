@@ -44,7 +44,7 @@ func TestSimulatedClusters(t *testing.T) {
 
 // TestSimulatedShapes delivers 1 GB to random clusters, whose uplinks have twice the rate of a node. A link needs 8.4 s.
 func TestSimulatedShapes(t *testing.T) {
-	shapes := soak.Rounds[uint64](30, 300)
+	shapes := soak.Rounds[uint64](10, 300)
 	for _, c := range []struct {
 		name            string
 		change          func(*scenario)

@@ -29,12 +29,15 @@ type lineupNode struct {
 	list       []netip.AddrPort // the last answer
 }
 
+// firstNode is the last byte of the address of the first node. The other nodes follow.
+const firstNode = 10
+
 func newLineupTest() *lineupTest {
 	return &lineupTest{lineup: newLineup(320, 64<<10, 10, nil), now: time.Unix(0, 0)}
 }
 
 func (o *lineupTest) add(location string, rate float64) *lineupNode {
-	n := &lineupNode{addr: netip.AddrPortFrom(ip(10+len(o.nodes)), 1), location: location, rate: rate}
+	n := &lineupNode{addr: netip.AddrPortFrom(ip(firstNode+len(o.nodes)), 1), location: location, rate: rate}
 	o.nodes = append(o.nodes, n)
 	o.report(n)
 	return n
@@ -53,7 +56,7 @@ func (o *lineupTest) from(n *lineupNode) (from, failed netip.AddrPort) {
 }
 
 func (o *lineupTest) node(addr netip.AddrPort) *lineupNode {
-	return o.nodes[slices.IndexFunc(o.nodes, func(n *lineupNode) bool { return n.addr == addr })]
+	return o.nodes[addr.Addr().As4()[3]-firstNode]
 }
 
 func (o *lineupTest) positionOf(addr netip.AddrPort) float64 {
@@ -260,7 +263,7 @@ func TestLineupKeepsChains(t *testing.T) {
 
 // TestLineupWithFaults verifies for random arrivals, rates and failures that every node becomes complete soon.
 func TestLineupWithFaults(t *testing.T) {
-	seeds := soak.Rounds[uint64](200, 5000)
+	seeds := soak.Rounds[uint64](50, 5000)
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
 		o := newLineupTest()

@@ -3,6 +3,7 @@ package swarm
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -170,12 +171,13 @@ func mustArrive(t *testing.T, dl *Download, data []byte, within time.Duration) {
 	if err := dl.Wait(deadline(t, within)); err != nil {
 		t.Fatalf("%v (%+v)", err, dl.Progress())
 	}
-	got, err := os.ReadFile(dl.content.file.Name())
+	file, err := os.Open(dl.content.file.Name())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(got, data) {
-		t.Fatal("the file differs from the artifact")
+	defer file.Close()
+	if err := compareStream(file, data); err != nil {
+		t.Fatalf("the file: %v", err)
 	}
 }
 
@@ -183,14 +185,25 @@ func mustArrive(t *testing.T, dl *Download, data []byte, within time.Duration) {
 func mustRead(dl *Download, data []byte) error {
 	r := dl.Reader()
 	defer r.Close()
-	got, err := io.ReadAll(r)
-	if err != nil {
-		return err
+	return compareStream(r, data)
+}
+
+// compareStream returns an error unless r has exactly the data. The reads are not aligned with pieces.
+func compareStream(r io.Reader, data []byte) error {
+	buffer := make([]byte, 100_000)
+	for {
+		n, err := r.Read(buffer)
+		if !bytes.HasPrefix(data, buffer[:n]) {
+			return errors.New("the data differs from the artifact")
+		}
+		data = data[n:]
+		switch {
+		case errors.Is(err, io.EOF) && len(data) == 0:
+			return nil
+		case err != nil:
+			return fmt.Errorf("%d bytes before the end: %w", len(data), err)
+		}
 	}
-	if !bytes.Equal(got, data) {
-		return fmt.Errorf("the data differs from the artifact")
-	}
-	return nil
 }
 
 // eventually waits until met is true.

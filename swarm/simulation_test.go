@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/clustervision/luna/internal/node/topology"
@@ -50,21 +51,26 @@ type simulatedRack struct{ in, out simulatedLink }
 
 // simulatedNode is a head, or follows the rules of a download: see reportLoop and receiver.next.
 type simulatedNode struct {
-	addr          netip.AddrPort
-	location      string
-	rack          *simulatedRack
-	lineup        *lineup // of a head: the real code
-	rate          float64
-	out           simulatedLink
-	isFaulty      bool
-	bytes, before float64 // now and one step earlier. The numbers continue to grow after the end
-	heads, list   []*simulatedNode
-	from          *simulatedNode
-	path          []*simulatedLink
-	retry         map[*simulatedNode]time.Duration
+	// Each step needs these fields of all nodes, so they share few cache lines.
+	step             int
+	lineup           *lineup // of a head: the real code
+	from             *simulatedNode
+	bytes, before    float64 // now and one step earlier. The numbers continue to grow after the end
+	done, dies       time.Duration
+	rate             float64
+	out              simulatedLink
+	path             []*simulatedLink
+	cables           [3]*simulatedLink // the memory of path
+	distance         int
+	report, interval time.Duration
 
-	arrival, done, dies, connected, report, lagged, interval time.Duration
-	step, distance                                           int
+	addr                       netip.AddrPort
+	location                   string
+	rack                       *simulatedRack
+	isFaulty                   bool
+	heads, list                []*simulatedNode
+	retry                      map[*simulatedNode]time.Duration
+	arrival, connected, lagged time.Duration
 }
 
 type simulation struct {
@@ -85,18 +91,26 @@ func newSimulation(c scenario, seed uint64) *simulation {
 	for i := range c.heads {
 		heads = append(heads, s.newHead(i))
 	}
+	random := rand.New(rand.NewPCG(seed, 0))
+	faulty := random.Perm(c.nodes)[:c.slow+c.poor+c.failed]
+	// Each step visits the nodes in the order of arrival, so they have this order in memory.
+	nodes := make([]simulatedNode, c.nodes)
+	byAddress := make([]*simulatedNode, c.nodes)
+	for rank, i := range random.Perm(c.nodes) {
+		byAddress[i] = &nodes[rank]
+		s.all = append(s.all, &nodes[rank])
+	}
 	var known []topology.Node
-	for i := range c.nodes {
-		n := s.addNode(i)
+	for i, n := range byAddress {
+		s.setUp(n, i)
 		known = append(known, topology.Node{Rack: n.location, Addr: n.addr.Addr()})
 	}
 	places := topology.New(known)
-	for i, n := range s.all {
+	for i, n := range byAddress {
 		n.heads = topology.Prefer(places, known[i], heads)
 	}
-	random := rand.New(rand.NewPCG(seed, 0))
-	for rank, i := range random.Perm(c.nodes)[:c.slow+c.poor+c.failed] {
-		n := s.all[i]
+	for rank, i := range faulty {
+		n := byAddress[i]
 		n.isFaulty = true
 		switch {
 		case rank < c.slow:
@@ -107,7 +121,6 @@ func newSimulation(c scenario, seed uint64) *simulation {
 			n.dies = 4 * time.Second
 		}
 	}
-	random.Shuffle(c.nodes, func(i, j int) { s.all[i], s.all[j] = s.all[j], s.all[i] })
 	for rank, n := range s.all {
 		n.arrival = c.spread * time.Duration(rank) / time.Duration(max(c.nodes-1, 1))
 		n.report = max(n.arrival, time.Duration(rank/c.heads)*simulatedJoin)
@@ -141,19 +154,19 @@ func (s *simulation) newHead(i int) *simulatedNode {
 	return h
 }
 
-func (s *simulation) addNode(i int) *simulatedNode {
+// setUp makes n the node with the address number i.
+func (s *simulation) setUp(n *simulatedNode, i int) {
 	if s.rack > 0 && i%s.rack == 0 {
 		s.addRack(s.uplinkMbit)
 	}
-	n := &simulatedNode{
+	*n = simulatedNode{
 		addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1), rack: s.racks[len(s.racks)-1],
 		rate: simulatedRate, out: simulatedLink{rate: simulatedRate}, dies: never, interval: reportInterval, retry: map[*simulatedNode]time.Duration{},
 	}
 	if s.rack > 0 && !s.hidesRacks {
 		n.location = fmt.Sprint("rack", i/s.rack)
 	}
-	s.all, s.index[n.addr] = append(s.all, n), n
-	return n
+	s.index[n.addr] = n
 }
 
 // run returns the time from the last arrival until all nodes without a fault have the image.
@@ -161,7 +174,8 @@ func (s *simulation) run() time.Duration {
 	isIncomplete := func(n *simulatedNode) bool { return n.done == 0 && !n.isFaulty }
 	for ; slices.ContainsFunc(s.all, isIncomplete) && s.now < s.spread+2*time.Minute; s.now += simulatedStep {
 		s.step++
-		for _, n := range s.all {
+		arrived := s.all[:sort.Search(len(s.all), func(i int) bool { return s.all[i].arrival > s.now })]
+		for _, n := range arrived {
 			for _, link := range n.path {
 				link.load = 0
 			}
@@ -169,7 +183,7 @@ func (s *simulation) run() time.Duration {
 				s.control(n)
 			}
 		}
-		for _, n := range s.all {
+		for _, n := range arrived {
 			// A slow node needs only a small part of a link.
 			if n.from != nil && n.done == 0 && n.bytes < n.from.bytes && s.now < min(n.dies, n.from.dies) && n.rate == simulatedRate {
 				for _, link := range n.path {
@@ -177,7 +191,7 @@ func (s *simulation) run() time.Duration {
 				}
 			}
 		}
-		for _, n := range s.all {
+		for _, n := range arrived {
 			s.transfer(n)
 		}
 		if s.now == 6*time.Second {
@@ -230,7 +244,7 @@ func (s *simulation) control(n *simulatedNode) {
 	if distance > n.distance+minDistance(s.first.lineup.pieces) && s.now-n.lagged > heartbeatInterval {
 		n.lagged, n.distance, n.report = s.now, distance, min(n.report, s.now)
 	}
-	if s.now >= n.heads[0].dies && s.now >= n.report+reportTimeout*n.interval {
+	if s.now >= n.report+reportTimeout*n.interval && s.now >= n.heads[0].dies {
 		n.heads = n.heads[1:]
 	}
 	if s.now >= n.report && s.now < n.heads[0].dies {
@@ -272,7 +286,7 @@ func (s *simulation) connect(n *simulatedNode) {
 		return
 	}
 	n.from, n.connected, n.distance = n.list[best], s.now, 0
-	n.path = []*simulatedLink{&n.from.out}
+	n.path = append(n.cables[:0], &n.from.out)
 	if n.from.rack != n.rack {
 		n.path = append(n.path, &n.from.rack.out, &n.rack.in)
 	}
