@@ -7,7 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -49,18 +49,20 @@ func TestReleasedLogs(t *testing.T) {
 	if *update {
 		recordSamples(t)
 	}
+	var logs logTree
 	for format := 1; format <= inventory.FormatVersion; format++ {
 		if format != inventory.ObsoleteFormat {
-			replayFile(t, logFile(format), 25)
+			logs.add(t, logFile(format), 25)
 		}
 		if format >= firstStoryFormat {
-			replayFile(t, storyFile(format), 1) // the next report can replace a wrong status
+			logs.add(t, storyFile(format), 1) // the next report can replace a wrong status
 		}
 		if format >= firstObjectFormat {
-			replayFile(t, objectFile(format), 1)
+			logs.add(t, objectFile(format), 1)
 		}
 	}
-	replayFile(t, "testdata/v9.later.zst", 25) // the random log of release 2.0.0 that v9.log.zst lacks
+	logs.add(t, "testdata/v9.later.zst", 25) // the random log of release 2.0.0 that v9.log.zst lacks
+	logs.replay(t, fsm.New())
 }
 
 // readLogs returns the entries of the recorded logs in a file.
@@ -78,35 +80,64 @@ func readLogs(t *testing.T, file string) []recordedEntry {
 	return entries
 }
 
-// replayFile applies recorded logs, and compares every nth state.
-func replayFile(t *testing.T, file string, n int) {
+// logTree merges the steps with which several logs begin, so each of them is applied once. The root is the empty log.
+type logTree struct {
+	file     string          // the first file with the log
+	log      []recordedEntry // the entries up to this step
+	compared bool            // whether the state after this step is compared
+	branches []*logTree
+}
+
+// add adds the logs of a file. To save time, only every nth state and the last state of each log are compared.
+func (root *logTree) add(t *testing.T, file string, n int) {
 	entries := readLogs(t, file)
-	if firstDifference(t, entries, n) != nil {
-		t.Errorf("%s: a released rule has changed: see fsm/DESIGN.md. This entry leads to another state: %s", file, firstDifference(t, entries, 1))
+	step, first := root, 0
+	for i, e := range entries {
+		if e.Index == 1 {
+			step, first = root, i
+		}
+		step = step.branch(file, entries[first:i+1])
+		isLast := i+1 == len(entries) || entries[i+1].Index == 1
+		if isLast || i%n == 0 {
+			step.compared = true
+		}
 	}
 }
 
-// firstDifference applies the entries, and returns the first entry after which the state is wrong. To save time, only
-// every nth state and the last state of each log are compared, and the steps with which several logs begin only once.
-func firstDifference(t *testing.T, entries []recordedEntry, n int) json.RawMessage {
-	var m *fsm.Machine
-	var history [sha256.Size]byte // of the entries and states of a log so far
-	compared := map[[sha256.Size]byte]bool{}
-	for i, e := range entries {
-		if e.Index == 1 {
-			m, history = fsm.New(), [sha256.Size]byte{}
+// branch returns the branch for a log that is one entry longer, and adds the branch if it is new.
+func (tree *logTree) branch(file string, log []recordedEntry) *logTree {
+	added := &logTree{file: file, log: log}
+	for _, known := range tree.branches {
+		if reflect.DeepEqual(known.last(), added.last()) {
+			return known
 		}
+	}
+	tree.branches = append(tree.branches, added)
+	return added
+}
+
+func (tree *logTree) last() recordedEntry { return tree.log[len(tree.log)-1] }
+
+// replay applies each branch to a copy of the machine, and stops at the first wrong state.
+func (tree *logTree) replay(t *testing.T, before *fsm.Machine) {
+	for _, step := range tree.branches {
+		m, e := before.Clone(), step.last()
 		m.Apply(&raft.Log{Index: e.Index, Data: e.Data})
-		history = sha256.Sum256(slices.Concat(history[:], e.Data, []byte(e.State)))
-		last := i+1 == len(entries) || entries[i+1].Index == 1
-		due := last || i%n == 0
-		if !due || compared[history] {
-			continue
+		if step.compared && stateHash(t, m) != e.State {
+			t.Fatalf("%s: a released rule has changed: see fsm/DESIGN.md. This entry leads to another state: %s", step.file, firstDifference(t, step.log))
 		}
+		step.replay(t, m)
+	}
+}
+
+// firstDifference applies a log, and returns the first entry after which the state is wrong.
+func firstDifference(t *testing.T, log []recordedEntry) json.RawMessage {
+	m := fsm.New()
+	for _, e := range log {
+		m.Apply(&raft.Log{Index: e.Index, Data: e.Data})
 		if stateHash(t, m) != e.State {
 			return e.Data
 		}
-		compared[history] = true
 	}
 	return nil
 }
