@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -48,98 +47,115 @@ type state struct {
 	Uploads   []inventory.Upload
 }
 
-func parse(snapshot string) (*state, error) {
-	s := &state{}
-	lines := bufio.NewScanner(strings.NewReader(snapshot))
-	lines.Buffer(nil, 1<<26)
-	lines.Scan() // the header
-	for lines.Scan() {
-		var record struct {
-			T string
-			O json.RawMessage
-		}
-		if err := json.Unmarshal(lines.Bytes(), &record); err != nil {
-			return nil, err
-		}
-		if err := s.add(record.T, record.O); err != nil {
-			return nil, fmt.Errorf("%s: %w", record.T, err)
-		}
-	}
-	return s, lines.Err()
+// parser parses snapshots, and decodes equal lines only once. Its states share the lists and maps inside their objects.
+type parser struct{ records map[string]*record }
+
+// record is a line of a snapshot.
+type record struct {
+	Table  string          `json:"t"`
+	JSON   json.RawMessage `json:"o"`
+	object any             // nil until appendJSON has decoded the JSON
 }
 
-func (s *state) add(table string, raw json.RawMessage) error {
-	switch table {
+func (p *parser) parse(snapshot string) (*state, error) {
+	if p.records == nil {
+		p.records = map[string]*record{}
+	}
+	s := &state{}
+	_, lines, _ := strings.Cut(snapshot, "\n") // after the header
+	for line := range strings.Lines(lines) {
+		r, isKnown := p.records[line]
+		if !isKnown {
+			r = &record{}
+			if err := json.Unmarshal([]byte(line), r); err != nil {
+				return nil, err
+			}
+			p.records[line] = r
+		}
+		if err := s.add(r); err != nil {
+			return nil, fmt.Errorf("%s: %w", r.Table, err)
+		}
+	}
+	return s, nil
+}
+
+func (s *state) add(r *record) error {
+	switch r.Table {
 	case "sequence":
-		return json.Unmarshal(raw, &s.Sequence)
+		return json.Unmarshal(r.JSON, &s.Sequence)
 	case "cluster":
-		return json.Unmarshal(raw, &s.Cluster)
+		return json.Unmarshal(r.JSON, &s.Cluster)
 	case "network":
-		return appendJSON(&s.Networks, raw)
+		return appendJSON(&s.Networks, r)
 	case "osimage":
-		return appendJSON(&s.OSImages, raw)
+		return appendJSON(&s.OSImages, r)
 	case "version":
-		return appendJSON(&s.Versions, raw)
+		return appendJSON(&s.Versions, r)
 	case "bmcsetup":
-		return appendJSON(&s.BMCSetups, raw)
+		return appendJSON(&s.BMCSetups, r)
 	case "group":
-		return appendJSON(&s.Groups, raw)
+		return appendJSON(&s.Groups, r)
 	case "switch":
-		return appendJSON(&s.Switches, raw)
+		return appendJSON(&s.Switches, r)
 	case "otherdev":
-		return appendJSON(&s.OtherDevs, raw)
+		return appendJSON(&s.OtherDevs, r)
 	case "node":
-		return appendJSON(&s.Nodes, raw)
+		return appendJSON(&s.Nodes, r)
 	case "status":
-		return appendJSON(&s.Statuses, raw)
+		return appendJSON(&s.Statuses, r)
 	case "head":
-		return appendJSON(&s.Heads, raw)
+		return appendJSON(&s.Heads, r)
 	case "lease":
-		return appendJSON(&s.Leases, raw)
+		return appendJSON(&s.Leases, r)
 	case "retired":
-		return appendJSON(&s.Retired, raw)
+		return appendJSON(&s.Retired, r)
 	case "deleted-version":
-		return appendJSON(&s.Deleted, raw)
+		return appendJSON(&s.Deleted, r)
 	case "address":
-		return appendJSON(&s.Owners, raw)
+		return appendJSON(&s.Owners, r)
 	case "log":
-		return appendJSON(&s.Entries, raw)
+		return appendJSON(&s.Entries, r)
 	case "receipt":
 		s.Receipts++
 		return nil
 	case "invite":
-		return appendJSON(&s.Invites, raw)
+		return appendJSON(&s.Invites, r)
 	case "account":
-		return appendJSON(&s.Accounts, raw)
+		return appendJSON(&s.Accounts, r)
 	case "file":
-		return appendJSON(&s.Files, raw)
+		return appendJSON(&s.Files, r)
 	case "bmc-login":
-		return appendJSON(&s.Logins, raw)
+		return appendJSON(&s.Logins, r)
 	case "proof":
-		return appendJSON(&s.Proofs, raw)
+		return appendJSON(&s.Proofs, r)
 	case "image-test":
-		return appendJSON(&s.Tests, raw)
+		return appendJSON(&s.Tests, r)
 	case "attempt":
-		return appendJSON(&s.Attempts, raw)
+		return appendJSON(&s.Attempts, r)
 	case "hardware":
-		return appendJSON(&s.Hardware, raw)
+		return appendJSON(&s.Hardware, r)
 	case "netboot":
-		return appendJSON(&s.Netboots, raw)
+		return appendJSON(&s.Netboots, r)
 	case "upload":
-		return appendJSON(&s.Uploads, raw)
+		return appendJSON(&s.Uploads, r)
 	case "used-address":
-		return appendJSON(&s.Used, raw)
+		return appendJSON(&s.Used, r)
 	case "redfish":
-		return appendJSON(&s.Redfish, raw)
+		return appendJSON(&s.Redfish, r)
 	}
 	return fmt.Errorf("a table that the test does not know")
 }
 
-func appendJSON[T any](list *[]T, raw json.RawMessage) error {
-	var o T
-	err := json.Unmarshal(raw, &o)
-	*list = append(*list, o)
-	return err
+func appendJSON[T any](list *[]T, r *record) error {
+	if r.object == nil {
+		var o T
+		if err := json.Unmarshal(r.JSON, &o); err != nil {
+			return err
+		}
+		r.object = o
+	}
+	*list = append(*list, r.object.(T))
+	return nil
 }
 
 // consistent returns an error if the state is inconsistent.
@@ -148,7 +164,7 @@ func consistent(inv *inventory.Inventory) error {
 	if err != nil {
 		return err
 	}
-	s, err := parse(snapshot)
+	s, err := new(parser).parse(snapshot)
 	if err != nil {
 		return err
 	}

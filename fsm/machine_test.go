@@ -395,7 +395,7 @@ func TestNewestSampleIsComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := parse(string(raw))
+	s, err := new(parser).parse(string(raw))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -73,7 +74,8 @@ func TestTooManyNodes(t *testing.T) {
 	s.must(t, kit.AddNetwork{Name: "small", Prefix: prefix("10.70.0.0/24")}, kit.ChangeNetwork{Name: "small", Reserve: []netip.Addr{addr("10.70.0.10")}},
 		kit.AddGroup{Name: "small", OSImage: "compute", Network: "small"}, kit.AddNodes{Group: "small", Names: []string{"a"}})
 	const free = 254 - 3 // without the reservation, the name server and node a
-	for names, want := range map[int]string{100_000: "100000 addresses are needed and 251 are free", free + 1: "252 addresses are needed and 251 are free"} {
+	for _, names := range []int{soak.Size(1000, 100_000), free + 1} {
+		want := fmt.Sprintf("%d addresses are needed and 251 are free", names)
 		if r := s.do(kit.AddNodes{Group: "small", Names: nodeNames(1, names)}); r.Error == nil || !strings.Contains(r.Error.Text, want) || !strings.Contains(r.Error.Text, "has none left") {
 			t.Errorf("%d nodes: %v", names, r.Error)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -43,9 +44,10 @@ func TestRandomCommands(t *testing.T) {
 			if got, _ := text(replica.View()); got != r.was {
 				t.Fatalf("a head that began with a snapshot has another state:\n%s", cmp.Diff(r.was, got))
 			}
+			want := r.View().Checksum()
 			for _, s := range []*site{r.site, replica} {
-				if sum, _ := s.ChecksumAt(r.index); sum != r.View().Checksum() {
-					t.Fatalf("the commands lead to checksum %x, the records to %x", sum, r.View().Checksum())
+				if sum, _ := s.ChecksumAt(r.index); sum != want {
+					t.Fatalf("the commands lead to checksum %x, the records to %x", sum, want)
 				}
 			}
 		}
@@ -108,6 +110,7 @@ type run struct {
 	state   *state               // parsed snapshot
 	old     []inventory.Document // exported documents of earlier states
 	entries []uint64
+	parser  parser
 }
 
 // addObjects adds objects of most types, because many commands need existing objects.
@@ -143,7 +146,7 @@ func (r *run) read(inv *inventory.Inventory, c inventory.Command) (string, *stat
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	s, err := parse(snapshot)
+	s, err := r.parser.parse(snapshot)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -217,8 +220,8 @@ func (r *run) checkLog(c inventory.Command, result inventory.Result, previewed [
 		}
 		changes = e.Changes
 	}
-	if diff := cmp.Diff(previewed, changes); diff != "" {
-		r.t.Fatalf("%s: the preview told other changes:\n%s", describe(c), diff)
+	if !reflect.DeepEqual(previewed, changes) {
+		r.t.Fatalf("%s: the preview told other changes:\n%s", describe(c), cmp.Diff(previewed, changes))
 	}
 	got := map[string][2]string{}
 	for _, change := range changes {
