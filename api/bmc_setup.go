@@ -31,6 +31,6 @@ type BMCSetupReport struct {
 func (s *server) bmcSetup() {
 	job(s, RoleAdmin, "/v1/nodes/{name}/bmc/setup", "Give BMCs the login of their bmcsetup, or new passwords", func(ctx context.Context, _ inventory.Asker, nodes string, r PowerRequest, progress func(JobEvent)) error {
 		r.Do, r.Interface = DoSetup, ""
-		return s.b.Power(ctx, nodes, r, true, progress)
+		return backend(ctx).Power(ctx, nodes, r, true, progress)
 	})
 }

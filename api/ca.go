@@ -7,8 +7,8 @@ import (
 )
 
 func caRoute(s *server) {
-	on(s, RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(context.Context, *none) (*body[string], error) {
-		cluster, ok := s.b.View().Cluster()
+	on(s, RoleReader, "GET", "/v1/ca", "Show the CA certificates of the cluster in PEM", func(ctx context.Context, _ *none) (*body[string], error) {
+		cluster, ok := backend(ctx).View().Cluster()
 		if !ok {
 			return nil, inventory.NotFound("cluster", "general")
 		}

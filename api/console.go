@@ -41,14 +41,14 @@ func (s *server) consoles() {
 	s.openConsole(RoleAdmin, consolePath, "Connect to the serial console of a node: the connection changes to the protocol "+consoleProtocol, true)
 	s.openConsole(RoleHead, consoles, "Connect to a serial console that this head holds", false)
 	on(s, RoleAdmin, "GET", consolePath, "Show the last lines of the serial console of a node", func(ctx context.Context, in *named) (*body[[]string], error) {
-		if _, ok := s.b.View().Node(in.Name); !ok {
+		if _, ok := backend(ctx).View().Node(in.Name); !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		return &body[[]string]{append([]string{}, s.b.Lines(ctx, in.Name)...)}, nil
+		return &body[[]string]{append([]string{}, backend(ctx).Lines(ctx, in.Name)...)}, nil
 	})
-	on(s, RoleHead, "GET", consoles, "Show the console output that this head has recorded", func(_ context.Context, in *named) (*body[ConsoleOutput], error) {
-		o, err := s.b.ConsoleOutput(in.Name)
+	on(s, RoleHead, "GET", consoles, "Show the console output that this head has recorded", func(ctx context.Context, in *named) (*body[ConsoleOutput], error) {
+		o, err := backend(ctx).ConsoleOutput(in.Name)
 		return &body[ConsoleOutput]{o}, err
 	})
 }
@@ -74,7 +74,7 @@ func (s *server) openConsole(min Role, path, summary string, forward bool) {
 			return
 		}
 		take, _ := strconv.ParseBool(r.URL.Query().Get("take"))
-		console, err := s.b.OpenConsole(r.Context(), r.PathValue("name"), take, forward)
+		console, err := backend(r.Context()).OpenConsole(r.Context(), r.PathValue("name"), take, forward)
 		if err != nil {
 			writeError(w, inventory.AsError(err))
 			return
@@ -89,7 +89,7 @@ func (s *server) openConsole(min Role, path, summary string, forward bool) {
 		fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", consoleProtocol)
 		ctx, cancel := context.WithCancel(context.Background())
 		stop := func() { cancel(); console.Close(); conn.Close() }
-		go s.whileAllowed(ctx, r, min, stop)
+		go served(r.Context()).whileAllowed(ctx, r, min, stop)
 		go func() { defer stop(); _, _ = io.Copy(console, buffered) }()
 		go func() { defer stop(); _, _ = io.Copy(conn, console) }()
 	})

@@ -44,7 +44,7 @@ func (q EventQuery) values() url.Values {
 }
 
 // eventQuery reads the query of a request.
-func (s *server) eventQuery(v url.Values) (q EventQuery, err error) {
+func eventQuery(b Backend, v url.Values) (q EventQuery, err error) {
 	q.Node = v.Get("node")
 	q.Local, _ = strconv.ParseBool(v.Get("local"))
 	if mac := v.Get("mac"); mac != "" {
@@ -58,7 +58,7 @@ func (s *server) eventQuery(v url.Values) (q EventQuery, err error) {
 		}
 	}
 	if q.Node != "" && !q.Local { // a remote head may not have new nodes yet
-		_, err = selectNodes(s.b.View(), "", q.Node)
+		_, err = selectNodes(b.View(), "", q.Node)
 	}
 	return q, err
 }
@@ -88,7 +88,8 @@ func (s *server) events() {
 	s.api.OpenAPI().AddOperation(&op)
 	s.mux.permit("GET", events, summary, RoleReader)
 	s.mux.HandleFunc("GET "+events, func(w http.ResponseWriter, r *http.Request) {
-		q, err := s.eventQuery(r.URL.Query())
+		h := served(r.Context())
+		q, err := eventQuery(h.b, r.URL.Query())
 		if err != nil {
 			writeError(w, inventory.AsError(err))
 			return
@@ -104,18 +105,18 @@ func (s *server) events() {
 			return http.NewResponseController(w).Flush()
 		}
 		if follow, _ := strconv.ParseBool(r.URL.Query().Get("follow")); follow {
-			defer s.followers.Add(-1)
-			if s.followers.Add(1) > maxFollowers && caller(r.Context()).Role < RoleAdmin { // readers cannot lock out administrators
+			defer h.followers.Add(-1)
+			if h.followers.Add(1) > maxFollowers && caller(r.Context()).Role < RoleAdmin { // readers cannot lock out administrators
 				writeError(w, inventory.Errorf(inventory.KindRefused, "", "", "%d clients already follow the events on this head: use a different head", maxFollowers))
 				return
 			}
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
-			go s.whileAllowed(ctx, r, RoleReader, cancel)
-			s.b.Follow(ctx, q, emit)
+			go h.whileAllowed(ctx, r, RoleReader, cancel)
+			h.b.Follow(ctx, q, emit)
 			return
 		}
-		_ = emit(s.b.Events(r.Context(), q)) // an error means a closed connection
+		_ = emit(h.b.Events(r.Context(), q)) // an error means a closed connection
 	})
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/clustervision/luna/internal/formats/backup"
 	"github.com/clustervision/luna/internal/formats/oldclient"
+	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -115,21 +116,34 @@ func refuse(err error) error {
 
 type callerKey struct{}
 
-// server provides a Backend over HTTP.
+// server has the routes of the API. All handlers of a process share it, so the routes keep their state in a [servedHead].
 type server struct {
-	b   Backend
 	api huma.API
 	mux *routes
+}
 
+// servedHead is the state of one [Handler]. The context of each request has it.
+type servedHead struct {
+	b        Backend
 	identify func(*http.Request) Caller // see Handler
 
 	followers atomic.Int64 // clients that follow events
+	undos     undoChecks
+	renderers render.Cache
 }
+
+type servedKey struct{}
+
+// served returns the head that answers a request.
+func served(ctx context.Context) *servedHead { return ctx.Value(servedKey{}).(*servedHead) }
+
+// backend returns the backend that answers a request.
+func backend(ctx context.Context) Backend { return served(ctx).b }
 
 // whileAllowed calls end when the caller of a long request no longer has the role, for example because the credential was revoked.
 // whileAllowed returns when ctx ends.
-func (s *server) whileAllowed(ctx context.Context, r *http.Request, min Role, end func()) {
-	for s.identify(r).Role >= min {
+func (h *servedHead) whileAllowed(ctx context.Context, r *http.Request, min Role, end func()) {
+	for h.identify(r).Role >= min {
 		select {
 		case <-ctx.Done():
 			return
@@ -142,11 +156,25 @@ func (s *server) whileAllowed(ctx context.Context, r *http.Request, min Role, en
 // roleInterval is the time between two checks of the role during a long request.
 const roleInterval = time.Second
 
-func newServer(b Backend, version string) (*server, *routes) {
-	registering.Lock()
-	defer registering.Unlock()
+// servers has a server for each version in the description of the API.
+var servers = struct {
+	sync.Mutex
+	byVersion map[string]*server
+}{byVersion: map[string]*server{}}
+
+// sharedServer registers the routes only once, because that is most of the work for a new handler.
+func sharedServer(version string) *server {
+	servers.Lock()
+	defer servers.Unlock()
+	if servers.byVersion[version] == nil {
+		servers.byVersion[version] = newServer(version)
+	}
+	return servers.byVersion[version]
+}
+
+func newServer(version string) *server {
 	setErrorFormat()
-	s := &server{b: b}
+	s := &server{}
 	mux := &routes{ServeMux: http.NewServeMux(), wrap: s.translating}
 	s.api, s.mux = humago.New(mux, describe(version)), mux
 	s.cluster()
@@ -173,14 +201,14 @@ func newServer(b Backend, version string) (*server, *routes) {
 	s.web()
 	reportRoutes(s)
 	oldRoutes(s)
-	return s, mux
+	return s
 }
 
 // Handler serves the API of a head, and writes the audit log to log. identify returns the caller of a request, by
 // the connection and the present inventory of the head.
 func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Request) Caller) http.Handler {
-	s, mux := newServer(b, version)
-	s.identify = identify
+	mux := sharedServer(version).mux
+	h := &servedHead{b: b, identify: identify}
 	audit := newAuditor(log)
 	origin := http.NewCrossOriginProtection() // a browser sends the client certificate with requests of every web page
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -199,10 +227,11 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 		}()
 		limitRequest(r, c.Role)
 		ctx := context.WithValue(r.Context(), actionKey{}, a)
+		ctx = context.WithValue(ctx, servedKey{}, h)
 		if isDry(r) {
 			ctx = context.WithValue(ctx, dryRunKey{}, true)
 		}
-		ctx, answered := s.refresh(ctx, out, r, c)
+		ctx, answered := h.refresh(ctx, out, r, c)
 		if answered {
 			return
 		}
@@ -224,17 +253,17 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 
 // refresh updates the inventory of the local head if the answer or the rights of the caller depend on the newest
 // state. answered reports whether refresh has refused the request.
-func (s *server) refresh(ctx context.Context, w http.ResponseWriter, r *http.Request, c Caller) (_ context.Context, answered bool) {
+func (h *servedHead) refresh(ctx context.Context, w http.ResponseWriter, r *http.Request, c Caller) (_ context.Context, answered bool) {
 	if c.Role == RoleNobody {
 		return ctx, false
 	}
 	if !needsFreshState(r) {
 		if r.Method != http.MethodGet && c.Role.isCredential() {
-			_ = s.b.Fresh(ctx) // without a leader, the change fails later with a better error
+			_ = h.b.Fresh(ctx) // without a leader, the change fails later with a better error
 		}
 		return context.WithValue(ctx, staleKey{}, func(why string) { w.Header().Set(StaleHeader, oneLine(why)) }), false
 	}
-	switch err := s.b.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
+	switch err := h.b.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
 	case nil:
 	case *inventory.Error:
 		if r.Method == http.MethodGet { // a dry run continues, and returns the error of the change

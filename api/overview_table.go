@@ -53,7 +53,7 @@ type nodeTableQuery struct {
 
 func (s *server) nodeTable(ctx context.Context, q *nodeTableQuery) (*body[NodeTable], error) {
 	states := s.briefStates(ctx, nil)
-	table, err := q.table(nodeRowsOf(s.b.View(), states))
+	table, err := q.table(nodeRowsOf(backend(ctx).View(), states))
 	return &body[NodeTable]{table}, err
 }
 

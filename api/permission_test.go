@@ -159,7 +159,7 @@ func (h *fullHead) ask(role Role, method, path, body string) (status int, answer
 
 // permissions lists the permission of every registered operation, sorted by path.
 func permissions() []Permission {
-	_, m := newServer(emptyHead{}, "test")
+	m := newServer("test").mux
 	slices.SortStableFunc(m.permissions, func(a, b Permission) int { return strings.Compare(a.Path, b.Path) })
 	return m.permissions
 }

@@ -65,7 +65,7 @@ func (s *server) power() {
 			if forward && r.Do == DoSetup {
 				return inventory.Errorf(inventory.KindInvalid, "node", nodes, "the operation setup needs the route /v1/nodes/{name}/bmc/setup, and the role admin")
 			}
-			return s.b.Power(ctx, nodes, r, forward, progress)
+			return backend(ctx).Power(ctx, nodes, r, forward, progress)
 		}
 	}
 	job(s, RoleOperator, "/v1/nodes/{name}/power", "Switch nodes on or off through their BMCs, or show the power state", run(true))
@@ -76,7 +76,7 @@ func (s *server) power() {
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
 	},
 	) (*body[[]BMC], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err

@@ -65,7 +65,7 @@ type Restart struct {
 // redeployRoute registers an operation of RedeployBackend, which the backend may lack.
 func redeployRoute[I, O any](s *server, min Role, method, path, summary string, do func(context.Context, RedeployBackend, *I) (*O, error)) {
 	on(s, min, method, path, summary, func(ctx context.Context, in *I) (*O, error) {
-		b, ok := s.b.(RedeployBackend)
+		b, ok := backend(ctx).(RedeployBackend)
 		if !ok {
 			return nil, inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot redeploy nodes")
 		}
@@ -84,7 +84,7 @@ func redeployRoutes(s *server) {
 		if c := caller(ctx); in.Kexec && c.Role < RoleAdmin { // before the first restart
 			return nil, denied(c, RoleAdmin)
 		}
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
@@ -93,7 +93,7 @@ func redeployRoutes(s *server) {
 		if b, ok := b.(TurnBackend); ok {
 			b.AddStandings(inv, all, in.Turns)
 		}
-		all = withStates(ctx, s.b, all)
+		all = withStates(ctx, backend(ctx), all)
 		if oldclient.Lacks(ctx, inventory.FormatFailedVersions) {
 			for i := range all {
 				all[i].adaptToFormatNine()
@@ -102,7 +102,7 @@ func redeployRoutes(s *server) {
 		return &body[[]Deployment]{all}, nil
 	})
 	redeployRoute(s, RoleAdmin, "GET", "/v1/nodes/{name}/kexec", "Show the kernel command line and the boot token of a node", func(ctx context.Context, b RedeployBackend, in *named) (*body[Kexec], error) {
-		n, ok := s.b.View().Node(in.Name)
+		n, ok := backend(ctx).View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
@@ -111,19 +111,19 @@ func redeployRoutes(s *server) {
 		return &body[Kexec]{k}, err
 	})
 	redeployRoute(s, RoleOperator, "POST", "/v1/nodes/{name}/restarts", "Record that a restart of a node is intended", func(ctx context.Context, b RedeployBackend, in *change[Restart]) (*none, error) {
-		n, ok := s.b.View().Node(in.Name)
+		n, ok := backend(ctx).View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		return &none{}, b.RecordRestart(ctx, n, in.Body)
 	})
-	redeployRoute(s, RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(_ context.Context, b RedeployBackend, in *struct {
+	redeployRoute(s, RoleAdmin, "GET", "/v1/versions/{name}/boot/{file}", "Download the kernel or the initrd of a version", func(ctx context.Context, b RedeployBackend, in *struct {
 		Name string `path:"name"`
 		File string `path:"file" enum:"kernel,initrd"`
 		Card string `query:"card" doc:"network card for the small initrd, as in the iPXE setting busid; by default the complete initrd"`
 	},
 	) (*huma.StreamResponse, error) {
-		v, ok := s.b.View().Version(in.Name)
+		v, ok := backend(ctx).View().Version(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("version", in.Name)
 		}

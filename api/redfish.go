@@ -43,9 +43,9 @@ func redfishRoutes(s *server) {
 		Name string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 	},
 	) (*body[map[string]inventory.BMCFacts], error) {
-		nodes, err := selectNodes(s.b.View(), "", in.Name)
+		nodes, err := selectNodes(backend(ctx).View(), "", in.Name)
 		out := &body[map[string]inventory.BMCFacts]{map[string]inventory.BMCFacts{}}
-		if b, ok := s.b.(BMCFactsBackend); ok && err == nil {
+		if b, ok := backend(ctx).(BMCFactsBackend); ok && err == nil {
 			out.Body = b.BMCFacts(ctx, nodes)
 		}
 		return out, err

@@ -43,7 +43,7 @@ func reportRoutes(s *server) {
 	) (*body[Report], error) {
 		var names []string
 		if in.Names != "" {
-			nodes, err := selectNodes(s.b.View(), "", in.Names)
+			nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
 			if err != nil {
 				return nil, err
 			}
@@ -52,12 +52,12 @@ func reportRoutes(s *server) {
 			}
 		}
 		reveal(ctx, true) // a console can show secrets that Luna does not know
-		r, err := (&reporter{draft: newDraft(), b: s.b}).collect(ctx, names)
+		r, err := (&reporter{draft: newDraft(), b: backend(ctx)}).collect(ctx, names)
 		return &body[Report]{r}, err
 	})
 	on(s, RoleHead, "GET", headLog, "Show the recent log of this head", func(ctx context.Context, _ *none) (*body[HeadLog], error) {
-		log, err := logOf(ctx, s.b, nil)
-		log.Change = newestChange(s.b.View())
+		log, err := logOf(ctx, backend(ctx), nil)
+		log.Change = newestChange(backend(ctx).View())
 		return &body[HeadLog]{log}, err
 	})
 }

@@ -17,8 +17,8 @@ type clusterInput struct {
 }
 
 func (s *server) cluster() {
-	on(s, RoleReader, "GET", "/v1/cluster", "Show the cluster", func(context.Context, *none) (*body[Cluster], error) {
-		c, err := clusterOf(s.b.View())
+	on(s, RoleReader, "GET", "/v1/cluster", "Show the cluster", func(ctx context.Context, _ *none) (*body[Cluster], error) {
+		c, err := clusterOf(backend(ctx).View())
 		return &body[Cluster]{c}, err
 	})
 	on(s, RoleLocal, "POST", "/v1/cluster", "Create a cluster with this head as the first member", func(ctx context.Context, in *clusterInput) (*body[InitReply], error) {
@@ -26,7 +26,7 @@ func (s *server) cluster() {
 		if err != nil {
 			return nil, err
 		}
-		r, err := s.b.Init(ctx, p)
+		r, err := backend(ctx).Init(ctx, p)
 		return &body[InitReply]{r}, err
 	})
 	on(s, RoleAdmin, "PATCH", "/v1/cluster", "Change the cluster", func(ctx context.Context, in *clusterInput) (*body[Written], error) {
@@ -55,8 +55,8 @@ type CredentialRequest struct {
 }
 
 func (s *server) credentials() {
-	on(s, RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(context.Context, *none) (*body[[]Credential], error) {
-		inv := s.b.View()
+	on(s, RoleAdmin, "GET", "/v1/credentials", "List the credentials that are accepted", func(ctx context.Context, _ *none) (*body[[]Credential], error) {
+		inv := backend(ctx).View()
 		return collect(inv.Credentials(), credentialOf), nil
 	})
 	on(s, RoleLocal, "POST", "/v1/credentials/{name}", "Issue a credential", func(ctx context.Context, in *struct {
@@ -64,7 +64,7 @@ func (s *server) credentials() {
 		CredentialRequest
 	},
 	) (*body[string], error) {
-		c, err := s.b.IssueCredential(ctx, caller(ctx).asker(), in.Name, in.CredentialRequest)
+		c, err := backend(ctx).IssueCredential(ctx, caller(ctx).asker(), in.Name, in.CredentialRequest)
 		return &body[string]{c}, err
 	})
 	on(s, RoleLocal, "DELETE", "/v1/credentials/{name}", "Revoke all credentials of a name", func(ctx context.Context, in *named) (*body[Written], error) {
@@ -131,7 +131,7 @@ func describeBody[T any](s *server, path string) {
 func readObjects[S, W any](s *server, object string, render func(*inventory.Inventory, *S) W) {
 	path := "/v1/" + inventory.SectionOf(object)
 	show := func(ctx context.Context, o any, secrets bool) W {
-		w := render(s.b.View(), o.(*S))
+		w := render(backend(ctx).View(), o.(*S))
 		if !reveal(ctx, secrets) {
 			inventory.Hide(&w)
 		}
@@ -139,13 +139,13 @@ func readObjects[S, W any](s *server, object string, render func(*inventory.Inve
 	}
 	on(s, RoleReader, "GET", path, "List "+inventory.SectionOf(object), func(ctx context.Context, in *SecretsQuery) (*body[[]W], error) {
 		out := &body[[]W]{Body: []W{}}
-		for o := range s.b.View().All(object) {
+		for o := range backend(ctx).View().All(object) {
 			out.Body = append(out.Body, show(ctx, o, in.Secrets))
 		}
 		return out, nil
 	})
 	on(s, RoleReader, "GET", path+"/{name}", "Show one "+object, func(ctx context.Context, in *namedSecrets) (*body[W], error) {
-		o := s.b.View().Named(object, in.Name)
+		o := backend(ctx).View().Named(object, in.Name)
 		if o == nil {
 			return nil, inventory.NotFound(object, in.Name)
 		}
@@ -159,9 +159,9 @@ func readObjects[S, W any](s *server, object string, render func(*inventory.Inve
 func writeObjects[T any](s *server, object string, role Role, fields ...string) {
 	section := inventory.SectionOf(object)
 	path := "/v1/" + section + "/{name}"
-	existing := func(names string) ([]string, error) {
+	existing := func(ctx context.Context, names string) ([]string, error) {
 		if object == "node" {
-			return s.b.View().SelectNodes(names)
+			return backend(ctx).View().SelectNodes(names)
 		}
 		return inventory.ExpandNames(object, names)
 	}
@@ -184,7 +184,7 @@ func writeObjects[T any](s *server, object string, role Role, fields ...string) 
 		if c := caller(ctx); c.Role < RoleAdmin && slices.ContainsFunc(p.Names(), func(name string) bool { return !slices.Contains(fields, name) }) {
 			return nil, denied(c, RoleAdmin)
 		}
-		names, err := existing(in.Name)
+		names, err := existing(ctx, in.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -192,7 +192,7 @@ func writeObjects[T any](s *server, object string, role Role, fields ...string) 
 	})
 	describeBody[T](s, path)
 	on(s, RoleAdmin, "DELETE", path, "Delete "+section, func(ctx context.Context, in *named) (*body[Written], error) {
-		names, err := existing(in.Name)
+		names, err := existing(ctx, in.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -218,8 +218,8 @@ func (s *server) objects() {
 	s.nodes()
 	s.states()
 	writeObjects[inventory.NodeSpec](s, "node", RoleOperator, "localboot", "service")
-	on(s, RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(_ context.Context, in *named) (*body[[]string], error) {
-		k, err := s.b.Kernels(in.Name)
+	on(s, RoleReader, "GET", "/v1/osimages/{name}/kernels", "List the kernels in an image directory on this head", func(ctx context.Context, in *named) (*body[[]string], error) {
+		k, err := backend(ctx).Kernels(in.Name)
 		return &body[[]string]{k}, err
 	})
 	versionRoutes(s)

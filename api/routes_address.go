@@ -24,8 +24,8 @@ type Release struct {
 
 // addressRoutes registers the operations on reserved addresses.
 func addressRoutes(s *server) {
-	on(s, RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(context.Context, *struct{}) (*body[[]ReservedAddress], error) {
-		inv := s.b.View()
+	on(s, RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(ctx context.Context, _ *struct{}) (*body[[]ReservedAddress], error) {
+		inv := backend(ctx).View()
 		out := &body[[]ReservedAddress]{Body: []ReservedAddress{}}
 		for u := range inv.ReservedAddresses() {
 			out.Body = append(out.Body, reservedAddress(inv, u))
@@ -33,7 +33,7 @@ func addressRoutes(s *server) {
 		return out, nil
 	})
 	on(s, RoleAdmin, "POST", "/v1/addresses/release", "Release old addresses that no machine uses any more", func(ctx context.Context, in *struct{ Body Release }) (*body[Written], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		found, err := reserved.Select(inv, in.Body.Addresses)
 		if err != nil {
 			return nil, err

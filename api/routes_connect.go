@@ -28,7 +28,7 @@ const connections = "/v1/connect"
 
 func connectRoute(s *server) {
 	on(s, RoleLocal, "POST", connections, "Connect this head to the other heads after a change of addresses", func(ctx context.Context, in *body[ConnectRequest]) (*body[ConnectReply], error) {
-		b, ok := s.b.(ConnectBackend)
+		b, ok := backend(ctx).(ConnectBackend)
 		if !ok {
 			return nil, inventory.Errorf(inventory.KindRefused, "head", "", "this server has no other heads")
 		}

@@ -94,7 +94,7 @@ func diskRoutes(s *server) {
 
 // orderDisks gives the order c to a selection of nodes.
 func orderDisks(ctx context.Context, s *server, selection string, c inventory.ReinstallNodes) (*body[Written], error) {
-	inv := s.b.View()
+	inv := backend(ctx).View()
 	nodes, err := selectNodes(inv, "", selection)
 	if err != nil {
 		return nil, err

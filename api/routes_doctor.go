@@ -22,10 +22,10 @@ type Checkup struct {
 
 func (s *server) doctor() {
 	on(s, RoleOperator, "GET", "/v1/doctor", "Check the networks of the heads with test packets", func(ctx context.Context, _ *none) (*body[Checkup], error) {
-		return &body[Checkup]{s.b.CheckNetworks(ctx)}, nil
+		return &body[Checkup]{backend(ctx).CheckNetworks(ctx)}, nil
 	})
 	on(s, RoleHead, "GET", networkTests, "Test the networks of the answering head", func(ctx context.Context, _ *none) (*body[json.RawMessage], error) {
-		r, err := s.b.TestNetworks(ctx)
+		r, err := backend(ctx).TestNetworks(ctx)
 		return &body[json.RawMessage]{r}, err
 	})
 }

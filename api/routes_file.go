@@ -49,21 +49,20 @@ func fileRoutes(s *server) {
 		SecretsQuery
 	},
 	) (*body[[]File], error) {
-		files, _, err := filesFor(s.b.View(), in.Node)
+		files, _, err := filesFor(backend(ctx).View(), in.Node)
 		out := &body[[]File]{Body: make([]File, len(files))}
 		for i, f := range files {
 			out.Body[i] = hiddenFile(ctx, fileOf(f), in.Secrets)
 		}
 		return out, err
 	})
-	var renderers render.Cache
 	on(s, RoleReader, "GET", "/v1/files/{name}", "Show one file", func(ctx context.Context, in *struct {
 		Name string `path:"name" doc:"name of the file, with %2F for each slash"`
 		Node string `query:"node" doc:"the name is a path: show the file that this node gets there, with the rendered content"`
 		SecretsQuery
 	},
 	) (*body[File], error) {
-		f, err := findFile(s.b.View(), &renderers, in.Name, in.Node)
+		f, err := findFile(backend(ctx).View(), &served(ctx).renderers, in.Name, in.Node)
 		return &body[File]{hiddenFile(ctx, f, in.Secrets)}, err
 	})
 	writeObjects[inventory.FileSettings](s, "file", RoleAdmin)

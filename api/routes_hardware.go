@@ -28,11 +28,11 @@ func hardwareOf(inv *inventory.Inventory, n *inventory.Node) *NodeHardware {
 
 // hardwareRoutes registers the comparison of hardware.
 func hardwareRoutes(s *server) {
-	on(s, RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(_ context.Context, in *struct {
+	on(s, RoleReader, "GET", "/v1/hardware", "Compare the hardware of nodes with their groups", func(ctx context.Context, in *struct {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
 	) (*body[[]GroupHardware], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Names)
 		if err != nil {
 			return nil, err

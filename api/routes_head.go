@@ -91,19 +91,19 @@ type raw struct {
 func (s *server) heads() {
 	connectRoute(s)
 	on(s, RoleReader, "GET", "/v1/heads", "List heads", func(ctx context.Context, _ *none) (*body[[]Head], error) {
-		h, err := s.b.Heads(ctx)
+		h, err := backend(ctx).Heads(ctx)
 		return &body[[]Head]{h}, err
 	})
 	on(s, RoleReader, "GET", "/v1/head", "Show the state of the answering head", func(ctx context.Context, _ *none) (*body[HeadStatus], error) {
-		h, err := s.b.Self(ctx)
+		h, err := backend(ctx).Self(ctx)
 		return &body[HeadStatus]{h}, err
 	})
 	on(s, RoleReader, "GET", "/metrics", "Show the metrics of the answering head for Prometheus", func(ctx context.Context, _ *none) (*raw, error) {
-		b, err := s.b.Metrics(ctx)
+		b, err := backend(ctx).Metrics(ctx)
 		return &raw{"text/plain; version=0.0.4; charset=utf-8", b}, err
 	})
 	on(s, RoleAdmin, "POST", "/v1/heads/invite", "Create a join token", func(ctx context.Context, in *body[InviteRequest]) (*body[InviteReply], error) {
-		r, err := s.b.Invite(ctx, caller(ctx).asker(), in.Body)
+		r, err := backend(ctx).Invite(ctx, caller(ctx).asker(), in.Body)
 		return &body[InviteReply]{r}, err
 	})
 	on(s, RoleAdmin, "DELETE", "/v1/heads/{name}", "Remove a head permanently", func(ctx context.Context, in *struct {
@@ -111,63 +111,63 @@ func (s *server) heads() {
 		Force bool   `query:"force" doc:"remove the head even if the cluster loses the quorum or the only copy of an image"`
 	},
 	) (*none, error) {
-		return nil, s.b.RemoveHead(ctx, caller(ctx).asker(), in.Name, in.Force)
+		return nil, backend(ctx).RemoveHead(ctx, caller(ctx).asker(), in.Name, in.Force)
 	})
 	on(s, RoleAdmin, "PATCH", "/v1/heads/{name}", "Change a head", func(ctx context.Context, in *change[HeadChange]) (*none, error) {
-		return nil, s.b.ChangeHead(ctx, caller(ctx).asker(), in.Name, in.Body)
+		return nil, backend(ctx).ChangeHead(ctx, caller(ctx).asker(), in.Name, in.Body)
 	})
 	on(s, RoleAdmin, "POST", "/v1/heads/{name}/replace", "Remove a lost head and create a join token for a new head", func(ctx context.Context, in *change[ReplaceRequest]) (*body[InviteReply], error) {
-		r, err := s.b.ReplaceHead(ctx, caller(ctx).asker(), in.Name, in.Body)
+		r, err := backend(ctx).ReplaceHead(ctx, caller(ctx).asker(), in.Name, in.Body)
 		return &body[InviteReply]{r}, err
 	})
 	on(s, RoleAdmin, "POST", "/v1/heads/{name}/undrain", "Allow a drained head to run services again", func(ctx context.Context, in *named) (*none, error) {
-		return nil, s.b.Undrain(ctx, caller(ctx).asker(), in.Name)
+		return nil, backend(ctx).Undrain(ctx, caller(ctx).asker(), in.Name)
 	})
 	on(s, RoleReader, "GET", "/v1/heads/{name}/safe", "Check whether a head can be stopped", func(ctx context.Context, in *named) (*body[Safety], error) {
-		r, err := s.b.Safe(ctx, in.Name)
+		r, err := backend(ctx).Safe(ctx, in.Name)
 		return &body[Safety]{r}, err
 	})
 	on(s, RoleReader, "GET", "/v1/status", "Show the state of the cluster", func(ctx context.Context, _ *none) (*body[ClusterStatus], error) {
-		r, err := s.b.Status(ctx)
+		r, err := backend(ctx).Status(ctx)
 		return &body[ClusterStatus]{r}, err
 	})
 	on(s, RoleLocal, "GET", "/v1/backup", "Back up the cluster with all secrets, without the images", func(ctx context.Context, _ *none) (*raw, error) {
 		reveal(ctx, true)
-		b, err := s.b.Backup(ctx)
+		b, err := backend(ctx).Backup(ctx)
 		return &raw{"application/octet-stream", b}, err
 	})
 	on(s, RoleLocal, "POST", restore, "Restore a cluster from a backup on this head", func(ctx context.Context, in *struct{ RawBody []byte }) (*body[RestoreReply], error) {
-		r, err := s.b.Restore(ctx, in.RawBody)
+		r, err := backend(ctx).Restore(ctx, in.RawBody)
 		return &body[RestoreReply]{r}, err
 	})
 	on(s, RoleLocal, "POST", "/v1/rotation", "Replace the keys of the cluster", func(ctx context.Context, _ *none) (*body[Rotation], error) {
-		r, err := s.b.Rotate(ctx, caller(ctx).asker())
+		r, err := backend(ctx).Rotate(ctx, caller(ctx).asker())
 		return &body[Rotation]{r}, err
 	})
 	on(s, RoleLocal, "GET", "/v1/rotation", "Show the progress of the last replacement of the keys", func(ctx context.Context, _ *none) (*body[Rotation], error) {
-		r, err := s.b.Rotation(ctx)
+		r, err := backend(ctx).Rotation(ctx)
 		return &body[Rotation]{r}, err
 	})
 	on(s, RoleLocal, "GET", "/v1/recover", "Show how a recovery would change what the next boots of nodes erase", func(ctx context.Context, _ *none) (*body[[]string], error) {
-		warnings, err := recoveryWarnings(ctx, s.b)
+		warnings, err := recoveryWarnings(ctx, backend(ctx))
 		return &body[[]string]{warnings}, err
 	})
 	on(s, RoleLocal, "POST", "/v1/recover", "Continue with this head alone after the permanent loss of the other heads", func(ctx context.Context, _ *none) (*none, error) {
-		return nil, s.b.Recover(ctx, caller(ctx).asker())
+		return nil, backend(ctx).Recover(ctx, caller(ctx).asker())
 	})
 	on(s, RoleLocal, "POST", "/v1/join", "Add this head to a cluster", func(ctx context.Context, in *body[JoinRequest]) (*none, error) {
-		return nil, s.b.Join(ctx, in.Body)
+		return nil, backend(ctx).Join(ctx, in.Body)
 	})
 	on(s, RoleNobody, "POST", admissions, "Request membership with a join token", func(ctx context.Context, in *body[AdmitRequest]) (*body[AdmitReply], error) {
-		r, err := s.b.Admit(ctx, in.Body)
+		r, err := backend(ctx).Admit(ctx, in.Body)
 		return &body[AdmitReply]{r}, err
 	})
 	on(s, RoleHead, "POST", commands, "Apply a command received by a different head", func(ctx context.Context, in *forwarded) (*body[Applied], error) {
-		r, err := s.b.Forwarded(ctx, bytes.Clone(in.RawBody)) // the library reuses the buffer
+		r, err := backend(ctx).Forwarded(ctx, bytes.Clone(in.RawBody)) // the library reuses the buffer
 		return &body[Applied]{r}, err
 	})
 	on(s, RoleHead, "GET", "/v1/commands/read-index", "Return the Raft index that a head must have applied for a current answer", func(ctx context.Context, _ *none) (*body[Fresh], error) {
-		i, err := s.b.ReadIndex(ctx)
+		i, err := backend(ctx).ReadIndex(ctx)
 		return &body[Fresh]{Fresh{i}}, err
 	})
 }
@@ -175,11 +175,11 @@ func (s *server) heads() {
 func (s *server) switches() {
 	s.nodePorts()
 	on(s, RoleReader, "GET", "/v1/macs", "List the MAC addresses on the ports of the switches", func(ctx context.Context, _ *none) (*body[[]PortMAC], error) {
-		r, err := s.b.MACs(ctx)
+		r, err := backend(ctx).MACs(ctx)
 		return &body[[]PortMAC]{r}, err
 	})
 	on(s, RoleHead, "GET", switchTables, "Return the tables of the switches that the head polls", func(ctx context.Context, _ *none) (*body[json.RawMessage], error) {
-		r, err := s.b.Tables(ctx)
+		r, err := backend(ctx).Tables(ctx)
 		return &body[json.RawMessage]{r}, err
 	})
 }

@@ -44,8 +44,7 @@ type numbered struct {
 }
 
 func (s *server) history() {
-	var undos undoChecks
-	on(s, RoleReader, "GET", "/v1/log", "List the changes of the inventory, the newest first", func(_ context.Context, in *struct {
+	on(s, RoleReader, "GET", "/v1/log", "List the changes of the inventory, the newest first", func(ctx context.Context, in *struct {
 		Object string `query:"object" doc:"type of the changed objects; all types by default"`
 		Name   string `query:"name" doc:"name of the changed object; all objects by default"`
 		Limit  int    `query:"limit" default:"100" doc:"maximum number of entries; 0 for all"`
@@ -53,7 +52,7 @@ func (s *server) history() {
 	},
 	) (*body[[]Entry], error) {
 		out := &body[[]Entry]{Body: []Entry{}}
-		for e := range s.b.View().Entries() {
+		for e := range backend(ctx).View().Entries() {
 			if in.Limit > 0 && len(out.Body) == in.Limit {
 				break
 			}
@@ -62,7 +61,7 @@ func (s *server) history() {
 			}
 		}
 		if in.Check {
-			undos.mark(s.b, out.Body)
+			served(ctx).undos.mark(backend(ctx), out.Body)
 		}
 		return out, nil
 	})
@@ -71,7 +70,7 @@ func (s *server) history() {
 		Secrets bool   `query:"secrets" doc:"include the passwords"`
 	},
 	) (*body[Entry], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		e, ok := inv.Entry(in.ID)
 		if !ok {
 			return nil, inventory.Errorf(inventory.KindNotFound, "log", strconv.FormatUint(in.ID, 10), "there is no entry %d in the log: luna log lists them", in.ID)
@@ -95,7 +94,7 @@ func documentRoutes(s *server) {
 		Name   string `query:"name" doc:"name of the object"`
 	},
 	) (*body[inventory.Document], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		if c, ok := inv.Cluster(); !ok || c.Deleted {
 			return nil, inventory.NotFound("cluster", "general")
 		}
@@ -129,7 +128,7 @@ func documentRoutes(s *server) {
 		if err := readDocument(e94f7f4.Document(in.RawBody), &d); err != nil {
 			return nil, err
 		}
-		if err := oldclient.Complete(ctx, &d, mode, s.b); err != nil {
+		if err := oldclient.Complete(ctx, &d, mode, backend(ctx)); err != nil {
 			return nil, err
 		}
 		return s.write(ctx, inventory.Apply{Document: d, Mode: mode})

@@ -81,7 +81,7 @@ const (
 func testJobs(s *server) {
 	job(s, RoleAdmin, "/v1/osimages/{name}/test", "Boot a version of an osimage in a virtual machine on this head",
 		func(ctx context.Context, by inventory.Asker, image string, r TestRequest, progress func(JobEvent)) error {
-			tests, ok := s.b.(TestBackend)
+			tests, ok := backend(ctx).(TestBackend)
 			if !ok {
 				return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot test osimages")
 			}
@@ -90,12 +90,12 @@ func testJobs(s *server) {
 	job(s, RoleAdmin, "/v1/osimages/{name}/tested-pack", "Pack an osimage, and publish the version if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r PackRequest, progress func(JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &TestOptions{})
-			return s.b.Pack(ctx, by, image, r, progress)
+			return backend(ctx).Pack(ctx, by, image, r, progress)
 		})
 	job(s, RoleAdmin, "/v1/osimages/{name}/tested-import", "Import an osimage if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r ImportImageRequest, progress func(JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &TestOptions{})
-			return treeJob(s.b, TreeBackend.ImportImage)(ctx, by, image, r, progress)
+			return treeJob(TreeBackend.ImportImage)(ctx, by, image, r, progress)
 		})
 }
 

@@ -38,30 +38,38 @@ type ExportBackend interface {
 
 // jobs registers the long operations on osimages. The answer has a JobEvent in JSON on each line.
 func (s *server) jobs() {
-	job(s, RoleAdmin, "/v1/osimages/{name}/pack", "Pack the directory of an osimage on this head", s.b.Pack)
-	job(s, RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", s.b.Clone)
+	job(s, RoleAdmin, "/v1/osimages/{name}/pack", "Pack the directory of an osimage on this head", backendJob(Backend.Pack))
+	job(s, RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", backendJob(Backend.Clone))
 	job(s, RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the directory of an osimage on this head",
 		func(ctx context.Context, _ inventory.Asker, image string, r GrabRequest, progress func(JobEvent)) error {
-			return s.b.Grab(ctx, image, r, progress)
+			return backend(ctx).Grab(ctx, image, r, progress)
 		})
 	treeJobs(s)
 	testJobs(s)
 }
 
+// backendJob binds a method of Backend to the backend of each request.
+func backendJob[R any](do func(Backend, context.Context, inventory.Asker, string, R, func(JobEvent)) error,
+) func(context.Context, inventory.Asker, string, R, func(JobEvent)) error {
+	return func(ctx context.Context, by inventory.Asker, name string, r R, progress func(JobEvent)) error {
+		return do(backend(ctx), ctx, by, name, r, progress)
+	}
+}
+
 // headJobs registers the long operations on heads.
 func (s *server) headJobs() {
-	job(s, RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", s.b.Drain)
-	job(s, RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", s.b.Leave)
+	job(s, RoleAdmin, "/v1/heads/{name}/drain", "Move all services of a head to other heads", backendJob(Backend.Drain))
+	job(s, RoleAdmin, "/v1/heads/{name}/leave", "Drain this head and remove it", backendJob(Backend.Leave))
 }
 
 // exports registers the exports for other servers.
 func (s *server) exports() {
 	on(s, RoleAdmin, "POST", "/v1/zones", "Write the DNS zones as files for BIND on this head", func(ctx context.Context, _ *none) (*body[Exported], error) {
-		e, err := s.b.Zones(ctx, true)
+		e, err := backend(ctx).Zones(ctx, true)
 		return &body[Exported]{e}, err
 	})
 	on(s, RoleAdmin, "GET", "/v1/zones", "Export the DNS zones as files for BIND", func(ctx context.Context, _ *none) (*body[Exported], error) {
-		e, err := s.b.Zones(ctx, false)
+		e, err := backend(ctx).Zones(ctx, false)
 		return &body[Exported]{e}, err
 	})
 	on(s, RoleAdmin, "GET", "/v1/dhcpd", "Export the inventory as a configuration for ISC dhcpd", func(ctx context.Context, in *struct {
@@ -69,7 +77,7 @@ func (s *server) exports() {
 	},
 	) (*body[Exported], error) {
 		reveal(ctx, true) // the configuration contains the boot tickets of nodes
-		e, err := s.b.DHCPConfig(in.Failover)
+		e, err := backend(ctx).DHCPConfig(in.Failover)
 		return &body[Exported]{e}, err
 	})
 }

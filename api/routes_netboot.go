@@ -77,8 +77,8 @@ func netbootRoutes(s *server) {
 	writeObjects[inventory.NetbootSettings](s, "netboot", RoleAdmin)
 	uploadRoute(s)
 	on(s, RoleAdmin, "POST", "/v1/nodes/{name}/netboot", "Select a netboot entry for the next boot of nodes", func(ctx context.Context, in *change[NetbootOnce]) (*body[Written], error) {
-		_ = s.b.Fresh(ctx) // without a leader, the change fails later with a better error
-		inv := s.b.View()
+		_ = backend(ctx).Fresh(ctx) // without a leader, the change fails later with a better error
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
@@ -119,7 +119,7 @@ func uploadRoute(s *server) {
 		if refuseUnknownParameters(w, r, &op) || refuseDry(w, r) {
 			return
 		}
-		if err := upload(s.b, r); err != nil {
+		if err := upload(backend(r.Context()), r); err != nil {
 			writeError(w, inventory.AsError(err))
 			return
 		}

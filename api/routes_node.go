@@ -15,7 +15,7 @@ func (s *server) nodes() {
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
 	) (*body[[]Node], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, in.Group, in.Names)
 		if err != nil {
 			return nil, err
@@ -33,22 +33,22 @@ func (s *server) nodes() {
 		hideOutput(ctx, out.Body)
 		return out, nil
 	})
-	on(s, RoleReader, "GET", "/v1/known-hosts", "Show the SSH host keys of nodes", func(_ context.Context, in *struct {
+	on(s, RoleReader, "GET", "/v1/known-hosts", "Show the SSH host keys of nodes", func(ctx context.Context, in *struct {
 		Group string `query:"group" doc:"name of a group; all groups by default"`
 		Names string `query:"names" doc:"selection of nodes: a hostlist, @tag or %group; all nodes by default"`
 	},
 	) (*body[KnownHosts], error) {
-		nodes, err := selectNodes(s.b.View(), in.Group, in.Names)
+		nodes, err := selectNodes(backend(ctx).View(), in.Group, in.Names)
 		if err != nil {
 			return nil, err
 		}
-		return &body[KnownHosts]{s.b.KnownHosts(nodes)}, nil
+		return &body[KnownHosts]{backend(ctx).KnownHosts(nodes)}, nil
 	})
 	on(s, RoleReader, "GET", "/v1/machines", "List the unknown machines", func(ctx context.Context, _ *struct{}) (*body[[]Machine], error) {
-		return &body[[]Machine]{s.b.Machines(ctx)}, nil
+		return &body[[]Machine]{backend(ctx).Machines(ctx)}, nil
 	})
 	on(s, RoleReader, "GET", "/v1/nodes/{name}", "Show a node", func(ctx context.Context, in *named) (*body[Node], error) {
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		n, ok := inv.Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
@@ -67,12 +67,12 @@ func (s *server) nodes() {
 		Step string `path:"step" enum:"boot,install"`
 	},
 	) (*body[string], error) {
-		n, ok := s.b.View().Node(in.Name)
+		n, ok := backend(ctx).View().Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)
 		}
 		reveal(ctx, true)
-		text, err := s.b.Script(n, in.Step)
+		text, err := backend(ctx).Script(n, in.Step)
 		return &body[string]{text}, err
 	})
 	on(s, RoleAdmin, "POST", "/v1/nodes", "Add a node with the next automatic name", func(ctx context.Context, in *struct {
@@ -152,7 +152,7 @@ func (s *server) fillProgress(ctx context.Context, nodes []Node) {
 	if len(names) == 0 {
 		return
 	}
-	for name, p := range s.b.Progress(ctx, names) {
+	for name, p := range backend(ctx).Progress(ctx, names) {
 		if i, ok := at[name]; ok {
 			nodes[i].Status.Percent, nodes[i].Status.Age = p.Percent, p.Age
 		}

@@ -51,7 +51,7 @@ func (s *server) translating(pattern string, do http.HandlerFunc) http.HandlerFu
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Context().Value(translatedKey{}) != nil {
 			do(w, r)
-		} else if next, err := translate(s.b, e94f7f4.Routes[at], r); err != nil {
+		} else if next, err := translate(backend(r.Context()), e94f7f4.Routes[at], r); err != nil {
 			writeError(w, inventory.AsError(err))
 		} else {
 			s.mux.ServeHTTP(w, next)

@@ -46,16 +46,16 @@ type UnpackImageRequest struct {
 // treeJobs registers the jobs that create trees.
 func treeJobs(s *server) {
 	job(s, RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the directory of an osimage on this head, and pack it",
-		treeJob(s.b, TreeBackend.ImportImage))
+		treeJob(TreeBackend.ImportImage))
 	job(s, RoleAdmin, "/v1/osimages/{name}/unpack", "Recreate the directory of an osimage on this head from a version",
-		treeJob(s.b, TreeBackend.UnpackImage))
+		treeJob(TreeBackend.UnpackImage))
 }
 
 // treeJob binds a method of TreeBackend to a backend that may lack it.
-func treeJob[R any](b Backend, do func(TreeBackend, context.Context, inventory.Asker, string, R, func(JobEvent)) error,
+func treeJob[R any](do func(TreeBackend, context.Context, inventory.Asker, string, R, func(JobEvent)) error,
 ) func(context.Context, inventory.Asker, string, R, func(JobEvent)) error {
 	return func(ctx context.Context, by inventory.Asker, image string, r R, progress func(JobEvent)) error {
-		trees, ok := b.(TreeBackend)
+		trees, ok := backend(ctx).(TreeBackend)
 		if !ok {
 			return inventory.Errorf(inventory.KindRefused, "osimage", image, "this server cannot create image directories")
 		}

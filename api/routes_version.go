@@ -22,13 +22,13 @@ func versionRoutes(s *server) {
 		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has not failed"`
 	},
 	) (*body[Written], error) {
-		r, err := inventory.RollbackOf(s.b.View(), in.Name, in.To)
+		r, err := inventory.RollbackOf(backend(ctx).View(), in.Name, in.To)
 		if err != nil {
 			return nil, err
 		}
 		out, err := s.write(ctx, r.Command())
 		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describeRollback(&out.Body, s.b.View(), r)
+			describeRollback(&out.Body, backend(ctx).View(), r)
 		}
 		return out, err
 	})

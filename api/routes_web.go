@@ -58,25 +58,25 @@ const (
 func (s *server) web() {
 	on(s, RoleReader, "GET", "/v1/overview/nodes", "Show one page of the filtered and sorted table of nodes", s.nodeTable)
 	on(s, RoleReader, "POST", "/v1/web-links", "Create a link to the web page", func(ctx context.Context, _ *none) (*body[WebLink], error) {
-		l, err := s.b.WebLink(ctx, caller(ctx))
+		l, err := backend(ctx).WebLink(ctx, caller(ctx))
 		return &body[WebLink]{l}, err
 	})
 	on(s, RoleReader, "GET", "/v1/overview", "Show the states of all nodes in a compact form", func(ctx context.Context, in *struct {
 		By string `query:"by" enum:"group,tag,switch" default:"group" doc:"a row for each group, tag or switch"`
 	},
 	) (*body[Overview], error) {
-		self, err := s.b.Self(ctx)
+		self, err := backend(ctx).Self(ctx)
 		if err != nil {
 			return nil, err
 		}
-		states := s.b.States(ctx, nil)
-		o := overviewOf(s.b.View(), states, in.By, self.Time)
-		o.Groups = progressOf(s.b.View(), states, self.Time)
+		states := backend(ctx).States(ctx, nil)
+		o := overviewOf(backend(ctx).View(), states, in.By, self.Time)
+		o.Groups = progressOf(backend(ctx).View(), states, self.Time)
 		o.Head = self.Name
 		return &body[Overview]{o}, nil
 	})
-	on(s, RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(_ context.Context, in *named) (*body[NodeOverview], error) {
-		inv := s.b.View()
+	on(s, RoleReader, "GET", "/v1/nodes/{name}/overview", "Show the hardware of a node, and its files without contents", func(ctx context.Context, in *named) (*body[NodeOverview], error) {
+		inv := backend(ctx).View()
 		n, ok := inv.Node(in.Name)
 		if !ok {
 			return nil, inventory.NotFound("node", in.Name)

@@ -21,7 +21,7 @@ func (s *server) why() {
 	) (*body[[]Finding], error) {
 		var names []string
 		if in.Names != "" {
-			nodes, err := selectNodes(s.b.View(), "", in.Names)
+			nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
 			if err != nil {
 				return nil, err
 			}
@@ -30,7 +30,7 @@ func (s *server) why() {
 				names[i] = n.Name
 			}
 		}
-		findings := slices.DeleteFunc(s.b.Why(ctx, names), func(f Finding) bool { return f.Note && !in.Notes })
+		findings := slices.DeleteFunc(backend(ctx).Why(ctx, names), func(f Finding) bool { return f.Note && !in.Notes })
 		if caller(ctx).Role < RoleOperator {
 			for i := range findings {
 				findings[i].Output = nil

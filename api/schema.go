@@ -2,7 +2,6 @@ package api
 
 import (
 	"reflect"
-	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -37,23 +36,13 @@ func describe(version string) huma.Config {
 	c.CreateHooks = nil // no field $schema in answers
 	c.Info.Description = about
 	c.Info.License = &huma.License{Name: "Apache-2.0", Identifier: "Apache-2.0"}
-	c.Components.Schemas = schemas()
+	describeTypes(c.Components.Schemas)
 	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"credential": {Type: "mutualTLS", Description: "a credential of the cluster"},
 	}
 	c.Security = []map[string][]string{{"credential": {}}}
 	return c
 }
-
-// schemas describes the types of the API for all servers of the process, because that is most of the work for a new server.
-var schemas = sync.OnceValue(func() huma.Registry {
-	r := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
-	describeTypes(r)
-	return r
-})
-
-// registering is held while a server registers its routes. The first server completes schemas, and later ones only read it.
-var registering sync.Mutex
 
 // describeTypes registers the types with a custom JSON encoding.
 func describeTypes(r huma.Registry) {

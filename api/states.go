@@ -18,14 +18,14 @@ type statesQuery struct {
 
 func (s *server) states() {
 	on(s, RoleReader, "GET", "/v1/states", "List the present states of nodes", func(ctx context.Context, in *statesQuery) (*body[[]NodeState], error) {
-		states := s.b.States
+		states := backend(ctx).States
 		if in.Brief {
 			states = s.briefStates
 		}
 		if in.Names == "" {
 			return &body[[]NodeState]{states(ctx, nil)}, nil
 		}
-		nodes, err := selectNodes(s.b.View(), "", in.Names)
+		nodes, err := selectNodes(backend(ctx).View(), "", in.Names)
 		if err != nil {
 			return nil, err
 		}
@@ -38,10 +38,10 @@ func (s *server) states() {
 }
 
 func (s *server) briefStates(ctx context.Context, names []string) []NodeState {
-	if b, ok := s.b.(BriefStatesBackend); ok {
+	if b, ok := backend(ctx).(BriefStatesBackend); ok {
 		return b.BriefStates(ctx, names)
 	}
-	return s.b.States(ctx, names)
+	return backend(ctx).States(ctx, names)
 }
 
 // BriefStates is like [Client.States], but quicker, because the head can leave out the field Settings.

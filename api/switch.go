@@ -42,7 +42,7 @@ func (s *server) nodePorts() {
 		Name string `path:"name" doc:"name of the switch"`
 	},
 	) (*body[[]NodePort], error) {
-		b, ok := s.b.(PortBackend)
+		b, ok := backend(ctx).(PortBackend)
 		if !ok {
 			return &body[[]NodePort]{[]NodePort{}}, nil
 		}

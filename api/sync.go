@@ -75,8 +75,8 @@ func withoutNetboots(inv *inventory.Inventory, nodes []*inventory.Node) (others 
 
 // syncRoutes registers the operations for the sync of running nodes. Only the record of a sync needs a quorum.
 func syncRoutes(s *server) {
-	collect := func(selection string) (Setups, error) {
-		inv := s.b.View()
+	collect := func(ctx context.Context, selection string) (Setups, error) {
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", selection)
 		if err != nil {
 			return Setups{}, err
@@ -90,7 +90,7 @@ func syncRoutes(s *server) {
 		return setups, err
 	}
 	record := func(ctx context.Context, receipts []SyncReceipt) error {
-		b, ok := s.b.(SyncBackend)
+		b, ok := backend(ctx).(SyncBackend)
 		if !ok {
 			return inventory.Errorf(inventory.KindRefused, "node", "", "this server cannot record syncs")
 		}
@@ -104,7 +104,7 @@ func syncRoutes(s *server) {
 	},
 	) (*body[Setups], error) {
 		reveal(ctx, true)
-		setups, err := collect(in.Name)
+		setups, err := collect(ctx, in.Name)
 		if oldclient.Predates(ctx, inventory.FormatAccountDates) {
 			nodesync.WithoutDates(setups, time.Now())
 		}
@@ -115,7 +115,7 @@ func syncRoutes(s *server) {
 			if err := r.Check(); err != nil {
 				return err
 			}
-			setups, err := collect(selection)
+			setups, err := collect(ctx, selection)
 			if err != nil {
 				return err
 			}

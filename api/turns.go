@@ -36,12 +36,12 @@ var errNoTurns = inventory.Errorf(inventory.KindRefused, "node", "", "this serve
 
 func turnRoutes(s *server) {
 	// A thousand commands can wait for one canary, so this request is much cheaper than a deployment.
-	on(s, RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(_ context.Context, in *named) (*body[[]string], error) {
-		b, ok := s.b.(TurnBackend)
+	on(s, RoleOperator, "GET", "/v1/turns/{name}", "List the selected nodes on which a rollout works", func(ctx context.Context, in *named) (*body[[]string], error) {
+		b, ok := backend(ctx).(TurnBackend)
 		if !ok {
 			return nil, errNoTurns
 		}
-		inv := s.b.View()
+		inv := backend(ctx).View()
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
@@ -49,7 +49,7 @@ func turnRoutes(s *server) {
 		return &body[[]string]{b.Busy(inv, nodes)}, nil
 	})
 	on(s, RoleOperator, "POST", "/v1/turns", "Record the results of a rollout, and ask which nodes may restart", func(ctx context.Context, in *body[TurnRequest]) (*body[Turns], error) {
-		b, ok := s.b.(TurnBackend)
+		b, ok := backend(ctx).(TurnBackend)
 		if !ok {
 			return nil, errNoTurns
 		}

@@ -192,11 +192,11 @@ func commit(ctx context.Context, b Backend, c inventory.Command) (inventory.Resu
 
 // write applies a command, or returns the expected changes if the request is a dry run.
 func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written], error) {
-	c, err := s.b.Prepare(ctx, c)
+	c, err := backend(ctx).Prepare(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	notices := s.b.Notices(c) // compares with the state before the change
+	notices := backend(ctx).Notices(c) // compares with the state before the change
 	dry, _ := ctx.Value(dryRunKey{}).(bool)
 	var added []string
 	if apply, ok := c.(inventory.Apply); ok && apply.Mode == inventory.ModeAdd {
@@ -205,9 +205,9 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written]
 	var r inventory.Result
 	var out Written
 	if dry {
-		r, out, err = preview(ctx, s.b, c, true)
+		r, out, err = preview(ctx, backend(ctx), c, true)
 	} else {
-		r, out, err = commit(ctx, s.b, c)
+		r, out, err = commit(ctx, backend(ctx), c)
 	}
 	if err != nil {
 		return nil, err
@@ -229,7 +229,7 @@ func (s *server) write(ctx context.Context, c inventory.Command) (*body[Written]
 func apply[T any](ctx context.Context, s *server, names []string, p inventory.Patch[T], in EditQuery, mode inventory.Mode) (*body[Written], error) {
 	d, err := inventory.Edit(names, p, in.Increment)
 	if err == nil {
-		err = d.ValidateIn(s.b.View()) // an invalid request needs no entry in the Raft log
+		err = d.ValidateIn(backend(ctx).View()) // an invalid request needs no entry in the Raft log
 	}
 	if err != nil {
 		return nil, err
