@@ -44,6 +44,9 @@ func corrupt(what string) error {
 // chunks is a pool of buffers for chunks of the tar or for frames.
 type chunks struct{ pool sync.Pool }
 
+// All packs and unpacks share their buffers, because the kernel and the runtime must clear the memory of a new one.
+var tarBuffers, frameBuffers = newChunks(chunkSize), newChunks(0)
+
 // newChunks returns a pool whose new buffers have this capacity.
 func newChunks(capacity int) *chunks {
 	return &chunks{sync.Pool{New: func() any { return new(make([]byte, 0, capacity)) }}}
@@ -54,16 +57,15 @@ func (c *chunks) put(b []byte) { c.pool.Put(&b) }
 
 // chunker splits the tar into chunks with frameCutter.
 type chunker struct {
-	chunks *chunks
-	emit   func([]byte) error
-	chunk  []byte
+	emit  func([]byte) error
+	chunk []byte
 }
 
 func (c *chunker) Write(p []byte) (int, error) {
 	written := 0
 	for len(p) > 0 {
 		if c.chunk == nil {
-			c.chunk = c.chunks.get()
+			c.chunk = tarBuffers.get()
 		}
 		n := min(len(p), chunkSize-len(c.chunk))
 		c.chunk = append(c.chunk, p[:n]...)
@@ -72,7 +74,7 @@ func (c *chunker) Write(p []byte) (int, error) {
 		if len(c.chunk) == chunkSize {
 			n := frameCutter.first(c.chunk)
 			first := c.chunk[:n]
-			c.chunk = append(c.chunks.get(), c.chunk[n:]...)
+			c.chunk = append(tarBuffers.get(), c.chunk[n:]...)
 			if err := c.emit(first); err != nil {
 				return written, err
 			}
@@ -111,7 +113,7 @@ func compressor() (func(chunk, buf []byte) []byte, error) {
 }
 
 // decompressor returns a function that decompresses a zstd frame to a chunk of the tar.
-func decompressor(c *chunks) (work func([]byte) ([]byte, error), stop func(), err error) {
+func decompressor() (work func([]byte) ([]byte, error), stop func(), err error) {
 	dec, err := zstd.NewReader(nil,
 		zstd.WithDecoderConcurrency(maxWorkers()),
 		zstd.WithDecoderMaxMemory(chunkSize))
@@ -119,7 +121,7 @@ func decompressor(c *chunks) (work func([]byte) ([]byte, error), stop func(), er
 		return nil, nil, fmt.Errorf("start the decompressor: %w", err)
 	}
 	return func(frame []byte) ([]byte, error) {
-		out, err := dec.DecodeAll(frame, c.get())
+		out, err := dec.DecodeAll(frame, tarBuffers.get())
 		if err != nil {
 			return nil, corrupt(err.Error())
 		}
@@ -183,16 +185,15 @@ func readFull(r io.Reader, b []byte) error {
 
 // chunkReader is a stream of the chunks returned by next.
 type chunkReader struct {
-	chunks *chunks
-	next   func() ([]byte, error)
-	chunk  []byte
-	at     int
+	next  func() ([]byte, error)
+	chunk []byte
+	at    int
 }
 
 func (c *chunkReader) Read(p []byte) (int, error) {
 	for c.at == len(c.chunk) {
 		if c.chunk != nil {
-			c.chunks.put(c.chunk)
+			tarBuffers.put(c.chunk)
 			c.chunk = nil
 		}
 		chunk, err := c.next()

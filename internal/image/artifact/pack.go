@@ -58,8 +58,6 @@ type packer struct {
 	examine  func(*root, []entry) // runs beside the pack; may be nil
 	root     *root
 	groups   []group
-	buffers  *chunks // for the tar
-	encoded  *chunks // for frames
 	sum      Summary
 }
 
@@ -103,7 +101,6 @@ func (p *packer) pack(ctx context.Context, tree string, w io.Writer) (err error)
 	if err != nil {
 		return err
 	}
-	p.buffers, p.encoded = newChunks(chunkSize), newChunks(0)
 	g, ctx := errgroup.WithContext(ctx)
 	nextFile := ordered(ctx, g, max(4, maxWorkers()), readAhead, p.emitEntries, p.root.read)
 	nextFrame := ordered(ctx, g, maxWorkers(), 4*maxWorkers(),
@@ -150,9 +147,9 @@ func (p *packer) emitEntries(emit func(*entry) error) error {
 
 // encode copies the frame from an earlier artifact, or compresses the chunk.
 func (p *packer) encode(f frame, compress func(chunk, buf []byte) []byte) (_ frame, err error) {
-	chunk, buf := f.data, p.encoded.get()
+	chunk, buf := f.data, frameBuffers.get()
 	if chunk != nil {
-		defer p.buffers.put(chunk)
+		defer tarBuffers.put(chunk)
 		f.Chunk = blake3.Sum256(chunk)
 	}
 	if stored, ok := p.earlier.frames[f.Chunk]; ok {
@@ -199,7 +196,7 @@ func (p *packer) writeFrames(w io.Writer, next func() (frame, error)) error {
 			return nil
 		}
 		f.group.frames = append(f.group.frames, f.frameRecord)
-		p.encoded.put(f.data)
+		frameBuffers.put(f.data)
 	}
 }
 
@@ -207,7 +204,7 @@ func (p *packer) writeFrames(w io.Writer, next func() (frame, error)) error {
 // runs writeTar, so root.read does as much work as possible before.
 func (p *packer) writeTar(next func() (*file, error), emit func(frame) error) error {
 	var g *group
-	w := &chunker{chunks: p.buffers, emit: func(chunk []byte) error { return emit(frame{group: g, data: chunk}) }}
+	w := &chunker{emit: func(chunk []byte) error { return emit(frame{group: g, data: chunk}) }}
 	buf := make([]byte, smallFile)
 	for i := range p.groups {
 		var err error

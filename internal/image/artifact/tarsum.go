@@ -10,8 +10,7 @@ import (
 // TarSum returns the SHA-256 of the tar in an artifact. Releases split and compress a tar in different ways, but the same
 // tree has the same tar.
 func TarSum(ctx context.Context, r io.Reader) (string, error) {
-	buffers := newChunks(chunkSize)
-	decompress, stop, err := decompressor(buffers)
+	decompress, stop, err := decompressor()
 	if err != nil {
 		return "", err
 	}
@@ -23,7 +22,7 @@ func TarSum(ctx context.Context, r io.Reader) (string, error) {
 			return err
 		}
 		h.Write(chunk)
-		buffers.put(chunk)
+		tarBuffers.put(chunk)
 		return context.Cause(ctx)
 	})
 	return hex.EncodeToString(h.Sum(nil)), err

@@ -82,8 +82,7 @@ func (u *unpacker) Write(b []byte) (int, error) {
 // the tar and writes large files, and several goroutines write small files.
 func (u *unpacker) unpack(ctx context.Context, r io.Reader) (Summary, error) {
 	g, ctx := errgroup.WithContext(ctx)
-	buffers := newChunks(chunkSize)
-	decompress, stop, err := decompressor(buffers)
+	decompress, stop, err := decompressor()
 	if err != nil {
 		return Summary{}, err
 	}
@@ -107,7 +106,7 @@ func (u *unpacker) unpack(ctx context.Context, r io.Reader) (Summary, error) {
 	}
 	g.Go(func() error {
 		defer close(small)
-		stream := &chunkReader{chunks: buffers, next: next}
+		stream := &chunkReader{next: next}
 		if err := u.readTar(ctx, stream, small); err != nil {
 			return err
 		}
