@@ -29,10 +29,10 @@ func check(t testing.TB, err error) {
 
 // text returns lines that compress to about a half, and that compress fast.
 func text(seed uint64, size int) []byte {
-	rng, b := rand.New(rand.NewPCG(seed, 0)), make([]byte, 0, size+2048)
-	line := strings.Repeat(" is a line of the file\n", 32)
+	rng, b := rand.New(rand.NewPCG(seed, 0)), make([]byte, 0, size+10_000)
+	line := strings.Repeat(" is a line of the file\n", 180)
 	for len(b) < size {
-		for range 64 { // with long lines, the compressor has few matches to find
+		for range 512 { // the compressor takes larger steps in a long run without matches
 			b = binary.LittleEndian.AppendUint64(b, rng.Uint64())
 		}
 		b = append(b, line...)
@@ -40,16 +40,16 @@ func text(seed uint64, size int) []byte {
 	return b[:size]
 }
 
-// system returns a tree of 50 MB with many small files and two large files.
+// system returns a tree of 25 MB with many small files and two large files.
 func system(t *testing.T) string {
 	tree := t.TempDir()
-	for i := range 1500 {
+	for i := range 750 {
 		path := filepath.Join(tree, fmt.Sprintf("d%02d/f%04d", i/50, i))
 		check(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		check(t, os.WriteFile(path, text(uint64(i), i*7919%32_000), 0o644))
 	}
 	check(t, os.WriteFile(filepath.Join(tree, "d10/large"), text(1e6, 2<<20), 0o644))
-	check(t, os.WriteFile(filepath.Join(tree, "d20/huge"), text(2e6, 24<<20), 0o644))
+	check(t, os.WriteFile(filepath.Join(tree, "d12/huge"), text(2e6, 12<<20), 0o644))
 	return tree
 }
 
@@ -144,7 +144,8 @@ func TestSmallChangesCostLittle(t *testing.T) {
 	check(t, err)
 	last, _, _ := repack(t, dir, tree)
 	copyTo(t, second, first, last, "")
-	const groups, huge, all = 3 * maxGroup, 25 << 20, 1 << 30
+	const groups, huge, all = 2 * maxGroup, 13 << 20, 1 << 30
+	const frames = 3 << 20 // half of the packed size of the huge file
 	for _, tt := range []struct {
 		name, change string
 		read         int64 // at most
@@ -156,10 +157,10 @@ func TestSmallChangesCostLittle(t *testing.T) {
 		{"same size and time", "cp -p d07/f0351 ../t; printf X | dd of=d07/f0351 conv=notrunc; touch -r ../t d07/f0351", groups},
 		{"mode and link", "chmod 600 d08/f0401; ln d08/f0402 d08/link", groups},
 		{"becomes large", "cat d09/f04* d09/f04* >../t; cat ../t >d09/f0460", groups},
-		{"large renamed", "mv d20/huge d21/huge", huge + groups},
-		{"large changed", "printf X | dd of=d21/huge conv=notrunc bs=1 seek=9000000", huge},
-		{"large shifted", "(echo line; cat d21/huge) >../t; cat ../t >d21/huge", huge},
-		{"large grown", "echo line >>d21/huge", huge},
+		{"large renamed", "mv d12/huge d13/huge", huge + groups},
+		{"large changed", "printf X | dd of=d13/huge conv=notrunc bs=1 seek=3000000", huge},
+		{"large shifted", "(echo line; cat d13/huge) >../t; cat ../t >d13/huge", huge},
+		{"large grown", "echo line >>d13/huge", huge},
 		{"copy of the tree", `cp -a . ../copy; find . -mindepth 1 -delete; cp -a ../copy/. .`, all},
 	} {
 		shell(t, tree, tt.change)
@@ -169,7 +170,7 @@ func TestSmallChangesCostLittle(t *testing.T) {
 		if unchanged := tt.change == "" || tt.read == all; unchanged != (sum == last) || unchanged && compressed+downloaded > 0 {
 			t.Errorf("%s: the artifact was %+v, and is %+v", tt.name, last, sum)
 		}
-		if read > tt.read && hasChangeTimes(t, tree) || compressed > chunkSize || downloaded > chunkSize {
+		if read > tt.read && hasChangeTimes(t, tree) || compressed > frames || downloaded > frames {
 			t.Errorf("%s costs too much", tt.name)
 		}
 		last = sum

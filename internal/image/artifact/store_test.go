@@ -126,7 +126,7 @@ func TestStorePacks(t *testing.T) {
 func TestStoreOnAFullDisk(t *testing.T) {
 	needRoot(t)
 	dir, tree := t.TempDir(), randomTree(t)
-	must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=9m"))
+	must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=4m"))
 	t.Cleanup(func() { must(t, unix.Unmount(dir, 0)) })
 	s, err := artifact.Open(dir)
 	must(t, err)

@@ -123,12 +123,11 @@ func TestUnpackStaysInDestination(t *testing.T) {
 // randomTree creates files that do not compress, so the artifact has several frames.
 func randomTree(t testing.TB) string {
 	tree := t.TempDir()
-	rng := rand.New(rand.NewPCG(1, 2))
-	for i := range 40 {
-		b := make([]byte, rng.IntN(800_000))
-		for j := range b {
-			b[j] = byte(rng.Uint32())
-		}
+	source := rand.NewChaCha8([32]byte{})
+	rng := rand.New(source)
+	for i := range 20 {
+		b := make([]byte, rng.IntN(700_000))
+		_, _ = source.Read(b) // never fails
 		must(t, os.WriteFile(filepath.Join(tree, fmt.Sprint("f", i)), b, 0o644))
 	}
 	return tree
