@@ -146,7 +146,9 @@ func (v *View) sample(group inventory.ID) Sample {
 			continue
 		}
 		if s := v.review.State(n); nodestate.MayRun(s) && nodestate.HasSystem(n, nodestate.StatusOf(v.inv, n)) {
-			sample = append(sample, GroupPeer{Name: n.Name, Address: nodesync.Locate(v.inv, n).Address, Version: version, Problems: nodestate.SetupProblems(s)})
+			iface, wanted := nodesync.WantedAddress(v.inv, n)
+			address := v.inv.PresentAddress(n, iface, wanted)
+			sample = append(sample, GroupPeer{Name: n.Name, Address: address, Version: version, Problems: nodestate.SetupProblems(s)})
 		}
 	}
 	v.samples[group] = sample
