@@ -264,7 +264,7 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 		return wanted
 	}
 	s.addDNS(wanted, self.Addresses)
-	interfaces := identity.Interfaces()
+	interfaces := sync.OnceValue(identity.Interfaces) // asks the kernel, and only DHCP needs the answer
 	for n := range inv.Networks() {
 		addr, on := self.AddressIn(n.Prefix)
 		if !on && n.ServesDHCP() && n.IsRouted(inv) {
@@ -291,7 +291,10 @@ func (s *Server) services(h *boot.Handler) map[service]func() (runner, error) {
 				return s.openTFTP(h, all, func() bool { return s.answersAt(addr) })
 			}
 		}
-		if i, ok := interfaces[addr]; ok && cfg.DHCPPort >= 0 {
+		if cfg.DHCPPort < 0 {
+			continue
+		}
+		if i, ok := interfaces()[addr]; ok {
 			d := device{i.Name, i.Index}
 			served[d] = append(served[d], addr)
 		}
