@@ -105,7 +105,7 @@ func TestFreeSpaceBeforeUndo(t *testing.T) {
 	heads := []*agenttest.Head{agenttest.Start(t, "h1"), agenttest.Start(t, "h2", onSmallDisk(t))}
 	agenttest.Init(t, heads[0])
 	heads[1].JoinAt(t, heads[0])
-	p := publish(t, heads[0])
+	p := publishRoot(t, heads[0], largeRoot)
 	p.heldBy(t, heads[0], heads...)
 	heads[0].Do(t, kit.Delete("osimage", "compute"))
 	deleted := lastEntry(heads[0])

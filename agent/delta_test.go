@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 )
@@ -59,7 +60,7 @@ func TestHeadsFetchOnlyChanges(t *testing.T) {
 	h1 := heads[0]
 	first := publish(t, h1)
 	first.heldBy(t, h1, heads...)
-	root := make([]byte, 30<<20)
+	root := make([]byte, soak.Size(12<<20, 30<<20))
 	_, _ = rand.Read(root) // never fails
 	large := first.next(t, h1, "1111111111111111", root)
 	large.heldBy(t, h1, heads...)

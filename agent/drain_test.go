@@ -172,7 +172,7 @@ func slowly(t *testing.T, h *agenttest.Head, sum string) (finish func()) {
 func TestDrainWaitsForDownloads(t *testing.T) {
 	t.Parallel()
 	heads := agenttest.Mesh(t, 3)
-	p := publish(t, heads[0])
+	p := publishRoot(t, heads[0], largeRoot)
 	p.heldBy(t, heads[1], heads...)
 	finish := slowly(t, heads[1], p.Root.SHA256)
 	s, err := heads[0].Client.Safe(t.Context(), "h2")
@@ -224,7 +224,7 @@ func TestDrainWaitsForSilentHead(t *testing.T) {
 func TestDrainEndsWithUndrain(t *testing.T) {
 	t.Parallel()
 	heads := agenttest.Mesh(t, 2)
-	p := publish(t, heads[0])
+	p := publishRoot(t, heads[0], largeRoot)
 	p.heldBy(t, heads[1], heads...)
 	slowly(t, heads[1], p.Root.SHA256)
 	says, done := make(chan string, 100), make(chan error, 1)
@@ -240,7 +240,7 @@ func TestDrainEndsWithUndrain(t *testing.T) {
 func TestDrainWithoutWait(t *testing.T) {
 	t.Parallel()
 	heads := agenttest.Mesh(t, 3)
-	p := publish(t, heads[0])
+	p := publishRoot(t, heads[0], largeRoot)
 	p.heldBy(t, heads[1], heads...)
 	slowly(t, heads[1], p.Root.SHA256)
 	said := ""

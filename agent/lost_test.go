@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 	"github.com/clustervision/luna/test/kit"
@@ -34,6 +35,15 @@ type published struct {
 // publish adds an osimage with a version, held by the head.
 func publish(t *testing.T, h *agenttest.Head) published {
 	t.Helper()
+	return publishRoot(t, h, soak.Size(200_001, largeRoot))
+}
+
+// largeRoot is a size for tests that fill a disk, or the buffers of a connection.
+const largeRoot = 3_000_001
+
+// publishRoot is like publish, with a size for the root file system.
+func publishRoot(t *testing.T, h *agenttest.Head, size int) published {
+	t.Helper()
 	h.Do(t, kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"})
 	p := published{content: map[string][]byte{}}
 	p.ID, p.KernVer, p.Created = "0123456789abcdef", "6.1", time.Now().UTC()
@@ -41,7 +51,7 @@ func publish(t *testing.T, h *agenttest.Head) published {
 		artifact *inventory.Artifact
 		name     string
 		size     int
-	}{{&p.Kernel, "compute-vmlinuz-6.1", 100_000}, {&p.Initrd, "compute-initramfs-6.1", 300_000}, {&p.Root, "compute.tar.zst", 3_000_001}} {
+	}{{&p.Kernel, "compute-vmlinuz-6.1", 100_000}, {&p.Initrd, "compute-initramfs-6.1", 300_000}, {&p.Root, "compute.tar.zst", size}} {
 		b := make([]byte, f.size)
 		_, _ = rand.Read(b) // never fails
 		*f.artifact = storeArtifact(t, h, f.name, b)
@@ -292,7 +302,7 @@ func TestNoRoomForAVersion(t *testing.T) {
 	var st unix.Statfs_t
 	noError(t, unix.Statfs(h2.Config.DataDir, &st))
 	noError(t, os.WriteFile(ballast, make([]byte, int64(st.Bavail)*st.Bsize-2<<20), 0o600))
-	p := publish(t, h1)
+	p := publishRoot(t, h1, largeRoot)
 	agenttest.Eventually(t, timeout, "h2 says that it has no room", func() bool {
 		s, err := h2.Client.Self(t.Context())
 		return err == nil && strings.Contains(strings.Join(s.Warnings, "\n"), "fetch compute.tar.zst: 2 MiB are needed in ")

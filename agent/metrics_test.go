@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/agent/agenttest"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -39,14 +40,14 @@ func ofCluster(lines []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return !strings.HasPrefix(l, "luna_cluster_") })
 }
 
-// largeMesh returns three heads with 10,000 nodes, of which 150 have failed.
-func largeMesh(t testing.TB) (h1, h2, h3 *agenttest.Head) {
+// largeMesh returns three heads with a multiple of 500 nodes, of which 150 have failed.
+func largeMesh(t testing.TB, nodes int) (h1, h2, h3 *agenttest.Head) {
 	heads := agenttest.Mesh(t, 3)
 	h1, h2, h3 = heads[0], heads[1], heads[2]
 	h1.Do(t, network(1), kit.AddOSImage{Name: "compute", Path: "/tree", KernVer: "6.1"}, kit.AddGroup{Name: "compute", OSImage: "compute", Network: network(1).Name})
 	var names []string
 	var reports []inventory.NodeStatus
-	for i := range 10_000 {
+	for i := range nodes {
 		names = append(names, fmt.Sprintf("node%05d", i))
 		reports = append(reports, inventory.NodeStatus{Name: names[i], Status: inventory.Status{Stage: "install.success", Time: time.Now()}})
 		if i < 150 {
@@ -59,21 +60,23 @@ func largeMesh(t testing.TB) (h1, h2, h3 *agenttest.Head) {
 	return h1, h2, h3
 }
 
-// TestMetrics verifies the metrics of 10,000 nodes: all heads export the same values for the cluster, and a scrape works
+// TestMetrics verifies the metrics of many nodes: all heads export the same values for the cluster, and a scrape works
 // if a head is dead. A head without a leader exports no values for the cluster.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	h1, h2, h3 := largeMesh(t)
+	nodes := soak.Size(1000, 10_000)
+	h1, h2, h3 := largeMesh(t, nodes)
+	booted := fmt.Sprintf(`luna_cluster_nodes{state="booted"} %d`, nodes-150)
 	// A head exports no values for the cluster while it catches up, for example after a time without CPU. So the test checks
 	// the scrape that has met the condition.
 	var lines []string
 	agenttest.Eventually(t, timeout, "all heads export the same values for the complete cluster", func() bool {
 		lines = metricsOf(t, h1)
-		return slices.Contains(lines, `luna_cluster_nodes{state="booted"} 9850`) && slices.Contains(lines, `luna_raft_quorum_margin 1`) &&
+		return slices.Contains(lines, booted) && slices.Contains(lines, `luna_raft_quorum_margin 1`) &&
 			cmp.Equal(ofCluster(lines), ofCluster(metricsOf(t, h2))) && cmp.Equal(ofCluster(lines), ofCluster(metricsOf(t, h3)))
 	})
 	for _, want := range []string{
-		`luna_cluster_nodes{state="booted"} 9850`, `luna_cluster_nodes{state="failed"} 150`, `luna_cluster_nodes{state="down"} 0`,
+		booted, `luna_cluster_nodes{state="failed"} 150`, `luna_cluster_nodes{state="down"} 0`,
 		`luna_cluster_node_problem{node="node00007",stage="install.partscript",state="failed"} 1`,
 		`luna_cluster_osimage_copies{osimage="compute"} 0`, `luna_cluster_osimage_required_copies{osimage="compute"} 2`,
 		`luna_info{head="h1",version="test"} 1`, `luna_peer_up{head="h3"} 1`, `luna_raft_voters 3`, `luna_raft_quorum_margin 1`,
@@ -100,7 +103,7 @@ func TestMetrics(t *testing.T) {
 
 // BenchmarkScrape measures a scrape with 10,000 nodes and a dead head.
 func BenchmarkScrape(b *testing.B) {
-	h1, _, h3 := largeMesh(b)
+	h1, _, h3 := largeMesh(b, 10_000)
 	h3.Kill(b)
 	for b.Loop() {
 		metricsOf(b, h1)
