@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/internal/install/disklayout"
 	"github.com/clustervision/luna/internal/install/plan"
@@ -12,11 +13,11 @@ import (
 )
 
 // DiskSets returns the declared disks that the nodes of a group use. If the group has a layout that its nodes do not use, ignored
-// has the reason.
+// has the reason. The caller must not change the sets.
 func DiskSets(g inventory.GroupSettings) (sets []plan.DiskSet, ignored string) {
 	var err error
 	if g.Disks != nil {
-		sets, err = disklayout.Parse(*g.Disks)
+		sets, err = parseLayout(*g.Disks)
 	}
 	switch root := Root(g); {
 	case err != nil: // the rules were different when the layout was set
@@ -29,6 +30,33 @@ func DiskSets(g inventory.GroupSettings) (sets []plan.DiskSet, ignored string) {
 		return nil, "the layout has the mount /, but the root is in memory"
 	}
 	return sets, ""
+}
+
+// maxLayouts limits the number of remembered layouts.
+const maxLayouts = 256
+
+// layouts has the sets of recently parsed layouts, because each node of a group needs them.
+var layouts = struct {
+	sync.Mutex
+	byText map[string][]plan.DiskSet
+}{byText: map[string][]plan.DiskSet{}}
+
+// parseLayout is [disklayout.Parse] with a shared result.
+func parseLayout(text string) ([]plan.DiskSet, error) {
+	layouts.Lock()
+	defer layouts.Unlock()
+	if sets, ok := layouts.byText[text]; ok {
+		return sets, nil
+	}
+	sets, err := disklayout.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	if len(layouts.byText) == maxLayouts {
+		clear(layouts.byText)
+	}
+	layouts.byText[text] = sets
+	return sets, nil
 }
 
 // Disks returns the declared disks for the plan of a node, or nil.
