@@ -14,7 +14,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
-	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -215,6 +215,7 @@ func (s *story) blamed(f api.Finding) string {
 
 // TestAllChangesThatReachedTheNode plays random changes and boots without an SSH server. Each of the reaching changes can be the cause.
 func TestAllChangesThatReachedTheNode(t *testing.T) {
+	seeded.Halve(t)
 	words := slices.Concat(slices.Sorted(maps.Keys(reaching)), slices.Sorted(maps.Keys(unrelated)))
 	rapid.Check(t, func(r *rapid.T) {
 		all := rapid.Permutation(words).Draw(r, "changes")

@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clustervision/luna/fsm"
-	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -24,6 +24,7 @@ import (
 // TestRandomCommands verifies the state after random sequences of commands: see run.step. At the end, the log and the
 // snapshot must lead to the same state, and the exported document must restore a deleted cluster.
 func TestRandomCommands(t *testing.T) {
+	seeded.Halve(t)
 	rapid.Check(t, func(t *rapid.T) {
 		r := &run{site: newSite(t), t: t}
 		r.was, r.state = r.read(r.View(), nil)
@@ -65,6 +66,30 @@ func TestRandomCommands(t *testing.T) {
 		}
 		checkExport(t, restored)
 	})
+}
+
+// TestRareCommands makes the checks of run.step for commands that random sequences seldom get accepted.
+func TestRareCommands(t *testing.T) {
+	once := rapid.MakeFuzz(func(t *rapid.T) {
+		r := &run{site: newSite(t), t: t}
+		r.addObjects()
+		cluster, _ := r.View().Cluster()
+		for _, c := range []inventory.Command{
+			inventory.UpdateHead{Name: "h1", Address: addr("10.30.255.254"), Addresses: []netip.Prefix{prefix("10.1.0.60/26")}},
+			inventory.Apply{Document: kit.Document(`{"groups": {"g": {"root": "disk"}}, "nodes": {"n1": {"mac": "52:54:00:00:00:01"}}}`)},
+			inventory.ReinstallNodes{Nodes: []string{"n1"}, Wipe: true},
+			inventory.ReinstallNodes{Nodes: []string{"n1"}, Cancel: true},
+			inventory.DeleteCluster{Force: true},
+			inventory.SetUpCluster{Cluster: *cluster},
+		} {
+			before := r.View()
+			r.step(c)
+			if r.View() == before {
+				t.Fatalf("%s is refused", describe(c))
+			}
+		}
+	})
+	once(t, nil)
 }
 
 // checkExport deletes the cluster, sets up a new cluster and applies the exported document.

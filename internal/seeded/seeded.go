@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"strconv"
+	"testing"
 
 	_ "pgregory.net/rapid" // defines the flag
 
@@ -20,4 +21,18 @@ func init() {
 	if err := flag.Set("rapid.seed", strconv.Itoa(soak.Size(fixed, random))); err != nil {
 		panic(err)
 	}
+}
+
+// Halve gives a test half of the usual number of cases outside the soak. The test must not be parallel.
+func Halve(tb testing.TB) {
+	tb.Helper()
+	checks := flag.Lookup("rapid.checks").Value
+	set := func(count int) {
+		if err := checks.Set(strconv.Itoa(count)); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	usual := checks.(flag.Getter).Get().(int)
+	set(soak.Rounds((usual+1)/2, usual))
+	tb.Cleanup(func() { set(usual) })
 }

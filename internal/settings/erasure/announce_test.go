@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/install/plan"
-	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
@@ -203,6 +203,7 @@ func (w *world) step(kind string) {
 }
 
 func TestEachChangeOfAnErasureIsAnnounced(t *testing.T) {
+	seeded.Halve(t)
 	kinds := []string{"order", "order", "order", "group", "group", "node", "pin", "rollback", "pack", "delete", "recover", "undo", "undo"}
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
