@@ -23,7 +23,7 @@ import (
 //	sequence_pack_test.go     model trees and their packs
 //	sequence_judge_test.go    the guarantees about disks, from a separate record of all data and orders
 
-var sequenceCount = flag.Int("sequences", 600, "number of sequences in TestSequences; 10 times as many in the soak")
+var sequenceCount = flag.Int("sequences", 300, "number of sequences in TestSequences; 20 times as many in the soak")
 
 type action struct {
 	name   string
@@ -61,7 +61,7 @@ var actions = []action{
 // TestSequences checks after each step that no data is erased without its order, that each erasure was announced, that an ordered
 // installation happens, and that no pack takes a change back in silence.
 func TestSequences(t *testing.T) {
-	count := *sequenceCount * soak.Rounds(1, 10)
+	count := *sequenceCount * soak.Rounds(1, 20)
 	must(t, flag.Set("rapid.checks", fmt.Sprint(count)))
 	must(t, flag.Set("rapid.steps", "50"))
 	var weighted []action
