@@ -396,6 +396,17 @@ var stories = map[string]func(w *world){
 		time.Sleep(time.Hour)
 		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
 	},
+	"a repetition resets the canary after the failed kexec of a killed command": func(w *world) {
+		w.pack("kexec")
+		ctx, cancel := context.WithCancel(w.t.Context())
+		p := w.newProcess()
+		time.AfterFunc(2500*time.Millisecond, func() {
+			p.isKilled.Store(true)
+			cancel()
+		})
+		p.redeploy(ctx, "*", with("kexec"))
+		w.expect("*", with("kexec"), "n1 reset, n2 reset, n3 reset", "redeployed redeployed redeployed")
+	},
 	"a canary that was already booting keeps its place": func(w *world) {
 		w.pack("sshd")
 		w.locked(func() { w.boot(w.hosts[0], "crash") })

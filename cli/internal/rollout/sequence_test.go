@@ -17,7 +17,7 @@ import (
 	"github.com/clustervision/luna/internal/soak"
 )
 
-var sequenceCount = flag.Int("sequences", 100, "number of sequences in TestSequences; 10 times as many in the soak")
+var sequenceCount = flag.Int("sequences", 50, "number of sequences in TestSequences; 20 times as many in the soak")
 
 // sequence is an administrator who acts at random.
 type sequence struct {
@@ -40,7 +40,7 @@ func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(le
 // good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its settings. The name
 // of a subtest is its seed.
 func TestSequences(t *testing.T) {
-	count := *sequenceCount * soak.Rounds(1, 10)
+	count := *sequenceCount * soak.Rounds(1, 20)
 	for seed := range uint64(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSequence(t, seed) })
