@@ -317,15 +317,13 @@ func gzipped(t *testing.T, text []byte, times int) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	z := gzip.NewWriter(&out)
-	for range times {
-		if _, err := z.Write(text); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := z.Write(text); err != nil {
+		t.Fatal(err)
 	}
 	if err := z.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return out.Bytes()
+	return bytes.Repeat(out.Bytes(), times) // gzip joins the streams of a file
 }
 
 // TestReadIsBounded checks the limits for files that would need too much memory or time.
