@@ -172,11 +172,10 @@ func checkDamage(dir string, want contents, olderState bool) (refused bool, err 
 // damages returns damaged versions of a file. The two meta pages of raft.db stay intact: bbolt
 // ignores a damaged meta page and uses the previous transaction. The check cannot detect the loss.
 func damages(name string, good []byte, random *rand.Rand) map[string][]byte {
-	page, begin, flips := os.Getpagesize(), 0, 12
+	page, begin, flips := os.Getpagesize(), 0, soak.Rounds(6, 240)
 	if name == "raft.db" {
-		begin, flips = 2*page, 60
+		begin, flips = 2*page, soak.Rounds(30, 1200)
 	}
-	flips *= soak.Rounds(1, 20)
 	all := map[string][]byte{
 		"empty":       nil,
 		"a script":    []byte("#!/bin/sh\nexit 0\n"),
@@ -209,6 +208,7 @@ func TestDamagedFiles(t *testing.T) {
 	base := filepath.Join(fastDir(t), "store")
 	want := makeContents(t, base)
 	random := rand.New(rand.NewPCG(1, 2))
+	defer checksInChild.Store(true)
 	err := fs.WalkDir(os.DirFS(base), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -217,6 +217,7 @@ func TestDamagedFiles(t *testing.T) {
 		if err != nil {
 			return err
 		}
+		checksInChild.Store(name == "raft.db") // an intact log cannot end the process
 		refused, accepted := 0, 0
 		for damage, bad := range damages(name, good, random) {
 			dir := copyTree(t, base)
