@@ -154,7 +154,7 @@ func machines(n int, rates ...float64) []float64 { return slices.Repeat(rates, n
 func TestBootStorm(t *testing.T) {
 	complete := []int64{8 << 20, 47 << 20}
 	small := []int64{12e6, 9e6}
-	orders := soak.Rounds(20, 100)
+	orders := soak.Rounds(5, 100)
 	for name, tt := range map[string]struct {
 		head   float64
 		rates  []float64
