@@ -14,7 +14,7 @@ import (
 // installed node. The success repeats the order.
 func TestConfirmInstallation(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
+	s := newSmallSite(t, 1)
 	s.plan.RootType, s.plan.Disks = plan.RootDisk, &plan.Disks{Order: 7}
 	cfg := s.config(t)
 	cfg.PlanTimeout = 50 * time.Millisecond

@@ -135,7 +135,7 @@ func TestRefusedBoot(t *testing.T) {
 		{"not packed", serving(404, nil), false},
 		{"no head", nil, false},
 	} {
-		s := newSite(t, 2)
+		s := newSmallSite(t, 2)
 		for _, h := range s.heads {
 			if h.set("plan", tc.answer); tc.answer == nil {
 				h.Close()
@@ -187,7 +187,7 @@ func TestCheckKernel(t *testing.T) {
 // TestHangingHead: the head accepts connections but does not answer, like a stopped process.
 func TestHangingHead(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 2)
+	s := newSmallSite(t, 2)
 	end := make(chan struct{})
 	t.Cleanup(func() { close(end) })
 	s.heads[0].set("plan", func(http.ResponseWriter, *http.Request) { <-end })
@@ -340,7 +340,7 @@ func TestCorruptArtifact(t *testing.T) {
 // TestWrongArtifact: the artifact matches the plan and the descriptor, but is not a tar.
 func TestWrongArtifact(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
+	s := newSmallSite(t, 1)
 	if err := os.WriteFile(s.artifact, []byte(strings.Repeat("this is no artifact ", 10000)), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -410,7 +410,7 @@ func TestSwarm(t *testing.T) {
 // TestInterrupted: a signal is never a success.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
+	s := newSmallSite(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	s.plan.PreScript = "sleep 60"
 	s.heads[0].set("status", func(http.ResponseWriter, *http.Request) { cancel() })
@@ -426,7 +426,7 @@ func TestInterrupted(t *testing.T) {
 // TestPrepareFails: the partscript succeeds, but the target is too small.
 func TestPrepareFails(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
+	s := newSmallSite(t, 1)
 	s.plan.Root.UnpackedSize = 1 << 60
 	cfg := s.config(t)
 	cfg.Once = true

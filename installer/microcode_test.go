@@ -27,7 +27,7 @@ func TestChangedCPU(t *testing.T) {
 		"second installer of a boot":  {loaded: other, before: other, after: own, isSecond: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, 1)
+			s := newSmallSite(t, 1)
 			s.plan.Microcode = test.before
 			s.heads[0].set("plan", func(w http.ResponseWriter, _ *http.Request) {
 				s.replan(func() {

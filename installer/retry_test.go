@@ -43,7 +43,7 @@ func TestRetry(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t, 1)
+			s := newSmallSite(t, 1)
 			s.plan.Hostname = "node001.first"
 			s.plan.PreScript = "true"
 			s.plan.PostScript = "echo no loader; nonsense"
@@ -85,7 +85,7 @@ func TestRetry(t *testing.T) {
 // plan ends the shell.
 func TestRetryShell(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
+	s := newSmallSite(t, 1)
 	count := filepath.Join(t.TempDir(), "count")
 	s.plan.PostScript = "echo >>" + count + "; false"
 	in, err := New(s.config(t))

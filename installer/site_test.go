@@ -50,9 +50,20 @@ const testToken = "T0ken"
 // artifact is downloaded by HTTP.
 func newSite(t *testing.T, heads int) *site {
 	t.Helper()
+	return newSiteWith(t, heads, 3*mib)
+}
+
+// newSmallSite is like newSite, for tests that need neither a long download nor checkTree.
+func newSmallSite(t *testing.T, heads int) *site {
+	t.Helper()
+	return newSiteWith(t, heads, 1000)
+}
+
+func newSiteWith(t *testing.T, heads, noiseSize int) *site {
+	t.Helper()
 	s := &site{plan: goodPlan()}
 	s.plan.PartScript, s.plan.PostScript = "true", ""
-	s.pack(t, "/etc/machine = of the image\n")
+	s.pack(t, "/etc/machine = of the image\n", noiseSize)
 	for range heads {
 		s.start(t)
 	}
@@ -73,8 +84,8 @@ func (s *site) start(t *testing.T) *head {
 	return h
 }
 
-// pack creates an artifact with the given file (see plant) and a file of three MiB.
-func (s *site) pack(t *testing.T, file string) {
+// pack creates an artifact with the given file (see plant) and a file with noise.
+func (s *site) pack(t *testing.T, file string, noiseSize int) {
 	t.Helper()
 	dir := t.TempDir()
 	tree := filepath.Join(dir, "tree")
@@ -83,7 +94,7 @@ func (s *site) pack(t *testing.T, file string) {
 		"usr/lib/systemd/systemd-networkd", "etc/systemd/system/multi-user.target.wants/systemd-networkd.service -> /lib/systemd/system/systemd-networkd.service",
 	})
 	nodetest.StaticProgram(t, filepath.Join(tree, "usr/lib/systemd/systemd"))
-	noise := make([]byte, 3*mib)
+	noise := make([]byte, noiseSize)
 	for i, x := 0, uint32(1); i < len(noise); i++ {
 		x = x*1664525 + 1013904223
 		noise[i] = byte(x >> 24)
