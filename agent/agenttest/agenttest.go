@@ -213,14 +213,16 @@ func (h *Head) API() string {
 	return netip.AddrPortFrom(self.Address, uint16(self.APIPort)).String()
 }
 
-// Eventually waits until ok returns true, and fails the test after a timeout.
+// Eventually waits until ok returns true, and fails the test after a timeout. The pauses grow during a long wait.
 func Eventually(tb testing.TB, within time.Duration, what string, ok func() bool) {
 	tb.Helper()
+	pause := 10 * time.Millisecond
 	for deadline := time.Now().Add(within); !ok(); {
 		if time.Now().After(deadline) {
 			tb.Fatalf("not within %s: %s", within, what)
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(pause)
+		pause = min(pause+2*time.Millisecond, 40*time.Millisecond)
 	}
 }
 
