@@ -52,9 +52,9 @@ func (f Firmware) String() string {
 const FastKernel = "mitigations=off norandmaps cryptomgr.notests initcall_blacklist=crypto_kdf108_init,tracer_init_tracefs " +
 	"init_on_alloc=0 hardened_usercopy=off randomize_kstack_offset=off"
 
-// LeanSystem has options that save a tenth more, for tests that need no security module, no audit, no accounting of resources, and only the
-// important messages on the console.
-const LeanSystem = "lsm=lockdown audit=0 cgroup_disable=memory,io,cpu loglevel=6 systemd.show_status=error"
+// LeanSystem has options that save a tenth more, for tests that need no security module, no audit, no accounting of resources, few
+// workers of udev, and only the important messages on the console.
+const LeanSystem = "lsm=lockdown audit=0 cgroup_disable=memory,io,cpu udev.children_max=2 loglevel=6 systemd.show_status=error"
 
 // MachineConfig describes a machine. Only Name is required.
 type MachineConfig struct {
@@ -197,6 +197,8 @@ func (m *Machine) arguments(config MachineConfig) ([]string, error) {
 	}
 	if config.Firmware == ARM64 {
 		machine.Arch = qemu.ARM64
+	} else if machine.CPU == "" {
+		machine.CPU = qemu.LevelV3
 	}
 	args, err := machine.Command()
 	if err != nil {

@@ -139,7 +139,7 @@ func (h *hardware) selectCPU(ctx context.Context, kernel string) error {
 	if h.KVM || h.Arch != qemu.AMD64 {
 		return nil
 	}
-	h.CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt"
+	h.CPU = qemu.LevelV3
 	if needsAVX.MatchString(kernel) && h.LacksAVX(ctx) {
 		return fmt.Errorf("the image with the kernel %s needs a CPU with AVX, which QEMU emulates only since version 7.2: test on a head with KVM or with a newer QEMU", kernel)
 	}

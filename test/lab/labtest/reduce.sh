@@ -27,8 +27,11 @@ remove usr/bin 'grub-@(mkrescue|fstest|render-label|syslinux2cfg|mknetdir|mkstan
 
 # Work at each boot.
 remove usr/lib/udev 'hwdb.* rules.d/*-@(alsa|autosuspend|camera|cdrom*|drm|evdev|fido*|input*|joystick|memory|mouse|sensor|sound*|tape|touchpad|v4l).rules'
+remove usr/lib/udev/rules.d '*-@(btrfs|dmi-id|e2scrub|infiniband|iocost|*mtd|power-switch|seat*|serial|uaccess).rules'
 remove usr/lib/systemd/system-generators '!(systemd-fstab-*|systemd-getty-*)'
 remove usr/lib/systemd/system '*.target.wants/@(dev-*.mount|sys-*.mount|*binfmt*|*hwdb*|*catalog*|ldconfig*|getty-static*|*pcr*|*tpm*) modprobe@.service'
-remove etc/systemd/system 'timers.target.wants *.target.wants/@(cron|e2scrub*|getty@tty1|grub-common).service'
+remove usr/lib/systemd/system '*.target.wants/@(dbus|dracut-shutdown|kmod-static-nodes).*'
+remove usr/lib/systemd/system '*.target.wants/systemd-@(ask-password*|creds|firstboot|hibernate*|hostnamed|initctl|journal-flush|logind|random-seed|sysext|*-dev*|update-done).@(service|path|socket)'
+remove etc/systemd/system 'timers.target.wants mdmonitor.service.wants *.target.wants/@(cron|e2scrub*|getty@tty1|grub-common|systemd-pstore).service'
 echo 'dracutmodules="bash base udev-rules kernel-modules rootfs-block fs-lib mdraid"' >etc/dracut.conf.d/lab.conf # for the image's own initrd
 touch etc/.updated var/.updated # otherwise the first boot rebuilds all caches
