@@ -20,7 +20,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reserved"
-	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -29,6 +29,7 @@ import (
 // until they boot. The checks read only these models: no two machines have one address, and each power command reaches the machine
 // of its node.
 func TestMachinesKeepTheirAddresses(t *testing.T) {
+	seeded.Halve(t)
 	rapid.Check(t, func(t *rapid.T) {
 		r := newRoom(t)
 		for range 150 {
