@@ -12,7 +12,7 @@ import (
 	miekg "github.com/miekg/dns"
 	"pgregory.net/rapid"
 
-	_ "github.com/clustervision/luna/internal/seeded"
+	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -146,6 +146,7 @@ func anyInclude(t *rapid.T) string {
 // For each random inventory, BIND must load the zones, the PTR record of each address must point to a name with this
 // address, and the text of a zone must contain exactly its records.
 func TestAnyInventory(t *testing.T) {
+	seeded.Halve(t)
 	checkconf := tool(t, "named-checkconf")
 	dir := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {

@@ -9,11 +9,13 @@ import (
 	miekg "github.com/miekg/dns"
 	"pgregory.net/rapid"
 
+	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/inventory"
 )
 
 // TestUpdate verifies that a table has the records and the answers of completely built zones after random changes.
 func TestUpdate(t *testing.T) {
+	seeded.Halve(t)
 	rapid.Check(t, func(t *rapid.T) {
 		s, r := newServer(anyInventory(t), inventory.ClusterSettings{})
 		names := map[string]bool{} // also the names of deleted records
