@@ -11,7 +11,6 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -58,15 +57,6 @@ type stream struct {
 type proof struct {
 	chain  []*x509.Certificate // nil before the end of the handshake
 	called bool                // the local head opened the connection
-
-	roots *x509.CertPool      // the authorities in the last successful verification
-	path  []*x509.Certificate // from the remote head to one of these authorities
-}
-
-// holds reports whether the last verification is still valid, so that the signatures need no second check.
-func (p *proof) holds(roots *x509.CertPool, now time.Time) bool {
-	isOutOfDate := func(c *x509.Certificate) bool { return now.Before(c.NotBefore) || now.After(c.NotAfter) }
-	return p.path != nil && p.roots == roots && !slices.ContainsFunc(p.path, isOutOfDate)
 }
 
 var _ raft.StreamLayer = (*stream)(nil)
@@ -229,13 +219,13 @@ func (s *stream) dialing(name string) *tls.Config {
 		if err := s.sameGeneration(cs); err != nil {
 			return err
 		}
-		return s.verify(&proof{chain: cs.PeerCertificates, called: true})
+		return s.verify(proof{chain: cs.PeerCertificates, called: true})
 	}
 	return conf
 }
 
-// verify verifies the certificate of a remote head with the current authorities, and records a success in p.
-func (s *stream) verify(p *proof) error {
+// verify verifies the certificate of a remote head with the current authorities.
+func (s *stream) verify(p proof) error {
 	conf, leaf := s.tls(), p.chain[0]
 	opts := x509.VerifyOptions{
 		Roots: conf.ClientCAs, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
@@ -243,20 +233,13 @@ func (s *stream) verify(p *proof) error {
 	if p.called {
 		opts.Roots, opts.KeyUsages = conf.RootCAs, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	}
-	opts.CurrentTime = time.Now()
 	if conf.Time != nil {
 		opts.CurrentTime = conf.Time()
-	}
-	if p.holds(opts.Roots, opts.CurrentTime) {
-		return s.authorize(leaf)
 	}
 	for _, cert := range p.chain[1:] {
 		opts.Intermediates.AddCert(cert)
 	}
-	paths, err := leaf.Verify(opts)
-	if err == nil {
-		p.roots, p.path = opts.Roots, paths[0]
-	} else if !p.called || !s.known(leaf) {
+	if _, err := leaf.Verify(opts); err != nil && !(p.called && s.known(leaf)) {
 		return err
 	}
 	return s.authorize(leaf)
@@ -271,13 +254,11 @@ func (s *stream) Recheck() {
 		if p.chain == nil {
 			continue
 		}
-		if err := s.verify(&p); err != nil {
+		if err := s.verify(p); err != nil {
 			s.log.Info("raft connection closed", "head", p.chain[0].Subject.CommonName, "err", err)
 			_ = conn.Close()
 			s.forget(conn) // raft keeps idle connections in a pool and closes them later
-			continue
 		}
-		s.proved(conn, p)
 	}
 }
 
