@@ -125,8 +125,8 @@ docs: ## build the manual as a searchable site that needs no server; installs Mk
 	/usr/bin/python3 -B -m mkdocs build --site-dir '$(SITE)'
 	@echo 'Open $(SITE)/index.html in a browser.'
 
-# The packages without the lab.
-UNIT = $(shell $(GO) list ./... | grep -v /luna/test) $(shell $(GO) list ./test/internal/{release,results})
+# The packages without the lab. Only the first use lists them.
+UNIT = $(eval UNIT := $(shell $(GO) list ./... | grep -v /luna/test; $(GO) list ./test/internal/{release,results}))$(UNIT)
 # The tests of the lab that `make test` runs. The suites have all others.
 MAIN_JOB = '^Test(BootWhileAHeadFails|SecureBootOnRAID|UpgradeToThisSource|RollingUpgrade)$$'
 # golangci-lint includes go vet.

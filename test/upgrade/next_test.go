@@ -13,39 +13,29 @@ import (
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/internal/release"
 	"github.com/clustervision/luna/test/lab/labtest"
-	"github.com/clustervision/luna/test/site"
 )
 
 // newFormat is the format of the next release.
 const newFormat = inventory.FormatVersion + 1
 
-// next has the programs of the next release, which all tests share.
+// next tells whether a test has built the programs of the next release, which all tests share.
 var next struct {
-	dir   string
 	mu    sync.Mutex
 	built bool
 }
 
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "luna-next")
-	if err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(dir)
-	next.dir = dir
-	m.Run()
-}
-
 // nextPrograms returns the directory with the programs of the next release. The first call builds them.
+// The directory stays, so that Go links the programs only after a change.
 func nextPrograms(t *testing.T) string {
 	t.Helper()
+	dir := filepath.Join(release.Root(t), ".cache", "tests", "next")
 	next.mu.Lock()
 	defer next.mu.Unlock()
 	if !next.built {
-		buildNext(t, next.dir)
+		buildNext(t, dir)
 		next.built = true
 	}
-	return next.dir
+	return dir
 }
 
 // buildAll builds the programs of all releases and of the next release. A test calls it before it becomes parallel, so that
@@ -63,8 +53,6 @@ func buildAll(t *testing.T) {
 // typical changes: new fields, a new choice, a stricter rule, another default and a new command.
 func buildNext(t *testing.T, dir string) {
 	t.Helper()
-	current, err := site.Bin()
-	must(t, err)
 	root, files := release.Root(t), map[string]string{}
 	field := func(name, key string) string {
 		return fmt.Sprintf("$0\n%s *string `json:%q since:\"%d\" doc:\"new field\"`", name, key, newFormat)
@@ -95,8 +83,8 @@ func buildNext(t *testing.T, dir string) {
 		}
 		files[change.file] = strings.Replace(text, change.old, strings.ReplaceAll(change.new, "$0", change.old), 1)
 	}
-	release.Run(t, root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir, "./cmd/luna")
-	must(t, os.Symlink(filepath.Join(current, "luna-install"), filepath.Join(dir, "luna-install")))
+	release.Run(t, root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir+"/", "./cmd/luna")
+	release.Run(t, dir, "ln", "-sfr", filepath.Join(root, "bin", "luna-install"), "luna-install")
 }
 
 // overlay returns the argument of "go build -overlay" that replaces or adds files below root.

@@ -202,12 +202,14 @@ func DebianTree(t testing.TB) (tree, kernel string) {
 }
 
 // SmallDebianTree returns a writable copy of [DebianTree] for tests that run dracut repeatedly. It has only a few drivers and tools for disks.
+// Its zstd is in /zstd.off, because dracut's compression would take half of the time of a build.
 func SmallDebianTree(t *testing.T) (tree, kernel string) {
 	t.Helper()
 	tree, kernel = DebianTreeWith(t, "cuse", "ena")
 	Run(t, "chroot", tree, "bash", "-O", "extglob", "-ec", `
 		rm -r /usr/lib/dracut/modules.d/[0-9][0-9]!(bash|base|udev-rules|fs-lib|debian)
-		rm /usr/sbin/{*fdisk,*2fs,e2*,mkfs*,fsck.*,*swap*,ip} /usr/bin/{ip,tar,lsblk,partx}`)
+		rm /usr/sbin/{*fdisk,*2fs,e2*,mkfs*,fsck.*,*swap*,ip} /usr/bin/{ip,tar,lsblk,partx}
+		mv /usr/bin/zstd /zstd.off`)
 	return tree, kernel
 }
 
