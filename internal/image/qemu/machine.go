@@ -15,7 +15,7 @@ const (
 	ARM64 = "arm64"
 )
 
-// LevelV3 is an emulated CPU of the level x86-64-v3. With its AVX2, the installer verifies an image three times as fast as with the basic model.
+// LevelV3 is an emulated CPU of the level x86-64-v3. With its AVX2, the checksums of an image take less time than with the basic model.
 const LevelV3 = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt"
 
 // The buses of disks.
