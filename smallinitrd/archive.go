@@ -46,7 +46,7 @@ func (c *compressor) compress(a *archive) (_ []byte, err error) {
 	if err := a.cpio.Close(); err != nil {
 		return nil, err
 	}
-	zstdLevel, gzipLevel := zstd.SpeedBestCompression, gzip.BestCompression
+	zstdLevel, gzipLevel := zstd.SpeedBestCompression, 8 // level 9 of gzip takes three times as long, and saves 0.4 %
 	if c.fast {
 		zstdLevel, gzipLevel = zstd.SpeedBetterCompression, gzip.DefaultCompression
 	}
