@@ -146,8 +146,7 @@ func (v *View) sample(group inventory.ID) Sample {
 			continue
 		}
 		if s := v.review.State(n); nodestate.MayRun(s) && nodestate.HasSystem(n, nodestate.StatusOf(v.inv, n)) {
-			iface, wanted := nodesync.WantedAddress(v.inv, n)
-			address := v.inv.PresentAddress(n, iface, wanted)
+			address := nodesync.PresentAddress(v.inv, n)
 			sample = append(sample, GroupPeer{Name: n.Name, Address: address, Version: version, Problems: nodestate.SetupProblems(s)})
 		}
 	}

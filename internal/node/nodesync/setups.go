@@ -144,6 +144,12 @@ func WantedAddress(inv *inventory.Inventory, n *inventory.Node) (iface string, a
 	return iface, address
 }
 
+// PresentAddress returns the address that the interface of [WantedAddress] has now.
+func PresentAddress(inv *inventory.Inventory, n *inventory.Node) netip.Addr {
+	iface, wanted := WantedAddress(inv, n)
+	return inv.PresentAddress(n, iface, wanted)
+}
+
 // Locate returns the present addresses and the host keys of a node.
 func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
 	node := NodeSetup{Name: n.Name, Hostname: inv.Hostname(n), MACs: macsOf(inv, n)}
@@ -151,8 +157,7 @@ func Locate(inv *inventory.Inventory, n *inventory.Node) NodeSetup {
 	for _, key := range identity.HostKeys {
 		node.HostKeys = append(node.HostKeys, key.Public)
 	}
-	iface, wanted := WantedAddress(inv, n)
-	node.Address = inv.PresentAddress(n, iface, wanted)
+	node.Address = PresentAddress(inv, n)
 	var version *inventory.ImageVersion
 	if g, ok := inv.GroupByID(n.Group); ok {
 		version, _ = inv.WantedVersion(g, n) // nil after an error
