@@ -83,7 +83,8 @@ func buildNext(t *testing.T, dir string) {
 		}
 		files[change.file] = strings.Replace(text, change.old, strings.ReplaceAll(change.new, "$0", change.old), 1)
 	}
-	release.Run(t, root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir+"/", "./cmd/luna")
+	// Two parts of the soak can build at the same time. With the lock, the second one finds the complete program.
+	release.Run(t, root, "flock", root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir+"/", "./cmd/luna")
 	release.Run(t, dir, "ln", "-sfr", filepath.Join(root, "bin", "luna-install"), "luna-install")
 }
 
