@@ -151,11 +151,11 @@ test: ## install the missing packages, run the unit tests, and boot and upgrade 
 	@$(call measured,$(MAKE) -s test-steps)
 
 test-steps: build-native
-	@# The packages that wait longest start first, so that both cores have work until the end.
+	@# The packages that take longest start first, so that both cores have work until the end.
 	@echo 'unit tests' && { \
-		$(TEST) -json $(KEEP_LINKED) -p 5 ./agent ./consensus ./swarm ./installer ./bmc $(filter-out $(REPEATED_NAMES),$(UNIT)) && \
+		$(TEST) -json $(KEEP_LINKED) -p 6 ./agent ./consensus ./swarm ./installer ./bmc ./internal/image/initrd $(filter-out $(REPEATED_NAMES),$(UNIT)) && \
 		$(TEST) -json $(REPEATED_NAMES); } | $(RESULTS)
-	@echo 'boots and an upgrade in QEMU' && $(TEST) -json $(KEEP_LINKED) -p 1 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
+	@echo 'boots and an upgrade in QEMU' && $(TEST) -json $(KEEP_LINKED) -p 2 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
 
 SINCE ?= HEAD
 
@@ -189,7 +189,7 @@ ANSIBLE_TESTS  = ./test/ansible ./test/vagrant
 BROWSER_TESTS  = ./test/browser
 PACKAGE_TESTS  = ./test/packages
 RELEASE_TESTS  = ./test/upgrade ./test/migrate
-TIMING_TESTS   = ./test/failover ./test/chaos ./test/bootkill ./test/bootstorm ./test/swarmbench
+TIMING_TESTS   = ./test/failover ./test/chaos ./test/bootkill ./test/bootstorm
 OTHER_TESTS    = $(UNIT) $(shell $(GO) list $(ANSIBLE_TESTS) $(BROWSER_TESTS) $(PACKAGE_TESTS) $(RELEASE_TESTS) $(TIMING_TESTS))
 LAB_TESTS      = $(filter-out $(OTHER_TESTS),$(shell $(GO) list ./test/...))
 
@@ -212,7 +212,7 @@ test-packages: deps build ## test the deb and rpm packages, make install and lun
 test-releases: deps build ## test the data, the clients and the public names of all releases, and upgrades from older ones (root)
 	$(call suite,$(RELEASE_TESTS))
 
-test-timing: deps build ## test failovers, floods, partitions and downloads, one package at a time; needs an idle machine (root)
+test-timing: deps build ## test failovers, floods, partitions and interrupted boots, one package at a time; needs an idle machine (root)
 	$(call suite,-p 1 $(TIMING_TESTS))
 
 # These long tests use one goroutine, so the race detector would only make them slower.

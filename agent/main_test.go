@@ -1,0 +1,17 @@
+package agent_test
+
+import (
+	"flag"
+	"runtime"
+	"strconv"
+	"testing"
+)
+
+// TestMain runs twice as many tests at a time as Go would, because they wait for elections and timeouts for most of their time.
+// The option -parallel still takes precedence, since m.Run reads the command line afterwards.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
