@@ -155,7 +155,8 @@ test-steps: build-native
 	@echo 'unit tests' && { \
 		$(TEST) -json $(KEEP_LINKED) -p 6 ./agent ./consensus ./swarm ./installer ./bmc ./internal/image/initrd $(filter-out $(REPEATED_NAMES),$(UNIT)) && \
 		$(TEST) -json $(REPEATED_NAMES); } | $(RESULTS)
-	@echo 'boots and an upgrade in QEMU' && $(TEST) -json $(KEEP_LINKED) -p 2 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
+	@# One package at a time: two need as long on two cores, and more CPU time.
+	@echo 'boots and an upgrade in QEMU' && $(TEST) -json $(KEEP_LINKED) -p 1 -run $(MAIN_JOB) ./test ./test/upgrade | $(RESULTS)
 
 SINCE ?= HEAD
 
@@ -216,7 +217,8 @@ test-timing: deps build ## test failovers, floods, partitions and interrupted bo
 	$(call suite,-p 1 $(TIMING_TESTS))
 
 # These long tests use one goroutine, so the race detector would only make them slower.
-SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|RandomCommands|ReleasedLogs|RecordedLogsAreComplete)$$'
+SEQUENTIAL_FSM = RandomCommands|RandomSharedBMCs|ReleasedLogs|RecordedLogsAreComplete|TooManyNodes|UndoRestoresPackedVersions|Promise5NoAddressIsOfferedTwice|NetbootStories
+SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|$(SEQUENTIAL_FSM))$$'
 
 test-race: deps ## run the tests of consensus, fsm and swarm with the race detector (root)
 	@echo 'make $@' && $(call measured,$(RACETEST) -json -p 3 -skip $(SEQUENTIAL) ./consensus/... ./fsm/... ./swarm/... | $(RESULTS))
