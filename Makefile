@@ -195,7 +195,9 @@ OTHER_TESTS    = $(UNIT) $(shell $(GO) list $(ANSIBLE_TESTS) $(BROWSER_TESTS) $(
 LAB_TESTS      = $(filter-out $(OTHER_TESTS),$(shell $(GO) list ./test/...))
 
 # $(call suite,ARGUMENTS) runs the tests of a suite.
-suite = @echo 'make $@' && $(call measured,$(TEST) -json -skip $(MAIN_JOB) $(1) | $(RESULTS))
+suite = @echo 'make $@' && $(call measured,$(FILES) env $(TEST) -json -skip $(MAIN_JOB) $(1) | $(RESULTS))
+# The suites that share the cores keep their files in memory. Like make test and the soak, test-timing waits for a real disk.
+$(SHARING): FILES = test/tmpfs.sh
 
 # These tests wait for most of their time. The longest packages start first.
 test-lab: deps build ## test heads with simulated nodes, BMCs and switches, and the commands of the manual (root)
@@ -216,12 +218,12 @@ test-releases: deps build ## test the data, the clients and the public names of 
 test-timing: deps build ## test failovers, floods, partitions and interrupted boots, one package at a time; needs an idle machine (root)
 	$(call suite,-p 1 $(TIMING_TESTS))
 
-# These long tests use one goroutine, so the race detector would only make them slower.
-SEQUENTIAL_FSM = RandomCommands|RandomSharedBMCs|ReleasedLogs|RecordedLogsAreComplete|TooManyNodes|UndoRestoresPackedVersions|Promise5NoAddressIsOfferedTwice|NetbootStories
-SEQUENTIAL = '^Test(Simulated.*|OrderWithFaults|$(SEQUENTIAL_FSM))$$'
+# The simulations of swarm use one goroutine, so the race detector would only make them slower. So do all but one of the tests of fsm.
+test_race = $(RACETEST) -json -skip '^Test(Simulated|LineupWithFaults)' ./consensus/... ./swarm/... | $(RESULTS) && \
+	$(RACETEST) -json -run '^TestPreviewDuringCommands$$' ./fsm | $(RESULTS)
 
-test-race: deps ## run the tests of consensus, fsm and swarm with the race detector (root)
-	@echo 'make $@' && $(call measured,$(RACETEST) -json -p 3 -skip $(SEQUENTIAL) ./consensus/... ./fsm/... ./swarm/... | $(RESULTS))
+test-race: deps ## run the concurrent tests of consensus, fsm and swarm with the race detector (root)
+	@echo 'make $@' && $(call measured,$(test_race))
 
 # These tests change the addresses of heads, which provokes a harmless race in hashicorp/raft: see docs/known-issues.md.
 RAFT_RACE = '^Test(HeadsExchangeAddresses|ConnectAfterNewAddresses)$$'
