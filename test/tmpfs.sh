@@ -12,4 +12,6 @@ available_kb=$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)
 dir=$(mktemp -d -t XXXX) || exit # a short name, because the path of a socket is limited
 trap 'umount --quiet --lazy "$dir"; rmdir "$dir"' EXIT
 mount -t tmpfs -o mode=1777 luna-tests "$dir" || exit
-TMPDIR=$dir "$@"
+# Images have extended attributes, which a tmpfs keeps only since Linux 6.6.
+if setfattr -n user.test "$dir" 2>/dev/null; then export TMPDIR=$dir; fi
+"$@"
