@@ -114,6 +114,9 @@ func TestUnpackChecksTheMapOfASparseFile(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			dest := t.TempDir()
+			if strings.HasSuffix(tt.want, "file too large") { // for ext4, but not for XFS or a tmpfs
+				dest, _ = disk(t, 8)
+			}
 			encoded := artifactOf(t, sparseTar(t, tt.version, tt.size, tt.text, tt.data))
 			_, err := artifact.Unpack(t.Context(), bytes.NewReader(encoded), dest, artifact.UnpackOptions{Unprivileged: true})
 			if tt.want != "" {
