@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,26 +27,25 @@ var update = flag.Bool("update", false, "write the goldens of testdata/script an
 
 func TestMain(m *testing.M) {
 	image.ChrootChild() // lchroot starts the test binary again
+	time.Local = time.UTC
 	program := func(root func() *cobra.Command) func() {
 		return func() {
-			newBackupWorkFactor = 1 // TestWorkFactor has the real one
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-			root := root()
-			root.Version = "1.2.3"
-			code := Run(ctx, root, os.Args[1:])
+			code := runInScript(ctx, root(), os.Args[1:])
 			stop()
 			os.Exit(code)
 		}
 	}
-	testscript.Main(m, map[string]func(){
-		"luna": program(func() *cobra.Command { return Root() }), "lpower": program(Power), "lchroot": program(Chroot),
-	})
+	if filepath.Base(os.Args[0]) == "luna" {
+		program(func() *cobra.Command { return Root() })()
+	}
+	testscript.Main(withLuna{m}, map[string]func(){"lpower": program(Power), "lchroot": program(Chroot)})
 }
 
-// TestScripts runs the command lines of testdata/script as separate processes. Each script has a
-// separate head. The scripts can use these commands in addition to the commands of testscript:
+// TestScripts runs the command lines of testdata/script. luna runs in the process of the test, except
+// after exec and terminal. Each script has a separate head. The scripts can use these commands in addition to the commands of testscript:
 //
-//	exits CODE luna ...     run a command and verify the exit code
+//	exits CODE luna ...     run a command and verify the exit code; after ttyin, write exec luna
 //	terminal CODE luna ...  like exits, but on a terminal; stdout has the output of the terminal
 //	head two                add a second head, h2
 //	head holds              h2 gets the version at the second request for the heads
@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 //	head address PREFIX     h1 gets an additional address
 func TestScripts(t *testing.T) {
 	type key struct{}
-	testscript.Run(t, testscript.Params{
+	testscript.RunT(oneAtATime{t}, testscript.Params{
 		Dir:           "testdata/script",
 		UpdateScripts: *update,
 		Setup: func(env *testscript.Env) error {
@@ -74,6 +74,11 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"luna": func(ts *testscript.TestScript, mustFail bool, args []string) {
+				if code := lunaInProcess(ts, args); (code != 0) != mustFail {
+					ts.Fatalf("unexpected exit code %d", code)
+				}
+			},
 			"exits": func(ts *testscript.TestScript, _ bool, args []string) { exits(ts, args[0], args[1], args[2:]...) },
 			"terminal": func(ts *testscript.TestScript, _ bool, args []string) {
 				line := "'" + strings.Join(args[1:], "' '") + "'"
@@ -89,7 +94,13 @@ func TestScripts(t *testing.T) {
 // exits runs a program and verifies the exit code.
 func exits(ts *testscript.TestScript, want, program string, args ...string) {
 	code := 0
-	if exit, ok := errors.AsType[*exec.ExitError](ts.Exec(program, args...)); ok {
+	inProcess := program == "luna"
+	if program == "exec" {
+		program, args = args[0], args[1:]
+	}
+	if inProcess {
+		code = lunaInProcess(ts, args)
+	} else if exit, ok := errors.AsType[*exec.ExitError](ts.Exec(program, args...)); ok {
 		code = exit.ExitCode()
 	}
 	if strconv.Itoa(code) != want {
