@@ -2,9 +2,7 @@ package upgrade
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -84,22 +82,6 @@ func buildNext(t *testing.T, dir string) {
 		files[change.file] = strings.Replace(text, change.old, strings.ReplaceAll(change.new, "$0", change.old), 1)
 	}
 	// Two parts of the soak can build at the same time. With the lock, the second one finds the complete program.
-	release.Run(t, root, "flock", root, "go", "build", "-trimpath", "-overlay", overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir+"/", "./cmd/luna")
+	release.Run(t, root, "flock", root, "go", "build", "-trimpath", "-overlay", release.Overlay(t, root, files), "-ldflags", "-s -w -X main.version=next", "-o", dir+"/", "./cmd/luna")
 	release.Run(t, dir, "ln", "-sfr", filepath.Join(root, "bin", "luna-install"), "luna-install")
-}
-
-// overlay returns the argument of "go build -overlay" that replaces or adds files below root.
-func overlay(t *testing.T, root string, files map[string]string) string {
-	t.Helper()
-	dir, replace := t.TempDir(), map[string]string{}
-	for name, text := range files {
-		file := filepath.Join(dir, strings.ReplaceAll(name, "/", "-"))
-		must(t, os.WriteFile(file, []byte(text), 0o644))
-		replace[filepath.Join(root, name)] = file
-	}
-	b, err := json.Marshal(map[string]any{"Replace": replace})
-	must(t, err)
-	list := filepath.Join(dir, "overlay.json")
-	must(t, os.WriteFile(list, b, 0o644))
-	return list
 }

@@ -122,7 +122,7 @@ func readFile(t *testing.T, parts ...string) string {
 }
 
 func commands(t *testing.T, source string) []string {
-	files := overlay(t, source, map[string]string{"cmd/luna/zz_commands.go": readFile(t, "testdata", "commands.go")})
+	files := release.Overlay(t, source, map[string]string{"cmd/luna/zz_commands.go": readFile(t, "testdata", "commands.go")})
 	return strings.Split(release.Run(t, source, "go", "run", "-trimpath", "-overlay", files, "./cmd/luna"), "\n")
 }
 

@@ -4,6 +4,7 @@ package release
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -66,12 +67,55 @@ func Source(tb testing.TB, commit string) string {
 	})
 }
 
+// withoutSelfChecks is a file for package main that postpones the checks of the BitTorrent library for 2^62 calls. Before 2.1.0,
+// such a check crashes a head by chance, if the last piece of an image arrives by HTTP. A release cannot be corrected, and
+// TestRequestedPieceArrivesOtherwise in package swarm covers the present source.
+const withoutSelfChecks = `package main
+
+import (
+	"sync/atomic"
+	_ "unsafe"
+)
+
+//go:linkname selfChecks github.com/anacrolix/torrent/internal/amortize.global
+var selfChecks struct {
+	calls    atomic.Int64
+	exponent atomic.Int32
+}
+
+func init() { selfChecks.exponent.Store(62) }
+`
+
 // Programs returns a directory with luna and luna-install of a commit. The version of the programs is the commit.
 func Programs(tb testing.TB, commit string) string {
 	tb.Helper()
-	return cached(tb, commit+"-bin", func(dir string) {
-		Run(tb, Source(tb, commit), "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+commit, "-o", dir, "./cmd/...")
+	return cached(tb, commit+"-programs", func(dir string) {
+		source := Source(tb, commit)
+		overlay := Overlay(tb, source, map[string]string{"cmd/luna/selfchecks.go": withoutSelfChecks, "cmd/luna-install/selfchecks.go": withoutSelfChecks})
+		Run(tb, source, "go", "build", "-trimpath", "-buildvcs=false", "-overlay", overlay, "-ldflags", "-s -w -X main.version="+commit, "-o", dir, "./cmd/...")
 	})
+}
+
+// Overlay returns the argument of "go build -overlay" that replaces or adds files below root.
+func Overlay(tb testing.TB, root string, files map[string]string) string {
+	tb.Helper()
+	dir := tb.TempDir()
+	write := func(name string, content []byte) string {
+		file := filepath.Join(dir, strings.ReplaceAll(name, "/", "-"))
+		if err := os.WriteFile(file, content, 0o644); err != nil {
+			tb.Fatal(err)
+		}
+		return file
+	}
+	replace := map[string]string{}
+	for name, text := range files {
+		replace[filepath.Join(root, name)] = write(name, []byte(text))
+	}
+	list, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return write("overlay.json", list)
 }
 
 // Result returns the path of a file that is made from a commit, such as an analysis. If the cache lacks the file, write creates it.
