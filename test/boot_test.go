@@ -27,9 +27,9 @@ const bootTimeout = 12 * time.Minute
 
 // TestBootWhileAHeadFails is the main job: emulated machines boot from three heads, of which one fails.
 //
-// The first machine has a BIOS, a bond and a compressed root with a file and accounts. The head that sends its image is killed
-// during the download. The machine then boots a second time by kexec. Two machines with UEFI start after the kill. One gets a tmpfs
-// as its root. The other uses HTTP boot, and runs only until the boot script, because the remaining steps are the same.
+// The first machine has UEFI, a bond and a compressed root with a file and accounts. The head that sends its image is killed
+// during the download. The machine then boots a second time by kexec, with a tmpfs as its root. Two more machines start after the
+// kill, one with a BIOS and one with HTTP boot. They run only as long as their steps differ from those of the first machine.
 func TestBootWhileAHeadFails(t *testing.T) {
 	t.Parallel()
 	tree := labtest.SmallKexecTree(t)
@@ -49,15 +49,15 @@ func TestBootWhileAHeadFails(t *testing.T) {
 		must(t, h.Limit(t.Context(), 60))
 	}
 
-	first := switchOn(t, s, 1, lab.BIOS)
-	first.wait(t, `iPXE .* -- Open Source Network Boot Firmware`)
+	first := switchOn(t, s, 1, lab.UEFI)
+	first.wait(t, `(?s)NBP filename is \S+\.efi\s.*NBP file downloaded successfully`)
 	first.wait(t, `Luna: node001 boots compute`)
 	first.wait(t, `received the plan`)
 	killSender(t, s)
 	h := s.Other(nil)
 
 	// One machine runs at a time, because a machine that shares its core needs twice the CPU time.
-	t.Run("BIOS", func(t *testing.T) {
+	t.Run("UEFI", func(t *testing.T) {
 		defer first.Kill()
 		ctx := labtest.Context(t, bootTimeout)
 		first.waitForSystem(t)
@@ -66,18 +66,14 @@ func TestBootWhileAHeadFails(t *testing.T) {
 		}
 		checkNoSecrets(ctx, t, first.Machine, h.Addr, first.Name())
 		checkBond(ctx, t, first.Machine)
-		checkCompressedNode(ctx, t, first.Machine, "first")
+		checkRoot(ctx, t, first.Machine, `FSTYPE="overlay"`, `TYPE="squashfs"`, `boot=first`)
 		redeployByKexec(t, h, first.Machine, key)
 	})
-	t.Run("UEFI", func(t *testing.T) {
-		ctx := labtest.Context(t, bootTimeout)
-		m := switchOn(t, s, 2, lab.UEFI)
-		m.wait(t, `(?s)NBP filename is \S+\.efi\s.*NBP file downloaded successfully`)
+	t.Run("BIOS", func(t *testing.T) {
+		m := switchOn(t, s, 2, lab.BIOS)
+		m.wait(t, `iPXE .* -- Open Source Network Boot Firmware`)
 		m.wait(t, `Luna: node002 boots compute`)
-		stages := recordStages(ctx, t, h, m.Name())
-		m.waitForSystem(t)
-		checkStages(t, stages())
-		checkNoSecrets(ctx, t, m.Machine, h.Addr, m.Name())
+		m.wait(t, `Linux version`)
 	})
 	t.Run("UEFI HTTP", func(t *testing.T) {
 		m := switchOn(t, s, 3, lab.UEFIHTTP)
@@ -93,10 +89,10 @@ type bootingMachine struct {
 	start  time.Time
 }
 
-// switchOn starts the machine of a node. A machine with a BIOS has a second card for the bond.
+// switchOn starts the machine of a node. The first machine has a second card for the bond.
 func switchOn(t *testing.T, s *site.Site, number int, firmware lab.Firmware) bootingMachine {
 	t.Helper()
-	config := lab.MachineConfig{Name: nodeName(number), MAC: nodeMAC(number), Firmware: firmware, SecondCard: firmware == lab.BIOS}
+	config := lab.MachineConfig{Name: nodeName(number), MAC: nodeMAC(number), Firmware: firmware, SecondCard: number == 1}
 	return bootingMachine{sitetest.SwitchOn(t, s.Lab, config), number, time.Now()}
 }
 
@@ -167,36 +163,40 @@ func addFileAndAccounts(t *testing.T, h *site.Head) (key string) {
 	return key
 }
 
-// checkCompressedNode verifies the compressed root, and the user and the file of addFileAndAccounts.
-func checkCompressedNode(ctx context.Context, t *testing.T, m *lab.Machine, boot string) {
+// checkRoot verifies the user and the file of addFileAndAccounts. The patterns are for the root file system and the text of the file.
+func checkRoot(ctx context.Context, t *testing.T, m *lab.Machine, patterns ...string) {
 	t.Helper()
 	out, err := m.Run(ctx, `findmnt -Po FSTYPE /; blkid -p /dev/loop0; stat -c %U:%a /etc/site.conf; runuser -u carol -- sh -c 'id; cat /etc/site.conf'`)
 	must(t, err)
-	checkMatches(t, out, `FSTYPE="overlay"`, `TYPE="squashfs"`, `carol:640`, `uid=3001\(carol\) gid=3001\(carol\)`, `boot=`+boot)
+	checkMatches(t, out, append(patterns, `carol:640`, `uid=3001\(carol\) gid=3001\(carol\)`)...)
 }
 
-// redeployByKexec changes a file and a kernel option, and restarts the node without its firmware.
+// redeployByKexec changes a file, a kernel option and the root, and restarts the node without its firmware.
 func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key string) {
 	t.Helper()
 	ctx, node := labtest.Context(t, bootTimeout), m.Name()
 	_, err := h.LunaIn(ctx, "boot=second\n", "file", "set", "/etc/site.conf", "-")
 	must(t, err)
 	luna(t, h, "node", "set", node, "kernopts=site.boot=second")
+	luna(t, h, "group", "set", "bonded", "root=tmpfs")
 	_, err = m.Run(ctx, "systemctl start ssh") // the login prompt does not wait for sshd
 	must(t, err)
 	start, before := time.Now(), m.Console()
+	stages := recordStages(ctx, t, h, node)
 	out, err := h.Luna(ctx, "node", "redeploy", node, "--force", "--kexec", "-i", key, "--check", "grep site.boot=second /proc/cmdline")
 	t.Logf("redeployed in %.1f s, after %.1f s of CPU in all: %s", time.Since(start).Seconds(), m.CPU().Seconds(), out)
 	must(t, err)
 	checkMatches(t, out, `^`+node+`: redeployed to version \w+ by kexec$`)
-	if after := m.Console()[len(before):]; !strings.Contains(before, "SeaBIOS") || strings.Contains(after, "SeaBIOS") || !strings.Contains(after, "Linux version") {
+	checkStages(t, stages())
+	const firmware = "Start PXE over IPv4"
+	if after := m.Console()[len(before):]; !strings.Contains(before, firmware) || strings.Contains(after, firmware) || !strings.Contains(after, "Linux version") {
 		t.Errorf("want a new kernel without a start of the firmware, got:\n%s", after)
 	}
 	_, err = m.WaitFor(ctx, regexp.MustCompile(lab.LoginPrompt(node)))
 	must(t, err)
 	checkNoSecrets(ctx, t, m, h.Addr, node)
 	checkBond(ctx, t, m)
-	checkCompressedNode(ctx, t, m, "second")
+	checkRoot(ctx, t, m, `FSTYPE="tmpfs"`, `boot=second`)
 }
 
 // addBondedGroup moves a node to a new group, whose nodes have a bond of both network cards and a VLAN on the bond. The
@@ -230,7 +230,7 @@ type stageRecord struct {
 	percents []float64 // download percentages without repetitions, in order
 }
 
-// recordStages polls the stage of the node on a head until the node reports success. The returned
+// recordStages polls the stage of a running node on a head, until the node reports the success of its next boot. The returned
 // function waits for the end and returns the stages.
 func recordStages(ctx context.Context, t *testing.T, h *site.Head, node string) (stages func() []stageRecord) {
 	t.Helper()
@@ -241,6 +241,9 @@ func recordStages(ctx context.Context, t *testing.T, h *site.Head, node string) 
 			stage, percent, err := h.Stage(ctx, node)
 			if err != nil {
 				return err
+			}
+			if len(seen) == 0 && (stage == "install.success" || stage == "node.up") {
+				return errors.New("the next boot has not begun")
 			}
 			if len(seen) == 0 || seen[len(seen)-1].name != stage {
 				seen = append(seen, stageRecord{name: stage})
