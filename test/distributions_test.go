@@ -28,8 +28,9 @@ const (
 // TestSecureBootOnRAID installs a reduced Debian 13 on a RAID 1 with Secure Boot. TestDisks in package secureboot has the whole recipe.
 func TestSecureBootOnRAID(t *testing.T) {
 	t.Parallel()
-	// With zstd, dracut compresses the initrds in a format that an emulated machine reads faster.
-	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed", "zstd"}}
+	// An emulated machine reads initrds faster with zstd. It lists one faster with lsinitramfs, because lsinitrd unpacks it repeatedly.
+	const faster = "zstd,initramfs-tools-core"
+	recipe := labtest.Recipe{Suite: "trixie", Disk: true, Reduced: true, Packages: []string{"mdadm,shim-signed,grub-efi-amd64-signed", faster}}
 	tree := labtest.Reduced(t, recipe.Tree(t, recipesPage), "nvme", "raid1", "dm_mod", "ext4", "vfat", "nls_ascii", "nls_cp437")
 	d := newUnchangedDistribution(t, tree)
 	luna(t, d.head, "osimage", "change", "compute", "--kernopts", recipeKernOpts+" "+lab.LeanSystem)
