@@ -288,22 +288,7 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 		if m.from.Format >= 10 {
 			m.writeFormat10(ctx, t, h)
 		}
-		for _, args := range []string{
-			"node add -g compute -n " + name,
-			"node change " + name + " --mac " + fmt.Sprintf("02:00:00:00:00:%02x", m.nodes) + " --switch switch01 --tag " + h.Name,
-			"node add -g compute -n gone" + name,
-			"node change gone" + name + " -i BOOTIF 10.30.9." + fmt.Sprint(m.nodes),
-			"node delete gone" + name,
-			"osimage set compute comment=" + name,
-		} {
-			luna(ctx, t, h, strings.Fields(args)...)
-		}
-		var newest []struct {
-			ID uint64 `json:"id"`
-		}
-		must(t, h.JSON(ctx, &newest, "log", "-n", "1"))
-		luna(ctx, t, h, "undo", fmt.Sprint(newest[0].ID))
-		luna(ctx, t, h, "node", "show", name) // a head must show a change immediately after accepting the change
+		m.writeFormat1(ctx, t, h, name)
 		added = append(added, name)
 	}
 	m.waitForSameState(ctx, t)
@@ -313,6 +298,29 @@ func (m *mesh) write(ctx context.Context, t *testing.T) {
 			t.Errorf("node %s was added but is missing", name)
 		}
 	}
+}
+
+// writeFormat1 adds a node, and makes more changes that all releases have.
+func (m *mesh) writeFormat1(ctx context.Context, t *testing.T, h *site.Head, node string) {
+	t.Helper()
+	type fields = map[string]any
+	accepted := func(w api.Written, err error) api.Written {
+		t.Helper()
+		must(t, err)
+		return w
+	}
+	c, gone := socket(h), "gone"+node
+	mac := fmt.Sprintf("02:00:00:00:00:%02x", m.nodes)
+	address := fields{"BOOTIF": fields{"4": fmt.Sprint("10.30.9.", m.nodes)}}
+	accepted(c.Add(ctx, "node", node, fields{"group": "compute"}, api.Edit{}))
+	accepted(c.Change(ctx, "node", node, fields{"mac": mac, "switch": "switch01", "tags+": []string{h.Name}}, api.Edit{}))
+	accepted(c.Add(ctx, "node", gone, fields{"group": "compute"}, api.Edit{}))
+	accepted(c.Change(ctx, "node", gone, fields{"interfaces": address}, api.Edit{}))
+	accepted(c.Delete(ctx, "node", gone))
+	comment := accepted(c.Change(ctx, "osimage", "compute", fields{"comment": node}, api.Edit{}))
+	accepted(c.Undo(ctx, comment.Entry))
+	_, err := c.Node(ctx, node) // a head must show a change immediately after accepting the change
+	must(t, err)
 }
 
 // writeFormat8 makes changes that release 033978d does not have.

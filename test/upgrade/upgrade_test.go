@@ -82,10 +82,11 @@ func testRollingUpgrade(t *testing.T, r release.Release) {
 		m.restart(ctx, t, h1, "")
 	})
 	step("two of three heads are upgraded", func(t *testing.T) { m.upgrade(ctx, t, h2) })
+	slowStep("both releases lead two upgraded heads", func(t *testing.T) { m.testMixedReleases(ctx, t) })
 	// A full log makes each later comparison of the heads slow. Both releases still apply it, and h3 is upgraded with it.
-	slowStep("the change log is full", func(t *testing.T) { m.fillLog(ctx, t) })
-	slowStep("both releases lead two upgraded heads", func(t *testing.T) {
-		m.testMixedReleases(ctx, t)
+	slowStep("the change log is full", func(t *testing.T) {
+		m.fillLog(ctx, t)
+		m.write(ctx, t)
 		m.waitForSame(ctx, t, snapshotOf)
 	})
 	step("every head is upgraded", func(t *testing.T) {
