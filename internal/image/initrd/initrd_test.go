@@ -22,10 +22,17 @@ import (
 	"github.com/clustervision/luna/test/lab"
 )
 
+// dracutConfiguration is for the own initrd of an image, and must have no effect on the initrd of the installer.
+var dracutConfiguration = map[string]string{
+	"etc/dracut.conf":                          "omit_dracutmodules+=' base udev-rules luna '\nuefi=yes\n",
+	"etc/dracut.conf.d/10-wwinit.conf":         "add_dracutmodules+=' wwinit '\nhostonly=yes\nkernel_cmdline='root=/dev/sda1'\n",
+	"usr/lib/dracut/dracut.conf.d/99-all.conf": "omit_drivers+=' virtio_net ext4 '\ninstall_items+=' /nosuch /etc/passwd '\nexit 1\n",
+}
+
 func TestInitrdOfDebian(t *testing.T) {
 	needRoot(t, "cpio", "zstd")
-	tree, kernel := imagetest.DebianTree(t)
-	before := run(t, "find", tree, "-printf", "%p %C@ %T@ %s\n")
+	debian, kernel := imagetest.DebianTree(t)
+	tree := imagetest.Overlay(t, debian)
 	var log bytes.Buffer
 	spec := initrd.InitrdSpec{
 		Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"),
@@ -39,13 +46,15 @@ func TestInitrdOfDebian(t *testing.T) {
 	must(t, err)
 	t.Logf("built %.1f MB in %.1f s", float64(len(first))/1e6, time.Since(start).Seconds())
 
+	imagetest.Write(t, tree, dracutConfiguration)
+	before := run(t, "find", tree, "-printf", "%p %C@ %T@ %s\n")
 	spec.WorkDir, spec.Log = t.TempDir(), nil
 	spec.Inputs = inputs.NewRecorder(tree, func(int64) {}) // must not change the result
 	must(t, initrd.BuildInitrd(t.Context(), spec))
 	again, err := os.ReadFile(spec.Out)
 	must(t, err)
 	if !bytes.Equal(first, again) {
-		t.Error("a second build gives other bytes")
+		t.Error("a second build, with a configuration of dracut in the image, gives other bytes")
 	}
 	if change := spec.Inputs.Finish().Change(tree); change != "" {
 		t.Errorf("the initrd is outdated at once: %s", change)
@@ -70,7 +79,7 @@ func TestInitrdOfDebian(t *testing.T) {
 		t.Errorf("UnpackInitrd and cpio have different results (-cpio +UnpackInitrd):\n%s", diff)
 	}
 
-	copied := imagetest.Overlay(t, tree)
+	copied := imagetest.Overlay(t, debian)
 	must(t, os.WriteFile(filepath.Join(copied, "boot/initrd"), first, 0o600))
 	installer, err := os.ReadFile(filepath.Join(unpacked, "usr/bin/luna-install"))
 	must(t, err)
@@ -286,29 +295,5 @@ func TestInitrdWithMissingModules(t *testing.T) {
 	}
 	if left := imagetest.List(t, spec.WorkDir); len(left) != 0 {
 		t.Errorf("left behind: %v", left)
-	}
-}
-
-// The configuration of dracut in the image is for the image's own initrd.
-func TestInitrdIgnoresTheDracutConfigurationOfTheImage(t *testing.T) {
-	needRoot(t)
-	tree, kernel := imagetest.SmallDebianTree(t)
-	spec := initrd.InitrdSpec{Tree: tree, KernelVersion: kernel, Installer: imagetest.DummyInstaller(t), Out: filepath.Join(t.TempDir(), "initrd"), WorkDir: t.TempDir()}
-	must(t, initrd.BuildInitrd(t.Context(), spec))
-	before, err := os.ReadFile(spec.Out)
-	must(t, err)
-	for file, text := range map[string]string{
-		"etc/dracut.conf":                          "omit_dracutmodules+=' base udev-rules luna '\nuefi=yes\n",
-		"etc/dracut.conf.d/10-wwinit.conf":         "add_dracutmodules+=' wwinit '\nhostonly=yes\nkernel_cmdline='root=/dev/sda1'\n",
-		"usr/lib/dracut/dracut.conf.d/99-all.conf": "omit_drivers+=' virtio_net ext4 '\ninstall_items+=' /nosuch /etc/passwd '\nexit 1\n",
-	} {
-		must(t, os.MkdirAll(filepath.Dir(filepath.Join(tree, file)), 0o755))
-		must(t, os.WriteFile(filepath.Join(tree, file), []byte(text), 0o644))
-	}
-	must(t, initrd.BuildInitrd(t.Context(), spec))
-	after, err := os.ReadFile(spec.Out)
-	must(t, err)
-	if !bytes.Equal(before, after) {
-		t.Error("with a configuration of dracut in the image the initrd has other bytes")
 	}
 }

@@ -90,7 +90,8 @@ func TestChrootOnATerminal(t *testing.T) {
 	base, kernel := imagetest.DebianTree(t)
 	tree := imagetest.Overlay(t, base)
 	ownInitrd(t, tree, kernel)
-	before := imagetest.Look(t, tree)
+	list := func() string { return imagetest.Run(t, "find", tree, "-printf", "%p %M %U:%G %s %T@ %l\n") } // TestChrootLeavesNoTrace compares contents
+	before := list()
 	exe, err := os.Executable()
 	must(t, err)
 	term := startTerminal(t, `sh -c '"$EXE"; echo "status $?"; read line; echo "read $line"'`,
@@ -130,7 +131,7 @@ func TestChrootOnATerminal(t *testing.T) {
 			t.Errorf("%q was said:\n%s", complaint, term.said.String())
 		}
 	}
-	if diff := cmp.Diff(before, imagetest.Look(t, tree)); diff != "" {
+	if diff := cmp.Diff(before, list()); diff != "" {
 		t.Errorf("the tree is not what it was:\n%s", diff)
 	}
 }
