@@ -68,7 +68,6 @@ func TestScripts(t *testing.T) {
 			env.Values[key{}] = h
 			env.Setenv("LUNA_SERVER", "unix://"+h.serve(env.T().(testing.TB)))
 			env.Setenv("HOME", env.WorkDir+"/home")
-			env.Setenv("GOGC", "400") // as package firstgc does for luna
 			env.Setenv("TZ", "UTC")
 			env.Setenv("LATIN1", "\xe9")
 			return nil
