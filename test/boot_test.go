@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/internal/soak"
 	"github.com/clustervision/luna/test/internal/sitetest"
 	"github.com/clustervision/luna/test/lab"
 	"github.com/clustervision/luna/test/lab/labtest"
@@ -66,8 +67,12 @@ func TestBootWhileAHeadFails(t *testing.T) {
 		}
 		checkNoSecrets(ctx, t, first.Machine, h.Addr, first.Name())
 		checkBond(ctx, t, first.Machine)
-		checkRoot(ctx, t, first.Machine, `FSTYPE="overlay"`, `TYPE="squashfs"`, `boot=first`)
-		redeployByKexec(t, h, first.Machine, key)
+		checkRoot(ctx, t, first.Machine, "compressed", "first")
+		redeployByKexec(t, h, first.Machine, key, "tmpfs", "second")
+		t.Run("kexec into a compressed root", func(t *testing.T) {
+			soak.Only(t, "a third boot, whose steps the first two have")
+			redeployByKexec(t, h, first.Machine, key, "compressed", "third")
+		})
 	})
 	t.Run("BIOS", func(t *testing.T) {
 		m := switchOn(t, s, 2, lab.BIOS)
@@ -163,27 +168,32 @@ func addFileAndAccounts(t *testing.T, h *site.Head) (key string) {
 	return key
 }
 
-// checkRoot verifies the user and the file of addFileAndAccounts. The patterns are for the root file system and the text of the file.
-func checkRoot(ctx context.Context, t *testing.T, m *lab.Machine, patterns ...string) {
+// checkRoot verifies the kind of the root, and the user and the file of addFileAndAccounts.
+func checkRoot(ctx context.Context, t *testing.T, m *lab.Machine, root, boot string) {
 	t.Helper()
 	out, err := m.Run(ctx, `findmnt -Po FSTYPE /; blkid -p /dev/loop0; stat -c %U:%a /etc/site.conf; runuser -u carol -- sh -c 'id; cat /etc/site.conf'`)
 	must(t, err)
-	checkMatches(t, out, append(patterns, `carol:640`, `uid=3001\(carol\) gid=3001\(carol\)`)...)
+	checkMatches(t, out, `carol:640`, `uid=3001\(carol\) gid=3001\(carol\)`, `boot=`+boot)
+	if root == "compressed" {
+		checkMatches(t, out, `FSTYPE="overlay"`, `TYPE="squashfs"`)
+	} else {
+		checkMatches(t, out, `FSTYPE="tmpfs"`)
+	}
 }
 
 // redeployByKexec changes a file, a kernel option and the root, and restarts the node without its firmware.
-func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key string) {
+func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key, root, boot string) {
 	t.Helper()
 	ctx, node := labtest.Context(t, bootTimeout), m.Name()
-	_, err := h.LunaIn(ctx, "boot=second\n", "file", "set", "/etc/site.conf", "-")
+	_, err := h.LunaIn(ctx, "boot="+boot+"\n", "file", "set", "/etc/site.conf", "-")
 	must(t, err)
-	luna(t, h, "node", "set", node, "kernopts=site.boot=second")
-	luna(t, h, "group", "set", "bonded", "root=tmpfs")
+	luna(t, h, "node", "set", node, "kernopts=site.boot="+boot)
+	luna(t, h, "group", "set", "bonded", "root="+root)
 	_, err = m.Run(ctx, "systemctl start ssh") // the login prompt does not wait for sshd
 	must(t, err)
 	start, before := time.Now(), m.Console()
 	stages := recordStages(ctx, t, h, node)
-	out, err := h.Luna(ctx, "node", "redeploy", node, "--force", "--kexec", "-i", key, "--check", "grep site.boot=second /proc/cmdline")
+	out, err := h.Luna(ctx, "node", "redeploy", node, "--force", "--kexec", "-i", key, "--check", "grep site.boot="+boot+" /proc/cmdline")
 	t.Logf("redeployed in %.1f s, after %.1f s of CPU in all: %s", time.Since(start).Seconds(), m.CPU().Seconds(), out)
 	must(t, err)
 	checkMatches(t, out, `^`+node+`: redeployed to version \w+ by kexec$`)
@@ -196,7 +206,7 @@ func redeployByKexec(t *testing.T, h *site.Head, m *lab.Machine, key string) {
 	must(t, err)
 	checkNoSecrets(ctx, t, m, h.Addr, node)
 	checkBond(ctx, t, m)
-	checkRoot(ctx, t, m, `FSTYPE="tmpfs"`, `boot=second`)
+	checkRoot(ctx, t, m, root, boot)
 }
 
 // addBondedGroup moves a node to a new group, whose nodes have a bond of both network cards and a VLAN on the bond. The
