@@ -63,7 +63,7 @@ var mayImport = map[string][]string{
 	"agent/observe":             {"agent/mesh", "api", "boot", "internal/node/boothistory", "inventory"},
 	"agent/metrics":             {"agent/mesh", "agent/observe", "agent/status", "api", "boot", "inventory"},
 	"agent/nodes":               {"agent/config", "agent/identity", "agent/images", "agent/mesh", "agent/metrics", "agent/observe", "agent/power", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "fsm", "internal/node/hardware", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "inventory", "netguard"},
-	"diagnosis":                 {"internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "internal/node/reserved", "inventory"},
+	"diagnosis":                 {"internal/settings/erasure", "internal/node/canary", "api", "boot", "fsm", "internal/node/boothistory", "internal/settings/bootpath", "internal/install/plan", "internal/node/nodeconfig", "internal/node/nodestate", "internal/node/reach", "internal/node/reserved", "inventory"},
 	"internal/node/reach":       {"boot", "internal/node/boothistory", "internal/node/nodestate", "internal/settings/render", "inventory"},
 	"agent/doctor":              {"agent/identity", "agent/mesh", "api", "boot", "boot/dhcp", "boot/tftp", "dns", "internal/install/rawip", "internal/settings/faults", "inventory"},
 	"agent/why":                 {"api", "diagnosis", "inventory"},
@@ -121,7 +121,7 @@ var mayImport = map[string][]string{
 	"internal/node/nodestate":     {"internal/install/plan", "internal/node/boothistory", "inventory"},
 	"internal/node/nodeconfig":    {"internal/node/boothistory", "boot", "internal/node/nodestate", "internal/settings/render", "inventory"},
 	"internal/node/canary":        {"internal/node/nodeconfig", "internal/node/reach", "internal/node/boothistory", "internal/node/nodestate", "internal/node/nodesync", "inventory"},
-	"internal/node/reserved":      {"boot", "inventory"},
+	"internal/node/reserved":      {"internal/settings/erasure", "boot", "inventory"},
 	"internal/node/boothistory":   {"internal/install/plan", "inventory"},
 	"internal/settings/render":    {"internal/install/plan", "internal/text/textfile", "inventory"},
 	"internal/settings/faults":    {"boot", "boot/dhcp", "dns", "internal/settings/bootpath", "internal/install/plan", "internal/install/netconf", "internal/settings/render", "internal/text/textfile", "inventory"},
@@ -154,7 +154,7 @@ var mayImport = map[string][]string{
 }
 
 // forAll lists the packages that every package may import. They import only each other.
-var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/lazyregexp", "internal/text/plural"}
+var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/lazyregexp", "internal/text/plural", "internal/text/finding", "internal/text/released"}
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{

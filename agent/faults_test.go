@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/netip"
 	"os"
@@ -13,9 +14,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/agenttest"
+	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -136,6 +139,26 @@ func (e faultExample) check(t *testing.T) {
 	for _, text := range found {
 		if strings.Contains(printed, text) == e.silent || !slices.Contains(section, text) {
 			t.Errorf("the rule finds %q, the status has %q, and the command prints:\n%s", text, section, printed)
+		}
+	}
+	checkCodes(t, status)
+}
+
+// checkCodes verifies that each warning has a code, and all subjects that its advice names.
+func checkCodes(t *testing.T, status api.ClusterStatus) {
+	if texts := finding.Texts(status.Findings); !slices.Equal(texts, status.Warnings) {
+		t.Errorf("the findings are %q, and the warnings %q", texts, status.Warnings)
+	}
+	for _, w := range status.Findings {
+		if w.Code == "" {
+			t.Errorf("%q has no code", w.Text)
+		}
+		if k, known := finding.KindOf(w.Code); known {
+			for _, name := range regexp.MustCompile(`\{(\w+)\}`).FindAllStringSubmatch(fmt.Sprint(k.Heading, k.Cause, k.Remedies), -1) {
+				if w.Subjects[name[1]] == "" {
+					t.Errorf("%q lacks the subject %s", w.Text, name[1])
+				}
+			}
 		}
 	}
 }

@@ -78,6 +78,7 @@ type HeadStatus struct {
 	CommitIndex  uint64              `json:"commit_index" doc:"index of the last Raft log entry known to be committed"`
 	SyncedIndex  uint64              `json:"synced_index" doc:"up to this index, the applied Raft log entries survive a power failure"`
 	Warnings     []string            `json:"warnings" doc:"problems of the head, one text for each"`
+	Findings     []Warning           `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
 	Progress     map[string]Progress `json:"progress" doc:"running downloads by the name of the node; only nodes reporting to the head"`
 	Format       int                 `json:"format" doc:"newest Raft log format supported by the head"`
 	CutOff       float64             `json:"cut_off" doc:"seconds since the last contact with a leader; 0 while the head has contact"`
@@ -171,6 +172,7 @@ type ClusterStatus struct {
 	Nodes    NodeCounts    `json:"nodes"`
 	Waiting  int           `json:"waiting" doc:"number of released addresses not yet available for reuse, because at least one head does not know of the release yet"`
 	Warnings []string      `json:"warnings" doc:"problems of heads, services, images and networks, one text for each; the problem of a head begins with the name of the head"`
+	Findings []Warning     `json:"findings,omitempty" doc:"the warnings with their codes, once for all heads that report the same problem; missing up to release 2.1.0"`
 	Advice   []string      `json:"advice" doc:"recommended settings; without an effect on the exit status of luna status --check"`
 	Problems []NodeProblem `json:"node_problems" doc:"nodes with problems; nodes with the same problem share an entry"`
 	Service  []string      `json:"service" doc:"nodes in service mode: they start a shell instead of an installation"`
@@ -188,6 +190,7 @@ type SettingsStatus struct {
 // NodeProblem is a problem of one or more nodes.
 type NodeProblem struct {
 	Kind   string   `json:"kind" enum:"failed,looping,stalled,down,incomplete" doc:"state of the nodes; incomplete: the boot continued after an error"`
+	Code   string   `json:"code,omitempty" doc:"for incomplete: the part of the node that has the problem, such as file or bmc"`
 	Stage  string   `json:"stage" doc:"last reported stage; empty for looping and down"`
 	Reason string   `json:"reason" doc:"description in one line; if the descriptions of the nodes differ only in numbers, the description of the first node"`
 	Nodes  []string `json:"nodes" doc:"names of the nodes"`

@@ -256,6 +256,7 @@ type Head struct {
 	Version      string         `json:"version"`
 	Joined       time.Time      `json:"joined"`
 	Warnings     []string       `json:"warnings" doc:"problems of the head, one text for each"`
+	Findings     []Warning      `json:"findings,omitempty" doc:"the warnings with their codes; missing up to release 2.1.0"`
 	Drained      bool           `json:"drained" doc:"the head is drained: other heads take over its services"`
 	Witness      bool           `json:"witness" doc:"the head only votes, holds no images and serves no nodes"`
 	Weight       int            `json:"weight" doc:"share of the DHCP networks and polled switches, relative to the weights of the remaining heads"`

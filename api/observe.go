@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
@@ -71,6 +72,7 @@ type NodeState nodestate.NodeState
 // Finding explains a problem of one or more nodes or machines.
 type Finding struct {
 	Rule     string          `json:"rule" doc:"name of the rule that found the cause"`
+	Code     string          `json:"code,omitempty" doc:"kind of the problem, which is the same in the status, luna doctor and luna why. A code never changes"`
 	Nodes    []string        `json:"nodes" doc:"nodes with the problem; with a selection, only selected nodes"`
 	Others   []string        `json:"others" doc:"nodes with the same problem outside of the selection"`
 	Machines []inventory.MAC `json:"machines,omitempty" doc:"unknown machines with the problem"`
@@ -96,14 +98,14 @@ type RelatedChange struct {
 }
 
 // Remedy is a command against a problem.
-type Remedy struct {
-	Command string `json:"command"`
-	Effect  string `json:"effect" doc:"the effect of the command in a few words"`
-}
+type Remedy = finding.Remedy
+
+// Warning is a problem of the heads or of a setting, with a code for programs and a text for people.
+type Warning = finding.Warning
 
 // variable matches the parts of a message that may differ between nodes with the same problem: MAC addresses and UUIDs, long words
 // such as serial numbers, and numbers.
-var variable = lazyregexp.New(`[[:xdigit:]]+([:-][[:xdigit:]]+){4,}|[[:alnum:]]{8,}|[0-9]+`)
+var variable = lazyregexp.New(`[[:xdigit:]]+([:-][[:xdigit:]]+){4,}|[[:alnum:]]{8,}|[0-9]+(\.[0-9]+)*`)
 
 // Pattern returns a text that is the same for the messages of nodes with the same problem.
 func Pattern(message string) string {

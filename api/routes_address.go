@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -27,8 +28,9 @@ func addressRoutes(s *server) {
 	on(s, RoleReader, "GET", "/v1/addresses/reserved", "List the old addresses that machines may still have", func(ctx context.Context, _ *struct{}) (*body[[]ReservedAddress], error) {
 		inv := backend(ctx).View()
 		out := &body[[]ReservedAddress]{Body: []ReservedAddress{}}
+		restarts := erasure.RestartsIn(inv)
 		for u := range inv.ReservedAddresses() {
-			out.Body = append(out.Body, reservedAddress(inv, u))
+			out.Body = append(out.Body, ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: reserved.Remedy(inv, restarts, u)})
 		}
 		return out, nil
 	})
@@ -55,10 +57,6 @@ func addressRoutes(s *server) {
 		}
 		return out, nil
 	})
-}
-
-func reservedAddress(inv *inventory.Inventory, u *inventory.UsedAddress) ReservedAddress {
-	return ReservedAddress{Address: u.Addr, Name: u.Name, Interface: u.Interface, User: inv.UserOf(u), Remedy: reserved.Remedy(inv, u)}
 }
 
 // ReservedAddresses lists the old addresses that machines may still have.

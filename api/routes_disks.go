@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -110,7 +111,7 @@ func orderDisks(ctx context.Context, s *server, selection string, c inventory.Re
 			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name,
 				"group '%s' of node '%s' has no disk layout, so each boot without localboot installs the node", g.Name, n.Name)
 		case !c.Wipe:
-			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name, "node '%s': %s. To permit this, add --wipe", n.Name, bootpath.MessageForeign)
+			return nil, inventory.Errorf(inventory.KindRefused, "node", n.Name, "node '%s': %s. To permit this, add --wipe", n.Name, released.ForeignData)
 		}
 		c.Nodes = append(c.Nodes, n.Name)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/stmcginnis/gofish/common"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // This file selects the computer system of a machine. A BMC can also list other blades, or a board with GPUs.
@@ -62,7 +64,7 @@ func selectionAdvice(links []string) string {
 		ids = append(ids, printable(path.Base(link)))
 	}
 	slices.Sort(ids)
-	return fmt.Sprintf("select one of %s with `luna node set NODE bmc_system=ID`", strings.Join(ids, ", "))
+	return fmt.Sprintf("select one of %s with `luna node set NODE %s`", strings.Join(ids, ", "), released.SelectSystem)
 }
 
 // onlyHost returns the only system that can boot. An unreadable system could be a second blade, so the BMC must then show that

@@ -69,7 +69,8 @@ func dial(ctx context.Context, t Target, op Op) (*session, error) {
 		if errors.Is(ctx.Err(), context.Canceled) {
 			return nil, interrupted(ctx)
 		}
-		within := time.Since(start).Round(time.Second / 10)
+		end, _ := ctx.Deadline() // and not the present time, which differs between BMCs with the same fault
+		within := end.Sub(start).Round(time.Second / 10)
 		if errors.Is(err, errFull) {
 			return nil, fmt.Errorf("%w: %s had no session free within %s: close others, or wait a minute until it forgets them", ErrNoAnswer, s.addr(), within)
 		}

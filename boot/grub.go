@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -104,8 +105,8 @@ func cardsOf(inv *inventory.Inventory, n *inventory.Node) string {
 
 // The beginnings of the messages of a node whose GRUB has given up a version.
 const (
-	MessageKernelRefused = "GRUB refuses the kernel"
-	MessageInitrdRefused = "GRUB cannot start the kernel with its initrd"
+	MessageKernelRefused = released.KernelRefused
+	MessageInitrdRefused = released.InitrdRefused
 )
 
 // grubFailure returns the message for a GRUB that has failed repeatedly in a step, while the head answered.

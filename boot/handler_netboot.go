@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -60,7 +61,7 @@ func checkNetboot(inv *inventory.Inventory, n *inventory.Node, entry *inventory.
 	program, isUploaded := bootpath.ProgramOf(inv, entry.EFI)
 	needsUEFI := isUploaded && !program.Linux && entry.Kernel == ""
 	if needsUEFI && processors[arch] != "" && arch != program.EFI {
-		return fmt.Errorf("netboot entry '%s' cannot start: it needs UEFI for %s, but the machine has a BIOS or another architecture", entry.Name, program.EFI)
+		return fmt.Errorf(released.OfEntry+"%s' cannot start: it needs UEFI for %s, but the machine has a BIOS or another architecture", entry.Name, program.EFI)
 	}
 	g, _ := inv.GroupByID(n.Group) // each node has a group
 	return cmp.Or(bootpath.CheckNetbootChain(inv, g, entry), bootpath.CheckNetbootFiles(inv, entry))
@@ -165,7 +166,7 @@ func (h netbootFiles) failed(w http.ResponseWriter, r *http.Request) {
 		firmware = "UEFI"
 	}
 	if n, ok := h.View().NodeByMAC(mac); ok && r.Method != http.MethodHead {
-		text := fmt.Sprintf("netboot entry '%s' has failed: it does not start with %s, or it has ended with an error. The console has the details", entry.Name, firmware)
+		text := fmt.Sprintf(released.OfEntry+"%s' has failed: it does not start with %s, or it has ended with an error. The console has the details", entry.Name, firmware)
 		h.Report(n, Report{Stage: StageBootRequest, Failed: true, Message: text})
 	}
 	send(w, plain, []byte("recorded\n"))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -55,7 +56,7 @@ func (in installation) unsupported(optional bool) problem.Problem {
 		return problem.Problem{}
 	}
 	// The command comes first, because installers print only 200 bytes of a refusal.
-	text := fmt.Sprintf("the installer in osimage '%[1]s' is too old: run 'luna osimage pack %[1]s' and restart the node. The installer cannot %[2]s",
+	text := released.OldInstaller.With(in.image.Name) + fmt.Sprintf(": run 'luna osimage pack %[1]s' and restart the node. The installer cannot %[2]s",
 		in.image.Name, strings.Join(missing, ", or "))
 	return problem.Problem{Topic: cmp.Or(lack, problem.Topic{Kind: problem.OldInstaller}), Text: text}
 }

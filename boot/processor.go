@@ -1,6 +1,9 @@
 package boot
 
-import "github.com/clustervision/luna/inventory"
+import (
+	"github.com/clustervision/luna/internal/text/released"
+	"github.com/clustervision/luna/inventory"
+)
 
 // processors maps the names of iPXE (${buildarch}) and GRUB (${grub_cpu}) to the architectures of image versions. iPXE for a BIOS
 // is a program with 32 bits.
@@ -9,7 +12,7 @@ var processors = map[string]string{
 }
 
 // MessageOtherProcessor is a part of the reason why a machine cannot boot a version for another architecture.
-const MessageOtherProcessor = "the machine has the architecture"
+const MessageOtherProcessor = released.Architecture
 
 // checkProcessor returns an error if a machine cannot run an image version. An unknown architecture passes.
 func checkProcessor(machine string, n *inventory.Node, image *inventory.OSImage, v *inventory.ImageVersion) error {
@@ -17,6 +20,5 @@ func checkProcessor(machine string, n *inventory.Node, image *inventory.OSImage,
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "node", n.Name,
-		"%[1]s %[2]s, but version %[3]s of osimage '%[4]s' is for %[5]s: move node '%[6]s' to a group with an osimage for %[2]s",
-		MessageOtherProcessor, machine, v.ID, image.Name, v.Arch, n.Name)
+		"%s: move node '%s' to a group with an osimage for %s", released.OtherArchitecture.With(machine, v.ID, image.Name, v.Arch), n.Name, machine)
 }

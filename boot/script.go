@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -182,7 +183,7 @@ func (s Site) kernel(n *inventory.Node, ticket string) (script, error) {
 	data := s.script(n.MAC, ticket, at)
 	data.Node = n.Name
 	if entry, ok := netbootOf(s.Inventory, n, ticket); ok {
-		return data, fmt.Errorf("netboot entry '%s' is selected, and only iPXE can start it", entry.Name)
+		return data, fmt.Errorf(released.OfEntry+"%s' is selected, and only iPXE can start it", entry.Name)
 	}
 	image, version, err := s.version(n)
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -33,7 +34,7 @@ func TestWaitForAddress(t *testing.T) {
 		c := newCluster(t)
 		c.answer(t, time.Hour, true, "node001", "node002")
 		c.change(t, 10*time.Minute, tt.document)
-		c.facts.Cluster.Warnings = reserved.Waits(c.View())
+		c.facts.Cluster.Findings = reserved.Waits(c.View())
 		c.facts.Power = map[string]api.PowerResult{"node001": {Error: "wrong password"}}
 		for _, state := range api.NodeStates {
 			for _, selected := range [][]string{nil, {"node001"}} {
@@ -45,12 +46,12 @@ func TestWaitForAddress(t *testing.T) {
 			}
 		}
 		writeFinding(&text, ruleFor(t, tt.rule, c.explain(api.NodeState{State: api.NodeNew}, "node001")))
-		for _, line := range slices.Concat(c.facts.Cluster.Warnings, reserved.Status(c.View())) {
+		for _, line := range slices.Concat(finding.Texts(c.facts.Cluster.Findings), reserved.Status(c.View())) {
 			text.WriteString("status: " + line + "\n")
 		}
 
 		c.answer(t, time.Minute, false, "node001", "node002")
-		c.facts.Cluster.Warnings = reserved.Waits(c.View())
+		c.facts.Cluster.Findings = reserved.Waits(c.View())
 		if all := c.explain(api.NodeState{State: api.NodeNew}); slices.ContainsFunc(all, func(f api.Finding) bool { return f.Rule == tt.rule }) {
 			t.Errorf("%s, after the last answer: %+v", tt.rule, all)
 		}

@@ -5,66 +5,87 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
-	"github.com/clustervision/luna/inventory"
+	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/finding"
 )
 
-// erases ends the effect of each command that can lead to an installation on a disk.
-const erases = ". An installation can erase the disk"
+// Short names for the tables of the rules.
+type remedies = []api.Remedy
 
-var (
-	// bootsAgain matches the commands after which a machine boots from the heads.
-	bootsAgain = lazyregexp.New(`^lpower \S+ (on|reset|cycle)$|^ssh \S+ reboot$| nextboot \S+ pxe| service=no$|^luna node (assign|redeploy) `)
-	// aboutImage matches the commands for the osimage and the scripts, which a system on a disk no longer uses.
-	aboutImage = lazyregexp.New(`^(lchroot|luna osimage|luna log group/)`)
-	// needsBMC matches the commands that work only with a BMC.
-	needsBMC = lazyregexp.New(`^(lpower|luna node bmc|luna node console|luna node nextboot) `)
+var try = finding.Try
+
+const (
+	restarts      = finding.Restarts
+	endsLocalBoot = finding.EndsLocalBoot
+	reinstalls    = finding.Reinstalls
+	startsService = finding.StartsService
+	needsBMC      = finding.NeedsBMC
+	ofImage       = finding.OfImage
+	ofSettings    = finding.OfSettings
 )
 
-// hasScriptRoot reports whether a script provides the root file system. Such a script usually creates partitions.
-func hasScriptRoot(g *inventory.Group) bool { return bootpath.Root(g.GroupSettings) == plan.RootScript }
-
-func (n *node) installsOnDisk() bool {
-	return n.group != nil && (hasScriptRoot(n.group) || bootpath.Root(n.group.GroupSettings) == plan.RootDisk)
+// erasedBy asks package erasure about the boot to which a remedy leads. It returns a warning, or "".
+func (n *node) erasedBy(r api.Remedy) string {
+	after := *n.Node
+	after.LocalBoot = n.LocalBoot && !r.Has(endsLocalBoot)
+	switch {
+	case r.Has(reinstalls):
+		return n.site.restarts.OfRequest(n.Node, strings.Fields(r.Command))
+	case r.Has(restarts | endsLocalBoot):
+		return n.site.restarts.Of(&after)
+	}
+	return ""
 }
 
-// bootErases reports whether the next boot of the node can erase its disk.
-func (n *node) bootErases() bool {
-	return n.installsOnDisk() && !n.LocalBoot && !n.site.Inventory.IsInstalled(n.Node)
+// adapt returns the command that has the effect of a remedy on the node.
+func (n *node) adapt(r api.Remedy, nodes string) api.Remedy {
+	r.Command = strings.TrimSpace(r.Command) // without options
+	switch {
+	case r.Has(startsService) && n.LocalBoot: // localboot has priority over service
+		r.Command += " localboot=no"
+		r.Effect += ". Afterwards, set service=no and localboot=yes together"
+		r.Traits |= endsLocalBoot
+	case r.Has(endsLocalBoot) && !n.LocalBoot && n.site.Inventory.IsInstalled(n.Node):
+		return try(reinstall+nodes, r.Effect, reinstalls)
+	}
+	return r
 }
 
-// advise returns the commands that work for the node. A command that can erase a disk says so, and comes after a harmless command.
-func (n *node) advise(all []api.Remedy) (list []api.Remedy) {
+// advise returns the commands that work for the node, which stands for the nodes of a hostlist. A command that can erase a disk
+// says so, and comes after the harmless commands.
+func (n *node) advise(all []api.Remedy, nodes string) (list []api.Remedy) {
 	var harmful []api.Remedy
 	for _, r := range all {
-		r.Command = strings.TrimSpace(r.Command)                         // without options
-		if n.LocalBoot && strings.HasSuffix(r.Command, " service=yes") { // localboot has priority over service
-			r.Command += " localboot=no"
-			r.Effect += ". Afterwards, set service=no and localboot=yes together"
-		}
-		if strings.HasSuffix(r.Command, " localboot=no") || n.bootErases() && bootsAgain.MatchString(r.Command) {
-			r.Effect += erases
-		}
-		if nodes, ok := strings.CutSuffix(r.Command, " localboot=no"); ok && !n.LocalBoot && n.site.Inventory.IsInstalled(n.Node) {
-			r.Command = strings.Replace(nodes, "node set", "node reinstall", 1)
-		}
+		r = n.adapt(r, nodes)
+		warning := n.erasedBy(r)
+		r.Effect = erasure.After(r.Effect, warning)
 		switch {
-		case needsBMC.MatchString(r.Command) && !n.hasBMC():
+		case r.Has(needsBMC) && !n.hasBMC():
 		case n.isRefusedRollback(r.Command):
-		case n.isLocal && aboutImage.MatchString(r.Command):
+		case r.Has(ofImage) && n.isLocal:
 		case slices.ContainsFunc(list, func(has api.Remedy) bool { return has.Command == r.Command }):
-		case strings.HasSuffix(r.Effect, erases):
+		case warning != "" || r.Has(finding.Erases):
 			harmful = append(harmful, r)
 		default:
 			list = append(list, r)
 		}
 	}
 	if len(list) == 0 {
-		list = try(showNode(n), "show the settings and the last boots of the node")
+		list = remedies{try(showNode(n), "show the settings and the last boots of the node")}
 	}
 	return append(list, harmful...)
+}
+
+// withErasures adds to the remedies that restart nodes what these boots erase. The nodes need not be alike.
+func (s *site) withErasures(all []api.Remedy, nodes []string) []api.Remedy {
+	list := remedies{}
+	for _, r := range all {
+		if r.Has(restarts) {
+			r.Effect = erasure.After(r.Effect, s.restarts.OfAll(nodes))
+		}
+		list = append(list, r)
+	}
+	return list
 }
 
 func showNode(n *node) string { return "luna node show " + n.Name }
@@ -74,5 +95,5 @@ func (n *node) byHand(r *rule) []api.Remedy {
 	if r.manual == "" || n.hasBMC() {
 		return nil
 	}
-	return try(showNode(n), "the node has no BMC, so "+r.manual+". This command shows the progress of the boot")
+	return remedies{try(showNode(n), "the node has no BMC, so "+r.manual+". This command shows the progress of the boot")}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -46,7 +47,7 @@ func hasNewCertificate(n *node) *match {
 // lacksSystem matches the errors of package bmc that ask for the ID of a computer system.
 func lacksSystem(n *node) *match {
 	reason := n.site.Power[n.Name].Error
-	if !strings.Contains(reason, "bmc_system=ID") {
+	if !strings.Contains(reason, released.SelectSystem) {
 		return nil
 	}
 	return because().with("reason", reason)

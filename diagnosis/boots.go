@@ -19,123 +19,123 @@ var bootRules = []rule{
 		name: "restarts-after-installation", system: true, fields: softwareFields, node: restartsInstalled,
 		heading: "the system reboots soon after the installation",
 		cause:   "the installation succeeds, and the machine restarts soon after. Possible causes: the operating system crashes or hangs, or a service, the BMC or a person restarts the machine",
-		remedies: try(
-			"luna log group/{group} --diff", "show the changes of the postscript",
-			"luna osimage versions {image}", "check whether the problem began with a new version",
-			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot"),
+		remedies: remedies{
+			try("luna log group/{group} --diff", "show the changes of the postscript", ofImage, ofSettings),
+			try("luna osimage versions {image}", "check whether the problem began with a new version", ofImage, ofSettings),
+			try("luna node set {node} service=yes", "stop the loop: start a shell at the next boot", startsService)},
 	},
 	{
-		name: "restarts-during-installation", system: true, fields: softwareFields, node: restarts,
+		name: "restarts-during-installation", system: true, fields: softwareFields, node: restartsEarly,
 		heading: "the machine reboots during the installation",
 		cause:   "the machine restarts before the installation is complete, last at {stage}",
-		remedies: try(
-			"luna node set {node} service=yes", "stop the loop: start a shell at the next boot",
-			"luna osimage show {image}", "check the kernel modules and the kernel options of the osimage"),
+		remedies: remedies{
+			try("luna node set {node} service=yes", "stop the loop: start a shell at the next boot", startsService),
+			try("luna osimage show {image}", "check the kernel modules and the kernel options of the osimage", ofImage, ofSettings)},
 	},
 	{
 		name: "slow-download", node: isSlow,
 		heading: "a slow link delays the download",
 		cause:   "the download is {factor} times slower than on other nodes: the link of the node is slow, or the uplink of the switch is overloaded",
-		remedies: try(
-			"luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port"),
+		remedies: remedies{
+			try("luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port")},
 	},
 	{
 		name: "boots-from-disk", manual: setBootOrder, node: bootsFromDisk,
 		heading: "the machine runs a system without a network boot",
 		cause:   "an operating system on the machine requests an address, but the firmware does not: the machine has not restarted, or the network is not first in the boot order",
-		remedies: try(
-			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
-			"lpower {nodes} cycle", "restart the machine"),
+		remedies: remedies{
+			try("luna node nextboot {nodes} pxe --persistent", "boot from the network", restarts, needsBMC),
+			try("lpower {nodes} cycle", "restart the machine", restarts, needsBMC)},
 	},
 	{
 		name: "wrong-mac", fields: "mac", apart: true, node: hasOtherMAC,
 		heading: "the machine appears with another MAC address",
 		cause:   "the node has the MAC address {wrong}, but its machine probably has {mac}",
-		remedies: try(
-			"luna node assign {node} {mac}", "correct the MAC address. Compare it with the label of the machine first: the machine gets the secrets of the node"),
+		remedies: remedies{
+			try("luna node assign {node} {mac}", "correct the MAC address. Compare it with the label of the machine first: the machine gets the secrets of the node", restarts)},
 	},
 	{
 		name: "unknown-mac", fields: "mac", node: mayHaveOtherMAC,
 		heading: "the MAC address is probably wrong",
 		cause:   "no machine has the MAC address {wrong} of the node, but unknown machines request addresses in network {network}: the MAC address is probably wrong",
-		remedies: try(
-			"luna node list --unknown", "list the unknown machines",
-			"luna node assign {node} MAC", "assign the right machine to the node"),
+		remedies: remedies{
+			try("luna node list --unknown", "list the unknown machines"),
+			try("luna node assign {node} MAC", "assign the right machine to the node", restarts)},
 	},
 	{
 		name: "no-request", manual: setBootOrder, node: hasLinkOnly,
 		heading: "the machine has a link, but sends no DHCP request",
 		cause:   "the machine is connected to switch {switch}, port {port}, and has sent no DHCP request: the network is not in the boot order of the firmware, the machine does not restart, or the port drops packets without a VLAN tag or without LACP",
-		remedies: try(
-			"luna node nextboot {nodes} pxe --persistent", "boot from the network",
-			"lpower {nodes} cycle", "restart the machine",
-			"luna cluster listmacs", "find the switch port. "+portSettings),
+		remedies: remedies{
+			try("luna node nextboot {nodes} pxe --persistent", "boot from the network", restarts, needsBMC),
+			try("lpower {nodes} cycle", "restart the machine", restarts, needsBMC),
+			try("luna cluster listmacs", "find the switch port. "+portSettings)},
 	},
 	{
 		name: "no-connection", fields: "mac", node: isMissing,
 		heading: "no request from the machine reaches the heads",
 		cause:   "no head has seen a request of the machine: the machine is off, the cable or the VLAN of the switch port is wrong, the network is not in the boot order of the firmware, or the MAC address {wrong} is wrong",
-		remedies: try(
-			"lpower {nodes} status", "check whether the machine is on",
-			"luna cluster listmacs", "check whether a switch has the MAC address. "+portSettings,
-			"luna node list --unknown", "check whether the machine has a different MAC address"),
+		remedies: remedies{
+			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
+			try("luna cluster listmacs", "check whether a switch has the MAC address. "+portSettings),
+			try("luna node list --unknown", "check whether the machine has a different MAC address")},
 	},
 	{
 		name: "boot-not-begun", node: hasOnlyRequested,
 		heading: "the boot has not got past the first request",
 		cause:   "a head has seen a request of the machine, but the boot has not begun yet: the machine has only just started, or has stopped after the request",
-		remedies: try(
-			"luna node show {node}", "wait a moment, and show the progress",
-			"lpower {nodes} status", "check whether the machine is on"),
+		remedies: remedies{
+			try("luna node show {node}", "wait a moment, and show the progress"),
+			try("lpower {nodes} status", "check whether the machine is on", needsBMC)},
 	},
 	{
 		name: "network-silent", system: true, fields: networkFields, node: networkIsSilent,
 		heading: "network {network} is unreachable",
 		cause:   "no node in network {network} answers any longer: the head that answers DHCP has lost its link to the network, or the network or the power has failed",
-		remedies: try(
-			"luna status", "find the head that answers DHCP, and check its link",
-			"lpower {nodes} status", "check whether the machines are on"),
+		remedies: remedies{
+			try("luna status", "find the head that answers DHCP, and check its link"),
+			try("lpower {nodes} status", "check whether the machines are on", needsBMC)},
 	},
 	{
 		name: "stopped-answering", system: true, fields: networkFields, node: stoppedAnswering,
 		heading: "the system has crashed or lost its network",
 		cause:   "the operating system was up, and has stopped answering: the system has crashed, is overloaded, or has lost its network",
-		remedies: try(
-			"lpower {nodes} status", "check whether the machine is on",
-			"lpower {nodes} cycle", "restart the machine, if nobody can log in"),
+		remedies: remedies{
+			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
+			try("lpower {nodes} cycle", "restart the machine, if nobody can log in", restarts, needsBMC)},
 	},
 	{
 		name: "script-hangs", fields: scriptFields, node: runsScript,
 		heading: "the {script} hangs",
 		cause:   "the {script} of group {group} does not end: a command waits for input, for a device or for a server. Or the machine was switched off",
-		remedies: try(
-			"luna node show {node} --script install", "show the script of the node",
-			"luna node console {node}", "show the last output, if the group has console=yes",
-			"luna node set {node} service=yes", "start a shell at the next boot, to try the commands"),
+		remedies: remedies{
+			try("luna node show {node} --script install", "show the script of the node"),
+			try("luna node console {node}", "show the last output, if the group has console=yes", needsBMC),
+			try("luna node set {node} service=yes", "start a shell at the next boot, to try the commands", startsService)},
 	},
 	{
 		name: "installer-stopped", fields: softwareFields, node: installerStopped,
 		heading: "the installer has stopped reporting",
 		cause:   "the installer has sent no report since {stage}: the machine was switched off, has crashed, or has lost its network",
-		remedies: try(
-			"lpower {nodes} status", "check whether the machine is on",
-			"luna node show {node} --script install", "check whether a script waits for input",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
+			try("luna node show {node} --script install", "check whether a script waits for input"),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: ruleBooting, system: true, node: isBootingNormally,
 		heading:  "the boot is still in progress",
 		cause:    "the node is booting, and no problem is known yet",
-		remedies: try("luna node show {node}", "show the progress"),
+		remedies: remedies{try("luna node show {node}", "show the progress")},
 	},
 	{
 		name: "unexplained", system: true, fields: softwareFields, node: unexplained,
 		heading: "the cause is unknown",
 		cause:   "no known cause fits the observations",
-		remedies: try(
-			"luna node show {node}", "show the state of the node",
-			"lpower {nodes} status", "check whether the machine is on",
-			"luna status", "check the heads"),
+		remedies: remedies{
+			try("luna node show {node}", "show the state of the node"),
+			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
+			try("luna status", "check the heads")},
 	},
 }
 
@@ -172,7 +172,7 @@ func restartsInstalled(n *node) *match {
 	return n.withGroup(because(n.recentBoots()...))
 }
 
-func restarts(n *node) *match {
+func restartsEarly(n *node) *match {
 	if n.state.State != api.NodeLooping {
 		return nil
 	}
@@ -323,98 +323,98 @@ var furtherRules = []rule{
 		name: "critical-health", further: true, apart: true, node: hasCriticalHealth,
 		heading: "the BMC reports a critical fault",
 		cause:   "the BMC reports a critical health. Newest critical event: {event}",
-		remedies: try(
-			"luna node bmc {nodes} --log", "show the newest events",
-			"luna node bmc {nodes}", "after the repair: read the health again"),
+		remedies: remedies{
+			try("luna node bmc {nodes} --log", "show the newest events", needsBMC),
+			try("luna node bmc {nodes}", "after the repair: read the health again", needsBMC)},
 	},
 	{
 		name: "bmc-certificate", further: true, node: hasNewCertificate,
 		heading:  "the BMC certificate has changed",
 		cause:    "the BMC has another certificate than at the first contact, so Luna sends no password",
-		remedies: try("luna node bmc {nodes} --accept-certificate", "after a new mainboard or a firmware update: compare and accept the certificate"),
+		remedies: remedies{try("luna node bmc {nodes} --accept-certificate", "after a new mainboard or a firmware update: compare and accept the certificate", needsBMC)},
 	},
 	{
 		name: "bmc-system", further: true, node: lacksSystem,
 		heading:  "bmc_system does not select a system of the BMC",
 		cause:    "{reason}",
-		remedies: try("luna node set {node} bmc_system=ID", "name the computer system of the node"),
+		remedies: remedies{try("luna node set {node} bmc_system=ID", "name the computer system of the node")},
 	},
 	{
 		name: "bmc-silent", further: true, node: func(n *node) *match { return n.bmcError(true) },
 		heading: "the BMC is unreachable",
 		cause:   "{reason}",
-		remedies: try(
-			"luna node show {nodes} --bmc", "show the address and the user of the BMC",
-			"lpower {nodes} status", "try again"),
+		remedies: remedies{
+			try("luna node show {nodes} --bmc", "show the address and the user of the BMC"),
+			try("lpower {nodes} status", "try again", needsBMC)},
 	},
 	{
 		name: "bmc-error", further: true, node: func(n *node) *match { return n.bmcError(false) },
 		heading: "the BMC refuses requests",
 		cause:   "the BMC refuses the request: {reason}",
-		remedies: try(
-			"luna node show {nodes} --bmc", "show the user of the BMC",
-			"ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC"),
+		remedies: remedies{
+			try("luna node show {nodes} --bmc", "show the user of the BMC"),
+			try("ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC", restarts)},
 	},
 	{
 		name: "failed-redeployment", further: true, node: failedRedeployment,
 		heading: "the last redeployment failed",
 		cause:   "the last redeployment of the node has failed: {reason}",
-		remedies: try(
-			"luna node show {node}", "show the last boots and their problems",
-			"luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options"),
+		remedies: remedies{
+			try("luna node show {node}", "show the last boots and their problems"),
+			try("luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options", restarts)},
 	},
 	{
 		name: "failed-change", further: true, node: runsFailedChange,
 		heading: "the running change failed on a canary",
 		cause:   "the node has booted with a version or with settings that have failed on the canary {canaries}",
-		remedies: try(
-			"luna why {canaries}", "show what is wrong, and how to take the change back",
-			"luna node redeploy {nodes} --settings", "after the correction, and when no job runs: restart the nodes"),
+		remedies: remedies{
+			try("luna why {canaries}", "show what is wrong, and how to take the change back"),
+			try("luna node redeploy {nodes} --settings", "after the correction, and when no job runs: restart the nodes", restarts)},
 	},
 	{
 		name: "failed-setup", further: true, node: lacksSetup,
 		heading: "a file or an account is missing",
 		cause:   "the node did not get a file or an account at its boot: {problem}",
-		remedies: try(
-			"luna node sync {nodes} --dry-run", "show what the node still lacks, with the reason",
-			"luna node sync {nodes}", "after the correction: give the node its files and accounts",
-			"luna node redeploy {nodes} --force", "when no job runs: only the next boot ends this finding"),
+		remedies: remedies{
+			try("luna node sync {nodes} --dry-run", "show what the node still lacks, with the reason"),
+			try("luna node sync {nodes}", "after the correction: give the node its files and accounts"),
+			try("luna node redeploy {nodes} --force", "when no job runs: only the next boot ends this finding", restarts)},
 	},
 	{
 		name: "failed-command", further: true, node: hasProblems,
 		heading: "a step of the boot reported an error",
 		cause:   "an error did not stop the boot: {problem}",
-		remedies: try(
-			"luna node show {node}", "show all errors of the boot in the row problems",
-			showGroupLog, "show the changes of the scripts"),
+		remedies: remedies{
+			try("luna node show {node}", "show all errors of the boot in the row problems"),
+			try(showGroupLog, "show the changes of the scripts", ofImage, ofSettings)},
 	},
 	{
 		name: "shared-port", further: true, node: sharesPort,
 		heading:  "several nodes have the same switch port",
 		cause:    "the nodes {shared} have the same switch port: {switch}, port {port}",
-		remedies: try("luna node set {node} port=PORT", "correct the port of a node"),
+		remedies: remedies{try("luna node set {node} port=PORT", "correct the port of a node")},
 	},
 	{
 		name: "wrong-port", further: true, apart: true, node: hasWrongPort,
 		heading: "the machine is cabled to another switch port",
 		cause:   "the machine is connected to switch {switch}, port {port}, and not to the port in the inventory. Two machines may be exchanged",
-		remedies: try(
-			"luna node set {node} switch={switch} port={port}", "correct the port in the inventory",
-			"luna cluster listmacs", "compare all ports"),
+		remedies: remedies{
+			try("luna node set {node} switch={switch} port={port}", "correct the port in the inventory"),
+			try("luna cluster listmacs", "compare all ports")},
 	},
 	{
 		name: "never-installed", further: true, node: runsWithoutBoot,
 		heading: "a system that Luna did not install has the address",
 		cause:   "the address of the node answers pings, but the node has never booted from these heads: the machine runs an earlier installation, the network is not first in the boot order, or a different machine has the address",
-		remedies: try(
-			"ssh {node} uptime", "check which machine answers, and when the machine has started",
-			"luna node nextboot {nodes} pxe --persistent", "boot from the network at the next start"),
+		remedies: remedies{
+			try("ssh {node} uptime", "check which machine answers, and when the machine has started"),
+			try("luna node nextboot {nodes} pxe --persistent", "boot from the network at the next start", restarts, needsBMC)},
 	},
 	{
 		name: "old-version", further: true, node: isOutdated,
 		heading:  "the image version is outdated",
 		cause:    "the node runs version {version} of osimage {image}, and its target version is {wanted}",
-		remedies: try("luna node redeploy {nodes}", "when no job runs: restart the nodes with the target version"),
+		remedies: remedies{try("luna node redeploy {nodes}", "when no job runs: restart the nodes with the target version", restarts)},
 	},
 }
 

@@ -37,7 +37,7 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 		f.Evidence = append(f.Evidence, n.othersEvidence(o, effects))
 	}
 	for i := range back {
-		back[i].Command = m.command(back[i].Command)
+		back[i].Command = m.values.Command(back[i].Command)
 	}
 	f.Changes = n.byEntry(effects)
 	for _, c := range f.Changes[:min(len(f.Changes), maxUndos)] {

@@ -8,12 +8,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -93,8 +91,8 @@ func (s *site) explain(n *node) {
 	}
 }
 
-// finding is a finding in preparation.
-type finding struct {
+// draft is a finding in preparation.
+type draft struct {
 	api.Finding
 	rule  *rule
 	match *match
@@ -103,17 +101,17 @@ type finding struct {
 
 // add adds a node to the finding with the same cause, or to a new finding.
 func (s *site) add(r *rule, n *node, m *match) {
-	key := fmt.Sprint(r.name, " ", n.state.State, " ", api.Pattern(m.fill(r.cause)), n.isLocal, n.LocalBoot, n.staysLocal, n.bootErases())
+	key := fmt.Sprint(r.name, " ", n.state.State, " ", api.Pattern(m.fill(r.cause)), n.isLocal, n.LocalBoot, n.staysLocal, s.restarts.Of(n.Node))
 	if r.apart {
 		key += n.Name
 	}
-	for _, c := range m.remedies(r) { // nodes share a finding only if the same commands help
-		key += "\n" + c.Command
+	for _, c := range m.remedies(r) { // nodes share a finding only if the same commands help, and erase the same
+		key += "\n" + c.Command + n.erasedBy(c)
 	}
 	f, ok := s.byCause[key]
 	if !ok {
-		f = &finding{rule: r, match: m, first: n}
-		f.Rule, f.State, f.Nodes, f.Others = r.name, n.state.State, []string{}, []string{}
+		f = &draft{rule: r, match: m, first: n}
+		f.Rule, f.Code, f.State, f.Nodes, f.Others = r.name, r.name, n.state.State, []string{}, []string{}
 		s.findings, s.byCause[key] = append(s.findings, f), f
 	}
 	if s.selected == nil || s.selected[n.Name] {
@@ -121,6 +119,9 @@ func (s *site) add(r *rule, n *node, m *match) {
 			f.match, f.first = m, n // the evidence of a selected node
 		}
 		f.Nodes = append(f.Nodes, n.Name)
+		if since := n.state.Since; !since.IsZero() && (f.Since.IsZero() || since.Before(f.Since)) {
+			f.Since = since
+		}
 	} else {
 		f.Others = append(f.Others, n.Name)
 	}
@@ -130,13 +131,10 @@ func (s *site) add(r *rule, n *node, m *match) {
 			f.Machines = append(f.Machines, mac)
 		}
 	}
-	if since := n.state.Since; !since.IsZero() && (f.Since.IsZero() || since.Before(f.Since)) {
-		f.Since = since
-	}
 }
 
 // complete fills in the texts, the related changes and the commands.
-func (s *site) complete(f *finding) api.Finding {
+func (s *site) complete(f *draft) api.Finding {
 	r, m, out := f.rule, f.match, f.Finding
 	all := slices.Concat(f.Nodes, f.Others)
 	m = m.with("node", f.first.Name).with("nodes", inventory.CompressHostlist(f.Nodes)) // commands never change unselected nodes
@@ -152,7 +150,7 @@ func (s *site) complete(f *finding) api.Finding {
 	}
 	out.Remedies = append(f.first.byHand(r), m.remedies(r)...)
 	f.first.addChanges(&out, r, m)
-	out.Remedies = f.first.advise(out.Remedies)
+	out.Remedies = f.first.advise(out.Remedies, m.values.Command("{nodes}"))
 	return out
 }
 
@@ -229,40 +227,10 @@ const (
 	stateMachine  = "unknown"
 )
 
-// inBraces matches a name in the text of a rule.
-var inBraces = lazyregexp.New(`\{\w+\}`)
-
 // fill replaces the names in braces.
-func (m *match) fill(text string) string {
-	return inBraces.ReplaceAllStringFunc(text, func(name string) string { return m.values[strings.Trim(name, "{}")] })
-}
-
-// unquoted matches a value that a shell does not change.
-var unquoted = lazyregexp.New(`^[\w@%+=:,./\[\]-]*$`)
-
-// optionList matches several options that a shell does not change.
-var optionList = lazyregexp.New(`^( ?--[\w@+=,./-]+)+$`)
-
-// command replaces the names in braces with quoted values, because a machine or a switch can choose a value.
-func (m *match) command(text string) string {
-	quoted := match{values: map[string]string{}}
-	for name, v := range m.values {
-		if !unquoted.MatchString(v) && (name != "options" || !optionList.MatchString(v)) {
-			v = "'" + strings.ReplaceAll(v, "'", `'\''`) + "'"
-		}
-		quoted.values[name] = v
-	}
-	return quoted.fill(text)
-}
+func (m *match) fill(text string) string { return m.values.Fill(text) }
 
 // remedies returns the commands of the rule for a match.
 func (m *match) remedies(r *rule) []api.Remedy {
-	list := []api.Remedy{}
-	for _, c := range r.remedies {
-		if c.Command == m.useless {
-			continue
-		}
-		list = append(list, api.Remedy{Command: m.command(c.Command), Effect: m.fill(c.Effect)})
-	}
-	return list
+	return m.values.Remedies(slices.DeleteFunc(slices.Clone(r.remedies), func(c api.Remedy) bool { return c.Command == m.useless }))
 }

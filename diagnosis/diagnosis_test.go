@@ -15,7 +15,7 @@ import (
 	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/golden"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -192,7 +192,7 @@ var scenes = []scene{
 	{rule: "netboot", reports: startedMemtest, state: api.NodeNetboot, selected: []string{"node001"}},
 	{rule: "netboot-permanent", document: `{"netboots": {"memtest": {}}, "nodes": {"node001": {"netboot": "memtest"}}}`, reports: startedMemtest, state: api.NodeNetboot, selected: []string{"node001"}},
 	{rule: "netboot-failed", reports: failed(boot.StageBootRequest, "netboot entry 'memtest' has failed"), state: api.NodeFailed},
-	{rule: "netboot-data", reports: failed(boot.StageBootRequest, bootpath.MessageForeign), state: api.NodeFailed},
+	{rule: "netboot-data", reports: failed(boot.StageBootRequest, released.ForeignData), state: api.NodeFailed},
 	{rule: "no-mac", document: `{"nodes": {"node001": {"mac": null}}}`, state: api.NodeNew, facts: stranger("52:54:00:aa:bb:cc")},
 	{rule: "no-boot-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": ""}}}}}`, state: api.NodeNew},
 	{rule: "unreachable-network", document: `{"groups": {"compute": {"interfaces": {"BOOTIF": {"4": "storage"}}}}}`, reports: failed(boot.StageBootRequest, "the nodes of group 'compute' boot from …"), state: api.NodeFailed},

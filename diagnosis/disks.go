@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -21,75 +22,75 @@ var diskRules = []rule{
 		name: "disks-without-tools", fields: diskFields + " osimage version withdrawn", node: beforeInstaller(lacksDiskTools),
 		heading: "the image lacks tools for the disk layout",
 		cause:   "osimage {image} lacks tools for the disk layout",
-		remedies: try(
-			"lchroot {image}", "install the missing packages",
-			"luna osimage pack {image}", "make a version with the tools, on the head with the image directory"),
+		remedies: remedies{
+			try("lchroot {image}", "install the missing packages", ofImage, ofSettings),
+			try("luna osimage pack {image}", "make a version with the tools, on the head with the image directory", ofImage)},
 	},
 	{
 		name: "disks-other-card", fields: "mac other_macs", node: lacksFirstCard, apart: true,
 		heading: "the machine lacks the primary boot card",
 		cause:   "the machine has booted from the card {mac} in other_macs, but lacks the card {first} in mac, so the installer leaves its disks unchanged",
-		remedies: try(
-			"luna node set {node} other_macs-={mac}", "if this is another machine. Switch that machine off, because it has the address of the node",
-			"luna node set {node} mac={mac}", "if the card in mac is defective or removed"),
+		remedies: remedies{
+			try("luna node set {node} other_macs-={mac}", "if this is another machine. Switch that machine off, because it has the address of the node"),
+			try("luna node set {node} mac={mac}", "if the card in mac is defective or removed")},
 	},
 	{
 		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
 		heading: "a preserved file system blocks an old installer",
 		cause:   "the installer has found a preserved file system in its way: {reason}",
-		remedies: try(
-			"luna osimage pack {image}", "get an installer that advises wiping only what is necessary",
-			"lpower {nodes} reset", "start the new installer",
-			adopt, "keep the system and all its data, if all disks come from one earlier node",
-			"luna node reinstall {nodes} {options}", "lose these preserved file systems on all selected disks, also the node's own"),
+		remedies: remedies{
+			try("luna osimage pack {image}", "get an installer that advises wiping only what is necessary", ofImage),
+			try("lpower {nodes} reset", "start the new installer", restarts, needsBMC),
+			try(adopt, "keep the system and all its data, if all disks come from one earlier node"),
+			try("luna node reinstall {nodes} {options}", "follow the advice of the old installer", reinstalls)},
 	},
 	{
 		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
 		heading: "the disks belong to another node",
 		cause:   "Luna has installed the disks for a deleted node, another node or an earlier cluster: {reason}",
-		remedies: try(
-			adopt, "keep the system and all its data",
-			"luna node reinstall {nodes} --adopt", "erase the system, but not the preserved file systems",
-			"luna node reinstall {nodes} {options}", "{effect}"),
+		remedies: remedies{
+			try(adopt, "keep the system and all its data"),
+			try("luna node reinstall {nodes} --adopt", "install again, and take over the preserved file systems", reinstalls),
+			try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
 	},
 	{
 		name: "disks-used-before", fields: diskFields, node: hasUsedDisk, apart: true,
 		heading:  "a disk holds data of another node",
 		cause:    "a disk was used by another node before: {reason}",
-		remedies: try("luna node reinstall {nodes} {options}", "{effect}"),
+		remedies: remedies{try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
 	},
 	{
 		name: "disks-kept", fields: diskFields, node: refusesDisks("--erase-kept"), apart: true,
 		heading: "the installation would erase preserved data",
 		cause:   "the installation would lose a preserved file system: {reason}",
-		remedies: try(
-			"luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits",
-			"luna node reinstall {nodes} {options}", "{effect}"),
+		remedies: remedies{
+			try("luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits", ofImage, ofSettings),
+			try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
 	},
 	{
 		name: "disks-not-permitted", fields: diskFields, node: refusesDisks("--wipe"),
 		heading: "existing data on the disks blocks the installation",
 		cause:   "the installer waits before its first write: {reason}",
-		remedies: try(
-			"luna group edit {group}", "select different disks in the field disks",
-			"luna node reinstall {nodes} {options}", "permit one installation to erase the selected disks"),
+		remedies: remedies{
+			try("luna group edit {group}", "select different disks in the field disks"),
+			try("luna node reinstall {nodes} {options}", "permit one installation", reinstalls)},
 	},
 	{
 		name: "disks-installed", fields: diskFields, node: refusesDisks(reinstall),
 		heading: "the disks already hold an installation",
 		cause:   "the installer does not replace an installation without a new reinstall request: {reason}",
-		remedies: try(
-			"luna node set {nodes} localboot=yes", "start the system on the disks at the next boot",
-			"luna node reinstall {nodes} {options}", "erase the file systems without keep"),
+		remedies: remedies{
+			try("luna node set {nodes} localboot=yes", "start the system on the disks at the next boot"),
+			try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
 	},
 	{
 		name: "disks-unsuitable", fields: diskFields + " osimage version kernmodules", node: refusesDisks(""),
 		heading: "the disks do not fit the disk layout",
 		cause:   "the disk layout cannot be applied to the machine: {reason}",
-		remedies: try(
-			"luna group edit {group}", "change the field disks; the node continues automatically",
-			"luna osimage pack {image}", "make a new version, if a tool or a driver was missing",
-			"lpower {nodes} reset", "look for the disks again"),
+		remedies: remedies{
+			try("luna group edit {group}", "change the field disks; the node continues automatically"),
+			try("luna osimage pack {image}", "make a new version, if a tool or a driver was missing", ofImage),
+			try("lpower {nodes} reset", "look for the disks again", restarts, needsBMC)},
 	},
 }
 
@@ -97,7 +98,7 @@ var diskRules = []rule{
 func refusesDisks(option string) func(*node) *match {
 	return func(n *node) *match {
 		reason, ok := strings.CutPrefix(refusalOf(n), plan.DisksRefused)
-		reason, _, _ = strings.Cut(reason, ". The node waits")
+		reason, _, _ = strings.Cut(reason, released.Waits)
 		reason, command, _ := strings.Cut(reason, plan.ToPermit)
 		reason, _, _ = strings.Cut(reason, plan.ToAdopt)
 		_, options, _ := strings.Cut(strings.TrimPrefix(command, reinstall), " ")
@@ -110,7 +111,7 @@ func refusesDisks(option string) func(*node) *match {
 				m.evidence = append(m.evidence, strings.TrimSpace(line))
 			}
 		}
-		return n.withGroup(m).with("reason", reason).with("options", options).with("effect", effectOf(options))
+		return n.withGroup(m).with("reason", reason).with("options", options)
 	}
 }
 
@@ -126,18 +127,6 @@ func lacksFirstCard(n *node) *match {
 
 // refusalOf returns the last line of the message of a node. A head of an earlier release may have stored the message.
 func refusalOf(n *node) string { return plan.WarnOfWideAdvice(inventory.LastLine(n.status.Message)) }
-
-// effectOf describes the options of luna node reinstall that an installer advises.
-func effectOf(options string) string {
-	_, mounts, erasesOwn := strings.Cut(options, "--erase-kept")
-	switch {
-	case erasesOwn && mounts == "":
-		return "install again, and lose all the node's own preserved file systems"
-	case erasesOwn:
-		return "install again, and lose the node's own preserved " + strings.ReplaceAll(mounts[1:], ",", " and ")
-	}
-	return "install again, and erase the data of the other owner; the node's own preserved file systems stay"
-}
 
 // hasWideAdvice matches a refusal whose advice may erase more than its cause.
 func hasWideAdvice(n *node) *match {
@@ -177,8 +166,8 @@ func lacksDiskTools(n *node) *match {
 	if err != nil {
 		return nil
 	}
-	if _, missing, ok := strings.Cut(bootpath.Of(inv, n.Node, v).Reason, bootpath.MissingTools); ok {
-		return because("missing: " + missing)
+	if missing := bootpath.MissingTools(n.group, v); missing != nil && bootpath.Refusal(inv, n.group, n.Node, v) != nil {
+		return because("missing: " + strings.Join(missing, "; "))
 	}
 	return nil
 }

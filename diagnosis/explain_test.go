@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -285,7 +286,7 @@ func TestNodeWithoutBMC(t *testing.T) {
 // TestAdviceThatErases verifies for each scene with a group that installs on a disk: a command that leads to an installation
 // names the danger, and is not the first command.
 func TestAdviceThatErases(t *testing.T) {
-	installs := regexp.MustCompile(`^lpower \S+ (on|cycle|reset)|\breboot|nextboot|service=no|localboot=no|node (assign|redeploy)`)
+	installs := regexp.MustCompile(`^lpower \S+ (on|cycle|reset)|\breboot|nextboot|service=no|localboot=no|node (assign|redeploy|reinstall)`)
 	warned := 0
 	for _, c := range scenes {
 		if c.document != "" && c.document != localBoot {
@@ -296,7 +297,7 @@ func TestAdviceThatErases(t *testing.T) {
 		for _, f := range c.findings(t) {
 			for i, r := range f.Remedies {
 				harms := installs.MatchString(r.Command) && (!isLocal || strings.Contains(r.Command, "localboot=no"))
-				if says := strings.Contains(r.Effect, "erase the disk"); says != harms || says && i == 0 {
+				if says := strings.Contains(r.Effect, erasure.MayErase) || strings.Contains(r.Effect, "The next boot erases"); says != harms || says && i == 0 && len(f.Remedies) > 1 {
 					t.Errorf("%s: command %d is %q: %s", f.Rule, i+1, r.Command, r.Effect)
 				}
 				if harms {

@@ -1,26 +1,29 @@
 package diagnosis
 
-import "github.com/clustervision/luna/boot"
+import (
+	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/text/released"
+)
 
 // installerRules find an osimage that does not support the settings or the machine of a node.
 var installerRules = []rule{{
 	name: "installer-too-old", fields: networkFields + " osimage version withdrawn mtu", node: hasOldInstaller,
 	heading: "the installer in the image is too old",
 	cause:   "the installer in osimage {image} does not support all settings of the node",
-	remedies: try(
-		"luna osimage pack {image}", "make a version with the installer of this release, on the head with the image directory",
-		"lpower {nodes} reset", "restart the machine, if the old installer is running"),
+	remedies: remedies{
+		try("luna osimage pack {image}", "make a version with the installer of this release, on the head with the image directory", ofImage),
+		try("lpower {nodes} reset", "restart the machine, if the old installer is running", restarts, needsBMC)},
 }, {
 	name: "other-architecture", fields: "group mac osimage version withdrawn", node: hasOtherArchitecture,
 	heading: "the image is for another architecture",
 	cause:   "the machine has the architecture {machine}, and osimage {image} is for {arch}",
-	remedies: try(
-		"luna group list", "find a group with an osimage for {machine}, and set the field group of the node"),
+	remedies: remedies{
+		try("luna group list", "find a group with an osimage for {machine}, and set the field group of the node")},
 }}
 
-var hasOtherArchitecture = says(boot.MessageOtherProcessor + ` (?P<machine>\w+), but version \w+ of osimage '[^']+' is for (?P<arch>\w+)`)
+var hasOtherArchitecture = says(released.OtherArchitecture.Pattern())
 
-var saysTooOld = says(`the installer in osimage '[^']+' is too old`)
+var saysTooOld = says(released.OldInstaller.Pattern())
 
 func hasOldInstaller(n *node) *match {
 	if m := saysTooOld(n); m != nil && n.status.Failed {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,9 +21,9 @@ var machineRules = []rule{
 		name:    "unknown-machine",
 		heading: "{count} unknown machines request addresses",
 		cause:   "a machine gets an osimage only if a node has its MAC address",
-		remedies: try(
-			"luna node list --unknown", "list the unknown machines with their switch ports",
-			"luna node assign NODE {mac}", "assign the machine to a node"+erases),
+		remedies: remedies{
+			try("luna node list --unknown", "list the unknown machines with their switch ports"),
+			try("luna node assign NODE {mac}", erasure.After("assign the machine to a node", erasure.MayErase), restarts)},
 	},
 }
 
@@ -46,7 +47,7 @@ func (s *site) machineFindings() []api.Finding {
 	for _, network := range slices.Sorted(maps.Keys(networks)) {
 		all := networks[network]
 		f := api.Finding{
-			Rule: r.name, Nodes: []string{}, Others: []string{}, State: stateMachine, Since: all[0].First, Cause: r.cause,
+			Rule: r.name, Code: r.name, Nodes: []string{}, Others: []string{}, State: stateMachine, Since: all[0].First, Cause: r.cause,
 			Problem: because().with("count", fmt.Sprint(len(all))).fill(r.heading), Evidence: describeMachines(s, all),
 		}
 		mac := "MAC"

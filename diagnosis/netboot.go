@@ -8,7 +8,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // netbootRules explain the nodes that boot a netboot entry, or have booted one.
@@ -17,33 +17,33 @@ var netbootRules = []rule{
 		name: "netboot-permanent", node: runsPermanentEntry,
 		heading: "netboot entry {entry} replaces each boot",
 		cause:   "the node starts netboot entry {entry} at each boot, and the program sends no reports",
-		remedies: try(
-			"luna node console {node}", "watch the program",
-			"luna netboot show {entry}", "show the groups and nodes that have the entry in their field netboot"),
+		remedies: remedies{
+			try("luna node console {node}", "watch the program", needsBMC),
+			try("luna netboot show {entry}", "show the groups and nodes that have the entry in their field netboot")},
 	},
 	{
 		name: "netboot", node: runsEntry,
 		heading: "netboot entry {entry} is running",
 		cause:   "the node has started netboot entry {entry}, and the program sends no reports",
-		remedies: try(
-			"luna node console {node}", "watch the program",
-			"lpower {nodes} reset", "restart the machine, after the program has finished"),
+		remedies: remedies{
+			try("luna node console {node}", "watch the program", needsBMC),
+			try("lpower {nodes} reset", "restart the machine, after the program has finished", restarts, needsBMC)},
 	},
 	{
 		name: "netboot-failed", node: failedEntry,
 		heading: "the netboot entry cannot start",
 		cause:   "{reason}",
-		remedies: try(
-			"luna node console {node}", "read the message of iPXE or of the program",
-			"luna netboot list", "show the entries, and which nodes start them"),
+		remedies: remedies{
+			try("luna node console {node}", "read the message of iPXE or of the program", needsBMC),
+			try("luna netboot list", "show the entries, and which nodes start them")},
 	},
 	{
 		name: "netboot-data", node: waitsForWipe,
 		heading: "a netboot entry may have left data on the disks",
-		cause:   bootpath.MessageForeign,
-		remedies: try(
-			"luna node set {nodes} localboot=yes", "boot the system on the disks",
-			"luna node reinstall {nodes} --wipe", "let the partscript run, which can erase this data"),
+		cause:   released.ForeignData,
+		remedies: remedies{
+			try("luna node set {nodes} localboot=yes", "boot the system on the disks"),
+			try("luna node reinstall {nodes} --wipe", "let the partscript run", reinstalls)},
 	},
 }
 
@@ -63,14 +63,14 @@ func runsPermanentEntry(n *node) *match {
 }
 
 func failedEntry(n *node) *match {
-	if !n.status.Failed || !strings.HasPrefix(n.status.Message, "netboot entry '") {
+	if !n.status.Failed || !strings.HasPrefix(n.status.Message, released.OfEntry) {
 		return nil
 	}
 	return because().with("reason", n.status.Message)
 }
 
 func waitsForWipe(n *node) *match {
-	if !n.status.Failed || !strings.Contains(n.status.Message, bootpath.MessageForeign) {
+	if !n.status.Failed || !strings.Contains(n.status.Message, released.ForeignData) {
 		return nil
 	}
 	return because()
@@ -93,7 +93,7 @@ func netbootNotes(f Facts) (notes []api.Finding) {
 		notes = append(notes, api.Finding{
 			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: api.NodeUp, Evidence: []string{},
 			Problem: "has a netboot entry", Cause: "the next boot starts netboot entry " + entry + " instead of the osimage",
-			Remedies: try("luna netboot show "+entry, "show which nodes start the entry once, and which at each boot"),
+			Remedies: remedies{try("luna netboot show "+entry, "show which nodes start the entry once, and which at each boot")},
 		})
 	}
 	return notes

@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -23,25 +26,26 @@ var settingsNotes = []struct {
 }{
 	{
 		nodeconfig.Restart, "changed-settings", "needs a restart", "settings have changed that a sync cannot apply",
-		try("luna node redeploy {nodes} --settings", "when no job runs: restart the nodes, a canary first"),
+		remedies{try("luna node redeploy {nodes} --settings", "when no job runs: restart the nodes, a canary first", restarts)},
 	},
 	{
 		nodeconfig.Reinstall, "changed-disk-settings", "has older settings on its disk", "settings have changed that only an installation applies",
-		try("luna node reinstall --help", "read how to replace the system on the disk"),
+		remedies{try("luna node reinstall --help", "read how to replace the system on the disk")},
 	},
 	{
 		nodeconfig.Sync, "changed-setup", "needs a sync", "files or accounts have changed since the node received them",
-		try("luna node sync {nodes} --dry-run", "show what differs", "luna node sync {nodes}", "apply the changes without a restart"),
+		remedies{try("luna node sync {nodes} --dry-run", "show what differs"), try("luna node sync {nodes}", "apply the changes without a restart")},
 	},
 	{
 		nodeconfig.Unknown, "unknown-settings", "has unknown settings", "the heads have no record of this boot, for example after an upgrade or the restore of a backup",
-		try("luna node redeploy {nodes} --settings --dry-run", "show the restarts after which Luna knows what the nodes run"),
+		remedies{try("luna node redeploy {nodes} --settings --dry-run", "show the restarts after which Luna knows what the nodes run")},
 	},
 }
 
 // Notes returns findings that are no problems: the running nodes whose settings are out of date, and the old addresses, the failed
-// changes, the boot cards and the netboot entries of the selected nodes.
+// changes, the boot cards, the netboot entries and the pending erasures of the selected nodes.
 func Notes(f Facts) (notes []api.Finding) {
+	site := &site{Facts: f, restarts: erasure.RestartsIn(f.Inventory)}
 	isSelected := map[string]bool{}
 	for _, name := range f.Selected {
 		isSelected[name] = true
@@ -66,10 +70,14 @@ func Notes(f Facts) (notes []api.Finding) {
 		m := because().with("nodes", inventory.CompressHostlist(nodes))
 		notes = append(notes, api.Finding{
 			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: api.NodeUp, Problem: note.problem, Cause: note.cause,
-			Evidence: changedSince(f, nodes[0]), Remedies: m.remedies(&rule{remedies: note.remedies}),
+			Evidence: changedSince(f, nodes[0]), Remedies: site.withErasures(m.values.Remedies(note.remedies), nodes),
 		})
 	}
-	return slices.Concat(notes, oldAddressNotes(f), failedChangeNotes(f), cardNotes(f), netbootNotes(f))
+	notes = slices.Concat(notes, site.oldAddressNotes(), site.failedChangeNotes(), cardNotes(f), netbootNotes(f), site.erasureNotes())
+	for i := range notes {
+		notes[i].Code = cmp.Or(notes[i].Code, notes[i].Rule)
+	}
+	return notes
 }
 
 // changedSince names the changes since the installation of a node that have altered what it would get.
@@ -90,11 +98,11 @@ func changedSince(f Facts, name string) []string {
 }
 
 // failedChangeNotes returns the warnings of the status about the groups of the selected nodes. Without a selection, Explain has them.
-func failedChangeNotes(f Facts) (notes []api.Finding) {
-	view := canary.NewView(f.Inventory, f.Now)
+func (s *site) failedChangeNotes() (notes []api.Finding) {
+	view := canary.NewView(s.Inventory, s.Now)
 	var texts []string
-	for _, name := range f.Selected {
-		n, exists := f.Inventory.Node(name)
+	for _, name := range s.Selected {
+		n, exists := s.Inventory.Node(name)
 		if !exists {
 			continue
 		}
@@ -103,10 +111,30 @@ func failedChangeNotes(f Facts) (notes []api.Finding) {
 				continue
 			}
 			texts = append(texts, w.Text)
-			note := finish(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", w.Text), w.Text)
+			note := s.ofWarning(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", w.Summary()), w.Warning)
 			note.Note = true
 			notes = append(notes, note)
 		}
+	}
+	return notes
+}
+
+// erasureNotes names what the next boots of the selected nodes erase, because a person may restart them without any advice.
+func (s *site) erasureNotes() (notes []api.Finding) {
+	byData := map[string][]string{}
+	for _, name := range s.Selected {
+		if n, exists := s.Inventory.Node(name); exists {
+			data := s.restarts.Known(n)
+			byData[data] = append(byData[data], name)
+		}
+	}
+	delete(byData, "")
+	for _, data := range slices.Sorted(maps.Keys(byData)) {
+		notes = append(notes, api.Finding{
+			Rule: "pending-wipe", Note: true, Nodes: byData[data], Others: []string{}, State: api.NodeUp, Evidence: []string{},
+			Problem: "has a pending wipe", Cause: "the next boot erases " + data,
+			Remedies: remedies{try("luna log", "show who has asked for it, and when")},
+		})
 	}
 	return notes
 }

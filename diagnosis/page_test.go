@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/clustervision/luna/cli"
 	"github.com/clustervision/luna/internal/golden"
 )
+
+var inBraces = regexp.MustCompile(`\{\w+\}`)
 
 // capitals replaces names in braces with names in capitals, such as GROUP.
 func capitals(text string) string {
@@ -25,8 +28,8 @@ func page() string {
 probable cause. Words in capitals stand for names and values. The field ` + "`rule`" + ` of ` + "`luna why -o json`" + ` has the names of the
 rules. The page is generated from the rules (` + "`make generate`" + `).
 
-The answer leaves out commands that do not work for the node. Commands that lead to an installation on a disk come last, with
-a warning.
+The answer leaves out commands that do not work for the node. A command whose boot can erase data comes last, and says what
+the boot erases.
 `)
 	for _, section := range []struct {
 		title string

@@ -9,7 +9,8 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/finding"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -26,112 +27,100 @@ var requestRules = []rule{
 		name: "power-off", system: true, node: isOff,
 		heading:  "the machine is off",
 		cause:    "the machine is off",
-		remedies: try("lpower {nodes} on", "switch the machine on"),
+		remedies: remedies{try("lpower {nodes} on", "switch the machine on", restarts, needsBMC)},
 	},
-	{
-		name: "foreign-dhcp", node: usesForeignServer, warning: lazyregexp.New(`a foreign DHCP server answers on network '(?P<network>[^']+)': (?P<server>[0-9.]*[0-9])`),
-		heading: "a foreign DHCP server answers",
-		cause:   "a foreign DHCP server at {server} answers on network {network}, so machines do not boot from the heads",
-		remedies: try(
-			"luna status", "show the MAC address and the switch port of the server, and stop the server",
-			"luna network set {network} dhcp=yes dhcp_range=", "if the server is for unknown machines: answer only nodes"),
-	},
+	about(finding.ForeignDHCP, rule{node: usesForeignServer}),
 	{
 		name: "address-in-use", fields: "interfaces", apart: true, node: foundAddressInUse,
 		heading: "the machine declines an address that is in use",
 		cause:   "another machine uses the address {address} of the node",
-		remedies: try(
-			"luna node set {node} BOOTIF=ADDRESS", "give the node a free address",
-			"luna network set {network} reservedips+={address}", "then reserve the old address for the other machine"),
+		remedies: remedies{
+			try("luna node set {node} BOOTIF=ADDRESS", "give the node a free address"),
+			try("luna network set {network} reservedips+={address}", "then reserve the old address for the other machine")},
 	},
-	{
-		name: "no-loader", node: lacksLoader, warning: lazyregexp.New(`cannot boot: this head has no loader for (?P<firmware>.*): (?P<hint>install the package [^:]*|put .*)`),
-		heading:  "the heads lack a boot loader for the firmware",
-		cause:    "the heads have no boot loader for the firmware of the machine ({firmware})",
-		remedies: try("luna status", "show the package with the boot loader, and install it on each head"),
-	},
+	about(finding.NoLoader, rule{node: lacksLoader}),
 	{
 		name: "unknown-relay", fields: "network", node: usesUnknownRelay,
 		heading: "the DHCP relay is unknown",
 		cause:   "the heads refuse the DHCP request: {reason}",
-		remedies: try(
-			"luna network add NAME network=ADDRESS/PREFIX", "add the network of the DHCP relay",
-			"luna cluster listmacs", "if the machine belongs to network {network}: find the switch port of the machine"),
+		remedies: remedies{
+			try("luna network add NAME network=ADDRESS/PREFIX", "add the network of the DHCP relay"),
+			try("luna cluster listmacs", "if the machine belongs to network {network}: find the switch port of the machine")},
 	},
 	{
 		name: "wrong-network", fields: networkFields, node: isInWrongNetwork,
 		heading: "the machine is in the wrong network",
 		cause:   "the machine is connected to network {seen}, but group {group} boots from network {network}: the VLAN of the switch port, the cable or the DHCP relay is wrong",
-		remedies: try(
-			"luna cluster listmacs", "find the switch port of the machine",
-			"luna group set {group} BOOTIF={seen}", "if the group belongs to network {seen}"),
+		remedies: remedies{
+			try("luna cluster listmacs", "find the switch port of the machine"),
+			try("luna group set {group} BOOTIF={seen}", "if the group belongs to network {seen}")},
 	},
 	{
 		name: "dhcp-refused", fields: "mac interfaces network", node: isRefused,
 		heading: "the heads refuse the DHCP request",
 		cause:   "the heads refuse the DHCP request: {reason}",
-		remedies: try(
-			"luna network show {network} --all", "check the addresses of the network",
-			"luna events {node}", "see whether the machine still asks. If you have removed the cause and it has given up, restart it"),
+		remedies: remedies{
+			try("luna network show {network} --all", "check the addresses of the network", ofSettings),
+			try("luna events {node}", "see whether the machine still asks. If you have removed the cause and it has given up, restart it")},
 	},
 	{
 		name: "loader-not-started", node: lacksIPXE,
 		manual:  "restart the machine after the change of the group or of the firmware settings",
 		heading: "the boot loader does not start",
 		cause:   "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on and refuses a boot loader without a signature, or the boot loader has no driver for the network card",
-		remedies: try(
-			"luna group set {group} secureboot=grub", "boot with the signed shim and GRUB of the osimage, or disable Secure Boot in the firmware settings",
-			"lpower {nodes} reset", "restart the machine"),
+		remedies: remedies{
+			try("luna group set {group} secureboot=grub", "boot with the signed shim and GRUB of the osimage, or disable Secure Boot in the firmware settings"),
+			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC)},
 	},
 	{
 		name: "offer-ignored", node: ignoresOffers,
 		heading: "DHCP offers do not reach the machine",
 		cause:   "the machine requests an address again and again, and does not accept the offers of the heads: the answers do not reach the machine, because of a DHCP relay, a firewall or DHCP snooping on the switch",
-		remedies: try(
-			"luna cluster listmacs", "find the switch port of the machine",
-			"luna network show {network} --all", "check the gateway, which forwards the answers to a DHCP relay"),
+		remedies: remedies{
+			try("luna cluster listmacs", "find the switch port of the machine"),
+			try("luna network show {network} --all", "check the gateway, which forwards the answers to a DHCP relay", ofSettings)},
 	},
 	{
 		name: "loader-not-requested", node: waitsForLoader,
 		heading: "a firewall probably blocks TFTP",
 		cause:   "the machine received the address {address}, and has not requested the boot loader: something blocks TFTP (UDP port 69) between the machine and the heads",
-		remedies: try(
-			"luna doctor", "check TFTP and the firewalls between the heads",
-			"luna cluster listmacs", "find the switch port of the machine",
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
+		remedies: remedies{
+			try("luna doctor", "check TFTP and the firewalls between the heads"),
+			try("luna cluster listmacs", "find the switch port of the machine"),
+			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head")},
 	},
 	{
 		name: "file-refused", fields: softwareFields, node: isFileRefused,
 		heading: "the heads refuse a boot file",
 		cause:   "the heads refuse the request for {file}: {reason}",
-		remedies: try(
-			"luna status", "check the heads and the osimages",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("luna status", "check the heads and the osimages"),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: "file-incomplete", fields: "mtu", node: stoppedReading,
 		heading: "packet loss interrupts a download",
 		cause:   "the machine has not read the whole file {file}: packets are lost, or large packets do not pass (MTU)",
-		remedies: try(
-			"luna network show {network}", "compare the MTU of the network with the switches",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("luna network show {network}", "compare the MTU of the network with the switches", ofSettings),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: "script-not-requested", node: waitsForScript,
 		heading: "a firewall probably blocks HTTP",
 		cause:   "iPXE received an address, and has not requested its boot script: the port {port} of the heads must be open",
-		remedies: try(
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: "installer-silent", fields: softwareFields, node: waitsForInstaller,
 		heading: "the installer does not reach the heads",
 		cause:   "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, the kernel stops, or the switch port drops the packets of the installer, which have no VLAN tag and no LACP",
-		remedies: try(
-			"luna osimage show {image}", "check the kernel modules and the kernel options of the osimage",
-			"luna osimage pack {image}", "make a new initrd",
-			"luna cluster listmacs", "find the switch port. "+portSettings),
+		remedies: remedies{
+			try("luna osimage show {image}", "check the kernel modules and the kernel options of the osimage", ofImage, ofSettings),
+			try("luna osimage pack {image}", "make a new initrd", ofImage),
+			try("luna cluster listmacs", "find the switch port. "+portSettings)},
 	},
 }
 
@@ -186,7 +175,7 @@ func usesForeignServer(n *node) *match {
 
 func foundAddressInUse(n *node) *match {
 	last, _ := n.step()
-	if last.Type != api.EventDHCP || !last.Failed || !strings.Contains(last.Message, "address in use") {
+	if last.Type != api.EventDHCP || !last.Failed || !strings.Contains(last.Message, released.AddressInUse) {
 		return nil
 	}
 	return n.request(last).with("address", n.address())

@@ -1,11 +1,12 @@
 package diagnosis
 
 import (
-	"maps"
+	"regexp"
 	"strings"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
@@ -35,13 +36,17 @@ type rule struct {
 	// fields lists the settings whose change can have this cause, separated by blanks. Explain proposes luna undo only for a
 	// change of these fields, because the undo of an unrelated change would do harm.
 	fields string
-	// warning is a pattern for the warnings of the cluster.
-	warning *lazyregexp.Regexp
+}
+
+// about completes a rule for a problem that can also be a warning of the cluster.
+func about(k *finding.Kind, r rule) rule {
+	r.name, r.heading, r.cause, r.remedies = k.Code, k.Heading, k.Cause, k.Remedies
+	return r
 }
 
 // match has the result of a rule that applies.
 type match struct {
-	values   map[string]string // for the names in braces
+	values   finding.Subjects // for the names in braces
 	evidence []string
 	output   []string        // last lines of a script or of the console, which may contain passwords
 	machines []inventory.MAC // unknown machines that belong to the finding
@@ -65,27 +70,16 @@ func because(evidence ...string) *match { return &match{evidence: evidence} }
 // with returns a copy of the match with a further value.
 func (m *match) with(name, value string) *match {
 	c := *m
-	c.values = maps.Clone(m.values)
-	if c.values == nil {
-		c.values = map[string]string{}
-	}
-	c.values[name] = value
+	c.values = m.values.With(name, value)
 	return &c
 }
 
 // named returns a match with the named groups of a regular expression, or nil if the text does not match.
 func named(re *lazyregexp.Regexp, text string) *match {
-	found := re.FindStringSubmatch(text)
-	if found == nil {
-		return nil
+	if groups := re.Groups(text); groups != nil {
+		return &match{values: groups}
 	}
-	m := because()
-	for i, name := range re.SubexpNames() {
-		if name != "" {
-			m = m.with(name, found[i])
-		}
-	}
-	return m
+	return nil
 }
 
 const (
@@ -97,9 +91,12 @@ const (
 	freshLines = 30
 )
 
-// says returns a function that looks for a regular expression in the message of a failed stage, and in the last lines of the
-// console.
-func says(pattern string) func(*node) *match {
+// says returns a function that looks for a regular expression or a phrase in the message of a failed stage, and in the last lines of
+// the console. Luna's own words must come from package released.
+func says(pattern string, phrases ...string) func(*node) *match {
+	for _, phrase := range phrases {
+		pattern += "|" + regexp.QuoteMeta(phrase)
+	}
 	re := lazyregexp.New(pattern)
 	return func(n *node) *match {
 		if n.status.Failed {
@@ -136,13 +133,4 @@ func (n *node) withGroup(m *match) *match {
 		m = m.with("network", n.network.Name)
 	}
 	return m.with("stage", n.status.Stage)
-}
-
-// try returns remedies from pairs of a command and its effect.
-func try(pairs ...string) []api.Remedy {
-	var list []api.Remedy
-	for i := 0; i+1 < len(pairs); i += 2 {
-		list = append(list, api.Remedy{Command: pairs[i], Effect: pairs[i+1]})
-	}
-	return list
 }

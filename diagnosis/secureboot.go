@@ -23,77 +23,77 @@ var secureBootRules = []rule{
 		name: "signed-loader-missing", fields: signedFields, node: beforeInstaller(lacksSignedLoader),
 		heading: "the image has no signed boot loader",
 		cause:   "the heads have no signed boot loader for osimage {image}, and Secure Boot refuses the unsigned iPXE: {reason}",
-		remedies: try(
-			"lchroot {image}", "install the shim and the signed GRUB in the image directory",
-			"luna osimage pack {image}", "make a version with these files",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("lchroot {image}", "install the shim and the signed GRUB in the image directory", ofImage, ofSettings),
+			try("luna osimage pack {image}", "make a version with these files", ofImage),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: "signed-ipxe-missing", fields: "group secureboot", node: beforeInstaller(lacksSignedIPXE),
 		heading: "a head has no signed iPXE",
 		cause:   "group {group} has secureboot=ipxe, but head {head} has no signed iPXE with its shim in ipxe-dir, and Secure Boot refuses the unsigned iPXE",
-		remedies: try(
-			"tar -C /usr/share/ipxe -xf ipxeboot.tar.gz", "unpack a release of iPXE 2.0 or later in a directory of ipxe-dir, on each head",
-			"luna group set {group} secureboot=grub", "or use the shim and the GRUB of the osimage",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("tar -C /usr/share/ipxe -xf ipxeboot.tar.gz", "unpack a release of iPXE 2.0 or later in a directory of ipxe-dir, on each head"),
+			try("luna group set {group} secureboot=grub", "or use the shim and the GRUB of the osimage"),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: "shim-ca-missing", fields: signedFields, node: beforeInstaller(lacksShimCA),
 		heading: "the firmware lacks the CA of the shim",
 		cause:   "the firmware does not trust the shim of osimage {image}: the shim is signed only under {issuers}, and the db of the firmware has no such CA",
-		remedies: try(
-			"luna osimage rollback {image}", "return to the previous version, if the nodes have booted its shim",
-			"lchroot {image}", "or install a shim that the firmware trusts, and pack the osimage",
-			"lpower {nodes} reset", "try again. To keep the shim, first add its CA with an update or in the settings of the firmware"),
+		remedies: remedies{
+			try("luna osimage rollback {image}", "return to the previous version, if the nodes have booted its shim", ofImage),
+			try("lchroot {image}", "or install a shim that the firmware trusts, and pack the osimage", ofImage, ofSettings),
+			try("lpower {nodes} reset", "try again. To keep the shim, first add its CA with an update or in the settings of the firmware", restarts, needsBMC)},
 	},
 	{
 		name: "kernel-signature", fields: signedFields, node: beforeInstaller(hasRefusedKernel),
 		heading: "Secure Boot refuses the kernel",
 		cause:   "Secure Boot refuses the kernel of osimage {image}: {reason}",
-		remedies: try(
-			"lchroot {image}", "install the signed kernel of the distribution, or sign the kernel with a key that is enrolled on the nodes",
-			"luna osimage pack {image}", "make a new version; the nodes continue automatically"),
+		remedies: remedies{
+			try("lchroot {image}", "install the signed kernel of the distribution, or sign the kernel with a key that is enrolled on the nodes", ofImage, ofSettings),
+			try("luna osimage pack {image}", "make a new version; the nodes continue automatically", ofImage)},
 	},
 	{
 		name: "grub-initrd", fields: softwareFields, node: says(boot.MessageInitrdRefused + `[^:]*: (?P<reason>.*)`),
 		heading: "GRUB cannot load the initrd",
 		cause:   "GRUB cannot start the kernel of osimage {image}: {reason}",
-		remedies: try(
-			"luna osimage show {image}", "check the kernmodules and the dracutmodules, which enlarge the initrd",
-			"luna osimage pack {image}", "make a new version"),
+		remedies: remedies{
+			try("luna osimage show {image}", "check the kernmodules and the dracutmodules, which enlarge the initrd", ofImage, ofSettings),
+			try("luna osimage pack {image}", "make a new version", ofImage)},
 	},
 	{
 		name: "grub-without-http", fields: signedFields, node: beforeInstaller(lacksHTTP),
 		heading: "the signed GRUB does not support HTTP",
 		cause:   "the signed GRUB of osimage {image} has no HTTP module, so it needs a PXE boot, and a head that does not fail during the TFTP transfers",
-		remedies: try(
-			"lpower {nodes} reset", "try again, with PXE before UEFI HTTP boot in the boot order",
-			"luna group set {group} secureboot=ipxe", "or use a signed iPXE"),
+		remedies: remedies{
+			try("lpower {nodes} reset", "try again, with PXE before UEFI HTTP boot in the boot order", restarts, needsBMC),
+			try("luna group set {group} secureboot=ipxe", "or use a signed iPXE")},
 	},
 	{
 		name: "shim-not-started", fields: signedFields, node: hasRefusedShim,
 		heading: "Secure Boot refuses the shim",
 		cause:   "the machine has read the shim, and the shim does not start: the firmware does not trust the signature of the shim. The firmware lacks the UEFI CA of the shim (Microsoft has one of 2011 and one of 2023), the CA for third parties is switched off, or the shim is revoked",
-		remedies: try(
-			"lchroot {image}", "install a current shim with a CA that the firmware has, and pack the osimage",
-			"lpower {nodes} reset", "restart the machine, and add or allow the UEFI CA of Microsoft in the firmware settings"),
+		remedies: remedies{
+			try("lchroot {image}", "install a current shim with a CA that the firmware has, and pack the osimage", ofImage, ofSettings),
+			try("lpower {nodes} reset", "restart the machine, and add or allow the UEFI CA of Microsoft in the firmware settings", restarts, needsBMC)},
 	},
 	{
 		name: "signed-loader-not-started", fields: signedFields, node: stopsAt(".efi"),
 		heading: "the shim refuses the boot loader",
 		cause:   "the shim has read {file}, and no boot script is requested: the shim does not trust the signature of the boot loader, or the machine has revoked the boot loader (SBAT)",
-		remedies: try(
-			"lchroot {image}", "update the shim and the signed GRUB in the image directory",
-			"luna osimage pack {image}", "make a new version",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("lchroot {image}", "update the shim and the signed GRUB in the image directory", ofImage, ofSettings),
+			try("luna osimage pack {image}", "make a new version", ofImage),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
 		name: "grub-script-not-requested", node: stopsAt("/grub.cfg"),
 		heading: "GRUB does not reach the heads",
 		cause:   "GRUB has started, and no live head has a request for its boot script: the port 7050/tcp of the heads is closed, or GRUB waits for a head that has failed",
-		remedies: try(
-			"firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head",
-			"lpower {nodes} reset", "try again"),
+		remedies: remedies{
+			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
+			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,85 +17,46 @@ var settingRules = []rule{
 		name: "service-mode", fields: "service", node: inService,
 		heading: "service mode is on",
 		cause:   "the node is in service mode: it starts a shell instead of an installation",
-		remedies: try(
-			"luna node set {nodes} service=no", "install the node at the next boot",
-			"lpower {nodes} reset", "restart the machine"),
+		remedies: remedies{
+			try("luna node set {nodes} service=no", "install the node at the next boot", restarts),
+			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC)},
 	},
 	{
 		name: "no-mac", fields: "mac", node: beforeInstaller(lacksMAC),
 		heading: "no MAC address is set",
 		cause:   "the node has no MAC address, so the heads do not recognize the machine",
-		remedies: try(
-			"luna node list --unknown", "list the unknown machines",
-			"luna node assign {node} MAC", "assign a machine to the node"),
+		remedies: remedies{
+			try("luna node list --unknown", "list the unknown machines"),
+			try("luna node assign {node} MAC", "assign a machine to the node", restarts)},
 	},
 	{
 		name: "no-boot-network", fields: "group interfaces", node: beforeInstaller(lacksNetwork),
 		heading:  "group {group} has no boot network",
 		cause:    "group {group} has no network for the interface BOOTIF",
-		remedies: try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot. It must be untagged on their switch ports"),
+		remedies: remedies{try("luna group set {group} BOOTIF=NETWORK", "set the network from which the nodes boot. It must be untagged on their switch ports")},
 	},
-	{
-		name: "unreachable-network", fields: networkFields, node: beforeInstaller(cannotReachHeads),
-		warning: lazyregexp.New(`the nodes of group '(?P<group>[^']+)' boot from network '(?P<network>[^']+)', in which no head has an address`),
-		heading: "network {network} has neither a head nor a gateway",
-		cause:   "the nodes of group {group} boot from network {network}, in which no head has an address, and which has no gateway. Witnesses do not count",
-		remedies: try(
-			"luna group set {group} BOOTIF=NETWORK", "use a network of the heads",
-			"ip address", "on the heads: check whether an interface has lost its address",
-			"luna network set {network} gateway=ADDRESS", "set the router to the heads"),
-	},
-	{
-		name: "no-dhcp", fields: "group interfaces dhcp dhcp_range", node: beforeInstaller(lacksDHCP),
-		warning: lazyregexp.New(`boot from network '(?P<network>[^']+)', on which no head answers DHCP`),
-		heading: "DHCP is off in network {network}",
-		cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
-		remedies: try(
-			"luna network set {network} dhcp=yes dhcp_range=START-END", "answer nodes and unknown machines",
-			"luna network set {network} dhcp=yes", "answer only nodes"),
-	},
-	{
-		name: "no-dhcp-head", node: beforeInstaller(lacksHolder),
-		warning: lazyregexp.New(`no head answers DHCP on network '(?P<network>[^']+)'`),
-		heading: "network {network} has no active DHCP server",
-		cause:   "no live head answers DHCP on network {network}: the heads with an address in the network are off or drained",
-		remedies: try(
-			"luna head list", "show the state of the heads",
-			"luna head undrain HEAD", "let a drained head work again"),
-	},
-	wrongPin("node"),
-	wrongPin("group"),
-	{
-		name: "all-withdrawn", fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion),
-		warning: lazyregexp.New(`all versions of osimage '(?P<image>[^']+)' that nodes could boot are withdrawn`),
-		heading: "all versions of osimage {image} are rolled back",
-		cause:   "all versions of osimage {image} are rolled back",
-		remedies: try(
-			"luna osimage versions {image}", "list the versions",
-			"luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version"),
-	},
-	{
-		name: "image-not-packed", fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) }),
-		warning:  lazyregexp.New(`osimage '(?P<image>[^']+)' has no version that nodes can boot`),
-		heading:  "osimage {image} has not been built",
-		cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
-		remedies: try("luna osimage pack {image}", "make a version for the nodes, on the head with the image directory"),
-	},
+	about(finding.UnreachableNetwork, rule{fields: networkFields, node: beforeInstaller(cannotReachHeads)}),
+	about(finding.NoDHCP, rule{fields: "group interfaces dhcp dhcp_range", node: beforeInstaller(lacksDHCP)}),
+	about(finding.NoDHCPHead, rule{node: beforeInstaller(lacksHolder)}),
+	wrongPin(finding.WrongNodePin, "node"),
+	wrongPin(finding.WrongGroupPin, "group"),
+	about(finding.AllWithdrawn, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion)}),
+	about(finding.ImageNotBuilt, rule{fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) })}),
 	{
 		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),
 		heading: "osimage {image} is still replicating",
 		cause:   "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
-		remedies: try(
-			"luna status", "show why heads do not fetch the osimage",
-			"luna cluster set replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
+		remedies: remedies{
+			try("luna status", "show why heads do not fetch the osimage"),
+			try("luna cluster set replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back")},
 	},
 	{
 		name: "address-retired", fields: "interfaces", node: waitsForAddress, // after the undo of a new MAC address, the old machine would wait
 		heading: "the address is not free yet",
 		cause:   "the node must wait for its address: {reason}",
-		remedies: try(
-			"luna head list", "find the heads that are away, and start or remove them",
-			"luna node set {node} BOOTIF=ADDRESS", "if you cannot wait: give the node another address"),
+		remedies: remedies{
+			try("luna head list", "find the heads that are away, and start or remove them"),
+			try("luna node set {node} BOOTIF=ADDRESS", "if you cannot wait: give the node another address")},
 	},
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,11 +30,12 @@ type site struct {
 	changes   *reach.Log
 	undos     map[uint64]undoFacts            // by log entry
 	ranWell   map[inventory.ID]map[string]int // results of goodRuns
-	byPattern map[*lazyregexp.Regexp][]*match // the warnings of the cluster
-	atPort    map[place][]string              // nodes with the switch port in the inventory
+	warnings  []finding.Warning               // of the cluster
+	restarts  erasure.Restarts
+	atPort    map[place][]string // nodes with the switch port in the inventory
 
-	findings []*finding
-	byCause  map[string]*finding
+	findings []*draft
+	byCause  map[string]*draft
 
 	answers map[inventory.ID]bool // networks with a node that answers pings
 	silent  map[inventory.ID]int  // number of nodes in a network that no longer answer pings
@@ -65,7 +67,8 @@ type node struct {
 func newSite(f Facts) *site {
 	s := &site{
 		Facts: f, undos: map[uint64]undoFacts{}, ranWell: map[inventory.ID]map[string]int{}, byName: map[string]*node{}, works: map[inventory.ID]bool{},
-		explained: map[inventory.MAC]bool{}, byCause: map[string]*finding{}, atPort: map[place][]string{}, byPattern: map[*lazyregexp.Regexp][]*match{},
+		explained: map[inventory.MAC]bool{}, byCause: map[string]*draft{}, atPort: map[place][]string{},
+		warnings: finding.OfCluster(f.Cluster.Findings, f.Cluster.Warnings), restarts: erasure.RestartsIn(f.Inventory),
 		booting: booting(f), bootingIn: map[string][]api.Machine{}, ports: map[string]api.PortMAC{}, answers: map[inventory.ID]bool{}, silent: map[inventory.ID]int{},
 	}
 	for _, m := range s.booting {

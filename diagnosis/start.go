@@ -8,25 +8,25 @@ var startRules = []rule{
 		node:     systemSays(`(?P<program>\S*(init|systemd|sshd)[\w-]*): error while loading shared libraries: (?P<library>[^:]+)`),
 		heading:  "a library is missing from the image",
 		cause:    "{program} of osimage {image} cannot load the library {library}",
-		remedies: try("lchroot {image}", "install the package with the library in the image directory"),
+		remedies: remedies{try("lchroot {image}", "install the package with the library in the image directory", ofImage, ofSettings)},
 	},
 	{
 		name: "fstab", system: true, fields: softwareFields, node: stopsAtMount,
 		heading: "a mount in /etc/fstab fails",
 		cause:   "the operating system has stopped in emergency mode, because a line of /etc/fstab fails: {mount}",
-		remedies: try(
-			"lchroot {image}", "correct /etc/fstab, or add the option nofail",
-			"luna file list", "check whether a file of the cluster replaces /etc/fstab",
-			showGroupLog, "show the changes of the postscript"),
+		remedies: remedies{
+			try("lchroot {image}", "correct /etc/fstab, or add the option nofail", ofImage, ofSettings),
+			try("luna file list", "check whether a file of the cluster replaces /etc/fstab", ofSettings),
+			try(showGroupLog, "show the changes of the postscript", ofImage, ofSettings)},
 	},
 	{
 		name: "sshd-configuration", system: true, fields: softwareFields,
 		node:    systemSays(`(?P<error>/\S*sshd_config\S* line \d+: (?i:bad|unsupported option "|missing|no argument|invalid|garbage|keyword|directive).*)`),
 		heading: "the sshd configuration is invalid",
 		cause:   "sshd refuses its configuration: {error}",
-		remedies: try(
-			"luna file list", "check whether the file is a file of the cluster",
-			"lchroot {image}", "otherwise correct the file in the image directory"),
+		remedies: remedies{
+			try("luna file list", "check whether the file is a file of the cluster", ofSettings),
+			try("lchroot {image}", "otherwise correct the file in the image directory", ofImage, ofSettings)},
 	},
 }
 

@@ -7,8 +7,10 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,11 +21,11 @@ const (
 )
 
 // diskRemedies are the commands for a disk that does not boot.
-var diskRemedies = try(
-	"luna node console {node}", "show where the boot stops",
-	"luna node show {node}", "show the installed version and the last boots",
-	"luna node set {node} service=yes", "start a shell at the next boot, to examine the disk",
-	"luna node set {nodes} localboot=no", "install the node again at the next boot")
+var diskRemedies = remedies{
+	try("luna node console {node}", "show where the boot stops", needsBMC),
+	try("luna node show {node}", "show the installed version and the last boots"),
+	try("luna node set {node} service=yes", "start a shell at the next boot, to examine the disk", startsService),
+	try("luna node set {nodes} localboot=no", "install the node again at the next boot", endsLocalBoot)}
 
 // systemRules explain nodes whose operating system does not start, after an installation or from the disk. The heads see only pings
 // and the port of SSH, so most of these rules name several causes.
@@ -50,27 +52,27 @@ var systemRules = []rule{
 		name: "restarts-from-disk", system: true, node: restartsFromDisk,
 		heading: "the system on the disk keeps rebooting",
 		cause:   "the system on the disk starts, and the machine restarts soon after. Possible causes: the system crashes, or a service, the BMC or a person restarts the machine",
-		remedies: try(
-			"ssh {node} journalctl -b -1 -e", "while the node is up: show the end of the previous boot",
-			"luna node console {node}", "show the last messages before a restart"),
+		remedies: remedies{
+			try("ssh {node} journalctl -b -1 -e", "while the node is up: show the end of the previous boot"),
+			try("luna node console {node}", "show the last messages before a restart", needsBMC)},
 	},
 	{
 		name: "never-up", manual: lookAtConsole, fields: softwareFields, node: neverAnswered,
 		heading: "the installed system does not come up",
 		cause:   "osimage {image} is installed, and its system does not answer. Possible causes: the system hangs before its network starts, or does not configure the network{others}",
-		remedies: try(
-			"luna node console {node}", "show where the system stops",
-			"lchroot {image}", "check the services and the network configuration of the osimage",
-			"luna node show {node}", "show failed commands of the scripts in the row problems"),
+		remedies: remedies{
+			try("luna node console {node}", "show where the system stops", needsBMC),
+			try("lchroot {image}", "check the services and the network configuration of the osimage", ofImage, ofSettings),
+			try("luna node show {node}", "show failed commands of the scripts in the row problems")},
 	},
 	{
 		name: ruleNoSSH, manual: lookAtConsole, system: true, fields: softwareFields, node: refusesSSH,
 		heading: "SSH does not answer",
 		cause:   "{system} answers pings, but not on port 22. Possible causes: the start hangs after the network, for example at a mount or a service, or the system has no SSH server on this port",
-		remedies: try(
-			"luna node console {node}", "show the job for which the system waits",
-			"ssh {node} true", "check port 22 again",
-			"lchroot {image}", "check /etc/fstab and the SSH server of the osimage"),
+		remedies: remedies{
+			try("luna node console {node}", "show the job for which the system waits", needsBMC),
+			try("ssh {node} true", "check port 22 again"),
+			try("lchroot {image}", "check /etc/fstab and the SSH server of the osimage", ofImage, ofSettings)},
 	},
 }
 
@@ -128,6 +130,14 @@ func (n *node) diskEvidence() []string {
 		list = append(list, "the last installation had version "+version)
 	}
 	return append(list, n.pingEvidence()...)
+}
+
+func (n *node) installsOnDisk() bool {
+	if n.group == nil {
+		return false
+	}
+	root := bootpath.Root(n.group.GroupSettings)
+	return root == plan.RootScript || root == plan.RootDisk
 }
 
 // pingEvidence names the last boot in which the node has answered pings.

@@ -6,7 +6,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/reach"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,26 +17,17 @@ func isPinned(n *node) bool {
 }
 
 // wrongPin returns the rule for a group or a node whose pin names no version of its osimage.
-func wrongPin(object string) rule {
-	return rule{
-		name: "wrong-" + object + "-pin", fields: "group osimage version",
-		warning: lazyregexp.New(`^` + object + ` '(?P<name>[^']+)' has version=(?P<version>\S+), and osimage '(?P<image>[^']+)' has no such version`),
-		heading: "the " + object + " is pinned to a missing version",
-		cause:   object + " {name} is pinned to version {version}, which osimage {image} does not have",
-		remedies: try(
-			"luna osimage versions {image}", "list the versions",
-			"luna "+object+" set {name} version=", "remove the pin"),
-		node: beforeInstaller(func(n *node) *match {
-			pin, _ := inventory.PinOf(n.group, n.Node)
-			if pin.Object != object || n.staysLocal {
-				return nil
-			}
-			if _, err := n.site.Inventory.Pinned(pin, n.group.OSImage); err == nil {
-				return nil
-			}
-			return because().with("name", pin.Name).with("version", pin.Version)
-		}),
-	}
+func wrongPin(k *finding.Kind, object string) rule {
+	return about(k, rule{fields: "group osimage version", node: beforeInstaller(func(n *node) *match {
+		pin, _ := inventory.PinOf(n.group, n.Node)
+		if pin.Object != object || n.staysLocal {
+			return nil
+		}
+		if _, err := n.site.Inventory.Pinned(pin, n.group.OSImage); err == nil {
+			return nil
+		}
+		return because().with("name", pin.Name).with("version", pin.Version)
+	})})
 }
 
 func lacksAllowedVersion(n *node) *match {
@@ -120,11 +111,11 @@ func (n *node) isRefusedRollback(command string) bool {
 func rollback(n *node, o onset) []api.Remedy {
 	inv := n.site.Inventory
 	if n.state.Outdated { // after a rollback or a further pack
-		command := "lpower {nodes} reset"
+		effect := "install version " + n.state.Wanted + ", which has replaced the version with the problem"
 		if n.state.State == api.NodeUp {
-			command = "luna node redeploy {nodes}"
+			return remedies{try("luna node redeploy {nodes}", effect, restarts)}
 		}
-		return try(command, "install version "+n.state.Wanted+", which has replaced the version with the problem")
+		return remedies{try("lpower {nodes} reset", effect, restarts, needsBMC)}
 	}
 	if p := inv.Proof(o.bad.Version); p.HasFailed(n.Group) && !p.HasFailed(0) {
 		return nil // the version works in other groups, so the warning about it advises a pin
@@ -146,5 +137,5 @@ func rollback(n *node, o onset) []api.Remedy {
 		}
 		break
 	}
-	return try(command, "let all nodes of the osimage boot the earlier version "+r.To.ID)
+	return remedies{try(command, "let all nodes of the osimage boot the earlier version "+r.To.ID, ofImage)}
 }

@@ -1124,6 +1124,13 @@ components:
           type:
             - array
             - "null"
+        findings:
+          description: the warnings with their codes, once for all heads that report the same problem; missing up to release 2.1.0
+          items:
+            $ref: "#/components/schemas/Warning"
+          type:
+            - array
+            - "null"
         format:
           description: version of the Raft log format in use
           format: int64
@@ -1751,6 +1758,9 @@ components:
           type:
             - array
             - "null"
+        code:
+          description: kind of the problem, which is the same in the status, luna doctor and luna why. A code never changes
+          type: string
         evidence:
           description: observations, one text for each, beginning with the symptom
           items:
@@ -2251,6 +2261,13 @@ components:
         drained:
           description: "the head is drained: other heads take over its services"
           type: boolean
+        findings:
+          description: the warnings with their codes; missing up to release 2.1.0
+          items:
+            $ref: "#/components/schemas/Warning"
+          type:
+            - array
+            - "null"
         joined:
           format: date-time
           type: string
@@ -2378,6 +2395,13 @@ components:
         diverged:
           description: the state of the head differs from the state of the other heads; a warning has the remedy
           type: boolean
+        findings:
+          description: the warnings with their codes; missing up to release 2.1.0
+          items:
+            $ref: "#/components/schemas/Warning"
+          type:
+            - array
+            - "null"
         format:
           description: newest Raft log format supported by the head
           format: int64
@@ -3558,6 +3582,9 @@ components:
     NodeProblem:
       additionalProperties: false
       properties:
+        code:
+          description: "for incomplete: the part of the node that has the problem, such as file or bmc"
+          type: string
         kind:
           description: "state of the nodes; incomplete: the boot continued after an error"
           enum:
@@ -5687,6 +5714,38 @@ components:
         - state
         - heads
         - sha256
+      type: object
+    Warning:
+      additionalProperties: false
+      properties:
+        code:
+          description: kind of the problem. A code never changes
+          type: string
+        heads:
+          description: the heads that report the problem
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        remedies:
+          description: commands to type, the best first
+          items:
+            $ref: "#/components/schemas/Remedy"
+          type:
+            - array
+            - "null"
+        subjects:
+          additionalProperties:
+            type: string
+          description: what the problem is about, such as a network or an address
+          type: object
+        text:
+          description: description for people, which a later release may reword
+          type: string
+      required:
+        - code
+        - text
       type: object
     WebLink:
       additionalProperties: false

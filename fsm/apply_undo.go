@@ -18,6 +18,16 @@ func CheckUndo(inv *inventory.Inventory, entry uint64) error {
 	return undoChange(tx, inventory.UndoChange{Entry: entry})
 }
 
+// PreviewUndo returns the inventory after the undo of a log entry, without changing the state.
+func PreviewUndo(inv *inventory.Inventory, entry uint64) (*inventory.Inventory, error) {
+	tx := inv.Fork()
+	defer tx.Abort()
+	if err := undoChange(tx, inventory.UndoChange{Entry: entry}); err != nil {
+		return nil, err
+	}
+	return tx.Commit(inv.Index), nil
+}
+
 // undoChange restores the objects of a log entry. The objects must not have changed since the entry. undoChange
 // releases the addresses of the objects before the first address is claimed, and verifies the final state with Check.
 func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {

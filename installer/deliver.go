@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/swarm"
 )
 
@@ -188,7 +189,7 @@ func (in *installation) watch(ctx context.Context, cancel context.CancelCauseFun
 			in.stage(plan.StageUnpack)
 			return
 		case time.Since(changed) > stallTimeout:
-			cancel(fmt.Errorf("no data received for %s, at %.0f %% (last error: %s)", stallTimeout, percent, p.LastError))
+			cancel(fmt.Errorf("%s %.0f %% (last error: %s)", released.Stalled.With(stallTimeout), percent, p.LastError))
 			return
 		case in.torrent && time.Since(changed) > torrentStall && time.Since(checked) > torrentStall:
 			in.checkTorrent(ctx)

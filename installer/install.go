@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // flushTimeout is how long the installer waits for its last reports.
@@ -114,9 +115,9 @@ func (in *Installer) failed(err error, retry retries) {
 	in.log.Error("the stage failed", "stage", stage.stage, "err", stage.err)
 	message := stage.err.Error()
 	if retry.final() {
-		message += ". The node waits until a script, the image or the group changes"
+		message += released.Waits + " until a script, the image or the group changes"
 	} else if retry.stopped() {
-		message += fmt.Sprintf(". The node waits after %d failures, until a script, the image or the group changes", maxTries)
+		message += released.Waits + fmt.Sprintf(" after %d failures, until a script, the image or the group changes", maxTries)
 	}
 	in.report(plan.Report{
 		Stage: stage.stage, Failed: true,

@@ -14,6 +14,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/system"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // installation has the steps and their results, which are kept after a failed attempt.
@@ -220,7 +221,7 @@ func (in *installation) finish(ctx context.Context) error {
 // checkStart fails if the hand-over to the operating system would fail.
 func (in *installation) checkStart(ctx context.Context) error {
 	if err := in.host.CheckStart(ctx, plan.KernelOption(in.cfg.Boot.Options, "init"), system.Init); err != nil {
-		return &stageError{stage: plan.StageHandOver, err: fmt.Errorf("cannot start the system of osimage '%s': %w", in.plan.OSImage, err)}
+		return &stageError{stage: plan.StageHandOver, err: fmt.Errorf("%s%w", released.NoInit.With(in.plan.OSImage), err)}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 	// StageRequest is the stage after the download of the boot script.
 	StageRequest = "boot.request"
 	// MessageLocalBoot is the message of StageRequest for a node that starts from its own disk.
-	MessageLocalBoot = "boots from its own disk"
+	MessageLocalBoot = released.LocalBoot
 	// StageSuccess is the end of an installation.
 	StageSuccess = plan.StageSuccess
 

@@ -11,10 +11,12 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // errWrongHash is returned by [content.put] and [content.check] if the data does not have the hash in the descriptor.
-var errWrongHash = errors.New("the data does not have the hash in the descriptor")
+var errWrongHash = errors.New("the data " + released.WrongHash + " in the descriptor")
 
 // content is the local file of an artifact. It records the complete pieces and wakes goroutines that wait for a
 // piece. The file stays open, so the file may be renamed during a download.
@@ -349,7 +351,7 @@ func (c *content) verify(ctx context.Context) {
 		c.advance(func() { c.hashed = i + 1 })
 	}
 	if got := hex.EncodeToString(h.Sum(nil)); got != c.desc.SHA256 {
-		_ = c.fail(fmt.Errorf("the sha256 of the file is %s, not %s, although all pieces are right: the descriptor is wrong: pack the image again",
+		_ = c.fail(fmt.Errorf(released.WrongSum+" %s, not %s, although all pieces are right: the descriptor is wrong: pack the image again",
 			got, c.desc.SHA256))
 		return
 	}

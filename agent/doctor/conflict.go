@@ -84,6 +84,7 @@ func holdersOf(inv *inventory.Inventory, network *inventory.Network, names []str
 func takenByHead(inv *inventory.Inventory, self *inventory.Head) (list []result) {
 	for _, t := range faults.TakenBy(inv, self) {
 		r := holder{object: t.Object, name: t.Name}.conflict(self.Name, t.Addr)
+		r.Taken = true
 		r.Problem = fmt.Sprintf("the address %s of %s is also an address of this head", r.Addr, r.Holder)
 		list = append(list, r)
 	}
@@ -136,12 +137,14 @@ func conflictsOn(ctx context.Context, device *net.Interface, head string, own ne
 		h, macs := holders[a], answers[a]
 		slices.Sort(macs)
 		r := h.conflict(head, a)
+		r.MACs = strings.Join(inventory.MACTexts(macs), ", ")
+		r.OfHead = a == own
 		hasAnswered := func(mac inventory.MAC) bool { return slices.Contains(macs, mac) }
 		lacksAwaited := h.awaited != nil && !slices.ContainsFunc(h.awaited, hasAnswered)
 		isUnexpected := a == own || lacksAwaited
 		switch {
 		case len(macs) > 1:
-			r.Problem = fmt.Sprintf("several machines answer for the address %s of %s: %s", a, r.Holder, strings.Join(inventory.MACTexts(macs), ", "))
+			r.Problem = fmt.Sprintf("several machines answer for the address %s of %s: %s", a, r.Holder, r.MACs)
 		case len(macs) == 1 && isUnexpected:
 			r.Problem = fmt.Sprintf("another machine answers for the address %s of %s: %s", a, r.Holder, macs[0])
 		default:

@@ -35,9 +35,9 @@ type Sources interface {
 
 // New returns a Doctor.
 func New(m *mesh.Mesh, s Sources) *Doctor {
-	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]string{}}}
+	d := &Doctor{mesh: m, sources: s, watched: &watched{problems: map[string][]api.Warning{}}}
 	m.ReportStatus(func(h *api.HeadStatus) {
-		h.Warnings = append(h.Warnings, d.watched.of(testConflict, testRoute, testForwarder)...)
+		h.Findings = append(h.Findings, d.watched.of(testConflict, testRoute, testForwarder)...)
 	})
 	return d
 }

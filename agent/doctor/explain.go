@@ -68,7 +68,7 @@ func explain(all []result, ports []api.PortMAC) api.Checkup {
 // addProblem adds the problem of a result. Results with the same description have a common finding.
 func addProblem(c *api.Checkup, r result) {
 	f := describe(r)
-	i := slices.IndexFunc(c.Problems, func(p api.Finding) bool { return p.Problem == f.Problem })
+	i := slices.IndexFunc(c.Problems, func(p api.Finding) bool { return p.Code == f.Code && p.Problem == f.Problem && p.Cause == f.Cause })
 	if i < 0 {
 		i = len(c.Problems)
 		f.Rule, f.State, f.Nodes, f.Others, f.Evidence = r.Test, "cluster", []string{}, []string{}, []string{}
@@ -85,45 +85,16 @@ func addProblem(c *api.Checkup, r result) {
 
 // describe returns the problem of a result with its cause and the commands against it.
 func describe(r result) api.Finding {
+	if heading, kind, subjects := r.shared(); kind != nil {
+		return r.describeShared(heading, kind, subjects)
+	}
 	finding := func(problem, cause string, remedies ...api.Remedy) api.Finding {
-		return api.Finding{Problem: problem, Cause: cause, Remedies: remedies}
+		return api.Finding{Code: r.Test, Problem: problem, Cause: cause, Remedies: remedies}
 	}
 	switch r.Test {
 	case testHeads:
 		return finding(fmt.Sprintf("head %s has made no tests", r.Head), "the head is off, or has a problem",
 			api.Remedy{Command: "luna status", Effect: "show the problems of the heads"})
-	case testNetmask:
-		return finding(fmt.Sprintf("the netmask of head %s differs from that of network %s", r.Head, r.Network),
-			"the head and the machines disagree about the broadcast address, and about the addresses that are on the layer-2 segment",
-			api.Remedy{Command: "ip address", Effect: fmt.Sprintf("find the address on head %s, and give it the prefix length %d", r.Head, r.Prefix.Bits())},
-			api.Remedy{Command: "luna network set " + r.Network + " network=ADDRESS/LENGTH --dry-run", Effect: "if the head is right: show what a correction of the network changes"})
-	case testRoute:
-		return finding(fmt.Sprintf("head %s has no route to network %s", r.Head, r.Network),
-			"DHCP can work through the relay without a route, but TFTP and HTTP cannot",
-			api.Remedy{Command: fmt.Sprintf("ip route add %s via ROUTER", r.Prefix), Effect: "on head " + r.Head + ", and add the route to its permanent network settings"})
-	case testConflict:
-		f := finding(fmt.Sprintf("address conflict at %s", r.Addr),
-			fmt.Sprintf("another machine uses the address of %s, so packets reach the wrong machine", r.Holder),
-			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch ports of the machines, and switch the other machine off or change its address"})
-		if r.Addr.Is4() {
-			f.Remedies = append(f.Remedies, api.Remedy{Command: "sysctl net.ipv4.conf.all.arp_ignore=1", Effect: "only if the answers come from two cards of one machine: on that machine"})
-		}
-		return f
-	case testForwarder:
-		return finding(fmt.Sprintf("the DNS forwarder %s does not answer", r.Addr),
-			"the server is off, or a route or a firewall is in the way. Names outside the cluster resolve slowly or not at all",
-			api.Remedy{Command: fmt.Sprintf("dig @%s . NS", r.Addr), Effect: "test the server, on a head"},
-			api.Remedy{Command: "luna cluster set dns_forwarders=ADDRESS", Effect: "use other name servers"})
-	case testDHCP:
-		return finding(fmt.Sprintf("a foreign DHCP server answers in network %s: %s", r.Network, r.Addr),
-			"the address of the server belongs to no head. Machines that accept its offers do not boot from the heads",
-			api.Remedy{Command: "luna cluster listmacs", Effect: "find the switch port of the server, and stop the server"},
-			api.Remedy{Command: "luna network set " + r.Network + " dhcp=yes dhcp_range=", Effect: "only if the server must run: answer only nodes, and configure the server to ignore the nodes"})
-	case testRouters:
-		return finding(fmt.Sprintf("the router %s does not announce DHCPv6 in network %s", r.Addr, r.Network),
-			"iPXE asks for its address by DHCPv6 only if the first router advertisement has the managed flag (M)",
-			api.Remedy{Command: "ipv6 nd managed-config-flag", Effect: "on the router, for the interface of this network. In radvd.conf, the setting is AdvManagedFlag on"},
-			api.Remedy{Command: "luna cluster listmacs", Effect: "if the machine is not a router: find its switch port, and stop its advertisements"})
 	case testRequests:
 		port := 67
 		if r.Addr.Is6() {
@@ -149,14 +120,10 @@ func describe(r result) api.Finding {
 	case testMTU:
 		return finding("the MTU is not the same everywhere in network "+r.Network, "an interface or a switch with a smaller MTU drops large packets",
 			api.Remedy{Command: fmt.Sprintf("ip link set dev %s mtu %d", r.Device, cmp.Or(r.NodeMTU, 1500)), Effect: "on each head with a different MTU. All switch ports need at least this MTU"})
-	case testSTP:
-		return finding("the switch ports are not edge ports of the spanning tree",
-			fmt.Sprintf("the switch drops all packets of such a port for %.0f s after link up, so the first DHCP requests of the firmware are lost", r.wait()),
-			api.Remedy{Command: "spanning-tree portfast", Effect: "on the switch, for each port of a node. On many switches, the setting is called edge port"})
 	}
-	return finding("the clocks of the heads differ", "a clock is not synchronized",
-		api.Remedy{Command: "systemctl enable --now chronyd", Effect: "synchronize the clock with NTP, on each head"},
-		api.Remedy{Command: "chronyc makestep", Effect: "correct the clock at once"})
+	return finding("the switch ports are not edge ports of the spanning tree",
+		fmt.Sprintf("the switch drops all packets of such a port for %.0f s after link up, so the first DHCP requests of the firmware are lost", r.wait()),
+		api.Remedy{Command: "spanning-tree portfast", Effect: "on the switch, for each port of a node. On many switches, the setting is called edge port"})
 }
 
 func showHead(head string) api.Remedy {

@@ -99,7 +99,7 @@ func TestExplain(t *testing.T) {
 		"a foreign DHCP server": {
 			all: append(healthy(), foreign, accepted),
 			want: []string{
-				"a foreign DHCP server answers in network cluster: 10.30.9.9; the address of the server belongs to no head. Machines that accept its offers do not boot from the heads; " +
+				"a foreign DHCP server answers in network cluster: 10.30.9.9; a foreign DHCP server at 10.30.9.9 answers on network cluster, so machines do not boot from the heads; " +
 					"head h1: the server answers, head h2: machines have accepted offers; luna cluster listmacs, luna network set cluster dhcp=yes dhcp_range=",
 			},
 		},
@@ -154,7 +154,7 @@ func TestExplain(t *testing.T) {
 		},
 		"a wrong clock": {
 			all:  change(testClocks, func(r *result) { r.Problem = map[string]string{"h2": "its clock is 9s ahead"}[r.Head] }),
-			want: []string{"the clocks of the heads differ; a clock is not synchronized; head h2: its clock is 9s ahead; systemctl enable --now chronyd, chronyc makestep"},
+			want: []string{"the clocks of the heads differ; the clock of head h2 is wrong; head h2: its clock is 9s ahead; chronyc makestep, systemctl enable --now chronyd"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

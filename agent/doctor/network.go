@@ -75,6 +75,12 @@ type result struct {
 	Delay time.Duration `json:"delay,omitempty"` // forward delay of the spanning tree; 0: no spanning tree
 	Node  string        `json:"node,omitempty"`  // node with the problem
 
+	// Heads up to release 2.1.0 do not send these facts.
+	Own    netip.Prefix `json:"own,omitzero"`      // address of Head in Network, if its netmask is wrong
+	MACs   string       `json:"macs,omitempty"`    // that answer for Addr
+	OfHead bool         `json:"of_head,omitempty"` // Addr belongs to Head
+	Taken  bool         `json:"taken,omitempty"`   // Head has Addr, although it belongs to Holder
+
 	Problem  string `json:"problem,omitempty"`  // empty if the test has passed
 	Answered bool   `json:"answered,omitempty"` // the tested head has answered with an error
 	Error    string `json:"error,omitempty"`    // reason why the test has no result

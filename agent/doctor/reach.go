@@ -24,6 +24,7 @@ func netmasks(inv *inventory.Inventory, self *inventory.Head) (list []result) {
 		}
 		r := result{Test: testNetmask, Head: self.Name, Network: n.Name, Prefix: n.Prefix}
 		if own, differs := self.OtherNetmask(n.Prefix); differs && own.Bits() != 128 {
+			r.Own = own
 			r.Problem = fmt.Sprintf("the head has the address %s, but the network is %s", own, n.Prefix)
 		}
 		list = append(list, r)

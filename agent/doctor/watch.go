@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
+	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -21,35 +23,25 @@ const (
 // watched has the present problems of the tests that a head repeats by itself, by test. They are warnings of the head.
 type watched struct {
 	mu       sync.Mutex
-	problems map[string][]string
+	problems map[string][]finding.Warning
 }
 
 // set replaces the problems of a test, and returns the new ones.
 func (w *watched) set(test string, list []result) (found []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	known := w.problems[test]
-	w.problems[test] = problemsIn(list)
-	return slices.DeleteFunc(problemsIn(list), func(text string) bool { return slices.Contains(known, text) })
+	known := finding.Texts(w.problems[test])
+	w.problems[test] = warningsIn(list)
+	return slices.DeleteFunc(finding.Texts(w.problems[test]), func(text string) bool { return slices.Contains(known, text) })
 }
 
-func (w *watched) of(tests ...string) (all []string) {
+func (w *watched) of(tests ...string) (all []finding.Warning) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, test := range tests {
 		all = append(all, w.problems[test]...)
 	}
 	return all
-}
-
-func problemsIn(list []result) (texts []string) {
-	for _, r := range list {
-		if r.Problem != "" {
-			texts = append(texts, r.Problem)
-		}
-	}
-	slices.Sort(texts)
-	return texts
 }
 
 // Run repeats the cheap tests of the local head until ctx ends, so that the status and luna why know their problems.
@@ -108,14 +100,19 @@ func missingRoutes(inv *inventory.Inventory, self *inventory.Head) (list []resul
 // Conflicts asks the wires of the local head who has the addresses of the head and of the nodes. The results have the form of the
 // warnings in the status.
 func (d *Doctor) Conflicts(ctx context.Context, nodes []string) (warnings []string) {
+	return append(warnings, finding.Texts(d.ConflictFindings(ctx, nodes))...)
+}
+
+// ConflictFindings is Conflicts with the codes.
+func (d *Doctor) ConflictFindings(ctx context.Context, nodes []string) (warnings []api.Warning) {
 	inv := d.mesh.Present()
 	self, ok := d.self(inv)
 	if !ok {
 		return nil
 	}
 	found := conflicts(ctx, inv, self, func(n *inventory.Network) map[netip.Addr]holder { return holdersOf(inv, n, nodes) })
-	for _, text := range problemsIn(found) {
-		warnings = append(warnings, self.Name+": "+text)
+	for _, w := range warningsIn(found) {
+		warnings = append(warnings, w.From(self.Name))
 	}
 	return warnings
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/swarm"
 )
@@ -323,7 +324,7 @@ func (k *keeper) explainLoss(v *inventory.ImageVersion, sha256 string, err error
 	if aside := k.store.AsidePath(sha256); exists(aside) {
 		err = fmt.Errorf("%w; the damaged file is kept as %s", err, aside)
 	}
-	return err
+	return finding.ImageLost.Error(err, finding.Subjects{"image": name})
 }
 
 func exists(path string) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/identity"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -163,10 +164,12 @@ func (m *Mesh) checkAddress() error {
 		remedy = "change bind in its agent.yaml, and restart its agent"
 	}
 	if _, ok := identity.Interfaces()[a]; !ok {
-		return fmt.Errorf("no active interface has the address %s of this head. If the head has a new address, %s", a, remedy)
+		err := fmt.Errorf("no active interface has the address %s of this head. If the head has a new address, %s", a, remedy)
+		return finding.HeadAddress.Error(err, finding.Subjects{"address": a.String()})
 	}
 	if h, listed := m.View().Head(m.Name); listed && h.Address != a && m.State().IsCutOff() {
-		return fmt.Errorf("this head has moved from %s to %s, and has found no leader since. If this address is wrong, %s", h.Address, a, remedy)
+		err := fmt.Errorf("this head has moved from %s to %s, and has found no leader since. If this address is wrong, %s", h.Address, a, remedy)
+		return finding.HeadMoved.Error(err, finding.Subjects{"old": h.Address.String(), "address": a.String()})
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clustervision/luna/agent/disk"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -29,7 +30,7 @@ func (m *Mesh) Status() api.HeadStatus {
 	s := api.HeadStatus{
 		Name: m.Name, Member: true, Time: m.Config.Now().UTC(), Version: m.Config.Version, Format: inventory.FormatVersion,
 		AppliedIndex: m.Peer.AppliedIndex(), CommitIndex: m.Peer.CommitIndex(), SyncedIndex: m.Peer.SyncApplied(),
-		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Warnings: m.Warnings.List(), Progress: map[string]api.Progress{},
+		Leader: m.Leader(), Voters: m.Voters(), KeyStep: m.Keys.Trust().Step, Findings: m.Warnings.findings(), Progress: map[string]api.Progress{},
 		Disks: disk.Usage(m.Config.DataDir, filepath.Join(m.Config.DataDir, "artifacts")),
 	}
 	s.Checksum, s.Diverged = m.divergence.checksumAt(s.AppliedIndex), m.Diverged() != nil
@@ -41,13 +42,15 @@ func (m *Mesh) Status() api.HeadStatus {
 		s.CutOff = contact.Seconds()
 	}
 	if err := m.Monitor.Excluded(); err != nil {
-		s.Warnings = append(s.Warnings, err.Error())
+		s.Findings = append(s.Findings, finding.New("head-excluded", err.Error(), nil))
 	}
 	for _, d := range s.Disks {
 		if text := disk.Warning(d); text != "" {
-			s.Warnings = append(s.Warnings, text)
+			s.Findings = append(s.Findings, finding.HeadDisk.New(text, finding.Subjects{"path": d.Path}))
 		}
 	}
+	s.Warnings = append(finding.Texts(s.Findings), s.Warnings...)
+	s.Findings = finding.OfHead(m.Name, s.Findings, s.Warnings)
 	return s
 }
 

@@ -4,12 +4,14 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/clustervision/luna/internal/text/finding"
 )
 
 // Warnings are the present problems of the local head, by subject.
 type Warnings struct {
-	mu   sync.Mutex
-	text map[string]string
+	mu  sync.Mutex
+	all map[string]finding.Warning
 }
 
 // Set replaces the warning about a subject, and reports whether the warning has changed. Nil removes the
@@ -17,25 +19,26 @@ type Warnings struct {
 func (w *Warnings) Set(subject string, err error) (changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.text == nil {
-		w.text = map[string]string{}
+	if w.all == nil {
+		w.all = map[string]finding.Warning{}
 	}
-	before := w.text[subject]
+	before := w.all[subject].Text
 	if err == nil {
-		delete(w.text, subject)
+		delete(w.all, subject)
 		return before != ""
 	}
-	w.text[subject] = err.Error()
-	return before != err.Error()
+	w.all[subject] = finding.OfError(subject, err)
+	return before != w.all[subject].Text
 }
 
 // List returns the warnings.
-func (w *Warnings) List() []string {
+func (w *Warnings) List() []string { return finding.Texts(w.findings()) }
+
+func (w *Warnings) findings() (list []finding.Warning) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	list := []string{}
-	for _, subject := range slices.Sorted(maps.Keys(w.text)) {
-		list = append(list, subject+": "+w.text[subject])
+	for _, subject := range slices.Sorted(maps.Keys(w.all)) {
+		list = append(list, w.all[subject])
 	}
 	return list
 }

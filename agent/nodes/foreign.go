@@ -6,13 +6,13 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -96,10 +96,10 @@ func (f *foreignServers) add(server netip.Addr, network string, client inventory
 
 // warnings describes the recorded servers. A server is deleted after foreignTimeout, if a new head has the address, and if
 // DHCP is off on the network.
-func (f *foreignServers) warnings(inv *inventory.Inventory) []string {
+func (f *foreignServers) warnings(inv *inventory.Inventory) []finding.Warning {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var list []string
+	var list []finding.Warning
 	for s, use := range f.all {
 		_, isHead := inv.HeadAt(s.addr)
 		n, ok := inv.Network(s.network)
@@ -107,12 +107,12 @@ func (f *foreignServers) warnings(inv *inventory.Inventory) []string {
 			delete(f.all, s)
 			continue
 		}
-		list = append(list, fmt.Sprintf("a foreign DHCP server answers on network '%s': %s%s. Machines that accepted its offers, and so do not boot from the heads: %d. "+
+		text := fmt.Sprintf("a foreign DHCP server answers on network '%s': %s%s. Machines that accepted its offers, and so do not boot from the heads: %d. "+
 			"Stop the server, or configure it to ignore the nodes. If the server is for unknown machines, remove the DHCP range of the network: luna network set %s dhcp=y dhcp_range=",
-			s.network, s.addr, use.place(), len(use.clients), s.network))
+			s.network, s.addr, use.place(), len(use.clients), s.network)
+		list = append(list, finding.ForeignDHCP.New(text, finding.Subjects{"network": s.network, "server": s.addr.String()}))
 	}
-	slices.Sort(list)
-	return list
+	return finding.Sorted(list)
 }
 
 // run finds the MAC addresses and the switch ports of new foreign servers until ctx ends.

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -40,7 +41,7 @@ func TestForeignServers(t *testing.T) {
 			f.add(netip.AddrFrom4([4]byte{10, 30, 1, i}), "cluster", "52:54:00:00:00:01")
 		}
 		f.setPlace(<-f.found, api.Machine{MAC: "52:54:00:00:00:07", Switch: "leaf", Port: "eth7"})
-		list := f.warnings(inv)
+		list := finding.Texts(f.warnings(inv))
 		if len(list) != maxForeign || len(f.found) != maxForeign-1 {
 			t.Fatalf("%d warnings, %d servers without a place", len(list), len(f.found))
 		}

@@ -3,12 +3,12 @@ package nodes
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -85,15 +85,15 @@ func (l *loaders) report(m boot.Machine, s boot.Spec) {
 	}
 	l.unbootable[kind] = lastMachine{name, now}
 	if !known || now.Sub(last.at) > unbootableFor {
-		l.log.Warn("machine cannot boot", "mac", m.MAC, "reason", l.describe(kind, name))
+		l.log.Warn("machine cannot boot", "mac", m.MAC, "reason", l.describe(kind, name).Text)
 	}
 }
 
 // warnings describes the unbootable kinds of machines. The warning ends when the missing loader is installed.
-func (l *loaders) warnings() []string {
+func (l *loaders) warnings() []finding.Warning {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var list []string
+	var list []finding.Warning
 	for kind, last := range l.unbootable {
 		_, installed := l.installed().For(kind.arch)
 		if time.Since(last.at) > unbootableFor || kind.noLoader && installed {
@@ -102,12 +102,11 @@ func (l *loaders) warnings() []string {
 		}
 		list = append(list, l.describe(kind, last.name))
 	}
-	slices.Sort(list)
-	return list
+	return finding.Sorted(list)
 }
 
 // signedWarnings names the groups that need a signed iPXE, if the local head has none for their architecture.
-func (l *loaders) signedWarnings(inv *inventory.Inventory) (list []string) {
+func (l *loaders) signedWarnings(inv *inventory.Inventory) (list []finding.Warning) {
 	installed := l.installed()
 	if installed == nil { // before the first search
 		return nil
@@ -121,19 +120,23 @@ func (l *loaders) signedWarnings(inv *inventory.Inventory) (list []string) {
 			has = installed.HasSigned(v.SecureBoot.Arch)
 		}
 		if !has {
-			list = append(list, fmt.Sprintf("group '%s' has secureboot=ipxe, but this head has no signed iPXE for its nodes: unpack ipxeboot.tar.gz of iPXE 2.0 or later in a directory of ipxe-dir", g.Name))
+			text := fmt.Sprintf("group '%s' has secureboot=ipxe, but this head has no signed iPXE for its nodes: unpack ipxeboot.tar.gz of iPXE 2.0 or later in a directory of ipxe-dir", g.Name)
+			list = append(list, finding.New("signed-ipxe-missing", text, finding.Subjects{"group": g.Name}))
 		}
 	}
 	return list
 }
 
-func (l *loaders) describe(kind unbootable, machine string) string {
-	switch {
-	case kind.missing == "":
-		return fmt.Sprintf("%s cannot boot: this head has no loader for %s: %s", machine, kind.arch.Describe(), kind.arch.InstallHint())
-	case kind.noLoader:
-		return fmt.Sprintf("%s may not boot: its iPXE has no %s, and this head has no loader for %s: %s", machine, kind.missing, kind.arch.Describe(), kind.arch.InstallHint())
+func (l *loaders) describe(kind unbootable, machine string) finding.Warning {
+	firmware := kind.arch.Describe()
+	subjects := finding.Subjects{"firmware": firmware}
+	if kind.missing == "" {
+		return finding.NoLoader.New(fmt.Sprintf("%s cannot boot: this head has no loader for %s: %s", machine, firmware, kind.arch.InstallHint()), subjects)
 	}
 	loader, _ := l.installed().For(kind.arch)
-	return fmt.Sprintf("%s cannot boot: its iPXE has no %s, and the loader %s of this head has none either: put a build of iPXE with %s into a directory of ipxe-dir", machine, kind.missing, loader, kind.missing)
+	text := fmt.Sprintf("%s cannot boot: its iPXE has no %s, and the loader %s of this head has none either: put a build of iPXE with %s into a directory of ipxe-dir", machine, kind.missing, loader, kind.missing)
+	if kind.noLoader {
+		text = fmt.Sprintf("%s may not boot: its iPXE has no %s, and this head has no loader for %s: %s", machine, kind.missing, firmware, kind.arch.InstallHint())
+	}
+	return finding.New("ipxe-incomplete", text, subjects)
 }

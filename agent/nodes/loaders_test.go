@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +36,7 @@ func TestMissingLoaderWarning(t *testing.T) {
 			l.report(boot.Machine{MAC: "52:54:00:00:00:01", Arch: boot.ArchARM64}, boot.Spec{Node: node, NoLoader: true})
 			l.report(boot.Machine{MAC: "52:54:00:00:00:02", Arch: boot.ArchBIOS}, boot.Spec{NoLoader: true})
 		}
-		got := l.warnings()
+		got := finding.Texts(l.warnings())
 		if len(got) != 2 || !strings.HasPrefix(got[0], "52:54:00:00:00:02 cannot boot: this head has no loader for x86 with a BIOS (0): install the package ipxe") ||
 			!strings.HasPrefix(got[1], "node001 (52:54:00:00:00:01) cannot boot") || !strings.Contains(got[1], "ipxe-bootimgs-aarch64 (RHEL family)") {
 			t.Errorf("warnings: %q", got)
@@ -48,11 +49,11 @@ func TestMissingLoaderWarning(t *testing.T) {
 		if err := l.search([]string{dir}); err != nil {
 			t.Error(err)
 		}
-		if got := l.warnings(); len(got) != 1 || !strings.Contains(got[0], "arm64") {
+		if got := finding.Texts(l.warnings()); len(got) != 1 || !strings.Contains(got[0], "arm64") {
 			t.Errorf("after one loader was installed: %q", got)
 		}
 		time.Sleep(unbootableFor + time.Second) // of the test's clock
-		if got := l.warnings(); len(got) != 0 {
+		if got := finding.Texts(l.warnings()); len(got) != 0 {
 			t.Errorf("after nobody asked for long: %q", got)
 		}
 	})
@@ -62,7 +63,7 @@ func TestUselessLoaderWarning(t *testing.T) {
 	l := &loaders{log: slog.New(slog.DiscardHandler)}
 	l.found.Store(&boot.Loaders{"snponly.efi": "s"})
 	l.report(boot.Machine{MAC: "52:54:00:00:00:01", Arch: boot.ArchX64}, boot.Spec{Missing: "HTTPS"})
-	if got := l.warnings(); len(got) != 1 || !strings.Contains(got[0], "its iPXE has no HTTPS, and the loader snponly.efi") {
+	if got := finding.Texts(l.warnings()); len(got) != 1 || !strings.Contains(got[0], "its iPXE has no HTTPS, and the loader snponly.efi") {
 		t.Errorf("warnings: %q", got)
 	}
 }
@@ -88,7 +89,7 @@ func TestSignedIPXEWarning(t *testing.T) {
 		if err := l.search([]string{dir}); err != nil {
 			t.Fatal(err)
 		}
-		return l.signedWarnings(inv)
+		return finding.Texts(l.signedWarnings(inv))
 	}
 	if got := install("snponly.efi"); len(got) != 2 {
 		t.Errorf("without a shim: %q", got)

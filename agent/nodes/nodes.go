@@ -78,7 +78,7 @@ func New(m *mesh.Mesh, i *images.Images, logins *power.Logins, ports SwitchPorts
 		}
 		foreign := s.foreign.warnings(m.View())
 		s.metrics.ForeignServers.Store(int64(len(foreign)))
-		h.Warnings = slices.Concat(h.Warnings, s.loaders.warnings(), s.loaders.signedWarnings(m.View()), foreign)
+		h.Findings = slices.Concat(h.Findings, s.loaders.warnings(), s.loaders.signedWarnings(m.View()), foreign)
 	})
 	return s
 }

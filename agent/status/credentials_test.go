@@ -24,7 +24,7 @@ func TestExpiringCredentials(t *testing.T) {
 		tx.Put(&c)
 	}
 	want := "the credential of 'soon' expires at 2026-06-30: make a new one with `luna credential add soon --role operator`, or end this warning with `luna credential revoke soon`, which revokes all credentials of this name"
-	if got := expiringCredentials(&tx.Inventory, now); len(got) != 1 || got[0] != want {
+	if got := expiringCredentials(&tx.Inventory, now); len(got) != 1 || got[0].Text != want {
 		t.Errorf("%q", got)
 	}
 }

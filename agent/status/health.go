@@ -12,10 +12,7 @@ func (r *Reporter) Health(ctx context.Context) (api.ClusterStatus, error) {
 	if err != nil {
 		return api.ClusterStatus{}, err
 	}
-	s := api.ClusterStatus{Asked: r.mesh.Name, Heads: heads, Leader: r.mesh.Leader(), Warnings: headWarnings(r.mesh.Name, heads)}
-	if s.Leader == "" {
-		s.Warnings = append(s.Warnings, "there is no leader, so nothing can be changed: "+r.mesh.WhyNoChange())
-	}
-	s.Warnings = append(s.Warnings, fullPools(r.mesh.View())...)
+	s := api.ClusterStatus{Asked: r.mesh.Name, Heads: heads, Leader: r.mesh.Leader()}
+	setWarnings(&s, r.headWarnings(s), fullPools(r.mesh.View()))
 	return s, nil
 }

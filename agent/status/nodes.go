@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/inventory"
 )
@@ -83,7 +84,7 @@ type nodeReview struct {
 }
 
 // problemKey is the same for nodes with the same problem.
-type problemKey struct{ kind, stage, pattern string }
+type problemKey struct{ kind, code, stage, pattern string }
 
 func reviewNodes(inv *inventory.Inventory, now time.Time, progress map[string]api.Progress) *nodeReview {
 	return reviewSome(inv, now, progress, inv.Nodes(), inv.Nodes())
@@ -114,35 +115,35 @@ func (r *nodeReview) review(n *inventory.Node, s *inventory.Status, state api.No
 	}
 	switch state.State {
 	case api.NodeFailed: // the problems of this boot are part of the failure
-		r.add(n, state.State, state.Stage, state.Reason)
+		r.add(n, state.State, "", state.Stage, state.Reason)
 		return
 	case api.NodeOff:
 		return
 	case api.NodeStalled:
-		r.add(n, state.State, state.Stage, state.Reason)
+		r.add(n, state.State, "", state.Stage, state.Reason)
 	case api.NodeLooping, api.NodeDown:
 		stage := ""
 		if state.Stage == nodestate.StagePowerOn {
 			stage = state.Stage
 		}
-		r.add(n, state.State, stage, state.Reason)
+		r.add(n, state.State, "", stage, state.Reason)
 	case api.NodeBooting:
 		if state.Queued > 0 {
 			r.counts.Queued++
 			r.counts.Wait = max(r.counts.Wait, int(state.Queued))
 		}
 	}
-	for _, p := range s.Problems {
-		r.add(n, api.ProblemIncomplete, s.Stage, p)
+	for _, p := range problem.Join(s.Problems, s.Topics) {
+		r.add(n, api.ProblemIncomplete, string(p.Kind), s.Stage, p.Text)
 	}
 }
 
-func (r *nodeReview) add(n *inventory.Node, kind, stage, reason string) {
+func (r *nodeReview) add(n *inventory.Node, kind, code, stage, reason string) {
 	reason = nodestate.OneLine(reason)
-	key := problemKey{kind, stage, api.Pattern(reason)}
+	key := problemKey{kind, code, stage, api.Pattern(reason)}
 	p, ok := r.problems[key]
 	if !ok {
-		p = &api.NodeProblem{Kind: kind, Stage: stage, Reason: reason}
+		p = &api.NodeProblem{Kind: kind, Code: code, Stage: stage, Reason: reason}
 		r.problems[key] = p
 	}
 	if !slices.Contains(p.Nodes[max(0, len(p.Nodes)-1):], n.Name) { // a node may report a problem twice

@@ -6,6 +6,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -36,9 +37,9 @@ func settingsOf(inv *inventory.Inventory, states []api.NodeState) (all []api.Set
 }
 
 // failedChanges describes the failed versions and settings that nobody has corrected.
-func failedChanges(inv *inventory.Inventory, now time.Time) (texts []string) {
+func failedChanges(inv *inventory.Inventory, now time.Time) (all []finding.Warning) {
 	for _, w := range canary.NewView(inv, now).Warnings() {
-		texts = append(texts, w.Text)
+		all = append(all, w.Warning)
 	}
-	return texts
+	return all
 }

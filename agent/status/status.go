@@ -7,17 +7,15 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
-	"github.com/clustervision/luna/fsm"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/internal/settings/faults"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -71,12 +69,12 @@ func (r *Reporter) Heads(ctx context.Context) ([]api.Head, error) {
 		s, answered := answers[h.Name]
 		w := api.Head{
 			Name: h.Name, Address: h.Address, Addresses: append([]netip.Prefix{}, h.Addresses...), Version: h.Version, Joined: h.Joined, Leader: h.Name == leader,
-			State: string(consensus.Failed), Role: "joining", AppliedIndex: s.AppliedIndex, Networks: []string{}, Warnings: append([]string{}, s.Warnings...),
+			State: string(consensus.Failed), Role: "joining", AppliedIndex: s.AppliedIndex, Networks: []string{},
 			Drained: h.Drained, Witness: h.Witness, Weight: max(1, h.Weight), CutOff: s.CutOff,
-			ClockAhead: clocks[h.Name].Ahead.Seconds(), Disks: append([]api.Disk{}, s.Disks...),
+			ClockAhead: clocks[h.Name].Ahead.Seconds(), Disks: append([]api.Disk{}, s.Disks...), Findings: finding.OfHead(h.Name, s.Findings, s.Warnings),
 		}
 		if text := wrongClocks[h.Name]; text != "" {
-			w.Warnings = append(w.Warnings, text)
+			w.Findings = append(w.Findings, finding.HeadClock.New(text, nil).From(h.Name))
 		}
 		if p, ok := members[h.Name]; ok {
 			w.State, w.Since = string(p.State), p.Since
@@ -90,8 +88,13 @@ func (r *Reporter) Heads(ctx context.Context) ([]api.Head, error) {
 		if w.State == string(consensus.Alive) { // the next leader takes the duties of a failed head
 			w.Networks = append(w.Networks, NetworksOf(inv, h)...)
 			if !answered {
-				w.Warnings = append(w.Warnings, fmt.Sprintf("is alive, but has not answered head '%s' within %s: check its clock, its firewall (port %d) and its log", m.Name, mesh.StatusTimeout, h.APIPort))
+				text := fmt.Sprintf("is alive, but has not answered head '%s' within %s: check its clock, its firewall (port %d) and its log", m.Name, mesh.StatusTimeout, h.APIPort)
+				w.Findings = append(w.Findings, finding.HeadCutOff.New(text, nil).From(h.Name))
 			}
+		}
+		w.Warnings = []string{}
+		for _, f := range w.Findings {
+			w.Warnings = append(w.Warnings, f.Text)
 		}
 		heads = append(heads, w)
 	}
@@ -129,7 +132,7 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	nodes, votes := reviewNodes(inv, now, r.Progress(ctx, nil)), m.Votes()
 	s := api.ClusterStatus{
 		Asked: m.Name, Format: inv.Format(), Heads: heads, Duties: dutiesOf(inv), Images: imagesOf(inv), Leader: m.Leader(),
-		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service, Warnings: headWarnings(m.Name, heads),
+		Nodes: nodes.counts, Problems: nodes.list(), Service: nodes.service,
 		Voters: len(votes.All), Alive: len(votes.Fit), Quorum: len(votes.All)/2 + 1,
 	}
 	armed := erasure.Armed(inv)
@@ -146,47 +149,13 @@ func (r *Reporter) Status(ctx context.Context) (api.ClusterStatus, error) {
 	if c, ok := inv.Cluster(); ok {
 		s.Cluster = c.UUID
 	}
-	if s.Leader == "" {
-		s.Warnings = append(s.Warnings, "there is no leader, so nothing can be changed: "+m.WhyNoChange())
-	}
-	for _, d := range s.Duties {
-		if d.Holder == "" {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("no head answers DHCP on network '%s': each head with an address there is off or drained", d.On))
-		}
-	}
-	s.Warnings = append(s.Warnings, fullPools(inv)...)
-	s.Warnings = append(s.Warnings, reserved.Waits(inv)...)
-	s.Warnings = append(s.Warnings, failedChanges(inv, now)...)
-	s.Warnings = append(s.Warnings, failedRedeployments(inv)...)
 	s.Settings = settingsOf(inv, nodes.states)
 	problems, advice := r.faults.Status(inv)
-	s.Warnings = append(s.Warnings, problems...)
-	s.Warnings = append(s.Warnings, expiringCredentials(inv, now)...)
+	setWarnings(&s, r.headWarnings(s), vacantDuties(s.Duties), fullPools(inv), reserved.Waits(inv),
+		failedChanges(inv, now), failedRedeployments(inv), problems, expiringCredentials(inv, now))
 	s.Advice = append([]string{}, advice...)
 	s.Advice = append(s.Advice, reserved.Status(inv)...)
 	return s, nil
-}
-
-// headWarnings describes the problems of the heads.
-func headWarnings(asked string, heads []api.Head) []string {
-	warnings := []string{}
-	for _, h := range heads {
-		since := h.Since.Local().Format(time.DateTime)
-		switch {
-		case h.State == string(consensus.Failed) && h.Since.IsZero():
-			warnings = append(warnings, fmt.Sprintf("%s: has not answered since the agent of %s started", h.Name, asked))
-		case h.State == string(consensus.Failed):
-			warnings = append(warnings, fmt.Sprintf("%s: does not answer since %s", h.Name, since))
-		case h.State == string(consensus.Left):
-			warnings = append(warnings, fmt.Sprintf("%s: its agent was stopped at %s, and its vote still counts", h.Name, since))
-		case h.CutOff > 0:
-			warnings = append(warnings, fmt.Sprintf("%s: has no contact to a leader for %.0f s: it accepts no changes, and still boots known nodes", h.Name, h.CutOff))
-		}
-		for _, w := range h.Warnings {
-			warnings = append(warnings, h.Name+": "+w)
-		}
-	}
-	return warnings
 }
 
 // dutiesOf lists the DHCP duties.
@@ -203,32 +172,6 @@ func dutiesOf(inv *inventory.Inventory) []api.DutyStatus {
 		duties = append(duties, d)
 	}
 	return duties
-}
-
-// fullPools describes the networks without a free address for unknown machines.
-func fullPools(inv *inventory.Inventory) []string {
-	var full []string
-	for n := range inv.Networks() {
-		if !n.Range.IsZero() && fsm.CheckPool(inv, n, inventory.LeaseAddress{}, 0, inv.Clock()) != nil {
-			full = append(full, fmt.Sprintf("every address of the DHCP range %s of network '%s' is leased: machines that are not in the inventory cannot boot. Leases expire after %d minutes. To set a larger range: luna network set %s dhcp_range=START-END",
-				n.Range, n.Name, mesh.LeaseTime/time.Minute, n.Name))
-		}
-	}
-	return full
-}
-
-// failedRedeployments names the nodes that have not returned healthy. Their state can be up.
-func failedRedeployments(inv *inventory.Inventory) []string {
-	var names []string
-	for n := range inv.Nodes() {
-		if nodestate.IsRejected(inv, n) && !nodestate.StatusOf(inv, n).Off {
-			names = append(names, n.Name)
-		}
-	}
-	if names == nil {
-		return nil
-	}
-	return []string{fmt.Sprintf("the redeployment of %[1]s has failed: luna why %[1]s", inventory.CompressHostlist(names))}
 }
 
 // imagesOf lists the osimages with the version for nodes, and the holders of the version.
@@ -256,22 +199,4 @@ func imagesOf(inv *inventory.Inventory) []api.ImageStatus {
 		images = append(images, s)
 	}
 	return images
-}
-
-// expiringCredentials describes the credentials with an end within 30 days and without a successor of the same name and role.
-func expiringCredentials(inv *inventory.Inventory, now time.Time) []string {
-	last := map[string]*inventory.Credential{}
-	for c := range inv.Credentials() {
-		owner := c.Name + " " + c.Role
-		if before, ok := last[owner]; !c.Outdated && (!ok || c.Expires.After(before.Expires)) {
-			last[owner] = c
-		}
-	}
-	var list []string
-	for _, owner := range slices.Sorted(maps.Keys(last)) {
-		if c := last[owner]; now.Before(c.Expires) && now.AddDate(0, 0, 30).After(c.Expires) {
-			list = append(list, fmt.Sprintf("the credential of '%s' expires at %s: make a new one with `luna credential add %s --role %s`, or end this warning with `luna credential revoke %[1]s`, which revokes all credentials of this name", c.Name, c.Expires.Format(time.DateOnly), c.Name, c.Role))
-		}
-	}
-	return list
 }

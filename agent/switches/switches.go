@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/agent/mesh"
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/discovery"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -42,7 +43,8 @@ type Switches struct {
 func New(m *mesh.Mesh) *Switches {
 	s := &Switches{mesh: m, polls: map[inventory.ID]*poll{}}
 	m.ReportStatus(func(h *api.HeadStatus) {
-		h.Warnings = slices.Concat(h.Warnings, s.reports.warnings(m.View()), s.portWarnings(m.View()))
+		h.Findings = append(h.Findings, finding.Each("port-assignment", s.reports.warnings(m.View())...)...)
+		h.Findings = append(h.Findings, finding.Each("switch-port", s.portWarnings(m.View())...)...)
 	})
 	return s
 }

@@ -14,24 +14,24 @@ const maxProbed = 256
 
 // wireSources are Sources that can find address conflicts.
 type wireSources interface {
-	Conflicts(ctx context.Context, nodes []string) (warnings []string)
+	ConflictFindings(ctx context.Context, nodes []string) []api.Warning
 }
 
 // conflictChecks keeps the last result for the whole cluster, because an open web page asks every few seconds.
 type conflictChecks struct {
 	mu       sync.Mutex
 	at       time.Time
-	warnings []string
+	warnings []api.Warning
 }
 
 // find returns the address conflicts of the selected nodes. In a large cluster without a selection, nodes with problems come first.
-func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []api.NodeState) []string {
+func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []string, states []api.NodeState) []api.Warning {
 	wire, ok := sources.(wireSources)
 	if !ok {
 		return nil
 	}
 	if selected != nil {
-		return wire.Conflicts(ctx, selected[:min(len(selected), maxProbed)])
+		return wire.ConflictFindings(ctx, selected[:min(len(selected), maxProbed)])
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,7 +42,7 @@ func (c *conflictChecks) find(ctx context.Context, sources Sources, selected []s
 				nodes = append(nodes, s.Name)
 			}
 		}
-		c.warnings = wire.Conflicts(ctx, nodes[:min(len(nodes), maxProbed)])
+		c.warnings = wire.ConflictFindings(ctx, nodes[:min(len(nodes), maxProbed)])
 		c.at = time.Now()
 	}
 	return c.warnings

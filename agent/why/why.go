@@ -11,6 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -81,7 +82,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 			status = narrow.Health
 		}
 	}
-	var conflicts []string
+	var conflicts []api.Warning
 	var parts sync.WaitGroup
 	parts.Go(func() { f.Cluster, _ = status(ctx) }) // after an error, the findings have no heads
 	parts.Go(func() { f.Machines = e.sources.Machines(ctx) })
@@ -100,7 +101,7 @@ func (e *Explainer) Why(ctx context.Context, names []string) []api.Finding {
 		f.Power, f.Console = e.machines(ctx, asked[:min(len(asked), maxAsked)], maxAge)
 	})
 	parts.Wait()
-	f.Cluster.Warnings = slices.Concat(f.Cluster.Warnings, conflicts)
+	f.Cluster.Findings = slices.Concat(finding.OfCluster(f.Cluster.Findings, f.Cluster.Warnings), conflicts)
 	return append(diagnosis.Explain(f), diagnosis.Notes(f)...)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -247,7 +248,7 @@ func (x exchange) decline(committed lease) response {
 	return response{
 		exchange: x,
 		commit:   !x.spec.Address.IsValid() && x.duty == Everyone && x.forHeads() && leased && l.Addr == x.requested,
-		problem:  "a machine found its address in use by another: look for a machine with a fixed address that is not in the inventory",
+		problem:  "a machine found its " + released.AddressInUse + " by another: look for a machine with a fixed address that is not in the inventory",
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/net/ipv6"
+
+	"github.com/clustervision/luna/internal/text/finding"
 )
 
 const (
@@ -80,6 +82,7 @@ func (w *routerWatch) count() (isCertain bool, problem error) {
 	}
 	if w.unmanaged.IsValid() {
 		problem = fmt.Errorf("the IPv6 router %s advertises without the managed flag, so iPXE does not ask the heads for an address: set this flag on the router", w.unmanaged)
+		problem = finding.RouterNotManaged.Error(problem, finding.Subjects{"router": w.unmanaged.String()})
 	}
 	w.heard = false
 	w.unmanaged = netip.Addr{}

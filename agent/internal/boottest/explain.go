@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
@@ -106,7 +107,8 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 			continue
 		}
 		c.Rule, c.Detail = f.Rule, f.Cause
-		c.Remedies = slices.DeleteFunc(f.Remedies, func(remedy api.Remedy) bool { return !harmless.MatchString(remedy.Command) })
+		// Other remedies would restart the real node, or publish an untested version.
+		c.Remedies = slices.DeleteFunc(f.Remedies, func(remedy api.Remedy) bool { return !remedy.Has(finding.OfSettings) })
 		if f.Rule == "memory" || f.Rule == "killed" {
 			c.Remedies = []api.Remedy{{Command: "--memory MIB", Effect: "give the machine more memory"}}
 		}
@@ -114,6 +116,3 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 	}
 	return c
 }
-
-// harmless matches the remedies that suit a test. Other remedies would restart the real node, or publish an untested version.
-var harmless = lazyregexp.New(`^(lchroot |luna (log|file list|osimage versions|(osimage|group|network) show)\b)`)

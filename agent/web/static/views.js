@@ -197,7 +197,7 @@ const quorumPanel = () => panel("Heads", "/v1/status", s => [quorum(s)]);
 
 const headsPanel = () => panel("Heads", "/v1/status", s => [
 	quorum(s),
-	s.warnings.length > 0 && el("ul", {class: "card"}, s.warnings.map(w => el("li", {}, w))),
+	s.findings && el("ul", {class: "card"}, s.findings.map(w => el("li", {}, w.heads ? `${w.heads.join(", ")}: ${w.text}` : w.text))),
 	table(["Head", "State", "Address", "DHCP server for", "Disks", "Version"], s.heads.map(h => [
 		h.name, h.state + (h.drained ? ", drained" : "") + (h.witness ? ", witness" : ""), h.address, h.networks.join(", "),
 		h.disks.map(d => `${d.path} ${Math.round(d.used)} % used`).join(", "), h.version,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/plural"
 )
 
@@ -41,8 +42,8 @@ func (s *Screen) Overview(c api.ClusterStatus, machines int, now time.Time) {
 		}
 		rows = append(rows, [2]string{fmt.Sprintf("%s %s: %s", nodesText(len(p.Nodes)), text, p.Reason), "luna why " + p.Nodes[0]})
 	}
-	for _, w := range c.Warnings {
-		rows = append(rows, [2]string{w})
+	for _, w := range finding.OfCluster(c.Findings, c.Warnings) {
+		rows = append(rows, [2]string{w.String()})
 	}
 	if machines > 0 {
 		rows = append(rows, [2]string{fmt.Sprintf("unknown machines with DHCP requests: %d", machines), "luna node list --unknown"})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -37,6 +38,10 @@ func StatusText(s api.ClusterStatus, plain bool, columns int) string {
 		data.Hidden, data.HiddenNodes = data.Hidden+1, append(data.HiddenNodes, p.Nodes...)
 	}
 	data.Problems = s.Problems[:len(s.Problems)-data.Hidden]
+	data.Warnings = nil
+	for _, w := range finding.OfCluster(s.Findings, s.Warnings) {
+		data.Warnings = append(data.Warnings, w.String())
+	}
 	release, mixed := releases(s.Heads)
 	var tables strings.Builder
 	section := func(title string, t *Table) {

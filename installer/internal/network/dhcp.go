@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clustervision/luna/installer/internal/wait"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // lease is an address from a DHCP server.
@@ -154,7 +155,7 @@ func (n *Network) linksUp(ctx context.Context) (found []netlink.Link, err error)
 		return settled == 20, err
 	})
 	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("no network interface has a link after %s: check the drivers in the initrd and the cable", n.carrier)
+		err = fmt.Errorf(released.NoLinkAtAll+" after %s: check the drivers in the initrd and the cable", n.carrier)
 	}
 	return found, err
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/installer/internal/wait"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Interface is the boot interface.
@@ -247,7 +248,7 @@ func (n *Network) awaitCarrier(ctx context.Context, link netlink.Link) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if !up {
-		return fmt.Errorf("%s has no link after %s: check the cable and the port of the switch", name, n.carrier)
+		return fmt.Errorf("%s %s %s: check the cable and the port of the switch", name, released.NoLink, n.carrier)
 	}
 	return nil
 }

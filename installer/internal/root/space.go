@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Prepare returns a directory for the artifact. If the space is too small for the artifact and the tree, Prepare returns the
@@ -60,7 +62,7 @@ func (t *Target) reserve(artifact, tree int64) (workDir string, err error) {
 		t.log.Info("keeping the artifact in memory, because the disk is too small", "path", t.spare)
 		work = t.spare
 	default:
-		return "", fmt.Errorf("%s has %d MiB free, but the tree and the artifact need %d MiB", t.Path, free/mib, (artifact+tree)/mib)
+		return "", fmt.Errorf("%s %s and the artifact need %d MiB", t.Path, released.NoSpace.With(free/mib), (artifact+tree)/mib)
 	}
 	// An earlier attempt may have left files.
 	if err := os.RemoveAll(work); err != nil {
@@ -102,7 +104,7 @@ func (t *Target) enoughMemory(need int64) error {
 		return err
 	}
 	if need += ownMemory; available < need {
-		return fmt.Errorf("the installation needs %d MiB of memory, but only %d of %d MiB are free", need/mib, available/mib, total/mib)
+		return fmt.Errorf("the installation %s of %d MiB are free", released.NoMemory.With(need/mib, available/mib), total/mib)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Settle writes all data to disk, and the journals to their final place. GRUB does not replay the journal of
@@ -47,7 +49,7 @@ func flush(point string) error {
 	}
 	defer dir.Close()
 	if err := unix.Syncfs(int(dir.Fd())); err != nil {
-		return fmt.Errorf("the disk has lost data, see dmesg: %w", err)
+		return fmt.Errorf(released.LostData+", see dmesg: %w", err)
 	}
 	err = unix.IoctlSetInt(int(dir.Fd()), fiFreeze, 0)
 	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.ENOTTY) {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clustervision/luna/internal/install/bootfiles"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 const mib = 1 << 20
@@ -129,7 +130,7 @@ func (t *Target) mounted() (fstype string, err error) {
 func (t *Target) CheckMounted() error {
 	fstype, err := t.mounted()
 	if err == nil && fstype == "" {
-		err = fmt.Errorf("nothing is mounted on %s: the partscript must mount the node's root there (for a node without a disk, set root=tmpfs in the group)", t.Path)
+		err = fmt.Errorf("%s the partscript must mount the node's root there (for a node without a disk, set root=tmpfs in the group)", released.NothingMounted.With(t.Path))
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/tree"
 	"github.com/clustervision/luna/internal/install/problem"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 const (
@@ -85,7 +86,7 @@ func (s Runner) run(ctx context.Context, name, text string) (tail []string, fail
 	case errors.Is(err, exec.ErrWaitDelay): // the script succeeded and left a background process
 		err = nil
 	case err != nil:
-		err = fmt.Errorf("the %s failed: %w", name, err)
+		err = fmt.Errorf("%s%w", released.ScriptFailed.With(name), err)
 	}
 	return last.Lines(), failed, err
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Kind is the part of a node that has a problem. The heads store kinds, so a value never changes.
@@ -139,4 +141,12 @@ func Join(texts []string, topics []Topic) (all []Problem) {
 		}
 	}
 	return all
+}
+
+// FromText returns the problem for a text without a topic. No other function reads the text of a problem.
+func FromText(text string) Problem {
+	if kind, subject := released.Problem(text); kind != "" {
+		return New(Kind(kind), subject, text)
+	}
+	return New(Unknown, text, text)
 }

@@ -9,15 +9,19 @@ import (
 
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
 // Warning describes a failed change that nobody has corrected. It lasts longer than the failed boot of its canary.
 type Warning struct {
-	Text       string
+	finding.Warning
 	OfSettings bool           // and not of a version
 	groups     []inventory.ID // whose nodes the change concerns
 }
+
+// none stands for a missing warning.
+var none finding.Warning
 
 // Warnings returns the warnings about all nodes.
 func (v *View) Warnings() []Warning { return v.warnings() }
@@ -28,11 +32,11 @@ func (v *View) WarningsOf(n *inventory.Node) []Warning {
 }
 
 func (v *View) findWarnings() (all []Warning) {
-	add := func(text string, group inventory.ID, ofSettings bool) {
-		if i := slices.IndexFunc(all, func(w Warning) bool { return w.Text == text }); i >= 0 {
+	add := func(found finding.Warning, group inventory.ID, ofSettings bool) {
+		if i := slices.IndexFunc(all, func(w Warning) bool { return w.Text == found.Text }); i >= 0 {
 			all[i].groups = append(all[i].groups, group)
-		} else if text != "" {
-			all = append(all, Warning{text, ofSettings, []inventory.ID{group}})
+		} else if found.Code != "" {
+			all = append(all, Warning{found, ofSettings, []inventory.ID{group}})
 		}
 	}
 	for p := range v.inv.Proofs() {
@@ -91,37 +95,40 @@ func FailedWith(inv *inventory.Inventory, n *inventory.Node) string {
 	})
 }
 
-// failedVersion returns the warning about a failed version that nodes of a group are still to run, or "".
-func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) string {
+// failedVersion returns the warning about a failed version that nodes of a group are still to run, if there is one.
+func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warning {
 	names := canaries(v.inv, p, func(_ inventory.Trial, c inventory.Canary) bool { return c.Failure.BlamesVersion(g.ID) })
 	if names == "" {
-		return ""
+		return none
 	}
 	image, _ := v.inv.OSImageByID(g.OSImage)
 	text := fmt.Sprintf("version %s of osimage '%s' has failed on %s, ", p.Version, image.Name, names)
+	w := finding.New("failed-version", text, finding.Subjects{"version": p.Version, "image": image.Name, "nodes": names})
 	target, err := v.inv.TargetVersion(g, nil)
 	if err != nil || target.ID != p.Version {
-		return v.pinnedNodes(text, p, g)
+		return v.pinnedNodes(w, p, g)
 	}
 	wanted, _ := v.inv.WantedVersion(g, nil)
 	switch {
 	case g.Version != nil:
-		text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
+		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
 	case wanted == target:
-		text += "but no other version is known to be good, so every node that boots gets it"
+		w.Text += "but no other version is known to be good, so every node that boots gets it"
 	case p.HasFailed(0):
-		text += "so other nodes boot version " + wanted.ID
+		w.Text += "so other nodes boot version " + wanted.ID
 	default:
-		text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
+		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
 	}
+	w.Text += ". Pack a corrected image directory"
 	if command := Rollback(v.inv, g, nil); command != "" {
-		return text + ". Pack a corrected image directory, or roll back: " + command
+		w.Text += ", or roll back"
+		return w.EndingWith(command)
 	}
-	return text + ". Pack a corrected image directory"
+	return w
 }
 
-// pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, or returns "".
-func (v *View) pinnedNodes(text string, p inventory.Proof, g *inventory.Group) string {
+// pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, if there are any.
+func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Group) finding.Warning {
 	var names []string
 	for n := range v.inv.NodesOf(g.ID) {
 		if n.Version != nil && *n.Version == p.Version {
@@ -129,13 +136,15 @@ func (v *View) pinnedNodes(text string, p inventory.Proof, g *inventory.Group) s
 		}
 	}
 	if names == nil {
-		return ""
+		return none
 	}
-	return fmt.Sprintf("%[1]sbut a pin gives it to %[2]s: luna node set %[2]s version=", text, inventory.CompressHostlist(names))
+	pinned := inventory.CompressHostlist(names)
+	w.Text += "but a pin gives it to " + pinned
+	return w.EndingWith("luna node set " + pinned + " version=")
 }
 
-// failedSettings returns the warning about the settings of a group that have failed with a version, or "".
-func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
+// failedSettings returns the warning about the settings of a group that have failed with a version, if there is one.
+func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.Warning {
 	concerns := func(t inventory.Trial, c inventory.Canary) bool {
 		f := c.Failure
 		mayBeSettings := f.Suspect == inventory.SuspectSettings || f.Suspect == ""
@@ -155,15 +164,18 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) string {
 	}
 	same := list(func(t inventory.Trial, c inventory.Canary) bool { return v.areUnchanged(t, c, g) })
 	if same != "" {
-		return fmt.Sprintf("%s have failed on %s, and reach every node that boots: luna why %[2]s", cause, same)
+		text := fmt.Sprintf("%s have failed on %s, and reach every node that boots", cause, same)
+		return finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same}).EndingWith("luna why " + same)
 	}
 	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
 		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
 	})
 	if changed != "" {
-		return fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots: luna node redeploy %[2]s%s", cause, changed, option)
+		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
+		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
+		return w.EndingWith("luna node redeploy "+changed+option, finding.Restarts)
 	}
-	return ""
+	return none
 }
 
 // groupOf returns the group in which a canary has failed. Earlier formats do not record it.
@@ -235,8 +247,8 @@ func (v *View) areKnownToWork(node inventory.ID) bool {
 	return false
 }
 
-// unfinishedTest returns the warning about canaries whose commands have ended before they had passed their tests, or "".
-func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) string {
+// unfinishedTest returns the warning about canaries whose commands have ended before they had passed their tests, if there are any.
+func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.Warning {
 	names := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
 		if c.Failure.Reason != "" || c.Failure.Check == "" || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
 			return false
@@ -245,7 +257,8 @@ func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) string {
 		return exists && f.Group == g.ID && f.Wanted == inventory.System{Version: p.Version, Settings: t.Settings}
 	})
 	if names == "" {
-		return ""
+		return none
 	}
-	return fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command with the same options, or add --overrule", names, p.Version)
+	text := fmt.Sprintf("the canary %s had not passed its test with version %s when its command ended. Repeat that command with the same options, or add --overrule", names, p.Version)
+	return finding.New("unfinished-test", text, finding.Subjects{"version": p.Version, "nodes": names})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,9 +18,9 @@ const (
 	// StagePowerOn is the stage of a node that is down because no boot has followed its start. No record has this stage.
 	StagePowerOn = "power.on"
 	// MessageService is the message of inventory.StageRequest for a node in service mode.
-	MessageService = "starts a shell instead of an installation"
+	MessageService = released.Service
 	// MessageKexec is the message of inventory.StageRequest for a node whose running system starts the next kernel.
-	MessageKexec = "starts its kernel by kexec"
+	MessageKexec = released.Kexec
 
 	// repeatTimeout is the time to ignore a repeated report. A node can fail again and again.
 	repeatTimeout = 5 * time.Second

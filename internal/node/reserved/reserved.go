@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/boot"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -14,11 +15,11 @@ import (
 const names = "NAME"
 
 // Remedy returns what ends the reservation of an address.
-func Remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
-	return strings.ReplaceAll(remedy(inv, u), names, u.Name)
+func Remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.UsedAddress) string {
+	return strings.ReplaceAll(remedy(inv, restarts, u), names, u.Name)
 }
 
-func remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
+func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.UsedAddress) string {
 	n, exists := inv.NodeByID(u.Holder)
 	switch {
 	case !exists || !u.IsOf(n):
@@ -33,10 +34,12 @@ func remedy(inv *inventory.Inventory, u *inventory.UsedAddress) string {
 		return "change the network settings on the node, or install it again without localboot"
 	case inv.IsInstalled(n):
 		return "run `luna node adopt NAME`, which keeps the installation, and restart the node"
-	case !u.IsBMC() && isEntangled(inv, n, u):
-		return "switch off NAME, and wait a minute before the next start"
 	}
-	return "restart the node, for example with `luna node redeploy NAME`"
+	advice := "restart the node, for example with `luna node redeploy NAME`"
+	if !u.IsBMC() && isEntangled(inv, n, u) {
+		advice = "switch off NAME, and wait a minute before the next start"
+	}
+	return erasure.After(advice, restarts.Of(n))
 }
 
 // Announce returns the warnings of a command: about new reservations, and about machines that have the address of another machine.
@@ -72,9 +75,10 @@ type kind struct {
 
 func describe(inv *inventory.Inventory, all []*inventory.UsedAddress) (messages []string) {
 	var order []kind
+	restarts := erasure.RestartsIn(inv)
 	byKind := map[kind][]*inventory.UsedAddress{}
 	for _, u := range all {
-		k := kind{u.Interface == "", u.IsBMC(), isDeleted(inv, u), remedy(inv, u)}
+		k := kind{u.Interface == "", u.IsBMC(), isDeleted(inv, u), remedy(inv, restarts, u)}
 		if byKind[k] == nil {
 			order = append(order, k)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,8 +36,12 @@ func (w Wait) String() string {
 	return fmt.Sprintf("%s still has %s, an address of node '%s'", machine, w.At.Addr, w.Node.Name)
 }
 
+func (w Wait) subjects() finding.Subjects {
+	return finding.Subjects{"node": w.Node.Name, "address": w.At.Addr.String()}
+}
+
 // Waits returns a warning about the nodes that wait for replaced machines, and a warning about those that wait for other nodes.
-func Waits(inv *inventory.Inventory) (warnings []string) {
+func Waits(inv *inventory.Inventory) (warnings []finding.Warning) {
 	var replaced, exchanged []Wait
 	for n := range inv.Nodes() {
 		switch w, waits := WaitOf(inv, n); {
@@ -47,8 +52,9 @@ func Waits(inv *inventory.Inventory) (warnings []string) {
 		}
 	}
 	if replaced != nil {
-		warnings = append(warnings, fmt.Sprintf("DHCP gives no address to %s while an earlier machine runs (%s): switch that machine off. "+
-			"If it is the same machine with another network card, run `luna address release %s`", waiting(replaced), replaced[0], replaced[0].At.Addr))
+		text := fmt.Sprintf("DHCP gives no address to %s while an earlier machine runs (%s): switch that machine off. "+
+			"If it is the same machine with another network card, run `luna address release %s`", waiting(replaced), replaced[0], replaced[0].At.Addr)
+		warnings = append(warnings, finding.EarlierMachine.New(text, replaced[0].subjects()))
 	}
 	if exchanged != nil {
 		var others []string
@@ -56,9 +62,10 @@ func Waits(inv *inventory.Inventory) (warnings []string) {
 			others = append(others, w.Other.Name)
 		}
 		inventory.SortNames(others)
-		warnings = append(warnings, fmt.Sprintf("DHCP gives no address to %s while the machine of another node has it (%s): switch off %s, and wait a minute before the next start. "+
+		text := fmt.Sprintf("DHCP gives no address to %s while the machine of another node has it (%s): switch off %s, and wait a minute before the next start. "+
 			"If these machines already have their new addresses, run `luna address release %[3]s`",
-			waiting(exchanged), exchanged[0], inventory.CompressHostlist(others)))
+			waiting(exchanged), exchanged[0], inventory.CompressHostlist(others))
+		warnings = append(warnings, finding.ExchangedMachines.New(text, exchanged[0].subjects()))
 	}
 	return warnings
 }

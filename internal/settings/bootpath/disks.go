@@ -112,19 +112,26 @@ func lacksResult(s inventory.Status) bool {
 	return s.Disks.ClosingRun != "" && s.Disks.ClosingRun != s.Run
 }
 
-// MissingTools comes before the list of the tools in the refusal of a version.
-const MissingTools = "Missing: "
-
 // missingTools returns an error if no node of the group could prepare its disks with the version.
 func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.ImageVersion) error {
-	sets, ignored := DiskSets(g.GroupSettings)
-	isRoot := Root(g.GroupSettings) == plan.RootDisk
-	if isRoot && ignored != "" {
+	if _, ignored := DiskSets(g.GroupSettings); Root(g.GroupSettings) == plan.RootDisk && ignored != "" {
 		return inventory.Errorf(inventory.KindRefused, "group", g.Name, "correct the disks of group '%s': %s", g.Name, ignored)
 	}
+	missing := MissingTools(g, v)
+	if missing == nil {
+		return nil
+	}
+	return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
+		"osimage '%[1]s' lacks tools for the disks: install them in the image directory, and run 'luna osimage pack %[1]s'. Missing: %[2]s", image.Name, strings.Join(missing, "; "))
+}
+
+// MissingTools returns what a version lacks for the disk layout of a group.
+func MissingTools(g *inventory.Group, v *inventory.ImageVersion) []string {
+	sets, _ := DiskSets(g.GroupSettings)
 	if sets == nil || v.DiskTools == nil {
 		return nil
 	}
+	isRoot := Root(g.GroupSettings) == plan.RootDisk
 	need := plan.DiskPrograms(sets)
 	if isRoot && len(lacks(v, plan.ToolGRUBBIOS)) > 0 { // so only UEFI remains
 		need = append(need, plan.ToolGRUBUEFI, plan.ToolFAT)
@@ -132,12 +139,7 @@ func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.Ima
 			need = append(need, plan.ToolGRUBBIOS)
 		}
 	}
-	missing := lacks(v, need...)
-	if missing == nil {
-		return nil
-	}
-	return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-		"osimage '%[1]s' lacks tools for the disks: install them in the image directory, and run 'luna osimage pack %[1]s'. %[2]s", image.Name, MissingTools+strings.Join(missing, "; "))
+	return lacks(v, need...)
 }
 
 // lacks returns the tools that a version does not have, each with its packages.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +36,7 @@ func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error
 	if len(missing) > shown {
 		missing = append(missing[:shown], fmt.Sprintf("and %d more", len(missing)-shown))
 	}
-	return fmt.Errorf("netboot entry '%[1]s' %[2]s %[3]s. Upload the files again: luna netboot set %[1]s, with the same paths as for luna netboot add",
+	return fmt.Errorf(released.OfEntry+"%[1]s' %[2]s %[3]s. Upload the files again: luna netboot set %[1]s, with the same paths as for luna netboot add",
 		entry.Name, MessageNoFile, strings.Join(missing, ", "))
 }
 
@@ -55,11 +56,8 @@ func CheckNetbootChain(inv *inventory.Inventory, g *inventory.Group, entry *inve
 	default:
 		return nil
 	}
-	return fmt.Errorf("netboot entry '%s' cannot start with the Secure Boot of group '%s': %s. Switch Secure Boot off in the firmware, and use a group without secureboot", entry.Name, g.Name, reason)
+	return fmt.Errorf(released.OfEntry+"%s' cannot start with the Secure Boot of group '%s': %s. Switch Secure Boot off in the firmware, and use a group without secureboot", entry.Name, g.Name, reason)
 }
-
-// MessageForeign begins the reason why a partscript waits.
-const MessageForeign = "a netboot entry may have written to the disks, and the partscript could erase its data"
 
 // HasForeignData reports whether a partscript would run on disks that a netboot entry has had. The installer of declared disks
 // finds foreign data by itself.
@@ -72,5 +70,5 @@ func checkForeignData(inv *inventory.Inventory, g *inventory.Group, n *inventory
 	if n.Service || !HasForeignData(inv, g, n) || inv.PendingReinstallation(n).Wipe {
 		return nil
 	}
-	return inventory.Errorf(inventory.KindRefused, "node", n.Name, "%s. To permit this: luna node reinstall %s --wipe", MessageForeign, n.Name)
+	return inventory.Errorf(inventory.KindRefused, "node", n.Name, "%s. To permit this: luna node reinstall %s --wipe", released.ForeignData, n.Name)
 }

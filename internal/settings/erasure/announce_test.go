@@ -48,6 +48,8 @@ type world struct {
 	versions []string
 	// hasData has the nodes on whose disks Luna has created a system or a kept file system, until a partscript has run.
 	hasData map[inventory.ID]bool
+	// exposed has the machines that have lost localboot, until their next installation.
+	exposed map[inventory.ID]inventory.MAC
 	seen    map[string]int
 }
 
@@ -71,7 +73,7 @@ func (w *world) effects() map[string]effect {
 			all[n.Name] = effect{
 				order: fmt.Sprint(d.Wipe, d.EraseOthers, d.EraseKept, d.Erase), machine: string(n.MAC), disks: fmt.Sprint(d.Sets), othersKept: isOld && d.Wipe && !d.EraseKept,
 			}
-		case w.hasData[n.ID] && runsScript(g):
+		case runsScript(g) && (w.hasData[n.ID] || n.MAC != "" && w.exposed[n.ID] == n.MAC):
 			all[n.Name] = effect{machine: string(n.MAC), script: p.PartScript}
 		}
 	}
@@ -133,6 +135,7 @@ func (w *world) install(name string) {
 		return
 	}
 	w.t.Logf("%s is installed", name)
+	delete(w.exposed, n.ID)
 	begin := inventory.Status{Stage: plan.StageRequest, Run: w.now.String(), Time: w.now}
 	end := inventory.Status{Stage: plan.StageSuccess, Run: begin.Run, Time: w.now}
 	if g, _ := w.View().GroupByID(n.Group); runsScript(g) {
@@ -175,7 +178,15 @@ func (w *world) step(kind string) {
 	before := w.View()
 	earlier := w.effects()
 	c := w.command(kind)
-	if !w.commit(c) || lacksVersion(before) || lacksVersion(w.View()) {
+	if !w.commit(c) {
+		return
+	}
+	for n := range w.View().Nodes() {
+		if old, existed := before.NodeByID(n.ID); existed && old.LocalBoot && !n.LocalBoot {
+			w.exposed[n.ID] = n.MAC
+		}
+	}
+	if lacksVersion(before) || lacksVersion(w.View()) {
 		return
 	}
 	later := w.effects()
@@ -207,7 +218,7 @@ func TestEachChangeOfAnErasureIsAnnounced(t *testing.T) {
 	kinds := []string{"order", "order", "order", "group", "group", "node", "pin", "rollback", "pack", "delete", "recover", "undo", "undo"}
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		w := &world{Machine: fsm.New(), t: t, now: time.Unix(1.8e9, 0).UTC(), hasData: map[inventory.ID]bool{}, seen: seen}
+		w := &world{Machine: fsm.New(), t: t, now: time.Unix(1.8e9, 0).UTC(), hasData: map[inventory.ID]bool{}, exposed: map[inventory.ID]inventory.MAC{}, seen: seen}
 		settings := kit.Settings(head.Address.String())
 		settings.Replicas = 1
 		secrets := inventory.Secrets{CAKey: "k", GossipKey: make([]byte, 32), BootKey: make([]byte, 32)}

@@ -7,10 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -47,9 +49,20 @@ type outlook struct {
 type reader struct {
 	inv      *inventory.Inventory
 	hasDisks map[inventory.ID]bool
+	roots    map[inventory.ID]string
+	losses   func() map[inventory.ID]loss
 }
 
-func newReader(inv *inventory.Inventory) reader { return reader{inv, map[inventory.ID]bool{}} }
+func newReader(inv *inventory.Inventory) reader {
+	return reader{inv, map[inventory.ID]bool{}, map[inventory.ID]string{}, sync.OnceValue(func() map[inventory.ID]loss { return findLosses(inv) })}
+}
+
+func (r reader) rootOf(g *inventory.Group) string {
+	if r.roots[g.ID] == "" {
+		r.roots[g.ID] = bootpath.Root(g.GroupSettings)
+	}
+	return r.roots[g.ID]
+}
 
 func (r reader) declaresDisks(g *inventory.Group) bool {
 	has, known := r.hasDisks[g.ID]
@@ -65,11 +78,12 @@ func (r reader) outlook(n *inventory.Node) outlook {
 	s := r.inv.StoredStatus(n.ID)
 	o := outlook{order: r.inv.PendingReinstallation(n)}
 	o.once, o.permanent = r.selections(n)
-	if o.order.Order == 0 && s.Disks == (inventory.DiskStatus{}) {
+	g, _ := r.inv.GroupByID(n.Group)
+	root := r.rootOf(g)
+	if o.order.Order == 0 && s.Disks == (inventory.DiskStatus{}) && root != plan.RootScript {
 		return o
 	}
-	g, _ := r.inv.GroupByID(n.Group)
-	switch root := bootpath.Root(g.GroupSettings); {
+	switch {
 	case o.order.Replaces() && r.declaresDisks(g):
 		o.erases = r.erasedOn(g, n, o.order)
 		o.target = string(n.MAC) + *cmp.Or(g.Disks, new(""))
@@ -80,9 +94,12 @@ func (r reader) outlook(n *inventory.Node) outlook {
 		}
 	case n.LocalBoot, o.permanent.warning != "":
 	case bootpath.HasForeignData(r.inv, g, n):
-		o.note = "the osimage of " + nodes + " waits, because " + bootpath.MessageForeign + ". To permit this: luna node reinstall " + nodes + " --wipe"
+		o.note = "the osimage of " + nodes + " waits, because " + released.ForeignData + ". To permit this: luna node reinstall " + nodes + " --wipe"
 	case root == plan.RootScript:
 		o.erases, o.note = erasedByScript(s, g)
+		if o.erases == "" && r.hasLostLocalBoot(n, &s) {
+			o.erases, o.note = unprotected, protectAgain
+		}
 		if o.erases != "" {
 			o.target = string(n.MAC) + *cmp.Or(g.PartScript, new(""))
 		}
@@ -176,7 +193,7 @@ func Armed(inv *inventory.Inventory) map[string][]string {
 	}
 	for n := range inv.Nodes() {
 		if entry, ok := inv.NextNetboot(n); ok && entry.MayWrite() {
-			erases := "whatever netboot entry '" + entry.Name + "' erases"
+			erases := erasedByEntry(entry)
 			armed[erases] = append(armed[erases], n.Name)
 		}
 	}

@@ -16,6 +16,10 @@ const mayErase = "the program may erase the disks"
 // ErasedAfterNetboot is what an order erases on a node with a partscript.
 const ErasedAfterNetboot = "whatever the partscript erases, also the data of a netboot entry"
 
+func erasedByEntry(entry *inventory.Netboot) string {
+	return "whatever netboot entry '" + entry.Name + "' erases"
+}
+
 // selection is a netboot entry that a node will start.
 type selection struct {
 	warning string // "" without an entry

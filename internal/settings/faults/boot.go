@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/inventory"
 )
@@ -22,13 +23,13 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 	for id := range strings.SplitSeq(o.Withdrawn, ",") {
 		if !versionID.MatchString(id) {
 			text := fmt.Sprintf("osimage '%[1]s': '%.40[2]s' in withdrawn is not a version ID, which has 16 hex digits. To roll back a version: luna osimage rollback %[1]s", o.Name, id)
-			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), invalid})
+			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), invalid, nil})
 		}
 	}
 	_, boots := inv.BootVersion(o.ID)
 	if !boots && slices.ContainsFunc(inv.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.Ready }) {
 		text := fmt.Sprintf("all versions of osimage '%[1]s' that nodes could boot are withdrawn: luna osimage rollback %[1]s --to VERSION", o.Name)
-		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), invalid})
+		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), invalid, as(finding.AllWithdrawn, finding.Subjects{"image": o.Name})})
 	}
 	return all
 }
@@ -50,7 +51,7 @@ func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (al
 	if version != nil {
 		pin, _ := inventory.PinOf(g, n)
 		if _, err := inv.Pinned(pin, g.OSImage); err != nil {
-			all = append(all, fault{object, name, err.Error(), fmt.Sprint(id, g.OSImage, " version ", *version), pinned})
+			all = append(all, fault{object, name, err.Error(), fmt.Sprint(id, g.OSImage, " version ", *version), pinned, wrongPin(inv, g, pin)})
 		}
 	}
 	image, ok := inv.OSImageByID(g.OSImage)
@@ -65,9 +66,20 @@ func ofBoot(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) (al
 	}
 	for _, why := range wrong {
 		text := fmt.Sprintf("the kernel options of %s '%s', together with the inherited options (%d bytes): %s", object, name, len(settings.KernOpts), why)
-		all = append(all, fault{object, name, text, fmt.Sprint(id, " kernopts ", why), invalid})
+		all = append(all, fault{object, name, text, fmt.Sprint(id, " kernopts ", why), invalid, nil})
 	}
 	return all
+}
+
+func wrongPin(inv *inventory.Inventory, g *inventory.Group, pin inventory.Pin) *meaning {
+	subjects := finding.Subjects{"name": pin.Name, "version": pin.Version}
+	if image, ok := inv.OSImageByID(g.OSImage); ok {
+		subjects["image"] = image.Name
+	}
+	if pin.Object == "node" {
+		return as(finding.WrongNodePin, subjects)
+	}
+	return as(finding.WrongGroupPin, subjects)
 }
 
 // ofBoots returns the result of ofBoot for each group and each node.
@@ -84,7 +96,7 @@ func ofBoots(inv *inventory.Inventory, s scope) []fault {
 // ofFIPS returns an incomplete FIPS mode.
 func ofFIPS(_ *inventory.Inventory, o *inventory.OSImage) []fault {
 	if err := bootpath.CheckFIPS(o.Name, o.OSImageSettings); err != nil {
-		return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), unsafe}}
+		return []fault{{"osimage", o.Name, err.Error(), fmt.Sprint(o.ID, " fips"), unsafe, nil}}
 	}
 	return nil
 }
@@ -97,7 +109,7 @@ func ofWithdrawnPins(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		text := fmt.Sprintf("a pin has priority over the rollback, so version %s still boots on %s %s. To remove a pin, set version= without a value", *pin, object, names)
-		return []fault{{object, name, text, object + " " + name + " withdrawn " + *pin, advice}}
+		return []fault{{object, name, text, object + " " + name + " withdrawn " + *pin, advice, nil}}
 	}
 	all := each(s.groups, inv.Groups(), func(g *inventory.Group) []fault { return of(g, "group", g.Name, g.Version) })
 	for _, n := range s.ownBoot() {

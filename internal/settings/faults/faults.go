@@ -8,6 +8,7 @@ package faults
 import (
 	"strings"
 
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/plural"
 	"github.com/clustervision/luna/inventory"
 )
@@ -18,6 +19,21 @@ type fault struct {
 	text         string // with the remedy
 	key          string // identifies the fault, also after a rename
 	severity
+	meaning *meaning // nil until list gives the fault the name of its rule
+}
+
+// meaning is what programs know about a fault.
+type meaning struct {
+	code     string
+	subjects finding.Subjects
+}
+
+// as returns the meaning of a fault for which luna why has further advice.
+func as(k *finding.Kind, subjects finding.Subjects) *meaning { return &meaning{k.Code, subjects} }
+
+// step returns a missing step of a setup. No command is refused for it.
+func step(s severity, text string, m *meaning) []fault {
+	return []fault{{text: text, key: text, severity: s, meaning: m}}
 }
 
 // alwaysNew is the key of a message about the check itself. Each command with such a check gets the message.
@@ -58,25 +74,47 @@ const (
 	maxWarnings = 5
 )
 
-// texts returns the messages for faults. remedy ends the message about the faults beyond the limit.
-func texts(all []fault, most int, remedy string) (lines []string) {
+// fold returns a warning for each text of the faults. remedy ends the warning about the faults beyond the limit.
+func fold(all []fault, most int, remedy string) (warnings []finding.Warning) {
+	var first []fault
 	objects := map[string][]string{}
 	for _, f := range all {
 		if objects[f.text] == nil {
-			lines = append(lines, f.text)
+			first = append(first, f)
 		}
 		objects[f.text] = append(objects[f.text], f.name)
 	}
-	if len(lines) > most {
-		more := plural.Count(len(lines)-most, "more setting or name has a fault", "more settings or names have faults")
-		lines = append(lines[:most], more+": "+remedy)
+	for _, f := range first[:min(len(first), most)] {
+		warnings = append(warnings, f.warning(inventory.CompressHostlist(objects[f.text])))
 	}
-	for i, text := range lines {
-		if strings.Contains(text, names) {
-			lines[i] = strings.ReplaceAll(text, names, inventory.CompressHostlist(objects[text]))
-		}
+	if len(first) > most {
+		more := plural.Count(len(first)-most, "more setting or name has a fault", "more settings or names have faults")
+		warnings = append(warnings, finding.New("more-faults", more+": "+remedy, nil))
 	}
-	return lines
+	return warnings
+}
+
+// warning returns the warning about the objects that share the text of a fault.
+func (f fault) warning(hostlist string) finding.Warning {
+	text := strings.ReplaceAll(f.text, names, hostlist)
+	if f.meaning == nil {
+		return finding.Warning{Text: text}
+	}
+	if k, known := finding.KindOf(f.meaning.code); known {
+		return k.New(text, f.meaning.subjects)
+	}
+	w := finding.New(f.meaning.code, text, nil)
+	if f.object != "" {
+		w.Subjects = finding.Subjects{f.object: hostlist}
+	}
+	return w
+}
+
+func texts(all []fault, most int, remedy string) []string {
+	if len(all) == 0 {
+		return nil
+	}
+	return finding.Texts(fold(all, most, remedy))
 }
 
 // split separates the problems from the advice.

@@ -42,7 +42,7 @@ func ofMissingHashes(inv *inventory.Inventory, v *inventory.ImageVersion) (all [
 		}
 		text := fmt.Sprintf("%s cannot log in with a password on osimage '%s', whose libcrypt has no hashes of the type %s: set a hash from 'openssl passwd -6'", who, o.Name, prefix)
 		for _, a := range accounts {
-			all = append(all, fault{"account", a.Name, text, fmt.Sprint("hash ", a.ID, o.ID, prefix), advice})
+			all = append(all, fault{"account", a.Name, text, fmt.Sprint("hash ", a.ID, o.ID, prefix), advice, nil})
 		}
 	}
 	return all

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,10 +18,20 @@ func ofNetmasks(inv *inventory.Inventory, s scope) []fault {
 			}
 			text := fmt.Sprintf("head '%s' has the address %s, but network '%s' is %s. Nodes boot, but a failure of this head can interrupt their boot: give the head the prefix length %d, or correct the network",
 				h.Name, own, n.Name, n.Prefix, n.Prefix.Bits())
-			all = append(all, fault{"network", n.Name, text, fmt.Sprint("netmask ", h.ID, own, n.Prefix), warning})
+			subjects := finding.Subjects{"head": h.Name, "address": own.String(), "network": n.Name, "prefix": n.Prefix.String()}
+			all = append(all, fault{"network", n.Name, text, fmt.Sprint("netmask ", h.ID, own, n.Prefix), warning, as(finding.HeadNetmask, subjects)})
 		}
 		return all
 	})
+}
+
+// Kind returns the kind and the subjects of the warning about an address that a head has taken.
+func (t Taken) Kind(head string) (*finding.Kind, finding.Subjects) {
+	subjects := finding.Subjects{"head": head, "address": t.Addr.String()}
+	if t.Object == "node" {
+		return finding.HeadHasNodeAddress, subjects.With("name", t.Name)
+	}
+	return finding.HeadHasDeviceAddress, subjects.With("device", fmt.Sprintf("%s '%s'", t.Object, t.Name))
 }
 
 // ofHeadAddresses returns the nodes and devices whose address a head has taken. Commands cannot give them such an address.
@@ -33,7 +44,7 @@ func ofHeadAddresses(inv *inventory.Inventory, s scope) []fault {
 				text = fmt.Sprintf("head '%s' has the address %s, which belongs to node '%s' until its machine has another one: "+
 					"change the address of the head, or run `luna address release %[2]s` if no other machine has it", h.Name, t.Addr, t.Name)
 			}
-			all = append(all, fault{t.Object, t.Name, text, fmt.Sprint("head address ", h.ID, t.Addr), warning})
+			all = append(all, fault{t.Object, t.Name, text, fmt.Sprint("head address ", h.ID, t.Addr), warning, as(t.Kind(h.Name))})
 		}
 		return all
 	})

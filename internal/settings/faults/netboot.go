@@ -11,7 +11,7 @@ import (
 func ofNetboots(inv *inventory.Inventory, s scope) []fault {
 	return each(s.settings, inv.Netboots(), func(entry *inventory.Netboot) (all []fault) {
 		if why := contradiction(inv, entry); why != "" {
-			all = append(all, fault{"netboot", entry.Name, fmt.Sprintf("netboot entry '%s' %s", entry.Name, why), fmt.Sprint(entry.ID, why), malformed})
+			all = append(all, fault{"netboot", entry.Name, fmt.Sprintf("netboot entry '%s' %s", entry.Name, why), fmt.Sprint(entry.ID, why), malformed, nil})
 		}
 		if err := bootpath.CheckNetbootFiles(inv, entry); err != nil {
 			all = append(all, plain(warning, err.Error())...)
@@ -56,7 +56,7 @@ func ofSelections(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		if err := bootpath.CheckNetbootChain(inv, g, entry); err != nil {
-			return []fault{{object, name, err.Error(), fmt.Sprint(owner, " netboot ", selected), invalid}}
+			return []fault{{object, name, err.Error(), fmt.Sprint(owner, " netboot ", selected), invalid, nil}}
 		}
 		return nil
 	}

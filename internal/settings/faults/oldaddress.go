@@ -161,7 +161,7 @@ func (p past) search(object, name string, settings any) []fault {
 		subject += " '" + names + "'"
 	}
 	message := subject + ": " + strings.Join(found, "; ") + ". Change the setting, unless a machine still answers there"
-	return []fault{{object, name, message, name + message, advice}}
+	return []fault{{object, name, message, name + message, advice, nil}}
 }
 
 // addressesIn returns the IP addresses in a text, such as those in "nfs://10.30.0.1:2049" and "[fd00::1]:514".

@@ -1,7 +1,9 @@
 package faults
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/clustervision/luna/inventory"
@@ -9,7 +11,7 @@ import (
 
 // rule finds one kind of faults.
 type rule struct {
-	name string
+	name string // with dashes for blanks, the code of its warnings, which never changes
 	find finder
 }
 
@@ -68,7 +70,11 @@ var steps = []rule{
 func list(rules []rule, inv *inventory.Inventory, s scope) (all []fault) {
 	s.ownBoot = sync.OnceValue(func() []*inventory.Node { return s.withOwnBoot(inv) })
 	for _, r := range rules {
-		all = append(all, r.find(inv, s)...)
+		ofRule := &meaning{code: strings.ReplaceAll(r.name, " ", "-")}
+		for _, f := range r.find(inv, s) {
+			f.meaning = cmp.Or(f.meaning, ofRule)
+			all = append(all, f)
+		}
 	}
 	return all
 }

@@ -59,5 +59,5 @@ func (l logins) secret(field, value string) {
 
 func (l logins) add(s severity, field, value, problem string) {
 	text := fmt.Sprintf("the field %s of %s '%s' %s", field, l.object, l.name, problem)
-	*l.found = append(*l.found, fault{l.object, l.name, text, fmt.Sprint("login ", l.object, l.id, field, value), s})
+	*l.found = append(*l.found, fault{l.object, l.name, text, fmt.Sprint("login ", l.object, l.id, field, value), s, nil})
 }

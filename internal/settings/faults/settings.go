@@ -25,7 +25,7 @@ func ofNetworks(inv *inventory.Inventory, s scope) []fault {
 
 func ofNetwork(n *inventory.Network) (all []fault) {
 	add := func(key, format string, args ...any) {
-		all = append(all, fault{"network", n.Name, "network '" + n.Name + "': " + fmt.Sprintf(format, args...), fmt.Sprint(n.ID, key), invalid})
+		all = append(all, fault{"network", n.Name, "network '" + n.Name + "': " + fmt.Sprintf(format, args...), fmt.Sprint(n.ID, key), invalid, nil})
 	}
 	if n.Prefix.Addr().Is6() && n.MTU != nil && *n.MTU < minMTU6 {
 		add(fmt.Sprint(" mtu ", *n.MTU), "IPv6 needs an MTU of at least %d, not %d", minMTU6, *n.MTU)
@@ -132,7 +132,7 @@ func (g *group) link(name string) *link {
 // add adds a fault. key identifies the fault within the interface.
 func (g *group) add(l *link, s severity, key, format string, args ...any) {
 	text := fmt.Sprintf("interface '%s' of group '%s': ", l.Name, g.Name) + fmt.Sprintf(format, args...)
-	g.faults = append(g.faults, fault{"group", g.Name, text, fmt.Sprint(g.ID, l.ID, " ", key), s})
+	g.faults = append(g.faults, fault{"group", g.Name, text, fmt.Sprint(g.ID, l.ID, " ", key), s, nil})
 }
 
 // joined returns the top bond or bridge of an interface, and then all members.

@@ -32,7 +32,7 @@ func ofTemplates(inv *inventory.Inventory, s scope) (all []fault) {
 	}
 	for _, f := range found {
 		// The key has the content, so a second wrong template cannot replace the first.
-		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered}
+		one := fault{"file", f.File.Name, f.Err.Error(), fmt.Sprintf("file %d %x", f.File.ID, sha256.Sum256([]byte(f.File.Content))), entered, nil}
 		if errors.Is(f.Err, render.ErrTooMuch) {
 			one.severity = oversize
 		}
@@ -73,7 +73,7 @@ func ofTags(inv *inventory.Inventory, s scope) (all []fault) {
 				if _, own := inv.File(inventory.FileName(n.Name, path)); !own && !seen[key] {
 					seen[key] = true
 					text := fmt.Sprintf("node '%s' gets %s and not %s, because the first tag in the alphabet counts: remove one tag, or add a file for the node", n.Name, first[path].Name, f.Name)
-					all = append(all, fault{"file", f.Name, text, key, warning})
+					all = append(all, fault{"file", f.Name, text, key, warning, nil})
 				}
 			}
 		}
@@ -129,7 +129,7 @@ func (i imageIDs) has(inv *inventory.Inventory, field, name string) bool {
 func ofAccount(inv *inventory.Inventory, a *inventory.Account, images []imageIDs) (all []fault) {
 	add := func(s severity, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
-		all = append(all, fault{"account", a.Name, fmt.Sprintf("account '%s' %s", a.Name, text), fmt.Sprint("account ", a.ID, text), s})
+		all = append(all, fault{"account", a.Name, fmt.Sprintf("account '%s' %s", a.Name, text), fmt.Sprint("account ", a.ID, text), s, nil})
 	}
 	for _, i := range images {
 		conflict := func(field string, id *int, ids map[string]int, names map[int]string) {
@@ -172,7 +172,7 @@ func ofOwner(inv *inventory.Inventory, f *inventory.File, images []imageIDs) (al
 		field := []string{"uid", "gid"}[at]
 		if _, err := strconv.Atoi(name); err != nil && !slices.ContainsFunc(images, func(i imageIDs) bool { return i.has(inv, field, name) }) {
 			text := fmt.Sprintf("nodes will not get file '%s', because no osimage and no account has a %s for its owner '%s': correct the owner, or add the account", f.Name, field, name)
-			all = append(all, fault{"file", f.Name, text, fmt.Sprint("owner ", f.ID, field, name), warning})
+			all = append(all, fault{"file", f.Name, text, fmt.Sprint("owner ", f.ID, field, name), warning, nil})
 		}
 	}
 	return all

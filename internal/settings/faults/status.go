@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -13,19 +14,20 @@ var sources = [...]string{"network", "group", "node", "switch", "otherdev", "hea
 // Cache keeps the faults of the inventory until one of the sources changes. The rules read all nodes, and the status is
 // requested much more often than the nodes change. The zero value is ready for use.
 type Cache struct {
-	mu               sync.Mutex
-	revisions        [len(sources)]inventory.Revision
-	reserved         inventory.Revision
-	problems, advice []string
+	mu        sync.Mutex
+	revisions [len(sources)]inventory.Revision
+	reserved  inventory.Revision
+	problems  []finding.Warning
+	advice    []string
 }
 
 // Status returns the messages of all rules.
-func (c *Cache) Status(inv *inventory.Inventory) (problems, advice []string) {
+func (c *Cache) Status(inv *inventory.Inventory) (problems []finding.Warning, advice []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.update(inv)
 	missing, optional := split(list(steps, inv, everything(inv)))
-	return append(listed(missing), c.problems...), slices.Concat(c.advice, listed(optional))
+	return append(fold(missing, maxListed, correctFirst), c.problems...), slices.Concat(c.advice, listed(optional))
 }
 
 func (c *Cache) update(inv *inventory.Inventory) {
@@ -39,9 +41,11 @@ func (c *Cache) update(inv *inventory.Inventory) {
 	problems, advised := split(list(rules, inv, everything(inv)))
 	c.revisions = revisions
 	c.reserved = inv.ReservedRevision()
-	c.problems = listed(problems)
+	c.problems = fold(problems, maxListed, correctFirst)
 	c.advice = listed(advised)
 }
 
 // listed returns the messages for the status.
-func listed(all []fault) []string { return texts(all, maxListed, "correct these first") }
+func listed(all []fault) []string { return texts(all, maxListed, correctFirst) }
+
+const correctFirst = "correct these first"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clustervision/luna/dns"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -13,15 +14,19 @@ func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 	if _, ok := inv.BootVersion(o.ID); ok {
 		return nil
 	}
-	return plain(warning, fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage pack %[1]s", o.Name))
+	text := fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage pack %[1]s", o.Name)
+	return step(warning, text, as(finding.ImageNotBuilt, finding.Subjects{"image": o.Name}))
 }
 
 // ofUnreachable returns a boot network without a way to the heads. Commands get the same text from inventory.Losses.
 func ofUnreachable(inv *inventory.Inventory, g *inventory.Group) []fault {
-	if inv.CountNodes(g.ID) > 0 {
-		return plain(warning, inventory.Unreachable(inv, g))
+	text := inventory.Unreachable(inv, g)
+	if text == "" || inv.CountNodes(g.ID) == 0 {
+		return plain(advice, text)
 	}
-	return plain(advice, inventory.Unreachable(inv, g))
+	i, _ := g.Interface(inventory.BootIF)
+	n, _ := inv.NetworkByID(i.MainNetwork()) // exists, because it is unreachable
+	return step(warning, text, as(finding.UnreachableNetwork, finding.Subjects{"group": g.Name, "network": n.Name}))
 }
 
 // ofNoDHCP returns a boot network without a DHCP server. If a node has started the installer, the site has its own server.
@@ -31,7 +36,8 @@ func ofNoDHCP(inv *inventory.Inventory, g *inventory.Group) []fault {
 	if !ok || hasDHCP(inv, i) || !awaitsFirstBoot(inv, g) || inventory.Unreachable(inv, g) != "" {
 		return nil
 	}
-	return plain(warning, fmt.Sprintf("the nodes of group '%s' boot from network '%s', on which no head answers DHCP: luna network set %[2]s dhcp=yes dhcp_range=START-END", g.Name, n.Name))
+	text := fmt.Sprintf("the nodes of group '%s' boot from network '%s', on which no head answers DHCP: luna network set %[2]s dhcp=yes dhcp_range=START-END", g.Name, n.Name)
+	return step(warning, text, as(finding.NoDHCP, finding.Subjects{"group": g.Name, "network": n.Name}))
 }
 
 // hasDHCP reports whether the heads answer the firmware on a boot interface. Without an IPv4 network, it can use any IPv4 range.
@@ -68,6 +74,6 @@ func ofSwitches(inv *inventory.Inventory, s scope) []fault {
 		if w.HasLogin() {
 			return nil
 		}
-		return []fault{{"switch", w.Name, text, fmt.Sprint(w.ID, " login"), advice}}
+		return []fault{{"switch", w.Name, text, fmt.Sprint(w.ID, " login"), advice, nil}}
 	})
 }

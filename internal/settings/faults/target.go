@@ -74,7 +74,7 @@ func bootingAlike(nodes []*inventory.Node) (sets [][]*inventory.Node) {
 func (f fault) onNodes(nodes []*inventory.Node) (all []fault) {
 	text := names + ": " + f.text
 	for _, n := range nodes {
-		all = append(all, fault{"node", n.Name, text, n.Name + " " + f.key, f.severity})
+		all = append(all, fault{"node", n.Name, text, n.Name + " " + f.key, f.severity, nil})
 	}
 	return all
 }

@@ -22,7 +22,7 @@ func ofZones(inv *inventory.Inventory, s scope) (all []fault) {
 		notices = dns.FaultsAround(inv, slices.Collect(s.nodes))
 	}
 	for _, n := range notices {
-		f := fault{"network", n.Network, n.Text, n.Text, warning}
+		f := fault{"network", n.Network, n.Text, n.Text, warning, nil}
 		if n.Fault {
 			f.severity = zoneLine
 		}
@@ -42,7 +42,7 @@ func ofSearch(inv *inventory.Inventory, s scope) []fault {
 			return nil
 		}
 		text := fmt.Sprintf("the search list of network '%s' does not fit into a DHCP reply of 576 bytes, so machines that accept no larger reply miss %s: shorten the list", n.Name, omitted)
-		return []fault{{"network", n.Name, text, fmt.Sprint("search ", n.ID, omitted), advice}}
+		return []fault{{"network", n.Name, text, fmt.Sprint("search ", n.ID, omitted), advice, nil}}
 	})
 }
 

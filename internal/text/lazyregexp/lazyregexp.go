@@ -98,5 +98,17 @@ func (r *Regexp) ReplaceAllStringFunc(s string, replace func(string) string) str
 	return r.compiled().ReplaceAllStringFunc(s, replace)
 }
 
-// SubexpNames calls [regexp.Regexp.SubexpNames].
-func (r *Regexp) SubexpNames() []string { return r.compiled().SubexpNames() }
+// Groups returns the named groups of the first match, or nil if the text does not match.
+func (r *Regexp) Groups(s string) map[string]string {
+	found := r.FindStringSubmatch(s)
+	if found == nil {
+		return nil
+	}
+	groups := map[string]string{}
+	for i, name := range r.compiled().SubexpNames() {
+		if name != "" {
+			groups[name] = found[i]
+		}
+	}
+	return groups
+}

@@ -1,0 +1,49 @@
+package released
+
+// A report of a node has no code for the reason of a failure. Installers and heads of all releases send these sentences, or parts
+// of sentences, and the heads store them with the boots of the node.
+
+// The messages of a boot that does not start the installer in the usual way. The state machine compares them.
+const (
+	LocalBoot = "boots from its own disk"
+	Service   = "starts a shell instead of an installation"
+	Kexec     = "starts its kernel by kexec"
+
+	StartsEntry = "has started netboot entry " // the name follows, and AndInstalls if it applies
+	AndInstalls = ", which installs a system"
+)
+
+// The reasons for which a head refuses a boot.
+const (
+	OfEntry       = "netboot entry '" // begins each reason for which an entry cannot start
+	ForeignData   = "a netboot entry may have written to the disks, and the partscript could erase its data"
+	KernelRefused = "GRUB refuses the kernel"
+	InitrdRefused = "GRUB cannot start the kernel with its initrd"
+	Architecture  = "the machine has the architecture"
+
+	OtherArchitecture Sentence = Architecture + ` {machine:\w+}, but version {version} of osimage '{image}' is for {arch:\w+}`
+	OldInstaller      Sentence = "the installer in osimage '{image}' is too old"
+)
+
+// The failures of the installer.
+const (
+	ScriptFailed   Sentence = `the {script:\w+script} failed: `
+	NoInit         Sentence = "cannot start the system of osimage '{image}': "
+	NoMemory       Sentence = `needs {need:\d+} MiB of memory, but only {free:\d+}`
+	NoSpace        Sentence = "has {free} MiB free, but the tree"
+	NothingMounted Sentence = "nothing is mounted on {path}:"
+	Stalled        Sentence = "no data received for {time}, at"
+
+	LostData    = "the disk has lost data"
+	WrongHash   = "does not have the hash"
+	WrongSum    = "the sha256 of the file is"
+	NoLinkAtAll = "no network interface has a link"
+	NoLink      = "has no link after"
+	Waits       = ". The node waits" // follows the reason of a failure
+)
+
+// What other heads say in the events of a machine, and about its BMC.
+const (
+	AddressInUse = "address in use"
+	SelectSystem = "bmc_system=ID"
+)
