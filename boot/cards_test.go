@@ -2,6 +2,7 @@ package boot
 
 import (
 	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,6 +63,8 @@ func TestOlderInstallerWithOtherCard(t *testing.T) {
 	}
 }
 
+var tokenPattern = regexp.MustCompile(`Ag[EI][\w-]{64,}`)
+
 // tokensOf returns the tokens that a machine gets over a card, by their way to the machine.
 func (s *server) tokensOf(t *testing.T, card inventory.MAC) map[string]string {
 	t.Helper()
@@ -86,7 +89,7 @@ func (s *server) tokensOf(t *testing.T, card inventory.MAC) map[string]string {
 		"command line": args,
 	}
 	for way, text := range tokens {
-		tokens[way] = regexp.MustCompile(`Ag[EI][\w-]{64,}`).FindString(text)
+		tokens[way] = tokenPattern.FindString(text)
 		if tokens[way] == "" {
 			t.Fatalf("%s has no token: %q", way, text)
 		}
@@ -110,6 +113,7 @@ func TestTokenOfACard(t *testing.T) {
 	for _, machine := range []uint64{0, 7} {
 		issuer, s := newServer(t), newServer(t)
 		tx := issuer.inv.Begin()
+		tx.Enter(inventory.FormatMachines, time.Time{})
 		tx.Put(&inventory.Status{Node: 51, Machine: machine})
 		issuer.inv = tx.Commit(2)
 		s.inv = issuer.inv
@@ -117,9 +121,6 @@ func TestTokenOfACard(t *testing.T) {
 		tokens := map[inventory.MAC]map[string]string{}
 		for _, card := range []inventory.MAC{macOne, macOther, macThird} {
 			tokens[card] = issuer.tokensOf(t, card)
-		}
-		if machine == 0 && tokens[macOne]["HTTP"] != nodeToken {
-			t.Errorf("the token for the mac is %s, but released heads know only %s", tokens[macOne]["HTTP"], nodeToken)
 		}
 		for _, cards := range [][]inventory.MAC{{macOther, macThird}, {macThird}, {macOther, macThird}, nil, {macOther}} {
 			s.setOtherCards(cards...)
@@ -133,6 +134,40 @@ func TestTokenOfACard(t *testing.T) {
 						}
 					}
 				}
+			}
+		}
+	}
+}
+
+// Each token ends with its card, whatever the number of the machine says. Heads before format 10 know no token with a card.
+func TestEachTokenNamesItsCard(t *testing.T) {
+	for format, want := range map[int]inventory.MAC{inventory.FormatMachines - 1: "", inventory.FormatMachines: macOne} {
+		s := newServer(t)
+		tx := s.inv.Begin()
+		tx.Enter(format, time.Time{})
+		s.inv = tx.Commit(2)
+		n, _ := s.inv.Node("node001")
+		kexec, err := KexecOf(Site{Inventory: s.inv}, n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tokens := s.tokensOf(t, macOne)
+		tokens["kexec"] = tokenPattern.FindString(string(kexec.Token))
+		if code := s.ask("GET", "/plan?node=node001", fromNode1, nodeToken, "").StatusCode; code != http.StatusOK {
+			t.Errorf("format %d: a token from before the upgrade is answered %d", format, code)
+		}
+		moved := *n
+		moved.MAC = macOther
+		tx = s.inv.Begin()
+		tx.Put(&moved)
+		s.inv = tx.Commit(3)
+		for way, text := range tokens {
+			if token, err := ParseToken(secrets, text); err != nil || token.Card != want {
+				t.Errorf("format %d, %s: the token names the card %q, want %q (%v)", format, way, token.Card, want, err)
+			}
+			answer := read(t, s.ask("GET", "/plan?node=node001", fromNode1, text, ""))
+			if isRefused := strings.Contains(answer, ErrTokenCard.Error()); isRefused != (want != "") {
+				t.Errorf("format %d, %s: after a new MAC address, the answer is %.100s", format, way, answer)
 			}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
-	"slices"
 
 	"github.com/cavaliergopher/cpio"
 
@@ -17,12 +16,12 @@ import (
 
 // A boot token gives the installer of a node access to the install plan, the image and the status reports. The token
 // contains the number of installations that the node has finished, so it expires when the installation succeeds. It also names
-// the machine, so it expires when the node gets another MAC address. If the machine has booted from a further card, the token
-// names this card, and is valid only while the node has it.
+// the card of the machine, and is valid only while the node has this card. The number of the machine ends the token for good when
+// the node gets another MAC address, even if the old one returns.
 //
 // A token consists of a version (1 byte), the kind (1), the node's ID (8), the number of finished installations (8),
-// the machine (8), the further card (6) and an HMAC-SHA256 with the cluster's boot key (32), in base64url. Empty values at the end
-// are left out: heads before inventory.FormatMachines know only the shortest form, and their clusters have neither value.
+// the machine (8), the card (6) and an HMAC-SHA256 with the cluster's boot key (32), in base64url. Empty values at the end
+// are left out: heads before inventory.FormatMachines know only the shortest form, so their clusters use neither value.
 const (
 	tokenVersion = 2
 	tokenHeader  = 1 + 1 + 8 + 8
@@ -52,7 +51,7 @@ type Token struct {
 	Node    inventory.ID  // 0 for a HeadToken
 	Boots   uint64        // number of finished installations of the node: see Status.FinishedBoots
 	Machine uint64        // see Status.Machine
-	Card    inventory.MAC // the card in Node.OtherMACs from which the machine has booted; "": none
+	Card    inventory.MAC // from which the machine has booted, or Node.MAC after a kexec; "": unknown
 }
 
 // Errors of requests with a token.
@@ -61,7 +60,7 @@ var (
 	ErrTokenWrong     = errors.New("the boot token is not one of this node in this cluster: boot the node again")
 	ErrTokenExpired   = errors.New("the boot token has expired, because the node has finished the installation for which it was made: boot the node again")
 	ErrTokenMachine   = errors.New("the MAC address of the node has changed since this machine booted: boot the machine again")
-	ErrTokenCard      = errors.New("this machine has booted from a card that the node no longer has in other_macs: boot from a card of the node")
+	ErrTokenCard      = errors.New("this machine has booted from a card that the node no longer has in mac or other_macs: boot from a card of the node")
 	ErrTokenElsewhere = errors.New("the boot token belongs to another machine, because this one lacks the MAC address of the node")
 	ErrTokenPort      = errors.New("the boot token is valid only from a port below 1024, which only root can use")
 )
@@ -117,7 +116,7 @@ func newToken(inv *inventory.Inventory, n *inventory.Node, kind TokenKind, boote
 	}
 	s := inv.StoredStatus(n.ID)
 	t := Token{Kind: kind, Node: n.ID, Boots: s.FinishedBoots, Machine: s.Machine}
-	if slices.Contains(n.OtherMACs, booted) { // Machine stands for the mac
+	if inv.Format() >= inventory.FormatMachines { // older heads would refuse the longer token
 		t.Card = booted
 	}
 	return t.String(c.Secrets)

@@ -203,6 +203,8 @@ func (j *judge) afterWrite(r *modelRun, disk *modelDisk) {
 		isOwn := d.owner == r.node.ID
 		isOrdered := l.replaces && (isOwn || l.Wipe) && (d.kind != "kept" || l.erases(d.mount) || !isOwn && l.EraseOthers)
 		switch {
+		case !l.isPresent: // also within the limits of the old installer
+			j.w.t.Fatalf("%s erases %s %s on %s, which is not its machine", r.node.Name, d.kind, d.mount, r.mac)
 		case isOrdered && slices.Contains(l.order.spares, d):
 			j.w.t.Fatalf("%s loses its healthy %s by following the advice", r.node.Name, d.mount)
 		case isOrdered && isOwn && d.kind == "kept" && !strings.Contains(l.order.said, "own preserved"):

@@ -26,7 +26,10 @@ func TestSequencesFindOldRules(t *testing.T) {
 		"only a report ends an order": {{"losses.go", "done == 0 || p.Order > done", "true"}},
 		"a restore keeps the orders":  {{orders, "distrust(tx, n)\n", "_ = n\n"}},
 		"a new card installs":         {{"losses.go", "p.Order > 0 && !p.KeepSystem", "p.Order > 0 && !p.KeepSystem || p.Moved"}},
-		"a token names only the node": {{"../../../boot/handler.go", "t.Machine != inv.StoredStatus(n.ID).Machine", "false"}},
+		"a token names only the node": {
+			{"../../../boot/handler.go", "t.Machine != inv.StoredStatus(n.ID).Machine", "false"},
+			{"../../../boot/token.go", "t.Card = booted", "_ = booted"},
+		},
 		"advice names only the mount point": {
 			{"losses.go", "l.refusal.add(&l.refusal.others,", "l.refusal.addLoss([]string{mount}, nil,"},
 			{"advice.go", "lost == nil", "true"},
