@@ -172,3 +172,25 @@ func TestEachTokenNamesItsCard(t *testing.T) {
 		}
 	}
 }
+
+// The installer compares the MAC address in the plan with the cards that the kernel and the firmware have seen.
+func TestPlanAndScriptNameTheCard(t *testing.T) {
+	tx := fixture().Begin()
+	old, _ := tx.Node("node001")
+	n := *old
+	n.Interfaces = nil // the installer asks DHCP on all cards
+	tx.Put(&n)
+	s := Site{Inventory: tx.Commit(2)}
+	if p, err := s.Plan(&n, ""); err != nil || p.MAC != string(macOne) {
+		t.Errorf("the plan names the card %q: %v", p.MAC, err)
+	}
+	if script := s.BootScript(&n, ticketOf(macOne)); !strings.Contains(script, " luna.bootmac="+string(macOne)) {
+		t.Errorf("the script does not name the card of the firmware: %s", script)
+	}
+	if k, err := KexecOf(s, &n); err != nil || strings.Contains(k.Args, "luna.bootmac") {
+		t.Errorf("a kexec proves no card, but has the options %q: %v", k.Args, err)
+	}
+	if o := OutlineOf(s.Inventory, &n); o.Plan.MAC != "" || strings.Contains(o.Args, "luna.bootmac") {
+		t.Errorf("the digests of the settings would differ from those of older heads: %q, %s", o.Plan.MAC, o.Args)
+	}
+}

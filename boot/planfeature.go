@@ -140,6 +140,7 @@ var planFeatures = []planFeature{
 		name: "bmc-vlan", fields: "bmc.vlan bmc.former_vlan", optional: true, what: "set the VLAN of the BMC",
 		used: func(p Plan) bool { return p.BMC != nil && (p.BMC.VLAN != nil || p.BMC.FormerVLAN != 0) },
 	},
+	{name: plan.FeatureMAC, fields: "mac"},
 }
 
 // isUsedBy reports whether the installation of a node needs the feature.

@@ -41,7 +41,8 @@ func TestEachFieldOfThePlanHasAFeature(t *testing.T) {
 	for _, f := range planFeatures {
 		covered, names = append(covered, strings.Fields(f.fields)...), append(names, f.name)
 		fmt.Fprintln(&released, f.name, strings.Fields(f.fields))
-		if (f.used == nil && f.usedBy == nil || f.what == "") && f.name != InstallerBase && f.name != InstallerSmallInitrd && f.name != installerRootType {
+		isNeverLacked := slices.Contains([]string{InstallerBase, InstallerSmallInitrd, installerRootType, plan.FeatureMAC}, f.name)
+		if (f.used == nil && f.usedBy == nil || f.what == "") && !isNeverLacked {
 			t.Errorf("feature %s does not say which plans need it", f.name)
 		}
 	}

@@ -26,6 +26,7 @@ func (s Site) Plan(n *inventory.Node, running string) (Plan, error) {
 		return Plan{}, err
 	}
 	plan := in.plan()
+	plan.MAC = string(n.MAC) // not in an outline, whose digests must be those of older heads
 	if slices.Equal(in.features(), []string{InstallerBase}) {
 		plan.addOldFields()
 	}

@@ -292,7 +292,7 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 		"initrd=initrd.img", // a kernel with an EFI stub finds the initrd by the name that the script gave to iPXE
 		"luna.version="+version.ID)
 	args = append(args, gateway...)
-	args = append(args, s.cardArgs(n, ticket)...)
+	args = append(args, s.cardArgs(n, ticket, args)...)
 	if !version.TokenInInitrd {
 		token := masked
 		if ticket != masked {
@@ -310,14 +310,18 @@ func (s Site) kernelArgs(n *inventory.Node, image *inventory.OSImage, version *i
 	return line, nil
 }
 
-// cardArgs returns the kernel options for a node with several boot cards. Older installers ignore them, and use luna.mac. An outline
-// lacks them, because they change nothing in a system that runs.
-func (s Site) cardArgs(n *inventory.Node, ticket string) []string {
-	if n.OtherMACs == nil || s.isOutline {
+// cardArgs returns the kernel options with the cards that luna.mac does not name. Older installers ignore them. An outline lacks them,
+// because they change nothing in a system that runs.
+func (s Site) cardArgs(n *inventory.Node, ticket string, before []string) (args []string) {
+	if s.isOutline {
 		return nil
 	}
-	args := []string{"luna.macs=" + inventory.JoinMACs(n.MACs())}
-	if booted := cardOf(ticket); slices.Contains(n.OtherMACs, booted) {
+	if n.OtherMACs != nil {
+		args = append(args, "luna.macs="+inventory.JoinMACs(n.MACs()))
+	}
+	// With luna.bootproto=dhcp, the installer can use any card. So only the firmware may have seen the card of the node.
+	booted := cardOf(ticket)
+	if n.HasMAC(booted) && !slices.Contains(before, "luna.mac="+string(booted)) {
 		args = append(args, "luna.bootmac="+string(booted))
 	}
 	return args

@@ -1,35 +1,47 @@
 package installer
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/clustervision/luna/installer/internal/network"
+	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
 )
 
-// This file has the rules for a node with several boot cards. The first of Boot.MACs identifies the machine.
+// This file compares the cards of the machine with those of the node.
 
-// lacksFirstCard reports whether the machine has booted from a further card of the node, and does not show the first one.
-func (in *installation) lacksFirstCard() bool {
-	if in.cfg.Boot.MACs == nil || in.cfg.Environment == Simulation {
-		return false
-	}
-	first := in.cfg.Boot.MACs[0].String()
-	return !slices.ContainsFunc(in.host.Cards(), func(c network.Card) bool { return c.MAC == first })
+// nodeCard returns the MAC address that identifies the machine of the node, or "". The plan is newer than the kernel command line,
+// but heads up to release 2.1.0 name the card only there.
+func (in *installation) nodeCard() string { return cmp.Or(in.plan.MAC, in.cfg.Boot.MAC.String()) }
+
+// lacksNodeCard reports whether the node has a MAC address that neither the firmware nor the kernel has seen in this machine.
+func (in *installation) lacksNodeCard() bool {
+	card := in.nodeCard()
+	hasBootedFromIt := card == in.cfg.Boot.BootMAC.String()
+	return card != "" && !hasBootedFromIt && !in.host.HasCard(card)
 }
 
-// checkMachine stops a machine without the first card before anything can write to its disks. The orders and the records of the
-// heads apply to the machine with this card, and an address in other_macs can be wrong.
-func (in *installation) checkMachine() error {
+// checkMachine stops a machine without the card of the node before anything can write to its disks. The orders and the records of the
+// heads apply to the machine with this card. An address in other_macs can be wrong, and a kexec can bring a token to another machine.
+func (in *installation) checkMachine(ctx context.Context) error {
 	scripts := in.plan.Scripts()
 	mayErase := in.plan.Disks != nil || scripts.Pre != "" || scripts.Part != ""
-	if !mayErase || !in.lacksFirstCard() {
+	if !mayErase {
 		return nil
 	}
-	booted := in.host.Cards()[0].MAC
-	return fmt.Errorf("%s%s of other_macs, but not the mac %s of the node, so its disks stay unchanged: luna why %s",
-		plan.OtherCard, booted, in.cfg.Boot.MACs[0], in.plan.Node)
+	patience := 6 * in.cfg.Backoff // for a slow driver or a USB card, because the refusal is final
+	found, err := wait.For(ctx, patience, in.cfg.Backoff/10, func() (bool, error) { return !in.lacksNodeCard(), nil })
+	if found || err != nil {
+		return err
+	}
+	lack := "the machine has no card with"
+	if cards := in.host.Cards(); cards != nil {
+		lack = plan.OtherCard + cards[0].MAC + " of other_macs, but not"
+	}
+	return fmt.Errorf("%s the mac %s of the node, so its disks stay unchanged: luna why %s", lack, in.nodeCard(), in.plan.Node)
 }
 
 // systemNetwork returns the plan for the installed system, and the card that is BOOTIF there. This is the boot interface, unless the

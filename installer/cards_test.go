@@ -2,8 +2,11 @@ package installer
 
 import (
 	"net"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/network"
@@ -23,9 +26,24 @@ type hostWithCards struct {
 
 func (h hostWithCards) Cards() []network.Card { return h.cards }
 
+func (h hostWithCards) HasCard(mac string) bool {
+	return slices.ContainsFunc(h.cards, func(c network.Card) bool { return c.MAC == mac })
+}
+
+// slowHost has one boot card, which appears at a time.
+type slowHost struct {
+	host.Host
+	appears time.Time
+}
+
+func (slowHost) Cards() []network.Card { return nil }
+func (h slowHost) HasCard(mac string) bool {
+	return mac == firstCard.MAC && !time.Now().Before(h.appears)
+}
+
 func installationOn(p plan.Plan, cards ...network.Card) *installation {
 	macs := []net.HardwareAddr{{0x52, 0x54, 0, 0, 0, 1}, {0x52, 0x54, 0, 0, 0, 2}}
-	return &installation{cfg: Config{Environment: CompleteInitrd, Boot: Boot{MACs: macs}}, host: hostWithCards{cards: cards}, plan: p}
+	return &installation{cfg: Config{Environment: CompleteInitrd, Boot: Boot{MAC: macs[0], MACs: macs}}, host: hostWithCards{cards: cards}, plan: p}
 }
 
 func TestCardOfBootIF(t *testing.T) {
@@ -54,20 +72,51 @@ func TestCardOfBootIF(t *testing.T) {
 	}
 }
 
+// These plans have no MAC address, like those of release 2.1.0.
 func TestOnlyTheMachineWritesToDisks(t *testing.T) {
 	for name, p := range map[string]plan.Plan{
 		"declared disks": {RootType: plan.RootTmpfs, Disks: &plan.Disks{}},
 		"partscript":     {RootType: plan.RootScript, PartScript: "mkfs /dev/sda"},
 		"prescript":      {RootType: plan.RootTmpfs, PreScript: "wipefs -a /dev/sda"},
 	} {
-		if err := installationOn(p, secondCard).checkMachine(); err == nil || !strings.Contains(err.Error(), plan.OtherCard+secondCard.MAC) {
+		if err := installationOn(p, secondCard).checkMachine(t.Context()); err == nil || !strings.Contains(err.Error(), plan.OtherCard+secondCard.MAC) {
 			t.Errorf("%s without the first card: %v", name, err)
 		}
-		if err := installationOn(p, secondCard, firstCard).checkMachine(); err != nil {
+		if err := installationOn(p, secondCard, firstCard).checkMachine(t.Context()); err != nil {
 			t.Errorf("%s with both cards: %v", name, err)
 		}
 	}
-	if err := installationOn(plan.Plan{RootType: plan.RootTmpfs, PartScript: "for older installers"}, secondCard).checkMachine(); err != nil {
+	if err := installationOn(plan.Plan{RootType: plan.RootTmpfs, PartScript: "for older installers"}, secondCard).checkMachine(t.Context()); err != nil {
 		t.Errorf("diskless without the first card: %v", err)
+	}
+}
+
+func TestThePlanNamesTheMachine(t *testing.T) {
+	const other = "52:54:00:00:00:09"
+	for name, c := range map[string]struct {
+		mac, options string
+		delay        time.Duration // of the only card of the machine
+		isRefused    bool
+	}{
+		"own card":                         {mac: firstCard.MAC},
+		"slow driver":                      {mac: firstCard.MAC, delay: 20 * time.Second},
+		"only the firmware has the driver": {mac: firstCard.MAC, options: "luna.bootmac=" + firstCard.MAC, delay: time.Hour},
+		"node without a MAC address":       {},
+		"kexec on another machine":         {mac: other, isRefused: true},
+		"new MAC address since the boot":   {mac: other, options: "luna.mac=" + firstCard.MAC, isRefused: true},
+		"boot from a former card":          {mac: other, options: "luna.bootmac=" + firstCard.MAC, isRefused: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			boot, err := ParseCmdline("root=luna luna.node=a luna.heads=10.0.0.1:7050 " + c.options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			in := installation{cfg: Config{Boot: boot, Backoff: 5 * time.Second}, host: slowHost{appears: time.Now().Add(c.delay)}}
+			in.plan = plan.Plan{MAC: c.mac, Disks: &plan.Disks{}}
+			err = in.checkMachine(t.Context())
+			if (err != nil) != c.isRefused || err != nil && !strings.Contains(err.Error(), "no card with the mac "+other) {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
 	}
 }

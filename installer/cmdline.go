@@ -27,7 +27,7 @@ type Boot struct {
 	MAC net.HardwareAddr
 	// MACs are the hardware addresses of a node with several boot cards (luna.macs). The first one identifies the machine.
 	MACs []net.HardwareAddr
-	// BootMAC is the one of MACs from which the firmware has booted (luna.bootmac); nil: the first one, or unknown.
+	// BootMAC is the card from which the firmware has booted (luna.bootmac); nil: MAC, or unknown.
 	BootMAC net.HardwareAddr
 	// Address is the address of the boot interface (luna.ip). The zero value means DHCP.
 	Address netip.Prefix
@@ -162,8 +162,9 @@ func parseMAC(mac, bootif string) (net.HardwareAddr, error) {
 
 // parseCards parses luna.macs and luna.bootmac.
 func parseCards(list, booted string) (all []net.HardwareAddr, bootMAC net.HardwareAddr, _ error) {
+	bootMAC, _ = net.ParseMAC(booted) // nil without the option
 	if list == "" {
-		return nil, nil, nil
+		return nil, bootMAC, nil
 	}
 	for text := range strings.SplitSeq(list, ",") {
 		mac, err := net.ParseMAC(text)
@@ -171,9 +172,6 @@ func parseCards(list, booted string) (all []net.HardwareAddr, bootMAC net.Hardwa
 			return nil, nil, fmt.Errorf("luna.macs: %q is not a hardware address of six octets", text)
 		}
 		all = append(all, mac)
-		if text == booted {
-			bootMAC = mac
-		}
 	}
 	return all, bootMAC, nil
 }

@@ -21,7 +21,7 @@ const initrdTimeout = 10 * time.Minute
 func (in *Installer) needsCompleteInitrd() bool {
 	_, noTorrent := torrentInterface(in.plan)
 	needsTools := in.plan.Scripts().Names() != nil || in.plan.Disks != nil
-	wantsDrivers := in.hasFailed || noTorrent == nil || in.lacksFirstCard()
+	wantsDrivers := in.hasFailed || noTorrent == nil || in.lacksNodeCard()
 	getsDrivers := wantsDrivers && in.plan.Initrd != nil
 	return !in.host.HasTools() && (needsTools || getsDrivers)
 }

@@ -170,7 +170,7 @@ func (in *Installer) attempt(ctx context.Context) error {
 		}
 		return nil
 	}
-	if err := in.checkMachine(); err != nil {
+	if err := in.checkMachine(ctx); err != nil {
 		return &stageError{stage: plan.StageCheckDisks, err: err}
 	}
 	steps := in.steps()

@@ -16,3 +16,10 @@ func TestOrderOfHeadsIsNoChange(t *testing.T) {
 		t.Error("a first head in the network of the torrent_if counts as no change")
 	}
 }
+
+// During an upgrade, only some heads name the MAC address.
+func TestMissingMACIsNoChange(t *testing.T) {
+	if !sameWork(plan.Plan{}, plan.Plan{MAC: "52:54:00:00:00:01"}) {
+		t.Error("the plan of an older head counts as a change")
+	}
+}

@@ -28,6 +28,7 @@ import (
 	"github.com/clustervision/luna/internal/image/initrd"
 	"github.com/clustervision/luna/internal/image/inputs"
 	"github.com/clustervision/luna/internal/image/source"
+	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/faults"
@@ -357,7 +358,8 @@ func (p *packer) features(installer []byte, path string) ([]string, error) {
 		return nil, inventory.Errorf(inventory.KindRefused, "osimage", p.osimage.Name,
 			"the installer in %s cannot unpack the images of this release: replace it with luna-install of this release", path)
 	}
-	missing := slices.DeleteFunc(boot.InstallerFeatures([]byte(boot.InstallerMark)), func(f string) bool { return slices.Contains(has, f) })
+	isNotMissed := func(f string) bool { return slices.Contains(has, f) || f == plan.FeatureMAC }
+	missing := slices.DeleteFunc(boot.InstallerFeatures([]byte(boot.InstallerMark)), isNotMissed)
 	if len(missing) > 0 {
 		p.warn(fmt.Sprintf("the installer in %s lacks the features %s: replace it with luna-install of this release", path, strings.Join(missing, ", ")))
 	}

@@ -10,6 +10,7 @@ import (
 
 func TestPackChecksTheInstaller(t *testing.T) {
 	for program, want := range map[string]string{
+		strings.Replace(boot.InstallerMark, " mac", "", 1): "", // release 2.1.0
 		boot.InstallerMark:                           "",
 		"luna-install features: base small-initrd\n": "lacks the features identity",
 		`json:"seed_seconds"`:                        "cannot unpack",

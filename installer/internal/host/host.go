@@ -36,6 +36,8 @@ type Host interface {
 	// Cards returns the cards of a node with several boot cards, as far as the machine has them. The boot interface is first.
 	// After Prepare, they have their names in the installed system.
 	Cards() []network.Card
+	// HasCard reports whether the kernel shows a card with the MAC address, with or without a link.
+	HasCard(mac string) bool
 	// PreferNextCard lets the next Connect of such a node begin with another card.
 	PreferNextCard()
 	// SetHostname sets the host name, which only scripts and logs show.

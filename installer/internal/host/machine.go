@@ -38,6 +38,7 @@ func newMachine(cfg Config) (*machine, error) {
 func (m *machine) Target() *root.Target            { return m.target }
 func (m *machine) Interface() network.Interface    { return m.booted }
 func (m *machine) Cards() []network.Card           { return m.network.Cards() }
+func (m *machine) HasCard(mac string) bool         { return network.HasCard(mac) }
 func (m *machine) PreferNextCard()                 { m.network.PreferNextCard() }
 func (m *machine) MountTmpfs(options string) error { return m.target.MountTmpfs(options) }
 func (m *machine) CheckRoot() error                { return m.target.CheckMounted() }

@@ -40,6 +40,7 @@ func (*simulated) Connect(context.Context) error                                
 func (*simulated) ConnectAlso(context.Context, plan.Interface) error            { return nil }
 func (*simulated) Interface() network.Interface                                 { return network.Interface{} }
 func (*simulated) Cards() []network.Card                                        { return nil }
+func (*simulated) HasCard(string) bool                                          { return true }
 func (*simulated) PreferNextCard()                                              {}
 func (*simulated) SetHostname(string)                                           {}
 func (*simulated) Shell(context.Context, string, []string) error                { return errors.ErrUnsupported }

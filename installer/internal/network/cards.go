@@ -1,6 +1,7 @@
 package network
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -30,6 +31,23 @@ func (n *Network) Cards() (found []Card) {
 		}
 	}
 	return found
+}
+
+// HasCard reports whether the machine has a card with the MAC address. A bond, a script or a rule of udev may have given the card
+// another address, so its permanent address counts too.
+func HasCard(text string) bool {
+	mac, err := net.ParseMAC(text)
+	if err != nil {
+		return false
+	}
+	links, _ := listLinks() // after an error, no card is known
+	isCard := func(l netlink.Link) bool {
+		a := l.Attrs()
+		member, isMember := a.Slave.(*netlink.BondSlave) // Linux before 5.6 has no PermHWAddr
+		wasItsAddress := bytes.Equal(a.PermHWAddr, mac) || isMember && bytes.Equal(member.PermHardwareAddr, mac)
+		return wasItsAddress || bytes.Equal(a.HardwareAddr, mac)
+	}
+	return withMAC(links, mac) != nil || slices.ContainsFunc(links, isCard)
 }
 
 // PreferNextCard lets the next call of Up begin with another card. A link does not prove that the switch forwards packets.

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -73,5 +74,23 @@ func TestSeveralCards(t *testing.T) {
 	n.cards = []net.HardwareAddr{missing}
 	if _, err := n.Up(t.Context()); err == nil || !strings.Contains(err.Error(), "another machine") {
 		t.Errorf("without any card: %v", err)
+	}
+}
+
+// A script can put the card into a bridge or a bond before the installer looks for the card again.
+func TestCardInABridge(t *testing.T) {
+	if !nodetest.InNamespaces(t) {
+		return
+	}
+	nodetest.Cable(t)
+	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0", HardwareAddr: net.HardwareAddr{0x52, 0x54, 0, 0, 0, 0x0b}}}
+	card := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "boot0"}}
+	if err := errors.Join(netlink.LinkAdd(bridge), netlink.LinkSetMaster(card, bridge)); err != nil {
+		t.Fatal(err)
+	}
+	for mac, want := range map[string]bool{nodetest.BootMAC.String(): true, "52:54:00:00:00:0c": false, "": false} {
+		if got := HasCard(mac); got != want {
+			t.Errorf("HasCard(%q) is %v", mac, got)
+		}
 	}
 }

@@ -55,6 +55,9 @@ type Of[Artifact, Interface, BMC, Identity any] struct {
 	TorrentHeads []string `json:"torrent_heads,omitempty"`
 	// Microcode has the CPUs for which the heads select the microcode of the next boot. "": all CPUs.
 	Microcode string `json:"microcode,omitempty"`
+	// MAC is the card that identifies the machine of the node. Only this machine may follow Disks, PreScript and PartScript.
+	// "": the node has no MAC address, or the head is from release 2.1.0 or earlier.
+	MAC string `json:"mac,omitempty"`
 	// SeedSeconds limits the uploads after the download. Only the installer of release e94f7f4 gets the field.
 	SeedSeconds int `json:"seed_seconds,omitempty"`
 }
