@@ -194,3 +194,14 @@ func TestPlanAndScriptNameTheCard(t *testing.T) {
 		t.Errorf("the digests of the settings would differ from those of older heads: %q, %s", o.Plan.MAC, o.Args)
 	}
 }
+
+func TestKexecWithoutAMACAddress(t *testing.T) {
+	for installedOn, isRefused := range map[inventory.MAC]bool{"": false, macOne: true} {
+		tx := fixture().Begin()
+		n, _ := tx.Node("node003")
+		tx.Put(&inventory.Status{Node: n.ID, Disks: inventory.DiskStatus{MAC: installedOn}})
+		if _, err := KexecOf(Site{Inventory: tx.Commit(2)}, n); (err != nil) != isRefused {
+			t.Errorf("after an installation on %q: %v", installedOn, err)
+		}
+	}
+}

@@ -34,6 +34,10 @@ func runsOwnMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 		return false
 	}
 	s := inv.StoredStatus(n.ID)
+	hadMachine := s.Disks.MAC != "" || n.Reinstall.MAC != ""
+	if n.MAC == "" && hadMachine { // neither the token nor the plan could name a card
+		return false
+	}
 	hasStarted := func(b inventory.Boot) bool { return boothistory.Reached(b, StageSuccess) || boothistory.IsLocal(b) }
 	return s.Machine == 0 || slices.ContainsFunc(s.Boots, hasStarted)
 }
