@@ -35,16 +35,14 @@ func replaceMachine(tx *inventory.Tx, was *inventory.Node, at time.Time) {
 	tx.Put(&s)
 }
 
-// withoutBoots returns the status for the next machine of a node. The facts about the disks stay, because they name their machine, which
-// may return. Pings and the power belong to the addresses of the node.
+// withoutBoots returns the status for the next machine of a node, with the conclusions from the boots that it loses.
 func withoutBoots(tx *inventory.Tx, n *inventory.Node, s inventory.Status) inventory.Status {
+	next := survive(tx, n, newMachine)
+	next.Installed = boothistory.Installed(&s)
 	if mayFinish(s) { // the heads will refuse its result
-		s.Disks = withLostResult(tx, n, s.Disks, tx.PendingReinstallation(n).Order)
+		next.Disks = withLostResult(tx, n, s.Disks, tx.PendingReinstallation(n).Order)
 	}
-	return inventory.Status{
-		Node: n.ID, Machine: s.Machine, FinishedBoots: s.FinishedBoots, Installed: boothistory.Installed(&s), Disks: s.Disks,
-		Up: s.Up, Off: s.Off, UpSince: s.UpSince,
-	}
+	return next
 }
 
 // isOfEarlierMachine reports whether a report was still on its way when the node got another machine. Records without the ID of the

@@ -235,12 +235,12 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			continue
 		}
 		status := s.Status
-		earlier := diskFacts(tx, n)
-		if known, ok := tx.Status(n.ID); ok {
-			if status.Before(*known) || isLateStart(&status, known) {
-				continue // a late report: the head was suspended or had no leader
-			}
-			earlier = *known
+		stored := tx.StoredStatus(n.ID) // can precede the first report
+		earlier := stored
+		if known, ok := tx.Status(n.ID); !ok { // the heads know as much as after a deletion
+			earlier = withoutIdleDisks(tx, remainsOf(stored, deletion))
+		} else if status.Before(*known) || isLateStart(&status, known) {
+			continue // a late report: the head was suspended or had no leader
 		}
 		if marked, isLate := boothistory.RecordLate(earlier, s); isLate && tx.Format() >= inventory.FormatLateRestarts {
 			status = marked
@@ -253,11 +253,8 @@ func recordStatus(tx *inventory.Tx, c inventory.RecordStatus) error {
 			status.Boots = status.AddBoot(earlier)
 		}
 		status.Disks = disksAfter(tx, n, earlier, s.Status)
-		stored := tx.StoredStatus(n.ID) // can precede the first report
-		status.Sent = stored.Sent
-		status.Machine = stored.Machine
-		status.Netboot = stored.Netboot
-		status.Restored = stored.Restored && s.Version == "" // only a boot reports a version
+		copyFields(&status, stored, newReport)
+		status.Restored = status.Restored && s.Version == "" // only a boot reports a version
 		status.Node, status.FinishedBoots = n.ID, max(status.FinishedBoots, tx.FinishedBoots(n.ID))
 		tx.Put(&status)
 		learnFromStatus(tx, n, stored, s.Status)

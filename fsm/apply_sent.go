@@ -71,12 +71,11 @@ func markRestored(tx *inventory.Tx) {
 		return
 	}
 	for _, n := range slices.Collect(tx.Nodes()) {
-		s := tx.StoredStatus(n.ID)
-		if s.Stage == "" && s.Sent == nil {
-			continue
-		}
-		s.Sent = nil
+		stored := tx.StoredStatus(n.ID)
+		s := survive(tx, n, restoration)
 		s.Restored = true
-		tx.Put(&s)
+		if stored.Stage != "" || stored.Sent != nil {
+			tx.Put(&s)
+		}
 	}
 }

@@ -90,7 +90,9 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 	for _, n := range deletedNodes {
 		// The number of finished boots was deleted with the node. No node boots 2^32 times between two entries of the
 		// log.
-		tx.SkipBoots(n.ID, e.ID<<32)
+		s := remainsOf(tx.StoredStatus(n.ID), deletion)
+		s.FinishedBoots = e.ID << 32
+		tx.Put(&s)
 	}
 	if tx.Format() >= inventory.FormatLargeClusters && validAfterUndo(&tx.Inventory, restored, current) {
 		return nil
@@ -167,11 +169,7 @@ func deleteObject(tx *inventory.Tx, o any, withData bool) {
 	}
 	switch o := o.(type) {
 	case *inventory.Node:
-		forgetBoots(tx, o)
-		tx.ForgetHardware(o.ID)
-		tx.ForgetLogin(o)
-		tx.ForgetRedfish(o.ID)
-		tx.ForgetAttempt(o.ID)
+		forgetNode(tx, o)
 	case *inventory.OSImage:
 		for _, v := range slices.Collect(tx.VersionsOf(o.ID)) {
 			tx.Delete(v)

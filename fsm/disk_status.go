@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
@@ -17,23 +18,21 @@ var (
 	writingStages = []string{plan.StagePartScript, plan.StageDownload, plan.StageUnpack, plan.StageSetNet, plan.StagePostScript, plan.StageSuccess}
 )
 
-// diskFacts returns the part of the status of a node that describes its declared disks.
-func diskFacts(tx *inventory.Tx, n *inventory.Node) inventory.Status {
-	s := tx.StoredStatus(n.ID)
+// withoutIdleDisks returns the remains of a status without the facts about disks, unless the node has used declared disks.
+func withoutIdleDisks(tx *inventory.Tx, s inventory.Status) inventory.Status {
 	if tx.Format() < inventory.FormatFinalOrders || s.Disks == (inventory.DiskStatus{}) {
-		return inventory.Status{}
+		s.Disks = inventory.DiskStatus{}
+		s.Installed = ""
 	}
-	return inventory.Status{Node: n.ID, Installed: s.Installed, Disks: s.Disks}
+	return s
 }
 
-// forgetBoots deletes the status of a deleted node. The facts about its disks and the number of its machine stay for an undo.
-func forgetBoots(tx *inventory.Tx, n *inventory.Node) {
-	facts := diskFacts(tx, n)
-	facts.Machine = tx.StoredStatus(n.ID).Machine
+// forgetNode deletes the records of a deleted node, except for the part of its status that an undo needs.
+func forgetNode(tx *inventory.Tx, n *inventory.Node) {
+	remains := withoutIdleDisks(tx, survive(tx, n, deletion))
 	tx.ForgetStatus(n.ID)
-	if facts.Node != 0 || facts.Machine != 0 {
-		facts.Node = n.ID
-		tx.Put(&facts)
+	if !reflect.DeepEqual(remains, inventory.Status{Node: n.ID}) {
+		tx.Put(&remains)
 	}
 }
 

@@ -238,7 +238,7 @@ func (inv *Inventory) Count(object string) int { return inv.tree(object, "id").L
 // pings.
 func (inv *Inventory) Status(node ID) (*Status, bool) {
 	s, ok := get[Status](inv, tStatus, "id", idKey(node))
-	if !ok || s.Stage == "" && s.UpSince.IsZero() { // see SkipBoots
+	if !ok || s.Stage == "" && s.UpSince.IsZero() { // the record has only numbers, or facts about the disks
 		return nil, false
 	}
 	return s, true
@@ -256,7 +256,8 @@ func (inv *Inventory) FinishedBoots(node ID) uint64 {
 // become invalid.
 func (tx *Tx) SkipBoots(node ID, finished uint64) {
 	s := tx.StoredStatus(node)
-	tx.Put(&Status{Node: node, Machine: s.Machine, FinishedBoots: finished, Installed: s.Installed, Disks: s.Disks})
+	s.FinishedBoots = finished
+	tx.Put(&s)
 }
 
 // ForgetStatus deletes the status of a deleted node.

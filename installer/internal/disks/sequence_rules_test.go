@@ -21,7 +21,7 @@ func TestSequencesFindOldRules(t *testing.T) {
 	for rule, edits := range map[string][]edit{
 		"an undo forgets the installation": {
 			{orders, "was == nil && isUndo", "false"},
-			{"../../../fsm/disk_status.go", "facts.Node != 0", "false"},
+			{"../../../fsm/disk_status.go", "!reflect.DeepEqual(remains, inventory.Status{Node: n.ID})", "!reflect.DeepEqual(remains, remains)"},
 		},
 		"only a report ends an order": {{"losses.go", "done == 0 || p.Order > done", "true"}},
 		"a restore keeps the orders":  {{orders, "distrust(tx, n)\n", "_ = n\n"}},
