@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -439,7 +440,7 @@ func (r *nodeRenderer) node(n *inventory.Node) Node {
 	}
 	out.OtherMACs = append([]inventory.MAC{}, n.OtherMACs...)
 	out.BMCPassword = masked(n.BMCPassword, false) // only an export has the password
-	out.BMC = r.inv.Redfish(n.ID).Facts
+	out.BMC = present.BMCFacts(r.inv, n, r.inv.Redfish(n.ID).Facts)
 	out.Disks = disksOf(r.inv, n, g.disks)
 	out.Netboot = nameOf(r.inv.NetbootByID(n.Netboot))
 	out.NetbootOnce = nameOf(r.inv.NetbootByID(n.NetbootOnce))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/hardware"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/internal/settings/render"
 	"github.com/clustervision/luna/inventory"
 )
@@ -77,7 +78,7 @@ type NodeOverview struct {
 
 func nodeOverviewOf(inv *inventory.Inventory, n *inventory.Node) NodeOverview {
 	o := NodeOverview{Files: []FileInfo{}}
-	if record, ok := inv.Hardware(n.ID); ok {
+	if record, ok := present.Hardware(inv, n); ok {
 		o.Hardware = hardware.Facts(record.Hardware)
 		o.Comparison = hardware.Compare(inv, []*inventory.Node{n})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/hardware"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,7 +21,7 @@ type NodeHardware struct {
 }
 
 func hardwareOf(inv *inventory.Inventory, n *inventory.Node) *NodeHardware {
-	if r, ok := inv.Hardware(n.ID); ok {
+	if r, ok := present.Hardware(inv, n); ok {
 		return &NodeHardware{r.Since, r.Hardware}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/internal/text/kernopts"
 	"github.com/clustervision/luna/inventory"
 )
@@ -86,7 +87,7 @@ func grubKernel(s Site, n *inventory.Node, ticket string) (script, error) {
 // cannot read the PCI bus, so the first boot of a node gets the complete initrd.
 func cardsOf(inv *inventory.Inventory, n *inventory.Node) string {
 	var ids []string
-	if hardware, ok := inv.Hardware(n.ID); ok {
+	if hardware, ok := present.Hardware(inv, n); ok {
 		for _, card := range hardware.Cards {
 			var vendor, device uint16
 			if _, err := fmt.Sscanf(card.Name, "Ethernet %x:%x", &vendor, &device); err == nil {

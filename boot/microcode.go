@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/microcode"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -20,8 +21,8 @@ func microcodeOf(inv *inventory.Inventory, n *inventory.Node, version string) st
 	if n.Service { // the shell starts before the installer compares the CPUs
 		return ""
 	}
-	known, ok := inv.Hardware(n.ID)
-	if !ok || known.MAC != n.MAC || microcode.MeansAll(known.Microcode) {
+	known, ok := present.Hardware(inv, n)
+	if !ok || microcode.MeansAll(known.Microcode) {
 		return ""
 	}
 	return known.Microcode

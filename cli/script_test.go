@@ -131,7 +131,7 @@ func (h *testHead) arrange(args ...string) error {
 		n, _ := h.machine.View().Node(args[1])
 		dimms := plan.HardwarePart{Count: len(args[2:]), Name: "DDR5", Size: 32 << 30, Places: args[2:]}
 		report := plan.Hardware{Arch: "amd64", BIOS: "2.4", MemoryMiB: 32000 * int64(dimms.Count), DIMMs: []plan.HardwarePart{dimms}}
-		return h.propose(inventory.RecordStatus{Hardware: []inventory.HardwareRecord{{Node: n.ID, Hardware: report}}})
+		return h.propose(inventory.RecordStatus{Hardware: []inventory.HardwareRecord{{Node: n.ID, MAC: n.MAC, Hardware: report}}})
 	case "duty":
 		return h.propose(inventory.AssignDuties{DHCP: map[string]string{args[1]: "h1"}})
 	case "behind":

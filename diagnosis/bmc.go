@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -11,7 +12,7 @@ const criticalHealth = "Critical"
 
 // WasCritical reports whether the stored facts of the BMC of a node have a critical health.
 func WasCritical(inv *inventory.Inventory, n *inventory.Node) bool {
-	facts := inv.Redfish(n.ID).Facts
+	facts := present.BMCFacts(inv, n, inv.Redfish(n.ID).Facts)
 	return facts != nil && facts.Health == criticalHealth
 }
 

@@ -9,12 +9,13 @@ import (
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
 // This file uses the records of luna node redeploy.
 
-func (n *node) lastFailure() inventory.Failure { return n.site.Inventory.Attempt(n.ID).Failure }
+func (n *node) lastFailure() inventory.Failure { return present.Failure(n.site.Inventory, n.Node) }
 
 // bootAt returns the index of the boot during which a result was recorded, or -1.
 func (n *node) bootAt(at time.Time) int {

@@ -15,7 +15,8 @@ type HardwareRecord struct {
 	plan.Hardware
 }
 
-// Hardware returns the hardware of a node. The result is false if the node has not reported its hardware.
+// Hardware returns the hardware of a node. The result is false if the node has not reported its hardware. The record can be from
+// an earlier machine of the node: see HardwareRecord.MAC.
 func (inv *Inventory) Hardware(node ID) (*HardwareRecord, bool) {
 	return get[HardwareRecord](inv, tHardware, "id", idKey(node))
 }

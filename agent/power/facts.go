@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -94,7 +95,8 @@ func (p *Controller) BMCFacts(ctx context.Context, nodes []*inventory.Node) map[
 	all := map[string]inventory.BMCFacts{}
 	for _, n := range nodes {
 		state := p.services.state(n.ID)
-		if f := state.Merge(inventory.RedfishState{Facts: p.inquiries.result(ctx, n, len(nodes) <= fewNodes)}).Facts; f != nil {
+		newest := state.Merge(inventory.RedfishState{Facts: p.inquiries.result(ctx, n, len(nodes) <= fewNodes)}).Facts
+		if f := present.BMCFacts(p.mesh.View(), n, newest); f != nil {
 			all[n.Name] = *f
 		}
 	}
@@ -193,7 +195,8 @@ func (p *Controller) remember(g *guard, o bmc.Outcome) *api.BMCReport {
 		}
 	})
 	p.services.update(g.machine.ID, func(s *inventory.RedfishState) {
-		if report.Facts != nil && isNews(s.Facts, *report.Facts) {
+		shown := present.BMCFacts(p.mesh.View(), g.machine, s.Facts) // after a new card, the same facts need a new time
+		if report.Facts != nil && isNews(shown, *report.Facts) {
 			s.Facts = report.Facts
 		}
 	})

@@ -121,7 +121,7 @@ func (h *fakeHead) fillDetails(t testing.TB) {
 		if n.Name == nameOf(1) {
 			slots = slots[:3]
 		}
-		report.Hardware = append(report.Hardware, inventory.HardwareRecord{Node: n.ID, Since: h.start, Hardware: plan.Hardware{
+		report.Hardware = append(report.Hardware, inventory.HardwareRecord{Node: n.ID, MAC: n.MAC, Since: h.start, Hardware: plan.Hardware{
 			Arch: "amd64", Model: "Supermicro SYS-120U", BIOS: "1.4", CPU: "Xeon Gold 6338", Sockets: 2, Cores: 64, Threads: 128, MemoryMiB: int64(len(slots)) << 16,
 			DIMMs: []plan.HardwarePart{{Count: len(slots), Name: "DDR4", Size: 64 << 30, Places: slots}},
 		}})

@@ -63,6 +63,22 @@ var failures = map[string]func(s *site){
 		s.redeploy("n1")
 		s.expect("222", "")
 	},
+	"a new machine has not failed, but the version stays withheld": func(s *site) {
+		isRejected := func() bool { return nodestate.IsRejected(s.machine.View(), s.node("n1")) }
+		s.apply(`{"nodes": {"n1": {"mac": "52:54:00:00:00:01"}}}`)
+		s.pack("compute")
+		s.loseSSH("", "n1")
+		if !isRejected() {
+			s.t.Error("the failure does not count for its own machine")
+		}
+		s.apply(`{"nodes": {"n1": {"mac": "52:54:00:00:00:02"}}}`)
+		if isRejected() {
+			s.t.Error("the failure counts for the next machine")
+		}
+		s.expect("211", secondHasFailed)
+		s.redeploy("n1")
+		s.expect("222", "")
+	},
 	"a pin, an overrule and a new pack end the protection": func(s *site) {
 		s.pack("compute")
 		s.loseSSH("", "n1")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -52,7 +53,7 @@ func Compare(inv *inventory.Inventory, nodes []*inventory.Node) []GroupHardware 
 		var machines []machine
 		var unreported []string
 		for n := range inv.NodesOf(g.ID) {
-			if r, ok := inv.Hardware(n.ID); ok {
+			if r, ok := present.Hardware(inv, n); ok {
 				machines = append(machines, machine{name: n.Name, hardware: r.Hardware})
 			} else if selected[n.Name] {
 				unreported = append(unreported, n.Name)

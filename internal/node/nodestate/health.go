@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -120,7 +121,7 @@ func incomplete(s *inventory.Status) (texts, topics string) {
 
 // IsRejected reports whether a redeployment has failed with the present boot of a node. The node may be up.
 func IsRejected(inv *inventory.Inventory, n *inventory.Node) bool {
-	failure := inv.Attempt(n.ID).Failure
+	failure := present.Failure(inv, n)
 	if failure.Reason == "" {
 		return false
 	}

@@ -5,14 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
 // DistrustsShim returns the hardware of a node if its firmware had no certificate for a shim at the last report.
 // The result is nil if one side is unknown, or if the report may be from another machine.
 func DistrustsShim(inv *inventory.Inventory, n *inventory.Node, s inventory.SignedBoot) *inventory.HardwareRecord {
-	h, ok := inv.Hardware(n.ID)
-	if !ok || h.MAC != n.MAC || len(h.UEFICAs) == 0 || len(s.ShimChains) == 0 {
+	h, ok := present.Hardware(inv, n)
+	if !ok || len(h.UEFICAs) == 0 || len(s.ShimChains) == 0 {
 		return nil
 	}
 	if slices.ContainsFunc(s.ShimChains, func(name string) bool { return slices.Contains(h.UEFICAs, name) }) {
