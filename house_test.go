@@ -31,7 +31,7 @@ var mayImport = map[string][]string{
 	"consensus":                 {"netguard"},
 	"swarm":                     {"netguard"},
 	"boot/tftp":                 {"netguard"},
-	"fsm":                       {"internal/install/problem", "internal/node/boothistory", "internal/install/plan", "internal/settings/bootpath", "inventory"},
+	"fsm":                       {"internal/install/problem", "internal/node/boothistory", "internal/install/plan", "internal/text/textfile", "inventory"},
 	"internal/golden":           {},
 	"internal/isolated":         {},
 	"internal/seeded":           {"internal/soak"},

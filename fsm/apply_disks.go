@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -115,7 +114,7 @@ func sameLayout(tx *inventory.Tx, a, b *inventory.Group) bool {
 
 // sameRoot compares the field root, and the root that a partscript implies.
 func sameRoot(tx *inventory.Tx, a, b *inventory.Group) bool {
-	isImpliedSame := tx.Format() < inventory.FormatImpliedRoots || bootpath.Root(a.GroupSettings) == bootpath.Root(b.GroupSettings)
+	isImpliedSame := tx.Format() < inventory.FormatImpliedRoots || impliedRoot(a) == impliedRoot(b)
 	return reflect.DeepEqual(a.Root, b.Root) && isImpliedSame
 }
 

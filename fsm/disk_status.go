@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -77,7 +76,7 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 func hasRunPartscript(tx *inventory.Tx, n *inventory.Node, report inventory.Status) bool {
 	g, _ := tx.GroupByID(n.Group)
 	hasFinished := report.Stage == plan.StageSuccess && !report.Failed
-	return tx.Format() >= inventory.FormatImpliedRoots && hasFinished && bootpath.Root(g.GroupSettings) == plan.RootScript
+	return tx.Format() >= inventory.FormatImpliedRoots && hasFinished && impliedRoot(g) == plan.RootScript
 }
 
 // afterResult returns the state after an installer has finished with declared disks. Each result ends its order. Only the result of

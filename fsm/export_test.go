@@ -7,3 +7,5 @@ func (m *Machine) Clone() *Machine {
 	clone.publish(inv, sum, true)
 	return clone
 }
+
+var ImpliedRoot = impliedRoot

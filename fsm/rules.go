@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 
+	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -26,9 +28,22 @@ func defaultOSImage() inventory.OSImageSettings {
 	}
 }
 
+const defaultPartScript = "mount -t tmpfs tmpfs /sysroot"
+
+// impliedRoot returns the field root of a group, or else the root that its partscript implies. bootpath.Root has the same rule for boots.
+func impliedRoot(g *inventory.Group) string {
+	switch {
+	case g.Root != nil:
+		return *g.Root
+	case g.PartScript != nil && strings.TrimSpace(textfile.Plain(*g.PartScript)) == defaultPartScript:
+		return plan.RootTmpfs
+	}
+	return plan.RootScript
+}
+
 func defaultGroup() inventory.GroupSettings {
 	return inventory.GroupSettings{
-		PartScript: new("mount -t tmpfs tmpfs /sysroot"),
+		PartScript: new(defaultPartScript),
 		PostScript: new("cat << EOF >> /sysroot/etc/fstab\ntmpfs   /       tmpfs    defaults        0 0\nEOF"),
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
+	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -40,6 +42,18 @@ func TestDocumentedDefaults(t *testing.T) {
 	want := []any{inventory.DefaultNodeSettings, inventory.DefaultBMCSettings, inventory.DefaultSwitchOID, inventory.DefaultKernModules, inventory.DefaultPartScript, inventory.DefaultPostScript}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("rules.go has other defaults than package inventory:\n%s", diff)
+	}
+}
+
+// TestImpliedRoot verifies that an order for disks ends when the boots get another root.
+func TestImpliedRoot(t *testing.T) {
+	for _, root := range []*string{nil, new("disk")} {
+		for _, script := range []*string{nil, new(""), new("mkfs"), new(inventory.DefaultPartScript), new("\ufeff" + inventory.DefaultPartScript + "\r\n")} {
+			g := &inventory.Group{GroupSettings: inventory.GroupSettings{Root: root, PartScript: script}}
+			if got, want := fsm.ImpliedRoot(g), bootpath.Root(g.GroupSettings); got != want {
+				t.Errorf("rules.go has the root %s, but boots have %s", got, want)
+			}
+		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/boothistory"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -122,7 +121,7 @@ func use(tx *inventory.Tx, n *inventory.Node, iface string, a netip.Addr, change
 // mayBootFromDisk reports whether the addresses of a node may outlast a power cut.
 func mayBootFromDisk(tx *inventory.Tx, n *inventory.Node) bool {
 	g, _ := tx.GroupByID(n.Group)
-	root := bootpath.Root(g.GroupSettings)
+	root := impliedRoot(g)
 	return n.LocalBoot || root == plan.RootDisk || root == plan.RootScript
 }
 

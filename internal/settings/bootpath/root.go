@@ -14,7 +14,7 @@ import (
 // them. A script that still has its default value counts as not set. No code examines the commands in a script.
 
 // Root returns where the nodes of a group have their root file system: plan.RootTmpfs, plan.RootCompressed, plan.RootDisk
-// or plan.RootScript. The state machine uses this function, so a different result needs a new format.
+// or plan.RootScript. The state machine has its own copy of this rule, which decides when orders for disks end.
 func Root(g inventory.GroupSettings) string {
 	switch {
 	case g.Root != nil:
