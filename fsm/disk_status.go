@@ -1,10 +1,10 @@
 package fsm
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
-	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -17,23 +17,21 @@ var (
 	writingStages = []string{plan.StagePartScript, plan.StageDownload, plan.StageUnpack, plan.StageSetNet, plan.StagePostScript, plan.StageSuccess}
 )
 
-// diskFacts returns the part of the status of a node that describes its declared disks.
-func diskFacts(tx *inventory.Tx, n *inventory.Node) inventory.Status {
-	s := tx.StoredStatus(n.ID)
+// withoutIdleDisks returns the remains of a status without the facts about disks, unless the node has used declared disks.
+func withoutIdleDisks(tx *inventory.Tx, s inventory.Status) inventory.Status {
 	if tx.Format() < inventory.FormatFinalOrders || s.Disks == (inventory.DiskStatus{}) {
-		return inventory.Status{}
+		s.Disks = inventory.DiskStatus{}
+		s.Installed = ""
 	}
-	return inventory.Status{Node: n.ID, Installed: s.Installed, Disks: s.Disks}
+	return s
 }
 
-// forgetBoots deletes the status of a deleted node. The facts about its disks and the number of its machine stay for an undo.
-func forgetBoots(tx *inventory.Tx, n *inventory.Node) {
-	facts := diskFacts(tx, n)
-	facts.Machine = tx.StoredStatus(n.ID).Machine
+// forgetNode deletes the records of a deleted node, except for the part of its status that an undo needs.
+func forgetNode(tx *inventory.Tx, n *inventory.Node) {
+	remains := withoutIdleDisks(tx, survive(tx, n, deletion))
 	tx.ForgetStatus(n.ID)
-	if facts.Node != 0 || facts.Machine != 0 {
-		facts.Node = n.ID
-		tx.Put(&facts)
+	if !reflect.DeepEqual(remains, inventory.Status{Node: n.ID}) {
+		tx.Put(&remains)
 	}
 }
 
@@ -78,7 +76,7 @@ func disksAfter(tx *inventory.Tx, n *inventory.Node, earlier, report inventory.S
 func hasRunPartscript(tx *inventory.Tx, n *inventory.Node, report inventory.Status) bool {
 	g, _ := tx.GroupByID(n.Group)
 	hasFinished := report.Stage == plan.StageSuccess && !report.Failed
-	return tx.Format() >= inventory.FormatImpliedRoots && hasFinished && bootpath.Root(g.GroupSettings) == plan.RootScript
+	return tx.Format() >= inventory.FormatImpliedRoots && hasFinished && impliedRoot(g) == plan.RootScript
 }
 
 // afterResult returns the state after an installer has finished with declared disks. Each result ends its order. Only the result of
