@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -291,7 +291,7 @@ func (r *Report) limit(node string) error {
 		}
 	}
 	r.Percent = min(max(r.Percent, 0), 100)
-	r.Message = plan.WarnOfWideAdvice(r.Message)
+	r.Message = released.WarnOfWideAdvice(r.Message)
 	r.Message = r.Message[max(0, len(r.Message)-maxReportText):]
 	cut := func(text string, n int) string { return strings.ToValidUTF8(first(text, n), "") }
 	problems := problem.Limit(problem.Join(r.Problems, r.Topics), problem.Max)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
@@ -97,17 +96,17 @@ var diskRules = []rule{
 // refusesDisks matches a refusal that names the option of luna node reinstall. The evidence lists the disks of the machine.
 func refusesDisks(option string) func(*node) *match {
 	return func(n *node) *match {
-		reason, ok := strings.CutPrefix(refusalOf(n), plan.DisksRefused)
+		reason, ok := strings.CutPrefix(refusalOf(n), released.DisksRefused)
 		reason, _, _ = strings.Cut(reason, released.Waits)
-		reason, command, _ := strings.Cut(reason, plan.ToPermit)
-		reason, _, _ = strings.Cut(reason, plan.ToAdopt)
+		reason, command, _ := strings.Cut(reason, released.ToPermit)
+		reason, _, _ = strings.Cut(reason, released.ToAdopt)
 		_, options, _ := strings.Cut(strings.TrimPrefix(command, reinstall), " ")
 		if !n.status.Failed || !ok || !strings.Contains(command, option) {
 			return nil
 		}
 		m := because()
 		for line := range strings.Lines(n.status.Message) {
-			if strings.HasPrefix(line, plan.DiskLine) {
+			if strings.HasPrefix(line, released.DiskLine) {
 				m.evidence = append(m.evidence, strings.TrimSpace(line))
 			}
 		}
@@ -117,7 +116,7 @@ func refusesDisks(option string) func(*node) *match {
 
 // lacksFirstCard matches the refusal of a machine that may not be the node, as long as the node has its card.
 func lacksFirstCard(n *node) *match {
-	rest, isRefused := strings.CutPrefix(refusalOf(n), plan.OtherCard)
+	rest, isRefused := strings.CutPrefix(refusalOf(n), released.OtherCard)
 	card, _, _ := strings.Cut(rest, " ")
 	if !n.status.Failed || !isRefused || !n.HasMAC(inventory.MAC(card)) {
 		return nil
@@ -126,15 +125,17 @@ func lacksFirstCard(n *node) *match {
 }
 
 // refusalOf returns the last line of the message of a node. A head of an earlier release may have stored the message.
-func refusalOf(n *node) string { return plan.WarnOfWideAdvice(inventory.LastLine(n.status.Message)) }
+func refusalOf(n *node) string {
+	return released.WarnOfWideAdvice(inventory.LastLine(n.status.Message))
+}
 
 // hasWideAdvice matches a refusal whose advice may erase more than its cause.
 func hasWideAdvice(n *node) *match {
 	m := refusesDisks("--erase-kept")(n)
-	if m == nil || !strings.Contains(refusalOf(n), plan.WideAdvice) {
+	if m == nil || !strings.Contains(refusalOf(n), released.WideAdvice) {
 		return nil
 	}
-	if !strings.Contains(refusalOf(n), plan.ToAdopt) {
+	if !strings.Contains(refusalOf(n), released.ToAdopt) {
 		m.useless = adopt
 	}
 	return m
@@ -142,7 +143,7 @@ func hasWideAdvice(n *node) *match {
 
 // hasOtherOwner matches a refusal of disks that the node can adopt.
 func hasOtherOwner(n *node) *match {
-	if !strings.Contains(refusalOf(n), plan.ToAdopt) {
+	if !strings.Contains(refusalOf(n), released.ToAdopt) {
 		return nil
 	}
 	return hasUsedDisk(n)
@@ -152,9 +153,9 @@ func hasOtherOwner(n *node) *match {
 func hasUsedDisk(n *node) *match {
 	m := refusesDisks(reinstall)(n)
 	isOther := func(line string) bool {
-		return strings.Contains(line, "selected for") && strings.Contains(line, plan.OtherOwner)
+		return strings.Contains(line, released.Selected) && strings.Contains(line, released.OtherOwner)
 	}
-	if m == nil || !slices.ContainsFunc(m.evidence, isOther) && !strings.Contains(refusalOf(n), plan.OtherOwner) {
+	if m == nil || !slices.ContainsFunc(m.evidence, isOther) && !strings.Contains(refusalOf(n), released.OtherOwner) {
 		return nil
 	}
 	return m

@@ -9,6 +9,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/installer/internal/wait"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // This file compares the cards of the machine with those of the node.
@@ -39,7 +40,7 @@ func (in *installation) checkMachine(ctx context.Context) error {
 	}
 	lack := "the machine has no card with"
 	if cards := in.host.Cards(); cards != nil {
-		lack = plan.OtherCard + cards[0].MAC + " of other_macs, but not"
+		lack = released.OtherCard + cards[0].MAC + " of other_macs, but not"
 	}
 	return fmt.Errorf("%s the mac %s of the node, so its disks stay unchanged: luna why %s", lack, in.nodeCard(), in.plan.Node)
 }

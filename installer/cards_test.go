@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/installer/internal/host"
 	"github.com/clustervision/luna/installer/internal/network"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 var (
@@ -79,7 +80,7 @@ func TestOnlyTheMachineWritesToDisks(t *testing.T) {
 		"partscript":     {RootType: plan.RootScript, PartScript: "mkfs /dev/sda"},
 		"prescript":      {RootType: plan.RootTmpfs, PreScript: "wipefs -a /dev/sda"},
 	} {
-		if err := installationOn(p, secondCard).checkMachine(t.Context()); err == nil || !strings.Contains(err.Error(), plan.OtherCard+secondCard.MAC) {
+		if err := installationOn(p, secondCard).checkMachine(t.Context()); err == nil || !strings.Contains(err.Error(), released.OtherCard+secondCard.MAC) {
 			t.Errorf("%s without the first card: %v", name, err)
 		}
 		if err := installationOn(p, secondCard, firstCard).checkMachine(t.Context()); err != nil {

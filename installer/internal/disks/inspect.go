@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // prober returns the signature in a part of a disk.
@@ -103,7 +103,7 @@ func (d *Disk) classify(owner string, t table, whole Signature) {
 	case whole.Type != "":
 		d.Foreign = "the signature " + whole.Type
 	case d.others != nil:
-		d.Foreign = "the file systems of " + plan.OtherOwner
+		d.Foreign = "the file systems of " + released.OtherOwner
 	case foreign != nil:
 		d.Foreign = "foreign partitions: " + strings.Join(foreign[:min(len(foreign), 4)], ", ")
 	case t.id.belongsTo(owner) && whole.Table != "dos", t.id == guid{} && whole.Table == "":

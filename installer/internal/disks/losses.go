@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // This file decides what an installation may erase. Each partition of a selected disk stays, or needs the permission for its kind.
@@ -111,7 +112,7 @@ func (l lossCheck) checkSelected(t *target) {
 	for _, part := range t.others {
 		if l.isKept(part) && !l.plan.EraseOthers {
 			mount := cmp.Or(mountsOf(l.volumes, part)[0], part.label().key)
-			l.refusal.add(&l.refusal.others, "%s has the kept %s of %s", t.Name, mount, plan.OtherOwner)
+			l.refusal.add(&l.refusal.others, "%s has the kept %s of %s", t.Name, mount, released.OtherOwner)
 		}
 	}
 	for _, part := range t.Partitions {

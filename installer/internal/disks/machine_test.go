@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/installer/internal/nodetest"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 func shell(t *testing.T, script string, args ...string) string {
@@ -96,7 +97,7 @@ func TestLoopDevice(t *testing.T) {
 	p.Sets[0].Volumes[2].Options = "misspelt"
 	l, err := m.Check(t.Context(), p, 0)
 	must(t, err)
-	if err := l.TryKept(t.Context(), dir); err == nil || !strings.Contains(err.Error(), plan.DisksRefused+"the kept /home cannot be mounted") {
+	if err := l.TryKept(t.Context(), dir); err == nil || !strings.Contains(err.Error(), released.DisksRefused+"the kept /home cannot be mounted") {
 		t.Errorf("wrong options give %v", err)
 	}
 	p.Owner = "cluster/2"

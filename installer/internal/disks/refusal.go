@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Refusal has the reasons why the installer does not write to the disks.
@@ -28,7 +29,7 @@ type place struct {
 	number int
 }
 
-func (r *Refusal) Error() string { return plan.DisksRefused + strings.Join(r.Reasons, "; ") }
+func (r *Refusal) Error() string { return released.DisksRefused + strings.Join(r.Reasons, "; ") }
 
 // Curable reports whether luna node reinstall with the Options permits the installation.
 func (r *Refusal) Curable() bool { return !r.final }
@@ -46,15 +47,15 @@ func (r *Refusal) Advice(node string) (text string) {
 	switch {
 	case r.final || r.erase == nil:
 	case slices.Contains(r.erase, ""):
-		text += plan.OwnLoss + "file systems"
+		text += released.OwnLoss + "file systems"
 	default:
-		text += plan.OwnLoss + strings.Join(r.erase, " and ")
+		text += released.OwnLoss + strings.Join(r.erase, " and ")
 	}
 	if r.Adoptable {
-		text += plan.ToAdopt + "luna node adopt " + node
+		text += released.ToAdopt + "luna node adopt " + node
 	}
 	if r.Curable() {
-		text += plan.ToPermit + strings.TrimSpace("luna node reinstall "+node+" "+r.Options())
+		text += released.ToPermit + strings.TrimSpace("luna node reinstall "+node+" "+r.Options())
 	}
 	return text
 }

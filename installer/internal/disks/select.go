@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // mismatch returns why a set cannot select a disk, or "".
@@ -152,7 +153,7 @@ func diskLines(sets []plan.DiskSet, disks []Disk, chosen [][]Disk) (lines []stri
 		}
 		for s, set := range sets {
 			if slices.ContainsFunc(chosen[s], func(c Disk) bool { return c.Name == d.Name }) {
-				use = "selected for " + describe(set)
+				use = released.Selected + describe(set)
 			}
 		}
 		var content []string
@@ -169,7 +170,7 @@ func diskLines(sets []plan.DiskSet, disks []Disk, chosen [][]Disk) (lines []stri
 		case d.Inspected && d.Unusable == "":
 			use += "; empty"
 		}
-		lines = append(lines, fmt.Sprint(plan.DiskLine, d, ": ", use))
+		lines = append(lines, fmt.Sprint(released.DiskLine, d, ": ", use))
 	}
 	return lines
 }

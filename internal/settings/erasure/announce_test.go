@@ -17,6 +17,7 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/seeded"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/kit"
 )
@@ -206,7 +207,7 @@ func (w *world) step(kind string) {
 			w.t.Fatalf("the status does not list %s with %+v", name, is)
 		case is == earlier[name]:
 			continue
-		case about == "", erases && !strings.Contains(about, "erases"), is.othersKept && !isOrder && !strings.Contains(about, plan.OtherOwner):
+		case about == "", erases && !strings.Contains(about, "erases"), is.othersKept && !isOrder && !strings.Contains(about, released.OtherOwner):
 			w.t.Fatalf("%s changes the erasure on %s from %+v to %+v, but says %q", kind, name, earlier[name], is, said)
 		}
 		w.seen[kind]++

@@ -123,7 +123,7 @@ func (r reader) erasedOn(g *inventory.Group, n *inventory.Node, order inventory.
 	text := erasedBy(order)
 	waits := boot.OldInstaller(r.inv, n) != ""
 	if order.Wipe && !order.EraseKept && !waits && oldImage(r.inv, g, n) != "" {
-		text = strings.TrimSuffix(text, " that is not preserved") + ", which for the old installer includes the preserved file systems of " + plan.OtherOwner
+		text = strings.TrimSuffix(text, notPreserved) + ", which for the old installer includes the preserved file systems of " + released.OtherOwner
 	}
 	switch {
 	case n.LocalBoot:
@@ -148,6 +148,8 @@ func erasedByScript(s inventory.Status, g *inventory.Group) (erases, note string
 	return "whatever the partscript erases, also any installation and preserved file systems of an earlier layout", ""
 }
 
+const notPreserved = " that is not preserved"
+
 // erasedBy returns what an order erases.
 func erasedBy(order inventory.Reinstallation) string {
 	text := "the layout's file systems without keep"
@@ -160,7 +162,7 @@ func erasedBy(order inventory.Reinstallation) string {
 		text += ", and all other data on the selected disks"
 	}
 	if order.Wipe && !order.EraseKept {
-		text += " that is not preserved"
+		text += notPreserved
 	}
 	switch {
 	case order.EraseKept:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -50,7 +51,7 @@ func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []
 		case c.Adopt || c.Erase != "":
 			all.add(n, tooOld+image)
 		case c.Wipe && !c.EraseKept:
-			all.add(n, "the old installer of "+nodes+" also erases the preserved file systems of "+plan.OtherOwner+". To protect them: luna osimage pack "+image)
+			all.add(n, "the old installer of "+nodes+" also erases the preserved file systems of "+released.OtherOwner+". To protect them: luna osimage pack "+image)
 		}
 	}
 	return all.texts()
@@ -65,7 +66,7 @@ const wideAdvice = "the old installer of " + nodes + " advises --erase-kept even
 
 // hasWideAdvice reports whether an old installer has advised --erase-kept.
 func hasWideAdvice(s inventory.Status) bool {
-	return strings.Contains(plan.WarnOfWideAdvice(s.Message), plan.WideAdvice)
+	return strings.Contains(released.WarnOfWideAdvice(s.Message), released.WideAdvice)
 }
 
 // isInstalling reports whether an installer runs, and does not wait for a new plan.

@@ -35,12 +35,25 @@ func Failure(inv *inventory.Inventory, n *inventory.Node) inventory.Failure {
 	return f
 }
 
-// BMCFacts returns facts from the BMC of a node, or nil if they are older than its present machine.
+// BMCFacts returns facts from the BMC of a node, or nil if they are from an earlier machine. Facts from before the first MAC
+// address stay, because luna node assign --bmc reads them just before it sets that address.
 func BMCFacts(inv *inventory.Inventory, n *inventory.Node, facts *inventory.BMCFacts) *inventory.BMCFacts {
-	if facts != nil && precedesMachine(inv, n, facts.Time) {
+	if facts != nil && precedesMachine(inv, n, facts.Time) && hadOtherMachine(inv, n) {
 		return nil
 	}
 	return facts
+}
+
+// hadOtherMachine reports whether a node has finished more installations than the boots of its present machine show.
+func hadOtherMachine(inv *inventory.Inventory, n *inventory.Node) bool {
+	s := inv.StoredStatus(n.ID)
+	var own uint64
+	for _, b := range s.Boots {
+		if _, hasFinished := b.At(inventory.StageSuccess); hasFinished {
+			own++
+		}
+	}
+	return s.FinishedBoots > own
 }
 
 // precedesMachine reports whether a record without a MAC address was made before the last change of the MAC address. The number of

@@ -28,7 +28,7 @@ func TestRecordsEndWithTheirMachine(t *testing.T) {
 		"clock that was ahead":      {inventory.Status{Machine: changed(time.Hour), Boots: booted(-time.Minute)}, mac, true, true},
 	} {
 		n := &inventory.Node{ID: 1, Name: "n1", MAC: mac}
-		c.status.Node = n.ID
+		c.status.Node, c.status.FinishedBoots = n.ID, 1
 		tx := inventory.Empty().Begin()
 		tx.Put(&c.status)
 		tx.Put(&inventory.HardwareRecord{Node: n.ID, MAC: c.reportedBy, Since: recorded})
@@ -42,6 +42,20 @@ func TestRecordsEndWithTheirMachine(t *testing.T) {
 		}
 		if f := BMCFacts(inv, n, &inventory.BMCFacts{Time: recorded}); (f != nil) != c.others {
 			t.Errorf("%s: the facts of the BMC are %v", name, f)
+		}
+	}
+}
+
+func TestFactsSurviveTheFirstMAC(t *testing.T) {
+	read := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	n := &inventory.Node{ID: 1, Name: "n1", MAC: "52:54:00:00:00:01"}
+	installed := []inventory.Boot{{Start: read.Add(time.Hour), Stages: []inventory.BootStage{{Stage: inventory.StageSuccess}}}}
+	for _, s := range []inventory.Status{{}, {FinishedBoots: 1, Boots: installed}} {
+		s.Node, s.Machine = n.ID, uint64(read.Add(time.Second).UnixMilli())
+		tx := inventory.Empty().Begin()
+		tx.Put(&s)
+		if BMCFacts(tx.Commit(1), n, &inventory.BMCFacts{Time: read}) == nil {
+			t.Errorf("the facts are gone after %d installations", s.FinishedBoots)
 		}
 	}
 }

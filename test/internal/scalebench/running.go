@@ -14,6 +14,7 @@ import (
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/test/site"
 )
@@ -129,7 +130,7 @@ func (c *cluster) fail(ctx context.Context, inv *inventory.Inventory, nodes []*i
 		return err
 	}
 	disks := boot.Report{Stage: plan.StageCheckDisks, Failed: true}
-	disks.Message = plan.DisksRefused + "the kept /data is ext4" + plan.ToPermit + "luna node reinstall NODE --erase-kept=/data"
+	disks.Message = released.DisksRefused + "the kept /data is ext4" + released.ToPermit + "luna node reinstall NODE --erase-kept=/data"
 	if err := c.boot(ctx, inv, nodes[half:], disks); err != nil {
 		return err
 	}

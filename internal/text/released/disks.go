@@ -1,4 +1,4 @@
-package plan
+package released
 
 import "strings"
 
@@ -7,6 +7,7 @@ import "strings"
 const (
 	DisksRefused = "nothing was written to the disks: "
 	DiskLine     = "disk "
+	Selected     = "selected for " // in the line of a disk that the layout uses
 )
 
 // OtherCard begins the refusal of a machine without the card in the mac of its node. The address of its boot card follows.
@@ -22,7 +23,7 @@ const (
 	ToPermit = ". To permit this: "                  // a command follows
 )
 
-// WideAdvice is the warning of the heads about the advice of an installer without FeatureEraseOthers.
+// WideAdvice is the warning of the heads about the advice of an installer without the option --erase-others.
 const WideAdvice = ". Warning: this installer is old, and its advice can erase more than necessary. " +
 	"--erase-kept also erases the node's own kept data on the healthy disks. For better advice, pack the osimage again and restart the node"
 
