@@ -23,7 +23,7 @@ const module = "github.com/clustervision/luna/"
 // mayImport lists, for each package, the packages of this module that the package may import. A new package must be
 // added here and, with a reason, to docs/DESIGN.md.
 var mayImport = map[string][]string{
-	"inventory":                 {"internal/text/authkeys", "internal/install/disklayout", "internal/install/plan"},
+	"inventory":                 {"internal/text/selection", "internal/text/authkeys", "internal/install/disklayout", "internal/install/plan"},
 	"netguard":                  {},
 	"image":                     {"internal/image/artifact", "internal/image/initrd", "internal/image/sandbox", "internal/image/source"},
 	"pki":                       {},
@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"internal/text/textfile":    {},
 	"dns":                       {"internal/text/textfile", "inventory", "netguard"},
 	"discovery":                 {"inventory"},
-	"api":                       {"internal/node/reserved", "internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
+	"api":                       {"internal/text/selection", "internal/node/reserved", "internal/node/nodeconfig", "internal/text/authkeys", "internal/formats/backup", "internal/node/boothistory", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/settings/erasure", "internal/settings/redact", "internal/node/hardware", "internal/node/nodesync", "internal/formats/oldclient", "internal/install/plan", "internal/settings/render", "internal/node/canary", "internal/node/nodestate", "inventory"},
 	"smallinitrd":               {"internal/install/excerpt", "internal/install/microcode", "internal/image/kmod", "internal/image/squashfs", "internal/install/plan"},
 	"boot":                      {"internal/install/excerpt", "internal/install/microcode", "internal/settings/bootpath", "internal/install/netconf", "internal/install/plan", "internal/settings/render", "internal/text/textfile", "internal/node/boothistory", "internal/node/nodestate", "internal/node/topology", "inventory", "smallinitrd"},
 	"boot/dhcp":                 {"internal/install/rawip", "inventory", "boot"},
@@ -86,7 +86,7 @@ var mayImport = map[string][]string{
 	"cli": {
 		"api", "bmc", "cli/internal/input", "cli/internal/local", "cli/internal/peer", "cli/internal/slurm", "cli/internal/spelling", "cli/internal/syntax12", "cli/internal/terminal", "cli/internal/view", "image", "internal/formats/backup", "internal/image/oci",
 		"internal/image/source", "internal/settings/lineage", "internal/node/hardware",
-		"internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard",
+		"internal/text/selection", "internal/formats/oldclient", "internal/text/authkeys", "internal/settings/bootpath", "internal/formats/e94f7f4", "internal/node/nodesync", "cli/internal/rollout", "internal/text/hostlog", "internal/text/textfile", "inventory", "legacy", "netguard",
 	},
 	"cli/internal/local":    {"internal/install/plan", "cli/internal/input", "internal/text/textfile", "inventory"},
 	"cli/internal/input":    {"api", "cli/internal/spelling", "internal/text/textfile", "inventory"},
@@ -130,6 +130,7 @@ var mayImport = map[string][]string{
 	"internal/settings/redact":    {"inventory"},
 	"internal/text/hostlog":       {},
 	"internal/text/authkeys":      {},
+	"internal/text/selection":     {},
 	"internal/install/nodefiles":  {"internal/install/bootfiles", "internal/text/authkeys", "internal/install/plan"},
 	"cli/internal/rollout":        {"internal/node/nodeconfig", "api", "internal/node/nodesync", "internal/node/canary", "internal/node/nodestate", "inventory", "internal/install/microcode", "internal/install/plan"},
 	"internal/node/nodesync":      {"internal/install/bootfiles", "internal/text/authkeys", "internal/install/nodefiles", "internal/install/plan", "internal/settings/render", "inventory"},

@@ -96,6 +96,7 @@ func (c *Client) request(ctx context.Context, method, path string, in any) (*htt
 		req.Header.Set("Content-Type", kind)
 	}
 	req.Header.Set(oldclient.Header, strconv.Itoa(inventory.FormatVersion))
+	req.Header.Set(oldclient.FeaturesHeader, oldclient.FeatureWarnings)
 	if c.Local {
 		req.Header.Set(ReadHeader, ReadLocal)
 	}

@@ -216,6 +216,7 @@ func Handler(b Backend, version string, log *slog.Logger, identify func(*http.Re
 			writeError(w, inventory.Errorf(inventory.KindDenied, "", "", "the request comes from a web page of another site: %v", err))
 			return
 		}
+		w.Header().Set(oldclient.FeaturesHeader, oldclient.FeatureWarnings)
 		c := identify(r)
 		a, out := &action{}, &answer{ResponseWriter: w}
 		defer func() {
@@ -261,7 +262,7 @@ func (h *servedHead) refresh(ctx context.Context, w http.ResponseWriter, r *http
 		if r.Method != http.MethodGet && c.Role.isCredential() {
 			_ = h.b.Fresh(ctx) // without a leader, the change fails later with a better error
 		}
-		return context.WithValue(ctx, staleKey{}, func(why string) { w.Header().Set(StaleHeader, oneLine(why)) }), false
+		return context.WithValue(ctx, staleKey{}, func(why string) { oldclient.AddStale(w, oneLine(why)) }), false
 	}
 	switch err := h.b.Fresh(ctx).(type) { //nolint:errorlint // a wrapped *inventory.Error is only the cause of a stale state
 	case nil:
@@ -367,6 +368,7 @@ func on[I, O any](s *server, min Role, method, path, summary string, do func(ctx
 		}
 		out, err := do(ctx, in)
 		addNotices(ctx, out)
+		addExclusionWarning(ctx, out)
 		return out, refuse(err)
 	})
 }

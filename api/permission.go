@@ -97,7 +97,7 @@ func (m *routes) HandleFunc(pattern string, do func(http.ResponseWriter, *http.R
 		m.permit(method, path, "Describe the API", RoleReader)
 	}
 	p := m.permissions[at]
-	do = m.wrap(pattern, do)
+	do = m.wrap(pattern, checkingExclusions(do))
 	m.ServeMux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		c := caller(r.Context())
 		actionOf(r.Context()).begin(pattern, r.PathValue("name"))

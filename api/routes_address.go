@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/netip"
+	"slices"
 
 	"github.com/clustervision/luna/internal/node/reserved"
 	"github.com/clustervision/luna/inventory"
@@ -38,8 +39,9 @@ func addressRoutes(s *server) {
 		if err != nil {
 			return nil, err
 		}
+		warnings := unknownHolders(inv, in.Body.Addresses)
 		if len(found) == 0 {
-			return &body[Written]{Written{Notice: "nothing was changed: `luna address list` has no such address or name"}}, nil
+			return &body[Written]{Written{Notice: "nothing was changed: `luna address list` has no such address or name", Warnings: warnings}}, nil
 		}
 		var c inventory.ReleaseAddresses
 		for _, u := range found {
@@ -49,12 +51,28 @@ func addressRoutes(s *server) {
 		if err != nil {
 			return nil, err
 		}
+		out.Body.Warnings = append(out.Body.Warnings, warnings...)
 		out.Body.Notice = "released " + reserved.List(inv, found)
 		if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
 			out.Body.Notice = "would release " + reserved.List(inv, found)
 		}
 		return out, nil
 	})
+}
+
+// unknownHolders warns about excluded names that neither a node nor a reservation has.
+func unknownHolders(inv *inventory.Inventory, selections []string) (warnings []string) {
+	holders := map[string]bool{}
+	for u := range inv.ReservedAddresses() {
+		holders[u.Name] = true
+	}
+	for _, list := range selections {
+		unknown := slices.DeleteFunc(unknownExclusions(inv, list), func(name string) bool { return holders[name] })
+		if len(unknown) > 0 {
+			warnings = append(warnings, excludesNothing(unknown))
+		}
+	}
+	return warnings
 }
 
 func reservedAddress(inv *inventory.Inventory, u *inventory.UsedAddress) ReservedAddress {

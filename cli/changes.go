@@ -20,7 +20,7 @@ import (
 func (s *session) tellChanges() {
 	for _, w := range s.wrote {
 		for _, text := range w.Warnings {
-			if !slices.Contains(s.told, text) {
+			if !slices.Contains(s.told, text) && !s.transport().warnings.hasText(text) {
 				s.warn("%s", text)
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/formats/oldclient"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/netguard"
 )
@@ -37,7 +38,7 @@ func (a *app) connect(stderr io.Writer) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &transport{http: &http.Transport{DisableCompression: true}, server: server, timeout: a.timeout, checked: new(atomic.Bool)}
+	t := &transport{http: &http.Transport{DisableCompression: true}, server: server, timeout: a.timeout, checked: new(atomic.Bool), headWarns: new(atomic.Bool)}
 	if a.debug {
 		t.log = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
@@ -131,6 +132,9 @@ type transport struct {
 	// starting is the maximum time until the local agent opens its socket.
 	starting time.Duration
 	checked  *atomic.Bool // see checkRelease
+	// headWarns is true if the last answer came from a head that warns about requests.
+	headWarns *atomic.Bool
+	warnings  *requestWarnings // nil outside a session
 }
 
 // agentStart is the time that the first commands on a new head wait for the agent. Scripts run
@@ -138,7 +142,7 @@ type transport struct {
 const agentStart = 10 * time.Second
 
 // awaitAgent makes the requests of the command wait until the agent has started.
-func (s *session) awaitAgent() { s.HTTP.Transport.(*transport).starting = agentStart }
+func (s *session) awaitAgent() { s.transport().starting = agentStart }
 
 // dialAgent connects to the local agent.
 func (t *transport) dialAgent(ctx context.Context, socket string) (net.Conn, error) {
@@ -180,8 +184,20 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		cancel()
 		return nil, t.explain(r, err)
 	}
+	t.readWarnings(resp.Header)
 	resp.Body = &boundBody{resp.Body, cancel}
 	return resp, nil
+}
+
+func (t *transport) readWarnings(h http.Header) {
+	t.headWarns.Store(oldclient.KnowsWarnings(h))
+	if t.warnings == nil {
+		return
+	}
+	for _, value := range h.Values(oldclient.WarningHeader) {
+		code, text, _ := strings.Cut(value, ": ")
+		t.warnings.add(code, text)
+	}
 }
 
 // boundBody cancels the context of the request when the body is closed.

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/cli/internal/terminal"
+	"github.com/clustervision/luna/internal/text/selection"
+	"github.com/clustervision/luna/inventory"
 )
 
 const aboutReinstall = `Install the nodes in NAME again at their next boot. A node with root=disk is installed
@@ -27,6 +30,7 @@ node or of an earlier cluster.
 
 A reinstall request works once. These options need the role admin, and end if the node gets another
 MAC address, group or layout. luna status lists the nodes with a pending wipe.
+On a terminal, --wipe and the --erase options ask first if NAME excludes a name that no node has.
 `
 
 const aboutAdopt = `Give the nodes in NAME the disks that Luna has installed for a deleted node, for another
@@ -73,6 +77,7 @@ func nodeAdopt(a *app) *cobra.Command {
 
 func nodeReinstall(a *app) *cobra.Command {
 	var r api.Reinstall
+	var yes bool
 	c := named(&cobra.Command{
 		Use:   "reinstall NAME",
 		Short: "Install the disks of nodes again at their next boot",
@@ -85,6 +90,13 @@ func nodeReinstall(a *app) *cobra.Command {
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if r.Cancel && r != (api.Reinstall{Cancel: true}) {
 				return usagef("argument --cancel: not allowed with --wipe, --erase-others, --erase-kept or --adopt")
+			}
+			erases := r.Wipe || r.EraseOthers || r.EraseKept || r.Erase != ""
+			mayAsk := !yes && !s.DryRun && terminal.Is(s.cmd.InOrStdin())
+			if erases && mayAsk {
+				if err := confirmExclusions(ctx, s); err != nil {
+					return err
+				}
 			}
 			w, err := s.Reinstall(ctx, s.name, r)
 			if err == nil && w.Entry == 0 && !s.DryRun {
@@ -99,5 +111,20 @@ func nodeReinstall(a *app) *cobra.Command {
 	f.VarPF(eraseKept{&r}, "erase-kept", "", "also erase the node's own file systems with keep; --erase-kept=/a,/b erases only these").NoOptDefVal = "true"
 	f.BoolVar(&r.Adopt, "adopt", false, "treat the disks of a deleted node or of an earlier cluster as the node's own")
 	f.BoolVar(&r.Cancel, "cancel", false, "cancel the request; a node whose installation has begun to write is still installed")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask if NAME excludes a name that no node has")
 	return c
+}
+
+// confirmExclusions asks whether to continue if the head warns about an excluded name. After a typo, the selection still has the
+// node that was to be spared.
+func confirmExclusions(ctx context.Context, s *session) error {
+	nodes, err := s.NodesNamed(ctx, s.name)
+	if err != nil || !s.transport().warnings.hasCode(selection.UnknownExclusion) {
+		return err
+	}
+	var names []string
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return confirm(ctx, s, "Reinstall "+inventory.CompressHostlist(names)+" anyway?")
 }

@@ -153,10 +153,11 @@ func (a *app) do(fn func(ctx context.Context, s *session) error) func(*cobra.Com
 		s.DryRun = a.dryRun
 		var warned sync.Once
 		s.Stale = func(reason string) { warned.Do(func() { s.warn("%s", reason) }) }
+		s.transport().warnings = &requestWarnings{print: func(text string) { s.warn("%s", text) }, codes: map[string]string{}}
 		s.Wrote = func(w api.Written) { s.wrote = append(s.wrote, w) }
 		return orInterrupted(cmd.Context(), func() error {
 			defer s.tellChanges()
-			s.checkExclusions(cmd.Context())
+			s.askOlderHead(cmd.Context())
 			err := fn(cmd.Context(), s)
 			s.explain(cmd.Context(), err)
 			return strayArgument(cmd, args, err)
@@ -186,10 +187,12 @@ func orInterrupted(ctx context.Context, fn func() error) error {
 	}
 }
 
+func (s *session) transport() *transport { return s.HTTP.Transport.(*transport) }
+
 // within returns a client for the same head with a different timeout. A timeout of 0 means no
 // timeout.
 func (s *session) within(limit time.Duration) *api.Client {
-	t := *s.HTTP.Transport.(*transport)
+	t := *s.transport()
 	t.timeout = limit
 	return &api.Client{HTTP: &http.Client{Transport: &t}, Base: s.Base, DryRun: s.DryRun, Stale: s.Stale, Wrote: s.Wrote}
 }

@@ -3,13 +3,16 @@ package cli
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/selection"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -41,30 +44,72 @@ func isSeries(words []string) bool {
 	return !slices.ContainsFunc(words, func(w string) bool { return numbers.ReplaceAllString(w, "0") != stem })
 }
 
-var exclusion = lazyregexp.New(`(?:,-|!)([^,!&]+)`)
+// requestWarnings prints the warnings that the heads send about requests. A command can send its selection many times, also
+// concurrently, so each warning is printed once.
+type requestWarnings struct {
+	print func(text string)
+	mu    sync.Mutex
+	codes map[string]string // by text
+}
 
-// checkExclusions warns about an excluded name that no node has. It is probably mistyped, but scripts may exclude deleted nodes.
-func (s *session) checkExclusions(ctx context.Context) {
+func (w *requestWarnings) add(code, text string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, isTold := w.codes[text]; !isTold {
+		w.codes[text] = code
+		w.print(text)
+	}
+}
+
+func (w *requestWarnings) hasText(text string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, isTold := w.codes[text]
+	return isTold
+}
+
+func (w *requestWarnings) hasCode(code string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Contains(slices.Collect(maps.Values(w.codes)), code)
+}
+
+// askOlderHead gets the warning about unknown exclusions from a head of 2.1.0 or earlier, which sends none. Such a head still
+// evaluates each excluded term: it refuses to list the term, and names its first unknown node.
+func (s *session) askOlderHead(ctx context.Context) {
 	const most = 20 // more are not typed by hand
-	if !selectsNodes(s.cmd) {
+	terms := selection.Excluded(s.name)
+	if !selectsNodes(s.cmd) || terms == nil {
 		return
 	}
-	for _, m := range exclusion.FindAllStringSubmatch(s.name, most) {
-		name := m[1]
-		if !isPlainName(name) {
-			continue
-		}
-		if _, err := s.NodesNamed(ctx, name); err != nil && inventory.AsError(err).Text == inventory.NotFound("node", name).Text {
-			s.warn("there is no node '%s', so this name excludes nothing", name)
+	if _, err := s.Self(ctx); err != nil || s.transport().headWarns.Load() {
+		return // the command itself reports an error
+	}
+	var unknown []string
+	for _, term := range terms[:min(len(terms), most)] {
+		_, err := s.NodesNamed(ctx, term)
+		if e, isMissing := missingNode(err); isMissing {
+			unknown = append(unknown, e.Name)
 		}
 	}
+	if unknown == nil {
+		return
+	}
+	if _, err := s.NodesNamed(ctx, s.name); err == nil { // a pattern or an address without a node is an error, and needs no warning
+		s.transport().warnings.add(selection.UnknownExclusion, selection.ExcludesNothing(inventory.CompressHostlist(unknown), len(unknown)))
+	}
+}
+
+// missingNode returns the error if it says that a node does not exist.
+func missingNode(err error) (_ *inventory.Error, isMissing bool) {
+	e, ok := errors.AsType[*inventory.Error](err)
+	return e, ok && e.Kind == inventory.KindNotFound && e.Object == "node"
 }
 
 // strayArgument turns the error for a missing node into a usage error if the command has several arguments, because
 // the word may be meant as something else, such as a value without its key.
 func strayArgument(cmd *cobra.Command, args []string, err error) error {
-	e, ok := errors.AsType[*inventory.Error](err)
-	isMissing := ok && e.Kind == inventory.KindNotFound && e.Object == "node"
+	e, isMissing := missingNode(err)
 	hasSeveral := len(args) > 1 && cmd.Flag("name") != nil
 	if !isMissing || !hasSeveral {
 		return err

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/selection"
 )
 
 // MaxHostlist is the largest number of names in a hostlist: ten times the largest planned cluster. The limit bounds
@@ -27,7 +29,7 @@ func ExpandHostlist(list string) ([]string, error) {
 	var names []string
 	seen, total := map[string]bool{}, 0
 	for _, e := range elements {
-		parts, err := parseElement(e.text)
+		parts, err := parseElement(e.Text)
 		if err != nil {
 			return bad("%v", err)
 		}
@@ -55,54 +57,12 @@ func shorten(list string) string {
 
 var errTooMany = fmt.Errorf("it stands for more than %d names: use a shorter range", MaxHostlist)
 
-// term is a part of a list with the preceding operator. The operator of the first term is a comma.
-type term struct {
-	op   byte
-	text string
-}
-
-// splitTerms splits a list at the operators outside of brackets. If '!' is an operator, ",-" and ",!" are accepted
-// as '!', also at the beginning of the list. The number of terms is limited, because each term contains at least
-// one name.
-func splitTerms(list, operators string) ([]term, error) {
+// splitTerms splits a list at the operators. The number of terms is limited, because each term contains at least one name.
+func splitTerms(list, operators string) ([]selection.Term, error) {
 	if strings.Count(list, ",")+strings.Count(list, "!")+strings.Count(list, "&") >= MaxHostlist {
 		return nil, errTooMany
 	}
-	terms, start, open := []term{{op: ','}}, 0, -1
-	cut := func(end int) { terms[len(terms)-1].text = list[start:end] }
-	for i := range len(list) {
-		switch c := list[i]; {
-		case c == '[' && open >= 0:
-			return nil, fmt.Errorf("brackets within brackets at character %d", i+1)
-		case c == '[':
-			open = i
-		case c == ']' && open < 0:
-			return nil, fmt.Errorf("']' at character %d closes no bracket", i+1)
-		case c == ']':
-			open = -1
-		case open < 0 && strings.IndexByte(operators, c) >= 0:
-			if c == '!' && start == i && terms[len(terms)-1].op == ',' {
-				terms[len(terms)-1].op = '!' // ",!" means "!"
-			} else {
-				cut(i)
-				terms = append(terms, term{op: c})
-			}
-			start = i + 1
-		case c == '-' && start == i && terms[len(terms)-1].op == ',' && strings.Contains(operators, "!"):
-			terms[len(terms)-1].op = '!'
-			start = i + 1
-		}
-	}
-	if open >= 0 {
-		return nil, fmt.Errorf("the bracket at character %d is not closed", open+1)
-	}
-	cut(len(list))
-	for _, t := range terms {
-		if t.text == "" {
-			return nil, fmt.Errorf("a name is missing at a comma or another operator, or the list is empty")
-		}
-	}
-	return terms, nil
+	return selection.Split(list, operators)
 }
 
 // numbers is a range of decimal numbers in a bracket. The numbers are strings, because leading zeros are

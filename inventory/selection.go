@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/selection"
 )
 
 // SelectNodes returns the names of the nodes in a selection, without duplicates and in the order of the selection.
@@ -51,21 +53,21 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 	bad := func(format string, args ...any) ([]string, error) {
 		return nil, invalid(object, shorten(list), "bad selection '%s': %s", shorten(list), fmt.Sprintf(format, args...))
 	}
-	terms, err := splitTerms(list, ",!&")
+	terms, err := splitTerms(list, selection.Operators)
 	if err != nil {
 		return bad("%v", err)
 	}
-	if op := terms[0].op; op != ',' {
+	if op := terms[0].Op; op != ',' {
 		return bad("nothing stands before the '%c' that it could be taken from", op)
 	}
 	selected, total := map[string]int{}, 0 // position of each name
 	known := map[string][]string{}         // cache of the names in each term: a search by tag reads all nodes
 	m := &matcher{inv: inv, mayBeEmpty: mayBeEmpty}
 	for _, t := range terms {
-		names, again := known[t.text]
+		names, again := known[t.Text]
 		if !again {
-			names, err = m.termNames(t.text, MaxHostlist+1-total)
-			known[t.text] = names
+			names, err = m.termNames(t.Text, MaxHostlist+1-total)
+			known[t.Text] = names
 		}
 		switch {
 		case errors.Is(err, ErrNotFound):
@@ -73,13 +75,13 @@ func selectNames(object, list string, inv *Inventory, mayBeEmpty bool) ([]string
 		case err != nil:
 			return bad("%v", err)
 		}
-		if hint := rangeAmong(inv, names); hint != "" && t.op != ',' && !mayBeEmpty { // would select too many nodes in silence
+		if hint := rangeAmong(inv, names); hint != "" && t.Op != ',' && !mayBeEmpty { // would select too many nodes in silence
 			return bad("%s", hint)
 		}
 		if total += len(names); total > MaxHostlist {
 			return bad("%v", errTooMany)
 		}
-		applyTerm(selected, t.op, names, total)
+		applyTerm(selected, t.Op, names, total)
 	}
 	if len(selected) == 0 && !mayBeEmpty {
 		return bad("it leaves no %s", object)

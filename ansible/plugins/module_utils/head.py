@@ -89,6 +89,7 @@ class _Head:
                 headers = {"Content-Type": "application/octet-stream", "Content-Length": str(body.seek(0, os.SEEK_END))}
                 body.seek(0)
             headers["Luna-Format"] = str(FORMAT)
+            headers["Luna-Features"] = "warnings"
             connection.request(method, path, body, headers)
             return connection.getresponse(), connection
         except ssl.SSLError as e:  # with TLS 1.3, the client gets the refusal of its certificate only here
@@ -187,7 +188,7 @@ def keep_credential(cluster, pem):
 class Client:
     """A client for the heads of a cluster. Each request goes to the first head that answers.
 
-    The function warn is called if a head does not answer, or if a response may be stale.
+    The function warn is called if a head does not answer, if a response may be stale, or if a head warns about a request.
     """
 
     def __init__(self, servers=None, credential=None, timeout=30, warn=None):
@@ -310,6 +311,7 @@ class Client:
                     self._warn_once("used head %s: %s" % (head.address, text))
                 if stale:
                     self._warn_once(stale)
+                self._warn_about_request(taken[0])
                 return taken
             except _NotReached as e:
                 failures.append(str(e))
@@ -329,6 +331,11 @@ class Client:
                 self._warn_once(text)
             return checked(old)
         raise Refused("unavailable", "no head accepts the request: " + "; ".join(failures))
+
+    def _warn_about_request(self, response: http.client.HTTPResponse) -> None:
+        """Pass on the warnings in the headers of a response, without their codes."""
+        for value in response.headers.get_all("Luna-Warning", []):
+            self._warn_once(value.partition(": ")[2])
 
     def _last(self, head):
         """Move the head to the end of the list."""

@@ -11,8 +11,8 @@ import (
 	"github.com/clustervision/luna/inventory"
 )
 
-// warningHeader is api.StaleHeader. It is the only text beside an export that the released clients print.
-const warningHeader = "Luna-Stale"
+// staleHeader is api.StaleHeader. It is the only text beside an export that the released clients print.
+const staleHeader = "Luna-Stale"
 
 // Serve passes a request to h, and adapts the answer to the client. After an error, the caller must write the answer.
 func Serve(h http.Handler, w http.ResponseWriter, r *http.Request) error {
@@ -41,7 +41,7 @@ func Serve(h http.Handler, w http.ResponseWriter, r *http.Request) error {
 			return fmt.Errorf("convert the export to format %d: %w", c.format, err)
 		}
 		if lost != "" && isWholeExport(r) {
-			warn(w, "this client is older than the heads, so its exports lack newer values such as '"+lost+"': upgrade the client before you rebuild a cluster from an export")
+			AddStale(w, "this client is older than the heads, so its exports lack newer values such as '"+lost+"': upgrade the client before you rebuild a cluster from an export")
 		}
 	}
 	// The next request must use the same connection. A client keeps it only if the answer has a length, and ends with the JSON value.
@@ -51,11 +51,16 @@ func Serve(h http.Handler, w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func warn(w http.ResponseWriter, text string) {
-	if earlier := w.Header().Get(warningHeader); earlier != "" {
+// AddStale adds a text to api.StaleHeader. Clients read only the first value of the header.
+func AddStale(w http.ResponseWriter, text string) {
+	earlier := w.Header().Get(staleHeader)
+	if strings.Contains(earlier, text) {
+		return // a request can make several changes
+	}
+	if earlier != "" {
 		text = earlier + "; " + text
 	}
-	w.Header().Set(warningHeader, text)
+	w.Header().Set(staleHeader, text)
 }
 
 // answer keeps an answer in memory.

@@ -25,6 +25,9 @@ const (
 	format0b8a2b7 = 8
 )
 
+// goAgent begins the User-Agent of Go programs.
+const goAgent = "Go-http-client/"
+
 // client describes what the sender of a request knows.
 type client struct {
 	format     int  // the client knows all fields up to this format
@@ -79,7 +82,7 @@ func identify(r *http.Request) (client, error) {
 			return client{}, inventory.Errorf(inventory.KindInvalid, "", "", "the header %s is %.20q: write the number of a format, such as %d", Header, stated, inventory.FormatVersion)
 		}
 		return client{format: format, valuesUpTo: format, connection: conn}, nil
-	case !strings.HasPrefix(r.UserAgent(), "Go-http-client/"):
+	case !strings.HasPrefix(r.UserAgent(), goAgent):
 		return client{format: format0b8a2b7, valuesUpTo: inventory.FormatVersion, connection: conn}, nil
 	case r.Header.Get("Accept-Encoding") != "": // the api.Client of either release
 		return client{format: format033978d, valuesUpTo: format0b8a2b7, strict: true, connection: conn}, nil
