@@ -43,8 +43,9 @@ address until the machine is seen with its new one, or until luna address releas
 
 func addressRelease(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "release ADDRESS|NAME...",
-		Short: "Release old addresses that no machine uses any more",
+		Use:         "release ADDRESS|NAME...",
+		Annotations: arguments("address"),
+		Short:       "Release old addresses that no machine uses any more",
 		Long: `Release old addresses that no machine uses any more, so that other objects can get them.
 NAME stands for all reserved addresses of nodes or heads, which may be deleted, and can be
 a hostlist. Luna does not check the machines, and luna undo cannot revert a release.`,

@@ -35,7 +35,8 @@ port that has tried to boot, or the only port with a link.
 
 The command prints the assignment and asks for a confirmation. NAME is one argument here,
 such as a hostlist.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna node assign node001 52:54:00:12:34:56
   luna node assign node[001-040] --by port --switch switch01
   luna node assign node[001-040] --by time --yes

@@ -44,7 +44,8 @@ the end. The command ends after one hour, or after the time in --timeout.
 
 Exit status: 0 all nodes are up, 1 a node is not up, 2 wrong usage or no answer of a
 head, 255 a node does not exist.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna boot
   luna boot node[001-100] --since 1m --timeout 30m`,
 		Args: cobra.ArbitraryArgs,

@@ -29,8 +29,9 @@ const restoreTime = 15 * time.Minute
 func clusterBackup(a *app) *cobra.Command {
 	var passphraseFile string
 	c := &cobra.Command{
-		Use:   "backup FILE",
-		Short: "Back up the cluster to a file, without the images",
+		Use:         "backup FILE",
+		Annotations: arguments(takesFile),
+		Short:       "Back up the cluster to a file, without the images",
 		Long: `Write a consistent backup of the cluster to a file: the inventory, the log, and the
 secret keys of the cluster. The images are not included.
 
@@ -86,8 +87,9 @@ can make a backup. luna cluster restore restores the backup.`,
 func clusterRestore(a *app) *cobra.Command {
 	var passphraseFile string
 	c := &cobra.Command{
-		Use:   "restore FILE",
-		Short: "Restore a cluster from a backup on this new head",
+		Use:         "restore FILE",
+		Annotations: arguments(takesFile),
+		Short:       "Restore a cluster from a backup on this new head",
 		Long: `Restore a cluster from a backup on this new head. The head becomes the only member of
 the cluster. Further heads join with luna head invite and luna join.
 

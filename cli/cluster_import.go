@@ -17,8 +17,9 @@ import (
 
 func clusterImport(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "import FILE",
-		Short: "Import a database of Luna 1.2",
+		Use:         "import FILE",
+		Annotations: arguments(takesFile),
+		Short:       "Import a database of Luna 1.2",
 		Long: `Import a database of Luna 1.2: a directory or an archive of mongodump (gzipped or
 not), or files of mongoexport. The command reads the files on this machine and imports
 all objects in one change. If one object is refused, nothing is imported. The command

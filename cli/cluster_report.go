@@ -39,7 +39,8 @@ file index.txt in the archive names the missing parts with the reason.
 
 Luna removes the secrets that it knows. The archive contains names and addresses, and a
 console can show secrets that Luna does not know. Read the files before you pass them on.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna cluster report
   luna cluster report node[001-004] --file /root/report.tar.gz`,
 		Args: cobra.ArbitraryArgs,

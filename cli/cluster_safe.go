@@ -9,8 +9,9 @@ import (
 func clusterSafe(a *app) *cobra.Command {
 	var out output
 	c := &cobra.Command{
-		Use:   "safe [HEAD]",
-		Short: "Check whether a head can be stopped",
+		Use:         "safe [HEAD]",
+		Annotations: arguments("head"),
+		Short:       "Check whether a head can be stopped",
 		Long: `Check whether a head can be stopped now without harm. Without HEAD, the command checks
 the answering head. A head can be stopped if
 

@@ -99,32 +99,26 @@ func optionTakes(c *cobra.Command, f *pflag.Flag) string {
 	return takesNothing
 }
 
+// arguments returns the annotations of a command whose arguments have these types. A command with takesName needs none.
+func arguments(types ...string) map[string]string {
+	return map[string]string{annotationArguments: strings.Join(types, ",")}
+}
+
 // argumentTakes returns the type of the next argument of a command.
 func argumentTakes(c *cobra.Command, args []string) string {
-	_, use, _ := strings.Cut(c.Use, " ")
+	declared := strings.Split(c.Annotations[annotationArguments], ",")
+	lacksName := c.Flags().Lookup("name") != nil && !c.Flags().Changed("name") && len(args) == 0
 	switch {
 	case c.Name() == "lpower":
 		return powerTakes(c, args)
-	case c.Name() == "completion" && len(args) < 2:
-		return strings.Trim(strings.Fields(use)[len(args)], "[]")
 	case c.Name() == "netboot" && len(args) == 1:
 		return "netboot"
 	case selectsNodes(c) && !c.Flags().Changed("name"):
 		return takesSelection
-	case strings.Contains(use, "[SOURCE]") && len(args) == 1:
-		return takesFile
-	case len(args) > 0 || c.Flags().Changed("name"):
-	case c.Name() == "lchroot":
-		return "osimage"
-	case c.Name() == "log":
-		return takesLogSubject
-	case strings.Contains(use, "FILE"):
-		return takesFile
-	case strings.HasPrefix(use, "[HEAD]"):
-		return "head"
-	case c.Name() == "add": // a new name
-	case strings.Contains(use, "NAME"), strings.HasPrefix(use, "PATH"):
+	case lacksName && c.Name() != "add": // add takes a new name
 		return objectTakes(nounOf(c))
+	case len(args) < len(declared):
+		return declared[len(args)]
 	}
 	return takesNothing
 }

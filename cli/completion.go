@@ -19,8 +19,9 @@ var programs = []string{"luna", "lpower", "lchroot"}
 func completionCommand() *cobra.Command {
 	shells := []string{"bash", "zsh", "fish"}
 	return &cobra.Command{
-		Use:   "completion bash|zsh|fish [luna|lpower|lchroot]",
-		Short: "Print a script for shell completion of luna, lpower and lchroot",
+		Use:         "completion bash|zsh|fish [luna|lpower|lchroot]",
+		Annotations: arguments(strings.Join(shells, "|"), "luna|lpower|lchroot"),
+		Short:       "Print a script for shell completion of luna, lpower and lchroot",
 		Long: `Print a script for shell completion of luna, lpower and lchroot. The shell then
 completes commands, options, and the present names of objects, which the shell reads
 from a head. The packages of Luna install the script. If you use no package, load the

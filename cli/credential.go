@@ -81,11 +81,12 @@ func issueCredential(ctx context.Context, s *session, name string, r api.Credent
 func credentialList(a *app) *cobra.Command {
 	out := output{alwaysPlain: true}
 	c := &cobra.Command{
-		Use:     "list [NAME]",
-		Short:   "List the credentials",
-		Example: "  luna credential list",
-		Args:    optionalArgument,
-		RunE:    a.do(func(ctx context.Context, s *session) error { return listCredentials(ctx, s, &out) }),
+		Use:         "list [NAME]",
+		Annotations: arguments("credential"),
+		Short:       "List the credentials",
+		Example:     "  luna credential list",
+		Args:        optionalArgument,
+		RunE:        a.do(func(ctx context.Context, s *session) error { return listCredentials(ctx, s, &out) }),
 	}
 	out.list(c, view.FormatNames)
 	return c

@@ -101,7 +101,7 @@ func (p manualPage) Page() string { return strings.ReplaceAll(p.CommandPath(), "
 // luna node show. The pages of the remaining node commands refer to luna node show.
 func about(c *cobra.Command) string {
 	if selectsNodes(c) && c.HasParent() && c.Name() != "show" {
-		return strings.Replace(c.Long, aboutSelections, "\n`luna node show` explains the selection of nodes with NAME.", 1)
+		return c.Long + "\n`luna node show` explains the selection of nodes with NAME."
 	}
 	return description(c)
 }

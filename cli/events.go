@@ -26,9 +26,10 @@ func eventsCommand(a *app) *cobra.Command {
 boot stages, answers to pings, and changes of the inventory. Without NAME, the list
 covers the last hour of all machines. NAME can also be the MAC address of an unknown
 machine. With --follow and -o json, each event is one line.
-` + aboutSelections,
-		Example: "  luna events node001\n  luna events --since 10m --follow",
-		Args:    cobra.ArbitraryArgs,
+`,
+		Annotations: selectingNodes(),
+		Example:     "  luna events node001\n  luna events --since 10m --follow",
+		Args:        cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			if limit < 0 || since < 0 {
 				return usagef("--limit and --since cannot be less than 0")

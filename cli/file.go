@@ -90,8 +90,9 @@ func fileShow(a *app) *cobra.Command {
 	var out output
 	var scope fileScope
 	c := &cobra.Command{
-		Use:   "show PATH",
-		Short: "Print the content of a file",
+		Use:         "show PATH",
+		Annotations: arguments("file"),
+		Short:       "Print the content of a file",
 		Long: `Print the content of a file. With --node, the command prints what the node gets at this
 path: the most specific file, and for a template the result. With -o json or -o yaml, the
 command prints all fields. The content of a secret file needs the role admin.
@@ -166,8 +167,9 @@ func explainFile(ctx context.Context, s *session, err error) error {
 
 func fileAdd(a *app) *cobra.Command {
 	return fileWriter(a, &cobra.Command{
-		Use:   "add PATH [SOURCE] [KEY=VALUE...]",
-		Short: "Add a file, or all files of a directory",
+		Use:         "add PATH [SOURCE] [KEY=VALUE...]",
+		Annotations: arguments(takesNothing, takesFile),
+		Short:       "Add a file, or all files of a directory",
 		Long: `Add a file, or all files of a directory. Nodes get the files at their next boot, or from
 luna node sync. PATH is the path on the nodes. SOURCE is a file or a directory on this
 machine, or - for stdin. Without SOURCE, the command reads PATH on this machine.
@@ -189,9 +191,10 @@ all values and functions.`,
 
 func fileSet(a *app) *cobra.Command {
 	return fileWriter(a, &cobra.Command{
-		Use:     "set PATH [SOURCE] [KEY=VALUE...]",
-		Aliases: []string{"change"},
-		Short:   "Change a file, or the files of a directory",
+		Use:         "set PATH [SOURCE] [KEY=VALUE...]",
+		Annotations: arguments("file", takesFile),
+		Aliases:     []string{"change"},
+		Short:       "Change a file, or the files of a directory",
 		Long: `Change a file. SOURCE is a file on this machine with the new content, or - for stdin.
 Fields without an option keep their values. If SOURCE is a directory, the command changes
 the existing files and adds the new files.`,
@@ -305,8 +308,9 @@ func checkEncoding(object string, objects map[string]map[string]any) (err error)
 func fileDelete(a *app) *cobra.Command {
 	var scope fileScope
 	c := &cobra.Command{
-		Use:   "delete PATH",
-		Short: "Delete a file, or all files of a directory",
+		Use:         "delete PATH",
+		Annotations: arguments("file"),
+		Short:       "Delete a file, or all files of a directory",
 		Long: `Delete a file. If PATH ends with a slash, the command deletes all files of the scope below
 PATH. Nodes lose the files at their next boot, or with luna node sync.
 ` + aboutScopes,

@@ -19,8 +19,9 @@ import (
 func fileEdit(a *app) *cobra.Command {
 	var scope fileScope
 	c := &cobra.Command{
-		Use:   "edit PATH",
-		Short: "Edit the content of a file in $EDITOR",
+		Use:         "edit PATH",
+		Annotations: arguments("file"),
+		Short:       "Edit the content of a file in $EDITOR",
 		Long: `Edit the content of a file in $EDITOR. Without a terminal, the new content can come from
 stdin. luna file set changes the owner, the mode and the other fields.
 ` + aboutScopes,

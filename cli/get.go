@@ -23,10 +23,12 @@ func getCommand(a *app, object string) *cobra.Command {
 	if c.Long = c.Short + "."; object != "cluster" {
 		c.Use, c.Short, names = "get NAME [KEY...]", "Print fields of "+cmp.Or(inventory.SectionOf(object), object+"s")+" as columns", 1
 		c.Long = c.Short + ". NAME can be a hostlist."
+		c.Annotations = arguments(objectTakes(object))
 	}
 	c.Long += "\nKEY is a key of luna " + object + " set, or a field in luna " + object + " show -o json.\nWithout KEY, all fields are printed."
 	if object == "node" {
-		c.Long += "\n" + aboutSelections
+		c.Long += "\n"
+		annotate(c, annotationSelects, "yes")
 	}
 	c.Example = "  luna " + object + " get " + cmp.Or(map[string]string{
 		"node": "'*' state mac BOOTIF BMC", "file": "/etc/motd owner mode", "group": "compute osimage BOOTIF.mtu", "cluster": "nodeprefix dns_forwarders", "head": "h1 weight state",

@@ -30,8 +30,10 @@ var tasks = []struct{ title, commands string }{
 
 // Annotations of commands.
 const (
-	annotationOlder = "older" // the help teaches another command for the task
-	annotationKeys  = "keys"  // the type of object whose fields the command takes as KEY=VALUE
+	annotationOlder     = "older"     // the help teaches another command for the task
+	annotationKeys      = "keys"      // the type of object whose fields the command takes as KEY=VALUE
+	annotationSelects   = "selects"   // see selectsNodes
+	annotationArguments = "arguments" // see arguments
 )
 
 func annotate(c *cobra.Command, key, value string) {
@@ -85,6 +87,9 @@ func printHelp(c *cobra.Command, _ []string) {
 func description(c *cobra.Command) string {
 	if c.Long == "" {
 		return c.Short + "."
+	}
+	if selectsNodes(c) {
+		return c.Long + aboutSelections
 	}
 	return c.Long
 }

@@ -19,8 +19,9 @@ func importCommand(a *app) *cobra.Command {
 	var options input.TableOptions
 	var yes bool
 	c := &cobra.Command{
-		Use:   "import FILE",
-		Short: "Add and change nodes from a table, or from Warewulf or xCAT",
+		Use:         "import FILE",
+		Annotations: arguments(takesFile),
+		Short:       "Add and change nodes from a table, or from Warewulf or xCAT",
 		Long: `Add and change nodes from a table as one change. If one row is refused, nothing is
 changed. FILE is an xlsx workbook, or a text with cells separated by commas, semicolons,
 tabs or '|'. FILE can be - for stdin. Title rows, empty rows and lines that begin with #

@@ -56,7 +56,7 @@ The exit status is the status of the command, or:
   lchroot compute dnf -y install htop
   lchroot compute uname -r`,
 		Args:        cobra.ArbitraryArgs,
-		Annotations: map[string]string{syntax12.AnnotationRuns: "IMAGE"},
+		Annotations: map[string]string{syntax12.AnnotationRuns: "IMAGE", annotationArguments: "osimage"},
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			args := s.cmd.Flags().Args()
 			if len(args) == 0 {

@@ -24,8 +24,9 @@ func logCommand(a *app) *cobra.Command {
 	var limit int
 	var differences bool
 	c := &cobra.Command{
-		Use:   "log [TYPE | TYPE/NAME | NAME]",
-		Short: "List the changes of the inventory, the newest first",
+		Use:         "log [TYPE | TYPE/NAME | NAME]",
+		Annotations: arguments(takesLogSubject),
+		Short:       "List the changes of the inventory, the newest first",
 		Long: `List the changes of the inventory with user, origin and time, the newest first.
 Without an argument, all changes are listed. TYPE selects the objects of a type,
 TYPE/NAME one object, and NAME all objects with this name. --diff also prints the

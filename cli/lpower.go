@@ -65,7 +65,8 @@ for each BMC is 20 seconds, or the time in --timeout. Without --timeout, status 
 
 Exit status: 0 success, 1 at least one node failed, 2 wrong usage, 255 a node or group
 does not exist.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  lpower node[001-100] status
   lpower reset node001 node002
   lpower -g compute,login on --parallel 16

@@ -35,7 +35,8 @@ array. With --origin, also show the values that a node gets from its group,
 osimage, bmcsetup, networks and the cluster, and the source of each value. With --bmc,
 show the user and the password of the BMC of each node in plain text. --bmc needs a
 credential with the role admin.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna node show node001
   luna node show node001 --script boot
   luna node show node[001-003] --origin
@@ -110,7 +111,8 @@ func nodeSet(a *app) *cobra.Command {
 		Short: "Change the settings of nodes",
 		Long: `Change the settings of nodes. The osimage and the interfaces of a node come from its
 group. In another group, a node keeps each address in a network that this group also uses.
-` + aboutAssignments("node") + "\n" + aboutSelections,
+` + aboutAssignments("node") + "\n",
+		Annotations: selectingNodes(),
 		Example: `  luna node set node001 mac=52:54:00:12:34:56 BOOTIF=10.30.0.77
   luna node set node001 node002 group=gpu comment='new GPUs'
   luna node set node[001-100] BOOTIF=10.30.1.1+

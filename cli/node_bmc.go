@@ -37,7 +37,8 @@ The option also accepts a changed SSH host key that luna node console has report
 
 After a failed login, Luna pauses this login, so that the BMC does not lock the account.
 --retry ends the pause.
-` + aboutBMCSetup + aboutSelections,
+` + aboutBMCSetup,
+		Annotations: selectingNodes(),
 		Example: `  luna node bmc %compute
   luna node bmc %compute --setup
   luna node bmc %compute --setup --rotate
@@ -177,7 +178,8 @@ the firmware. none returns to the boot order of the firmware.
 
 Many BMCs with IPMI do not report the boot mode. Use --firmware uefi if such a machine
 boots with UEFI.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna node nextboot node001 pxe
   luna node nextboot %compute pxe --persistent --firmware uefi`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -18,7 +18,8 @@ group: model, BIOS version, processors, memory, DIMMs, disks and PCI cards. With
 show only the differences of these nodes. The comparison always uses the whole group.
 
 A node reports its hardware at each installation. luna node show prints the report.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna node hardware
   luna node hardware %compute -o json`,
 		Args: cobra.ArbitraryArgs,

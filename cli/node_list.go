@@ -43,7 +43,8 @@ get the same columns as on a terminal. luna node get prints the columns of your 
 
 With --unknown, list the other machines that have sent DHCP requests in the last 24 hours.
 luna node assign gives their MAC addresses to nodes.
-` + aboutStates + aboutSelections,
+` + aboutStates,
+		Annotations: selectingNodes(),
 		Example: `  luna node list
   luna node list failed,stalled
   luna node list 10.30.0.7
@@ -180,9 +181,10 @@ func nodeStatus(a *app) *cobra.Command {
 		Short: "Summarize the states of nodes, with their reasons",
 		Long: `Summarize the states of all nodes, or of the nodes in NAME, the most urgent state first.
 Nodes with the same state and reason share a row. luna boot follows booting nodes.
-` + aboutStates + aboutSelections,
-		Example: "  luna node status\n  luna node status failed,stalled %compute",
-		Args:    cobra.ArbitraryArgs,
+` + aboutStates,
+		Annotations: selectingNodes(),
+		Example:     "  luna node status\n  luna node status failed,stalled %compute",
+		Args:        cobra.ArbitraryArgs,
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			nodes, err := l.selected(ctx, s, takeStates(s))
 			if err != nil {

@@ -29,9 +29,10 @@ func nodeNetboot(a *app) *cobra.Command {
 	var entry, firmware string
 	var restart, cancel bool
 	c := &cobra.Command{
-		Use:   "netboot NAME [ENTRY]",
-		Short: "Start memtest or another netboot entry at the next boot",
-		Long:  aboutNetboot + aboutSelections,
+		Use:         "netboot NAME [ENTRY]",
+		Short:       "Start memtest or another netboot entry at the next boot",
+		Long:        aboutNetboot,
+		Annotations: selectingNodes(),
 		Example: `  luna node netboot node007 memtest --restart
   luna node netboot node007 --cancel`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -41,9 +41,10 @@ usage or no answer of a head, 130 interrupted, 255 a node does not exist.
 func nodeRedeploy(a *app) *cobra.Command {
 	var o redeploying
 	c := &cobra.Command{
-		Use:   "redeploy NAME",
-		Short: "Bring running nodes to their target version: a canary first, then batches",
-		Long:  aboutRedeploy + aboutSelections,
+		Use:         "redeploy NAME",
+		Short:       "Bring running nodes to their target version: a canary first, then batches",
+		Long:        aboutRedeploy,
+		Annotations: selectingNodes(),
 		Example: `  luna node redeploy %compute --dry-run
   luna node redeploy %compute --kexec --batch 100 --max-failures 3
   luna node redeploy %compute --settings

@@ -65,10 +65,11 @@ func (e eraseKept) Set(text string) error {
 
 func nodeAdopt(a *app) *cobra.Command {
 	return named(&cobra.Command{
-		Use:     "adopt NAME",
-		Short:   "Keep the installation and the data that the disks of nodes already have",
-		Long:    aboutAdopt + aboutSelections,
-		Example: "  luna node adopt node007",
+		Use:         "adopt NAME",
+		Short:       "Keep the installation and the data that the disks of nodes already have",
+		Long:        aboutAdopt,
+		Annotations: selectingNodes(),
+		Example:     "  luna node adopt node007",
 		RunE: a.do(func(ctx context.Context, s *session) error {
 			return s.done(s.AdoptDisks(ctx, s.name))
 		}),
@@ -79,9 +80,10 @@ func nodeReinstall(a *app) *cobra.Command {
 	var r api.Reinstall
 	var yes bool
 	c := named(&cobra.Command{
-		Use:   "reinstall NAME",
-		Short: "Install the disks of nodes again at their next boot",
-		Long:  aboutReinstall + aboutSelections,
+		Use:         "reinstall NAME",
+		Short:       "Install the disks of nodes again at their next boot",
+		Long:        aboutReinstall,
+		Annotations: selectingNodes(),
 		Example: `  luna node reinstall node[001-040] --dry-run
   luna node reinstall node007 --wipe
   luna node reinstall node007 --wipe --erase-others

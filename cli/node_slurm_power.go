@@ -22,10 +22,11 @@ and cuts the power after two minutes.
 
 func nodeSlurmPower(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:     "slurm-power NAME suspend|resume",
-		Short:   "Shut idle nodes down or wake them; Slurm runs this command",
-		Long:    aboutSlurmPower,
-		Example: `  luna node slurm-power node[001-004] suspend`,
+		Use:         "slurm-power NAME suspend|resume",
+		Annotations: arguments(takesSelection),
+		Short:       "Shut idle nodes down or wake them; Slurm runs this command",
+		Long:        aboutSlurmPower,
+		Example:     `  luna node slurm-power node[001-004] suspend`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 || args[1] != "suspend" && args[1] != "resume" {
 				return errors.New("the following arguments are required: NAME, and suspend or resume")

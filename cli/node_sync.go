@@ -42,7 +42,8 @@ differs, but never the content of a secret file.
 
 Exit status: 0 success, 1 a node was missed or has a problem, 2 wrong usage, 255 a node
 does not exist.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna node sync '*'
   luna node sync %compute --dry-run
   luna node sync node[001-100] -i /root/.ssh/cluster -o json`,

@@ -23,8 +23,9 @@ func osimageImport(a *app) *cobra.Command {
 	var wait bool
 	var test imageTest
 	c := &cobra.Command{
-		Use:   "import NAME SOURCE",
-		Short: "Import a container image or a tar file, and build a version",
+		Use:         "import NAME SOURCE",
+		Annotations: arguments("osimage"),
+		Short:       "Import a container image or a tar file, and build a version",
 		Long: `Unpack a container image or a tar file into the directory of an osimage on the answering head, and
 pack it. A missing osimage is added. SOURCE is one of:
   docker://REGISTRY/IMAGE:TAG   an image in a registry, also with @sha256:DIGEST

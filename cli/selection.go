@@ -32,8 +32,11 @@ For example, %compute,-node007 selects the group compute without node007.`
 // isPlainName reports whether a selection can only stand for a single node.
 func isPlainName(selection string) bool { return !strings.ContainsAny(selection, "[,%@!&*?") }
 
-// selectsNodes reports whether NAME is a selection of nodes, which can consist of several arguments. The help says so.
-func selectsNodes(c *cobra.Command) bool { return strings.Contains(c.Long, aboutSelections) }
+// selectsNodes reports whether NAME is a selection of nodes, which can consist of several arguments.
+func selectsNodes(c *cobra.Command) bool { return c.Annotations[annotationSelects] != "" }
+
+// selectingNodes returns the annotations of a command whose NAME is a selection. Its help ends with aboutSelections.
+func selectingNodes() map[string]string { return map[string]string{annotationSelects: "yes"} }
 
 var numbers = lazyregexp.New(`[0-9]+`)
 

@@ -44,7 +44,7 @@ func asChange(c *cobra.Command, exclusive ...string) *cobra.Command {
 	c.Short = "The same as " + set
 	long := "This is the older name of " + set + ". It takes the same arguments."
 	if selectsNodes(c) {
-		long += "\n" + aboutSelections
+		long += "\n"
 	}
 	c.Long = long
 	c.Example, _, _ = strings.Cut(c.Example, "\n")

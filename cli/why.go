@@ -24,7 +24,8 @@ causes that the heads recognize.
 
 Exit status: 0 no problem is known, 1 there are problems, 2 wrong usage or no answer of
 a head, 255 a node does not exist.
-` + aboutSelections,
+`,
+		Annotations: selectingNodes(),
 		Example: `  luna why
   luna why node017
   luna why @rack6 -o json`,

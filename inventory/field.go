@@ -27,6 +27,7 @@ import (
 //	choices           the possible values of a text, separated by blanks; VALUE@N if format N added the value
 //	ref               type of the object that the field names
 //	secret            "true": masked, unless a caller with the role admin requests secrets
+//	effect            "none": a setting of the cluster or a switch that exists only for the scripts of Luna 1.2
 //	since             [FormatVersion] that added the field, if a release without the field exists
 type Field struct {
 	Name     string
@@ -130,10 +131,11 @@ func (f Field) IsList() bool {
 	return f.Kind() == "list" || f.Words != "" || f.Type == reflect.TypeFor[Vars]()
 }
 
-// Kind returns the type of the values for messages: "text", "number", "yes or no", "list" or "object".
+// Kind returns the type of the values: "text", "number", "yes or no", "list" or "object". Messages can quote these words, but programs
+// compare them, so they never change.
 func (f Field) Kind() string { return KindOf(f.plain()) }
 
-// KindOf returns the JSON type of t for messages.
+// KindOf returns the JSON type of t, in the words of [Field.Kind].
 func KindOf(t reflect.Type) string {
 	switch {
 	case t.Kind() == reflect.String, reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):

@@ -36,18 +36,18 @@ type ClusterSettings struct {
 	User                 string     `json:"user" doc:"owner of the cluster's directory"`
 	Path                 string     `json:"path" text:"path" doc:"directory of the cluster on every head"`
 	FrontendAddress      netip.Addr `json:"frontend_address" doc:"address by which administrators reach the site"`
-	FrontendPort         int        `json:"frontend_port" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see http-port in agent.yaml"`
+	FrontendPort         int        `json:"frontend_port" minimum:"1" maximum:"65535" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2: see http-port in agent.yaml"`
 	FrontendHTTPS        bool       `json:"frontend_https" doc:"nodes use HTTPS to fetch scripts and images"`
 	Replicas             int        `json:"replicas" minimum:"1" maximum:"99" doc:"number of heads that must have an image version before nodes boot it"`
-	ServerPort           int        `json:"server_port" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"`
+	ServerPort           int        `json:"server_port" minimum:"1" maximum:"65535" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2: see api-port in agent.yaml"`
 	TrackerInterval      int        `json:"tracker_interval" minimum:"1" maximum:"86400" doc:"seconds between two requests of a node to the tracker"`
-	TrackerMinInterval   int        `json:"tracker_min_interval" minimum:"1" maximum:"86400" doc:"no effect, kept for compatibility with Luna 1.2"`
+	TrackerMinInterval   int        `json:"tracker_min_interval" minimum:"1" maximum:"86400" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2"`
 	TrackerMaxPeers      int        `json:"tracker_maxpeers" minimum:"1" maximum:"10000" doc:"largest number of peers in an answer of the tracker"`
-	TorrentListenPortMin int        `json:"torrent_listen_port_min" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see swarm-port-min in agent.yaml"`
-	TorrentListenPortMax int        `json:"torrent_listen_port_max" minimum:"1" maximum:"65535" doc:"no effect, kept for compatibility with Luna 1.2: see swarm-port-max in agent.yaml"`
-	TorrentPidfile       *string    `json:"torrent_pidfile" text:"path" doc:"no effect, kept for compatibility with Luna 1.2"`
-	LwebPidfile          *string    `json:"lweb_pidfile" text:"path" doc:"no effect, kept for compatibility with Luna 1.2"`
-	LwebNumProc          int        `json:"lweb_num_proc" minimum:"0" maximum:"1024" doc:"no effect, kept for compatibility with Luna 1.2"`
+	TorrentListenPortMin int        `json:"torrent_listen_port_min" minimum:"1" maximum:"65535" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2: see swarm-port-min in agent.yaml"`
+	TorrentListenPortMax int        `json:"torrent_listen_port_max" minimum:"1" maximum:"65535" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2: see swarm-port-max in agent.yaml"`
+	TorrentPidfile       *string    `json:"torrent_pidfile" text:"path" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2"`
+	LwebPidfile          *string    `json:"lweb_pidfile" text:"path" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2"`
+	LwebNumProc          int        `json:"lweb_num_proc" minimum:"0" maximum:"1024" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2"`
 	ClusterIPs           *string    `json:"cluster_ips" doc:"addresses of two heads, comma separated, for makedhcp --export --native-dhcp-ha"`
 	NamedIncludeFile     *string    `json:"named_include_file" text:"path" doc:"file that makedns writes for the include statement of named.conf"`
 	NamedZoneDir         *string    `json:"named_zone_dir" text:"path" doc:"directory in which makedns writes the zone files"`

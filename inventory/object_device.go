@@ -47,7 +47,7 @@ type Switch struct {
 type SwitchSettings struct {
 	Addr     netip.Addr `json:"ip" doc:"address; the lowest free address of the network by default"`
 	Read     string     `json:"read" maxLength:"255" secret:"true" doc:"SNMP community for reading"`
-	RW       string     `json:"rw" maxLength:"255" secret:"true" doc:"no effect, kept for compatibility with Luna 1.2: Luna never writes to a switch"`
+	RW       string     `json:"rw" maxLength:"255" secret:"true" effect:"none" doc:"no effect, kept for compatibility with Luna 1.2: Luna never writes to a switch"`
 	OID      string     `json:"oid" doc:"OID of the bridge table"`
 	SNMPUser string     `json:"snmp_user" maxLength:"32" doc:"user for SNMP version 3, instead of a community"`
 	SNMPAuth string     `json:"snmp_auth" maxLength:"255" secret:"true" doc:"authentication password of the SNMP user"`

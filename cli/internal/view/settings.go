@@ -3,7 +3,9 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"strings"
+	"sync"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/settings/bootpath"
@@ -13,7 +15,20 @@ import (
 // This file has the plain form of luna OBJECT show. Its keys are those of luna OBJECT set.
 
 // HasEffect reports whether a field does anything. The others exist for the scripts of Luna 1.2.
-func HasEffect(f inventory.Field) bool { return !strings.HasPrefix(f.Doc, "no effect") }
+func HasEffect(f inventory.Field) bool { return !withoutEffect()[f.Name] }
+
+// withoutEffect has the names of the fields with the tag effect:"none". Luna 1.2 had such fields only in these two types.
+var withoutEffect = sync.OnceValue(func() map[string]bool {
+	names := map[string]bool{}
+	for _, t := range []reflect.Type{reflect.TypeFor[inventory.ClusterSettings](), reflect.TypeFor[inventory.SwitchSpec]()} {
+		for _, f := range reflect.VisibleFields(t) {
+			if f.Tag.Get("effect") == "none" {
+				names[f.Tag.Get("json")] = true
+			}
+		}
+	}
+	return names
+})
 
 // Settings returns the name and the settings of an object from the API.
 func Settings(object string, o any) *Table {
