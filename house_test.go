@@ -155,7 +155,7 @@ var mayImport = map[string][]string{
 }
 
 // forAll lists the packages that every package may import. They import only each other.
-var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/lazyregexp", "internal/text/plural"}
+var forAll = []string{"internal/install/problem", "internal/text/bounded", "internal/text/buildversion", "internal/text/kernopts", "internal/text/lazyregexp", "internal/text/plural", "internal/text/released"}
 
 // fences lists the packages that may import a library. A library with few importers can be replaced easily.
 var fences = map[string][]string{

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 const (
@@ -169,7 +171,7 @@ var (
 	// ErrCipher: the BMC supports no cipher suite of this package.
 	ErrCipher = errors.New("the BMC takes neither cipher suite 17 nor 3")
 	// ErrNoRedfish: the operation needs Redfish, which the BMC lacks.
-	ErrNoRedfish = errors.New("the BMC has no Redfish service")
+	ErrNoRedfish = errors.New(released.NoRedfish)
 )
 
 // connect logs in over IPMI, with the first login of the target that the BMC accepts. login is the index in

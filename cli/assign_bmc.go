@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/bmc"
 	"github.com/clustervision/luna/cli/internal/view"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -80,7 +81,7 @@ func learnPorts(results []api.PowerResult, nodes []api.Node, machines []api.Mach
 	}
 	for i, r := range results {
 		own := has[r.Node]
-		if own != "" && strings.HasPrefix(r.Error, bmc.ErrNoRedfish.Error()) { // the node needs no address
+		if own != "" && strings.HasPrefix(r.Error, released.NoRedfish) { // the node needs no address
 			results[i].Error = ""
 			continue
 		}

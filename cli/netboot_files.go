@@ -11,7 +11,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/cli/internal/input"
-	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -55,7 +55,7 @@ func withUploads(s *session, send sendFunc) sendFunc {
 
 // withoutMissingFiles removes the warnings that a dry run gets only because it uploads nothing.
 func withoutMissingFiles(w api.Written) api.Written {
-	isMissing := func(line string) bool { return strings.Contains(line, bootpath.MessageNoFile) }
+	isMissing := func(line string) bool { return strings.Contains(line, released.NoNetbootFile) }
 	w.Notice = strings.Join(slices.DeleteFunc(strings.Split(w.Notice, "\n"), isMissing), "\n")
 	return w
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -147,7 +148,7 @@ func warningsAbout(version string, heads []api.Head) string {
 	var text strings.Builder
 	for _, h := range heads {
 		for _, warning := range h.Warnings {
-			if strings.Contains(warning, version) {
+			if released.IsAboutVersion(warning, version) {
 				fmt.Fprintf(&text, " (%s: %s)", h.Name, warning)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/clustervision/luna/cli/internal/syntax12"
 	"github.com/clustervision/luna/cli/internal/view"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -26,8 +27,8 @@ func (s *session) explain(ctx context.Context, err error) {
 	if !ok || !isPlain(s.cmd, s.cmd.ErrOrStderr()) {
 		return
 	}
-	missing, exists := e.Text == inventory.NotFound(e.Object, e.Name).Text, e.Text == inventory.Exists(e.Object, e.Name).Text
-	if advice, ok := strings.CutPrefix(e.Text, inventory.NotFound("cluster", e.Name).Text); ok {
+	missing, exists := e.Text == released.NotFound(e.Object, e.Name), e.Text == released.Exists(e.Name)
+	if advice, ok := strings.CutPrefix(e.Text, released.NotFound("cluster", e.Name)); ok {
 		e.Text = cmp.Or(strings.TrimSpace(advice), "there is no cluster yet: `luna cluster init` makes one, `luna join` adds this head to another one")
 	}
 	if e.Object == "cluster" || !missing && !exists {

@@ -8,9 +8,7 @@ package image
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"strings"
 
 	"github.com/clustervision/luna/internal/image/artifact"
 	"github.com/clustervision/luna/internal/image/initrd"
@@ -47,13 +45,21 @@ type LockedError sandbox.LockedError
 
 func (e *LockedError) Error() string { return (*sandbox.LockedError)(e).Error() }
 
-// public replaces the internal error for a locked tree with a [LockedError].
+// public replaces the internal cause of the error for a locked tree with a [LockedError].
 func public(err error) error {
 	if locked, ok := errors.AsType[*sandbox.LockedError](err); ok {
-		return fmt.Errorf("%s%w", strings.TrimSuffix(err.Error(), locked.Error()), (*LockedError)(locked))
+		return withCause{err, (*LockedError)(locked)}
 	}
 	return err
 }
+
+// withCause has the text of an error, and another cause.
+type withCause struct {
+	error
+	cause error
+}
+
+func (e withCause) Unwrap() error { return e.cause }
 
 // Kernel is a kernel with its modules in a tree.
 type Kernel initrd.Kernel

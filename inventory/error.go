@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Kind is the class of an [Error], for programs. The API transmits the Kind, and the exit code of the CLI depends
@@ -72,12 +74,12 @@ func Errorf(kind Kind, object, name, format string, args ...any) *Error {
 
 // NotFound returns the error for a missing object, with the text of Luna 1.2.
 func NotFound(object, name string) *Error {
-	return Errorf(KindNotFound, object, name, "Object '%s' of type '%s' does not exist", name, object)
+	return Errorf(KindNotFound, object, name, "%s", released.NotFound(object, name))
 }
 
 // Exists returns the error for an object that exists already, with the text of Luna 1.2.
 func Exists(object, name string) *Error {
-	return Errorf(KindExists, object, name, "'%s' is already created", name)
+	return Errorf(KindExists, object, name, "%s", released.Exists(name))
 }
 
 func invalid(object, name, format string, args ...any) error {

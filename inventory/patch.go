@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/text/kernopts"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // Patch contains values for some fields of an object of type T. The remaining fields of the object keep their
@@ -294,7 +295,7 @@ func (p *Patch[T]) Set(name string, value json.RawMessage) error {
 	base := strings.TrimRight(name, "+-")
 	i, ok := p.table().byName[base]
 	if !ok || len(name) > len(base)+1 {
-		return fmt.Errorf("unknown field \"%s\"", name)
+		return errors.New(released.UnknownField(name))
 	}
 	f := p.table().fields[i]
 	if name != base {

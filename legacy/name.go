@@ -45,8 +45,8 @@ func names(kind string, old []string, report func(i int, now, why string)) []str
 		switch err := inventory.CheckName(kind, name); {
 		case err != nil && name == "":
 			why = "it had no name"
-		case err != nil: // "'x' cannot name a node: use letters ..."
-			why = err.Error()[strings.LastIndex(err.Error(), ": ")+2:]
+		case err != nil:
+			why = oneLine(err.Error())
 		case slices.Contains(now, name):
 			why = "another object has the same name"
 		default:

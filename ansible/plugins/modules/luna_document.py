@@ -274,8 +274,10 @@ class Document(Task):
         place = ""
         if e.kind == "not-found":
             place = self.place(e.name)
-        elif re.match(r"^[0-9a-f]+[.:]\S+ ", str(e)):  # the message begins with an address
-            place = self.place(str(e).partition(" ")[0])
+        else:  # the first address of the document that the message names anywhere
+            words = (word.strip("'(),.;") for word in str(e).split())
+            places = (self.place(word) for word in words if re.fullmatch(r"[0-9a-f]+[.:][0-9a-f.:]+", word))
+            place = next(filter(None, places), "")
         if not place and e.name and e.name not in str(e):
             place = "%s '%s'" % (e.object_type, e.name)
         if place:

@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clustervision/luna/api"
-	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/internal/text/textfile"
 	"github.com/clustervision/luna/inventory"
 )
@@ -78,7 +78,7 @@ func (r *documentReader) document() (_ *Document, err error) {
 // which needs little memory. If continued is set, the first section has begun in the part before.
 func (d *Document) merge(all, fields map[string]any, root *yaml.Node, continued bool) (err error) {
 	twice := func(key *yaml.Node) error {
-		return BadFile("%s:%d: '%s' stands here for the second time", d.name, key.Line, key.Value)
+		return badLine(d.name, key.Line, "'%s' stands here for the second time", key.Value)
 	}
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		section, keys := root.Content[i].Value, root.Content[i+1]
@@ -101,7 +101,7 @@ func (d *Document) merge(all, fields map[string]any, root *yaml.Node, continued 
 				return twice(key)
 			}
 			if merged[key.Value], err = json.Marshal(objects[key.Value]); err != nil {
-				return BadFile("%s:%d: %v", d.name, key.Line, err)
+				return badLine(d.name, key.Line, "%v", err)
 			}
 			if section != "cluster" {
 				d.Lines[section+"/"+key.Value] = key.Line
@@ -111,9 +111,6 @@ func (d *Document) merge(all, fields map[string]any, root *yaml.Node, continued 
 	return nil
 }
 
-// unknownField matches the error of encoding/json for an unknown field.
-var unknownField = lazyregexp.New(`unknown field "([^"]*)"`)
-
 // Explain adds the file name and the line number of the object, address or field to an error of
 // the head.
 func (d *Document) Explain(err error) error {
@@ -121,13 +118,10 @@ func (d *Document) Explain(err error) error {
 	if !errors.As(err, &e) {
 		return err
 	}
-	subject, _, _ := strings.Cut(e.Text, " ")
-	line := d.addresses[subject]
-	unknown := unknownField.FindStringSubmatch(e.Text)
-	if unknown != nil {
-		line = d.unknown[unknown[1]]
-	}
-	if unknown == nil && e.Name != "" {
+	line := d.lineOfAddress(e.Text)
+	if field, isUnknown := released.UnknownFieldIn(e.Text); isUnknown {
+		line = d.unknown[field]
+	} else if e.Name != "" {
 		line = cmp.Or(d.Lines[inventory.SectionOf(e.Object)+"/"+e.Name], line)
 	}
 	if line == 0 {
@@ -136,4 +130,14 @@ func (d *Document) Explain(err error) error {
 	placed := *e
 	placed.Text = fmt.Sprintf("%s:%d: %s", d.name, line, e.Text)
 	return &placed
+}
+
+// lineOfAddress returns the line of the first address of the document that a text names anywhere, or 0.
+func (d *Document) lineOfAddress(text string) int {
+	for word := range strings.FieldsSeq(text) {
+		if line := d.addresses[strings.Trim(word, "'(),.;")]; line > 0 {
+			return line
+		}
+	}
+	return 0
 }

@@ -28,13 +28,13 @@ func parseJSONDocument(name string, text []byte) (*Document, error) {
 	r, s := newDocumentReader(name), &jsonScanner{rest: text, line: 1}
 	add := func(continued bool, content ...*yaml.Node) error {
 		if s.values > maxAtOnce {
-			return BadFile("%s:%d: this object has more than %d values", name, content[0].Line, maxAtOnce)
+			return badLine(name, content[0].Line, "this object has more than %d values", maxAtOnce)
 		}
 		s.values = 0
 		return r.add(&yaml.Node{Kind: yaml.MappingNode, Content: content}, continued)
 	}
 	if s.peek() != '{' {
-		return nil, BadFile("%s:%d: the file must hold an object with fields, such as {\"luna\": 1, \"nodes\": {}}", name, s.line)
+		return nil, badLine(name, s.line, "the file must hold an object with fields, such as {\"luna\": 1, \"nodes\": {}}")
 	}
 	for s.open(); s.more(); {
 		section := s.node()

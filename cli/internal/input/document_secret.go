@@ -68,7 +68,7 @@ func (r *documentReader) checkSecret(key, value *yaml.Node) error {
 	default:
 		return nil
 	}
-	return BadFile("%s:%d: %s would lose characters, because %s in YAML: put the secret into single quotes", r.name, key.Line, key.Value, syntax)
+	return badLine(r.name, key.Line, "%s would lose characters, because %s in YAML: put the secret into single quotes", key.Value, syntax)
 }
 
 // secretFields returns the names of the secret fields of a struct.

@@ -3,7 +3,6 @@ package input
 import (
 	"cmp"
 	"encoding"
-	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -39,7 +38,7 @@ func newDocumentReader(name string) *documentReader {
 }
 
 func (r *documentReader) bad(n *yaml.Node, format string, args ...any) (any, error) {
-	return nil, BadFile("%s:%d: %s", r.name, n.Line, fmt.Sprintf(format, args...))
+	return nil, badLine(r.name, n.Line, format, args...)
 }
 
 // value converts a value to type t. A nil type accepts every value.
@@ -164,13 +163,13 @@ func (r *documentReader) expandMerges(n *yaml.Node) error {
 	for _, source := range sources {
 		from := cmp.Or(source.Alias, source)
 		if from.Kind != yaml.MappingNode {
-			return BadFile("%s:%d: the merge key << needs fields, such as <<: *base", r.name, source.Line)
+			return badLine(r.name, source.Line, "the merge key << needs fields, such as <<: *base")
 		}
 		if err := r.expandMerges(from); err != nil {
 			return err
 		}
 		if r.merged += len(from.Content) / 2; r.merged > maxAtOnce {
-			return BadFile("%s:%d: the merge keys give more than %d values", r.name, source.Line, maxAtOnce)
+			return badLine(r.name, source.Line, "the merge keys give more than %d values", maxAtOnce)
 		}
 		for pair := range slices.Chunk(from.Content, 2) {
 			if !has[pair[0].Value] {

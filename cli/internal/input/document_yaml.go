@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -52,7 +51,7 @@ func parseParts(name string, parts []yamlPart, marks yamlMarks) (_ *Document, ma
 			return nil, true, err
 		}
 		if i+1 < len(parts) && !parts[i+1].continues(root) {
-			return nil, true, BadFile("%s:%d: this line is not in a section", name, parts[i+1].line+1)
+			return nil, true, badLine(name, parts[i+1].line+1, "this line is not in a section")
 		}
 		if err := r.add(root, i > 0); err != nil {
 			return nil, false, err
@@ -76,7 +75,7 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 			err = dec.Decode(&more)
 		}
 		if err == nil {
-			return nil, BadFile("%s:%d: a second YAML document begins here, but a file may hold only one", name, more.Line+shift)
+			return nil, badLine(name, more.Line+shift, "a second YAML document begins here, but a file may hold only one")
 		}
 		if errors.Is(err, io.EOF) {
 			shiftLines(&root, shift)
@@ -87,14 +86,19 @@ func parseYAML(name string, p yamlPart) (*yaml.Node, error) {
 		return nil, BadFile("%s is too deep: at most %d levels are possible", name, maxDepth)
 	}
 	if strings.Contains(err.Error(), "unknown anchor") { // the error of the library would quote a password
-		return nil, BadFile("%s: this is not valid YAML: a value begins with '*', and names an unknown anchor: put the value into quotes", name)
+		return nil, syntaxError{BadFile("%s: this is not valid YAML: a value begins with '*', and names an unknown anchor: put the value into quotes", name)}
 	}
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line, _ := strconv.Atoi(m[1]) // digits
-		return nil, BadFile("%s:%d: this is not valid YAML: %s", name, line+shift, m[2])
+		return nil, syntaxError{badLine(name, line+shift, "this is not valid YAML: %s", m[2])}
 	}
-	return nil, BadFile("%s: this is not valid YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))
+	return nil, syntaxError{BadFile("%s: this is not valid YAML: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))}
 }
+
+// syntaxError marks the error for a text that is not YAML.
+type syntaxError struct{ error }
+
+func (e syntaxError) Unwrap() error { return e.error }
 
 // yamlLine matches the errors of yaml.v3 that contain a line number.
 var yamlLine = lazyregexp.New(`(?s)^yaml: line ([0-9]+): (.*)$`)
@@ -122,15 +126,16 @@ var pasted = []struct {
 
 // withCause returns a better error for a file that is neither YAML nor JSON.
 func withCause(name string, text []byte, err error) error {
-	if strings.Contains(err.Error(), "this is not valid YAML") && looksLikeJSON.Match(text) {
+	_, isNoYAML := errors.AsType[syntaxError](err)
+	if isNoYAML && looksLikeJSON.Match(text) {
 		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &struct{}{})); ok {
 			line := 1 + bytes.Count(bytes.TrimRight(text[:syntax.Offset], "\n"), []byte("\n"))
-			err = BadFile("%s:%d: this is not valid JSON: %s", name, line, strings.Replace(syntax.Error(), "'/'", "'/' (JSON has no comments)", 1))
+			err = badLine(name, line, "this is not valid JSON: %s", strings.Replace(syntax.Error(), "'/'", "'/' (JSON has no comments)", 1))
 		}
 	}
-	var named int // the parser can name the beginning of the object with the cause, or the line after the cause
-	if _, scanned := fmt.Sscanf(strings.TrimPrefix(err.Error(), name), ":%d:", &named); scanned != nil {
-		named = 1
+	named := 1 // the parser can name the beginning of the object with the cause, or the line after the cause
+	if placed, ok := errors.AsType[lineError](err); ok {
+		named = placed.line
 	}
 	number := 0
 	for line := range bytes.Lines(text) {

@@ -2,6 +2,7 @@ package input
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -53,6 +54,18 @@ func separators(b []byte) int {
 // BadFile returns the error for an invalid file. The text begins with the position.
 func BadFile(format string, args ...any) error {
 	return inventory.Errorf(inventory.KindInvalid, "", "", format, args...)
+}
+
+// lineError is an error of [BadFile] about one line.
+type lineError struct {
+	error
+	line int
+}
+
+func (e lineError) Unwrap() error { return e.error }
+
+func badLine(name string, line int, format string, args ...any) error {
+	return lineError{BadFile("%s:%d: %s", name, line, fmt.Sprintf(format, args...)), line}
 }
 
 // TrimEnd removes the newlines at the end of a text. After a carriage return one newline stays:

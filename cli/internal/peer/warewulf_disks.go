@@ -2,6 +2,7 @@ package peer
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -48,8 +49,8 @@ func (w *warewulf) disks(n *node, f nodeFields) {
 		const untouched = "the import sets no layout for the disk. Without a layout, Luna does not touch or mount the disk, so files below its mount points go into memory. "
 		switch _, err := disklayout.Parse(layout); {
 		case err != nil:
-			_, reason, _ := strings.Cut(err.Error(), ": ")
-			w.drop(n.name, whole, untouched+"The field disks of the group cannot have this layout: "+reason)
+			reason := cmp.Or(errors.Unwrap(err), err) // without the line, because the user has not written this layout
+			w.drop(n.name, whole, untouched+"The field disks of the group cannot have this layout: "+reason.Error())
 		case d.obstacle != "":
 			w.drop(n.name, whole, untouched+d.obstacle+". To format it, add this set to the field disks of the group: "+set)
 		default:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/text/plural"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -112,7 +113,7 @@ func (n *node) rollbackCommand() string {
 	return n.api.Rollback
 }
 
-func isImageRollback(command string) bool { return strings.HasPrefix(command, "luna osimage ") }
+func isImageRollback(command string) bool { return strings.HasPrefix(command, released.ImageRollback) }
 
 // explain returns why a canary stops the rollout, and the ways out.
 func explain(o canary.TurnObstacle) string {

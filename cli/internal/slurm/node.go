@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // node is a node as Slurm sees it.
@@ -62,9 +63,9 @@ func (n node) isDownForBoot() bool { return n.is("DOWN") && n.is("REBOOT_ISSUED"
 
 const (
 	// lunaPrefix begins the part of a reason that Luna has written. It is the last part.
-	lunaPrefix = "luna: "
+	lunaPrefix = released.SlurmPrefix
 	// resumed replaces the reason at a RESUME. Without accounting, Slurm 24.11 keeps the reason until the next job.
-	resumed = "returned to service"
+	resumed = released.SlurmResumed
 	// issued is the text that slurmctld appends to the reason before it calls the RebootProgram.
 	issued = "reboot issued"
 )

@@ -10,7 +10,7 @@ import (
 
 // at returns an error with the line of a node.
 func at(n *yaml.Node, format string, args ...any) error {
-	return fmt.Errorf("line %d: %s", n.Line, fmt.Sprintf(format, args...))
+	return fmt.Errorf("line %d: %w", n.Line, fmt.Errorf(format, args...))
 }
 
 // field is a key of a mapping, with the function that reads its value.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -35,7 +36,7 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 	case p.HasFailed(g.ID) && !p.HasFailed(0): // other groups keep the version
 		return fmt.Sprintf("luna group set %s version=%s", g.Name, candidates[found])
 	}
-	return fmt.Sprintf("luna osimage rollback %s --to %s", image.Name, candidates[found])
+	return released.ImageRollback + image.Name + " --to " + candidates[found]
 }
 
 // earlierVersions returns the versions to which a node could return, the best first. The versions that it has run come first, because

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/internal/text/released"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -16,9 +17,6 @@ func ProgramOf(inv *inventory.Inventory, field string) (_ *inventory.Upload, ok 
 	}
 	return inv.Upload(files[0].SHA256)
 }
-
-// MessageNoFile is a part of the error of CheckNetbootFiles.
-const MessageNoFile = "cannot start, because no head has"
 
 // CheckNetbootFiles returns an error if no head has a file of an entry.
 func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error {
@@ -36,7 +34,7 @@ func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error
 		missing = append(missing[:shown], fmt.Sprintf("and %d more", len(missing)-shown))
 	}
 	return fmt.Errorf("netboot entry '%[1]s' %[2]s %[3]s. Upload the files again: luna netboot set %[1]s, with the same paths as for luna netboot add",
-		entry.Name, MessageNoFile, strings.Join(missing, ", "))
+		entry.Name, released.NoNetbootFile, strings.Join(missing, ", "))
 }
 
 // CheckNetbootChain returns an error if the signed boot loaders of a group cannot start an entry.

@@ -2,9 +2,9 @@ package render
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 	"time"
 
@@ -110,12 +110,12 @@ func fileAbove(earlier map[string]*inventory.File, f *inventory.File) *inventory
 // tryWithoutNode renders a template that no node gets yet. Only errors count that a node would have too: unknown fields and
 // exceeded limits.
 func (r *Renderer) tryWithoutNode(f *inventory.File) error {
-	const name = "\x00"
-	_, err := compile(f, r.site, "zero").render(&Node{Name: name}, r.limit)
-	if err == nil || !slices.ContainsFunc([]string{"there is no field", errTooSlow.Error(), errTooLarge.Error()}, func(reason string) bool {
-		return strings.Contains(err.Error(), reason)
-	}) {
+	_, err := compile(f, r.site, "zero").render(&Node{Name: nameOfNoNode}, r.limit)
+	if _, isGeneral := errors.AsType[generalError](err); !isGeneral {
 		return nil
 	}
-	return fmt.Errorf("%s", strings.Replace(err.Error(), "node '"+name+"'", "every node", 1))
+	return err
 }
+
+// nameOfNoNode is the name of the node in tryWithoutNode. No real node can have it.
+const nameOfNoNode = "\x00"

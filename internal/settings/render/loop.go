@@ -71,8 +71,11 @@ func (l *loops) node() string {
 // isOfData reports whether an error can depend on the element of a loop, unlike an exceeded limit and an unknown field.
 func isOfData(err error) bool {
 	_, isExecution := errors.AsType[template.ExecError](err)
-	return isExecution && !strings.Contains(err.Error(), "can't evaluate field")
+	return isExecution && !isUnknownField(err)
 }
+
+// isUnknownField recognizes an error of text/template, which has no type for it.
+func isUnknownField(err error) bool { return strings.Contains(err.Error(), "can't evaluate field") }
 
 // failedElement repeats a failed rendering, and returns the node of the loop in which the error has occurred, or "". Only this second
 // rendering follows the loops, so templates without errors keep their speed.

@@ -302,13 +302,17 @@ func (s *source) results(n *Node, limit time.Duration) ([]result, error) {
 
 // culprit names the nodes that cause the error of a result for a node.
 func (r result) culprit(n *Node) string {
+	who := "node '" + n.Name + "'"
+	if n.Name == nameOfNoNode {
+		who = "every node"
+	}
 	switch {
 	case r.element == "":
-		return fmt.Sprintf("for node '%s'", n.Name)
+		return "for " + who
 	case r.isCommon:
 		return fmt.Sprintf("in a loop at node '%s'", r.element)
 	}
-	return fmt.Sprintf("for node '%s', in a loop at node '%s'", n.Name, r.element)
+	return fmt.Sprintf("for %s, in a loop at node '%s'", who, r.element)
 }
 
 func (g *segment) render(d *Data, deadline time.Time) result {
@@ -425,5 +429,13 @@ func (s *source) explain(err error, culprit string) error {
 	if culprit == "" {
 		return fmt.Errorf("%s: the template is invalid: %s", place, reason)
 	}
-	return fmt.Errorf("%s: the template fails %s: %s", place, culprit, reason)
+	failure := fmt.Errorf("%s: the template fails %s: %s", place, culprit, reason)
+	exceedsLimit := errors.Is(err, errTooSlow) || errors.Is(err, errTooLarge)
+	if exceedsLimit || isUnknownField(err) {
+		return generalError{failure}
+	}
+	return failure
 }
+
+// generalError marks a failure that the values of another node would not avoid.
+type generalError struct{ error }
