@@ -18,9 +18,6 @@ func ProgramOf(inv *inventory.Inventory, field string) (_ *inventory.Upload, ok 
 	return inv.Upload(files[0].SHA256)
 }
 
-// MessageNoFile is a part of the error of CheckNetbootFiles.
-const MessageNoFile = "cannot start, because no head has"
-
 // CheckNetbootFiles returns an error if no head has a file of an entry.
 func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error {
 	const shown = 5
@@ -37,7 +34,7 @@ func CheckNetbootFiles(inv *inventory.Inventory, entry *inventory.Netboot) error
 		missing = append(missing[:shown], fmt.Sprintf("and %d more", len(missing)-shown))
 	}
 	return fmt.Errorf(released.OfEntry+"%[1]s' %[2]s %[3]s. Upload the files again: luna netboot set %[1]s, with the same paths as for luna netboot add",
-		entry.Name, MessageNoFile, strings.Join(missing, ", "))
+		entry.Name, released.NoNetbootFile, strings.Join(missing, ", "))
 }
 
 // CheckNetbootChain returns an error if the signed boot loaders of a group cannot start an entry.
