@@ -13,25 +13,25 @@ import (
 var avoided = map[string]string{
 	`luna (cluster|network|osimage|bmcsetup|group|node|switch|otherdev) change\b`: "luna OBJECT set NAME key=value",
 
-	`luna cluster status`:               "luna status",
-	`luna cluster credential`:           "luna credential add",
-	`makedhcp -N`:                       "luna network set NAME dhcp_range=",
-	`\b([Tt]he|a|its) tree\b`:           "image directory",
-	`\b([Tt]he|a|next|last) pack\b`:     "build",
-	`\b(an|pending|new) order\b`:        "reinstall request",
-	`declared disks`:                    "disk layout",
-	`\bkept file system`:                "preserved file system",
-	`wanted version`:                    "target version",
-	`\b(the|all|its) dut(y|ies)\b`:      "active DHCP server, or services",
-	`\b(the|its|own) wire\b`:            "layer-2 segment",
-	`additional lines`:                  "custom DNS records, or extra settings",
-	`('|%[sdq]|\bthis|\bit) is no [^l]`: "is not a",
-	`\b(node|head|file|address)\(e?s\)`: "plural.Count",
+	`luna cluster status`:                 "luna status",
+	`luna cluster credential`:             "luna credential add",
+	`makedhcp -N`:                         "luna network set NAME dhcp_range=",
+	`\b([Tt]he|a|its) tree\b`:             "image directory",
+	`(^|[^-/\w])[Pp]ack(s|ed|ing)?\b[^)]`: "build",
+	`\b(an|pending|new) order\b`:          "reinstall request",
+	`declared disks`:                      "disk layout",
+	`\bkept file system`:                  "preserved file system",
+	`wanted version`:                      "target version",
+	`\b(the|all|its) dut(y|ies)\b`:        "active DHCP server, or services",
+	`\b(the|its|own) wire\b`:              "layer-2 segment",
+	`additional lines`:                    "custom DNS records, or extra settings",
+	`('|%[sdq]|\bthis|\bit) is no [^l]`:   "is not a",
+	`\b(node|head|file|address)\(e?s\)`:   "plural.Count",
 }
 
 // fixedTexts lists the files with texts that scripts or other releases parse, or that are stored on disks or in the state.
 var fixedTexts = []string{
-	"internal/text/released/boots.go", "installer/deliver.go", "installer/internal/disks/layout.go", "installer/internal/root/space.go",
+	"cli/internal/view/osimage.go", "installer/deliver.go", "installer/internal/disks/layout.go", "installer/internal/root/space.go",
 	"internal/image/imagecheck/secureboot.go", "internal/install/bootfiles/declared.go", "cli/internal/view/node_screen.go",
 }
 
@@ -41,7 +41,7 @@ func TestMessagesUseTheUsualTerms(t *testing.T) {
 		patterns[regexp.MustCompile(phrase)] = better
 	}
 	for _, s := range sources(t) {
-		if strings.HasPrefix(s.path, "test/") || slices.Contains(fixedTexts, s.path) {
+		if strings.HasPrefix(s.path, "test/") || strings.HasPrefix(s.path, "internal/text/released/") || slices.Contains(fixedTexts, s.path) {
 			continue
 		}
 		for node := range ast.Preorder(s.file) {

@@ -93,7 +93,7 @@ func TestUndoRestoresABootableOSImage(t *testing.T) {
 	}
 	w, err := heads[0].Client.Undo(t.Context(), deleted)
 	noError(t, err)
-	if said := strings.Join(w.Warnings, "\n"); !strings.Contains(said, "run `luna osimage pack compute`") {
+	if said := strings.Join(w.Warnings, "\n"); !strings.Contains(said, "run `luna osimage build compute`") {
 		t.Errorf("the undo says %q", said)
 	}
 }

@@ -78,7 +78,7 @@ var faultExamples = []faultExample{
 	{rule: "withdrawn pin", commands: "node set n1 version=1111111111111111; osimage rollback compute"},
 	{rule: "frontend_port", commands: "cluster set frontend_port=8050"},
 	{rule: "switch login", commands: "switch add sw1 -N cluster -i 10.1.9.9"},
-	{rule: "not packed", exported: [3]string{"osimage", "compute", `{"path":"/other"}`}, problem: true, silent: true},
+	{rule: "not built", exported: [3]string{"osimage", "compute", `{"path":"/other"}`}, problem: true, silent: true},
 	{rule: "unreachable", commands: "network set cluster gateway=", problem: true},
 	{rule: "unreachable", commands: "group add empty -o compute -N far"},
 	{rule: "no dhcp", commands: "node add n3 -g g", problem: true, silent: true},

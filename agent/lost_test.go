@@ -242,7 +242,7 @@ func TestTheLastCopyIsLost(t *testing.T) {
 	}
 	kept := file(h, "damaged-"+sum)
 	agenttest.Eventually(t, 40*time.Second, "the way out is said", func() bool {
-		return strings.Contains(warning(), "luna osimage pack compute") && strings.Contains(warning(), kept)
+		return strings.Contains(warning(), "luna osimage build compute") && strings.Contains(warning(), kept)
 	})
 	t.Log(warning())
 	if got := p.holders(h); len(got) > 0 {

@@ -270,7 +270,7 @@ type RestoreReply struct {
 	Head       string    `json:"head" doc:"name of the head"`
 	Taken      time.Time `json:"taken" doc:"time of the backup, by the clock of the head on which the backup was made"`
 	Nodes      int       `json:"nodes" doc:"number of restored nodes"`
-	Missing    []string  `json:"missing" doc:"osimages to pack again: the backup contains no images, and the head has no complete version"`
+	Missing    []string  `json:"missing" doc:"osimages to build again: the backup contains no images, and the head has no complete version"`
 	Revoked    []string  `json:"revoked" doc:"names of the credentials in the backup: no head accepts these credentials any more, because they may have been revoked after the backup"`
 	Warnings   []string  `json:"warnings,omitempty" doc:"effects of the restore on the disks of nodes"`
 	Credential string    `json:"credential" doc:"new credential of the first administrator in PEM: CA, certificate and key"`
@@ -345,10 +345,10 @@ const ProtocolVersion = 1
 // PackRequest selects the parts of an osimage to pack. The zero value packs all parts. The new version reuses the
 // omitted part of the newest version.
 type PackRequest struct {
-	Tree     bool `json:"tree,omitempty" doc:"pack only the root file system"`
-	Boot     bool `json:"boot,omitempty" doc:"pack only the kernel and the initrd"`
+	Tree     bool `json:"tree,omitempty" doc:"build only the root file system"`
+	Boot     bool `json:"boot,omitempty" doc:"build only the kernel and the initrd"`
 	CopyBoot bool `json:"copy_boot,omitempty" doc:"copy the initrd from the image directory instead of building an initrd"`
-	Force    bool `json:"force,omitempty" doc:"also pack an image directory that lacks the changes of another head"`
+	Force    bool `json:"force,omitempty" doc:"also build from an image directory that lacks the changes of another head"`
 	Rebuild  bool `json:"rebuild,omitempty" doc:"build the initrds even if nothing that goes into them has changed"`
 	Verbose  bool `json:"verbose,omitempty" doc:"send the log of dracut also if the build succeeds"`
 

@@ -81,14 +81,14 @@ type Version struct {
 	Arch         string    `json:"arch,omitempty" doc:"architecture, such as amd64 or arm64; empty if it is unknown"`
 	State        string    `json:"state" enum:"replicating,ready,boots,withdrawn" doc:"replicating: not enough heads have a copy; ready: enough heads have a copy; boots: ready, and used for the next boot of nodes without a pin; withdrawn: only nodes with a pin boot the version"`
 	Heads        []string  `json:"heads" doc:"heads with a verified copy"`
-	SHA256       string    `json:"sha256" doc:"SHA-256 of the packed root file system"`
-	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd is from an earlier release of Luna, or was copied from the image directory: pack the osimage again"`
+	SHA256       string    `json:"sha256" doc:"SHA-256 of the archive with the root file system"`
+	OldInitrd    bool      `json:"old_initrd,omitempty" doc:"the initrd is from an earlier release of Luna, or was copied from the image directory: build the osimage again"`
 	PinnedGroups string    `json:"pinned_groups,omitempty" doc:"hostlist of the groups whose field version has this ID"`
 	PinnedNodes  string    `json:"pinned_nodes,omitempty" doc:"hostlist of the nodes whose field version has this ID"`
 	Running      string    `json:"running,omitempty" doc:"hostlist of the nodes of the osimage that install or run the version"`
 	Outdated     string    `json:"outdated,omitempty" doc:"hostlist of the running nodes whose target version is a different one"`
 	Serial       uint64    `json:"serial,omitempty" doc:"sequence number of the build; missing for a version of an earlier release"`
-	PackedBy     string    `json:"packed_by,omitempty" doc:"head that has packed the version; missing for a version of an earlier release"`
+	PackedBy     string    `json:"packed_by,omitempty" doc:"head that has built the version; missing for a version of an earlier release"`
 	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
 	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the nodes whose failures count against the version"`
 	LastGood     bool      `json:"last_good,omitempty" doc:"nodes boot this version in place of a newer one that has failed, so the heads keep it"`
@@ -182,7 +182,7 @@ type Node struct {
 	Status         *Status    `json:"status"`
 	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or a disk layout"`
 	// Initrd is nil in lists of all nodes, to keep the lists small.
-	Initrd   *Initrd             `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage"`
+	Initrd   *Initrd             `json:"initrd,omitempty" doc:"what the node loads at its next boot; only for nodes that are requested by name, and have a built osimage"`
 	Hardware *NodeHardware       `json:"hardware,omitempty" doc:"what the installer has found in the machine; only for nodes that are requested by name"`
 	BMC      *inventory.BMCFacts `json:"bmc,omitempty" doc:"last description of the machine by its BMC; only with Redfish"`
 	// Boots is empty in lists of nodes, because ten boots per node are too much data for a large cluster.

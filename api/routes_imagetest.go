@@ -87,7 +87,7 @@ func testJobs(s *server) {
 			}
 			return tests.TestImage(ctx, by, image, r, progress)
 		})
-	job(s, RoleAdmin, "/v1/osimages/{name}/tested-pack", "Pack an osimage, and publish the version if it passes its test",
+	job(s, RoleAdmin, "/v1/osimages/{name}/tested-pack", "Build an osimage, and publish the version if it passes its test",
 		func(ctx context.Context, by inventory.Asker, image string, r PackRequest, progress func(JobEvent)) error {
 			r.Test = cmp.Or(r.Test, &TestOptions{})
 			return backend(ctx).Pack(ctx, by, image, r, progress)

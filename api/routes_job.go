@@ -38,7 +38,7 @@ type ExportBackend interface {
 
 // jobs registers the long operations on osimages. The answer has a JobEvent in JSON on each line.
 func (s *server) jobs() {
-	job(s, RoleAdmin, "/v1/osimages/{name}/pack", "Pack the directory of an osimage on this head", backendJob(Backend.Pack))
+	job(s, RoleAdmin, "/v1/osimages/{name}/pack", "Build a version from the directory of an osimage on this head", backendJob(Backend.Pack))
 	job(s, RoleAdmin, "/v1/osimages/{name}/clone", "Copy an osimage and its directory on this head", backendJob(Backend.Clone))
 	job(s, RoleAdmin, "/v1/osimages/{name}/grab", "Copy the files of a running host to the directory of an osimage on this head",
 		func(ctx context.Context, _ inventory.Asker, image string, r GrabRequest, progress func(JobEvent)) error {

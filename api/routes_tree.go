@@ -19,7 +19,7 @@ type ImportImageRequest struct {
 	Source    string `json:"source" doc:"docker://REGISTRY/IMAGE:TAG, or the absolute path of an OCI layout, an OCI archive, a Docker archive or a tar file on the answering head"`
 	Path      string `json:"path,omitempty" doc:"image directory; by default the path of the osimage, or os/NAME in the directory of the cluster"`
 	Platform  string `json:"platform,omitempty" doc:"platform of the image, such as linux/amd64/v2; by default the platform of the head"`
-	NoPack    bool   `json:"no_pack,omitempty" doc:"do not pack the image directory"`
+	NoPack    bool   `json:"no_pack,omitempty" doc:"do not build a version"`
 	Force     bool   `json:"force,omitempty" doc:"also replace a directory with files that no version has"`
 	IfChanged bool   `json:"if_changed,omitempty" doc:"do nothing if the osimage has the digest of the source already, and has a version or needs none"`
 
@@ -45,7 +45,7 @@ type UnpackImageRequest struct {
 
 // treeJobs registers the jobs that create trees.
 func treeJobs(s *server) {
-	job(s, RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the directory of an osimage on this head, and pack it",
+	job(s, RoleAdmin, "/v1/osimages/{name}/import", "Make a container image or a tar file the directory of an osimage on this head, and build it",
 		treeJob(TreeBackend.ImportImage))
 	job(s, RoleAdmin, "/v1/osimages/{name}/unpack", "Recreate the directory of an osimage on this head from a version",
 		treeJob(TreeBackend.UnpackImage))

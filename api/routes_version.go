@@ -36,7 +36,7 @@ func versionRoutes(s *server) {
 
 // describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
 func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
-	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, packed at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
+	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
 	uses := boothistory.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {
 		line := "version " + id + " is rolled back"

@@ -56,7 +56,7 @@ func KexecOf(s Site, n *inventory.Node) (Kexec, error) {
 	}
 	// The command line is an argument of the program kexec, so the users of the running system could read a token in it.
 	if v, _ := s.Inventory.Version(data.Version); !v.TokenInInitrd {
-		return Kexec{}, fmt.Errorf("version %s was packed with --copy-boot, or by an early release of Luna", v.ID)
+		return Kexec{}, fmt.Errorf("version %s was built with --copy-boot, or by an early release of Luna", v.ID)
 	}
 	small := data.SmallInitrd && n.OtherMACs == nil // clients select the driver of one card, which may have no link
 	return Kexec{data.Version, data.Args, small, tokenArchive(newToken(s.Inventory, n, NodeToken, n.MAC))}, nil

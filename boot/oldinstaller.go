@@ -56,7 +56,7 @@ func (in installation) unsupported(optional bool) problem.Problem {
 		return problem.Problem{}
 	}
 	// The command comes first, because installers print only 200 bytes of a refusal.
-	text := released.OldInstaller.With(in.image.Name) + fmt.Sprintf(": run 'luna osimage pack %[1]s' and restart the node. The installer cannot %[2]s",
+	text := released.OldInstaller.With(in.image.Name) + fmt.Sprintf(": run 'luna osimage build %[1]s' and restart the node. The installer cannot %[2]s",
 		in.image.Name, strings.Join(missing, ", or "))
 	return problem.Problem{Topic: cmp.Or(lack, problem.Topic{Kind: problem.OldInstaller}), Text: text}
 }

@@ -103,7 +103,7 @@ func serverWithInstaller(t *testing.T, features []string, name string, settings 
 }
 
 func TestOldInstallerIsRefused(t *testing.T) {
-	const remedy = "luna osimage pack compute"
+	const remedy = "luna osimage build compute"
 	token := Token{CmdlineToken, 51, 0, 0, ""}.String(secrets)
 	for _, setting := range []struct {
 		name string

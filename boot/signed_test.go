@@ -173,7 +173,7 @@ func TestGRUBScripts(t *testing.T) {
 	add("refused kernel", s.bootScript(macOne, "&failed=kernel-"+versionA), macOne)
 	add("refused initrd", s.bootScript(macOne, "&failed=initrd-"+versionA), macOne)
 	add("local", s.bootScript(macTwo, ""), macTwo)
-	add("not packed", s.get(dirOf(notPacked)+"grubx64.efi", fromNode1)+"\n"+s.bootScript(notPacked, ""), notPacked)
+	add("not built", s.get(dirOf(notPacked)+"grubx64.efi", fromNode1)+"\n"+s.bootScript(notPacked, ""), notPacked)
 	add("unknown", s.bootScript(macNew, ""), macNew)
 	add("name of another machine", s.bootScript(macNew, "&node=node001"), macNew)
 	add("hostile name", s.bootScript(macNew, "&node=%27%0Areboot"), macNew)

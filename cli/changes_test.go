@@ -70,7 +70,7 @@ func TestUndoIsShownOnTerminals(t *testing.T) {
 		{"node delete node[041-100]", "deleted 60 nodes: node[041-100]\n`luna undo 8` reverts this\n"},
 		{"node list", ""},
 		{"osimage add -n old -p /lib", "created osimage old\n`luna undo 9` reverts this\n"},
-		{"osimage delete old", "deleted osimage old with 1 packed version, kept for 7 days\n`luna undo 11` reverts this\n"},
+		{"osimage delete old", "deleted osimage old with 1 version, kept for 7 days\n`luna undo 11` reverts this\n"},
 	} {
 		if strings.HasPrefix(step.command, "osimage delete") {
 			err := h.propose(inventory.PublishVersion{OSImage: "old", Head: "h1", Version: inventory.ImageVersion{ID: "0123456789abcdef", Created: created, Root: artifact, Kernel: artifact, Initrd: artifact}})

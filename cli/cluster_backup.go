@@ -95,7 +95,7 @@ the cluster. Further heads join with luna head invite and luna join.
 
 The cluster has the certificate authority and the secret keys of the backup. The
 credentials of users are revoked, because some of them may have been revoked after the
-backup: issue new credentials. A backup contains no images: pack the osimages again,
+backup: issue new credentials. A backup contains no images: build the osimages again,
 unless this head still has the images. Pending reinstall requests are cancelled.
 
 Stop all heads of the old cluster before the restore. If an old head still runs, the
@@ -117,7 +117,7 @@ old head stops its services when it detects the restored cluster.`,
 				s.note("Luna does not know which versions and settings the nodes run, until each node boots again")
 			}
 			if len(r.Missing) > 0 {
-				s.note("nodes can boot %s once it is packed here: luna osimage pack", strings.Join(r.Missing, ", "))
+				s.note("nodes can boot %s once it is built here: luna osimage build", strings.Join(r.Missing, ", "))
 			}
 			if len(r.Revoked) > 0 {
 				s.note("the credentials of the backup are not accepted any more: %s need new ones, see luna credential add", strings.Join(r.Revoked, ", "))

@@ -24,7 +24,7 @@ func clusterImport(a *app) *cobra.Command {
 not), or files of mongoexport. The command reads the files on this machine and imports
 all objects in one change. If one object is refused, nothing is imported. The command
 reports changed and ignored values, one line for each object. The image directories
-are not imported: copy them, then pack the osimages.
+are not imported: copy them, then build the osimages.
 
 With --dry-run, the command only prints the report and the expected changes.`,
 		Example: `  luna cluster import --dry-run /root/dump

@@ -122,7 +122,7 @@ func (s *session) printRotationTasks(ctx context.Context) error {
 	s.note("BMCs with a password of their own get a new one when their node boots, or at once: luna node bmc NODES --setup")
 	c, err := s.Cluster(ctx)
 	if err == nil && c.FrontendHTTPS {
-		s.note("nodes fetch over https, and trust the old authority: build iPXE with the new one, and pack all osimages again")
+		s.note("nodes fetch over https, and trust the old authority: build iPXE with the new one, and build all osimages again")
 	}
 	return err
 }

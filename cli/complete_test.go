@@ -88,7 +88,7 @@ func TestComplete(t *testing.T) {
 		"luna node add -n ":              "",
 		"luna node rename login1 --nn ":  "",
 		"luna network show ":             "cluster ipmi",
-		"luna osimage pack c":            "centos compute",
+		"luna osimage build c":           "centos compute",
 		"luna osimage grab ":             "--host -H centos compute",
 		"luna osimage clone compute -t ": "",
 		"luna osimage sync -n comp":      "compute",

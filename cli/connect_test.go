@@ -347,7 +347,7 @@ func TestInterruptedPackKeepsTheVersion(t *testing.T) {
 	root.SetOut(&out)
 	root.SetErr(errs)
 	code := Run(ctx, root, []string{"osimage", "pack", "compute"})
-	if code != exitInterrupted || out.String() != "0123456789abcdef\n" || !strings.Contains(errs.String(), "is packed; the other heads fetch it by themselves") {
+	if code != exitInterrupted || out.String() != "0123456789abcdef\n" || !strings.Contains(errs.String(), "is built; the other heads fetch it by themselves") {
 		t.Errorf("exit code %d\n%s%s", code, out.String(), errs.String())
 	}
 	if !strings.Contains(errs.String(), "is held by 1 of 2 required heads (h2: "+full+")\n") {

@@ -346,7 +346,7 @@ func (h *testHead) Clone(ctx context.Context, by inventory.Asker, image string, 
 	if _, err := h.Propose(ctx, by, inventory.Apply{Document: d, Mode: inventory.ModeAdd}); err != nil {
 		return err
 	}
-	progress(api.JobEvent{Phase: api.JobDone, Message: "osimage '" + r.To + "' is to be packed before nodes can boot it"})
+	progress(api.JobEvent{Phase: api.JobDone, Message: "osimage '" + r.To + "' is to be built before nodes can boot it"})
 	return nil
 }
 

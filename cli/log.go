@@ -123,7 +123,7 @@ An undo is also a change, so a second luna undo reverts the undo. To go further 
 luna undo ID for each earlier change, the newest first. An undo is refused if a later change affected the same data: undo the
 later change first.
 
-A deleted osimage is restored with its packed versions, so nodes can boot the osimage
+A deleted osimage is restored with its versions, so nodes can boot the osimage
 at once. The heads keep these versions for seven days, or until the heads need the
 disk space.`,
 		Example: `  luna undo

@@ -16,7 +16,7 @@ import (
 )
 
 func osimageCommand(a *app) *cobra.Command {
-	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage pack compute",
+	return objectCommand(a, "osimage", "Manage osimages, the operating systems of the nodes", "  luna osimage build compute",
 		osimageList(a), osimageShow(a), osimageAdd(a), exactOptions(osimageSet(a)), asChange(osimageSet(a), fieldNames("osimage")...),
 		osimageVersions(a), osimageKernels(a), osimageShell(a), osimagePack(a), osimageTest(a), osimageImport(a), osimageUnpack(a), osimageGrab(a), osimageClone(a), osimageSync(a), osimageRollback(a))
 }
@@ -55,7 +55,7 @@ func osimageShow(a *app) *cobra.Command {
 	out.showAll(c)
 	f := c.Flags()
 	f.BoolP("path", "p", false, "print the path of the image directory")
-	f.BoolP("kernver", "k", false, "print the kernels of the image directory on this head; <= marks the packed kernel")
+	f.BoolP("kernver", "k", false, "print the kernels of the image directory on this head; <= marks the kernel of the newest version")
 	f.Bool("kernopts", false, "print the kernel options (alias -o without a format)")
 	f.BoolP("grab_exclude_list", "e", false, "print the files that grab does not copy")
 	f.BoolP("grab_filesystems", "f", false, "print the file systems that grab copies")
@@ -83,7 +83,7 @@ group or a node to a version, set its key version. A version has one of these st
 				return err
 			}
 			if len(o.Versions) == 0 {
-				s.hint("osimage '%s' has no version yet: `luna osimage pack %[1]s` builds one", o.Name)
+				s.hint("osimage '%s' has no version yet: `luna osimage build %[1]s` builds one", o.Name)
 			}
 			return out.print(s.stdout(), nonNil(o.Versions), func() *view.Table { return view.VersionList(o.Versions) })
 		}),
@@ -112,7 +112,7 @@ func osimageShell(a *app) *cobra.Command {
 	c := chrootCommand(a)
 	c.Use = "shell NAME [COMMAND ARG...]"
 	c.Aliases = []string{"exec"}
-	c.Long = c.Short + ", like lchroot, whose help has the details.\nNodes get your changes after luna osimage pack."
+	c.Long = c.Short + ", like lchroot, whose help has the details.\nNodes get your changes after luna osimage build."
 	c.Example = "  luna osimage shell compute\n  luna osimage shell compute dnf -y install htop"
 	return c
 }
@@ -145,7 +145,7 @@ func osimageAdd(a *app) *cobra.Command {
 		Use:   "add NAME path=DIRECTORY [KEY=VALUE...]",
 		Short: "Add an osimage from a chroot directory on this head",
 		Long: `Add an osimage from a chroot directory on the answering head. The image directory must contain a kernel.
-Scripts and disks also need dracut. Nodes can boot the osimage after luna osimage pack.
+Scripts and disks also need dracut. Nodes can boot the osimage after luna osimage build.
 ` + aboutAssignments("osimage"),
 		Example: "  luna osimage add compute path=/opt/luna/os/compute",
 	}, "osimage", "", func(_ context.Context, _ *session, ch *fieldChanges) error {
@@ -180,7 +180,7 @@ func osimageSet(a *app) *cobra.Command {
 		Use:   "set NAME KEY=VALUE...",
 		Short: "Change the settings of osimages",
 		Long: `Change the settings of osimages. Nodes use new kernel options at their next boot, and
-keep_identity at their next installation. All other settings need luna osimage pack. Every
+keep_identity at their next installation. All other settings need luna osimage build. Every
 kernel version is accepted, because kernels can be built by hand.
 ` + aboutAssignments("osimage"),
 		Example: `  luna osimage set compute kernopts='console=ttyS0,115200 console=tty0'
@@ -192,6 +192,6 @@ kernel version is accepted, because kernels can be built by hand.
 // hintUnbuilt tells people that the nodes of an osimage have nothing to boot yet. luna status has the same warning for scripts.
 func hintUnbuilt(ctx context.Context, s *session, name string) {
 	if img, err := s.OSImage(ctx, name); err == nil && len(img.Versions) == 0 {
-		s.hint("nodes cannot boot osimage '%s' until it is built: luna osimage pack %[1]s", name)
+		s.hint("nodes cannot boot osimage '%s' until it is built: luna osimage build %[1]s", name)
 	}
 }

@@ -19,7 +19,7 @@ func osimageGrab(a *app) *cobra.Command {
 		Long: `Copy the files of a running host to the directory of an osimage on the answering head. The
 head uses rsync over ssh, as root. grab_filesystems defines the file systems to copy,
 and grab_exclude_list the files to omit. Files that do not exist on the host are
-deleted from the image directory. Pack the osimage afterwards. --dry-run prints the expected
+deleted from the image directory. Build the osimage afterwards. --dry-run prints the expected
 changes, --verbose the changes.`,
 		Example: `  luna osimage grab compute --host node001 --dry-run
   luna osimage grab compute --host node001`,
@@ -53,7 +53,7 @@ func osimageClone(a *app) *cobra.Command {
 		Use:   "clone NAME NEW --path PATH",
 		Short: "Copy an osimage and its directory",
 		Long: `Copy an osimage and its directory on the answering head. The copy has the same settings.
-Nodes can boot the copy after luna osimage pack.`,
+Nodes can boot the copy after luna osimage build.`,
 		Example: "  luna osimage clone compute test --path /opt/luna/os/test",
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
 			if r.Path, err = a.treePath(r.Path); err != nil {

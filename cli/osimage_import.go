@@ -27,7 +27,7 @@ func osimageImport(a *app) *cobra.Command {
 		Annotations: arguments("osimage"),
 		Short:       "Import a container image or a tar file, and build a version",
 		Long: `Unpack a container image or a tar file into the directory of an osimage on the answering head, and
-pack it. A missing osimage is added. SOURCE is one of:
+build it. A missing osimage is added. SOURCE is one of:
   docker://REGISTRY/IMAGE:TAG   an image in a registry, also with @sha256:DIGEST
   FILE                          an OCI or Docker archive, or a chroot as tar
   DIRECTORY                     an OCI layout

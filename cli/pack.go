@@ -29,10 +29,10 @@ func osimagePack(a *app) *cobra.Command {
 	var wait bool
 	var test imageTest
 	c := named(&cobra.Command{
-		Use:     "pack NAME",
-		Aliases: []string{"build"},
-		Short:   "Build a new version from the image directory (also: build)",
-		Long: `Pack the directory of an osimage on the answering head into a new version. The command
+		Use:     "build NAME",
+		Aliases: []string{"pack"},
+		Short:   "Build a new version from the image directory (also: pack)",
+		Long: `Build a new version from the directory of an osimage on the answering head. The command
 waits until enough heads have a copy and nodes can boot the version. Until then, nodes
 boot the previous version.
 
@@ -45,10 +45,10 @@ files are copied from the newest version. Ctrl-C cancels the build. After the bu
 Ctrl-C only ends the wait.
 
 If the image directory is not based on the newest version, the command warns. If another head
-has packed that version, the command publishes nothing without --force.`,
-		Example: `  luna osimage pack compute
-  luna osimage pack compute --rebuild --verbose
-  luna osimage pack compute --test`,
+has built that version, the command publishes nothing without --force.`,
+		Example: `  luna osimage build compute
+  luna osimage build compute --rebuild --verbose
+  luna osimage build compute --test`,
 		RunE: a.do(noDryRun(func(ctx context.Context, s *session) (err error) {
 			if r.Test, err = test.request(a, s); err != nil {
 				return err
@@ -56,7 +56,7 @@ has packed that version, the command publishes nothing without --force.`,
 			if r.CopyBoot {
 				s.warn("the initrd is copied from the image directory: nodes can install only if the initrd contains the installer of Luna")
 			}
-			p := view.NewProgress(s.cmd.ErrOrStderr(), "pack "+s.name)
+			p := view.NewProgress(s.cmd.ErrOrStderr(), "build "+s.name)
 			version, err := s.within(0).Pack(ctx, s.name, r, test.follow(p))
 			p.End()
 			test.note(s)
@@ -72,11 +72,11 @@ has packed that version, the command publishes nothing without --force.`,
 		})),
 	})
 	f := c.Flags()
-	f.BoolVarP(&r.Tree, "image", "i", false, "pack only the root file system")
-	f.BoolVarP(&r.Boot, "boot", "b", false, "pack only the kernel and the initrd")
+	f.BoolVarP(&r.Tree, "image", "i", false, "build only the root file system")
+	f.BoolVarP(&r.Boot, "boot", "b", false, "build only the kernel and the initrd")
 	f.BoolVarP(&r.CopyBoot, "copy_boot", "c", false, "copy the initrd from the image directory instead of building an initrd")
 	f.BoolVar(&wait, "wait", true, "wait until nodes can boot the version")
-	f.BoolVar(&r.Force, "force", false, "also pack an image directory that lacks the changes of another head")
+	f.BoolVar(&r.Force, "force", false, "also build from an image directory that lacks the changes of another head")
 	f.BoolVar(&r.Rebuild, "rebuild", false, "build the initrds even if they are up to date")
 	f.BoolVarP(&r.Verbose, "verbose", "v", false, "print the log of dracut also if the build succeeds")
 	test.declareOptional(c)
@@ -100,11 +100,11 @@ func waitReplicated(ctx context.Context, s *session, version string) error {
 	})
 	switch {
 	case ctx.Err() != nil:
-		s.note("version %s is packed; the other heads fetch it by themselves", version)
+		s.note("version %s is built; the other heads fetch it by themselves", version)
 		return ctx.Err()
 	case err == nil && !done:
 		return inventory.Errorf(inventory.KindUnavailable, "osimage", s.name,
-			"version %s of '%s' is packed, but %s: it can be booted as soon as enough heads hold it, see `luna osimage versions %s` and `luna head list`", version, s.name, reported, s.name)
+			"version %s of '%s' is built, but %s: it can be booted as soon as enough heads hold it, see `luna osimage versions %s` and `luna head list`", version, s.name, reported, s.name)
 	}
 	return err
 }
@@ -216,7 +216,7 @@ func versionCopies(ctx context.Context, s *session) (heads []view.ImageSync, lat
 		return nil, nil, err
 	}
 	if len(o.Versions) == 0 {
-		return nil, nil, refusef("osimage", s.name, "osimage '%s' was never packed: there is nothing to hold", s.name)
+		return nil, nil, refusef("osimage", s.name, "osimage '%s' was never built: there is nothing to hold", s.name)
 	}
 	v := o.Versions[0] // the newest version, if all are withdrawn
 	if at := slices.IndexFunc(o.Versions, func(v api.Version) bool { return v.State != api.VersionWithdrawn }); at >= 0 {

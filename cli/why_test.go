@@ -27,7 +27,7 @@ func (h *testHead) Why(_ context.Context, nodes []string) []api.Finding {
 		},
 		{
 			Rule: "warning", Nodes: []string{}, Others: []string{}, State: "cluster", Problem: "osimage 'empty' has no version that nodes can boot",
-			Cause: "osimage 'empty' has no version that nodes can boot", Evidence: []string{}, Remedies: []api.Remedy{{Command: "luna osimage pack empty"}},
+			Cause: "osimage 'empty' has no version that nodes can boot", Evidence: []string{}, Remedies: []api.Remedy{{Command: "luna osimage build empty"}},
 		},
 	}
 }
@@ -47,7 +47,7 @@ func TestWhyText(t *testing.T) {
             revert the last change before the problem
 
 osimage 'empty' has no version that nodes can boot
-  Try     luna osimage pack empty
+  Try     luna osimage build empty
 `
 	if diff := cmp.Diff(want, view.WhyText(findings)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

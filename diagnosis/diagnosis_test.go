@@ -201,7 +201,7 @@ var scenes = []scene{
 	{rule: "wrong-node-pin", document: `{"nodes": {"node001": {"version": "9999999999999999"}}}`, reports: failed(boot.StageBootRequest, "node 'node001' has version=9999999999999999"), state: api.NodeFailed},
 	{rule: "wrong-group-pin", document: `{"groups": {"compute": {"version": "9999999999999999"}}}`, reports: failed(boot.StageBootRequest, "group 'compute' has version=9999999999999999"), state: api.NodeFailed},
 	{rule: "all-withdrawn", document: `{"osimages": {"compute": {"withdrawn": "0123456789abcdef"}}}`, reports: failed(boot.StageBootRequest, "all versions of osimage 'compute' are withdrawn"), state: api.NodeFailed},
-	{rule: "image-not-packed", document: `{"groups": {"compute": {"osimage": "empty"}}}`, reports: failed(boot.StageBootRequest, "osimage 'empty' is not packed"), state: api.NodeFailed},
+	{rule: "image-not-packed", document: `{"groups": {"compute": {"osimage": "empty"}}}`, reports: failed(boot.StageBootRequest, "osimage 'empty' is not built"), state: api.NodeFailed},
 	{rule: "memory", reports: failed(boot.StagePartScript, "the installation needs 271 MiB of memory, but only 166 of 900 MiB are free"), state: api.NodeFailed},
 	{rule: "disk-missing", document: `{"groups": {"compute": {"partscript": "wipefs -a /dev/nvme0n1"}}}`, reports: failed(boot.StagePartScript, "wipefs: error: /dev/nvme0n1: No such file or directory\nthe partscript failed: exit status 1"), state: api.NodeFailed},
 	{rule: "disk-full", reports: failed(boot.StageUnpack, "write /sysroot/usr/lib/x: No space left on device"), state: api.NodeFailed},

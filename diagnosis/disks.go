@@ -23,7 +23,7 @@ var diskRules = []rule{
 		cause:   "osimage {image} lacks tools for the disk layout",
 		remedies: remedies{
 			try("lchroot {image}", "install the missing packages", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a version with the tools, on the head with the image directory", ofImage)},
+			try("luna osimage build {image}", "make a version with the tools, on the head with the image directory", ofImage)},
 	},
 	{
 		name: "disks-other-card", fields: "mac other_macs", node: lacksFirstCard, apart: true,
@@ -38,7 +38,7 @@ var diskRules = []rule{
 		heading: "a preserved file system blocks an old installer",
 		cause:   "the installer has found a preserved file system in its way: {reason}",
 		remedies: remedies{
-			try("luna osimage pack {image}", "get an installer that advises wiping only what is necessary", ofImage),
+			try("luna osimage build {image}", "get an installer that advises wiping only what is necessary", ofImage),
 			try("lpower {nodes} reset", "start the new installer", restarts, needsBMC),
 			try(adopt, "keep the system and all its data, if all disks come from one earlier node"),
 			try("luna node reinstall {nodes} {options}", "follow the advice of the old installer", reinstalls)},
@@ -88,7 +88,7 @@ var diskRules = []rule{
 		cause:   "the disk layout cannot be applied to the machine: {reason}",
 		remedies: remedies{
 			try("luna group edit {group}", "change the field disks; the node continues automatically"),
-			try("luna osimage pack {image}", "make a new version, if a tool or a driver was missing", ofImage),
+			try("luna osimage build {image}", "make a new version, if a tool or a driver was missing", ofImage),
 			try("lpower {nodes} reset", "look for the disks again", restarts, needsBMC)},
 	},
 }

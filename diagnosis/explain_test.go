@@ -100,7 +100,7 @@ func TestSelection(t *testing.T) {
 			t.Errorf("the command for node002 contains further nodes: %s", r.Command)
 		}
 	}
-	f.Cluster.Warnings = []string{"osimage 'empty' has no version that nodes can boot: luna osimage pack empty", "h2: does not answer since 2026-01-02 14:00:00"}
+	f.Cluster.Warnings = []string{"osimage 'empty' has no version that nodes can boot: luna osimage build empty", "h2: does not answer since 2026-01-02 14:00:00"}
 	if all := Explain(f); len(all) != 2 || ruleFor(t, "head-failed", all).State != stateHead {
 		t.Errorf("findings for node002 and a failed head: %+v", all)
 	}

@@ -31,7 +31,7 @@ func (s *site) headFindings() (list []api.Finding) {
 	for _, w := range s.warnings {
 		_, hasKind := finding.KindOf(w.Code)
 		i := slices.IndexFunc(rules, func(r rule) bool { return hasKind && r.name == w.Code })
-		r, m := &otherWarning, because().with("text", w.Summary())
+		r, m := &otherWarning, because().with("text", finding.Summary(w))
 		if i >= 0 {
 			r, m = &rules[i], &match{values: w.Subjects}
 		}
@@ -55,7 +55,7 @@ func (s *site) ofWarning(r *rule, m *match, w finding.Warning) api.Finding {
 		Rule: r.name, Code: w.Code, Nodes: []string{}, Others: []string{}, State: stateHead, Problem: m.fill(r.heading), Cause: m.fill(r.cause),
 		Evidence: []string{}, Remedies: m.remedies(r), Machines: []inventory.MAC{},
 	}
-	if f.Problem != w.Summary() {
+	if f.Problem != finding.Summary(w) {
 		f.Evidence = []string{w.String()}
 	}
 	if w.Code == finding.NoQuorum.Code {

@@ -11,7 +11,7 @@ var installerRules = []rule{{
 	heading: "the installer in the image is too old",
 	cause:   "the installer in osimage {image} does not support all settings of the node",
 	remedies: remedies{
-		try("luna osimage pack {image}", "make a version with the installer of this release, on the head with the image directory", ofImage),
+		try("luna osimage build {image}", "make a version with the installer of this release, on the head with the image directory", ofImage),
 		try("lpower {nodes} reset", "restart the machine, if the old installer is running", restarts, needsBMC)},
 }, {
 	name: "other-architecture", fields: "group mac osimage version withdrawn", node: hasOtherArchitecture,

@@ -18,7 +18,7 @@ func TestInstallerTooOld(t *testing.T) {
 	c.do(t, time.Hour, inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: old})
 	c.change(t, time.Hour, `{"networks": {"cluster": {"mtu": 9000}}}`)
 	f := ruleFor(t, "installer-too-old", c.explain(api.NodeState{State: api.NodeNew}))
-	if got := f.Remedies[0].Command; got != "luna osimage pack compute" {
+	if got := f.Remedies[0].Command; got != "luna osimage build compute" {
 		t.Errorf("remedy %q", got)
 	}
 }

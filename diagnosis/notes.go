@@ -12,6 +12,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/reach"
 	"github.com/clustervision/luna/internal/settings/erasure"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -111,7 +112,7 @@ func (s *site) failedChangeNotes() (notes []api.Finding) {
 				continue
 			}
 			texts = append(texts, w.Text)
-			note := s.ofWarning(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", w.Summary()), w.Warning)
+			note := s.ofWarning(&rule{name: "failed-change", heading: "{text}", cause: "{text}"}, because().with("text", finding.Summary(w.Warning)), w.Warning)
 			note.Note = true
 			notes = append(notes, note)
 		}

@@ -119,7 +119,7 @@ var requestRules = []rule{
 		cause:   "the kernel has started, and the installer sends no reports: the initrd has no driver for the network card, the kernel stops, or the switch port drops the packets of the installer, which have no VLAN tag and no LACP",
 		remedies: remedies{
 			try("luna osimage show {image}", "check the kernel modules and the kernel options of the osimage", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a new initrd", ofImage),
+			try("luna osimage build {image}", "make a new initrd", ofImage),
 			try("luna cluster listmacs", "find the switch port. "+portSettings)},
 	},
 }

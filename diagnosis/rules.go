@@ -25,7 +25,7 @@ var messageRules = []rule{
 		cause:   "the system of osimage {image} cannot start: {reason}",
 		remedies: remedies{
 			try("lchroot {image}", "repair init in the image directory, unless the postscript damages init", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a new version; the nodes continue automatically", ofImage),
+			try("luna osimage build {image}", "make a new version; the nodes continue automatically", ofImage),
 			try("luna log group/{group} --diff", "show the changes of the postscript", ofImage, ofSettings)},
 	},
 	{
@@ -84,7 +84,7 @@ var messageRules = []rule{
 		cause:   "the command {command} is missing in osimage {image}, or in its initrd",
 		remedies: remedies{
 			try("lchroot {image}", "install the package with the command in the image directory", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a new version for the nodes", ofImage)},
+			try("luna osimage build {image}", "make a new version for the nodes", ofImage)},
 	},
 	{
 		name: "script-syntax", fields: scriptFields, node: says(`(?P<line>line \d+): syntax error|unexpected end of file|unexpected EOF`),
@@ -119,7 +119,7 @@ var messageRules = []rule{
 		heading: "the download is corrupt",
 		cause:   "the node receives damaged data: the copy of a head, the memory of the machine or a network card is faulty",
 		remedies: remedies{
-			try("luna osimage pack {image}", "make a new version of the osimage", ofImage),
+			try("luna osimage build {image}", "make a new version of the osimage", ofImage),
 			try("luna node set {nodes} service=yes", "start a shell at the next boot, to test the memory of the machine", startsService)},
 	},
 	{

@@ -25,7 +25,7 @@ var secureBootRules = []rule{
 		cause:   "the heads have no signed boot loader for osimage {image}, and Secure Boot refuses the unsigned iPXE: {reason}",
 		remedies: remedies{
 			try("lchroot {image}", "install the shim and the signed GRUB in the image directory", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a version with these files", ofImage),
+			try("luna osimage build {image}", "make a version with these files", ofImage),
 			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{
@@ -43,7 +43,7 @@ var secureBootRules = []rule{
 		cause:   "the firmware does not trust the shim of osimage {image}: the shim is signed only under {issuers}, and the db of the firmware has no such CA",
 		remedies: remedies{
 			try("luna osimage rollback {image}", "return to the previous version, if the nodes have booted its shim", ofImage),
-			try("lchroot {image}", "or install a shim that the firmware trusts, and pack the osimage", ofImage, ofSettings),
+			try("lchroot {image}", "or install a shim that the firmware trusts, and build the osimage", ofImage, ofSettings),
 			try("lpower {nodes} reset", "try again. To keep the shim, first add its CA with an update or in the settings of the firmware", restarts, needsBMC)},
 	},
 	{
@@ -52,7 +52,7 @@ var secureBootRules = []rule{
 		cause:   "Secure Boot refuses the kernel of osimage {image}: {reason}",
 		remedies: remedies{
 			try("lchroot {image}", "install the signed kernel of the distribution, or sign the kernel with a key that is enrolled on the nodes", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a new version; the nodes continue automatically", ofImage)},
+			try("luna osimage build {image}", "make a new version; the nodes continue automatically", ofImage)},
 	},
 	{
 		name: "grub-initrd", fields: softwareFields, node: says(boot.MessageInitrdRefused + `[^:]*: (?P<reason>.*)`),
@@ -60,7 +60,7 @@ var secureBootRules = []rule{
 		cause:   "GRUB cannot start the kernel of osimage {image}: {reason}",
 		remedies: remedies{
 			try("luna osimage show {image}", "check the kernmodules and the dracutmodules, which enlarge the initrd", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a new version", ofImage)},
+			try("luna osimage build {image}", "make a new version", ofImage)},
 	},
 	{
 		name: "grub-without-http", fields: signedFields, node: beforeInstaller(lacksHTTP),
@@ -75,7 +75,7 @@ var secureBootRules = []rule{
 		heading: "Secure Boot refuses the shim",
 		cause:   "the machine has read the shim, and the shim does not start: the firmware does not trust the signature of the shim. The firmware lacks the UEFI CA of the shim (Microsoft has one of 2011 and one of 2023), the CA for third parties is switched off, or the shim is revoked",
 		remedies: remedies{
-			try("lchroot {image}", "install a current shim with a CA that the firmware has, and pack the osimage", ofImage, ofSettings),
+			try("lchroot {image}", "install a current shim with a CA that the firmware has, and build the osimage", ofImage, ofSettings),
 			try("lpower {nodes} reset", "restart the machine, and add or allow the UEFI CA of Microsoft in the firmware settings", restarts, needsBMC)},
 	},
 	{
@@ -84,7 +84,7 @@ var secureBootRules = []rule{
 		cause:   "the shim has read {file}, and no boot script is requested: the shim does not trust the signature of the boot loader, or the machine has revoked the boot loader (SBAT)",
 		remedies: remedies{
 			try("lchroot {image}", "update the shim and the signed GRUB in the image directory", ofImage, ofSettings),
-			try("luna osimage pack {image}", "make a new version", ofImage),
+			try("luna osimage build {image}", "make a new version", ofImage),
 			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
 	},
 	{

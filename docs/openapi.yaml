@@ -3233,7 +3233,7 @@ components:
           type: string
         initrd:
           $ref: "#/components/schemas/Initrd"
-          description: what the node loads at its next boot; only for nodes that are requested by name, and have a packed osimage
+          description: what the node loads at its next boot; only for nodes that are requested by name, and have a built osimage
         interfaces:
           additionalProperties:
             $ref: "#/components/schemas/Addresses"
@@ -4640,7 +4640,7 @@ components:
           description: name of the head
           type: string
         missing:
-          description: "osimages to pack again: the backup contains no images, and the head has no complete version"
+          description: "osimages to build again: the backup contains no images, and the head has no complete version"
           items:
             type: string
           type:
@@ -5402,7 +5402,7 @@ components:
           format: date-time
           type: string
         version:
-          description: ID of the version; a version that has failed during its pack is not among the versions
+          description: ID of the version; a version that has failed during its build is not among the versions
           type: string
         warnings:
           format: int64
@@ -5658,13 +5658,13 @@ components:
           description: nodes boot this version in place of a newer one that has failed, so the heads keep it
           type: boolean
         old_initrd:
-          description: "the initrd is from an earlier release of Luna, or was copied from the image directory: pack the osimage again"
+          description: "the initrd is from an earlier release of Luna, or was copied from the image directory: build the osimage again"
           type: boolean
         outdated:
           description: hostlist of the running nodes whose target version is a different one
           type: string
         packed_by:
-          description: head that has packed the version; missing for a version of an earlier release
+          description: head that has built the version; missing for a version of an earlier release
           type: string
         pinned_groups:
           description: hostlist of the groups whose field version has this ID
@@ -5687,7 +5687,7 @@ components:
           minimum: 0
           type: integer
         sha256:
-          description: SHA-256 of the packed root file system
+          description: SHA-256 of the archive with the root file system
           type: string
         size:
           description: "download size in bytes: root file system, kernel and initrd"
@@ -9956,7 +9956,7 @@ paths:
                   description: allow plain HTTP, and any certificate
                   type: boolean
                 no_pack:
-                  description: do not pack the image directory
+                  description: do not build a version
                   type: boolean
                 no_proxy:
                   description: hosts that need no proxy, comma separated
@@ -10032,7 +10032,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Make a container image or a tar file the directory of an osimage on this head, and pack it
+      summary: Make a container image or a tar file the directory of an osimage on this head, and build it
       tags:
         - osimages
   /v1/osimages/{name}/kernels:
@@ -10082,13 +10082,13 @@ paths:
               additionalProperties: false
               properties:
                 boot:
-                  description: pack only the kernel and the initrd
+                  description: build only the kernel and the initrd
                   type: boolean
                 copy_boot:
                   description: copy the initrd from the image directory instead of building an initrd
                   type: boolean
                 force:
-                  description: also pack an image directory that lacks the changes of another head
+                  description: also build from an image directory that lacks the changes of another head
                   type: boolean
                 rebuild:
                   description: build the initrds even if nothing that goes into them has changed
@@ -10097,7 +10097,7 @@ paths:
                   $ref: "#/components/schemas/TestOptions"
                   description: options for the route tested-pack
                 tree:
-                  description: pack only the root file system
+                  description: build only the root file system
                   type: boolean
                 verbose:
                   description: send the log of dracut also if the build succeeds
@@ -10153,7 +10153,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Pack the directory of an osimage on this head
+      summary: Build a version from the directory of an osimage on this head
       tags:
         - osimages
   /v1/osimages/{name}/rollback:
@@ -10344,7 +10344,7 @@ paths:
                   description: allow plain HTTP, and any certificate
                   type: boolean
                 no_pack:
-                  description: do not pack the image directory
+                  description: do not build a version
                   type: boolean
                 no_proxy:
                   description: hosts that need no proxy, comma separated
@@ -10440,13 +10440,13 @@ paths:
               additionalProperties: false
               properties:
                 boot:
-                  description: pack only the kernel and the initrd
+                  description: build only the kernel and the initrd
                   type: boolean
                 copy_boot:
                   description: copy the initrd from the image directory instead of building an initrd
                   type: boolean
                 force:
-                  description: also pack an image directory that lacks the changes of another head
+                  description: also build from an image directory that lacks the changes of another head
                   type: boolean
                 rebuild:
                   description: build the initrds even if nothing that goes into them has changed
@@ -10455,7 +10455,7 @@ paths:
                   $ref: "#/components/schemas/TestOptions"
                   description: options for the route tested-pack
                 tree:
-                  description: pack only the root file system
+                  description: build only the root file system
                   type: boolean
                 verbose:
                   description: send the log of dracut also if the build succeeds
@@ -10511,7 +10511,7 @@ paths:
                   - phase
                 type: object
           description: one JobEvent on each line; the last JobEvent has the phase done, or an error
-      summary: Pack an osimage, and publish the version if it passes its test
+      summary: Build an osimage, and publish the version if it passes its test
       tags:
         - osimages
   /v1/osimages/{name}/unpack:

@@ -181,7 +181,7 @@ func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
 		return inventory.NotFound("version", c.Version)
 	}
 	if boot, ok := tx.BootVersion(v.Image); ok && boot.ID == v.ID {
-		return inventory.Errorf(inventory.KindInUse, "version", c.Version, "version %s is the one that nodes boot: pack the image anew first", c.Version)
+		return inventory.Errorf(inventory.KindInUse, "version", c.Version, "version %s is the one that nodes boot: build the image anew first", c.Version)
 	}
 	switch use := usesOf(tx)[v.ID]; {
 	case use.Pins() != "":

@@ -75,7 +75,7 @@ func TestBadPlans(t *testing.T) {
 	other.Node = "node002"
 	s.heads[0].set("plan", cutting(s.planJSON()))
 	s.heads[1].set("plan", serving(200, s.planJSON()[:100]))
-	s.heads[2].set("plan", serving(404, []byte("osimage 'compute' is not packed\n")))
+	s.heads[2].set("plan", serving(404, []byte("osimage 'compute' is not built\n")))
 	s.heads[3].Close()
 	cfg := s.config(t)
 
@@ -88,7 +88,7 @@ func TestBadPlans(t *testing.T) {
 	for _, want := range []string{
 		"install.request: no head has a plan",
 		"the answer ended after", "is damaged: unexpected end of JSON input",
-		"404 Not Found: osimage 'compute' is not packed", "connection refused",
+		"404 Not Found: osimage 'compute' is not built", "connection refused",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not contain %q:\n%v", want, err)
@@ -132,7 +132,7 @@ func TestRefusedBoot(t *testing.T) {
 	}{
 		{"too old", serving(401, []byte("node 'node001': the token is of 26h ago\n")), true},
 		{"renamed", serving(400, []byte("Object 'node001' of type 'node' does not exist\n")), true},
-		{"not packed", serving(404, nil), false},
+		{"not built", serving(404, nil), false},
 		{"no head", nil, false},
 	} {
 		s := newSmallSite(t, 2)

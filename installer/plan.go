@@ -18,7 +18,7 @@ func parsePlan(data []byte, node string) (plan.Plan, error) {
 		return p, fmt.Errorf("the plan of %d bytes is damaged: %w", len(data), err)
 	}
 	if p.Version != plan.Version {
-		return p, fmt.Errorf("the plan has version %d, but this luna-install supports version %d: pack the image again to update its initrd", p.Version, plan.Version)
+		return p, fmt.Errorf("the plan has version %d, but this luna-install supports version %d: build the image again to update its initrd", p.Version, plan.Version)
 	}
 	if p.RootType == plan.RootDisk && p.Disks == nil {
 		return p, errors.New("the plan has the root on disk, but no disk layout")

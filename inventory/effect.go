@@ -55,7 +55,7 @@ func Summary(changes []Change, now *Inventory) string {
 			}
 			text := verb + describe(object, names)
 			if versions > 0 {
-				text += fmt.Sprintf(" with %d packed %s, kept for %d days", versions, plural.Form(versions, "version", "versions"), int(DeletedFor.Hours()/24))
+				text += fmt.Sprintf(" with %d %s, kept for %d days", versions, plural.Form(versions, "version", "versions"), int(DeletedFor.Hours()/24))
 			}
 			parts, verb = append(parts, text), ""
 		}
@@ -122,7 +122,7 @@ func unbootable(changes []Change, now *Inventory) []string {
 	var list []string
 	for _, c := range changes {
 		if c.Object == tOSImage && c.Before == nil && count(now.VersionsOf(c.ID)) == 0 {
-			list = append(list, fmt.Sprintf("nodes cannot boot osimage '%s' yet, because no head has a packed version of it: run `luna osimage pack %s` on the head that has its image directory", c.Name, c.Name))
+			list = append(list, fmt.Sprintf("nodes cannot boot osimage '%s' yet, because no head has a version of it: run `luna osimage build %s` on the head that has its image directory", c.Name, c.Name))
 		}
 	}
 	return list

@@ -73,8 +73,8 @@ func TestReported(t *testing.T) {
 		want string
 	}{
 		{Status{Stage: StageAddress}, ""},
-		{Status{Stage: "boot.request", Failed: true, Message: "not packed"}, "boot.request not packed"},
-		{Status{Stage: StageAddress}, "boot.request not packed"},
+		{Status{Stage: "boot.request", Failed: true, Message: "not built"}, "boot.request not built"},
+		{Status{Stage: StageAddress}, "boot.request not built"},
 		{Status{Stage: "install.success"}, "install.success "},
 		{Status{Up: true, UpSince: time.Unix(1, 0)}, "install.success "},
 		{Status{Stage: StageAddress}, "install.success "},

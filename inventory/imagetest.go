@@ -7,7 +7,7 @@ import (
 
 // TestResult is the result of luna osimage test for a version and a group. It has no output of the machine, because readers see it.
 type TestResult struct {
-	Version  string    `json:"version" doc:"ID of the version; a version that has failed during its pack is not among the versions"`
+	Version  string    `json:"version" doc:"ID of the version; a version that has failed during its build is not among the versions"`
 	Group    string    `json:"group,omitempty" doc:"name of the group at the time of the test"`
 	Time     time.Time `json:"time"`
 	Passed   bool      `json:"passed"`

@@ -104,11 +104,11 @@ func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	}
 	switch {
 	case held > 0:
-		return refuse("osimage '%s' is packed and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, inv.Replicas())
+		return refuse("osimage '%s' is built and cannot be booted yet: %d of %d heads have fetched it", image.Name, held, inv.Replicas())
 	case withdrawn != "":
-		return refuse("all versions of osimage '%[1]s' are rolled back: pack a changed image directory, or run luna osimage rollback %[1]s --to %[2]s", image.Name, withdrawn)
+		return refuse("all versions of osimage '%[1]s' are rolled back: build from a changed image directory, or run luna osimage rollback %[1]s --to %[2]s", image.Name, withdrawn)
 	}
-	return refuse("osimage '%[1]s' is not packed: luna osimage pack %[1]s", image.Name)
+	return refuse("osimage '%[1]s' is not built: luna osimage build %[1]s", image.Name)
 }
 
 // ExpandVersion returns the ID of the only version that begins with the prefix. Without such a version, the result is the prefix.

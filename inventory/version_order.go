@@ -51,5 +51,5 @@ func (c PublishVersion) CheckFollows(inv *Inventory) error {
 		return nil
 	}
 	return Errorf(KindRefused, tOSImage, o.Name,
-		"version %s has become the newest one of osimage '%s' during the build on head '%s', so this build could revert changes: see `luna log`, and pack again", newest.ID, o.Name, c.Head)
+		"version %s has become the newest one of osimage '%s' during the build on head '%s', so this build could revert changes: see `luna log`, and build again", newest.ID, o.Name, c.Head)
 }

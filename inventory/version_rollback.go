@@ -62,7 +62,7 @@ func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 			return v.ID, nil
 		}
 	}
-	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: pack a corrected image directory, or name a version with --to", image.Name)
+	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: build a corrected version, or name a version with --to", image.Name)
 }
 
 // Command returns the change of the osimage.

@@ -35,7 +35,7 @@ func (c *converter) osimages() {
 		if old.Tarball.Value != "" {
 			packed = " (the tarball and the torrent of 1.2 are not used)"
 		}
-		s.report(Warning, "copy its image directory to %s on a head, then run `luna osimage pack %s` there%s", printable(settings.Path), name, packed)
+		s.report(Warning, "copy its image directory to %s on a head, then run `luna osimage build %s` there%s", printable(settings.Path), name, packed)
 		c.doc.OSImages[name] = inventory.Whole(settings)
 	}
 }

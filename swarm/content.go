@@ -351,7 +351,7 @@ func (c *content) verify(ctx context.Context) {
 		c.advance(func() { c.hashed = i + 1 })
 	}
 	if got := hex.EncodeToString(h.Sum(nil)); got != c.desc.SHA256 {
-		_ = c.fail(fmt.Errorf(released.WrongSum+" %s, not %s, although all pieces are right: the descriptor is wrong: pack the image again",
+		_ = c.fail(fmt.Errorf(released.WrongSum+" %s, not %s, although all pieces are right: the descriptor is wrong: build the image again",
 			got, c.desc.SHA256))
 		return
 	}

@@ -100,7 +100,7 @@ func (s importSite) first(t *testing.T) {
 	if err != nil {
 		t.Fatal(err, out)
 	}
-	for _, words := range []string{"import compute: unpack ", "no SSH server", "no program /sbin/init", "unmask getty.target", "nodes also get /usr/share/GeoIP:", "packing " + s.tree + "\n"} {
+	for _, words := range []string{"import compute: unpack ", "no SSH server", "no program /sbin/init", "unmask getty.target", "nodes also get /usr/share/GeoIP:", "building the root file system from " + s.tree + "\n"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
 		}
@@ -139,8 +139,8 @@ func (s importSite) failures(t *testing.T) {
 		jobFails(t, err, words)
 	}
 	badKernel := s.push(t, "bad", "5.14.0-2", `printf '\037\213' >usr/lib/modules/5.14.0-2/vmlinuz`)
-	fails("pack osimage 'compute'", "compute", badKernel)
-	fails("pack osimage 'new'", "new", badKernel)
+	fails("build osimage 'compute'", "compute", badKernel)
+	fails("build osimage 'new'", "new", badKernel)
 	fails("the image has no kernel with modules", "compute", s.push(t, "none", "5.14.0-2", "rm -r usr/lib/modules"))
 	shell(t, dir, "mkdir -p ww/el9; cp -a "+s.tree+" ww/el9/rootfs; tar -C ww -cf nested.tar el9; printf 070701 | gzip >rootimg.cpio.gz")
 	fails("below the directory 'el9/rootfs'", "compute", dir+"/nested.tar")

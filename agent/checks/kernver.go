@@ -66,5 +66,5 @@ func missingKernel(osimage, tree, version string) []string {
 	if err != nil || slices.Contains(have, version) { // an error: the tree is on a remote head, or packing reports the error
 		return nil
 	}
-	return []string{fmt.Sprintf("osimage '%s' cannot be packed with kernver %s: %s has no such kernel, it has %s", osimage, version, tree, strings.Join(have, ", "))}
+	return []string{fmt.Sprintf("osimage '%s' cannot be built with kernver %s: %s has no such kernel, it has %s", osimage, version, tree, strings.Join(have, ", "))}
 }

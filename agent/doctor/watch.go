@@ -112,7 +112,7 @@ func (d *Doctor) ConflictFindings(ctx context.Context, nodes []string) (warnings
 	}
 	found := conflicts(ctx, inv, self, func(n *inventory.Network) map[netip.Addr]holder { return holdersOf(inv, n, nodes) })
 	for _, w := range warningsIn(found) {
-		warnings = append(warnings, w.From(self.Name))
+		warnings = append(warnings, finding.From(self.Name, w))
 	}
 	return warnings
 }

@@ -33,7 +33,7 @@ func installerFor(configured, arch string) (string, error) {
 func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) {
 	const effect = "so nodes can boot only diskless: for scripts, disks and the service shell"
 	if !initrd.HasDracut(p.osimage.Path) {
-		return "the image has no dracut, " + effect + ", install dracut in the image and pack again", nil
+		return "the image has no dracut, " + effect + ", install dracut in the image and build again", nil
 	}
 	if p.arch == "" || p.arch == runtime.GOARCH {
 		return "", nil
@@ -59,5 +59,5 @@ func (p *packer) withoutDracut(ctx context.Context) (warning string, err error) 
 	if need != "" {
 		return "", fmt.Errorf("%s: %w. The nodes need dracut, because %s", cause, failure, need)
 	}
-	return fmt.Sprintf("%s, %s, %s, and pack again", cause, effect, sandbox.EmulatorAdvice), nil
+	return fmt.Sprintf("%s, %s, %s, and build again", cause, effect, sandbox.EmulatorAdvice), nil
 }

@@ -26,7 +26,7 @@ func (p *packer) check() error {
 		return err
 	}
 	if old := cmp.Or(p.oldBoot, p.oldTree); old != nil && old.Arch != "" && old.Arch != p.arch {
-		return fmt.Errorf("version %s is for %s, but the image is for %s: pack all of it", old.ID, old.Arch, cmp.Or(p.arch, "an unknown architecture"))
+		return fmt.Errorf("version %s is for %s, but the image is for %s: build all of it", old.ID, old.Arch, cmp.Or(p.arch, "an unknown architecture"))
 	}
 	warnings, err := imagecheck.Check(image)
 	p.warnings = append(p.warnings, warnings...)

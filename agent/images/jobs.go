@@ -58,7 +58,7 @@ func (i *Images) Clone(ctx context.Context, by inventory.Asker, name string, r a
 	for _, w := range omissions(ctx, from.Path, "the copy") {
 		progress(api.JobEvent{Phase: "warning", Message: w})
 	}
-	return i.finish(ctx, by, add, progress, api.JobEvent{Message: "osimage '" + r.To + "' must be packed before nodes can boot it"})
+	return i.finish(ctx, by, add, progress, api.JobEvent{Message: "osimage '" + r.To + "' must be built before nodes can boot it"})
 }
 
 // needTree refuses an osimage whose tree is missing on the local head, and names the remedy.

@@ -320,7 +320,7 @@ func (k *keeper) explainLoss(v *inventory.ImageVersion, sha256 string, err error
 	if o, ok := k.mesh.View().OSImageByID(v.Image); ok {
 		name = o.Name
 	}
-	err = fmt.Errorf("%w (%w): nodes cannot boot it: run `luna osimage pack %s` on the head that has the image directory", errNoCopy, k.fault(sha256), name)
+	err = fmt.Errorf("%w (%w): nodes cannot boot it: run `luna osimage build %s` on the head that has the image directory", errNoCopy, k.fault(sha256), name)
 	if aside := k.store.AsidePath(sha256); exists(aside) {
 		err = fmt.Errorf("%w; the damaged file is kept as %s", err, aside)
 	}

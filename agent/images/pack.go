@@ -49,7 +49,7 @@ func (i *Images) Pack(ctx context.Context, by inventory.Asker, name string, r ap
 	limited, cancel := context.WithTimeout(ctx, cleanupTime)
 	defer cancel()
 	if !i.lockPacking(limited, func(api.JobEvent) {}) { // after an event, a refusal would have the HTTP status 200
-		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is packing an image already: wait until it is done", i.mesh.Name)
+		return inventory.Errorf(inventory.KindRefused, "osimage", name, "head '%s' is building an image already: wait until it is done", i.mesh.Name)
 	}
 	defer i.packing.Unlock()
 	_ = i.mesh.CatchUp(ctx) // the state machine refuses a pack that has missed a version
@@ -129,7 +129,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 	}
 	before, err := p.store.List()
 	if err != nil {
-		return fmt.Errorf("pack osimage '%s': %w", o.Name, err)
+		return fmt.Errorf("build osimage '%s': %w", o.Name, err)
 	}
 	v, err := p.pack(ctx)
 	if errors.Is(err, unix.ENOSPC) && p.removeDeleted(ctx, func() bool { return false }) {
@@ -146,7 +146,7 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 	}
 	if err != nil {
 		p.discard(v, before)
-		return fmt.Errorf("pack osimage '%s': %w", o.Name, err)
+		return fmt.Errorf("build osimage '%s': %w", o.Name, err)
 	}
 	d, err := lineage.Pack{Inventory: p.start, OSImage: o, Head: p.mesh.Name, Origin: origin, BootOnly: r.Boot, Force: r.Force}.Decide(v)
 	if err == nil {
@@ -312,7 +312,7 @@ func isDynamic(program []byte) bool {
 }
 
 func (p *packer) packTree(ctx context.Context, v *inventory.ImageVersion) error {
-	p.progress(api.JobEvent{Phase: "tree", Message: "packing " + p.osimage.Path})
+	p.progress(api.JobEvent{Phase: "tree", Message: "building the root file system from " + p.osimage.Path})
 	var warnings []string
 	examined := func(found artifact.Omissions, err error) { warnings = omissionWarnings(found, err, "the version") }
 	progress := func(done, total int64) { p.progress(api.JobEvent{Phase: "tree", Done: done, Total: total}) }

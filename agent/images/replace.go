@@ -118,7 +118,7 @@ func (j *treeJob) protect(ctx context.Context) error {
 			return err
 		}
 	}
-	return j.refuse("'%s' has changes that no version of osimage '%s' contains: keep them with luna osimage pack or luna osimage clone, or discard them with --force", j.path, j.name)
+	return j.refuse("'%s' has changes that no version of osimage '%s' contains: keep them with luna osimage build or luna osimage clone, or discard them with --force", j.path, j.name)
 }
 
 // packedTree describes the artifact that a pack of a tree would give.

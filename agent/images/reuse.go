@@ -22,18 +22,18 @@ func (p *packer) reuse(r api.PackRequest) error {
 		return inventory.Errorf(inventory.KindRefused, "osimage", name, format, args...)
 	}
 	if r.Tree && r.Boot {
-		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "choose only the image or only the boot files: without an option, both are packed")
+		return inventory.Errorf(inventory.KindInvalid, "osimage", name, "choose only the image or only the boot files: without an option, both are built")
 	}
 	newest, ok := inventory.NewestVersion(p.start, p.osimage)
 	if !ok {
-		return refuse("osimage '%s' was never packed: pack all of it first", name)
+		return refuse("osimage '%s' was never built: build all of it first", name)
 	}
 	here, _ := p.held(newest.ID)
 	switch {
 	case artifact.HasOldTrailer(p.store.Path(newest.Root.SHA256)):
-		return refuse("version %s of osimage '%s' has the format of an older release: pack all of it", newest.ID, name)
+		return refuse("version %s of osimage '%s' has the format of an older release: build all of it", newest.ID, name)
 	case !here:
-		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or pack where it was packed", newest.ID, name)
+		return refuse("this head does not hold version %s of osimage '%s' yet: wait for it, or build where it was built", newest.ID, name)
 	case r.Tree:
 		p.oldBoot = newest
 	default:
@@ -57,7 +57,7 @@ func checkKernel(p *packer, v *inventory.ImageVersion) error {
 	case p.oldBoot != nil:
 		return k.MayKeepBoot(p.osimage.Name, p.oldBoot)
 	case v.Kernel.SHA256 != "" && v.Kernel.SHA256 != k.SHA256:
-		return fmt.Errorf("%s has changed during the build: pack again", p.kernel.Image)
+		return fmt.Errorf("%s has changed during the build: build again", p.kernel.Image)
 	case p.oldTree != nil:
 		k.Modules = moduleFingerprints(p.osimage.Path)[k.Version]
 		return k.MayKeepRoot(p.osimage.Name, p.oldTree)

@@ -22,7 +22,7 @@ func (i *Images) TestImage(ctx context.Context, _ inventory.Asker, name string, 
 		return inventory.NotFound("osimage", name)
 	}
 	if len(inv.SortedVersions(o.ID)) == 0 {
-		return inventory.Errorf(inventory.KindRefused, "osimage", name, "osimage '%[1]s' has no version: run luna osimage pack %[1]s --test", name)
+		return inventory.Errorf(inventory.KindRefused, "osimage", name, "osimage '%[1]s' has no version: run luna osimage build %[1]s --test", name)
 	}
 	v, err := heldVersion(i, name, r.Version)
 	if err != nil {

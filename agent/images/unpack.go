@@ -63,13 +63,13 @@ func heldVersion(i *Images, name, id string) (*inventory.ImageVersion, error) {
 	}
 	switch {
 	case all == nil:
-		return refuse(inventory.KindRefused, "osimage '%s' was never packed, so there is no version to unpack: use the head that has the image directory, or luna osimage import", name)
+		return refuse(inventory.KindRefused, "osimage '%s' was never built, so there is no version to unpack: use the head that has the image directory, or luna osimage import", name)
 	case !ok || v.Image != o.ID:
 		return refuse(inventory.KindNotFound, "osimage '%s' has no such version: choose one of [%s] with --version", name, strings.Join(all, ", "))
 	case i.mesh.Config.Witness:
 		return refuse(inventory.KindRefused, "head '%s' is a witness and holds no images: use another head", i.mesh.Name)
 	case !slices.Contains(here, v.ID) && len(v.Holders) == 0:
-		return refuse(inventory.KindUnavailable, "no head holds version %s of osimage '%s': pack or import the osimage again", v.ID, name)
+		return refuse(inventory.KindUnavailable, "no head holds version %s of osimage '%s': build or import the osimage again", v.ID, name)
 	case !slices.Contains(here, v.ID):
 		return refuse(inventory.KindUnavailable, "head '%s' does not hold version %s of osimage '%s' yet: wait until it has fetched the version, or choose one of [%s] with --version",
 			i.mesh.Name, v.ID, name, strings.Join(here, ", "))

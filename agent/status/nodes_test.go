@@ -57,9 +57,9 @@ func TestReviewNodes(t *testing.T) {
 			want:   "failed install.partscript: exit status 1",
 		},
 		"no image": {
-			status: &status{Stage: boot.StageBootRequest, Failed: true, Message: "osimage 'compute' is not packed"},
+			status: &status{Stage: boot.StageBootRequest, Failed: true, Message: "osimage 'compute' is not built"},
 			state:  api.NodeFailed,
-			want:   "failed boot.request: osimage 'compute' is not packed",
+			want:   "failed boot.request: osimage 'compute' is not built",
 		},
 		"a stage that has just begun": {
 			status: &status{Stage: boot.StageBootRequest, Time: reviewed.Add(4 * ago)},

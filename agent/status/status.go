@@ -74,7 +74,7 @@ func (r *Reporter) Heads(ctx context.Context) ([]api.Head, error) {
 			ClockAhead: clocks[h.Name].Ahead.Seconds(), Disks: append([]api.Disk{}, s.Disks...), Findings: finding.OfHead(h.Name, s.Findings, s.Warnings),
 		}
 		if text := wrongClocks[h.Name]; text != "" {
-			w.Findings = append(w.Findings, finding.HeadClock.New(text, nil).From(h.Name))
+			w.Findings = append(w.Findings, finding.From(h.Name, finding.HeadClock.New(text, nil)))
 		}
 		if p, ok := members[h.Name]; ok {
 			w.State, w.Since = string(p.State), p.Since
@@ -89,7 +89,7 @@ func (r *Reporter) Heads(ctx context.Context) ([]api.Head, error) {
 			w.Networks = append(w.Networks, NetworksOf(inv, h)...)
 			if !answered {
 				text := fmt.Sprintf("is alive, but has not answered head '%s' within %s: check its clock, its firewall (port %d) and its log", m.Name, mesh.StatusTimeout, h.APIPort)
-				w.Findings = append(w.Findings, finding.HeadCutOff.New(text, nil).From(h.Name))
+				w.Findings = append(w.Findings, finding.From(h.Name, finding.HeadCutOff.New(text, nil)))
 			}
 		}
 		w.Warnings = []string{}

@@ -27,7 +27,7 @@ func setWarnings(s *api.ClusterStatus, lists ...[]finding.Warning) {
 func (r *Reporter) headWarnings(s api.ClusterStatus) (all []finding.Warning) {
 	for _, h := range s.Heads {
 		if kind, text := absence(h, s.Asked); kind != nil {
-			all = append(all, kind.New(text, nil).From(h.Name))
+			all = append(all, finding.From(h.Name, kind.New(text, nil)))
 		}
 		all = append(all, h.Findings...)
 	}
@@ -90,7 +90,7 @@ func failedRedeployments(inv *inventory.Inventory) []finding.Warning {
 	}
 	nodes := inventory.CompressHostlist(names)
 	w := finding.New("failed-redeployment", "the redeployment of "+nodes+" has failed", finding.Subjects{"nodes": nodes})
-	return []finding.Warning{w.EndingWith("luna why " + nodes)}
+	return []finding.Warning{finding.EndingWith(w, "luna why "+nodes)}
 }
 
 // expiringCredentials describes the credentials with an end within 30 days and without a successor of the same name and role.

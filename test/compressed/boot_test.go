@@ -21,7 +21,7 @@ func TestBoot(t *testing.T) {
 	imagetest.Run(t, "setfacl", "-m", "u:nobody:-", tree+"/srv/dir")
 	c := newCluster(t, tree)
 	c.luna("osimage", "pack", "compute")
-	const remedy = "luna osimage pack compute"
+	const remedy = "luna osimage build compute"
 	for _, command := range []string{"group set compute root=compressed", "cluster status", "node show " + node} {
 		if out := c.luna(strings.Fields(command)...); !strings.Contains(out, remedy) {
 			t.Errorf("luna %s does not advise a pack:\n%s", command, out)

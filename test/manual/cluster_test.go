@@ -18,7 +18,7 @@ luna network add cluster network=10.30.0.0/16 dhcp_range=10.30.128.1-10.30.140.2
 luna network add ipmi network=10.31.0.0/16
 luna bmcsetup add base user=` + bmcUser + ` password=` + bmcPassword + `
 luna osimage add compute path=/opt/luna/os/compute
-luna osimage pack compute
+luna osimage build compute
 luna group add compute osimage=compute BOOTIF=cluster BMC=ipmi bmcsetup=base
 for i in 1 2 3 4; do luna node add node00$i group=compute mac=52:54:00:00:00:0$i setupbmc=no; done
 luna node list --known-hosts >.ssh/known_hosts

@@ -92,7 +92,7 @@ func TestMemtestOnce(t *testing.T) {
 	c.shell(steps[0])
 	normalBoot := `node001 cannot boot yet\s+osimage 'compute'`
 	if soak.Size(0, 1) > 0 {
-		c.shell("luna osimage pack compute")
+		c.shell("luna osimage build compute")
 		normalBoot = `OS-READY`
 	}
 	c.prints("! luna node netboot node[001-002] memtest --restart --timeout 2s", "nothing was changed")

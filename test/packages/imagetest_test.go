@@ -94,7 +94,7 @@ func imageTest(t *testing.T, dist string) {
 		echo 'secret of {{.Node.Name}}' | luna file add /etc/secret content=@/dev/stdin secret=yes template=yes
 		luna account add ann uid=2000
 		luna group set compute 'kernopts=console=ttyS1 mitigations=off'
-		luna osimage pack compute`)
+		luna osimage build compute`)
 	const traces = `luna export; luna log; luna node show node001; ls -A /var/lib/luna /var/lib/luna/artifacts /tmp; ip -brief link; grep -c . /proc/mounts`
 	before := h.run("sh", "-ec", traces)
 	t.Run("Refusals", func(t *testing.T) { refusals(h.in(t)) })
@@ -112,10 +112,10 @@ func imageTest(t *testing.T, dist string) {
 func refusals(h tester) {
 	h.expect(2, "luna osimage test compute --memory 99999999", `needs \d+ MiB of memory, and only \d+ MiB are free`)
 	h.expect(255, "luna osimage test compute --group none", "none")
-	h.expect(2, "luna osimage pack compute --check true", "--check needs --test")
+	h.expect(2, "luna osimage build compute --check true", "--check needs --test")
 	const hide = `hide() { mv $1 $1.gone; trap "mv $1.gone $1" EXIT; }; hide `
 	h.expect(2, hide+"/usr/share/OVMF; luna osimage test compute --firmware uefi", "install the package ovmf")
-	h.expect(1, hide+"/usr/bin/qemu-system-x86_64; luna osimage pack compute --test", `^ERROR.* install the package qemu-system-x86`)
+	h.expect(1, hide+"/usr/bin/qemu-system-x86_64; luna osimage build compute --test", `^ERROR.* install the package qemu-system-x86`)
 }
 
 func passes(h tester) {
@@ -166,13 +166,13 @@ func failedPack(h tester) {
 		}
 	}
 	h.expect(0, "ls /var/lib/luna/artifacts >/root/artifacts; echo PermitRootLogn yes >>$TREE/etc/ssh/sshd_config")
-	h.background("luna osimage pack compute --image --test")
+	h.background("luna osimage build compute --image --test")
 	bootsOld()
 	h.until("the pack has ended", "test -s /root/status")
 	h.expect(1, "cat /root/out; exit $(cat /root/status)", "sshd refuses its configuration: .*PermitRootLogn", "Nodes do not get this version")
 	bootsOld()
 	h.expect(0, "ls /var/lib/luna/artifacts | diff - /root/artifacts; luna osimage show compute", "failed at login, not available to nodes")
-	h.expect(0, "luna osimage pack compute --image", `warning: version \w+ has failed its last test`)
+	h.expect(0, "luna osimage build compute --image", `warning: version \w+ has failed its last test`)
 }
 
 func soakPackages(t *testing.T) (dist string) {
@@ -189,7 +189,7 @@ func TestBrokenImages(t *testing.T) {
 	image, err := lab.SecureBootTree(t.Context(), labtest.Log(t))
 	must(t, err)
 	h := newTester(t, dist, image)
-	h.expect(0, "luna osimage pack compute")
+	h.expect(0, "luna osimage build compute")
 	// The certificate table is entry 4 in the data directories of a PE32+ file.
 	const unsign = `k=$(ls $TREE/boot/vmlinuz-*); dd if=/dev/zero of=$k bs=1 count=8 conv=notrunc seek=$(($(od -An -j60 -N4 -tu4 $k) + 168))`
 	for _, c := range [][3]string{
@@ -216,7 +216,7 @@ func TestBrokenImages(t *testing.T) {
 	} {
 		t.Run(c[0], func(t *testing.T) {
 			h.in(t).expect(1, "G="+c[0]+" parts=--image; rsync -aH --delete "+image+"/ $TREE/; luna group add $G -o compute -N cluster\n"+
-				c[1]+"\nluna osimage pack compute $parts --test --group $G \"$@\"", "has failed the check .*"+c[2])
+				c[1]+"\nluna osimage build compute $parts --test --group $G \"$@\"", "has failed the check .*"+c[2])
 		})
 	}
 }
@@ -248,6 +248,6 @@ func TestGoodImages(t *testing.T) {
 	t.Run("NetworkManager", func(t *testing.T) {
 		recipe := labtest.Recipe{Suite: "trixie", Packages: []string{"network-manager"}}
 		pass(newTester(t, dist, recipe.Tree(t, recipesPage)), `chroot $TREE dpkg --purge ifupdown; luna group set compute root=compressed
-			luna osimage pack compute --test --check 'nmcli -g NAME connection show --active | grep BOOTIF'`, `ok +root +overlay`)
+			luna osimage build compute --test --check 'nmcli -g NAME connection show --active | grep BOOTIF'`, `ok +root +overlay`)
 	})
 }

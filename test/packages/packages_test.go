@@ -232,7 +232,7 @@ func packAndBoot(t *testing.T, h head, l *lab.Lab, image string, debs []string) 
 	h.run("sh", "-c", "test -e /dev/fuse || mknod /dev/fuse c 10 229") // as on a server; the containers of other tests pack without it
 	start := time.Now()
 	h.run("luna", "osimage", "change", "compute", "--kernmodules", "ipmi_si,virtio_net,mlx_en,igb_uio")
-	out, err := h.Run(labtest.Context(t, 3*time.Minute), "sh", "-c", "luna osimage pack compute 2>&1")
+	out, err := h.Run(labtest.Context(t, 3*time.Minute), "sh", "-c", "luna osimage build compute 2>&1")
 	if err != nil {
 		t.Fatalf("%v\n%s\n%s", err, out, h.output("journalctl", "--no-pager", "-n", "60", "-u", "luna"))
 	}
@@ -240,7 +240,7 @@ func packAndBoot(t *testing.T, h head, l *lab.Lab, image string, debs []string) 
 	if !regexp.MustCompile(`(?s)pack compute: kernel: (6\.\S+)\n.*pack compute: warning: kernel 6\.\S+ has no driver 'mlx_en', 'igb_uio'\n`).MatchString(out) {
 		t.Errorf("the output has no kernel version or no missing drivers:\n%s", out)
 	}
-	if again := h.run("sh", "-c", "luna osimage pack compute 2>&1"); strings.Count(again, "initrd is up to date") != 2 {
+	if again := h.run("sh", "-c", "luna osimage build compute 2>&1"); strings.Count(again, "initrd is up to date") != 2 {
 		t.Errorf("with the restrictions of the unit, a second pack builds an initrd:\n%s", again)
 	}
 

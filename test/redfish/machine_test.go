@@ -20,7 +20,7 @@ func TestMachine(t *testing.T) {
 	// On a busy host, systemd would give up the serial port after 90 seconds.
 	_, err := r.Heads[0].Luna(t.Context(), "osimage", "set", "compute", "kernopts=console=ttyS0 quiet systemd.default_device_timeout_sec=1800")
 	must(t, err)
-	r.ok(0, "luna osimage pack compute")
+	r.ok(0, "luna osimage build compute")
 
 	mac := net.HardwareAddr{0x52, 0x54, 0, 0, 0, 1}
 	started := make(chan *lab.Machine, 2)

@@ -30,7 +30,7 @@ ssh-keygen -q -N '' -t ed25519 -f etc/ssh/ssh_host_ed25519_key
 printf '#!/bin/sh\n[ "$1" = is-active ] && pidof "$2"\n' >usr/bin/systemctl; chmod +x usr/bin/systemctl
 luna network add cluster network=10.30.0.0/16 dhcp_range=10.30.128.1-10.30.140.255
 luna osimage add compute -p $PWD
-luna osimage pack compute
+luna osimage build compute
 luna bmcsetup add base -u admin -p sesame
 luna group add compute osimage=compute BOOTIF=cluster BMC=cluster bmcsetup=base vars.cpus=1
 `

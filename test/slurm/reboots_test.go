@@ -59,7 +59,7 @@ func (f *fleet) setOptions(ctx context.Context, options string) {
 // pack changes the tree, and waits until the nodes want the new version.
 func (f *fleet) pack(ctx context.Context, change string) {
 	f.run(ctx, `wanted() { luna node show node001 -o json | grep wanted_version; }
-old=$(wanted); cd /var/lib/luna/tree; `+change+`; luna osimage pack compute
+old=$(wanted); cd /var/lib/luna/tree; `+change+`; luna osimage build compute
 while test "$(wanted)" = "$old"; do sleep 0.2; done`)
 }
 

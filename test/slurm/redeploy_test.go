@@ -36,7 +36,7 @@ func checkRedeploy(ctx context.Context, h *head, node *lab.Machine, job func(str
 	h.show(ctx, "osimage show compute", &image)
 	tree := "tree=" + image.Path + "\n"
 	kernel := h.run(ctx, tree+"set -- "+job("uname -r")+"\n"+otherKernel)
-	h.run(ctx, "luna osimage set compute kernver="+kernel+"; luna osimage pack compute")
+	h.run(ctx, "luna osimage set compute kernver="+kernel+"; luna osimage build compute")
 	firmwareStarts := strings.Count(node.Console(), "SeaBIOS")
 
 	// The job ends after Slurm has accepted the reboot.
@@ -66,7 +66,7 @@ until test -e began; do sleep 1; done`)
 		t.Errorf("the command line %q is not that of the boot script:\n%s", args, script)
 	}
 
-	h.run(ctx, tree+brokenInit+"\nluna osimage pack compute; luna node add node002 group=compute mac=52:54:00:00:00:02")
+	h.run(ctx, tree+brokenInit+"\nluna osimage build compute; luna node add node002 group=compute mac=52:54:00:00:00:02")
 	out, err := h.try(ctx, "luna node redeploy %compute --kexec --force --timeout "+(took*3/2).Round(time.Second).String())
 	t.Log(out, err)
 	want := regexp.MustCompile(`(?s)node001: failed: not back within .*: installed, but .*\nnode002: pending\nstopped: the canary node001 has failed\n.*` +

@@ -84,3 +84,9 @@ export function replace(box, ...children) {
 	for (const s of box.querySelectorAll("summary")) s.parentNode.open = open.has(key(s));
 	if (focus) [...box.querySelectorAll("a, button, summary, [tabindex]")].find(e => key(e) === focus)?.focus({preventScroll: true});
 }
+
+/**
+ * Returns the beginning of the ID of an image version, as luna prints it.
+ * @param {string} id
+ */
+export const shortID = id => id.slice(0, 8);

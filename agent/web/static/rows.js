@@ -1,7 +1,7 @@
 // @ts-check
 // The rows of the table of nodes. A refresh touches only the cells that have changed, so it disturbs neither a screen reader nor selected text.
 
-import {el, nodeLink} from "./dom.js";
+import {el, nodeLink, shortID} from "./dom.js";
 import {badge} from "./grid.js";
 
 /**
@@ -26,7 +26,7 @@ export const columns = {name: "Name", state: "State", group: "Group", osimage: "
  */
 function cellsOf(node) {
 	const missing = () => el("span", {class: "soft"}, "–");
-	const version = node.version ? el("code", {}, node.version.slice(0, 12)) : missing();
+	const version = node.version ? el("code", {}, shortID(node.version)) : missing();
 	const addresses = node.addresses?.map(a => el("div", {}, el("code", {}, a.address), " ", a.interface !== "BOOTIF" && el("small", {}, a.interface)));
 	const macs = node.macs?.map(mac => el("div", {}, el("code", {}, mac)));
 	return [

@@ -1,6 +1,6 @@
 // The views of the page. A view is a list of panels. A panel has a path of the API, and a function that shows the answer.
 
-import {bytes, command, duration, el, nodeLink, nodeLinks, replace, table, time} from "./dom.js";
+import {bytes, command, duration, el, nodeLink, nodeLinks, replace, shortID, table, time} from "./dom.js";
 import {badge, newGrid, states} from "./grid.js";
 import {noNodes, tablePanel} from "./nodes.js";
 import {tableLink} from "./query.js";
@@ -95,7 +95,7 @@ const progressPanel = () => panel("Target versions", "/v1/overview", o => o.grou
 	table(["Group", "Progress", "Booting", "Outdated", "Problems", "Other", "Target version"], o.groups.map(g => [
 		g.group,
 		[el("div", {class: "nowrap"}, `${g.current.toLocaleString()} of ${g.nodes.toLocaleString()}`), el("progress", {max: g.nodes, value: g.current, "aria-label": g.group})],
-		g.booting, g.outdated, g.problems, g.nodes - g.current - g.booting - g.outdated - g.problems, g.wanted.map(id => id.slice(0, 12)).join(", ") || "none",
+		g.booting, g.outdated, g.problems, g.nodes - g.current - g.booting - g.outdated - g.problems, g.wanted.map(shortID).join(", ") || "none",
 	])), "full");
 
 const changesPanel = (limit, size) => panel("Recent changes", "/v1/log?check_undo=true&limit=" + limit, entries =>
@@ -206,9 +206,9 @@ const headsPanel = () => panel("Heads", "/v1/status", s => [
 
 const imagesPanel = () => panel("Images", "/v1/osimages", images =>
 	images.length === 0 ? [none("There are no images yet."), command("luna osimage add NAME path=DIRECTORY")] : images.map(i => el("div", {}, el("h3", {}, i.name),
-		i.versions.length === 0 ? command("luna osimage pack " + i.name, `builds the first version, on the head with ${i.path}`) :
+		i.versions.length === 0 ? command("luna osimage build " + i.name, `builds the first version, on the head with ${i.path}`) :
 			table(["Version", "Built", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
-				v.id.slice(0, 12), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
+				shortID(v.id), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
 				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "rolled back"}[v.state] +
 					(v.failed_on ? "; failed on " + v.failed_on : v.result ? "; " + v.result : ""), v.heads.join(", "),
 				[v.pinned_groups && "group " + v.pinned_groups, v.pinned_nodes].filter(Boolean).join(", "),

@@ -246,7 +246,7 @@ def wait_replicated(task, version):
     path = url("/v1/osimages/%s", task.name)
     while any(v["id"] == version and v["state"] == "replicating" for v in task.client.get(path)["versions"]):
         if time.monotonic() > deadline:
-            text = "version %s of '%s' is packed, but too few heads hold it: see `luna head list`" % (version, task.name)
+            text = "version %s of '%s' is built, but too few heads hold it: see `luna head list`" % (version, task.name)
             raise Refused("unavailable", text, task.noun, task.name)
         time.sleep(REPLICATE_POLL)
 

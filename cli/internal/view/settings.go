@@ -124,14 +124,14 @@ func BMCSetupSettings(b api.BMCSetup) *Table {
 func OSImageSettings(o api.OSImage) *Table {
 	t := Settings("osimage", o)
 	if len(o.Versions) == 0 {
-		t.Add("Versions", "none: luna osimage pack "+o.Name)
+		t.Add("Versions", "none: luna osimage build "+o.Name)
 	} else {
 		t.Add("Versions", fmt.Sprintf("%d (see luna osimage versions %s)", len(o.Versions), o.Name))
 	}
 	if v, ok := bootVersion(o); ok {
 		t.Add("Nodes boot", fmt.Sprintf("%s, built %s, %s", v.ID, shortTime(v.Created), size(v.Size)))
 		if v.OldInitrd {
-			t.Add("Initrd", "from an earlier release, or copied: luna osimage pack "+o.Name)
+			t.Add("Initrd", "from an earlier release, or copied: luna osimage build "+o.Name)
 		}
 	}
 	t.Add("Tests", withTests(map[string]any{}, o)["tests"])

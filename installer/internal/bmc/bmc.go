@@ -118,7 +118,7 @@ func (b bmcSetup) callWithInput(ctx context.Context, input string, args ...strin
 	for try := 1; ; try++ {
 		out, err := b.execute(ctx, input, b.ipmitool, args...)
 		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
-			return "", errors.New("ipmitool is not in the initrd: install ipmitool in the osimage and pack the osimage again")
+			return "", errors.New("ipmitool is not in the initrd: install ipmitool in the osimage and build the osimage again")
 		}
 		if err == nil || isFinal(out, err) || try == 3 || wait.Sleep(ctx, b.pause) != nil {
 			return out, err

@@ -67,7 +67,7 @@ func (p *packer) run(ctx context.Context, tree string, w io.Writer) (Summary, er
 		err = fmt.Errorf("the artifact of %d MiB of files does not fit: %w", p.progress.total>>20+1, err)
 	}
 	if err != nil {
-		return Summary{}, fmt.Errorf("pack %s: %w", tree, err)
+		return Summary{}, fmt.Errorf("archive %s: %w", tree, err)
 	}
 	return p.sum, nil
 }

@@ -160,7 +160,7 @@ func (s *Store) repack(ctx context.Context, name, tree string, progress Progress
 func (s *Store) pack(ctx context.Context, name, tree string, p *packer) (Summary, error) {
 	draft, err := s.Create()
 	if err != nil {
-		return Summary{}, fmt.Errorf("pack %s: %w", name, err)
+		return Summary{}, fmt.Errorf("archive %s: %w", name, err)
 	}
 	defer s.Discard(draft) //nolint:errcheck // does nothing after Commit; otherwise Pack returns the first error
 	sum, err := p.run(ctx, tree, draft)
@@ -168,7 +168,7 @@ func (s *Store) pack(ctx context.Context, name, tree string, p *packer) (Summary
 		return Summary{}, s.explainFull(err)
 	}
 	if _, err := s.commit(draft, func() (string, error) { return sum.SHA256, context.Cause(ctx) }); err != nil {
-		return Summary{}, fmt.Errorf("pack %s: %w", name, err)
+		return Summary{}, fmt.Errorf("archive %s: %w", name, err)
 	}
 	s.indexes.save(name, sum.SHA256, p.groups)
 	return sum, nil

@@ -29,7 +29,7 @@ func Imported(dir string, hasKernel, noPack bool) (warnings []string, err error)
 		checks = append(checks, c.permissionChecks()...)
 	}
 	if noPack && err != nil {
-		warnings = append(warnings, fmt.Sprintf("the image has no kernel with modules, so it cannot be packed: install %s in the image", c.packages.kernel))
+		warnings = append(warnings, fmt.Sprintf("the image has no kernel with modules, so it cannot be built: install %s in the image", c.packages.kernel))
 	}
 	for _, check := range checks {
 		if warning := check(); warning != "" {

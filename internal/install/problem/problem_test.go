@@ -4,7 +4,7 @@ import "testing"
 
 // TestTextsOfReleases has a text for each message of the installers and the heads that know no topics.
 func TestTextsOfReleases(t *testing.T) {
-	const tooOld = "the installer in osimage 'o' is too old: run 'luna osimage pack o' and restart the node. The installer cannot "
+	const tooOld = "the installer in osimage 'o' is too old: run 'luna osimage build o' and restart the node. The installer cannot "
 	type texts map[string]Topic
 	unhealthy := texts{
 		"file /etc/a b: the node has no user 'x': y":                          {File, "/etc/a b"},

@@ -119,10 +119,10 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	default:
 		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
 	}
-	w.Text += ". Pack a corrected image directory"
+	w.Text += ". Build a corrected version"
 	if command := Rollback(v.inv, g, nil); command != "" {
 		w.Text += ", or roll back"
-		return w.EndingWith(command)
+		return finding.EndingWith(w, command)
 	}
 	return w
 }
@@ -140,7 +140,7 @@ func (v *View) pinnedNodes(w finding.Warning, p inventory.Proof, g *inventory.Gr
 	}
 	pinned := inventory.CompressHostlist(names)
 	w.Text += "but a pin gives it to " + pinned
-	return w.EndingWith("luna node set " + pinned + " version=")
+	return finding.EndingWith(w, "luna node set "+pinned+" version=")
 }
 
 // failedSettings returns the warning about the settings of a group that have failed with a version, if there is one.
@@ -165,7 +165,8 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	same := list(func(t inventory.Trial, c inventory.Canary) bool { return v.areUnchanged(t, c, g) })
 	if same != "" {
 		text := fmt.Sprintf("%s have failed on %s, and reach every node that boots", cause, same)
-		return finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same}).EndingWith("luna why " + same)
+		w := finding.New("failed-settings", text, finding.Subjects{"group": g.Name, "nodes": same})
+		return finding.EndingWith(w, "luna why "+same)
 	}
 	changed := list(func(_ inventory.Trial, c inventory.Canary) bool {
 		return v.ledger.isStillBroken(c, g.ID) && !v.areKnownToWork(c.Node)
@@ -173,7 +174,7 @@ func (v *View) failedSettings(p inventory.Proof, g *inventory.Group) finding.War
 	if changed != "" {
 		text := fmt.Sprintf("%s have failed on %s. The settings have changed since, but no canary has tried them, and they reach every node that boots", cause, changed)
 		w := finding.New("untried-settings", text, finding.Subjects{"group": g.Name, "nodes": changed})
-		return w.EndingWith("luna node redeploy "+changed+option, finding.Restarts)
+		return finding.EndingWith(w, "luna node redeploy "+changed+option, finding.Restarts)
 	}
 	return none
 }

@@ -51,11 +51,11 @@ func Of(inv *inventory.Inventory, n *inventory.Node, v *inventory.ImageVersion) 
 	status, hasStatus := inv.Status(n.ID)
 	switch option := optionForComplete(options); {
 	case v.SmallInitrd.SHA256 == "" && !v.TokenInInitrd:
-		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was packed with --copy-boot, or by an early release of Luna", v.ID)}
+		return Path{Initrd: Copied, Reason: fmt.Sprintf("version %s was built with --copy-boot, or by an early release of Luna", v.ID)}
 	case n.Service:
 		return Path{Initrd: Complete, Reason: shell}
 	case v.SmallInitrd.SHA256 == "":
-		return Path{Initrd: Complete, Reason: fmt.Sprintf("version %s has no small initrd; 'luna osimage pack %s' prints the reason", v.ID, image.Name)}
+		return Path{Initrd: Complete, Reason: fmt.Sprintf("version %s has no small initrd; 'luna osimage build %s' prints the reason", v.ID, image.Name)}
 	case option != "":
 		return Path{Initrd: Complete, Reason: ownerOf(option, image, g, n) + " has the kernel option " + option}
 	case hasStatus && status.CompleteInitrd == v.ID:
@@ -124,11 +124,11 @@ func Refusal(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node, v 
 	switch {
 	case shell != "" && v.NoShell:
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-			"osimage '%[1]s' has no dracut: install dracut in the image directory, and run 'luna osimage pack %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
+			"osimage '%[1]s' has no dracut: install dracut in the image directory, and run 'luna osimage build %[1]s'. The node needs dracut, because %[2]s", image.Name, shell)
 	// A version with added dracut modules has no small initrd.
 	case WantsFIPS(settings) && CheckFIPS(image.Name, settings) == nil && (v.NoShell || v.SmallInitrd.SHA256 != ""):
 		return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-			"run 'luna osimage pack %[1]s': osimage '%[1]s' has fips=1, but version %[2]s was packed without the dracut module fips", image.Name, v.ID)
+			"run 'luna osimage build %[1]s': osimage '%[1]s' has fips=1, but version %[2]s was built without the dracut module fips", image.Name, v.ID)
 	case n != nil && n.Service:
 		return nil
 	}

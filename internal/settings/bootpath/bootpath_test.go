@@ -51,7 +51,7 @@ func TestOf(t *testing.T) {
 		{"tmpfs with any partscript", func(s *site) { s.group.Root, s.group.PartScript = new("tmpfs"), new("# memory\nfalse") }, Small, "tmpfs"},
 		{"tmpfs without scripts", func(s *site) { s.group.GroupSettings = inventory.GroupSettings{Root: new("tmpfs")} }, Small, "tmpfs"},
 		{"compressed", func(s *site) { s.group.Root, s.version.CompressedRoot.SHA256 = new("compressed"), "cd" }, Small, "the root is compressed"},
-		{"compressed before a pack", func(s *site) { s.group.Root = new("compressed") }, Small, "to a tmpfs: run 'luna osimage pack debian'"},
+		{"compressed before a pack", func(s *site) { s.group.Root = new("compressed") }, Small, "to a tmpfs: run 'luna osimage build debian'"},
 		{"compressed with an old pin", func(s *site) { s.group.Root, s.node.Version = new("compressed"), new("v1") }, Small, "change the pinned version"},
 		{"no root", func(s *site) { s.group.GroupSettings = inventory.GroupSettings{} }, Small, "needs a partscript"},
 		{"root=script", func(s *site) { s.group.Root = new("script") }, SmallComplete, "has root=script, and runs its partscript and postscript"},
@@ -60,7 +60,7 @@ func TestOf(t *testing.T) {
 		{"prescript", func(s *site) { s.group.PreScript = new("date") }, SmallComplete, "runs its prescript"},
 		{"localboot", func(s *site) { s.node.LocalBoot = true }, None, "localboot"},
 		{"service", func(s *site) { s.node.Service = true }, Complete, "service"},
-		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage pack debian"},
+		{"no small initrd", func(s *site) { s.version.SmallInitrd = inventory.Artifact{} }, Complete, "luna osimage build debian"},
 		{"initrd of the image directory", func(s *site) { s.version.SmallInitrd, s.version.TokenInInitrd = inventory.Artifact{}, false }, Copied, "--copy-boot"},
 		{"option of dracut", func(s *site) { s.image.KernOpts = "quiet rd.luks.key=secret" }, Complete, "option rd.luks.key"},
 		{"similar option", func(s *site) { s.image.KernOpts = "keyboard.rd.x net.ifnames=0 net.ifnames=1" }, Small, "tmpfs"},
@@ -135,7 +135,7 @@ func TestStoredScriptsRunWithoutMarks(t *testing.T) {
 }
 
 func TestRemedyForNoCompressedRoot(t *testing.T) {
-	const pack = "run 'luna osimage pack debian', which builds a compressed root or says what to correct first"
+	const pack = "run 'luna osimage build debian', which builds a compressed root or says what to correct first"
 	const repair = "the newest version was rolled back, so repair the image directory, and " + pack
 	for _, tt := range []struct {
 		pin                   *string

@@ -122,7 +122,7 @@ func missingTools(g *inventory.Group, image *inventory.OSImage, v *inventory.Ima
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "osimage", image.Name,
-		"osimage '%[1]s' lacks tools for the disks: install them in the image directory, and run 'luna osimage pack %[1]s'. Missing: %[2]s", image.Name, strings.Join(missing, "; "))
+		"osimage '%[1]s' lacks tools for the disks: install them in the image directory, and run 'luna osimage build %[1]s'. Missing: %[2]s", image.Name, strings.Join(missing, "; "))
 }
 
 // MissingTools returns what a version lacks for the disk layout of a group.

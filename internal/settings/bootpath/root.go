@@ -44,7 +44,7 @@ func NotCompressed(inv *inventory.Inventory, g *inventory.Group, n *inventory.No
 
 // remedy returns the way to a version with a compressed root. A version does not record why it has none, but a pack prints the reason.
 func remedy(inv *inventory.Inventory, image *inventory.OSImage, isPinned bool) string {
-	text := fmt.Sprintf("run 'luna osimage pack %s', which builds a compressed root or says what to correct first", image.Name)
+	text := fmt.Sprintf("run 'luna osimage build %s', which builds a compressed root or says what to correct first", image.Name)
 	versions := inv.SortedVersions(image.ID)
 	usable := slices.IndexFunc(versions, func(v *inventory.ImageVersion) bool { return v.CompressedRoot.SHA256 != "" && !image.IsWithdrawn(v.ID) })
 	switch {

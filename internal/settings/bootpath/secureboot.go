@@ -23,9 +23,9 @@ func MissingLoader(chain, image string, s inventory.SignedBoot) string {
 	case s.Shim.SHA256 != "" && (s.GRUB.SHA256 != "" || chain == inventory.ChainIPXE):
 		return ""
 	case s.Problem == "":
-		return fmt.Sprintf("an earlier release has packed the version without its shim: run 'luna osimage pack %s'", image)
+		return fmt.Sprintf("an earlier release has built the version without its shim: run 'luna osimage build %s'", image)
 	}
-	return fmt.Sprintf("%s, and run 'luna osimage pack %s'", s.Problem, image)
+	return fmt.Sprintf("%s, and run 'luna osimage build %s'", s.Problem, image)
 }
 
 // SecureBootFaults returns the reasons why a version does not work, or works badly, on nodes with Secure Boot.

@@ -38,7 +38,7 @@ func ShimWarnings(inv *inventory.Inventory, o *inventory.OSImage, s inventory.Si
 	}
 	if nodes := refusingNodes(inv, o.ID, s); len(nodes) > 0 {
 		all = append(all, fmt.Sprintf("Secure Boot on %s will refuse the shim of osimage '%s', because the firmware lacked %s at the last installation: "+
-			"add the CA to the db of the firmware, or pack a shim that the firmware trusts", inventory.CompressHostlist(nodes), o.Name, issuers))
+			"add the CA to the db of the firmware, or build with a shim that the firmware trusts", inventory.CompressHostlist(nodes), o.Name, issuers))
 	}
 	return all
 }

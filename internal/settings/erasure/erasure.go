@@ -105,7 +105,7 @@ func (r reader) outlook(n *inventory.Node) outlook {
 		}
 	case !bootpath.MayHaveSystem(s, g), r.inv.IsInstalled(n):
 	case r.declaresDisks(g) && oldImage(r.inv, g, n) != "":
-		o.note = "the next boot of " + nodes + " waits, because the old installer would erase a finished installation. To keep it: luna osimage pack " +
+		o.note = "the next boot of " + nodes + " waits, because the old installer would erase a finished installation. To keep it: luna osimage build " +
 			oldImage(r.inv, g, n) + ". To erase it: luna node reinstall " + nodes
 	case root == plan.RootDisk && !o.order.KeepSystem:
 		o.note = "the next boot of " + nodes + " looks at the disks. A finished installation stays, and empty disks are installed"
@@ -226,7 +226,7 @@ func AfterRestore(backup *inventory.Inventory) []string {
 			all.add(n, "the next boot of "+nodes+" runs the partscript, which can erase the disks. To prevent this: luna node set "+nodes+" localboot=yes")
 		case root != plan.RootDisk, d.Bootable && d.MAC == n.MAC:
 		case oldImage(backup, g, n) != "":
-			all.add(n, "the backup knows no installation of "+nodes+", and the old installer would erase one. The boot waits for: luna osimage pack "+oldImage(backup, g, n))
+			all.add(n, "the backup knows no installation of "+nodes+", and the old installer would erase one. The boot waits for: luna osimage build "+oldImage(backup, g, n))
 		default:
 			all.add(n, "the backup knows no installation of "+nodes+". At the next boot, a finished installation stays, and empty disks are installed")
 		}

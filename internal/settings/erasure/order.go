@@ -51,7 +51,7 @@ func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []
 		case c.Adopt || c.Erase != "":
 			all.add(n, tooOld+image)
 		case c.Wipe && !c.EraseKept:
-			all.add(n, "the old installer of "+nodes+" also erases the preserved file systems of "+released.OtherOwner+". To protect them: luna osimage pack "+image)
+			all.add(n, "the old installer of "+nodes+" also erases the preserved file systems of "+released.OtherOwner+". To protect them: luna osimage build "+image)
 		}
 	}
 	return all.texts()
@@ -59,10 +59,10 @@ func Obstacles(inv *inventory.Inventory, c inventory.ReinstallNodes, selected []
 
 const tooLate = "the installer of " + nodes + " has started, and may still carry out the reinstall request: switch the machine off to stop it"
 
-const tooOld = "the installer of " + nodes + " is too old for this reinstall request, so the boot waits: luna osimage pack "
+const tooOld = "the installer of " + nodes + " is too old for this reinstall request, so the boot waits: luna osimage build "
 
 const wideAdvice = "the old installer of " + nodes + " advises --erase-kept even if only one disk is in the way, and the option also erases " +
-	"the node's own data on the healthy disks. For a used replacement disk, pack the osimage again, and give --wipe --erase-others"
+	"the node's own data on the healthy disks. For a used replacement disk, build the osimage again, and give --wipe --erase-others"
 
 // hasWideAdvice reports whether an old installer has advised --erase-kept.
 func hasWideAdvice(s inventory.Status) bool {

@@ -60,7 +60,7 @@ var rules = []rule{
 // steps are the rules about the next steps of a setup. Each new cluster passes through these states, so Review leaves them out.
 // They are not cached: they may read the reports of nodes, but must not read all nodes.
 var steps = []rule{
-	{"not packed", eachOSImage(ofNotPacked)},
+	{"not built", eachOSImage(ofNotPacked)},
 	{"unreachable", eachGroup(ofUnreachable)},
 	{"no dhcp", eachGroup(ofNoDHCP)},
 	{"switch login", ofSwitches},

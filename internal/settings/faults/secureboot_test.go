@@ -20,7 +20,7 @@ func TestSecureBootWarnings(t *testing.T) {
 		"no Secure Boot":     {"", `a='b'`, bad, nil},
 		"complete":           {"grub", `a="b c"`, inventory.SignedBoot{Shim: file, GRUB: file}, nil},
 		"iPXE needs no GRUB": {"ipxe", `a='b'`, inventory.SignedBoot{Shim: file, Problem: "no GRUB"}, nil},
-		"no GRUB":            {"grub", "", inventory.SignedBoot{Shim: file, Problem: "no GRUB"}, []string{"no GRUB, and run 'luna osimage pack compute'"}},
+		"no GRUB":            {"grub", "", inventory.SignedBoot{Shim: file, Problem: "no GRUB"}, []string{"no GRUB, and run 'luna osimage build compute'"}},
 		"nothing is signed":  {"ipxe", "", bad, []string{"no signed shim", "the kernel has no signature", "no signature: nvidia"}},
 		"old version":        {"grub", "", inventory.SignedBoot{}, []string{"an earlier release"}},
 		"Debian 12":          {"grub", `a='b'`, inventory.SignedBoot{Shim: file, GRUB: file, NoHTTP: true}, []string{"by TFTP", "backslash"}},

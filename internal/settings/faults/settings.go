@@ -256,7 +256,7 @@ func (g *group) checkParams(managers []string) {
 				// Params can contain secrets, so the message does not quote them.
 				refusals[e.Line]++
 				if refusals[e.Line] == len(managers) {
-					g.add(l, paramsLine, e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or pack the osimage if its network manager has changed", e.Line, e.Fault)
+					g.add(l, paramsLine, e.Describe(), "line %d of the params %s, so nodes cannot use it. Change the line, or build the osimage if its network manager has changed", e.Line, e.Fault)
 				}
 			}
 		}

@@ -14,7 +14,7 @@ func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
 	if _, ok := inv.BootVersion(o.ID); ok {
 		return nil
 	}
-	text := fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage pack %[1]s", o.Name)
+	text := fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage build %[1]s", o.Name)
 	return step(warning, text, as(finding.ImageNotBuilt, finding.Subjects{"image": o.Name}))
 }
 

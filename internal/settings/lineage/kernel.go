@@ -20,10 +20,10 @@ func (k Kernel) MayKeepBoot(osimage string, v *inventory.ImageVersion) error {
 		return nil
 	case k.Version == v.KernVer:
 		return inventory.Errorf(inventory.KindRefused, "osimage", osimage,
-			"version %s of osimage '%s' boots another build of kernel %s than the image directory has: pack the boot files too", v.ID, osimage, v.KernVer)
+			"version %s of osimage '%s' boots another build of kernel %s than the image directory has: build the boot files too", v.ID, osimage, v.KernVer)
 	}
 	return inventory.Errorf(inventory.KindRefused, "osimage", osimage,
-		"version %s of osimage '%s' boots kernel %s and the osimage says %s: pack the boot files too", v.ID, osimage, v.KernVer, k.Version)
+		"version %s of osimage '%s' boots kernel %s and the osimage says %s: build the boot files too", v.ID, osimage, v.KernVer, k.Version)
 }
 
 // MayKeepRoot returns an error unless the kernel of the tree fits the modules of v. This is the rule of pack --boot.
@@ -32,5 +32,5 @@ func (k Kernel) MayKeepRoot(osimage string, v *inventory.ImageVersion) error {
 		return nil
 	}
 	return inventory.Errorf(inventory.KindRefused, "osimage", osimage,
-		"version %s of osimage '%s' is not known to have the same modules of kernel %s as the image directory, so nodes might load no drivers: pack without --boot", v.ID, osimage, k.Version)
+		"version %s of osimage '%s' is not known to have the same modules of kernel %s as the image directory, so nodes might load no drivers: build without --boot", v.ID, osimage, k.Version)
 }

@@ -66,7 +66,7 @@ func (o Origin) Doubt(osimage string, v *inventory.ImageVersion) string {
 	}
 	text := fmt.Sprintf("the directory of osimage '%s' %s derive from version %s", osimage, verb, v.ID)
 	if v.PackedBy != "" {
-		text += fmt.Sprintf(", which head '%s' has packed", v.PackedBy)
+		text += fmt.Sprintf(", which head '%s' has built", v.PackedBy)
 	}
 	return text
 }

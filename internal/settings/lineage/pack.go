@@ -41,7 +41,7 @@ func (p Pack) Decide(v inventory.ImageVersion) (Decision, error) {
 		d.Warning = fmt.Sprintf("%s. The new version may lack its changes. To return to them: luna osimage rollback %s --to %s", doubt, name, newest.ID)
 	default:
 		return d, inventory.Errorf(inventory.KindRefused, "osimage", name,
-			"on head '%s', %s. This build would revert its changes: pack on that head, or get them with `luna osimage unpack %s`, or discard them with --force", p.Head, doubt, name)
+			"on head '%s', %s. This build would revert its changes: build on that head, or get them with `luna osimage unpack %s`, or discard them with --force", p.Head, doubt, name)
 	}
 	// A copy of an older tree can have the origin file of the newer tree.
 	if _, exists := p.Inventory.Version(v.ID); exists && packed && !same && doubt == "" && !p.OSImage.IsWithdrawn(v.ID) {

@@ -106,7 +106,7 @@ var (
 		Heading: "no head has a copy of osimage {image}",
 		Cause:   "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
 		Remedies: []Remedy{
-			Try("luna osimage pack {image}", "make a new version, on the head with the image directory", OfImage),
+			Try("luna osimage build {image}", "make a new version, on the head with the image directory", OfImage),
 			Try("luna osimage grab {image} --host NODE", "if the image directory is lost too: copy the files of a running node to a new one", OfImage)},
 	})
 )
@@ -252,8 +252,8 @@ var (
 	ImageNotBuilt = define(Kind{
 		Code:     "image-not-packed",
 		Heading:  "osimage {image} has not been built",
-		Cause:    "osimage {image} has no version that nodes can boot: the osimage is not packed",
-		Remedies: []Remedy{Try("luna osimage pack {image}", "make a version for the nodes, on the head with the image directory", OfImage)},
+		Cause:    "osimage {image} has no version that nodes can boot: the osimage is not built",
+		Remedies: []Remedy{Try("luna osimage build {image}", "make a version for the nodes, on the head with the image directory", OfImage)},
 	})
 	NoLoader = define(Kind{
 		Code:     "no-loader",

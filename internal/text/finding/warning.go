@@ -12,13 +12,13 @@ import (
 	"github.com/clustervision/luna/internal/text/released"
 )
 
-// Warning is a problem of the heads, or of a setting.
+// Warning is a problem of the heads, or of a setting. Package api exposes the type, so a method would be promised for ever.
 type Warning struct {
-	Code     string   `json:"code" doc:"kind of the problem. A code never changes"`
-	Subjects Subjects `json:"subjects,omitempty" doc:"what the problem is about, such as a network or an address"`
-	Heads    []string `json:"heads,omitempty" doc:"the heads that report the problem"`
-	Text     string   `json:"text" doc:"description for people, which a later release may reword"`
-	Remedies []Remedy `json:"remedies,omitempty" doc:"commands to type, the best first"`
+	Code     string            `json:"code" doc:"kind of the problem. A code never changes"`
+	Subjects map[string]string `json:"subjects,omitempty" doc:"what the problem is about, such as a network or an address"`
+	Heads    []string          `json:"heads,omitempty" doc:"the heads that report the problem"`
+	Text     string            `json:"text" doc:"description for people, which a later release may reword"`
+	Remedies []Remedy          `json:"remedies,omitempty" doc:"commands to type, the best first"`
 }
 
 // New returns a warning whose text says everything. A problem with further advice is a [Kind].
@@ -38,18 +38,19 @@ func Each(code string, texts ...string) (all []Warning) {
 const beforeCommand = ": "
 
 // EndingWith returns a warning whose text ends with a command against the problem.
-func (w Warning) EndingWith(command string, traits ...Trait) Warning {
+func EndingWith(w Warning, command string, traits ...Trait) Warning {
 	w.Text += beforeCommand + command
 	w.Remedies = []Remedy{Try(command, "", traits...)}
 	return w
 }
 
 // From returns the warning as a head reports it.
-func (w Warning) From(head string) Warning {
+func From(head string, w Warning) Warning {
 	w.Heads = []string{head}
 	if k, known := KindOf(w.Code); known && k.isOfHead {
-		w.Subjects = w.Subjects.With("head", head)
-		w.Remedies = w.Subjects.Remedies(k.Remedies)
+		subjects := Subjects(w.Subjects).With("head", head)
+		w.Subjects = subjects
+		w.Remedies = subjects.Remedies(k.Remedies)
 	}
 	return w
 }
@@ -63,7 +64,7 @@ func (w Warning) String() string {
 }
 
 // Summary is String without the command at the end, for a list that shows the remedies apart.
-func (w Warning) Summary() string {
+func Summary(w Warning) string {
 	if len(w.Remedies) == 0 {
 		return w.String()
 	}
@@ -125,12 +126,12 @@ func OfCluster(coded []Warning, texts []string) []Warning {
 func OfHead(head string, coded []Warning, texts []string) (all []Warning) {
 	for _, text := range texts {
 		if i := slices.IndexFunc(coded, func(w Warning) bool { return w.Text == text }); i >= 0 {
-			all = append(all, coded[i].From(head))
+			all = append(all, From(head, coded[i]))
 			continue
 		}
 		w := fromText(head + ": " + text)
 		w.Text = text
-		all = append(all, w.From(head))
+		all = append(all, From(head, w))
 	}
 	return all
 }

@@ -24,7 +24,7 @@ func TestFoldAcrossReleases(t *testing.T) {
 	}
 	var got []string
 	for _, w := range Fold(all) {
-		got = append(got, fmt.Sprint(w.Code, " | ", w.Summary(), " | ", w.Remedies[len(w.Remedies)-1].Effect))
+		got = append(got, fmt.Sprint(w.Code, " | ", Summary(w), " | ", w.Remedies[len(w.Remedies)-1].Effect))
 	}
 	want := []string{
 		"dns-forwarder | h1, h3: nothing comes from 10.0.0.53 | use other name servers",
@@ -38,7 +38,7 @@ func TestFoldAcrossReleases(t *testing.T) {
 }
 
 func TestFoldKeepsDifferentTextsWithoutAKind(t *testing.T) {
-	all := []Warning{OfError("keys", errors.New("a")).From("h1"), OfError("keys", errors.New("b")).From("h2"), OfError("keys", errors.New("a")).From("h3")}
+	all := []Warning{From("h1", OfError("keys", errors.New("a"))), From("h2", OfError("keys", errors.New("b"))), From("h3", OfError("keys", errors.New("a")))}
 	if got := Fold(all); len(got) != 2 || got[0].String() != "h1, h3: keys: a" || got[1].String() != "h2: keys: b" {
 		t.Errorf("got %v", got)
 	}
