@@ -37,6 +37,8 @@ var templates = sync.OnceValue(func() *template.Template {
 		"comment": func(s string) string { return "#   " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n#   ") },
 		"join":    strings.Join,
 		"next":    func(i int) int { return i + 1 },
+
+		"cannotBoot": func() string { return released.CannotBoot },
 	}).ParseFS(templateFiles, "templates/*"))
 })
 

@@ -10,6 +10,7 @@ import (
 	"github.com/clustervision/luna/diagnosis"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // shownLines limits the output of a check.
@@ -19,7 +20,7 @@ const shownLines = 8
 var (
 	// fatal ends a boot.
 	fatal = lazyregexp.New(`Kernel panic - not syncing|(You are in|Entering) (emergency|rescue) mode|Started (emergency|rescue)\.service|Freezing execution|` +
-		`System halted|cannot boot yet|bad shim (lock )?signature|Verification failed: \(0x|No bootable (device|option)|UEFI Interactive Shell|Minimal BASH-like line editing`)
+		released.CannotBoot + `|System halted|bad shim (lock )?signature|Verification failed: \(0x|No bootable (device|option)|UEFI Interactive Shell|Minimal BASH-like line editing`)
 	startEnded = lazyregexp.New(`systemd\[1\]: Startup finished in`)
 	// decisive lines can explain a missing login. The rules for scripts would mistake other errors of services for the cause.
 	decisive = lazyregexp.New(fatal.String() + `|(init|systemd|sshd)\S*: error while loading|sshd_config|Failed to mount|Timed out waiting for device|Out of memory: Killed`)

@@ -8,6 +8,7 @@ import (
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // timeClient is a program that sets the clock by NTP.
@@ -57,8 +58,8 @@ func setTimeServers(t tree.Tree, p plan.Plan) (problems []problem.Problem, err e
 
 // Marks in the file of a client. They let an installation undo the changes in a tree that was grabbed from a node.
 const (
-	replacedMark = "# replaced by luna-install: "
-	addedMark    = "# added by luna-install:\n"
+	replacedMark = released.ServerReplaced
+	addedMark    = released.ServerAdded
 )
 
 var (

@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/text/lazyregexp"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // The lines for declared disks are between these two comments. The installer of release 0b8a2b7 writes only the first comment.
 const (
-	declaredBegin = "# The declared disks, written by luna-install.\n"
-	declaredEnd   = "# End of the declared disks.\n"
+	declaredBegin = released.DisksBegin
+	declaredEnd   = released.DisksEnd
 )
 
 var declaredRE = lazyregexp.New(`^(UUID=\S+ \S+ \S+ \S+ 0 \d|ARRAY /dev/md/\S+ metadata=1.2 UUID=\S+)\n$`)

@@ -1,6 +1,10 @@
 package bootfiles
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/clustervision/luna/internal/text/released"
+)
 
 // The files with the kernel options of a system on a disk.
 const (
@@ -11,7 +15,7 @@ const (
 
 const (
 	// GrubBegin begins the lines of the installer, which end with the file.
-	GrubBegin = "# The kernel options of the node, written by luna-install.\n"
+	GrubBegin = released.GrubBegin
 	// GrubBLS is the line for the Boot Loader Specification.
 	GrubBLS = "GRUB_ENABLE_BLSCFG=true\n"
 )

@@ -3,12 +3,14 @@ package bootfiles
 import (
 	"slices"
 	"strings"
+
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 // The lines for the mounts of a partscript are between these two comments.
 const (
-	mountedBegin = "# Written by luna-install from what the partscript mounted. An entry for / outside of these lines replaces them.\n"
-	mountedEnd   = "# End of the lines of luna-install.\n"
+	mountedBegin = released.MountsBegin
+	mountedEnd   = released.MountsEnd
 	// replaced begins a line that an entry of the site replaces. A sync brings the line back if this entry disappears.
 	replaced = "# replaced: "
 )

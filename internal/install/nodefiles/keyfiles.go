@@ -8,6 +8,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/problem"
 	"github.com/clustervision/luna/internal/text/authkeys"
+	"github.com/clustervision/luna/internal/text/released"
 )
 
 const (
@@ -15,8 +16,8 @@ const (
 	maxKeyFile = 1 << 20 // bytes
 
 	// The keys of Luna are between two comments, so the file itself shows which keys a later run must remove.
-	beginKeys = "# BEGIN keys from Luna: changes up to END are lost\n"
-	endKeys   = "# END keys from Luna\n"
+	beginKeys = released.KeysBegin
+	endKeys   = released.KeysEnd
 )
 
 // mergeKeys writes the keys of the users. A file of the setup at the place of the keys already has them.
@@ -94,7 +95,7 @@ func (r homes) wantedKeys(u user, texts preview) (*Put, Change, error) {
 	}
 	tidy := r.record.Keys[u.keyFile].withoutMoved(old)
 	before, block, after := splitKeys(tidy)
-	if r.Installed && block == "" && strings.Contains(tidy, " keys from Luna") { // an older installer records no keys
+	if r.Installed && block == "" && strings.Contains(tidy, released.OfKeys) { // an older installer records no keys
 		return nil, Change{}, fmt.Errorf("the comments of Luna in %s enclose no keys, so deleted keys may still work: remove the comments and these keys", u.keyFile)
 	}
 	if before+after != "" {

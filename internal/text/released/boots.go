@@ -19,6 +19,7 @@ const (
 	ForeignData   = "a netboot entry may have written to the disks, and the partscript could erase its data"
 	KernelRefused = "GRUB refuses the kernel"
 	InitrdRefused = "GRUB cannot start the kernel with its initrd"
+	CannotBoot    = "cannot boot yet" // on the console, after the name of the node
 	Architecture  = "the machine has the architecture"
 
 	OtherArchitecture Sentence = Architecture + ` {machine:\w+}, but version {version} of osimage '{image}' is for {arch:\w+}`

@@ -6,6 +6,22 @@ import (
 	"testing"
 )
 
+// Nodes with a disk keep these comments for years, and a sync must find them.
+func TestCommentsInFiles(t *testing.T) {
+	const want = `# The declared disks, written by luna-install.
+# End of the declared disks.
+# Written by luna-install from what the partscript mounted. An entry for / outside of these lines replaces them.
+# End of the lines of luna-install.
+# The kernel options of the node, written by luna-install.
+# BEGIN keys from Luna: changes up to END are lost
+# END keys from Luna
+# replaced by luna-install: # added by luna-install:
+`
+	if got := DisksBegin + DisksEnd + MountsBegin + MountsEnd + GrubBegin + KeysBegin + KeysEnd + ServerReplaced + ServerAdded; got != want {
+		t.Errorf("got\n%s\nbut release 2.1.0 writes\n%s", got, want)
+	}
+}
+
 // The texts on the right are what release 2.1.0 stores and sends. Never adapt them: nodes have them in their last boots, and the
 // installers in existing images send them.
 func TestSentencesOfBoots(t *testing.T) {
@@ -18,6 +34,7 @@ func TestSentencesOfBoots(t *testing.T) {
 		{ForeignData, "a netboot entry may have written to the disks, and the partscript could erase its data"},
 		{KernelRefused, "GRUB refuses the kernel of version 1"},
 		{InitrdRefused, "GRUB cannot start the kernel with its initrd of version 1"},
+		{CannotBoot, "Luna: n1 cannot boot yet"},
 		{LostData, "the disk has lost data, see dmesg"},
 		{WrongHash, "the data does not have the hash in the descriptor"},
 		{WrongSum, "the sha256 of the file is 1, not 2"},
