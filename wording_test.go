@@ -31,7 +31,7 @@ var avoided = map[string]string{
 
 // fixedTexts lists the files with texts that scripts or other releases parse, or that are stored on disks or in the state.
 var fixedTexts = []string{
-	"cli/internal/view/osimage.go", "installer/deliver.go", "installer/internal/disks/layout.go", "installer/internal/root/space.go",
+	"cli/internal/view/osimage.go", "cli/internal/view/plain.go", "installer/deliver.go", "installer/internal/disks/layout.go", "installer/internal/root/space.go",
 	"internal/image/imagecheck/secureboot.go", "internal/install/bootfiles/declared.go", "cli/internal/view/node_screen.go",
 }
 

@@ -125,7 +125,7 @@ func TestPackKeepsKernelAndModulesTogether(t *testing.T) {
 	s.install("6.2", "first build")
 	h1.luna("osimage set compute kernver=6.2")
 	h1.refused(packCompute+" --boot", "modules of kernel 6.2")
-	h1.refused(packCompute+" --image", "pack the boot files too")
+	h1.refused(packCompute+" --image", "build the boot files too")
 	h1.packsQuietly("")
 	h1.luna("osimage set compute kernver=6.1")
 	h1.packsQuietly(" --boot") // the version has the modules of both kernels
@@ -135,7 +135,7 @@ func TestPackKeepsKernelAndModulesTogether(t *testing.T) {
 	h1.packsQuietly(" --image")
 	s.install("6.1", "a build with the same name")
 	h1.refused(packCompute+" --boot --force", "modules of kernel 6.1")
-	h1.refused(packCompute+" --image --force", "pack the boot files too")
+	h1.refused(packCompute+" --image --force", "build the boot files too")
 }
 
 func TestPackAfterWrongClock(t *testing.T) {

@@ -35,6 +35,7 @@ type Deployment struct {
 	LocalBoot  bool       `json:"localboot,omitempty" doc:"the node boots from its own disk"`
 	Installed  bool       `json:"installed,omitempty" doc:"the node has root=disk and a finished installation"`
 	Reinstall  bool       `json:"reinstall,omitempty" doc:"an administrator has requested a reinstallation"`
+	Erases     string     `json:"erases,omitempty" doc:"what the next boot erases, as in the field armed of the status"`
 	Service    bool       `json:"service,omitempty" doc:"the node starts a shell or a netboot entry instead of an installation"`
 	Netboot    string     `json:"netboot,omitempty" doc:"netboot entry that the node runs, or starts at its next boot"`
 	BMC        bool       `json:"bmc,omitempty" doc:"Luna has an address and a login for the BMC of the node"`

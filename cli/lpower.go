@@ -87,6 +87,7 @@ does not exist.
 				p.Timeout = a.timeout
 			}
 			s.name = selection
+			s.askOlderHead(ctx)
 			return p.run(ctx, s, selection)
 		}),
 	}

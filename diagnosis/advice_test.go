@@ -59,7 +59,7 @@ func TestRestartNamesThePendingWipe(t *testing.T) {
 			t.Errorf("the status lists %q, and the advice is %+v", data, r)
 		}
 		notes := Notes(Facts{Now: now, Inventory: c.View(), Selected: []string{"node001", "node002"}})
-		if note := ruleFor(t, "pending-wipe", notes); !strings.HasSuffix(note.Cause, data) || !slices.Equal(note.Nodes, []string{"node001"}) {
+		if note := ruleFor(t, "pending-wipe", notes); !strings.HasSuffix(note.Cause, data) || note.Remedies[1].Command != "luna node reinstall node001 --cancel" {
 			t.Errorf("the status lists %q, and the note is %+v", data, note)
 		}
 	}
@@ -91,7 +91,7 @@ func TestUndoNamesTheErasure(t *testing.T) {
 		c.change(t, time.Hour, tt.change)
 		for e := range c.View().Entries() {
 			undo := newSite(Facts{Now: now, Inventory: c.View()}).undo(api.RelatedChange{ID: e.ID, Objects: e.Objects}, e)[0]
-			if undo.Has(finding.Erases) != tt.erases || strings.HasSuffix(undo.Effect, erasure.MayErase) != tt.erases {
+			if undo.Has(finding.Erases) != tt.erases || strings.Contains(undo.Effect, " erase") != tt.erases {
 				t.Errorf("%s: %+v", tt.name, undo)
 			}
 			break

@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -122,19 +121,26 @@ func (s *site) failedChangeNotes() (notes []api.Finding) {
 
 // erasureNotes names what the next boots of the selected nodes erase, because a person may restart them without any advice.
 func (s *site) erasureNotes() (notes []api.Finding) {
-	byData := map[string][]string{}
+	type wipe struct{ data, prevention string }
+	var order []wipe
+	nodes := map[wipe][]string{}
 	for _, name := range s.Selected {
-		if n, exists := s.Inventory.Node(name); exists {
-			data := s.restarts.Known(n)
-			byData[data] = append(byData[data], name)
+		n, exists := s.Inventory.Node(name)
+		if !exists || s.restarts.Known(n) == "" {
+			continue
 		}
+		w := wipe{s.restarts.Known(n), s.restarts.Prevention(n, "{nodes}")}
+		if nodes[w] == nil {
+			order = append(order, w)
+		}
+		nodes[w] = append(nodes[w], name)
 	}
-	delete(byData, "")
-	for _, data := range slices.Sorted(maps.Keys(byData)) {
+	for _, w := range order {
+		subjects := finding.Subjects{"nodes": inventory.CompressHostlist(nodes[w])}
 		notes = append(notes, api.Finding{
-			Rule: "pending-wipe", Note: true, Nodes: byData[data], Others: []string{}, State: api.NodeUp, Evidence: []string{},
-			Problem: "has a pending wipe", Cause: "the next boot erases " + data,
-			Remedies: remedies{try("luna log", "show who has asked for it, and when")},
+			Rule: "pending-wipe", Note: true, Nodes: nodes[w], Others: []string{}, State: api.NodeUp, Evidence: []string{},
+			Problem: "has a pending wipe", Cause: "the next boot erases " + w.data,
+			Remedies: subjects.Remedies(remedies{try("luna log", "show which change has led to it"), try(w.prevention, "keep the data")}),
 		})
 	}
 	return notes

@@ -1311,6 +1311,9 @@ components:
         bmc:
           description: Luna has an address and a login for the BMC of the node
           type: boolean
+        erases:
+          description: what the next boot erases, as in the field armed of the status
+          type: string
         host_keys:
           description: public SSH host keys that Luna derives for the node
           items:

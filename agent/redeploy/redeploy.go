@@ -16,6 +16,7 @@ import (
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/internal/settings/bootpath"
+	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 	"github.com/clustervision/luna/smallinitrd"
 )
@@ -38,6 +39,7 @@ func New(m *mesh.Mesh, files func(sha256 string) (path string, ok bool)) *Steps 
 // Deployments describes the nodes. A state has only the name of its node.
 func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) []api.Deployment {
 	site := boot.Site{Inventory: inv, Live: s.mesh.Serves}
+	restarts := erasure.RestartsIn(inv)
 	all := make([]api.Deployment, len(nodes))
 	for i, n := range nodes {
 		ssh := nodesync.Locate(inv, n)
@@ -50,6 +52,7 @@ func (s *Steps) Deployments(inv *inventory.Inventory, nodes []*inventory.Node) [
 			d.Address, d.OldAddress = wanted, ssh.Address
 		}
 		d.Reinstall = inv.PendingReinstallation(n).Replaces()
+		d.Erases = restarts.Known(n)
 		d.Installed = bootpath.KeepsSystem(inv, n)
 		if err := boot.Refusal(site, n); err != nil {
 			d.Refusal = err.Error()

@@ -7,12 +7,11 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/agent/mesh"
-	"github.com/clustervision/luna/internal/node/nodestate"
-	"github.com/clustervision/luna/internal/text/finding"
-
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/consensus"
 	"github.com/clustervision/luna/fsm"
+	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 

@@ -143,8 +143,8 @@ func (d *demo) image(ctx context.Context) error {
 	if _, err := h.Luna(ctx, "osimage", "change", "compute", "--kernopts", "console=ttyS0"); err != nil {
 		return err
 	}
-	d.say("h1 packs the image")
-	version, err := h.Luna(ctx, "osimage", "pack", "compute")
+	d.say("h1 builds the image")
+	version, err := h.Luna(ctx, "osimage", "build", "compute")
 	if err != nil {
 		return err
 	}

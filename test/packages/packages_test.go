@@ -237,7 +237,7 @@ func packAndBoot(t *testing.T, h head, l *lab.Lab, image string, debs []string) 
 		t.Fatalf("%v\n%s\n%s", err, out, h.output("journalctl", "--no-pager", "-n", "60", "-u", "luna"))
 	}
 	t.Logf("packed in %.1f s", time.Since(start).Seconds())
-	if !regexp.MustCompile(`(?s)pack compute: kernel: (6\.\S+)\n.*pack compute: warning: kernel 6\.\S+ has no driver 'mlx_en', 'igb_uio'\n`).MatchString(out) {
+	if !regexp.MustCompile(`(?s)build compute: kernel: (6\.\S+)\n.*build compute: warning: kernel 6\.\S+ has no driver 'mlx_en', 'igb_uio'\n`).MatchString(out) {
 		t.Errorf("the output has no kernel version or no missing drivers:\n%s", out)
 	}
 	if again := h.run("sh", "-c", "luna osimage build compute 2>&1"); strings.Count(again, "initrd is up to date") != 2 {

@@ -119,11 +119,12 @@ func (u *user) work(ctx context.Context) {
 // excludeUnknownNames verifies that a mistyped exclusion gets exactly one warning, whether the head or the client finds it.
 func (u *user) excludeUnknownNames(ctx context.Context) {
 	for _, selection := range []string{"n3,-n44", "n3,-n[44]"} {
-		for _, command := range [][]string{{"show", selection}, {"change", selection, "--localboot", "y", "--dry-run"}} {
-			args := append([]string{filepath.Join(u.client.Bin, "luna"), "--server", "unix://" + u.client.Socket(), "node"}, command...)
+		for _, command := range [][]string{{"node", "show", selection}, {"node", "change", selection, "--localboot", "y", "--dry-run"}, {"lpower", selection, "off", "--dry-run"}} {
+			args := append([]string{filepath.Join(u.client.Bin, "luna"), "--server", "unix://" + u.client.Socket()}, command...)
 			out, err := u.client.Host.Command(ctx, args...).CombinedOutput()
-			if err != nil || strings.Count(string(out), "there is no node 'n44'") != 1 {
-				u.t.Errorf("luna node %s: %v, want one warning:\n%s", command, err, out)
+			mayFail := command[0] == "lpower" // the node has no BMC
+			if err != nil && !mayFail || strings.Count(string(out), "there is no node 'n44'") != 1 {
+				u.t.Errorf("luna %s: %v, want one warning:\n%s", command, err, out)
 			}
 		}
 	}

@@ -195,9 +195,11 @@ const quorum = s =>
 
 const quorumPanel = () => panel("Heads", "/v1/status", s => [quorum(s)]);
 
+const warningText = w => w.heads ? `${w.heads.join(", ")}: ${w.text}` : w.text;
+
 const headsPanel = () => panel("Heads", "/v1/status", s => [
 	quorum(s),
-	s.findings && el("ul", {class: "card"}, s.findings.map(w => el("li", {}, w.heads ? `${w.heads.join(", ")}: ${w.text}` : w.text))),
+	s.warnings.length > 0 && el("ul", {class: "card"}, (s.findings?.map(warningText) ?? s.warnings).map(text => el("li", {}, text))),
 	table(["Head", "State", "Address", "DHCP server for", "Disks", "Version"], s.heads.map(h => [
 		h.name, h.state + (h.drained ? ", drained" : "") + (h.witness ? ", witness" : ""), h.address, h.networks.join(", "),
 		h.disks.map(d => `${d.path} ${Math.round(d.used)} % used`).join(", "), h.version,

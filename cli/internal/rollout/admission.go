@@ -205,7 +205,9 @@ func (r *rollout) describePlan(n *node) {
 	default:
 		n.Method = ByReboot
 	}
-	if isReinstalled(n.api) {
+	if n.api.Erases != "" {
+		n.Notes = append(n.Notes, "the restart erases "+n.api.Erases)
+	} else if isReinstalled(n.api) { // heads up to 2.1.0 do not say what is erased
 		n.Notes = append(n.Notes, "the restart erases data on the disks, as luna node reinstall has requested: see luna status")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -153,8 +154,21 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 	return err
 }
 
-// warn prints what the heads know about failed versions and settings of the nodes.
+// warnOfErasures prints what the next boots of the nodes erase.
+func (r *rollout) warnOfErasures(all []api.Deployment) {
+	byData := map[string][]string{}
+	for _, d := range all {
+		byData[d.Erases] = append(byData[d.Erases], d.State.Name)
+	}
+	delete(byData, "")
+	for _, data := range slices.Sorted(maps.Keys(byData)) {
+		r.progress("warning: the next boot of " + inventory.CompressHostlist(byData[data]) + " erases " + data)
+	}
+}
+
+// warn prints what the heads know about the disks, and about failed versions and settings of the nodes.
 func (r *rollout) warn(all []api.Deployment) {
+	r.warnOfErasures(all)
 	var told []string
 	for _, d := range all {
 		if d.Standing == nil || r.Overrule {

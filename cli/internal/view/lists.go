@@ -70,8 +70,8 @@ func shortID(id string) string { return fmt.Sprintf("%.8s", id) }
 func VersionList(versions []api.Version) *Table {
 	t := &Table{Header: []string{"Version", "Built", "Size", "State", "Heads", "Notes"}}
 	for i, v := range versions {
-		notes := append([]string{"kernel " + v.KernVer}, versionNotes(v, i == 0, "built by")...)
-		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), inventory.CompressHostlist(v.Heads), strings.Join(notes, "; "))
+		notes := append([]string{"kernel " + v.KernVer}, versionNotes(v, i == 0)...)
+		t.Add(shortID(v.ID), shortTime(v.Created), size(v.Size), released(versionState(v)), inventory.CompressHostlist(v.Heads), released(strings.Join(notes, "; ")))
 	}
 	return t
 }

@@ -30,7 +30,7 @@ func versionsCell(versions []api.Version) string {
 	var lines []string
 	for i, v := range versions {
 		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s  %s  %9s  %-11s  %s  %s", v.ID, LocalTime(v.Created), size(v.Size), versionState(v), inventory.CompressHostlist(v.Heads), v.Arch), "  "))
-		for _, note := range versionNotes(v, i == 0, "packed by") { // scripts parse this table
+		for _, note := range versionNotes(v, i == 0) {
 			lines = append(lines, "  "+note)
 		}
 	}
@@ -44,15 +44,15 @@ func versionState(v api.Version) string {
 	return v.State
 }
 
-// versionNotes returns the results and the users of a version. builtBy comes before the name of the head.
-func versionNotes(v api.Version, isNewest bool, builtBy string) (notes []string) {
+// versionNotes returns the results and the users of a version.
+func versionNotes(v api.Version, isNewest bool) (notes []string) {
 	if v.Result == api.VersionProven {
 		notes = append(notes, "proven by a canary")
 	}
 	if v.LastGood && !isNewest {
 		notes = append(notes, "the last good version")
 	}
-	for _, use := range [][2]string{{"failed on", v.FailedOn}, {builtBy, v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
+	for _, use := range [][2]string{{"failed on", v.FailedOn}, {"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
 		if use[1] != "" {
 			notes = append(notes, use[0]+" "+shorten(use[1], maxHostlist))
 		}

@@ -77,7 +77,7 @@ type released string
 
 var usualWords = strings.NewReplacer(
 	"cut off", "without quorum", "cut_off", "without quorum", ", wanted ", ", target ", "withdrawn", "rolled back",
-	"reinstallation ordered", "reinstall requested", " kept ", " preserved ",
+	"reinstallation ordered", "reinstall requested", " kept ", " preserved ", "packed by", "built by",
 )
 
 func plainCell(v any) string {

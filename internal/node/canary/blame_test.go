@@ -209,6 +209,18 @@ var failures = map[string]func(s *site){
 		s.loseSSH("", "n1")
 		s.expect("211", secondHasFailed)
 	},
+	"a dead canary blocks nothing after a new board": func(s *site) {
+		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:05"}}}`)
+		s.pack("compute")
+		s.begin("n5")
+		s.do(inventory.RecordStatus{Statuses: nodestate.Restart{At: s.now}.Records(s.machine.View(), s.node("n5"))})
+		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
+		s.now = s.now.Add(time.Minute)
+		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:06"}}}`)
+		if verdict := s.verdict("n1"); verdict != "canary" {
+			s.t.Errorf("n1 restarts as %s", verdict)
+		}
+	},
 	"a canary that installs its disk proves the version": func(s *site) {
 		s.apply(`{"groups": {"cpu": {"root": "disk"}}, "nodes": {"n1": {"mac": "02:00:00:00:00:01"}}}`)
 		s.pack("compute")

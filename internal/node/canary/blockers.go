@@ -6,6 +6,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/nodeconfig"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -54,13 +55,18 @@ func (l *Ledger) isStillBroken(c inventory.Canary, group inventory.ID) bool {
 	return exists && n.Group == group && storedState(a).MayBeBroken() && !a.Healthy.After(c.Since)
 }
 
-// isDead reports whether a canary has not even begun a boot, long after its restart. Such a machine says nothing about a system.
+// isDead reports whether a canary has not even begun a boot, long after its restart or before its machine was replaced. Such a machine
+// says nothing about a system.
 func (l *Ledger) isDead(c inventory.Canary) bool {
-	s, ok := l.inv.Status(c.Node)
-	if !ok || !c.Failure.NoBoot || l.attempt(c.Node).Open {
+	n, exists := l.inv.NodeByID(c.Node)
+	if !exists || !c.Failure.NoBoot || l.attempt(c.Node).Open {
 		return false
 	}
-	return s.Time.Equal(c.Failure.Reported) && nodestate.HasMissedStart(s, l.Now)
+	if present.PrecedesMachine(l.inv, n, c.Failure.At) {
+		return true
+	}
+	s, ok := l.inv.Status(c.Node)
+	return ok && s.Time.Equal(c.Failure.Reported) && nodestate.HasMissedStart(s, l.Now)
 }
 
 // nameOf returns the present name of a canary, or the last name of a deleted one.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/boothistory"
+	"github.com/clustervision/luna/internal/settings/present"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -79,6 +80,13 @@ func StatusOf(inv *inventory.Inventory, n *inventory.Node) *inventory.Status {
 	return &inventory.Status{}
 }
 
+// endedWithEarlierMachine reports whether a silent node has never booted with its machine, and its answers to pings have ended with the
+// machine before. Answers that went on after the new MAC address may be from a machine that has only changed its card.
+func (r *Review) endedWithEarlierMachine(n *inventory.Node, s *inventory.Status) bool {
+	const noticed = 5 * time.Minute // the heads notice the silence within this time
+	return s.Stage == "" && present.HadOtherMachine(r.inv, n) && present.PrecedesMachine(r.inv, n, s.UpSince.Add(-noticed))
+}
+
 // State returns the state of a node.
 func (r *Review) State(n *inventory.Node) NodeState {
 	s := StatusOf(r.inv, n)
@@ -133,7 +141,7 @@ func (r *Review) State(n *inventory.Node) NodeState {
 	case !s.UpSince.IsZero() && HasMissedStart(s, r.now):
 		set(Down, s.UpSince, "no boot after the command to start")
 		state.Stage = StagePowerOn
-	case !s.UpSince.IsZero():
+	case !s.UpSince.IsZero() && !r.endedWithEarlierMachine(n, s):
 		set(Down, s.UpSince, "no answer to pings")
 	case s.Stage == "" && n.MAC == "":
 		set(New, time.Time{}, "the node has no MAC address")

@@ -125,3 +125,13 @@ func TestRestoredStatusHasNoVersion(t *testing.T) {
 		t.Errorf("after the restore: %+v", state)
 	}
 }
+
+// A new board has not crashed. But a machine that ran on after a change of its cards can.
+func TestSilenceAfterANewMAC(t *testing.T) {
+	for silent, want := range map[time.Duration]string{-time.Hour: New, time.Minute: New, time.Hour: Down} {
+		s := &inventory.Status{Node: testNode.ID, FinishedBoots: 3, Machine: uint64(start.UnixMilli()), UpSince: start.Add(silent)}
+		if got := stateOf(s, start.Add(2*time.Hour)).State; got != want {
+			t.Errorf("silent %s after the change: %s, want %s", silent, got, want)
+		}
+	}
+}

@@ -31,7 +31,9 @@ func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.Us
 	case u.IsBMC() && (!boot.BMCAddress(inv, n).IsValid() || n.LocalBoot):
 		return "set the new address in the BMC by hand, and run `lpower NAME status`"
 	case n.LocalBoot:
-		return "change the network settings on the node, or install it again without localboot"
+		unprotected := *n
+		unprotected.LocalBoot = false
+		return erasure.After("change the network settings on the node, or install it again without localboot", restarts.Of(&unprotected))
 	case inv.IsInstalled(n):
 		return "run `luna node adopt NAME`, which keeps the installation, and restart the node"
 	}

@@ -13,6 +13,7 @@ func Announce(before, after *inventory.Inventory) []string {
 	all := messages{}
 	earlier := newReader(before)
 	later := newReader(after)
+	later.before = before
 	for _, id := range affected(before, after) {
 		var was, is outlook
 		old, existed := before.NodeByID(id)

@@ -49,8 +49,8 @@ type world struct {
 	versions []string
 	// hasData has the nodes on whose disks Luna has created a system or a kept file system, until a partscript has run.
 	hasData map[inventory.ID]bool
-	// exposed has the machines that have lost localboot, until their next installation.
-	exposed map[inventory.ID]inventory.MAC
+	// exposed has the nodes that have lost localboot, until their next installation.
+	exposed map[inventory.ID]bool
 	seen    map[string]int
 }
 
@@ -74,7 +74,7 @@ func (w *world) effects() map[string]effect {
 			all[n.Name] = effect{
 				order: fmt.Sprint(d.Wipe, d.EraseOthers, d.EraseKept, d.Erase), machine: string(n.MAC), disks: fmt.Sprint(d.Sets), othersKept: isOld && d.Wipe && !d.EraseKept,
 			}
-		case runsScript(g) && (w.hasData[n.ID] || n.MAC != "" && w.exposed[n.ID] == n.MAC):
+		case runsScript(g) && (w.hasData[n.ID] || w.exposed[n.ID]):
 			all[n.Name] = effect{machine: string(n.MAC), script: p.PartScript}
 		}
 	}
@@ -179,19 +179,24 @@ func (w *world) step(kind string) {
 	before := w.View()
 	earlier := w.effects()
 	c := w.command(kind)
+	// A head announces the result of a preview, which has no entry in the log.
+	var previewed *inventory.Inventory
+	if translated, err := kit.Translate(before, c); err == nil {
+		_, _, previewed = w.Preview(inventory.Envelope{At: w.now.Add(time.Second), Command: translated})
+	}
 	if !w.commit(c) {
 		return
 	}
 	for n := range w.View().Nodes() {
 		if old, existed := before.NodeByID(n.ID); existed && old.LocalBoot && !n.LocalBoot {
-			w.exposed[n.ID] = n.MAC
+			w.exposed[n.ID] = true
 		}
 	}
 	if lacksVersion(before) || lacksVersion(w.View()) {
 		return
 	}
 	later := w.effects()
-	said := erasure.Announce(before, w.View())
+	said := erasure.Announce(before, previewed)
 	if order, ok := c.(inventory.ReinstallNodes); ok && !order.Cancel {
 		said = append(said, erasure.Describe(order))
 	}
@@ -219,7 +224,7 @@ func TestEachChangeOfAnErasureIsAnnounced(t *testing.T) {
 	kinds := []string{"order", "order", "order", "group", "group", "node", "pin", "rollback", "pack", "delete", "recover", "undo", "undo"}
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		w := &world{Machine: fsm.New(), t: t, now: time.Unix(1.8e9, 0).UTC(), hasData: map[inventory.ID]bool{}, exposed: map[inventory.ID]inventory.MAC{}, seen: seen}
+		w := &world{Machine: fsm.New(), t: t, now: time.Unix(1.8e9, 0).UTC(), hasData: map[inventory.ID]bool{}, exposed: map[inventory.ID]bool{}, seen: seen}
 		settings := kit.Settings(head.Address.String())
 		settings.Replicas = 1
 		secrets := inventory.Secrets{CAKey: "k", GossipKey: make([]byte, 32), BootKey: make([]byte, 32)}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/install/plan"
@@ -48,13 +49,15 @@ type outlook struct {
 // reader reads the layout of each group once.
 type reader struct {
 	inv      *inventory.Inventory
+	before   *inventory.Inventory // if not nil, the state before the command that has led to inv
 	hasDisks map[inventory.ID]bool
 	roots    map[inventory.ID]string
-	losses   func() map[inventory.ID]loss
+	losses   func() map[inventory.ID]time.Time
 }
 
 func newReader(inv *inventory.Inventory) reader {
-	return reader{inv, map[inventory.ID]bool{}, map[inventory.ID]string{}, sync.OnceValue(func() map[inventory.ID]loss { return findLosses(inv) })}
+	losses := sync.OnceValue(func() map[inventory.ID]time.Time { return findLosses(inv) })
+	return reader{inv: inv, hasDisks: map[inventory.ID]bool{}, roots: map[inventory.ID]string{}, losses: losses}
 }
 
 func (r reader) rootOf(g *inventory.Group) string {

@@ -5,51 +5,54 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clustervision/luna/inventory"
-
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
 )
 
 // A node with a partscript is installed at each boot, so only localboot protects its system. The heads store no record of this
-// system. They find the end of its protection in the log.
+// system. They know of its protection from the log, and from the boots that have started it.
 
 const (
 	unprotected  = "whatever the partscript erases, also the system that localboot has protected"
-	protectAgain = "to keep the system on the disks of " + nodes + ": luna node set " + nodes + " localboot=yes"
+	protectAgain = "to keep the system on the disks of " + nodes + ": " + setLocalBoot
+	setLocalBoot = "luna node set " + nodes + " localboot=yes"
 )
 
-// loss is a change that has switched localboot off.
-type loss struct {
-	at   time.Time
-	node []byte // after the change, as stored
-}
-
-// findLosses returns the newest loss of each node. It does not decode the changes, because one entry can have all nodes.
-func findLosses(inv *inventory.Inventory) map[inventory.ID]loss {
+// findLosses returns when each node has last lost localboot. It does not decode the changes, because one entry can have all nodes.
+func findLosses(inv *inventory.Inventory) map[inventory.ID]time.Time {
 	isOn := []byte(`"localboot":true`)
-	losses := map[inventory.ID]loss{}
+	losses := map[inventory.ID]time.Time{}
 	for e := range inv.Entries() {
 		for _, c := range e.Changes {
 			isLoss := c.Object == "node" && bytes.Contains(c.Before, isOn) && !bytes.Contains(c.After, isOn)
 			if _, hasNewer := losses[c.ID]; isLoss && !hasNewer {
-				losses[c.ID] = loss{e.At, c.After}
+				losses[c.ID] = e.At
 			}
 		}
 	}
 	return losses
 }
 
-// hasLostLocalBoot reports whether the machine of a node has not been installed since the node has lost localboot.
+// hasLostLocalBoot reports whether a node without localboot has not been installed since it had localboot. A new MAC address does not
+// end this, because a new board usually gets the old disks.
 func (r reader) hasLostLocalBoot(n *inventory.Node, s *inventory.Status) bool {
-	lost, found := r.losses()[n.ID]
-	if !found || !bytes.Contains(lost.node, []byte(n.MAC)) {
-		return false
+	if r.before != nil { // the preview of a command has no entry in the log
+		if old, existed := r.before.NodeByID(n.ID); existed && old.LocalBoot {
+			return true
+		}
+	}
+	protectedUntil, wasProtected := r.losses()[n.ID]
+	for _, b := range s.Boots {
+		if b.Message == inventory.MessageLocalBoot && b.Start.After(protectedUntil) {
+			protectedUntil = b.Start
+			wasProtected = true
+		}
 	}
 	hasInstalledSince := func(b inventory.Boot) bool {
 		return slices.ContainsFunc([]string{plan.StagePartScript, plan.StageSuccess}, func(stage string) bool {
 			at, isReached := b.At(stage)
-			return isReached && !at.Before(lost.at)
+			return isReached && !at.Before(protectedUntil)
 		})
 	}
-	return !slices.ContainsFunc(s.Boots, hasInstalledSince)
+	return wasProtected && !slices.ContainsFunc(s.Boots, hasInstalledSince)
 }

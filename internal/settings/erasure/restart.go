@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/clustervision/luna/inventory"
-
 	"github.com/clustervision/luna/internal/install/plan"
+	"github.com/clustervision/luna/inventory"
 )
 
 // MayErase is the warning for a boot whose installation prepares the disks.
@@ -69,6 +68,18 @@ func (r Restarts) Known(n *inventory.Node) string {
 	return r.outlook(n).erases
 }
 
+// Prevention returns the command that keeps the data of [Restarts.Known]. hostlist names nodes that are like n.
+func (r Restarts) Prevention(n *inventory.Node, hostlist string) string {
+	entry, hasEntry := r.inv.NextNetboot(n)
+	switch {
+	case hasEntry && entry.MayWrite() && n.NetbootOnce != 0:
+		return "luna node netboot " + hostlist + " --cancel"
+	case r.inv.PendingReinstallation(n).Order > 0:
+		return "luna node reinstall " + hostlist + " --cancel"
+	}
+	return strings.ReplaceAll(setLocalBoot, nodes, hostlist)
+}
+
 // OfRequest is Of after luna node reinstall with the arguments.
 func (r Restarts) OfRequest(n *inventory.Node, arguments []string) string {
 	var order inventory.Reinstallation
@@ -93,6 +104,7 @@ func (r Restarts) OfRequest(n *inventory.Node, arguments []string) string {
 // OfChange returns the result of [Restarts.Of] for the first node whose next boot erases something else after a change, or "".
 func OfChange(before, after *inventory.Inventory) string {
 	earlier, later := RestartsIn(before), RestartsIn(after)
+	later.before = before
 	for _, id := range affected(before, after) {
 		n, exists := after.NodeByID(id)
 		if !exists || n.Service {

@@ -17,7 +17,7 @@ func Hardware(inv *inventory.Inventory, n *inventory.Node) (*inventory.HardwareR
 	}
 	isPresent := r.MAC == n.MAC
 	if r.MAC == "" { // from before format 9, or from a node without a MAC address
-		isPresent = !precedesMachine(inv, n, r.Since)
+		isPresent = !PrecedesMachine(inv, n, r.Since)
 	}
 	if !isPresent {
 		return nil, false
@@ -29,7 +29,7 @@ func Hardware(inv *inventory.Inventory, n *inventory.Node) (*inventory.HardwareR
 // failure, because what it says about a version or about settings holds for any machine.
 func Failure(inv *inventory.Inventory, n *inventory.Node) inventory.Failure {
 	f := inv.Attempt(n.ID).Failure
-	if f.Reason != "" && precedesMachine(inv, n, f.At) {
+	if f.Reason != "" && PrecedesMachine(inv, n, f.At) {
 		return inventory.Failure{}
 	}
 	return f
@@ -38,14 +38,14 @@ func Failure(inv *inventory.Inventory, n *inventory.Node) inventory.Failure {
 // BMCFacts returns facts from the BMC of a node, or nil if they are from an earlier machine. Facts from before the first MAC
 // address stay, because luna node assign --bmc reads them just before it sets that address.
 func BMCFacts(inv *inventory.Inventory, n *inventory.Node, facts *inventory.BMCFacts) *inventory.BMCFacts {
-	if facts != nil && precedesMachine(inv, n, facts.Time) && hadOtherMachine(inv, n) {
+	if facts != nil && PrecedesMachine(inv, n, facts.Time) && HadOtherMachine(inv, n) {
 		return nil
 	}
 	return facts
 }
 
-// hadOtherMachine reports whether a node has finished more installations than the boots of its present machine show.
-func hadOtherMachine(inv *inventory.Inventory, n *inventory.Node) bool {
+// HadOtherMachine reports whether a node has finished more installations than the boots of its present machine show.
+func HadOtherMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 	s := inv.StoredStatus(n.ID)
 	var own uint64
 	for _, b := range s.Boots {
@@ -56,10 +56,10 @@ func hadOtherMachine(inv *inventory.Inventory, n *inventory.Node) bool {
 	return s.FinishedBoots > own
 }
 
-// precedesMachine reports whether a record without a MAC address was made before the last change of the MAC address. The number of
+// PrecedesMachine reports whether a record without a MAC address was made before the last change of the MAC address. The number of
 // the machine is the time of this change, unless a head has once had a clock that was ahead. So the boots, which are all of the
 // present machine, count more.
-func precedesMachine(inv *inventory.Inventory, n *inventory.Node, at time.Time) bool {
+func PrecedesMachine(inv *inventory.Inventory, n *inventory.Node, at time.Time) bool {
 	s := inv.StoredStatus(n.ID)
 	hadBegun := func(b inventory.Boot) bool { return !b.Start.After(at) }
 	isBeforeChange := s.Machine != 0 && at.Before(time.UnixMilli(int64(s.Machine)))
