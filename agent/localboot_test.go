@@ -18,7 +18,7 @@ func TestEndOfLocalBootIsAnnounced(t *testing.T) {
 	a.luna("node set n1 localboot=no --dry-run", "the next boot of n1 "+erases)
 	a.luna("node set n1 localboot=no", "the next boot of n1 "+erases, "luna node set n1 localboot=yes")
 	a.luna("status", "n1: the next boot "+erases)
-	a.luna("why n1", "pending wipe", "luna node set n1 localboot=yes")
+	a.refused("why n1", "pending wipe", "luna node set n1 localboot=yes")
 	a.luna("node redeploy %g --dry-run", "warning: the next boot of n1 "+erases)
 	a.luna("undo", "the next boot of n1 no longer "+erases)
 }

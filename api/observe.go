@@ -98,7 +98,10 @@ type RelatedChange struct {
 }
 
 // Remedy is a command against a problem.
-type Remedy = finding.Remedy
+type Remedy struct {
+	Command string `json:"command"`
+	Effect  string `json:"effect" doc:"the effect of the command in a few words"`
+}
 
 // Warning is a problem of the heads or of a setting, with a code for programs and a text for people.
 type Warning = finding.Warning

@@ -10,7 +10,7 @@ import (
 )
 
 // Short names for the tables of the rules.
-type remedies = []api.Remedy
+type remedies = []finding.Advice
 
 var try = finding.Try
 
@@ -25,7 +25,7 @@ const (
 )
 
 // erasedBy asks package erasure about the boot to which a remedy leads. It returns a warning, or "".
-func (n *node) erasedBy(r api.Remedy) string {
+func (n *node) erasedBy(r finding.Advice) string {
 	after := *n.Node
 	after.LocalBoot = n.LocalBoot && !r.Has(endsLocalBoot)
 	switch {
@@ -38,7 +38,7 @@ func (n *node) erasedBy(r api.Remedy) string {
 }
 
 // adapt returns the command that has the effect of a remedy on the node.
-func (n *node) adapt(r api.Remedy, nodes string) api.Remedy {
+func (n *node) adapt(r finding.Advice, nodes string) finding.Advice {
 	r.Command = strings.TrimSpace(r.Command) // without options
 	switch {
 	case r.Has(startsService) && n.LocalBoot: // localboot has priority over service
@@ -53,8 +53,8 @@ func (n *node) adapt(r api.Remedy, nodes string) api.Remedy {
 
 // advise returns the commands that work for the node, which stands for the nodes of a hostlist. A command that can erase a disk
 // says so, and comes after the harmless commands.
-func (n *node) advise(all []api.Remedy, nodes string) (list []api.Remedy) {
-	var harmful []api.Remedy
+func (n *node) advise(all remedies, nodes string) (list remedies) {
+	var harmful remedies
 	for _, r := range all {
 		r = n.adapt(r, nodes)
 		warning := n.erasedBy(r)
@@ -62,22 +62,23 @@ func (n *node) advise(all []api.Remedy, nodes string) (list []api.Remedy) {
 		switch {
 		case r.Has(needsBMC) && !n.hasBMC():
 		case n.isRefusedRollback(r.Command):
+		case n.site.IsTest && !r.Has(ofSettings):
 		case r.Has(ofImage) && n.isLocal:
-		case slices.ContainsFunc(list, func(has api.Remedy) bool { return has.Command == r.Command }):
+		case slices.ContainsFunc(list, func(has finding.Advice) bool { return has.Command == r.Command }):
 		case warning != "" || r.Has(finding.Erases):
 			harmful = append(harmful, r)
 		default:
 			list = append(list, r)
 		}
 	}
-	if len(list) == 0 {
+	if len(list) == 0 && !n.site.IsTest {
 		list = remedies{try(showNode(n), "show the settings and the last boots of the node")}
 	}
 	return append(list, harmful...)
 }
 
 // withErasures adds to the remedies that restart nodes what these boots erase. The nodes need not be alike.
-func (s *site) withErasures(all []api.Remedy, nodes []string) []api.Remedy {
+func (s *site) withErasures(all remedies, nodes []string) remedies {
 	list := remedies{}
 	for _, r := range all {
 		if r.Has(restarts) {
@@ -88,10 +89,19 @@ func (s *site) withErasures(all []api.Remedy, nodes []string) []api.Remedy {
 	return list
 }
 
+// published returns remedies as the API has them.
+func published(all remedies) []api.Remedy {
+	list := []api.Remedy{}
+	for _, r := range all {
+		list = append(list, api.Remedy{Command: r.Command, Effect: r.Effect})
+	}
+	return list
+}
+
 func showNode(n *node) string { return "luna node show " + n.Name }
 
 // byHand returns the step of a rule that needs a person at the machine, in place of the commands for a BMC.
-func (n *node) byHand(r *rule) []api.Remedy {
+func (n *node) byHand(r *rule) remedies {
 	if r.manual == "" || n.hasBMC() {
 		return nil
 	}

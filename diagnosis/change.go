@@ -17,14 +17,14 @@ import (
 // maxUndos limits the changes for which a finding has a command.
 const maxUndos = 10
 
-// addChanges adds the changes that can be the cause to a finding, with the commands that revert them.
-func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
+// addChanges adds the changes that can be the cause to a finding, and returns the commands that revert them.
+func (n *node) addChanges(f *api.Finding, r *rule, m *match) (reverts remedies) {
 	fields := n.effectiveFields(strings.Fields(r.fields + " " + m.fields))
 	if len(fields) == 0 {
-		return
+		return nil
 	}
 	o, effects := n.suspects(fields, m.paths)
-	var back []api.Remedy
+	var back remedies
 	if slices.Contains(fields, reach.Pack) {
 		if version, before, ok := o.newVersion(n.boots); ok {
 			f.Evidence = append(f.Evidence, fmt.Sprintf("the node has booted version %s, and version %s before", version, before))
@@ -44,19 +44,19 @@ func (n *node) addChanges(f *api.Finding, r *rule, m *match) {
 		entry, _ := n.site.Inventory.Entry(c.ID)
 		switch {
 		case strings.HasPrefix(c.Objects[0], "version/"): // luna undo does not revert a pack
-			f.Remedies = append(f.Remedies, back...)
+			reverts = append(reverts, back...)
 			back = nil
 		case entry.UndoneBy != 0:
 			f.Evidence = append(f.Evidence, fmt.Sprintf("change %d has reverted change %d since", entry.UndoneBy, c.ID))
 		case n.isBeforeBoots(c.Time) && !n.isBeforeBoots(f.Changes[0].Time): // the first setup is the less probable cause
 		default:
-			f.Remedies = append(f.Remedies, n.site.undo(c, entry)...)
+			reverts = append(reverts, n.site.undo(c, entry)...)
 		}
 	}
-	f.Remedies = append(f.Remedies, back...)
 	if len(f.Changes) > 0 {
 		f.Change = &f.Changes[0]
 	}
+	return append(reverts, back...)
 }
 
 // othersEvidence says that other nodes run the version of a bad boot.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -30,6 +31,9 @@ type Facts struct {
 
 	RefusesSSH map[string]bool        // nodes that answer pings, and refuse connections to port 22
 	CardEvents map[string][]api.Event // events of any age, by selected node with several boot cards
+
+	// IsTest means that a virtual machine plays the node. The remedies then neither touch the real node nor publish a version.
+	IsTest bool
 }
 
 // Explain returns the problems of the selected nodes, or of the whole cluster. The worst problem is the first. Nodes with the
@@ -148,9 +152,8 @@ func (s *site) complete(f *draft) api.Finding {
 	if total := s.Inventory.Count("node"); s.selected != nil && !r.apart && len(s.nodes) >= maxCompared && len(s.nodes) < total {
 		out.Evidence = append(out.Evidence, fmt.Sprintf("%d of %d nodes were compared: luna why lists all nodes with this problem", len(s.nodes), total))
 	}
-	out.Remedies = append(f.first.byHand(r), m.remedies(r)...)
-	f.first.addChanges(&out, r, m)
-	out.Remedies = f.first.advise(out.Remedies, m.values.Command("{nodes}"))
+	advice := slices.Concat(f.first.byHand(r), m.remedies(r), f.first.addChanges(&out, r, m))
+	out.Remedies = published(f.first.advise(advice, m.values.Command("{nodes}")))
 	return out
 }
 
@@ -231,6 +234,6 @@ const (
 func (m *match) fill(text string) string { return m.values.Fill(text) }
 
 // remedies returns the commands of the rule for a match.
-func (m *match) remedies(r *rule) []api.Remedy {
-	return m.values.Remedies(slices.DeleteFunc(slices.Clone(r.remedies), func(c api.Remedy) bool { return c.Command == m.useless }))
+func (m *match) remedies(r *rule) remedies {
+	return m.values.Remedies(slices.DeleteFunc(slices.Clone(r.remedies), func(c finding.Advice) bool { return c.Command == m.useless }))
 }

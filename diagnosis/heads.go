@@ -53,7 +53,7 @@ func (s *site) headFindings() (list []api.Finding) {
 func (s *site) ofWarning(r *rule, m *match, w finding.Warning) api.Finding {
 	f := api.Finding{
 		Rule: r.name, Code: w.Code, Nodes: []string{}, Others: []string{}, State: stateHead, Problem: m.fill(r.heading), Cause: m.fill(r.cause),
-		Evidence: []string{}, Remedies: m.remedies(r), Machines: []inventory.MAC{},
+		Evidence: []string{}, Remedies: published(m.remedies(r)), Machines: []inventory.MAC{},
 	}
 	if f.Problem != finding.Summary(w) {
 		f.Evidence = []string{w.String()}
@@ -63,7 +63,7 @@ func (s *site) ofWarning(r *rule, m *match, w finding.Warning) api.Finding {
 	}
 	if len(f.Remedies) == 0 {
 		nodes, _ := inventory.ExpandHostlist(w.Subjects["nodes"]) // a warning without nodes restarts none
-		f.Remedies = s.withErasures(w.Remedies, nodes)
+		f.Remedies = published(s.withErasures(w.Remedies, nodes))
 	}
 	return f
 }

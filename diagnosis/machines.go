@@ -57,7 +57,7 @@ func (s *site) machineFindings() []api.Finding {
 		if network != "" {
 			f.Problem += " in network " + network
 		}
-		f.Remedies = because().with("mac", mac).remedies(r)
+		f.Remedies = published(because().with("mac", mac).remedies(r))
 		for _, m := range all {
 			f.Machines = append(f.Machines, m.MAC)
 			if m.First.Before(f.Since) {

@@ -93,7 +93,7 @@ func netbootNotes(f Facts) (notes []api.Finding) {
 		notes = append(notes, api.Finding{
 			Rule: "netboot-selected", Note: true, Nodes: byEntry[entry], Others: []string{}, State: api.NodeUp, Evidence: []string{},
 			Problem: "has a netboot entry", Cause: "the next boot starts netboot entry " + entry + " instead of the osimage",
-			Remedies: remedies{try("luna netboot show "+entry, "show which nodes start the entry once, and which at each boot")},
+			Remedies: []api.Remedy{{Command: "luna netboot show " + entry, Effect: "show which nodes start the entry once, and which at each boot"}},
 		})
 	}
 	return notes

@@ -22,7 +22,7 @@ const shownChanged = 20
 var settingsNotes = []struct {
 	need                 nodeconfig.Need
 	rule, problem, cause string
-	remedies             []api.Remedy
+	remedies             remedies
 }{
 	{
 		nodeconfig.Restart, "changed-settings", "needs a restart", "settings have changed that a sync cannot apply",
@@ -70,7 +70,7 @@ func Notes(f Facts) (notes []api.Finding) {
 		m := because().with("nodes", inventory.CompressHostlist(nodes))
 		notes = append(notes, api.Finding{
 			Rule: note.rule, Note: true, Nodes: nodes, Others: []string{}, State: api.NodeUp, Problem: note.problem, Cause: note.cause,
-			Evidence: changedSince(f, nodes[0]), Remedies: site.withErasures(m.values.Remedies(note.remedies), nodes),
+			Evidence: changedSince(f, nodes[0]), Remedies: published(site.withErasures(m.values.Remedies(note.remedies), nodes)),
 		})
 	}
 	notes = slices.Concat(notes, site.oldAddressNotes(), site.failedChangeNotes(), cardNotes(f), netbootNotes(f), site.erasureNotes())
@@ -137,10 +137,11 @@ func (s *site) erasureNotes() (notes []api.Finding) {
 	}
 	for _, w := range order {
 		subjects := finding.Subjects{"nodes": inventory.CompressHostlist(nodes[w])}
+		advice := remedies{try("luna log", "show which change has led to it"), try(w.prevention, "keep the data")}
 		notes = append(notes, api.Finding{
 			Rule: "pending-wipe", Note: true, Nodes: nodes[w], Others: []string{}, State: api.NodeUp, Evidence: []string{},
 			Problem: "has a pending wipe", Cause: "the next boot erases " + w.data,
-			Remedies: subjects.Remedies(remedies{try("luna log", "show which change has led to it"), try(w.prevention, "keep the data")}),
+			Remedies: published(subjects.Remedies(advice)),
 		})
 	}
 	return notes

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/boot"
 	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
@@ -17,7 +16,7 @@ type rule struct {
 	name     string
 	heading  string // names the cause in a few words
 	cause    string
-	remedies []api.Remedy
+	remedies remedies
 
 	// node returns a match if a node has the problem.
 	node func(*node) *match

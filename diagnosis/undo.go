@@ -14,7 +14,7 @@ import (
 
 // undo returns the command that reverts a change. If the state machine would refuse the undo, or if the undo would delete nodes,
 // the account of root or other objects, the command shows the earlier values.
-func (s *site) undo(c api.RelatedChange, entry *inventory.Entry) []api.Remedy {
+func (s *site) undo(c api.RelatedChange, entry *inventory.Entry) remedies {
 	show := finding.Subjects{"object": c.Objects[0]}.Command("luna log {object} --diff")
 	facts := s.undoFactsOf(entry)
 	switch {

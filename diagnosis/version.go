@@ -108,7 +108,7 @@ func (n *node) isRefusedRollback(command string) bool {
 }
 
 // rollback returns the commands against a problem that has begun with a pack.
-func rollback(n *node, o onset) []api.Remedy {
+func rollback(n *node, o onset) remedies {
 	inv := n.site.Inventory
 	if n.state.Outdated { // after a rollback or a further pack
 		effect := "install version " + n.state.Wanted + ", which has replaced the version with the problem"

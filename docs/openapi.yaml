@@ -298,6 +298,18 @@ components:
     Adoption:
       additionalProperties: false
       type: object
+    Advice:
+      additionalProperties: false
+      properties:
+        command:
+          type: string
+        effect:
+          description: the effect of the command in a few words
+          type: string
+      required:
+        - command
+        - effect
+      type: object
     Applied:
       additionalProperties: false
       properties:
@@ -5734,7 +5746,7 @@ components:
         remedies:
           description: commands to type, the best first
           items:
-            $ref: "#/components/schemas/Remedy"
+            $ref: "#/components/schemas/Advice"
           type:
             - array
             - "null"

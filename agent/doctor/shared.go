@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/text/finding"
@@ -56,11 +55,14 @@ func (r result) conflict() (*finding.Kind, finding.Subjects) {
 
 // describeShared is describe for a problem that has a kind.
 func (r result) describeShared(heading string, kind *finding.Kind, subjects finding.Subjects) api.Finding {
-	isUseless := func(remedy api.Remedy) bool {
-		showsEvidence := remedy.Command == finding.Doctor || remedy.Command == finding.Status // the finding has it
-		return showsEvidence || remedy.Command == finding.IgnoreARP && !r.Addr.Is4()
+	var remedies []api.Remedy
+	for _, a := range subjects.Remedies(kind.Remedies) {
+		showsEvidence := a.Command == finding.Doctor || a.Command == finding.Status // the finding has it
+		needsIPv4 := a.Command == finding.IgnoreARP && !r.Addr.Is4()
+		if !showsEvidence && !needsIPv4 {
+			remedies = append(remedies, api.Remedy{Command: a.Command, Effect: a.Effect})
+		}
 	}
-	remedies := slices.DeleteFunc(subjects.Remedies(kind.Remedies), isUseless)
 	return api.Finding{Code: kind.Code, Problem: heading, Cause: subjects.Fill(kind.Cause), Remedies: remedies}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/diagnosis"
-	"github.com/clustervision/luna/internal/text/finding"
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 	"github.com/clustervision/luna/internal/text/released"
 )
@@ -91,7 +90,8 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 	}
 	s := r.status()
 	facts := diagnosis.Facts{
-		Now: time.Now().Add(installTimeout), Inventory: r.head.view(), Selected: []string{r.Node}, // later, because the rules wait for slow nodes
+		IsTest: true,
+		Now:    time.Now().Add(installTimeout), Inventory: r.head.view(), Selected: []string{r.Node}, // later, because the rules wait for slow nodes
 		States:  []api.NodeState{{Name: r.Node, State: api.NodeStalled, Stage: s.Stage}},
 		Console: map[string][]string{r.Node: matching(r.lines, decisive)},
 	}
@@ -107,9 +107,7 @@ func (r *run) explain(ctx context.Context, name, reason string) api.TestCheck {
 		if len(f.Nodes) == 0 || slices.Contains(vagueRules, f.Rule) {
 			continue
 		}
-		c.Rule, c.Detail = f.Rule, f.Cause
-		// Other remedies would restart the real node, or publish an untested version.
-		c.Remedies = slices.DeleteFunc(f.Remedies, func(remedy api.Remedy) bool { return !remedy.Has(finding.OfSettings) })
+		c.Rule, c.Detail, c.Remedies = f.Rule, f.Cause, f.Remedies
 		if f.Rule == "memory" || f.Rule == "killed" {
 			c.Remedies = []api.Remedy{{Command: "--memory MIB", Effect: "give the machine more memory"}}
 		}

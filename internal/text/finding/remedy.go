@@ -7,8 +7,8 @@ import (
 	"github.com/clustervision/luna/internal/text/lazyregexp"
 )
 
-// Remedy is a command against a problem.
-type Remedy struct {
+// Advice is a remedy with its traits: a command against a problem.
+type Advice struct {
 	Command string `json:"command"`
 	Effect  string `json:"effect" doc:"the effect of the command in a few words"`
 	Traits  Trait  `json:"-"`
@@ -30,8 +30,8 @@ const (
 )
 
 // Try returns a remedy.
-func Try(command, effect string, traits ...Trait) Remedy {
-	r := Remedy{Command: command, Effect: effect}
+func Try(command, effect string, traits ...Trait) Advice {
+	r := Advice{Command: command, Effect: effect}
 	for _, t := range traits {
 		r.Traits |= t
 	}
@@ -39,7 +39,7 @@ func Try(command, effect string, traits ...Trait) Remedy {
 }
 
 // Has reports whether a remedy has any of the traits.
-func (r Remedy) Has(traits Trait) bool { return r.Traits&traits != 0 }
+func (r Advice) Has(traits Trait) bool { return r.Traits&traits != 0 }
 
 // Subjects are the values for the names in braces in the texts of a [Kind], such as {network}.
 type Subjects map[string]string
@@ -78,10 +78,10 @@ func (s Subjects) Command(text string) string {
 }
 
 // Remedies replaces the names in the braces of remedies.
-func (s Subjects) Remedies(all []Remedy) []Remedy {
-	filled := []Remedy{}
+func (s Subjects) Remedies(all []Advice) []Advice {
+	filled := []Advice{}
 	for _, r := range all {
-		filled = append(filled, Remedy{s.Command(r.Command), s.Fill(r.Effect), r.Traits})
+		filled = append(filled, Advice{s.Command(r.Command), s.Fill(r.Effect), r.Traits})
 	}
 	return filled
 }

@@ -18,7 +18,7 @@ type Warning struct {
 	Subjects map[string]string `json:"subjects,omitempty" doc:"what the problem is about, such as a network or an address"`
 	Heads    []string          `json:"heads,omitempty" doc:"the heads that report the problem"`
 	Text     string            `json:"text" doc:"description for people, which a later release may reword"`
-	Remedies []Remedy          `json:"remedies,omitempty" doc:"commands to type, the best first"`
+	Remedies []Advice          `json:"remedies,omitempty" doc:"commands to type, the best first"`
 }
 
 // New returns a warning whose text says everything. A problem with further advice is a [Kind].
@@ -40,7 +40,7 @@ const beforeCommand = ": "
 // EndingWith returns a warning whose text ends with a command against the problem.
 func EndingWith(w Warning, command string, traits ...Trait) Warning {
 	w.Text += beforeCommand + command
-	w.Remedies = []Remedy{Try(command, "", traits...)}
+	w.Remedies = []Advice{Try(command, "", traits...)}
 	return w
 }
 
@@ -143,7 +143,7 @@ func fromText(text string) Warning {
 	}
 	w := New(code, text, nil)
 	if command != "" {
-		w.Remedies = []Remedy{{Command: command}}
+		w.Remedies = []Advice{{Command: command}}
 	}
 	return w
 }
