@@ -98,6 +98,8 @@ func TestReplaceMachine(t *testing.T) {
 	c.await("node show "+node, `installed: the node boots`)
 	c.luna("node", "set", node, "mac=52:54:00:00:00:22")
 	c.luna("node", "reinstall", node, "--wipe", "--erase-kept")
+	// The address is retired until the leader has confirmed the change, and that refusal would hide the one under test.
+	c.await("node redeploy "+node+" --dry-run -i "+key, `another machine`)
 	console := m.Console()
 	out, err := c.try("node", "redeploy", node, "--kexec", "-i", key)
 	t.Log(out)

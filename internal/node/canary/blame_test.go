@@ -221,6 +221,18 @@ var failures = map[string]func(s *site){
 			s.t.Errorf("n1 restarts as %s", verdict)
 		}
 	},
+	"a new board during the wait blames no version": func(s *site) {
+		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:05"}}}`)
+		s.pack("compute")
+		s.begin("n5")
+		s.now = s.now.Add(time.Second)
+		s.apply(`{"nodes": {"n5": {"mac": "52:54:00:00:00:06"}}}`)
+		s.end(TurnResult{Node: "n5", Outcome: OutcomeFailed, Reason: "no boot"})
+		s.expect("222", "")
+		if verdict := s.verdict("n1"); verdict != "canary" {
+			s.t.Errorf("n1 restarts as %s", verdict)
+		}
+	},
 	"a canary that installs its disk proves the version": func(s *site) {
 		s.apply(`{"groups": {"cpu": {"root": "disk"}}, "nodes": {"n1": {"mac": "02:00:00:00:00:01"}}}`)
 		s.pack("compute")

@@ -62,7 +62,7 @@ func (l *Ledger) isDead(c inventory.Canary) bool {
 	if !exists || !c.Failure.NoBoot || l.attempt(c.Node).Open {
 		return false
 	}
-	if present.PrecedesMachine(l.inv, n, c.Failure.At) {
+	if present.PrecedesMachine(l.inv, n, c.Since) {
 		return true
 	}
 	s, ok := l.inv.Status(c.Node)

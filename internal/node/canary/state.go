@@ -119,8 +119,10 @@ func bootsWanted(a inventory.Attempt, f Facts) bool {
 	return hasBegun && (a.System == f.Wanted || bootsFromDisk) && f.Restored == ""
 }
 
-// hasReported reports whether a head has heard of a node since the start of its turn.
-func hasReported(a inventory.Attempt, f Facts) bool { return !f.State.Reported.Equal(a.Reported) }
+// hasReported reports whether a head has heard of a node since the start of its turn. A new MAC address only deletes the last report.
+func hasReported(a inventory.Attempt, f Facts) bool {
+	return !f.State.Reported.IsZero() && !f.State.Reported.Equal(a.Reported)
+}
 
 // isCorrected reports whether a restart may have another result than the failure.
 func isCorrected(failure inventory.Failure, f Facts) bool {

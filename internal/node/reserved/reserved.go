@@ -31,9 +31,7 @@ func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.Us
 	case u.IsBMC() && (!boot.BMCAddress(inv, n).IsValid() || n.LocalBoot):
 		return "set the new address in the BMC by hand, and run `lpower NAME status`"
 	case n.LocalBoot:
-		unprotected := *n
-		unprotected.LocalBoot = false
-		return erasure.After("change the network settings on the node, or install it again without localboot", restarts.Of(&unprotected))
+		return withoutLocalBoot(restarts, *n)
 	case inv.IsInstalled(n):
 		return "run `luna node adopt NAME`, which keeps the installation, and restart the node"
 	}
@@ -42,6 +40,16 @@ func remedy(inv *inventory.Inventory, restarts erasure.Restarts, u *inventory.Us
 		advice = "switch off NAME, and wait a minute before the next start"
 	}
 	return erasure.After(advice, restarts.Of(n))
+}
+
+// withoutLocalBoot returns the remedy for a node whose system Luna does not configure.
+func withoutLocalBoot(restarts erasure.Restarts, n inventory.Node) string {
+	const advice = "change the network settings on the node, or install it again without localboot"
+	n.LocalBoot = false
+	if restarts.Of(&n) == "" {
+		return advice
+	}
+	return erasure.After(advice, erasure.MayErase)
 }
 
 // Announce returns the warnings of a command: about new reservations, and about machines that have the address of another machine.
