@@ -22,7 +22,8 @@ var bootRules = []rule{
 		remedies: remedies{
 			try("luna log group/{group} --diff", "show the changes of the postscript", ofImage, ofSettings),
 			try("luna osimage versions {image}", "check whether the problem began with a new version", ofImage, ofSettings),
-			try("luna node set {node} service=yes", "stop the loop: start a shell at the next boot", startsService)},
+			try("luna node set {node} service=yes", "stop the loop: start a shell at the next boot", startsService),
+		},
 	},
 	{
 		name: "restarts-during-installation", system: true, fields: softwareFields, node: restartsEarly,
@@ -30,14 +31,16 @@ var bootRules = []rule{
 		cause:   "the machine restarts before the installation is complete, last at {stage}",
 		remedies: remedies{
 			try("luna node set {node} service=yes", "stop the loop: start a shell at the next boot", startsService),
-			try("luna osimage show {image}", "check the kernel modules and the kernel options of the osimage", ofImage, ofSettings)},
+			try("luna osimage show {image}", "check the kernel modules and the kernel options of the osimage", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "slow-download", node: isSlow,
 		heading: "a slow link delays the download",
 		cause:   "the download is {factor} times slower than on other nodes: the link of the node is slow, or the uplink of the switch is overloaded",
 		remedies: remedies{
-			try("luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port")},
+			try("luna cluster listmacs", "find the switch port of the machine, and check the speed and the errors of the port"),
+		},
 	},
 	{
 		name: "boots-from-disk", manual: setBootOrder, node: bootsFromDisk,
@@ -45,14 +48,16 @@ var bootRules = []rule{
 		cause:   "an operating system on the machine requests an address, but the firmware does not: the machine has not restarted, or the network is not first in the boot order",
 		remedies: remedies{
 			try("luna node nextboot {nodes} pxe --persistent", "boot from the network", restarts, needsBMC),
-			try("lpower {nodes} cycle", "restart the machine", restarts, needsBMC)},
+			try("lpower {nodes} cycle", "restart the machine", restarts, needsBMC),
+		},
 	},
 	{
 		name: "wrong-mac", fields: "mac", apart: true, node: hasOtherMAC,
 		heading: "the machine appears with another MAC address",
 		cause:   "the node has the MAC address {wrong}, but its machine probably has {mac}",
 		remedies: remedies{
-			try("luna node assign {node} {mac}", "correct the MAC address. Compare it with the label of the machine first: the machine gets the secrets of the node", restarts)},
+			try("luna node assign {node} {mac}", "correct the MAC address. Compare it with the label of the machine first: the machine gets the secrets of the node", restarts),
+		},
 	},
 	{
 		name: "unknown-mac", fields: "mac", node: mayHaveOtherMAC,
@@ -60,7 +65,8 @@ var bootRules = []rule{
 		cause:   "no machine has the MAC address {wrong} of the node, but unknown machines request addresses in network {network}: the MAC address is probably wrong",
 		remedies: remedies{
 			try("luna node list --unknown", "list the unknown machines"),
-			try("luna node assign {node} MAC", "assign the right machine to the node", restarts)},
+			try("luna node assign {node} MAC", "assign the right machine to the node", restarts),
+		},
 	},
 	{
 		name: "no-request", manual: setBootOrder, node: hasLinkOnly,
@@ -69,7 +75,8 @@ var bootRules = []rule{
 		remedies: remedies{
 			try("luna node nextboot {nodes} pxe --persistent", "boot from the network", restarts, needsBMC),
 			try("lpower {nodes} cycle", "restart the machine", restarts, needsBMC),
-			try("luna cluster listmacs", "find the switch port. "+portSettings)},
+			try("luna cluster listmacs", "find the switch port. "+portSettings),
+		},
 	},
 	{
 		name: "no-connection", fields: "mac", node: isMissing,
@@ -78,7 +85,8 @@ var bootRules = []rule{
 		remedies: remedies{
 			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
 			try("luna cluster listmacs", "check whether a switch has the MAC address. "+portSettings),
-			try("luna node list --unknown", "check whether the machine has a different MAC address")},
+			try("luna node list --unknown", "check whether the machine has a different MAC address"),
+		},
 	},
 	{
 		name: "boot-not-begun", node: hasOnlyRequested,
@@ -86,7 +94,8 @@ var bootRules = []rule{
 		cause:   "a head has seen a request of the machine, but the boot has not begun yet: the machine has only just started, or has stopped after the request",
 		remedies: remedies{
 			try("luna node show {node}", "wait a moment, and show the progress"),
-			try("lpower {nodes} status", "check whether the machine is on", needsBMC)},
+			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
+		},
 	},
 	{
 		name: "network-silent", system: true, fields: networkFields, node: networkIsSilent,
@@ -94,7 +103,8 @@ var bootRules = []rule{
 		cause:   "no node in network {network} answers any longer: the head that answers DHCP has lost its link to the network, or the network or the power has failed",
 		remedies: remedies{
 			try("luna status", "find the head that answers DHCP, and check its link"),
-			try("lpower {nodes} status", "check whether the machines are on", needsBMC)},
+			try("lpower {nodes} status", "check whether the machines are on", needsBMC),
+		},
 	},
 	{
 		name: "stopped-answering", system: true, fields: networkFields, node: stoppedAnswering,
@@ -102,7 +112,8 @@ var bootRules = []rule{
 		cause:   "the operating system was up, and has stopped answering: the system has crashed, is overloaded, or has lost its network",
 		remedies: remedies{
 			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
-			try("lpower {nodes} cycle", "restart the machine, if nobody can log in", restarts, needsBMC)},
+			try("lpower {nodes} cycle", "restart the machine, if nobody can log in", restarts, needsBMC),
+		},
 	},
 	{
 		name: "script-hangs", fields: scriptFields, node: runsScript,
@@ -111,7 +122,8 @@ var bootRules = []rule{
 		remedies: remedies{
 			try("luna node show {node} --script install", "show the script of the node"),
 			try("luna node console {node}", "show the last output, if the group has console=yes", needsBMC),
-			try("luna node set {node} service=yes", "start a shell at the next boot, to try the commands", startsService)},
+			try("luna node set {node} service=yes", "start a shell at the next boot, to try the commands", startsService),
+		},
 	},
 	{
 		name: "installer-stopped", fields: softwareFields, node: installerStopped,
@@ -120,7 +132,8 @@ var bootRules = []rule{
 		remedies: remedies{
 			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
 			try("luna node show {node} --script install", "check whether a script waits for input"),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: ruleBooting, system: true, node: isBootingNormally,
@@ -135,7 +148,8 @@ var bootRules = []rule{
 		remedies: remedies{
 			try("luna node show {node}", "show the state of the node"),
 			try("lpower {nodes} status", "check whether the machine is on", needsBMC),
-			try("luna status", "check the heads")},
+			try("luna status", "check the heads"),
+		},
 	},
 }
 
@@ -325,7 +339,8 @@ var furtherRules = []rule{
 		cause:   "the BMC reports a critical health. Newest critical event: {event}",
 		remedies: remedies{
 			try("luna node bmc {nodes} --log", "show the newest events", needsBMC),
-			try("luna node bmc {nodes}", "after the repair: read the health again", needsBMC)},
+			try("luna node bmc {nodes}", "after the repair: read the health again", needsBMC),
+		},
 	},
 	{
 		name: "bmc-certificate", further: true, node: hasNewCertificate,
@@ -345,7 +360,8 @@ var furtherRules = []rule{
 		cause:   "{reason}",
 		remedies: remedies{
 			try("luna node show {nodes} --bmc", "show the address and the user of the BMC"),
-			try("lpower {nodes} status", "try again", needsBMC)},
+			try("lpower {nodes} status", "try again", needsBMC),
+		},
 	},
 	{
 		name: "bmc-error", further: true, node: func(n *node) *match { return n.bmcError(false) },
@@ -353,7 +369,8 @@ var furtherRules = []rule{
 		cause:   "the BMC refuses the request: {reason}",
 		remedies: remedies{
 			try("luna node show {nodes} --bmc", "show the user of the BMC"),
-			try("ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC", restarts)},
+			try("ssh {node} reboot", "when no job runs: the installer sets user and password of the BMC", restarts),
+		},
 	},
 	{
 		name: "failed-redeployment", further: true, node: failedRedeployment,
@@ -361,7 +378,8 @@ var furtherRules = []rule{
 		cause:   "the last redeployment of the node has failed: {reason}",
 		remedies: remedies{
 			try("luna node show {node}", "show the last boots and their problems"),
-			try("luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options", restarts)},
+			try("luna node redeploy {nodes}", "after the correction, and when no job runs: try again with the same options", restarts),
+		},
 	},
 	{
 		name: "failed-change", further: true, node: runsFailedChange,
@@ -369,7 +387,8 @@ var furtherRules = []rule{
 		cause:   "the node has booted with a version or with settings that have failed on the canary {canaries}",
 		remedies: remedies{
 			try("luna why {canaries}", "show what is wrong, and how to take the change back"),
-			try("luna node redeploy {nodes} --settings", "after the correction, and when no job runs: restart the nodes", restarts)},
+			try("luna node redeploy {nodes} --settings", "after the correction, and when no job runs: restart the nodes", restarts),
+		},
 	},
 	{
 		name: "failed-setup", further: true, node: lacksSetup,
@@ -378,7 +397,8 @@ var furtherRules = []rule{
 		remedies: remedies{
 			try("luna node sync {nodes} --dry-run", "show what the node still lacks, with the reason"),
 			try("luna node sync {nodes}", "after the correction: give the node its files and accounts"),
-			try("luna node redeploy {nodes} --force", "when no job runs: only the next boot ends this finding", restarts)},
+			try("luna node redeploy {nodes} --force", "when no job runs: only the next boot ends this finding", restarts),
+		},
 	},
 	{
 		name: "failed-command", further: true, node: hasProblems,
@@ -386,7 +406,8 @@ var furtherRules = []rule{
 		cause:   "an error did not stop the boot: {problem}",
 		remedies: remedies{
 			try("luna node show {node}", "show all errors of the boot in the row problems"),
-			try(showGroupLog, "show the changes of the scripts", ofImage, ofSettings)},
+			try(showGroupLog, "show the changes of the scripts", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "shared-port", further: true, node: sharesPort,
@@ -400,7 +421,8 @@ var furtherRules = []rule{
 		cause:   "the machine is connected to switch {switch}, port {port}, and not to the port in the inventory. Two machines may be exchanged",
 		remedies: remedies{
 			try("luna node set {node} switch={switch} port={port}", "correct the port in the inventory"),
-			try("luna cluster listmacs", "compare all ports")},
+			try("luna cluster listmacs", "compare all ports"),
+		},
 	},
 	{
 		name: "never-installed", further: true, node: runsWithoutBoot,
@@ -408,7 +430,8 @@ var furtherRules = []rule{
 		cause:   "the address of the node answers pings, but the node has never booted from these heads: the machine runs an earlier installation, the network is not first in the boot order, or a different machine has the address",
 		remedies: remedies{
 			try("ssh {node} uptime", "check which machine answers, and when the machine has started"),
-			try("luna node nextboot {nodes} pxe --persistent", "boot from the network at the next start", restarts, needsBMC)},
+			try("luna node nextboot {nodes} pxe --persistent", "boot from the network at the next start", restarts, needsBMC),
+		},
 	},
 	{
 		name: "old-version", further: true, node: isOutdated,

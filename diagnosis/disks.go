@@ -23,7 +23,8 @@ var diskRules = []rule{
 		cause:   "osimage {image} lacks tools for the disk layout",
 		remedies: remedies{
 			try("lchroot {image}", "install the missing packages", ofImage, ofSettings),
-			try("luna osimage build {image}", "make a version with the tools, on the head with the image directory", ofImage)},
+			try("luna osimage build {image}", "make a version with the tools, on the head with the image directory", ofImage),
+		},
 	},
 	{
 		name: "disks-other-card", fields: "mac other_macs", node: lacksFirstCard, apart: true,
@@ -31,7 +32,8 @@ var diskRules = []rule{
 		cause:   "the machine has booted from the card {mac} in other_macs, but lacks the card {first} in mac, so the installer leaves its disks unchanged",
 		remedies: remedies{
 			try("luna node set {node} other_macs-={mac}", "if this is another machine. Switch that machine off, because it has the address of the node"),
-			try("luna node set {node} mac={mac}", "if the card in mac is defective or removed")},
+			try("luna node set {node} mac={mac}", "if the card in mac is defective or removed"),
+		},
 	},
 	{
 		name: "disks-old-advice", fields: diskFields + " mac", node: hasWideAdvice, apart: true,
@@ -41,7 +43,8 @@ var diskRules = []rule{
 			try("luna osimage build {image}", "get an installer that advises wiping only what is necessary", ofImage),
 			try("lpower {nodes} reset", "start the new installer", restarts, needsBMC),
 			try(adopt, "keep the system and all its data, if all disks come from one earlier node"),
-			try("luna node reinstall {nodes} {options}", "follow the advice of the old installer", reinstalls)},
+			try("luna node reinstall {nodes} {options}", "follow the advice of the old installer", reinstalls),
+		},
 	},
 	{
 		name: "disks-of-another-node", fields: diskFields + " mac", node: hasOtherOwner, apart: true,
@@ -50,7 +53,8 @@ var diskRules = []rule{
 		remedies: remedies{
 			try(adopt, "keep the system and all its data"),
 			try("luna node reinstall {nodes} --adopt", "install again, and take over the preserved file systems", reinstalls),
-			try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
+			try("luna node reinstall {nodes} {options}", "install again", reinstalls),
+		},
 	},
 	{
 		name: "disks-used-before", fields: diskFields, node: hasUsedDisk, apart: true,
@@ -64,7 +68,8 @@ var diskRules = []rule{
 		cause:   "the installation would lose a preserved file system: {reason}",
 		remedies: remedies{
 			try("luna log group/{group} --diff", "show the changes of the field disks; the node continues when the layout fits", ofImage, ofSettings),
-			try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
+			try("luna node reinstall {nodes} {options}", "install again", reinstalls),
+		},
 	},
 	{
 		name: "disks-not-permitted", fields: diskFields, node: refusesDisks("--wipe"),
@@ -72,7 +77,8 @@ var diskRules = []rule{
 		cause:   "the installer waits before its first write: {reason}",
 		remedies: remedies{
 			try("luna group edit {group}", "select different disks in the field disks"),
-			try("luna node reinstall {nodes} {options}", "permit one installation", reinstalls)},
+			try("luna node reinstall {nodes} {options}", "permit one installation", reinstalls),
+		},
 	},
 	{
 		name: "disks-installed", fields: diskFields, node: refusesDisks(reinstall),
@@ -80,7 +86,8 @@ var diskRules = []rule{
 		cause:   "the installer does not replace an installation without a new reinstall request: {reason}",
 		remedies: remedies{
 			try("luna node set {nodes} localboot=yes", "start the system on the disks at the next boot"),
-			try("luna node reinstall {nodes} {options}", "install again", reinstalls)},
+			try("luna node reinstall {nodes} {options}", "install again", reinstalls),
+		},
 	},
 	{
 		name: "disks-unsuitable", fields: diskFields + " osimage version kernmodules", node: refusesDisks(""),
@@ -89,7 +96,8 @@ var diskRules = []rule{
 		remedies: remedies{
 			try("luna group edit {group}", "change the field disks; the node continues automatically"),
 			try("luna osimage build {image}", "make a new version, if a tool or a driver was missing", ofImage),
-			try("lpower {nodes} reset", "look for the disks again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "look for the disks again", restarts, needsBMC),
+		},
 	},
 }
 

@@ -12,13 +12,15 @@ var installerRules = []rule{{
 	cause:   "the installer in osimage {image} does not support all settings of the node",
 	remedies: remedies{
 		try("luna osimage build {image}", "make a version with the installer of this release, on the head with the image directory", ofImage),
-		try("lpower {nodes} reset", "restart the machine, if the old installer is running", restarts, needsBMC)},
+		try("lpower {nodes} reset", "restart the machine, if the old installer is running", restarts, needsBMC),
+	},
 }, {
 	name: "other-architecture", fields: "group mac osimage version withdrawn", node: hasOtherArchitecture,
 	heading: "the image is for another architecture",
 	cause:   "the machine has the architecture {machine}, and osimage {image} is for {arch}",
 	remedies: remedies{
-		try("luna group list", "find a group with an osimage for {machine}, and set the field group of the node")},
+		try("luna group list", "find a group with an osimage for {machine}, and set the field group of the node"),
+	},
 }}
 
 var hasOtherArchitecture = says(released.OtherArchitecture.Pattern())

@@ -23,7 +23,8 @@ var machineRules = []rule{
 		cause:   "a machine gets an osimage only if a node has its MAC address",
 		remedies: remedies{
 			try("luna node list --unknown", "list the unknown machines with their switch ports"),
-			try("luna node assign NODE {mac}", erasure.After("assign the machine to a node", erasure.MayErase), restarts)},
+			try("luna node assign NODE {mac}", erasure.After("assign the machine to a node", erasure.MayErase), restarts),
+		},
 	},
 }
 

@@ -19,7 +19,8 @@ var netbootRules = []rule{
 		cause:   "the node starts netboot entry {entry} at each boot, and the program sends no reports",
 		remedies: remedies{
 			try("luna node console {node}", "watch the program", needsBMC),
-			try("luna netboot show {entry}", "show the groups and nodes that have the entry in their field netboot")},
+			try("luna netboot show {entry}", "show the groups and nodes that have the entry in their field netboot"),
+		},
 	},
 	{
 		name: "netboot", node: runsEntry,
@@ -27,7 +28,8 @@ var netbootRules = []rule{
 		cause:   "the node has started netboot entry {entry}, and the program sends no reports",
 		remedies: remedies{
 			try("luna node console {node}", "watch the program", needsBMC),
-			try("lpower {nodes} reset", "restart the machine, after the program has finished", restarts, needsBMC)},
+			try("lpower {nodes} reset", "restart the machine, after the program has finished", restarts, needsBMC),
+		},
 	},
 	{
 		name: "netboot-failed", node: failedEntry,
@@ -35,7 +37,8 @@ var netbootRules = []rule{
 		cause:   "{reason}",
 		remedies: remedies{
 			try("luna node console {node}", "read the message of iPXE or of the program", needsBMC),
-			try("luna netboot list", "show the entries, and which nodes start them")},
+			try("luna netboot list", "show the entries, and which nodes start them"),
+		},
 	},
 	{
 		name: "netboot-data", node: waitsForWipe,
@@ -43,7 +46,8 @@ var netbootRules = []rule{
 		cause:   released.ForeignData,
 		remedies: remedies{
 			try("luna node set {nodes} localboot=yes", "boot the system on the disks"),
-			try("luna node reinstall {nodes} --wipe", "let the partscript run", reinstalls)},
+			try("luna node reinstall {nodes} --wipe", "let the partscript run", reinstalls),
+		},
 	},
 }
 

@@ -36,7 +36,8 @@ var requestRules = []rule{
 		cause:   "another machine uses the address {address} of the node",
 		remedies: remedies{
 			try("luna node set {node} BOOTIF=ADDRESS", "give the node a free address"),
-			try("luna network set {network} reservedips+={address}", "then reserve the old address for the other machine")},
+			try("luna network set {network} reservedips+={address}", "then reserve the old address for the other machine"),
+		},
 	},
 	about(finding.NoLoader, rule{node: lacksLoader}),
 	{
@@ -45,7 +46,8 @@ var requestRules = []rule{
 		cause:   "the heads refuse the DHCP request: {reason}",
 		remedies: remedies{
 			try("luna network add NAME network=ADDRESS/PREFIX", "add the network of the DHCP relay"),
-			try("luna cluster listmacs", "if the machine belongs to network {network}: find the switch port of the machine")},
+			try("luna cluster listmacs", "if the machine belongs to network {network}: find the switch port of the machine"),
+		},
 	},
 	{
 		name: "wrong-network", fields: networkFields, node: isInWrongNetwork,
@@ -53,7 +55,8 @@ var requestRules = []rule{
 		cause:   "the machine is connected to network {seen}, but group {group} boots from network {network}: the VLAN of the switch port, the cable or the DHCP relay is wrong",
 		remedies: remedies{
 			try("luna cluster listmacs", "find the switch port of the machine"),
-			try("luna group set {group} BOOTIF={seen}", "if the group belongs to network {seen}")},
+			try("luna group set {group} BOOTIF={seen}", "if the group belongs to network {seen}"),
+		},
 	},
 	{
 		name: "dhcp-refused", fields: "mac interfaces network", node: isRefused,
@@ -61,7 +64,8 @@ var requestRules = []rule{
 		cause:   "the heads refuse the DHCP request: {reason}",
 		remedies: remedies{
 			try("luna network show {network} --all", "check the addresses of the network", ofSettings),
-			try("luna events {node}", "see whether the machine still asks. If you have removed the cause and it has given up, restart it")},
+			try("luna events {node}", "see whether the machine still asks. If you have removed the cause and it has given up, restart it"),
+		},
 	},
 	{
 		name: "loader-not-started", node: lacksIPXE,
@@ -70,7 +74,8 @@ var requestRules = []rule{
 		cause:   "the machine has read the boot loader {file}, and the boot loader does not start: Secure Boot is on and refuses a boot loader without a signature, or the boot loader has no driver for the network card",
 		remedies: remedies{
 			try("luna group set {group} secureboot=grub", "boot with the signed shim and GRUB of the osimage, or disable Secure Boot in the firmware settings"),
-			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC)},
+			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC),
+		},
 	},
 	{
 		name: "offer-ignored", node: ignoresOffers,
@@ -78,7 +83,8 @@ var requestRules = []rule{
 		cause:   "the machine requests an address again and again, and does not accept the offers of the heads: the answers do not reach the machine, because of a DHCP relay, a firewall or DHCP snooping on the switch",
 		remedies: remedies{
 			try("luna cluster listmacs", "find the switch port of the machine"),
-			try("luna network show {network} --all", "check the gateway, which forwards the answers to a DHCP relay", ofSettings)},
+			try("luna network show {network} --all", "check the gateway, which forwards the answers to a DHCP relay", ofSettings),
+		},
 	},
 	{
 		name: "loader-not-requested", node: waitsForLoader,
@@ -87,7 +93,8 @@ var requestRules = []rule{
 		remedies: remedies{
 			try("luna doctor", "check TFTP and the firewalls between the heads"),
 			try("luna cluster listmacs", "find the switch port of the machine"),
-			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head")},
+			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
+		},
 	},
 	{
 		name: "file-refused", fields: softwareFields, node: isFileRefused,
@@ -95,7 +102,8 @@ var requestRules = []rule{
 		cause:   "the heads refuse the request for {file}: {reason}",
 		remedies: remedies{
 			try("luna status", "check the heads and the osimages"),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "file-incomplete", fields: "mtu", node: stoppedReading,
@@ -103,7 +111,8 @@ var requestRules = []rule{
 		cause:   "the machine has not read the whole file {file}: packets are lost, or large packets do not pass (MTU)",
 		remedies: remedies{
 			try("luna network show {network}", "compare the MTU of the network with the switches", ofSettings),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "script-not-requested", node: waitsForScript,
@@ -111,7 +120,8 @@ var requestRules = []rule{
 		cause:   "iPXE received an address, and has not requested its boot script: the port {port} of the heads must be open",
 		remedies: remedies{
 			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "installer-silent", fields: softwareFields, node: waitsForInstaller,
@@ -120,7 +130,8 @@ var requestRules = []rule{
 		remedies: remedies{
 			try("luna osimage show {image}", "check the kernel modules and the kernel options of the osimage", ofImage, ofSettings),
 			try("luna osimage build {image}", "make a new initrd", ofImage),
-			try("luna cluster listmacs", "find the switch port. "+portSettings)},
+			try("luna cluster listmacs", "find the switch port. "+portSettings),
+		},
 	},
 }
 

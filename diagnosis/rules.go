@@ -26,7 +26,8 @@ var messageRules = []rule{
 		remedies: remedies{
 			try("lchroot {image}", "repair init in the image directory, unless the postscript damages init", ofImage, ofSettings),
 			try("luna osimage build {image}", "make a new version; the nodes continue automatically", ofImage),
-			try("luna log group/{group} --diff", "show the changes of the postscript", ofImage, ofSettings)},
+			try("luna log group/{group} --diff", "show the changes of the postscript", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "memory", fields: scriptFields + " kernopts", node: lacksMemory,
@@ -34,7 +35,8 @@ var messageRules = []rule{
 		cause:   "the machine has too little memory for osimage {image}: {free} MiB are free, and {need} MiB are needed",
 		remedies: remedies{
 			try("luna group show {group}", "check whether the nodes can use {alternative}", ofSettings),
-			try("luna osimage versions {image}", "compare the sizes of the versions", ofImage, ofSettings)},
+			try("luna osimage versions {image}", "compare the sizes of the versions", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "disk-missing", fields: scriptFields, node: says(`(?P<disk>/dev/[\w/.-]+)[^\n]*(No such file or directory|does not exist|No such device|not found)`),
@@ -42,7 +44,8 @@ var messageRules = []rule{
 		cause:   "the machine has no disk {disk}",
 		remedies: remedies{
 			try("luna node set {nodes} service=yes", "start a shell at the next boot, to list the disks with lsblk", startsService),
-			try("luna log group/{group} --diff", "show the changes of the partscript", ofImage, ofSettings)},
+			try("luna log group/{group} --diff", "show the changes of the partscript", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "disk-full", fields: scriptFields, node: says(`No space left on device|` + released.NoSpace.Pattern()),
@@ -50,21 +53,24 @@ var messageRules = []rule{
 		cause:   "the file system for the installation is too small",
 		remedies: remedies{
 			try("luna log group/{group} --diff", "show the changes of the partscript, which sets the sizes", ofImage, ofSettings),
-			try("luna osimage versions {image}", "show the size of the osimage", ofImage, ofSettings)},
+			try("luna osimage versions {image}", "show the size of the osimage", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "disk-busy", fields: scriptFields, node: says(`(?i)device or resource busy|/dev/\S+ is (already )?mounted|contains a mounted|is in use by the system|Cannot get exclusive access`),
 		heading: "the disk is in use",
 		cause:   "the disk is in use, for example by a RAID or LVM volume of an earlier installation",
 		remedies: remedies{
-			try("luna log group/{group} --diff", "show the changes of the partscript: it must stop old volumes first (vgchange -an, mdadm --stop --scan)", ofImage, ofSettings)},
+			try("luna log group/{group} --diff", "show the changes of the partscript: it must stop old volumes first (vgchange -an, mdadm --stop --scan)", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "disk-has-data", fields: scriptFields, node: says(`appears to contain an existing filesystem|[Uu]se the -f option|contains a \w+ file system|Proceed anyway`),
 		heading: "an existing file system stops the partscript",
 		cause:   "the partscript does not overwrite the existing file system",
 		remedies: remedies{
-			try("luna log group/{group} --diff", "show the changes of the partscript: if nobody needs the data, add wipefs -a, or the option -f or -F of mkfs", ofImage, ofSettings)},
+			try("luna log group/{group} --diff", "show the changes of the partscript: if nobody needs the data, add wipefs -a, or the option -f or -F of mkfs", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "disk-error", system: true, node: says(`(?i)input/output error|I/O error|medium error|read-only file system`, released.LostData),
@@ -84,7 +90,8 @@ var messageRules = []rule{
 		cause:   "the command {command} is missing in osimage {image}, or in its initrd",
 		remedies: remedies{
 			try("lchroot {image}", "install the package with the command in the image directory", ofImage, ofSettings),
-			try("luna osimage build {image}", "make a new version for the nodes", ofImage)},
+			try("luna osimage build {image}", "make a new version for the nodes", ofImage),
+		},
 	},
 	{
 		name: "script-syntax", fields: scriptFields, node: says(`(?P<line>line \d+): syntax error|unexpected end of file|unexpected EOF`),
@@ -104,7 +111,8 @@ var messageRules = []rule{
 		cause:   "a script of group {group} uses a name that the node cannot resolve",
 		remedies: remedies{
 			try("luna cluster set dns_forwarders=ADDRESS", "let the heads resolve names outside of the cluster"),
-			try("luna network set {network} nameservers=ADDRESS", "use different name servers")},
+			try("luna network set {network} nameservers=ADDRESS", "use different name servers"),
+		},
 	},
 	{
 		name: "server-unreachable", fields: scriptFields + " files vars gateway", node: says(`(?i)no route to host|network is unreachable|connection refused|connection timed out`),
@@ -112,7 +120,8 @@ var messageRules = []rule{
 		cause:   "the node cannot reach a server at {stage}",
 		remedies: remedies{
 			try("luna network show {network} --all", "check the gateway of the network", ofSettings),
-			try("luna node show {node} --script install", "show the addresses that the scripts use")},
+			try("luna node show {node} --script install", "show the addresses that the scripts use"),
+		},
 	},
 	{
 		name: "download-damaged", node: says(`checksum error|invalid checksum`, released.WrongHash, released.WrongSum),
@@ -120,7 +129,8 @@ var messageRules = []rule{
 		cause:   "the node receives damaged data: the copy of a head, the memory of the machine or a network card is faulty",
 		remedies: remedies{
 			try("luna osimage build {image}", "make a new version of the osimage", ofImage),
-			try("luna node set {nodes} service=yes", "start a shell at the next boot, to test the memory of the machine", startsService)},
+			try("luna node set {nodes} service=yes", "start a shell at the next boot, to test the memory of the machine", startsService),
+		},
 	},
 	{
 		name: "download-stalled", node: says(released.Stalled.Pattern()),
@@ -128,7 +138,8 @@ var messageRules = []rule{
 		cause:   "the node receives no data of the osimage: the ports 7050 and 7052-7200 must be open between nodes and heads",
 		remedies: remedies{
 			try("luna status", "check whether the heads have the version"),
-			try("luna cluster listmacs", "find the switch port of the machine")},
+			try("luna cluster listmacs", "find the switch port of the machine"),
+		},
 	},
 	{
 		name: "kernel-panic", system: true, fields: softwareFields, node: says(`Kernel panic - not syncing: (?P<panic>.*?)( \]---)?$`),
@@ -136,7 +147,8 @@ var messageRules = []rule{
 		cause:   "the kernel has stopped: {panic}",
 		remedies: remedies{
 			try("luna osimage show {image}", "check the kernel version and the kernel options", ofImage, ofSettings),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "boot-order", manual: setBootOrder, node: says(`(?i)no bootable device|no boot device|insert boot media|select proper boot device|operating system not found|grub rescue>`),
@@ -144,7 +156,8 @@ var messageRules = []rule{
 		cause:   "the firmware boots from a disk without an operating system: the network must be first in the boot order",
 		remedies: remedies{
 			try("luna node nextboot {nodes} pxe --persistent", "boot from the network", restarts, needsBMC),
-			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC)},
+			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC),
+		},
 	},
 	{
 		name: "emergency-mode", system: true, fields: softwareFields, node: saysEmergency,
@@ -152,7 +165,8 @@ var messageRules = []rule{
 		cause:   "the operating system has stopped in emergency mode: a file system in /etc/fstab is missing, or a service failed",
 		remedies: remedies{
 			try("luna log group/{group} --diff", "show the changes of the postscript, which writes /etc/fstab", ofImage, ofSettings),
-			try("lchroot {image}", "check /etc/fstab and the services of the osimage", ofImage, ofSettings)},
+			try("lchroot {image}", "check /etc/fstab and the services of the osimage", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "no-link", fields: softwareFields, node: says(`PXE-E61|Media test failure`, released.NoLinkAtAll, released.NoLink),
@@ -160,7 +174,8 @@ var messageRules = []rule{
 		cause:   "the network card has no link: check the cable, the port of the switch, and the driver in the osimage",
 		remedies: remedies{
 			try("luna cluster listmacs", "find the switch port of the machine"),
-			try("luna osimage show {image}", "check the kernel modules of the osimage", ofImage, ofSettings)},
+			try("luna osimage show {image}", "check the kernel modules of the osimage", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "killed", system: true, fields: softwareFields, node: says(`Out of memory: Killed process \d+ \((?P<process>[^)]*)\)`),
@@ -180,7 +195,8 @@ var messageRules = []rule{
 		cause:   "the {script} of group {group} has failed with status {status}",
 		remedies: remedies{
 			try("luna node show {node} --script install", "show the script of the node"),
-			try("luna log group/{group} --diff", "show the changes of the scripts", ofImage, ofSettings)},
+			try("luna log group/{group} --diff", "show the changes of the scripts", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "stage-failed", fields: softwareFields, node: failure,
@@ -188,7 +204,8 @@ var messageRules = []rule{
 		cause:   "{message}",
 		remedies: remedies{
 			try("luna node show {node}", "show the last lines of the failed stage"),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 }
 

@@ -26,7 +26,8 @@ var secureBootRules = []rule{
 		remedies: remedies{
 			try("lchroot {image}", "install the shim and the signed GRUB in the image directory", ofImage, ofSettings),
 			try("luna osimage build {image}", "make a version with these files", ofImage),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "signed-ipxe-missing", fields: "group secureboot", node: beforeInstaller(lacksSignedIPXE),
@@ -35,7 +36,8 @@ var secureBootRules = []rule{
 		remedies: remedies{
 			try("tar -C /usr/share/ipxe -xf ipxeboot.tar.gz", "unpack a release of iPXE 2.0 or later in a directory of ipxe-dir, on each head"),
 			try("luna group set {group} secureboot=grub", "or use the shim and the GRUB of the osimage"),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "shim-ca-missing", fields: signedFields, node: beforeInstaller(lacksShimCA),
@@ -44,7 +46,8 @@ var secureBootRules = []rule{
 		remedies: remedies{
 			try("luna osimage rollback {image}", "return to the previous version, if the nodes have booted its shim", ofImage),
 			try("lchroot {image}", "or install a shim that the firmware trusts, and build the osimage", ofImage, ofSettings),
-			try("lpower {nodes} reset", "try again. To keep the shim, first add its CA with an update or in the settings of the firmware", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again. To keep the shim, first add its CA with an update or in the settings of the firmware", restarts, needsBMC),
+		},
 	},
 	{
 		name: "kernel-signature", fields: signedFields, node: beforeInstaller(hasRefusedKernel),
@@ -52,7 +55,8 @@ var secureBootRules = []rule{
 		cause:   "Secure Boot refuses the kernel of osimage {image}: {reason}",
 		remedies: remedies{
 			try("lchroot {image}", "install the signed kernel of the distribution, or sign the kernel with a key that is enrolled on the nodes", ofImage, ofSettings),
-			try("luna osimage build {image}", "make a new version; the nodes continue automatically", ofImage)},
+			try("luna osimage build {image}", "make a new version; the nodes continue automatically", ofImage),
+		},
 	},
 	{
 		name: "grub-initrd", fields: softwareFields, node: says(boot.MessageInitrdRefused + `[^:]*: (?P<reason>.*)`),
@@ -60,7 +64,8 @@ var secureBootRules = []rule{
 		cause:   "GRUB cannot start the kernel of osimage {image}: {reason}",
 		remedies: remedies{
 			try("luna osimage show {image}", "check the kernmodules and the dracutmodules, which enlarge the initrd", ofImage, ofSettings),
-			try("luna osimage build {image}", "make a new version", ofImage)},
+			try("luna osimage build {image}", "make a new version", ofImage),
+		},
 	},
 	{
 		name: "grub-without-http", fields: signedFields, node: beforeInstaller(lacksHTTP),
@@ -68,7 +73,8 @@ var secureBootRules = []rule{
 		cause:   "the signed GRUB of osimage {image} has no HTTP module, so it needs a PXE boot, and a head that does not fail during the TFTP transfers",
 		remedies: remedies{
 			try("lpower {nodes} reset", "try again, with PXE before UEFI HTTP boot in the boot order", restarts, needsBMC),
-			try("luna group set {group} secureboot=ipxe", "or use a signed iPXE")},
+			try("luna group set {group} secureboot=ipxe", "or use a signed iPXE"),
+		},
 	},
 	{
 		name: "shim-not-started", fields: signedFields, node: hasRefusedShim,
@@ -76,7 +82,8 @@ var secureBootRules = []rule{
 		cause:   "the machine has read the shim, and the shim does not start: the firmware does not trust the signature of the shim. The firmware lacks the UEFI CA of the shim (Microsoft has one of 2011 and one of 2023), the CA for third parties is switched off, or the shim is revoked",
 		remedies: remedies{
 			try("lchroot {image}", "install a current shim with a CA that the firmware has, and build the osimage", ofImage, ofSettings),
-			try("lpower {nodes} reset", "restart the machine, and add or allow the UEFI CA of Microsoft in the firmware settings", restarts, needsBMC)},
+			try("lpower {nodes} reset", "restart the machine, and add or allow the UEFI CA of Microsoft in the firmware settings", restarts, needsBMC),
+		},
 	},
 	{
 		name: "signed-loader-not-started", fields: signedFields, node: stopsAt(".efi"),
@@ -85,7 +92,8 @@ var secureBootRules = []rule{
 		remedies: remedies{
 			try("lchroot {image}", "update the shim and the signed GRUB in the image directory", ofImage, ofSettings),
 			try("luna osimage build {image}", "make a new version", ofImage),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 	{
 		name: "grub-script-not-requested", node: stopsAt("/grub.cfg"),
@@ -93,7 +101,8 @@ var secureBootRules = []rule{
 		cause:   "GRUB has started, and no live head has a request for its boot script: the port 7050/tcp of the heads is closed, or GRUB waits for a head that has failed",
 		remedies: remedies{
 			try("firewall-cmd --permanent --add-service=luna && firewall-cmd --reload", "open the ports for nodes (with --zone=ZONE if the interface is not in the default zone), on each head"),
-			try("lpower {nodes} reset", "try again", restarts, needsBMC)},
+			try("lpower {nodes} reset", "try again", restarts, needsBMC),
+		},
 	},
 }
 

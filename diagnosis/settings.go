@@ -19,7 +19,8 @@ var settingRules = []rule{
 		cause:   "the node is in service mode: it starts a shell instead of an installation",
 		remedies: remedies{
 			try("luna node set {nodes} service=no", "install the node at the next boot", restarts),
-			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC)},
+			try("lpower {nodes} reset", "restart the machine", restarts, needsBMC),
+		},
 	},
 	{
 		name: "no-mac", fields: "mac", node: beforeInstaller(lacksMAC),
@@ -27,7 +28,8 @@ var settingRules = []rule{
 		cause:   "the node has no MAC address, so the heads do not recognize the machine",
 		remedies: remedies{
 			try("luna node list --unknown", "list the unknown machines"),
-			try("luna node assign {node} MAC", "assign a machine to the node", restarts)},
+			try("luna node assign {node} MAC", "assign a machine to the node", restarts),
+		},
 	},
 	{
 		name: "no-boot-network", fields: "group interfaces", node: beforeInstaller(lacksNetwork),
@@ -48,7 +50,8 @@ var settingRules = []rule{
 		cause:   "nodes cannot boot osimage {image} yet: only {held} of {replicas} heads have a copy",
 		remedies: remedies{
 			try("luna status", "show why heads do not fetch the osimage"),
-			try("luna cluster set replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back")},
+			try("luna cluster set replicas={held}", "let nodes boot with fewer copies. The setting applies to all osimages, until you change it back"),
+		},
 	},
 	{
 		name: "address-retired", fields: "interfaces", node: waitsForAddress, // after the undo of a new MAC address, the old machine would wait
@@ -56,7 +59,8 @@ var settingRules = []rule{
 		cause:   "the node must wait for its address: {reason}",
 		remedies: remedies{
 			try("luna head list", "find the heads that are away, and start or remove them"),
-			try("luna node set {node} BOOTIF=ADDRESS", "if you cannot wait: give the node another address")},
+			try("luna node set {node} BOOTIF=ADDRESS", "if you cannot wait: give the node another address"),
+		},
 	},
 }
 

@@ -17,7 +17,8 @@ var startRules = []rule{
 		remedies: remedies{
 			try("lchroot {image}", "correct /etc/fstab, or add the option nofail", ofImage, ofSettings),
 			try("luna file list", "check whether a file of the cluster replaces /etc/fstab", ofSettings),
-			try(showGroupLog, "show the changes of the postscript", ofImage, ofSettings)},
+			try(showGroupLog, "show the changes of the postscript", ofImage, ofSettings),
+		},
 	},
 	{
 		name: "sshd-configuration", system: true, fields: softwareFields,
@@ -26,7 +27,8 @@ var startRules = []rule{
 		cause:   "sshd refuses its configuration: {error}",
 		remedies: remedies{
 			try("luna file list", "check whether the file is a file of the cluster", ofSettings),
-			try("lchroot {image}", "otherwise correct the file in the image directory", ofImage, ofSettings)},
+			try("lchroot {image}", "otherwise correct the file in the image directory", ofImage, ofSettings),
+		},
 	},
 }
 

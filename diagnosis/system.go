@@ -25,7 +25,8 @@ var diskRemedies = remedies{
 	try("luna node console {node}", "show where the boot stops", needsBMC),
 	try("luna node show {node}", "show the installed version and the last boots"),
 	try("luna node set {node} service=yes", "start a shell at the next boot, to examine the disk", startsService),
-	try("luna node set {nodes} localboot=no", "install the node again at the next boot", endsLocalBoot)}
+	try("luna node set {nodes} localboot=no", "install the node again at the next boot", endsLocalBoot),
+}
 
 // systemRules explain nodes whose operating system does not start, after an installation or from the disk. The heads see only pings
 // and the port of SSH, so most of these rules name several causes.
@@ -54,7 +55,8 @@ var systemRules = []rule{
 		cause:   "the system on the disk starts, and the machine restarts soon after. Possible causes: the system crashes, or a service, the BMC or a person restarts the machine",
 		remedies: remedies{
 			try("ssh {node} journalctl -b -1 -e", "while the node is up: show the end of the previous boot"),
-			try("luna node console {node}", "show the last messages before a restart", needsBMC)},
+			try("luna node console {node}", "show the last messages before a restart", needsBMC),
+		},
 	},
 	{
 		name: "never-up", manual: lookAtConsole, fields: softwareFields, node: neverAnswered,
@@ -63,7 +65,8 @@ var systemRules = []rule{
 		remedies: remedies{
 			try("luna node console {node}", "show where the system stops", needsBMC),
 			try("lchroot {image}", "check the services and the network configuration of the osimage", ofImage, ofSettings),
-			try("luna node show {node}", "show failed commands of the scripts in the row problems")},
+			try("luna node show {node}", "show failed commands of the scripts in the row problems"),
+		},
 	},
 	{
 		name: ruleNoSSH, manual: lookAtConsole, system: true, fields: softwareFields, node: refusesSSH,
@@ -72,7 +75,8 @@ var systemRules = []rule{
 		remedies: remedies{
 			try("luna node console {node}", "show the job for which the system waits", needsBMC),
 			try("ssh {node} true", "check port 22 again"),
-			try("lchroot {image}", "check /etc/fstab and the SSH server of the osimage", ofImage, ofSettings)},
+			try("lchroot {image}", "check /etc/fstab and the SSH server of the osimage", ofImage, ofSettings),
+		},
 	},
 }
 

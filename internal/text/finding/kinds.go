@@ -52,7 +52,8 @@ var (
 		Remedies: []Advice{
 			Try("luna head list", "find the heads that do not answer, and start them"),
 			Try("luna head connect --help", "if the heads run with new addresses: read how to tell this head where they are"),
-			Try("luna cluster recover --help", "only if the heads are lost for ever: read how to continue with this head alone")},
+			Try("luna cluster recover --help", "only if the heads are lost for ever: read how to continue with this head alone"),
+		},
 	})
 	HeadFailed = define(Kind{
 		Code: "head-failed", isOfHead: true,
@@ -61,7 +62,8 @@ var (
 		Remedies: []Advice{
 			Try("systemctl start luna", "start the agent, on {head}"),
 			Try("luna head connect --help", "if {head} runs with a new address: read how to tell this head where it is"),
-			Try("luna head replace --help", "if the machine is lost: read how to replace the head")},
+			Try("luna head replace --help", "if the machine is lost: read how to replace the head"),
+		},
 	})
 	HeadCutOff = define(Kind{
 		Code: "head-cut-off", isOfHead: true,
@@ -75,7 +77,8 @@ var (
 		Cause:   "head {head} has lost its address {address}, or the interface is down. The states of nodes can be outdated",
 		Remedies: []Advice{
 			Try("ip address", "find the interface, on {head}, and restore the address"),
-			Try("luna head connect --address ADDRESS", "on {head}, if the head has a new address")},
+			Try("luna head connect --address ADDRESS", "on {head}, if the head has a new address"),
+		},
 	})
 	HeadMoved = define(Kind{
 		Code: "head-moved", isOfHead: true,
@@ -83,7 +86,8 @@ var (
 		Cause:   "head {head} has moved from {old} to {address}, and does not find the other heads from there",
 		Remedies: []Advice{
 			Try("luna head connect --address ADDRESS", "on {head}, if {address} is the wrong address"),
-			Try("luna head connect ADDRESS", "on {head}, if the other heads have new addresses too")},
+			Try("luna head connect ADDRESS", "on {head}, if the other heads have new addresses too"),
+		},
 	})
 	HeadClock = define(Kind{
 		Code: "head-clock", isOfHead: true,
@@ -91,7 +95,8 @@ var (
 		Cause:   "the clock of head {head} is wrong",
 		Remedies: []Advice{
 			Try("chronyc makestep", "correct the clock, on {head}"),
-			Try("systemctl enable --now chronyd", "synchronize the clock with NTP, on {head}")},
+			Try("systemctl enable --now chronyd", "synchronize the clock with NTP, on {head}"),
+		},
 	})
 	HeadDisk = define(Kind{
 		Code: "head-disk", isOfHead: true,
@@ -99,7 +104,8 @@ var (
 		Cause:   "a disk of head {head} is full",
 		Remedies: []Advice{
 			Try("luna osimage versions IMAGE", "find old versions of the osimages", OfImage, OfSettings),
-			Try("du -xsh /var/lib/luna/* /var/log", "find large files, on {head}")},
+			Try("du -xsh /var/lib/luna/* /var/log", "find large files, on {head}"),
+		},
 	})
 	ImageLost = define(Kind{
 		Code:    "image-lost",
@@ -107,7 +113,8 @@ var (
 		Cause:   "all copies of osimage {image} are lost, so nodes cannot boot the osimage",
 		Remedies: []Advice{
 			Try("luna osimage build {image}", "make a new version, on the head with the image directory", OfImage),
-			Try("luna osimage grab {image} --host NODE", "if the image directory is lost too: copy the files of a running node to a new one", OfImage)},
+			Try("luna osimage grab {image} --host NODE", "if the image directory is lost too: copy the files of a running node to a new one", OfImage),
+		},
 	})
 )
 
@@ -131,7 +138,8 @@ var (
 		Cause:   "address conflict: head {head} has the address {address} of node {name}",
 		Remedies: []Advice{
 			Try("ip address", "find the address on head {head}, and give the head another one"),
-			Try("luna node show {name}", "if the head is to keep the address: find the interface of the node, and give it a free address")},
+			Try("luna node show {name}", "if the head is to keep the address: find the interface of the node, and give it a free address"),
+		},
 	})
 	NodeAddressConflict = define(Kind{
 		Code:    "node-address-conflict",
@@ -139,7 +147,8 @@ var (
 		Cause:   "address conflict: another machine uses the address {address} of node {name}. The answers come from {macs}",
 		Remedies: []Advice{
 			Try("luna cluster listmacs", findPort),
-			ownCards},
+			ownCards,
+		},
 	})
 	HeadAddressConflict = define(Kind{
 		Code:     "head-address-conflict",
@@ -165,7 +174,8 @@ var (
 		Cause:   "the netmask of head {head} is wrong: the head has {address}, but network {network} is {prefix}",
 		Remedies: []Advice{
 			Try("ip address", "find the address on head {head}, and give it the prefix length of the network"),
-			Try("luna network set {network} network=ADDRESS/LENGTH --dry-run", "if the head is right: show what a correction of the network changes")},
+			Try("luna network set {network} network=ADDRESS/LENGTH --dry-run", "if the head is right: show what a correction of the network changes"),
+		},
 	})
 	RouterNotManaged = define(Kind{
 		Code:    "router-not-managed",
@@ -174,7 +184,8 @@ var (
 		Remedies: []Advice{
 			Try("ipv6 nd managed-config-flag", "on the router, for the interface of the nodes. In radvd.conf, the setting is AdvManagedFlag on"),
 			Try(Doctor, "show the MAC address of the router"),
-			Try("luna cluster listmacs", "if the machine is not a router: find its switch port, and stop its advertisements")},
+			Try("luna cluster listmacs", "if the machine is not a router: find its switch port, and stop its advertisements"),
+		},
 	})
 	DNSForwarder = define(Kind{
 		Code:    "dns-forwarder",
@@ -182,7 +193,8 @@ var (
 		Cause:   "the DNS forwarder {server} does not answer, so names outside the cluster resolve slowly or not at all",
 		Remedies: []Advice{
 			Try("dig @{server} . NS", "on a head: test the server, the route and the firewall"),
-			Try("luna cluster set dns_forwarders=ADDRESS", "use other name servers")},
+			Try("luna cluster set dns_forwarders=ADDRESS", "use other name servers"),
+		},
 	})
 	ForeignDHCP = define(Kind{
 		Code:    "foreign-dhcp",
@@ -191,7 +203,8 @@ var (
 		Remedies: []Advice{
 			Try(Status, "show the MAC address and the switch port of the server, and stop the server"),
 			Try("luna cluster listmacs", "find the switch port of the server by its MAC address"),
-			Try("luna network set {network} dhcp=yes dhcp_range=", "only if the server must run: answer only nodes, and configure the server to ignore the nodes")},
+			Try("luna network set {network} dhcp=yes dhcp_range=", "only if the server must run: answer only nodes, and configure the server to ignore the nodes"),
+		},
 	})
 	EarlierMachine = define(Kind{
 		Code:    "earlier-machine",
@@ -199,7 +212,8 @@ var (
 		Cause:   "the node has a new MAC address, but its earlier machine still runs, or has only just stopped. DHCP gives the node no address until a minute after the last answer of that machine",
 		Remedies: []Advice{
 			Try(PowerOff, "when no job runs: switch off the earlier machine, which answers under this name. Or disconnect it"),
-			Try("luna address release {address}", "only if it is the same machine with another network card: end the wait")},
+			Try("luna address release {address}", "only if it is the same machine with another network card: end the wait"),
+		},
 	})
 	ExchangedMachines = define(Kind{
 		Code:    "exchanged-machines",
@@ -208,7 +222,8 @@ var (
 			"Switch that machine off, or both machines after an exchange, and wait a minute before the next start",
 		Remedies: []Advice{
 			Try(PowerOff, "when no job runs: switch off the machine that answers under this name"),
-			Try("luna address list", "show the old addresses, and release them if the machines already have their new ones")},
+			Try("luna address list", "show the old addresses, and release them if the machines already have their new ones"),
+		},
 	})
 )
 
@@ -221,7 +236,8 @@ var (
 		Remedies: []Advice{
 			Try("luna group set {group} BOOTIF=NETWORK", "use a network of the heads"),
 			Try("ip address", "on the heads: check whether an interface has lost its address"),
-			Try("luna network set {network} gateway=ADDRESS", "set the router to the heads")},
+			Try("luna network set {network} gateway=ADDRESS", "set the router to the heads"),
+		},
 	})
 	NoDHCP = define(Kind{
 		Code:    "no-dhcp",
@@ -229,7 +245,8 @@ var (
 		Cause:   "no head answers DHCP on network {network}, because the network has no DHCP range",
 		Remedies: []Advice{
 			Try("luna network set {network} dhcp=yes dhcp_range=START-END", "answer nodes and unknown machines"),
-			Try("luna network set {network} dhcp=yes", "answer only nodes")},
+			Try("luna network set {network} dhcp=yes", "answer only nodes"),
+		},
 	})
 	NoDHCPHead = define(Kind{
 		Code:    "no-dhcp-head",
@@ -237,7 +254,8 @@ var (
 		Cause:   "no live head answers DHCP on network {network}: the heads with an address in the network are off or drained",
 		Remedies: []Advice{
 			Try("luna head list", "show the state of the heads"),
-			Try("luna head undrain HEAD", "let a drained head work again")},
+			Try("luna head undrain HEAD", "let a drained head work again"),
+		},
 	})
 	WrongNodePin  = wrongPin("node")
 	WrongGroupPin = wrongPin("group")
@@ -247,7 +265,8 @@ var (
 		Cause:   "all versions of osimage {image} are rolled back",
 		Remedies: []Advice{
 			Try("luna osimage versions {image}", "list the versions", OfImage, OfSettings),
-			Try("luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version", OfImage)},
+			Try("luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version", OfImage),
+		},
 	})
 	ImageNotBuilt = define(Kind{
 		Code:     "image-not-packed",
@@ -271,6 +290,7 @@ func wrongPin(object string) *Kind {
 		Cause:   object + " {name} is pinned to version {version}, which osimage {image} does not have",
 		Remedies: []Advice{
 			Try("luna osimage versions {image}", "list the versions", OfImage, OfSettings),
-			Try("luna "+object+" set {name} version=", "remove the pin")},
+			Try("luna "+object+" set {name} version=", "remove the pin"),
+		},
 	})
 }
