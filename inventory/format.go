@@ -25,10 +25,11 @@ import (
 //	7: root=compressed, ImageVersion.CompressedRoot
 //	8: release 0b8a2b7; the fields with the tag since:"8"; root=disk
 //	9: release 2.0.0; the fields with the tag since:"9"; ssh_keys+ and ssh_keys-; the records of rollouts and of image tests
-//	10: the fields with the tag since:"10"; the settings that nodes have booted with; failed and good image versions
+//	10: release 2.1.0; the fields with the tag since:"10"; the settings that nodes have booted with; failed and good image versions
+//	11: the fields with the tag since:"11"; staged images; the heads keep the versions that were proven last
 //
-// A released format never changes. After the release of format 10, a change of a stored field, a command or a rule needs format 11.
-const FormatVersion = 10
+// A released format never changes. After the release of format 11, a change of a stored field, a command or a rule needs format 12.
+const FormatVersion = 11
 
 // The first format of each rule that depends on the format of the cluster. Fields have the tag since instead.
 const (
