@@ -164,6 +164,7 @@ func openMember(a *Agent, id *identity.Identity) (_ *member, err error) {
 		redeployments.Sent = m.nodes.RecordSent
 	}
 	leader.Register(m.mesh, reporter)
+	m.mesh.Peer.WhileLeader(redeployments.EndLapsedTurns)
 	authority := membership.NewAuthority(m.mesh, reporter)
 	b := backend{
 		m.mesh.Replica, reporter, checker, a.lifecycle, authority, membership.NewManager(m.mesh, authority),

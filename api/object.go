@@ -92,6 +92,10 @@ type Version struct {
 	Result       string    `json:"result,omitempty" enum:"proven,failed" doc:"proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"`
 	FailedOn     string    `json:"failed_on,omitempty" doc:"hostlist of the nodes whose failures count against the version"`
 	LastGood     bool      `json:"last_good,omitempty" doc:"nodes boot this version in place of a newer one that has failed, so the heads keep it"`
+
+	Draft          bool   `json:"draft,omitempty" doc:"the osimage is staged, and the version is ready and waits for its first promotion"`
+	Promoted       bool   `json:"promoted,omitempty" doc:"the osimage is staged, and the version has been promoted"`
+	PromotedGroups string `json:"promoted_groups,omitempty" doc:"hostlist of the groups whose promoted version this is now"`
 }
 
 // Results of a Version.
@@ -177,7 +181,7 @@ type Node struct {
 	OSImage        string     `json:"osimage"`
 	OSImageVersion string     `json:"osimage_version" doc:"version of the osimage at the last boot of the node; before the first boot, the version for the next boot; after a boot with localboot, the installed version; empty if it is unknown"`
 	Restored       bool       `json:"restored,omitempty" doc:"the node has not been installed since the restore of a backup. osimage_version is from the backup, and the node may run another version"`
-	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"`
+	WantedVersion  string     `json:"wanted_version" doc:"version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage, which is the promoted version of the group if the osimage is staged; empty if the node cannot boot a version"`
 	Settings       string     `json:"settings,omitempty" enum:"current,sync,restart,reinstall,unknown,unchecked" doc:"what brings the settings of the running system up to date. current: nothing; sync: luna node sync; restart: luna node redeploy --settings; reinstall: luna node reinstall; unknown: the heads have no record of the boot; unchecked: no restart, and the templates were too slow for a comparison of the files. Missing if the node runs no system of Luna"`
 	Status         *Status    `json:"status"`
 	Disks          *NodeDisks `json:"disks,omitempty" doc:"only if the group has root=disk or a disk layout"`
@@ -319,6 +323,7 @@ func osimageOf(inv *inventory.Inventory, o *inventory.OSImage) OSImage {
 		for _, a := range v.Artifacts() {
 			w.Size += a.Size
 		}
+		w.describePromotion(inv, o, v)
 		w.LastGood = good != nil && good.ID == v.ID
 		w.FailedOn = canary.FailedOn(inv, v.ID)
 		if w.FailedOn != "" {

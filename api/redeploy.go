@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"io"
 	"net/netip"
 	"net/url"
@@ -80,12 +82,17 @@ func redeployRoutes(s *server) {
 		Name  string `path:"name" doc:"name, hostlist such as node[001-003,007], @tag or %group"`
 		Kexec bool   `query:"kexec" doc:"the caller is going to use kexec, which needs the role admin"`
 		Turns bool   `query:"turns" doc:"the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system"`
+		Aim   string `query:"aim" doc:"the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot"`
 	},
 	) (*body[[]Deployment], error) {
 		if c := caller(ctx); in.Kexec && c.Role < RoleAdmin { // before the first restart
 			return nil, denied(c, RoleAdmin)
 		}
-		inv := backend(ctx).View()
+		var aim inventory.Aim
+		if err := json.Unmarshal([]byte(cmp.Or(in.Aim, "{}")), &aim); err != nil {
+			return nil, inventory.Errorf(inventory.KindInvalid, "node", "", "the parameter aim is not a valid JSON object: %v", err)
+		}
+		inv := backend(ctx).View().Aiming(aim)
 		nodes, err := selectNodes(inv, "", in.Name)
 		if err != nil {
 			return nil, err
@@ -95,6 +102,11 @@ func redeployRoutes(s *server) {
 			b.AddStandings(inv, all, in.Turns)
 		}
 		all = withStates(ctx, backend(ctx), all)
+		if oldclient.Lacks(ctx, inventory.FormatStaging) {
+			for _, d := range all {
+				d.warnOfDraft()
+			}
+		}
 		if oldclient.Lacks(ctx, inventory.FormatFailedVersions) {
 			for i := range all {
 				all[i].adaptToFormatNine()
@@ -139,6 +151,13 @@ func redeployRoutes(s *server) {
 			_, _ = io.Copy(ctx.BodyWriter(), f) // the client notices missing bytes
 		}}, nil
 	})
+}
+
+// warnOfDraft tells a client that cannot try a draft why the nodes do not get it.
+func (d Deployment) warnOfDraft() {
+	if s := d.Standing; s != nil && s.Unpromoted != "" {
+		s.Warnings = append(s.Warnings, "version "+s.Unpromoted+" is not promoted, and this luna is too old to try it: use the luna of a head")
+	}
 }
 
 // adaptToFormatNine describes a node for a client that knows neither failed versions nor unknown ones.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -19,24 +20,53 @@ func versionRoutes(s *server) {
 	})
 	on(s, RoleAdmin, "POST", "/v1/osimages/{name}/rollback", "Let the nodes of an osimage boot an earlier version", func(ctx context.Context, in *struct {
 		Name string `path:"name"`
-		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has not failed"`
+		To   string `query:"to" doc:"ID of the version, or its beginning; by default the newest earlier version that has run and has not failed"`
 	},
 	) (*body[Written], error) {
 		r, err := inventory.RollbackOf(backend(ctx).View(), in.Name, in.To)
 		if err != nil {
 			return nil, err
 		}
-		out, err := s.write(ctx, r.Command())
+		out, err := s.write(ctx, r.Change())
 		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
-			describeRollback(&out.Body, backend(ctx).View(), r)
+			describeRollback(&out.Body, resultOf(ctx, r.Change()), r)
+		}
+		return out, err
+	})
+	on(s, RoleAdmin, "POST", "/v1/osimages/{name}/promote", "Promote a version of a staged osimage for all groups", func(ctx context.Context, in *struct {
+		Name    string `path:"name"`
+		Version string `query:"version" doc:"ID of the version, or its beginning; by default the newest version that is not rolled back"`
+	},
+	) (*body[Written], error) {
+		c, err := promotionOf(backend(ctx).View(), in.Name, in.Version)
+		if err != nil {
+			return nil, err
+		}
+		out, err := s.write(ctx, c)
+		if err == nil && (out.Body.Entry != 0 || len(out.Body.Changes) > 0) {
+			describePromotion(&out.Body, resultOf(ctx, c), c)
 		}
 		return out, err
 	})
 }
 
+// resultOf returns the state after a command that a request has written, or would write in a dry run.
+func resultOf(ctx context.Context, c inventory.Command) *inventory.Inventory {
+	if dry, _ := ctx.Value(dryRunKey{}).(bool); dry {
+		if _, _, then, _ := backend(ctx).Preview(caller(ctx).asker(), c); then != nil {
+			return then
+		}
+	}
+	return backend(ctx).View()
+}
+
 // describeRollback adds the new boot version, and the nodes that still run the withdrawn versions.
 func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback) {
 	lines := []string{fmt.Sprintf("nodes of osimage '%s' boot version %s, built at %s. The image directory does not change", r.Image.Name, r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"))}
+	if r.Image.Staged {
+		lines[0] = fmt.Sprintf("version %s, built at %s, is the newest of osimage '%s': %s. The image directory does not change",
+			r.To.ID, r.To.Created.UTC().Format(time.DateTime+" MST"), r.Image.Name, targets.Audience(inv, r.To))
+	}
 	uses := boothistory.Uses(inv, inv.Nodes())
 	for _, id := range r.Withdrawn {
 		line := "version " + id + " is rolled back"
@@ -55,7 +85,7 @@ func describeRollback(w *Written, inv *inventory.Inventory, r inventory.Rollback
 }
 
 // Rollback lets the nodes of an osimage boot the version with the ID to. An empty ID selects the newest earlier version that
-// has not failed.
+// has run and has not failed.
 func (c *Client) Rollback(ctx context.Context, image, to string) (Written, error) {
 	return fetch[Written](ctx, c, "POST", "/v1/osimages/"+url.PathEscape(image)+"/rollback?"+url.Values{"to": {to}}.Encode(), nil)
 }

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"net/url"
 	"strconv"
 
 	"github.com/clustervision/luna/internal/node/canary"
@@ -66,7 +68,20 @@ func turnRoutes(s *server) {
 
 // DeploymentsForTurns is [Client.Deployments] for a caller that restarts a node only with a turn.
 func (c *Client) DeploymentsForTurns(ctx context.Context, nodes string, kexec bool) ([]Deployment, error) {
-	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?turns=true&kexec="+strconv.FormatBool(kexec), nil)
+	return c.DeploymentsFor(ctx, nodes, kexec, inventory.Aim{})
+}
+
+// DeploymentsFor is [Client.DeploymentsForTurns] with the versions of a rollout. Heads up to release 2.1.0 accept only the zero Aim.
+func (c *Client) DeploymentsFor(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]Deployment, error) {
+	query := url.Values{"turns": {"true"}, "kexec": {strconv.FormatBool(kexec)}}
+	if aim.Drafts || aim.Kept != nil {
+		text, err := json.Marshal(aim)
+		if err != nil {
+			return nil, err
+		}
+		query.Set("aim", string(text))
+	}
+	return fetch[[]Deployment](ctx, c, "GET", p("/v1/nodes/%s/deployment", nodes)+"?"+query.Encode(), nil)
 }
 
 // Turns records the results of a rollout, and asks which nodes may restart.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clustervision/luna/internal/node/reserved"
+	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/internal/settings/erasure"
 	"github.com/clustervision/luna/inventory"
 )
@@ -160,6 +161,7 @@ func preview(ctx context.Context, b Backend, c inventory.Command, dry bool) (r i
 	out.Warnings = append(out.Warnings, warnings...)
 	out.announce(reserved.Announce(now, then), dry)
 	out.announce(reserved.WaitForHeads(now, then, func() []string { return absentHeads(ctx, b) }), dry)
+	out.announce(targets.Warnings(c, now, then), dry)
 	out.announce(erasure.Announce(now, then), dry)
 	return r, out, err
 }

@@ -81,8 +81,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string) int {
 	case err == nil:
 		return exitOK
 	case context.Cause(ctx) != nil:
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s: interrupted\n", cmd.CommandPath())
-		return exitInterrupted
+		return interrupted(cmd)
 	}
 	var failed *failure
 	if _, usage := errors.AsType[usageError](err); usage || !errors.As(err, &failed) {
@@ -90,6 +89,12 @@ func Run(ctx context.Context, root *cobra.Command, args []string) int {
 		return exitUsage
 	}
 	return report(cmd, failed.err)
+}
+
+// interrupted says that a signal has ended a command, and returns the exit code.
+func interrupted(cmd *cobra.Command) int {
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s: interrupted\n", cmd.CommandPath())
+	return exitInterrupted
 }
 
 // report prints an error and returns the exit code. In the plain style,

@@ -3,8 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
+	"os/signal"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +24,10 @@ heads keep the result for all commands: a proven change needs no further canary,
 failed change reaches no further node without --overrule.
 Current nodes do not restart, so repeat the command after an interruption. They must be
 healthy, too. The command does not wait for jobs: with Slurm, see luna node slurm-reboot.
+
+If the osimage is staged, the command tries its newest build, and a healthy canary promotes
+it for its group. The command keeps the version with which it began: a later build does not
+change it, and a rollback stops it.
 
 A node is reset through its BMC. Without a BMC, it reboots over SSH. With --kexec, the
 node gets its kernel over SSH, and skips its firmware. If this fails, or if the node
@@ -53,11 +59,17 @@ func nodeRedeploy(a *app) *cobra.Command {
 			if err := o.complete(a, s); err != nil {
 				return err
 			}
-			return o.run(ctx, s)
+			ctx, stop := untilHangup(ctx)
+			defer stop()
+			err := o.run(ctx, s)
+			if err != nil && ctx.Err() != nil {
+				return &exitError{code: interrupted(s.cmd)}
+			}
+			return err
 		}),
 	}
 	o.out.list(named(c))
-	o.declare(c)
+	o.declare(c, false)
 	f := c.Flags()
 	f.IntVar(&o.Batch, "batch", rollout.DefaultBatch, "number of nodes that restart together; 0 means all nodes")
 	f.IntVar(&o.MaxFailures, "max-failures", 0, "number of failed nodes after which the command still continues")
@@ -65,6 +77,14 @@ func nodeRedeploy(a *app) *cobra.Command {
 	f.BoolVar(&o.Force, "force", false, "also restart nodes that are current, are off, have never booted, or boot from their disk")
 	f.BoolVar(&o.Overrule, "overrule", false, "forget the failures of the nodes and of their canaries first; needs the role admin")
 	return c
+}
+
+// untilHangup treats a closed terminal like Ctrl-C, so that the heads get the last results. With nohup, the command continues.
+func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return ctx, func() {}
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
 // redeploying has the options of luna node redeploy.
@@ -83,8 +103,9 @@ const (
 )
 
 // declare adds the options that luna node slurm-reboot has, too.
-func (o *redeploying) declare(c *cobra.Command) {
+func (o *redeploying) declare(c *cobra.Command, staysPromoted bool) {
 	f := c.Flags()
+	f.BoolVar(&o.Promoted, "promoted", staysPromoted, "stay on the promoted version of a staged osimage, and try no draft")
 	f.BoolVar(&o.Kexec, "kexec", false, "start the new kernel over SSH, without the firmware; needs the role admin")
 	f.IntVar(&o.Canaries, "canary", 1, "number of nodes that try each version first")
 	f.DurationVar(&o.Timeout, "timeout", rollout.DefaultTimeout, "timeout for each boot of a node; 0 means no timeout")
@@ -161,8 +182,11 @@ func (o *redeploying) run(ctx context.Context, s *session) error {
 			problems = append(problems, state+": "+inventory.CompressHostlist(names))
 		}
 	}
+	if pending := report.In(rollout.Pending); problems == nil && pending != nil {
+		problems = []string{"not restarted: " + inventory.CompressHostlist(pending)}
+	}
 	if problems == nil && report.Stopped != "" {
-		problems = []string{"not restarted: " + inventory.CompressHostlist(report.In(rollout.Pending))}
+		problems = []string{report.Stopped}
 	}
 	if problems != nil {
 		return refusef("node", "", "%s", strings.Join(problems, "\n"))

@@ -20,6 +20,8 @@ const aboutSlurmReboot = `Redeploy the nodes that Slurm has passed to its Reboot
 The service luna-slurm-reboot runs this command on the Slurm controller, with the OPTIONS
 in /etc/luna/slurm-reboot.conf. The command ends when it has no work.
 
+Nodes of a staged osimage get its promoted version. With --promoted=false, they try its newest build.
+
 A node takes no job until it is back and healthy, as luna node redeploy defines it. A failed node
 stays drained with the reason. A node that was not restarted returns to service, unless
 it was drained before. The results of the nodes do not change the exit status.
@@ -54,7 +56,7 @@ func nodeSlurmReboot(a *app) *cobra.Command {
 			return o.serveSlurm(cmd.Context(), a, s, pipe)
 		},
 	}
-	o.declare(c)
+	o.declare(c, true)
 	c.Flags().StringVar(&path, "pipe", "/run/luna-slurm-reboot", "named pipe to which the RebootProgram writes")
 	return c
 }

@@ -34,7 +34,7 @@ func osimagePack(a *app) *cobra.Command {
 		Short:   "Build a new version from the image directory (also: pack)",
 		Long: `Build a new version from the directory of an osimage on the answering head. The command
 waits until enough heads have a copy and nodes can boot the version. Until then, nodes
-boot the previous version.
+boot the previous version. If the osimage is staged, they also wait for its promotion.
 
 The head builds an initrd again only if something that goes into it has changed, and
 names the reason. So a build after a small change takes seconds.

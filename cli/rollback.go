@@ -13,10 +13,11 @@ func osimageRollback(a *app) *cobra.Command {
 	c := named(&cobra.Command{
 		Use:   "rollback NAME",
 		Short: "Let the nodes boot the previous version of an osimage",
-		Long: `Roll back the newest version. Each node gets the previous version at its next installation.
-The command skips versions that have failed on their canaries. Groups and nodes with the
-field version keep their version. The image directory does not change, and the next build of a changed
-directory takes effect as usual.
+		Long: `Roll back the newest version. At its next installation, each node gets the newest earlier
+version that has run, or else the previous one. The command skips versions that have failed
+on their canaries. If the osimage is staged, it also rolls back the drafts that no node has
+tried. Groups and nodes with the field version keep their version. The image directory does
+not change, and the next build of a changed directory takes effect as usual.
 
 With --to, roll back all versions that are newer than VERSION. VERSION can be a rolled-back
 version, and the first digits of its ID are enough. luna undo reverts a rollback.`,

@@ -43,6 +43,7 @@ var settingRules = []rule{
 	wrongPin(finding.WrongNodePin, "node"),
 	wrongPin(finding.WrongGroupPin, "group"),
 	about(finding.AllWithdrawn, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksAllowedVersion)}),
+	about(finding.NotPromoted, rule{fields: "group osimage version withdrawn", node: beforeInstaller(lacksPromotion)}),
 	about(finding.ImageNotBuilt, rule{fields: "group osimage", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(false) })}),
 	{
 		name: "image-not-replicated", fields: "group osimage replicas", node: beforeInstaller(func(n *node) *match { return n.lacksVersion(true) }),
@@ -136,7 +137,7 @@ func lacksHolder(n *node) *match {
 
 // lacksVersion returns a match if the nodes cannot boot any version of the osimage. packed selects an osimage with a version.
 func (n *node) lacksVersion(packed bool) *match {
-	if n.image == nil || n.staysLocal {
+	if n.image == nil || n.staysLocal || lacksPromotion(n) != nil {
 		return nil
 	}
 	if _, err := n.site.Inventory.WantedVersion(n.group, n.Node); err == nil {

@@ -41,6 +41,17 @@ func lacksAllowedVersion(n *node) *match {
 	return because()
 }
 
+func lacksPromotion(n *node) *match {
+	if n.image == nil || n.staysLocal || isPinned(n) {
+		return nil
+	}
+	_, hasVersion := n.site.Inventory.NewestVersion(n.image.ID)
+	if _, err := n.site.Inventory.WantedVersion(n.group, n.Node); err == nil || !hasVersion {
+		return nil
+	}
+	return because()
+}
+
 // versionFields are the settings that have an effect only through the version of a boot.
 var versionFields = []string{reach.Pack, "version", "withdrawn", "kernver", "dracutmodules"}
 

@@ -310,6 +310,20 @@ components:
         - command
         - effect
       type: object
+    Aim:
+      additionalProperties: false
+      properties:
+        drafts:
+          description: try the newest version of a staged osimage, although it is not promoted
+          type: boolean
+        kept:
+          description: versions with which the rollout has begun
+          items:
+            $ref: "#/components/schemas/KeptVersion"
+          type:
+            - array
+            - "null"
+      type: object
     Applied:
       additionalProperties: false
       properties:
@@ -1927,7 +1941,7 @@ components:
             type: string
           type: object
         version:
-          description: ID of the version of the osimage that the nodes boot; the newest version by default
+          description: ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage
           maxLength: 16
           type:
             - string
@@ -2168,7 +2182,7 @@ components:
           description: variables for the templates of files, with priority over those of the cluster
           type: object
         version:
-          description: ID of the version of the osimage that the nodes boot; the newest version by default
+          description: ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage
           maxLength: 16
           type:
             - string
@@ -2683,6 +2697,22 @@ components:
       required:
         - address
         - token
+      type: object
+    KeptVersion:
+      additionalProperties: false
+      properties:
+        draft:
+          description: the version was not promoted for the group when the rollout last asked
+          type: boolean
+        group:
+          format: int64
+          minimum: 0
+          type: integer
+        version:
+          type: string
+      required:
+        - group
+        - version
       type: object
     Kexec:
       additionalProperties: false
@@ -3332,7 +3362,7 @@ components:
             - string
             - "null"
         wanted_version:
-          description: "version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage; empty if the node cannot boot a version"
+          description: "version for the next installation: the pin of the node, the pin of the group, or the boot version of the osimage, which is the promoted version of the group if the osimage is staged; empty if the node cannot boot a version"
           type: string
       required:
         - name
@@ -4071,6 +4101,9 @@ components:
           type:
             - string
             - "null"
+        staged:
+          description: nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote
+          type: boolean
         tarball:
           description: SHA-256 of the root file system for the next boot of nodes
           type:
@@ -4116,6 +4149,7 @@ components:
         - source
         - digest
         - withdrawn
+        - staged
       type: object
     OSImageSettings:
       additionalProperties: false
@@ -4161,6 +4195,9 @@ components:
           type:
             - string
             - "null"
+        staged:
+          description: nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote
+          type: boolean
         withdrawn:
           description: IDs of the versions that were rolled back with luna osimage rollback, comma separated
           type: string
@@ -4177,6 +4214,7 @@ components:
         - source
         - digest
         - withdrawn
+        - staged
       type: object
     OtherDev:
       additionalProperties: false
@@ -4920,6 +4958,9 @@ components:
         damaged:
           description: the node has failed as a canary, so its hardware is probably not the cause
           type: boolean
+        draft:
+          description: the version for the turn needs a canary that promotes it for the group
+          type: boolean
         exact:
           description: the present boot has the target system, or will get it
           type: boolean
@@ -4930,15 +4971,24 @@ components:
           description: format of the cluster; the following fields need format 10
           format: int64
           type: integer
+        group:
+          description: group of the node; this and the following fields need format 11, and are missing for a pinned node
+          type: string
         health:
           $ref: "#/components/schemas/Health"
           description: what the node needs to be healthy
+        kept:
+          $ref: "#/components/schemas/KeptVersion"
+          description: target version of the group, for the aim of further requests
         keys:
           description: digest of the public SSH keys with which a rollout has last logged in
           type: string
         known:
           description: the node has had a turn, so the field health comes from the node itself
           type: boolean
+        newer:
+          description: version of the node, if it has got a later build than the rollout keeps
+          type: string
         open:
           description: the last turn has no result
           type: boolean
@@ -4956,6 +5006,9 @@ components:
         proven:
           description: the target version is proven, perhaps with other settings
           type: boolean
+        recalled:
+          description: why the rollout cannot continue with the version that it keeps
+          type: string
         restored:
           description: version that the node ran at the time of a restored backup, until its next installation
           type: string
@@ -4971,6 +5024,9 @@ components:
         system:
           $ref: "#/components/schemas/System"
           description: target system
+        unpromoted:
+          description: newest version, if it is a draft that the aim leaves out
+          type: string
         warnings:
           description: failed versions and settings that concern the node
           items:
@@ -5484,6 +5540,9 @@ components:
     TurnRequest:
       additionalProperties: false
       properties:
+        aim:
+          $ref: "#/components/schemas/Aim"
+          description: selects the target versions; needs format 11
         batch:
           description: largest number of turns; 0 means no limit
           format: int64
@@ -5654,6 +5713,9 @@ components:
         created:
           format: date-time
           type: string
+        draft:
+          description: the osimage is staged, and the version is ready and waits for its first promotion
+          type: boolean
         failed_on:
           description: hostlist of the nodes whose failures count against the version
           type: string
@@ -5686,6 +5748,12 @@ components:
           type: string
         pinned_nodes:
           description: hostlist of the nodes whose field version has this ID
+          type: string
+        promoted:
+          description: the osimage is staged, and the version has been promoted
+          type: boolean
+        promoted_groups:
+          description: hostlist of the groups whose promoted version this is now
           type: string
         result:
           description: "proven: a canary came back healthy with the version; failed: the version is the probable cause of a failure, in all groups or in some"
@@ -9119,6 +9187,13 @@ paths:
           schema:
             description: the caller asks for turns. Otherwise an unproven canary is a refusal for the nodes with its system
             type: boolean
+        - description: the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot
+          explode: false
+          in: query
+          name: aim
+          schema:
+            description: the field aim of POST /v1/turns, as JSON. Without it, the target is the version of an ordinary boot
+            type: string
       responses:
         "200":
           content:
@@ -10171,6 +10246,44 @@ paths:
       summary: Build a version from the directory of an osimage on this head
       tags:
         - osimages
+  /v1/osimages/{name}/promote:
+    post:
+      description: "Role: admin"
+      operationId: post-osimages-name-promote
+      parameters:
+        - description: change nothing, and return the expected changes
+          in: query
+          name: dry_run
+          schema:
+            type: boolean
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: ID of the version, or its beginning; by default the newest version that is not rolled back
+          explode: false
+          in: query
+          name: version
+          schema:
+            description: ID of the version, or its beginning; by default the newest version that is not rolled back
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Written"
+          description: OK
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Refusal"
+          description: Error
+      summary: Promote a version of a staged osimage for all groups
+      tags:
+        - osimages
   /v1/osimages/{name}/rollback:
     post:
       description: "Role: admin"
@@ -10186,12 +10299,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: ID of the version, or its beginning; by default the newest earlier version that has not failed
+        - description: ID of the version, or its beginning; by default the newest earlier version that has run and has not failed
           explode: false
           in: query
           name: to
           schema:
-            description: ID of the version, or its beginning; by default the newest earlier version that has not failed
+            description: ID of the version, or its beginning; by default the newest earlier version that has run and has not failed
             type: string
       responses:
         "200":

@@ -36,6 +36,8 @@ func dispatch(tx *inventory.Tx, e inventory.Envelope) (any, error) {
 		return nil, undoChange(tx, c)
 	case inventory.DeleteVersion:
 		return nil, deleteVersion(tx, c)
+	case inventory.PromoteVersion:
+		return nil, promoteVersion(tx, c)
 	case inventory.PublishVersion:
 		return nil, publishVersion(tx, c)
 	case inventory.RecordHolder:

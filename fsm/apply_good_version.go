@@ -51,10 +51,9 @@ func isLastGood(tx *inventory.Tx, v *inventory.ImageVersion) bool {
 // if no other node has run the version.
 func judgeEarlierFailures(tx *inventory.Tx) {
 	noteVersionsThatRan(tx)
-	hasReturned := func(t inventory.Trial) bool { return t.Returned }
 	for _, old := range slices.Collect(tx.Proofs()) {
 		v, exists := tx.Version(old.Version)
-		if (exists && v.HasRun) || slices.ContainsFunc(old.Trials, hasReturned) {
+		if (exists && v.HasRun) || hasReturned(*old) {
 			continue
 		}
 		p := *old

@@ -2,9 +2,7 @@ package fsm
 
 import (
 	"slices"
-	"sync"
 
-	"github.com/clustervision/luna/internal/node/boothistory"
 	"github.com/clustervision/luna/inventory"
 )
 
@@ -51,10 +49,6 @@ func checkPathFree(tx *inventory.Tx, name, path string) error {
 	return nil
 }
 
-// versionsKept is the number of versions older than the boot version that stay for each osimage. Nodes may still be
-// booting an older version.
-const versionsKept = 2
-
 func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 	o, ok := tx.OSImage(c.OSImage)
 	if !ok {
@@ -82,6 +76,7 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		v.PackedBy = head.Name
 	}
 	putVersion(tx, &v)
+	promoteFirstBuild(tx, o)
 	noteVersionsThatRan(tx)
 	deleteOldVersions(tx, o)
 	return nil
@@ -137,60 +132,5 @@ func recordHolder(tx *inventory.Tx, c inventory.RecordHolder) error {
 	if o, ok := tx.OSImageByID(v.Image); ok {
 		deleteOldVersions(tx, o)
 	}
-	return nil
-}
-
-// deleteOldVersions deletes the versions older than the boot version. The newest versionsKept that nodes can boot stay, and so do
-// the last good version and the versions that are pinned or running.
-func deleteOldVersions(tx *inventory.Tx, o *inventory.OSImage) {
-	boot, ok := tx.BootVersion(o.ID)
-	if !ok {
-		return
-	}
-	var older []*inventory.ImageVersion
-	for v := range tx.VersionsOf(o.ID) {
-		if v.ID != boot.ID && v.Compare(boot) < 0 {
-			older = append(older, v)
-		}
-	}
-	slices.SortFunc(older, func(a, b *inventory.ImageVersion) int { return b.Compare(a) })
-	uses := sync.OnceValue(func() map[string]boothistory.Use { return usesOf(tx) })
-	kept := 0
-	for _, v := range older {
-		if kept < versionsKept && !o.IsWithdrawn(v.ID) {
-			if v.Ready || tx.Format() < inventory.FormatPins {
-				kept++
-			}
-		} else if !isLastGood(tx, v) && !uses()[v.ID].IsUsed() {
-			tx.Delete(v)
-		}
-	}
-}
-
-// usesOf returns the uses that protect versions. The function reads all nodes.
-func usesOf(tx *inventory.Tx) map[string]boothistory.Use {
-	if tx.Format() < inventory.FormatPins {
-		return nil
-	}
-	return boothistory.Uses(&tx.Inventory, tx.Nodes())
-}
-
-func deleteVersion(tx *inventory.Tx, c inventory.DeleteVersion) error {
-	v, ok := tx.Version(c.Version)
-	if !ok {
-		return inventory.NotFound("version", c.Version)
-	}
-	if boot, ok := tx.BootVersion(v.Image); ok && boot.ID == v.ID {
-		return inventory.Errorf(inventory.KindInUse, "version", c.Version, "version %s is the one that nodes boot: build the image anew first", c.Version)
-	}
-	switch use := usesOf(tx)[v.ID]; {
-	case use.Pins() != "":
-		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is pinned by %.200s: unset their field version first", v.ID, use.Pins())
-	case use.IsUsed():
-		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s runs on %.200s: install a different version on these nodes first", v.ID, inventory.CompressHostlist(slices.Concat(use.Running, use.Restored)))
-	case isLastGood(tx, v):
-		return inventory.Errorf(inventory.KindInUse, "version", v.ID, "version %s is the last good version, which nodes boot if a newer one fails: redeploy a node with a newer version first", v.ID)
-	}
-	tx.Delete(v)
 	return nil
 }

@@ -24,5 +24,8 @@ func recordRollout(tx *inventory.Tx, c inventory.RecordRollout) error {
 		a.Revision++
 		tx.Put(&a)
 	}
+	for _, p := range c.Promotions {
+		promoteAfterCanary(tx, p)
+	}
 	return nil
 }

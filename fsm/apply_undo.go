@@ -53,6 +53,7 @@ func undoChange(tx *inventory.Tx, c inventory.UndoChange) error {
 		if !ok {
 			return refuse("entry %d (%s of %s '%s') cannot be undone%s", c.Entry, e.Verb, change.Object, change.Name, insteadOfUndo(tx, e))
 		}
+		keepPromotions(tx, before, after)
 		if err := checkUnchanged(tx, change, after, e); err != nil {
 			return err
 		}

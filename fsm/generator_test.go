@@ -215,9 +215,11 @@ func (g generator) optional(s string) *string {
 
 func (g generator) version() inventory.Command {
 	id := g.one("0000000000000001", "0000000000000002", "0000000000000003")
-	switch g.between(0, 4) {
+	switch g.between(0, 5) {
 	case 0:
 		return inventory.DeleteVersion{Version: id}
+	case 2:
+		return inventory.PromoteVersion{OSImage: g.imageName(), Promotion: inventory.Promotion{Version: id}}
 	case 1:
 		return inventory.RecordHolder{Version: id, Head: g.one("h1", "h2"), Held: g.yes()}
 	}

@@ -151,6 +151,10 @@ var storyDocuments = map[string]string{
 	"pin-group":     `{"groups": {"compute": {"version": "VERSION"}}}`,
 	"unpin":         `{"groups": {"compute": {"version": null}}, "nodes": {"n1": {"version": null}}}`,
 	"withdraw":      `{"osimages": {"compute": {"withdrawn+": "VERSION"}}}`,
+	"stage":         `{"osimages": {"compute": {"staged": true}}}`,
+	"unstage":       `{"osimages": {"compute": {"staged": false}}}`,
+	"stage-spare":   `{"osimages": {"spare": {"staged": true}}}`,
+	"image-options": `{"osimages": {"compute": {"kernopts": "quiet"}}}`,
 	"one-copy":      `{"cluster": {"replicas": 1}}`,
 	"spare":         `{"osimages": {"spare": {"path": "/images/spare"}}}`,
 	"readdress":     `{"nodes": {"n1": {"interfaces": {"BOOTIF": {"4": "10.30.0.77"}}}}}`,
@@ -189,6 +193,8 @@ func (a *storyActor) command(word, version string, back int) inventory.Command {
 		"moved-join":   inventory.AdmitHead{Invite: "t", Secret: secret, Head: moved},
 		"moved-adopt":  inventory.AdoptCluster{Head: moved},
 		"remove-head":  inventory.RemoveHead{Name: "h2"},
+		"promote":      inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version}},
+		"promote-back": inventory.PromoteVersion{OSImage: "compute", Promotion: inventory.Promotion{Version: version, Except: []inventory.ID{1}}, Withdrawn: new("")},
 		"drop":         inventory.DeleteVersion{Version: version},
 	}[word]
 }
@@ -229,6 +235,8 @@ func (a *storyActor) recordCommands(version string) map[string]inventory.Command
 		"seen":            inventory.RecordStatus{Sightings: []inventory.Sighting{seen}},
 		"first-plan":      inventory.RecordStatus{Sent: []inventory.SentRecord{{Node: n.ID, Part: inventory.SentPlan, Boot: boot, At: a.now, Addresses: first}}},
 		"proven":          trial(inventory.Trial{Returned: true}),
+		"canary-promotes": inventory.RecordRollout{Promotions: []inventory.GroupVersion{{Group: n.Group, Version: version}}},
+		"holds":           inventory.RecordRollout{Attempts: []inventory.Attempt{{Node: n.ID, Revision: inv.Attempt(n.ID).Revision, System: inventory.System{Version: version}, Open: true, Holds: true}}},
 		"unjudged":        failure(inventory.Failure{}),
 		"failed":          failure(inventory.Failure{Suspect: inventory.SuspectVersion}),
 		"failed-in-group": failure(inventory.Failure{Suspect: inventory.SuspectVersionInGroup, Group: n.Group}),

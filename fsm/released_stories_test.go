@@ -66,6 +66,12 @@ func ruleStories() []string {
 		diskless + "1s up" + pack + "off" + packs + "drop:5 failed" + pack + "failed-in-group" + packs + "proven" + packs,
 		diskless + "1s up 9m59s down" + pack + diskless + "1s up 10m down" + pack + "localboot" + local + "1m up" + packs + "repack:5 drop",
 		diskless + "1s up" + pack + "unjudged" + pack + "unjudged" + pack + "proven unjudged upgrade" + packs,
+		// Staged images, and the versions that were proven last.
+		"proven" + pack + diskless + "1s up" + pack + "proven" + packs + "drop:6" + pack + "proven" + packs,
+		"stage" + pack + "drop:1 canary-promotes canary-promotes" + packs + "drop:4 promote undo promote:5" + pack + "promote failed" + packs,
+		"stage" + pack + "withdraw promote undo:1 promote-back unstage undo 1h pack promote hold promote repack:2 restore" + pack,
+		"proven" + pack + "failed-in-group stage image-options" + pack + "holds canary-promotes undo:2 undo" + packs,
+		"1h pack stage hold spare stage-spare pack-spare:9 delete-spare undo",
 		// Settings that nodes have received, with records in any order.
 		"sent-script 1s sent-plan sent-sync" + diskless + "sent-sync 1s sent-script 1s other-plan" + diskless + "sent-plan -2s other-script sent-plan",
 		"sent-plan" + diskless + diskless + "sent-sync restore 1s up address script sent-script begin delete sent-plan",

@@ -21,6 +21,7 @@ var since = map[string]int{
 	"record-redfish": FormatRedfish, "accept-bmc-certs": FormatRedfish, "reinstall-nodes": FormatDisks, "record-rollout": FormatRollouts,
 	"record-tests": FormatImageTests, "record-bmc-setup": FormatBMCSetup, "release-addresses": FormatUsedAddresses,
 	"select-netboot": FormatNetboots, "start-netboot": FormatNetboots, "record-upload": FormatNetboots,
+	"promote-version": FormatStaging,
 }
 
 // Since returns the first format version that supports the command and the values of its fields.
@@ -104,6 +105,7 @@ var verbs = map[string]reflect.Type{
 	"record-upload":     reflect.TypeFor[RecordUpload](),
 	"undo":              reflect.TypeFor[UndoChange](),
 	"publish-version":   reflect.TypeFor[PublishVersion](),
+	"promote-version":   reflect.TypeFor[PromoteVersion](),
 	"record-holder":     reflect.TypeFor[RecordHolder](),
 	"delete-version":    reflect.TypeFor[DeleteVersion](),
 	"issue-credential":  reflect.TypeFor[IssueCredential](),

@@ -70,6 +70,8 @@ const (
 	FormatDHCPv6         = 10 // an IPv6 network can have DHCP and relays, and IPv6 addresses are retired
 	FormatBMCVLANs       = 10 // the interface BMC can have a VLAN ID
 	FormatMinimalMoves   = 10 // addresses inside the new prefix of a network stay
+
+	FormatStaging = 11 // staged osimages; a turn holds its version; the heads keep the versions that were proven last
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

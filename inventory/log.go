@@ -176,6 +176,9 @@ func action(c Command) string {
 	if order, ok := c.(ReinstallNodes); ok && order.KeepSystem {
 		return "adopt-disks"
 	}
+	if _, ok := c.(RecordRollout); ok { // it changes no other object
+		return Verb(PromoteVersion{})
+	}
 	apply, ok := c.(Apply)
 	if !ok || apply.Mode == ModeApply || apply.Mode == ModeReplace || apply.Mode == ModePrune {
 		return Verb(c)
@@ -297,6 +300,10 @@ func (c Change) Docs(before, after *Inventory) (was, is any) {
 	if old, ok := b.(*Node); ok && a != nil && old.NetbootOnce != a.(*Node).NetbootOnce {
 		was = extended{was, "netboot_once", ref(before, tNetboot, old.NetbootOnce)}
 		is = extended{is, "netboot_once", ref(after, tNetboot, a.(*Node).NetbootOnce)}
+	}
+	if old, ok := b.(*OSImage); ok && a != nil && !reflect.DeepEqual(old.Promotions, a.(*OSImage).Promotions) {
+		was = extended{was, "promoted", describePromotions(before, old)}
+		is = extended{is, "promoted", describePromotions(after, a.(*OSImage))}
 	}
 	return was, is
 }

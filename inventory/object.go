@@ -116,6 +116,8 @@ type OSImage struct {
 	ID   ID     `json:"id"`
 	Name string `json:"name"`
 	OSImageSettings
+	// Promotions has the latest promotion last, and is no part of documents. The pointer keeps the type comparable.
+	Promotions *[]Promotion `json:"promotions,omitempty" since:"11"`
 }
 
 // OSImageSettings are the settings of an osimage.
@@ -132,6 +134,7 @@ type OSImageSettings struct {
 	Source          *string `json:"source" maxLength:"4096" since:"6" doc:"origin of the image, recorded by luna osimage import"`
 	Digest          *string `json:"digest" maxLength:"200" since:"6" doc:"digest of the source, recorded by luna osimage import"`
 	Withdrawn       string  `json:"withdrawn" words:"," since:"6" doc:"IDs of the versions that were rolled back with luna osimage rollback, comma separated"`
+	Staged          bool    `json:"staged" since:"11" doc:"nodes boot a new version only after a canary of their group has returned healthy with it, or after luna osimage promote"`
 }
 
 // ImageVersion is a packed, immutable version of an osimage: the root file system, the kernel and the initrd. A
@@ -228,7 +231,7 @@ type GroupSettings struct {
 	Comment    *string `json:"comment" text:"long" doc:"comment"`
 	Console    bool    `json:"console" doc:"the heads keep a connection to the serial console of each node over the BMC, and the last 500 lines"`
 	Root       *string `json:"root" choices:"tmpfs compressed@7 disk@8 script" since:"4" doc:"place of the root file system: tmpfs (in memory), compressed (in memory, and not unpacked), disk (installed once on the disks of the layout) or script (the partscript mounts it); by default script if the group has its own partscript, else tmpfs"`
-	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; the newest version by default"`
+	Version    *string `json:"version" maxLength:"16" since:"6" doc:"ID of the version of the osimage that the nodes boot; by default the newest version, or the promoted one of a staged osimage"`
 	KernOpts   string  `json:"kernopts" words:" " since:"6" doc:"kernel options, after those of the osimage"`
 	SecureBoot *string `json:"secureboot" choices:"grub ipxe" since:"8" doc:"signed boot loaders for nodes with Secure Boot: grub (the shim and the GRUB of the osimage) or ipxe (a signed iPXE in ipxe-dir); by default an unsigned iPXE"`
 	Disks      *string `json:"disks" text:"long" since:"8" doc:"disk layout in YAML: the selection of disks, partitions, file systems, swap and RAID"`

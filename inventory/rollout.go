@@ -92,6 +92,8 @@ type Attempt struct {
 	From     string    `json:"from,omitempty"`    // image version before the turn
 	Restart  bool      `json:"restart,omitempty"` // the turn begins with a restart, and not with a wait
 	Kexec    bool      `json:"kexec,omitempty"`   // the restart may use kexec
+	// Holds reports that the node boots the version of the turn, whatever is built meanwhile. It ends with the turn or with its rollout.
+	Holds bool `json:"holds,omitempty" since:"11"`
 
 	Began   time.Time `json:"began,omitzero" since:"10"`     // start of the turn
 	Change  string    `json:"change,omitempty" since:"10"`   // what the turn changes besides the version
@@ -141,6 +143,8 @@ func (tx *Tx) ForgetAttempt(node ID) {
 type RecordRollout struct {
 	Proofs   []Proof   `json:"proofs,omitempty"`
 	Attempts []Attempt `json:"attempts,omitempty"`
+	// Promotions has the versions of staged osimages whose canaries have returned.
+	Promotions []GroupVersion `json:"promotions,omitempty" since:"11"`
 }
 
 func (c RecordRollout) Validate() error { return nil }

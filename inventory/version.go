@@ -17,6 +17,11 @@ func (o OSImageSettings) IsWithdrawn(id string) bool {
 	return o.Withdrawn != "" && slices.Contains(strings.Split(o.Withdrawn, ","), id)
 }
 
+// canBoot reports whether a version of the osimage is fit for nodes without a pin.
+func (o *OSImage) canBoot(v *ImageVersion) bool {
+	return v.Image == o.ID && v.Ready && !o.IsWithdrawn(v.ID)
+}
+
 // newestFirst orders versions by their last pack.
 func newestFirst(a, b *ImageVersion) int {
 	return cmp.Or(b.Compare(a), strings.Compare(b.ID, a.ID))
@@ -62,10 +67,17 @@ func (inv *Inventory) Pinned(p Pin, image ID) (*ImageVersion, error) {
 
 // WantedVersion returns the version for the next installation of a node in the group. This is the [Inventory.TargetVersion], unless
 // that version has failed: then only its canaries and the nodes with a pin get it, and the others get the last good version.
+// A node that a rollout restarts gets the version of the rollout.
 func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
 	v, err := inv.TargetVersion(g, n)
-	if _, isPinned := PinOf(g, n); isPinned || err != nil {
+	if _, isPinned := PinOf(g, n); isPinned {
 		return v, err
+	}
+	if ofTurn, ok := inv.versionOfTurn(g, n); ok {
+		return ofTurn, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	if n != nil && inv.triesVersion(n.ID, v.ID) {
 		return v, nil
@@ -74,8 +86,8 @@ func (inv *Inventory) WantedVersion(g *Group, n *Node) (*ImageVersion, error) {
 }
 
 // TargetVersion returns the version that a node in the group is to run: the pin of the node, the pin of the group, or the newest
-// version of the osimage. Without a node, the result is that of nodes without a pin. The error says why no version can boot.
-// A pin never falls back to a different version.
+// version of the osimage, which must be promoted if the osimage is staged. Without a node, the result is that of nodes without a pin.
+// The error says why no version can boot. A pin never falls back to a different version.
 func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 	image, ok := inv.OSImageByID(g.OSImage)
 	if !ok {
@@ -91,8 +103,16 @@ func (inv *Inventory) TargetVersion(g *Group, n *Node) (*ImageVersion, error) {
 		}
 		return v, err
 	}
-	if v, ok := inv.NewestVersion(image.ID); ok {
+	if kept, _ := inv.KeptVersion(g); kept != nil {
+		return kept, nil
+	}
+	if v, ok := inv.offered(image, g.ID, anyVersion); ok && !inv.Aim().Drafts {
 		return v, nil
+	}
+	if v, ok := inv.NewestVersion(image.ID); ok && inv.Aim().Drafts {
+		return v, nil
+	} else if ok {
+		return refuse("osimage '%[1]s' has no promoted version for group '%[2]s': luna osimage promote %[1]s", image.Name, g.Name)
 	}
 	held, withdrawn := 0, ""
 	for _, v := range inv.SortedVersions(image.ID) {

@@ -7,13 +7,17 @@ import "slices"
 
 // NewestVersion returns the newest version of an osimage that enough heads hold, and that is not withdrawn.
 func (inv *Inventory) NewestVersion(image ID) (*ImageVersion, bool) {
-	return inv.newest(image, func(*ImageVersion) bool { return true })
+	return inv.newest(image, anyVersion)
 }
 
 // BootVersion returns the version for the nodes of the osimage that have no pin: the [Inventory.NewestVersion], or the last good
-// version if the newest one has failed.
+// version if the newest one has failed. For a staged osimage, this is the version for a new group.
 func (inv *Inventory) BootVersion(image ID) (*ImageVersion, bool) {
-	v, ok := inv.NewestVersion(image)
+	o, exists := inv.OSImageByID(image)
+	if !exists {
+		return nil, false
+	}
+	v, ok := inv.offered(o, 0, anyVersion)
 	if !ok {
 		return nil, false
 	}
@@ -29,12 +33,16 @@ func (inv *Inventory) LastGoodVersion(image ID) (*ImageVersion, bool) {
 	})
 }
 
-// inPlaceOf returns the newest version v of an osimage, unless v has failed for a group and a good version exists.
+// inPlaceOf returns the target version v of a group, unless v has failed for the group and a good version exists.
 func (inv *Inventory) inPlaceOf(v *ImageVersion, group ID) *ImageVersion {
-	if !inv.Proof(v.ID).HasFailed(group) {
+	o, exists := inv.OSImageByID(v.Image)
+	if !exists || !inv.Proof(v.ID).HasFailed(group) {
 		return v
 	}
-	good, exists := inv.newest(v.Image, func(earlier *ImageVersion) bool {
+	if present, ok := inv.offered(o, group, anyVersion); ok && inv.IsDraft(v, group) { // only a rollout aims at a draft
+		return inv.inPlaceOf(present, group)
+	}
+	good, exists := inv.offered(o, group, func(earlier *ImageVersion) bool {
 		p := inv.Proof(earlier.ID)
 		return hasRun(earlier, p) && !p.HasFailed(group)
 	})
@@ -42,6 +50,15 @@ func (inv *Inventory) inPlaceOf(v *ImageVersion, group ID) *ImageVersion {
 		return v
 	}
 	return good
+}
+
+// offered returns the first version for the nodes of a group that fulfills a condition: the newest one, or for a staged osimage the
+// one that was promoted last.
+func (inv *Inventory) offered(o *OSImage, group ID, condition func(*ImageVersion) bool) (*ImageVersion, bool) {
+	if o.Staged {
+		return inv.promoted(o, group, condition)
+	}
+	return inv.newest(o.ID, condition)
 }
 
 // newest returns the newest version that nodes can boot, and that fulfills a condition.

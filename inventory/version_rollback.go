@@ -5,16 +5,18 @@ import (
 	"strings"
 )
 
-// Rollback is a change of the boot version of an osimage. The only stored result is the field withdrawn of the osimage. So a later
+// Rollback is a change of the boot version of an osimage. Its stored result is the field withdrawn of the osimage. So a later
 // pack takes effect as usual, and an undo reverts the rollback.
 type Rollback struct {
 	Image     *OSImage
 	To        *ImageVersion // the boot version after the rollback
 	Withdrawn []string      // IDs of the newer versions that are not withdrawn yet
+
+	promotion *Promotion // for the groups of a staged osimage that would not get To
 }
 
 // RollbackOf returns the rollback of an osimage to a version. to is an ID or its beginning. An empty text selects the newest earlier
-// version that has not failed.
+// version that has run, or else that has not failed.
 func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 	image, ok := inv.OSImage(osimage)
 	if !ok {
@@ -41,12 +43,40 @@ func RollbackOf(inv *Inventory, osimage, to string) (Rollback, error) {
 			r.Withdrawn = append(r.Withdrawn, v.ID)
 		}
 	}
+	if image.Staged {
+		r.promotion = r.missingPromotion(inv, to != "")
+	}
 	return r, nil
 }
 
-// previousVersion returns the ID of the version that is to replace the newest version. It skips failed versions.
+// missingPromotion returns the promotion that a rollback needs, or nil. A group that loses its version returns to its own earlier one,
+// unless it has none, or the administrator has named a version.
+func (r Rollback) missingPromotion(inv *Inventory, isNamed bool) *Promotion {
+	after := *r.Image
+	after.Withdrawn = r.withdrawn()
+	var needy []ID
+	for _, group := range append(inv.OtherGroups(after.ID), 0) {
+		was, _ := inv.promoted(r.Image, group, anyVersion)
+		is, hasVersion := inv.promoted(&after, group, anyVersion)
+		if !hasVersion || (isNamed && is != was && is != r.To) {
+			needy = append(needy, group)
+		}
+	}
+	if needy == nil {
+		return nil
+	}
+	return &Promotion{Version: r.To.ID, Except: inv.OtherGroups(after.ID, needy...)}
+}
+
+// previousVersion returns the ID of the version that is to replace the newest version. It skips failed versions, and prefers one that
+// has run.
 func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 	versions := slices.DeleteFunc(inv.SortedVersions(image.ID), func(v *ImageVersion) bool { return image.IsWithdrawn(v.ID) })
+	promoted := inv.PromotedVersions(image, 0)
+	isUntried := func(v *ImageVersion) bool { return !slices.Contains(promoted, v) && inv.Proof(v.ID).Trials == nil }
+	for image.Staged && len(versions) > 2 && isUntried(versions[0]) { // no node has got this draft, so the administrator means an older version
+		versions = versions[1:]
+	}
 	ready := slices.DeleteFunc(slices.Clone(versions), func(v *ImageVersion) bool { return !v.Ready })
 	switch {
 	case len(ready) > 0 && !versions[0].Ready: // the user may mean either version
@@ -54,21 +84,38 @@ func previousVersion(inv *Inventory, image *OSImage) (string, error) {
 	case len(ready) < 2:
 		return "", Errorf(KindRefused, tOSImage, image.Name, "osimage '%[1]s' has no earlier version that nodes can boot: `luna osimage versions %[1]s` lists the versions", image.Name)
 	}
-	if good := inv.inPlaceOf(ready[0], 0); good != ready[0] { // nodes already boot this version
-		return good.ID, nil
-	}
-	for _, v := range ready[1:] {
-		if !inv.Proof(v.ID).HasFailed(0) {
-			return v.ID, nil
+	// The first of the conditions that a version fulfills decides.
+	wasPromoted := func(v *ImageVersion) bool { return image.Staged && slices.Contains(promoted, v) }
+	ran := func(v *ImageVersion) bool { return hasRun(v, inv.Proof(v.ID)) }
+	isPresent := func(v *ImageVersion) bool { return wasPromoted(v) && inv.IsDraft(ready[0], 0) }
+	ranPromoted := func(v *ImageVersion) bool { return wasPromoted(v) && ran(v) }
+	for _, condition := range []func(*ImageVersion) bool{isPresent, ranPromoted, ran, wasPromoted, anyVersion} {
+		for _, v := range ready[1:] {
+			if condition(v) && !inv.Proof(v.ID).HasFailed(0) {
+				return v.ID, nil
+			}
 		}
 	}
 	return "", Errorf(KindRefused, tOSImage, image.Name, "all earlier versions of osimage '%[1]s' have failed on their canaries: build a corrected version, or name a version with --to", image.Name)
 }
 
-// Command returns the change of the osimage.
-func (r Rollback) Command() Apply {
+// withdrawn returns the field withdrawn of the osimage after the rollback.
+func (r Rollback) withdrawn() string {
 	ids := strings.FieldsFunc(r.Image.Withdrawn, func(c rune) bool { return c == ',' })
 	ids = slices.DeleteFunc(append(ids, r.Withdrawn...), func(id string) bool { return id == r.To.ID })
-	p := Given(OSImageSettings{Withdrawn: strings.Join(ids, ",")}, "withdrawn")
+	return strings.Join(ids, ",")
+}
+
+// Command returns the change of the field withdrawn.
+func (r Rollback) Command() Apply {
+	p := Given(OSImageSettings{Withdrawn: r.withdrawn()}, "withdrawn")
 	return Apply{Document: Document{Luna: DocumentVersion, OSImages: Objects[OSImageSettings]{r.Image.Name: p}}, Mode: ModeChange}
+}
+
+// Change returns the whole rollback. This is [Rollback.Command], unless a staged osimage also needs a promotion.
+func (r Rollback) Change() Command {
+	if r.promotion == nil {
+		return r.Command()
+	}
+	return PromoteVersion{OSImage: r.Image.Name, Promotion: *r.promotion, Withdrawn: new(r.withdrawn())}
 }

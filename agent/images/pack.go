@@ -30,6 +30,7 @@ import (
 	"github.com/clustervision/luna/internal/image/source"
 	"github.com/clustervision/luna/internal/install/plan"
 	"github.com/clustervision/luna/internal/node/canary"
+	"github.com/clustervision/luna/internal/node/targets"
 	"github.com/clustervision/luna/internal/settings/bootpath"
 	"github.com/clustervision/luna/internal/settings/faults"
 	"github.com/clustervision/luna/internal/settings/lineage"
@@ -160,12 +161,26 @@ func (p *packer) run(ctx context.Context, r api.PackRequest, origin lineage.Orig
 			p.progress(api.JobEvent{Phase: "warning", Message: d.Warning})
 		}
 		p.progress(api.JobEvent{Phase: "publish", Message: "publishing version " + v.ID})
+		p.announce(d.Command)
 		err = publish(d)
 	}
 	if err != nil && !errors.Is(err, inventory.ErrUnknown) { // otherwise the version may be published
 		p.discard(v, before)
 	}
 	return err
+}
+
+// announce says who gets a new version. The import of a new osimage has nobody to name.
+func (p *packer) announce(c inventory.PublishVersion) {
+	_, _, after, _ := p.mesh.Preview(inventory.Asker{}, c)
+	if after == nil {
+		return
+	}
+	audience, warning := targets.OfBuild(after, c.Version.ID)
+	p.progress(api.JobEvent{Phase: "publish", Message: audience})
+	if warning != "" {
+		p.progress(api.JobEvent{Phase: "warning", Message: warning})
+	}
 }
 
 // discard removes the new artifacts of an unpublished version, except artifacts from before the pack. On a

@@ -22,6 +22,17 @@ func newTurns(m *mesh.Mesh) *canary.Head {
 	}
 }
 
+// EndLapsedTurns records the failures of canaries whose commands have ended, until ctx ends. The leader runs it.
+func (s *Steps) EndLapsedTurns(ctx context.Context) error {
+	lapses := canary.Lapses{Head: s.turns}
+	for mesh.Sleep(ctx, canary.RenewInterval) {
+		if err := lapses.Check(ctx, s.mesh.View(), s.mesh.Clocks.Now().UTC()); err != nil && ctx.Err() == nil {
+			s.mesh.Log.Info("the result of a canary is not recorded yet", "err", err)
+		}
+	}
+	return nil
+}
+
 // AddStandings implements [api.TurnBackend].
 func (s *Steps) AddStandings(inv *inventory.Inventory, all []api.Deployment, asksForTurns bool) {
 	if inv.Format() < inventory.FormatRollouts {

@@ -131,6 +131,7 @@ func (c *cluster) copyCluster(head netip.Addr) {
 func (c *cluster) copyNode(v inventory.ImageVersion, h hardware) {
 	image := c.image
 	image.Withdrawn = ""
+	image.Staged = false
 	image.KernOpts = withoutConsole(image.KernOpts)
 	c.tx.Put(&image)
 	v.Image, v.Holders = image.ID, nil

@@ -207,11 +207,12 @@ const headsPanel = () => panel("Heads", "/v1/status", s => [
 ], "full");
 
 const imagesPanel = () => panel("Images", "/v1/osimages", images =>
-	images.length === 0 ? [none("There are no images yet."), command("luna osimage add NAME path=DIRECTORY")] : images.map(i => el("div", {}, el("h3", {}, i.name),
+	images.length === 0 ? [none("There are no images yet."), command("luna osimage add NAME path=DIRECTORY")] : images.map(i => el("div", {}, el("h3", {}, i.name + (i.staged ? " (staged)" : "")),
 		i.versions.length === 0 ? command("luna osimage build " + i.name, `builds the first version, on the head with ${i.path}`) :
 			table(["Version", "Built", "Size", "Kernel", "State", "Heads", "Pinned by", "Runs on"], i.versions.map(v => [
 				shortID(v.id), time(v.created) + (v.packed_by ? " by " + v.packed_by : ""), bytes(v.size), v.kernver,
-				{boots: "nodes boot this version", ready: "ready", replicating: "not on enough heads yet", withdrawn: "rolled back"}[v.state] +
+				{boots: "nodes boot this version", ready: v.draft ? "draft" : "ready", replicating: "not on enough heads yet", withdrawn: "rolled back"}[v.state] +
+					(v.promoted_groups ? "; promoted for group " + v.promoted_groups : "") +
 					(v.failed_on ? "; failed on " + v.failed_on : v.result ? "; " + v.result : ""), v.heads.join(", "),
 				[v.pinned_groups && "group " + v.pinned_groups, v.pinned_nodes].filter(Boolean).join(", "),
 				[v.running, v.outdated && "outdated: " + v.outdated].filter(Boolean).join("; "),

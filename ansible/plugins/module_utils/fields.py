@@ -72,6 +72,7 @@ FIELDS = {
         "source": ("str", True, False),
         "digest": ("str", True, False),
         "withdrawn": ("str", False, False),
+        "staged": ("bool", False, False),
     },
     "bmcsetup": {
         "user": ("str", False, False),
@@ -181,4 +182,4 @@ FIELDS = {
 }
 
 # The newest format of these fields.
-FORMAT = 10
+FORMAT = 11

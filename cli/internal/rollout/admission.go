@@ -24,6 +24,7 @@ func (r *rollout) ask(ctx context.Context, request api.TurnRequest) (api.Turns, 
 	request.Kexec = r.Kexec
 	request.Check = r.checkDigest()
 	request.Tests = r.tests()
+	request.Aim = r.aim
 	request.Keys = r.cluster.Keys()
 	return patiently(ctx, r.noHead, func() (api.Turns, error) {
 		request.Patient = r.isPatient

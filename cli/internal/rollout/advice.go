@@ -16,7 +16,7 @@ import (
 func (r *rollout) advise(ctx context.Context) []string {
 	failed := r.in(Failed)
 	if failed != nil {
-		all, _ := r.cluster.Deployments(ctx, hostlist(failed), false) // without an answer, the advice uses what the rollout knew before
+		all, _ := r.cluster.Deployments(ctx, hostlist(failed), false, r.aim) // without an answer, the advice uses what the rollout knew before
 		for _, d := range all {
 			if n := r.byName[d.State.Name]; n != nil && d.Standing != nil {
 				n.afterwards = *d.Standing
@@ -26,6 +26,9 @@ func (r *rollout) advise(ctx context.Context) []string {
 	}
 	var blamed []*node
 	for _, n := range r.nodes {
+		if n.State == Failed && n.afterwards.Draft {
+			n.Notes = append(n.Notes, "the version is a draft, so other nodes do not boot it. With --promoted, the command brings this node back to the promoted version")
+		}
 		isHeldBack := n.State == Pending && n.api.Standing != nil && n.api.Standing.Withheld != ""
 		if isHeldBack || (n.State == Failed && r.blamesVersion(n)) {
 			blamed = append(blamed, n)
@@ -101,6 +104,9 @@ func (r *rollout) rollback(blamed []*node) (commands []string) {
 	again := "luna node redeploy " + hostlist(touched)
 	if r.Kexec {
 		again += " --kexec"
+	}
+	if r.Promoted && r.aim.Kept != nil {
+		again += " --promoted"
 	}
 	return append(commands, again)
 }

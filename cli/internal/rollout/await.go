@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// troubleTime is how long a boot may show a problem, because the installer repeats a failed step.
-	troubleTime = 30 * time.Second
 	// probeInterval is the time between two tests of an installed node. After a refused login it is loginInterval, because sshd
 	// locks out an address whose logins fail more often than every five seconds.
 	probeInterval = 3 * time.Second
@@ -68,7 +66,7 @@ func (t *turn) await(ctx context.Context, before time.Time) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case f.kind == final, trouble >= troubleTime:
+		case f.kind == final, trouble >= canary.TroubleTime:
 			return f
 		case isLate:
 			return &failure{kind: f.kind, test: f.test, reason: fmt.Sprintf("not back within %v: %s", t.Timeout, f.reason)}
@@ -117,10 +115,11 @@ func (t *turn) watch(ctx context.Context, w *watch, now time.Duration, isLast bo
 // repeatTest returns what a current node still lacks at the timeout, or nil. It ends early if the wanted version changes.
 func (t *turn) repeatTest(ctx context.Context) *failure {
 	var w watch
+	wanted := t.node.State.Wanted
 	for t.lack != nil {
 		now, err := t.observe(ctx)
 		isLate := t.Timeout > 0 && now >= t.Timeout
-		if err != nil || t.node.State.Outdated || isLate {
+		if err != nil || t.node.State.Wanted != wanted || isLate {
 			break
 		}
 		if nodestate.MayRun(t.node.State) {

@@ -21,6 +21,8 @@ const (
 	// logInterval is the time between two lines about the stages of a batch, and repeatInterval the time between equal lines.
 	logInterval    = 10 * time.Second
 	repeatInterval = time.Minute
+	// holdInterval is the time between two renewals of the turns in a batch, which hold the version for their nodes.
+	holdInterval = time.Minute
 	// headTimeout is the longest time without an answer of a head.
 	headTimeout = 2 * time.Minute
 )
@@ -46,7 +48,8 @@ type batch struct {
 	title   string
 	open    map[*node]chan observation
 	results []api.TurnResult // that the heads do not have yet
-	renewed time.Time
+	renewed time.Time        // the turns of the canaries
+	held    time.Time        // all turns
 
 	clock    time.Duration // see observation
 	polled   time.Time
@@ -58,7 +61,7 @@ type batch struct {
 func (r *rollout) run(ctx context.Context, nodes []*node) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now()}
+	b := &batch{rollout: r, title: titleOf(nodes[0]), open: map[*node]chan observation{}, polled: time.Now(), renewed: time.Now(), held: time.Now()}
 	r.progress(b.title + ": " + hostlist(nodes))
 	events := make(chan event)
 	for _, n := range nodes {
@@ -156,13 +159,23 @@ func (b *batch) poll(ctx context.Context) error {
 		b.lastLine = line
 		b.progress(line)
 	}
-	if time.Since(b.renewed) >= canary.RenewInterval {
-		b.renewed = time.Now()
-		for _, n := range only(open, func(n *node) bool { return n.Canary }) {
-			b.results = append(b.results, api.TurnResult{Node: n.Node, Outcome: canary.OutcomeRunning})
-		}
-	}
+	b.renew(open)
 	return b.record(ctx)
+}
+
+// renew adds the results that tell the heads that the rollout still waits for its nodes.
+func (b *batch) renew(open []*node) {
+	if time.Since(b.renewed) < canary.RenewInterval {
+		return
+	}
+	b.renewed = time.Now()
+	renewsAll := time.Since(b.held) >= holdInterval && b.aim.Kept != nil
+	if renewsAll {
+		b.held = time.Now()
+	}
+	for _, n := range only(open, func(n *node) bool { return n.Canary || renewsAll }) {
+		b.results = append(b.results, api.TurnResult{Node: n.Node, Outcome: canary.OutcomeRunning})
+	}
 }
 
 func (b *batch) record(ctx context.Context) error {

@@ -59,6 +59,7 @@ func asOverruled(d api.Deployment) api.Deployment {
 		d.Wanted = s.Withheld
 		s.System.Version = s.Withheld
 		s.Withheld = ""
+		s.Draft = s.Kept.Draft
 	}
 	s.Blocks = false
 	d.Standing = &s
@@ -81,6 +82,8 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Missed, d.Refusal
 	case n.access.stranger != nil: // the BMC may belong to that machine, too
 		return Missed, n.access.stranger.Error()
+	case d.Standing.Newer != "" && !d.LocalBoot:
+		return Skipped, "the node has got the newer version " + d.Standing.Newer + " meanwhile"
 	case r.Force:
 		return Pending, ""
 	case d.State.State == api.NodeOff:
@@ -95,7 +98,7 @@ func (r *rollout) decide(n *node) (state, reason string) {
 		return Skipped, "the node has its target version, but is down"
 	case d.Standing.Withheld != "": // the heads answer with the failed canary, or let the node go back to the last good version
 		return Pending, ""
-	case r.needsSettings(d):
+	case r.needsSettings(d), needsPromotion(d):
 		return Pending, ""
 	case hasWanted && d.Standing.Restored != "" && d.State.State != api.NodeBooting:
 		return Missed, "Luna does not know what the node runs since the restore of a backup: --settings restarts it"
@@ -123,6 +126,12 @@ func (n *node) decideLocal() (state, reason string) {
 // isReinstalled reports whether the next boot of a node replaces the system on its disks.
 func isReinstalled(d api.Deployment) bool { return d.Reinstall && !d.LocalBoot }
 
+// needsPromotion reports whether a node has to restart as a canary although it may run its version, for example since an earlier pin.
+// Otherwise its next boot would take it back to the promoted version.
+func needsPromotion(d api.Deployment) bool {
+	return d.Standing.Draft && !d.LocalBoot && d.Standing.Failure == ""
+}
+
 // isCurrent reports whether a node runs its wanted version. An answer of the SSH server replaces the answer to pings.
 func (n *node) isCurrent() bool {
 	return nodestate.IsCurrent(n.api.State, n.api.Wanted, n.access.hasSSH()) && !isReinstalled(n.api)
@@ -149,7 +158,7 @@ func (r *rollout) actionOf(n *node) action {
 		return restart
 	case d.State.State == api.NodeBooting:
 		return wait
-	case r.Force, isReinstalled(d), r.needsSettings(d):
+	case r.Force, isReinstalled(d), r.needsSettings(d), needsPromotion(d) && d.Standing.State() != canary.Unverified:
 		return restart
 	case n.isCurrent(), isStarting, d.LocalBoot:
 		return wait

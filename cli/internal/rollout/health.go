@@ -98,7 +98,7 @@ func (t *turn) goodPeer(ctx context.Context, failedTest string) string {
 		if p.Version != t.To || (o.Check != "" && !t.isSelected(p.Name)) {
 			return false
 		}
-		all, err := t.cluster.Deployments(ctx, p.Name, false)
+		all, err := t.cluster.Deployments(ctx, p.Name, false, t.aim)
 		if err != nil || len(all) != 1 || all[0].State.Version != t.To || !nodestate.MayRun(all[0].State) {
 			return false
 		}

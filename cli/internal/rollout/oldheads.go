@@ -77,8 +77,8 @@ func withOwnRecords(c Cluster, selected []api.Deployment) *ownRecords {
 }
 
 // Deployments implements Cluster.
-func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error) {
-	all, err := o.Cluster.Deployments(ctx, nodes, kexec)
+func (o *ownRecords) Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error) {
+	all, err := o.Cluster.Deployments(ctx, nodes, kexec, aim)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.ledger.Now = time.Now()
@@ -103,7 +103,7 @@ func (o *ownRecords) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, e
 		}
 	}
 	if ended != nil {
-		if _, err := o.Deployments(ctx, inventory.CompressHostlist(ended), false); err != nil {
+		if _, err := o.Deployments(ctx, inventory.CompressHostlist(ended), false, inventory.Aim{}); err != nil {
 			return api.Turns{}, err
 		}
 	}

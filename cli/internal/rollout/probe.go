@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
 	"github.com/clustervision/luna/internal/node/nodesync"
+	"github.com/clustervision/luna/inventory"
 )
 
 // access is the result of a connection to the SSH server of a node. It is valid until the state of the node changes.
@@ -97,7 +98,7 @@ func (p *peers) showRightKeys(ctx context.Context, n *node) bool {
 		if !p.answer(ctx, []canary.GroupPeer{peer}) {
 			return false
 		}
-		all, err := p.cluster.Deployments(ctx, peer.Name, false) // has the host keys
+		all, err := p.cluster.Deployments(ctx, peer.Name, false, inventory.Aim{}) // has the host keys
 		return err == nil && len(all) == 1 && p.cluster.LogIn(ctx, all[0]) == nil
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
 )
 
 // expect runs a command, and compares its restarts and its report. Restarts in the same batch may have any order.
@@ -68,6 +69,7 @@ func with(flags string) Options {
 	has := func(flag string) bool { return slices.Contains(strings.Fields(flags), flag) }
 	o := Options{Canaries: 1, Timeout: time.Minute, Force: has("force"), Kexec: has("kexec"), Overrule: has("overrule"), DryRun: has("dry-run")}
 	o.Settings = has("settings")
+	o.Promoted = has("promoted")
 	if has("check") {
 		o.Check = "gpu"
 	}
@@ -256,7 +258,7 @@ var stories = map[string]func(w *world){
 		w.pack("kexec")
 		w.expect("n1", with(""), "n1 reset", "redeployed")
 		p := w.newProcess()
-		nodes, _ := p.Deployments(w.t.Context(), "n2", false)
+		nodes, _ := p.Deployments(w.t.Context(), "n2", false, inventory.Aim{})
 		wish := canary.TurnWish{Node: "n2", System: nodes[0].Standing.System, Reported: nodes[0].State.Reported, Restart: true}
 		answer, err := p.Turns(w.t.Context(), canary.TurnRequest{Rollout: "0123456789abcdef", Canaries: 1, Kexec: true, Wishes: []canary.TurnWish{wish}})
 		if err != nil || len(answer.Turns) != 1 || answer.Turns[0].Kexec {

@@ -56,8 +56,8 @@ func fresh[T any](head api.Client, ask func(*api.Client) (T, error)) (T, error) 
 }
 
 // Deployments implements Cluster.
-func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error) {
-	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.DeploymentsForTurns(ctx, nodes, kexec) })
+func (r *Remote) Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error) {
+	return fresh(*r.Head, func(c *api.Client) ([]api.Deployment, error) { return c.DeploymentsFor(ctx, nodes, kexec, aim) })
 }
 
 // States implements Cluster.

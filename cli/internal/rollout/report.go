@@ -40,6 +40,8 @@ type Report struct {
 	Nodes    []Result `json:"nodes"`              // in the order of the selection
 	Stopped  string   `json:"stopped,omitempty"`  // why the rollout ended early
 	Rollback []string `json:"rollback,omitempty"` // commands that take back the versions of the failed nodes
+
+	Promoted []Promotion `json:"promoted,omitempty"`
 }
 
 // In returns the names of the nodes with one of the states.

@@ -91,7 +91,7 @@ func (t *turn) afterKexec(ctx context.Context, failed error) error {
 	}
 	t.record.NoKexec = failed.Error()
 	if t.Canary { // the command may be killed during the second boot
-		request := api.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Results: []api.TurnResult{t.result(canary.OutcomeRunning)}}
+		request := api.TurnRequest{Rollout: t.rollout, Check: t.checkDigest(), Aim: t.aim, Results: []api.TurnResult{t.result(canary.OutcomeRunning)}}
 		if _, err := patiently(ctx, func(string) {}, func() (api.Turns, error) { return t.cluster.Turns(ctx, request) }); err != nil {
 			return failed
 		}
@@ -104,7 +104,7 @@ func (t *turn) secondBoot(ctx context.Context, failed error) error {
 	if !t.node.BMC || failureOf(failed).kind == final {
 		return failed
 	}
-	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false) })
+	all, err := patiently(ctx, func(string) {}, func() ([]api.Deployment, error) { return t.cluster.Deployments(ctx, t.Node, false, t.aim) })
 	if err != nil || all[0].Standing == nil || all[0].Netboot != "" {
 		return failed
 	}

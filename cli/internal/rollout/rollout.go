@@ -1,10 +1,12 @@
 // Package rollout brings running nodes to their wanted version: a canary for each version first, then batches.
 //
 // The heads decide which nodes may restart, and keep the results: see package canary. Before each batch, the rollout reads the
-// nodes again. So a repeated rollout continues an interrupted one, and a change during a rollout gets its own canary.
+// nodes again. So a repeated rollout continues an interrupted one, and a change of settings during a rollout gets its own canary. A
+// build does not change a rollout: see aim.go.
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -37,6 +39,7 @@ type Options struct {
 	Settings    bool   // also restart nodes whose settings differ in more than files and accounts, or are unknown
 	Check       string // command that must succeed on a current node, and on a node before the node has returned
 	Overrule    bool   // forget the failures of the nodes and of their wanted systems first
+	Promoted    bool   // stay on the promoted versions of staged osimages, and try no draft
 	DryRun      bool
 	// Guard can forbid a restart. The rollout calls Guard directly before each restart, for several nodes at the same time. With a
 	// Guard, a node gets no second boot after the end of its installation.
@@ -55,7 +58,7 @@ func (r Rejection) Error() string { return string(r) }
 
 // Cluster is the heads and the nodes. [Remote] is the implementation outside of tests.
 type Cluster interface {
-	Deployments(ctx context.Context, nodes string, kexec bool) ([]api.Deployment, error)
+	Deployments(ctx context.Context, nodes string, kexec bool, aim inventory.Aim) ([]api.Deployment, error)
 	// States fails if the answer may be stale.
 	States(ctx context.Context, nodes string) ([]api.NodeState, error)
 	// Turns records results, and asks which nodes may restart.
@@ -87,6 +90,10 @@ type rollout struct {
 	isPatient bool    // the rollout has waited for a head
 	missed    []*node // canaries in a row that could not be restarted
 	waitsFor  string  // nodes of other rollouts, as last announced
+
+	aim        inventory.Aim
+	samples    []string // a node of each group in the aim
+	promotions []Promotion
 }
 
 // node is a selected node.
@@ -115,7 +122,10 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 	for err == nil && stopped == "" && len(r.in(Pending)) > 0 {
 		stopped, err = r.step(ctx)
 	}
-	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped}
+	if err == nil {
+		stopped = cmp.Or(r.conclude(ctx), stopped)
+	}
+	report := Report{Nodes: make([]Result, len(r.nodes)), Stopped: stopped, Promoted: r.promotions}
 	switch {
 	case stopped != "":
 		report.Rollback = r.advise(ctx)
@@ -135,7 +145,7 @@ func Run(ctx context.Context, c Cluster, selection string, o Options, progress f
 
 // begin selects the nodes.
 func (r *rollout) begin(ctx context.Context, selection string) error {
-	all, err := r.cluster.Deployments(ctx, selection, r.Kexec)
+	all, err := r.cluster.Deployments(ctx, selection, r.Kexec, r.aim)
 	if err != nil || len(all) == 0 {
 		return err
 	}
@@ -145,6 +155,9 @@ func (r *rollout) begin(ctx context.Context, selection string) error {
 		r.byName[n.Node] = n
 	}
 	if err := r.adaptToHeads(all); err != nil {
+		return err
+	}
+	if all, err = r.takeAim(ctx, all); err != nil {
 		return err
 	}
 	r.warn(all)
@@ -192,6 +205,9 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 	if err != nil {
 		return "", err
 	}
+	if recalled := r.keep(all); recalled != "" {
+		return recalled, nil
+	}
 	open, batch := r.classify(ctx, all)
 	if batch == nil && r.retryBeforeGoingBack(open) {
 		return "", nil
@@ -218,7 +234,7 @@ func (r *rollout) step(ctx context.Context) (stopped string, _ error) {
 
 // read describes nodes, and waits for a head if necessary.
 func (r *rollout) read(ctx context.Context, nodes string) ([]api.Deployment, error) {
-	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec) })
+	all, err := patiently(ctx, r.noHead, func() ([]api.Deployment, error) { return r.cluster.Deployments(ctx, nodes, r.Kexec, r.aim) })
 	if slices.ContainsFunc(all, func(d api.Deployment) bool { return d.Standing == nil }) {
 		return nil, errors.New("the heads no longer have the records of the rollout: repeat the command")
 	}

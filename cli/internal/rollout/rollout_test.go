@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clustervision/luna/api"
+	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodesync"
 	"github.com/clustervision/luna/inventory"
 )
@@ -64,7 +65,7 @@ func (m *machine) state() api.NodeState {
 		switch {
 		case m.fault == "kernel" && age > 5*time.Minute:
 			s.State, s.Reason = api.NodeStalled, "no report for 5 min"
-		case m.fault == "script" || m.fault == "network" && age < troubleTime/2:
+		case m.fault == "script" || m.fault == "network" && age < canary.TroubleTime/2:
 			s.State, s.Stage, s.Reason = api.NodeFailed, "install.postscript", "exit status 6"
 		case m.fault == "kernel" || age < installTime:
 		case m.fault == "init" || m.noPings || age < installTime+startTime:
@@ -83,7 +84,7 @@ func (m *machine) hasSSH() bool {
 	return !m.noSSH && !m.off && (m.booted.IsZero() || (m.fault == "" || m.fault == "network" || m.fault == "check") && time.Since(m.booted) >= installTime+startTime)
 }
 
-func (s *site) Deployments(_ context.Context, nodes string, _ bool) (all []api.Deployment, _ error) {
+func (s *site) Deployments(_ context.Context, nodes string, _ bool, _ inventory.Aim) (all []api.Deployment, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if age := time.Since(s.begin); age > s.outage[0] && age < s.outage[1] {
@@ -100,7 +101,7 @@ func (s *site) Deployments(_ context.Context, nodes string, _ bool) (all []api.D
 }
 
 func (s *site) States(ctx context.Context, nodes string) (states []api.NodeState, _ error) {
-	all, err := s.Deployments(ctx, nodes, false)
+	all, err := s.Deployments(ctx, nodes, false, inventory.Aim{})
 	for _, d := range all {
 		states = append(states, d.State)
 	}

@@ -39,16 +39,22 @@ func pick[T any](s *sequence, choices ...T) T { return choices[s.choices.IntN(le
 // TestSequences checks that a rollout takes a broken change only to its canaries, that no boot takes a failed version further, that a
 // good change reaches all nodes, that the exit status 0 means healthy nodes, and that a current node has all its settings. The name
 // of a subtest is its seed.
-func TestSequences(t *testing.T) {
+func TestSequences(t *testing.T) { playSequences(t, false) }
+
+// TestStagedSequences also checks that no ordinary node boots a version that is not promoted for its group, that only a healthy canary
+// or an administrator promotes a version, and that builds leave each group its way back.
+func TestStagedSequences(t *testing.T) { playSequences(t, true) }
+
+func playSequences(t *testing.T, isStaged bool) {
 	count := *sequenceCount * soak.Rounds(1, 20)
 	for seed := range uint64(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { playSequence(t, seed) })
+			synctest.Test(t, func(t *testing.T) { playSequence(t, seed, isStaged) })
 		})
 	}
 }
 
-func playSequence(t *testing.T, seed uint64) {
+func playSequence(t *testing.T, seed uint64, isStaged bool) {
 	s := &sequence{choices: rand.New(rand.NewPCG(seed, 1)), files: []string{"good"}, options: []string{""}, last: func() {}}
 	s.world = newWorld(t, seed, 7, pick(s, 0, 0, 3))
 	s.usual = Options{Canaries: pick(s, 1, 1, 2), Check: pick(s, "", "", "gpu"), Timeout: time.Minute}
@@ -59,11 +65,17 @@ func playSequence(t *testing.T, seed uint64) {
 	special := pick(s, s.hosts...)
 	special.own = "rack"
 	s.apply(fmt.Sprintf(`{"nodes": {%q: {"vars": {"rank": "%d", "rack": "1"}}}}`, special.name, slices.Index(s.hosts, special)))
+	if isStaged {
+		s.stageGroups()
+	}
 	s.backUp()
 	steps := []func(){
 		s.packVersion, s.packVersion, s.changeFile, s.changeFile, s.changeOptions, s.changeUnused, s.addSpare, s.takeBack,
 		s.command, s.command, s.command, s.command, s.repeat, s.repeat, s.callForEachNode, s.loseHeads,
 		s.losePower, s.usePower, s.usePower, s.syncSome, s.breakMachine, s.backUp, s.restoreBackup,
+	}
+	if isStaged {
+		steps = append(steps, s.packVersion, s.packVersion, s.packGood, s.packGood, s.command, s.command, s.promoteSome, s.rollBack, s.undo, s.undo, s.changePin, s.reinstall)
 	}
 	for range 16 {
 		pick(s, steps...)()
@@ -86,6 +98,40 @@ func (s *sequence) packVersion() {
 		fault = "sshd"
 	}
 	s.pack(fault)
+}
+
+func (s *sequence) packGood() { s.pack("") }
+
+// stageGroups spreads the hosts over three groups. Two of them have the same settings.
+func (s *sequence) stageGroups() {
+	for i, group := range []string{"cpu", "cpu", "cpu", "login", "gpu", "gpu", "gpu"} {
+		s.hosts[i].group = group
+		s.apply(fmt.Sprintf(`{"nodes": {%q: {"group": %q}}}`, s.hosts[i].name, group))
+	}
+	s.powerOn(s.hosts...)
+	s.stage()
+}
+
+func (s *sequence) promoteSome() { s.promote(pick(s, s.versions[max(0, len(s.versions)-2):]...)) }
+
+// changePin pins the first host to the newest version, or removes its pin.
+func (s *sequence) changePin() {
+	if newest, _ := s.machine.View().NewestVersion(s.image().ID); newest != nil && !s.isPinned(s.hosts[0]) {
+		s.pin(s.hosts[0], newest.ID)
+	} else {
+		s.pin(s.hosts[0], "")
+	}
+}
+
+// reinstall lets a host keep its installation while a build appears, and then installs it again.
+func (s *sequence) reinstall() {
+	s.commands.Wait()
+	h := pick(s, s.hosts...)
+	s.logf("%s has localboot until its reinstallation", h.name)
+	s.apply(fmt.Sprintf(`{"nodes": {%q: {"localboot": true}}}`, h.name))
+	s.packVersion()
+	s.apply(fmt.Sprintf(`{"nodes": {%q: {"localboot": false}}}`, h.name))
+	s.reset(true, h)
 }
 
 func (s *sequence) changeFile() {
@@ -171,6 +217,7 @@ func (s *sequence) command() {
 	o.Settings = pick(s, false, true)
 	o.Kexec = pick(s, false, true)
 	o.Batch = pick(s, 0, 2)
+	o.Promoted = s.promoted != nil && pick(s, false, false, true)
 	o.MaxFailures = pick(s, 0, 9)
 	o.Timeout = pick(s, time.Minute, time.Minute, time.Minute, 3*time.Second)
 	selection := pick(s, all, all, "n[1-3]", "n[4-7]", pick(s, s.hosts...).name)
@@ -183,6 +230,7 @@ func (s *sequence) callForEachNode() {
 	o := s.usual
 	o.Force = true
 	o.Kexec = pick(s, false, true)
+	o.Promoted = s.promoted != nil && pick(s, false, true, true)
 	for _, h := range s.hosts {
 		s.start(h.name, o)
 	}
@@ -231,6 +279,9 @@ func (s *sequence) checkRepair() {
 			h.isDefective = false
 		}
 	})
+	if s.isPinned(s.hosts[0]) {
+		s.pin(s.hosts[0], "")
+	}
 	wanted := s.wanted(s.hosts[0])
 	if !strings.HasPrefix(wanted.file, "good") {
 		s.setFile(pick(s, "good", "good again"))
@@ -240,7 +291,7 @@ func (s *sequence) checkRepair() {
 	}
 	image, _ := s.machine.View().OSImage("compute")
 	newest, _ := s.machine.View().NewestVersion(image.ID)
-	if fault := s.faults[newest.ID]; fault != "" && fault != "kexec" {
+	if newest == nil || (s.faults[newest.ID] != "" && s.faults[newest.ID] != "kexec") {
 		s.pack("")
 		o.Force = pick(s, false, true) || slices.ContainsFunc(s.hosts, s.countsAsOff)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clustervision/luna/api"
 	"github.com/clustervision/luna/internal/node/canary"
 	"github.com/clustervision/luna/internal/node/nodestate"
+	"github.com/clustervision/luna/inventory"
 )
 
 const notRestarted = "not restarted, because it has its target version: "
@@ -51,6 +52,7 @@ type turn struct {
 	Options
 	Result
 	rollout    string
+	aim        inventory.Aim
 	cluster    Cluster
 	isSelected func(node string) bool
 	seen       <-chan observation
@@ -70,7 +72,7 @@ type turn struct {
 
 func (r *rollout) newTurn(n *node, seen <-chan observation, events chan<- event) *turn {
 	t := &turn{
-		Options: r.Options, Result: n.Result, rollout: r.id, cluster: r.cluster, seen: seen,
+		Options: r.Options, Result: n.Result, rollout: r.id, aim: r.aim, cluster: r.cluster, seen: seen,
 		node: n.api, action: n.action, granted: n.turn, health: n.turn.Health, before: n.access, record: api.TurnResult{Node: n.Node},
 	}
 	t.isSelected = func(name string) bool { return r.byName[name] != nil }
@@ -149,13 +151,23 @@ func (t *turn) succeed(first api.NodeState) {
 func (t *turn) afterRestart() string {
 	now := t.node.State
 	switch {
-	case t.node.LocalBoot, !now.Outdated:
+	case t.node.LocalBoot, !t.hasOtherVersion():
 		return Redeployed
 	case now.Wanted != t.To: // the wanted version has changed since the restart
 		return Pending
 	}
 	t.setFailed("the node has installed version " + now.Version)
 	return Failed
+}
+
+// hasOtherVersion reports whether the node runs another version than that of the turn. Heads of an earlier format hold no version for
+// a turn, so there the node needs the newest one.
+func (t *turn) hasOtherVersion() bool {
+	now := t.node.State
+	if t.node.Standing.Kept.Version == "" {
+		return now.Outdated
+	}
+	return now.Version != "" && now.Version != t.To
 }
 
 // afterWait returns the state of a healthy node whose boot began before the turn.
@@ -166,7 +178,9 @@ func (t *turn) afterWait(first api.NodeState) string {
 	switch {
 	case t.node.LocalBoot && wasBooting:
 		return Redeployed
-	case now.Outdated, t.node.Reinstall && !t.granted.Resumed, t.needsSettings(t.node):
+	case t.hasOtherVersion(), t.node.Reinstall && !t.granted.Resumed, t.needsSettings(t.node):
+		return Pending
+	case t.node.Standing.Draft && !t.granted.Resumed: // only a boot that a rollout has begun proves something
 		return Pending
 	case t.Force && !replacesRestart:
 		t.mustRestart = true
@@ -222,6 +236,7 @@ func (t *turn) setFailed(reason string) {
 // still be starting. A node with a recorded failure has had this time.
 func (t *turn) test(ctx context.Context) {
 	standing := t.node.Standing
+	wanted := t.node.State.Wanted
 	lack := t.lacks(ctx)
 	if lack == nil && standing.Check != "" && !t.hasTest(standing.Check) {
 		lack = &failure{reason: otherTest(standing.Check) + " (" + standing.Failure + "): " + sameTest(standing.Check) + ", or add --overrule"}
@@ -231,11 +246,13 @@ func (t *turn) test(ctx context.Context) {
 		t.tell("repeating the test until the timeout: " + lack.reason)
 		lack = t.repeatTest(ctx)
 	}
-	isOutdated := t.node.State.Outdated && !t.node.LocalBoot
+	isOutdated := (t.hasOtherVersion() || t.node.State.Wanted != wanted) && !t.node.LocalBoot
 	switch {
 	case ctx.Err() != nil, isOutdated:
 	case lack == nil:
-		t.State = Current
+		if !standing.Draft || t.node.LocalBoot { // otherwise the node restarts next: see needsPromotion
+			t.State = Current
+		}
 		if standing.Failure != "" {
 			t.record.Outcome = canary.OutcomeHealthy
 		}

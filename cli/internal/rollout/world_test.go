@@ -57,6 +57,10 @@ type world struct {
 	condemned map[string]bool
 	// passedUnseen has the broken versions that a canary has got at a time when no rollout could notice their fault.
 	passedUnseen []string
+
+	promoted    promotions // nil unless the osimage is staged
+	afterLog    []promotions
+	beforeEntry map[uint64]promotions
 }
 
 // system is what a host gets from a boot.
@@ -80,6 +84,8 @@ type host struct {
 	faults   []string // of this boot
 	foreign  []string // the faults that the host has had since a boot outside of a rollout
 	loaded   []string // all its versions since the last restore
+	canaryOf []string // the versions for which it has had the turn of a canary
+	cameUp   []string // the versions with which it has started
 	unseen   []string // the faults that no rollout can notice, because no settled host of the group showed the opposite at its restart
 	isTried  bool     // the host has loaded a system in its last turn
 	runs     bool
@@ -100,6 +106,7 @@ func (h *host) isAsBefore() bool {
 // newWorld returns running nodes n1, n2, … The last nodes are in a second group with the same osimage.
 func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
 	w := &world{t: t, begin: time.Now(), machine: fsm.New(), random: rand.New(rand.NewPCG(seed, 0)), faults: map[string]string{}, victims: map[string]map[string]bool{}, condemned: map[string]bool{}}
+	w.beforeEntry = map[uint64]promotions{}
 	w.head.Read = func(context.Context) (*inventory.Inventory, time.Time, error) {
 		return w.machine.View(), time.Now(), nil
 	}
@@ -120,7 +127,7 @@ func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
 	})
 	w.mu.Unlock()
 	w.apply(`{"osimages": {"compute": {"path": "/images/compute", "kernver": "6.1"}},
-		"groups": {"cpu": {"osimage": "compute"}, "gpu": {"osimage": "compute", "kernopts": "iommu=pt"}}}`)
+		"groups": {"cpu": {"osimage": "compute"}, "gpu": {"osimage": "compute", "kernopts": "iommu=pt"}, "login": {"osimage": "compute"}}}`)
 	w.apply(`{"files": {
 		"/etc/motd": {"template": true, "content": "{{index .Vars \"rank\"}} {{index .Vars \"unused\"}}"},
 		"/etc/nodes": {"template": true, "content": "{{hostlist .Nodes}}"}}}`)
@@ -135,7 +142,29 @@ func newWorld(t *testing.T, seed uint64, nodes, inSecondGroup int) *world {
 		w.apply(fmt.Sprintf(`{"nodes": {%q: {"group": %q, "vars": {"rank": "%d"}}}}`, h.name, h.group, i))
 	}
 	w.powerOn(w.hosts...)
+	go w.lead()
 	return w
+}
+
+// lead does the task of the leader until the test ends.
+func (w *world) lead() {
+	lapses := canary.Lapses{Head: &w.head}
+	for {
+		select {
+		case <-w.t.Context().Done():
+			return
+		case <-time.After(canary.RenewInterval):
+		}
+		var inv *inventory.Inventory
+		w.locked(func() {
+			if time.Now().After(w.outage) {
+				inv = w.machine.View()
+			}
+		})
+		if inv != nil {
+			_ = lapses.Check(w.t.Context(), inv, time.Now()) // a rollout may come first
+		}
+	}
 }
 
 func (w *world) logf(format string, args ...any) {
@@ -148,7 +177,13 @@ func (w *world) try(c inventory.Command) error {
 		return err
 	}
 	w.log = append(w.log, data)
-	return w.machine.Apply(&raft.Log{Index: uint64(len(w.log)), Data: data}).(inventory.Result).Into(nil)
+	result := w.machine.Apply(&raft.Log{Index: uint64(len(w.log)), Data: data}).(inventory.Result)
+	if w.promoted != nil && w.image().Staged && result.Error == nil {
+		w.beforeEntry[result.Entry] = w.afterLog[len(w.afterLog)-1]
+		w.followPromotions(c)
+	}
+	w.afterLog = append(w.afterLog, w.promoted)
+	return result.Into(nil)
 }
 
 func (w *world) do(c inventory.Command) {
@@ -218,6 +253,8 @@ func (w *world) restore(commands int) {
 	w.locked(func() {
 		w.machine = fsm.New()
 		w.log = w.log[:commands:commands]
+		w.afterLog = w.afterLog[:commands:commands]
+		w.promoted = w.afterLog[commands-1]
 		for i, data := range w.log {
 			w.machine.Apply(&raft.Log{Index: uint64(i + 1), Data: data})
 		}
@@ -266,7 +303,9 @@ func (w *world) pack(fault string) {
 		w.faults[id] = fault
 		file := inventory.Artifact{SHA256: strings.Repeat(id, 4), Size: 1, Descriptor: []byte("{}")}
 		version := inventory.ImageVersion{ID: id, Created: time.Now(), KernVer: "6.1", Root: file, Kernel: file, Initrd: file}
+		before := w.machine.View()
 		w.do(inventory.PublishVersion{OSImage: "compute", Head: "h1", Version: version})
+		w.checkWaysBack(before)
 	})
 }
 
@@ -376,6 +415,7 @@ func (w *world) recordSent(h *host, part string) {
 func (w *world) load(h *host, method string, granted int) {
 	h.system = w.wanted(h)
 	w.checkVersion(h)
+	w.checkPromoted(h)
 	h.loaded = append(h.loaded, h.version)
 	h.isTried = true
 	system := fmt.Sprintf("version %s with file %q, option %q and variable %d in group %s", h.version, h.file, h.options, h.unused, h.group)
@@ -403,7 +443,10 @@ func (w *world) load(h *host, method string, granted int) {
 		h.foreign = h.faults
 	}
 	h.foreign = slices.DeleteFunc(slices.Clone(h.foreign), func(fault string) bool { return !h.has(fault) })
-	if len(causes) > 0 && (granted != w.changes || len(h.foreign) > 0) {
+	n, _ := w.machine.View().Node(h.name)
+	last := w.machine.View().Attempt(n.ID)
+	isTooLate := !last.Holds && last.System.Version != h.version // its rollout has given up, so this is an ordinary boot
+	if len(causes) > 0 && (granted != w.changes || len(h.foreign) > 0 || isTooLate) {
 		h.raced = append(h.raced, h.version)
 	}
 	if !strings.HasPrefix(h.file, "good") {
@@ -421,7 +464,7 @@ func (w *world) load(h *host, method string, granted int) {
 
 // checkVersion fails if a host has loaded a failed version for the first time, although the heads have a good version.
 func (w *world) checkVersion(h *host) {
-	if !w.condemned[h.version] || slices.Contains(h.loaded, h.version) {
+	if !w.condemned[h.version] || slices.Contains(h.loaded, h.version) || w.isPinned(h) {
 		return
 	}
 	inv := w.machine.View()
@@ -521,6 +564,7 @@ func (w *world) boot(h *host, method string) {
 	})
 	at(18, func() {
 		h.starts = true
+		h.cameUp = append(h.cameUp, h.version)
 		if !h.noPings {
 			record(nodestate.Ping(true, time.Now()))
 		}
@@ -575,9 +619,9 @@ func (p *process) States(_ context.Context, nodes string) (all []api.NodeState, 
 	return all, err
 }
 
-func (p *process) Deployments(ctx context.Context, nodes string, _ bool) (all []api.Deployment, _ error) {
+func (p *process) Deployments(ctx context.Context, nodes string, _ bool, aim inventory.Aim) (all []api.Deployment, _ error) {
 	states, err := p.States(ctx, nodes)
-	inv := p.machine.View()
+	inv := p.machine.View().Aiming(aim)
 	view := canary.NewView(inv, time.Now())
 	for _, s := range states {
 		n, _ := inv.Node(s.Name)
@@ -607,10 +651,13 @@ func (p *process) Turns(ctx context.Context, r api.TurnRequest) (api.Turns, erro
 				p.condemn(p.host(result.Node))
 			}
 		}
-		view := canary.NewView(p.machine.View(), time.Now())
+		view := canary.NewView(p.machine.View().Aiming(r.Aim), time.Now())
 		for _, turn := range answer.Turns {
 			n, _ := p.machine.View().Node(turn.Node)
 			p.host(turn.Node).isTried = false
+			if h := p.host(turn.Node); turn.Canary && !r.Plan {
+				h.canaryOf = append(h.canaryOf, p.machine.View().Attempt(n.ID).System.Version)
+			}
 			if p.machine.View().Attempt(n.ID).System == view.Standing(n).System {
 				p.host(turn.Node).granted = p.changes
 			}
@@ -771,7 +818,7 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 			}
 			h := p.host(r.Node)
 			isWanted := h.system == wanted[h.name] || h.system == p.wanted(h) // the failure of a version changes what is wanted
-			if o.Overrule && o.DryRun {
+			if (o.Overrule && o.DryRun) || p.promoted != nil {
 				overruled := p.wanted(h)
 				overruled.version = r.To
 				isWanted = h.system == overruled
@@ -790,6 +837,10 @@ func (p *process) redeploy(ctx context.Context, selection string, o Options) (_ 
 			wasHealthy := !h.left.Before(begin) && h.left.After(p.restarted[name]) // before the restart by another command
 			if !h.isAsBefore() && !wasHealthy && !o.Overrule && !o.DryRun {
 				p.t.Errorf("status 0 for %s, but %s has the faults %v", selection, name, h.faults)
+			}
+			isOrdinary := p.promoted != nil && !p.isPinned(h) && changes == p.changes && !o.DryRun
+			if to := report.Nodes[slices.IndexFunc(report.Nodes, func(r Result) bool { return r.Node == name })].To; isOrdinary && !slices.Contains(p.promoted[h.group], to) {
+				p.t.Errorf("status 0 for %s, but version %s of %s is not promoted", selection, to, name)
 			}
 		}
 	})

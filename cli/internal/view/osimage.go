@@ -41,6 +41,9 @@ func versionState(v api.Version) string {
 	if v.Result == api.VersionFailed && v.State == api.VersionReady {
 		return v.Result
 	}
+	if v.Draft {
+		return "draft"
+	}
 	return v.State
 }
 
@@ -49,10 +52,13 @@ func versionNotes(v api.Version, isNewest bool) (notes []string) {
 	if v.Result == api.VersionProven {
 		notes = append(notes, "proven by a canary")
 	}
+	if v.Promoted && v.PromotedGroups == "" {
+		notes = append(notes, "was promoted")
+	}
 	if v.LastGood && !isNewest {
 		notes = append(notes, "the last good version")
 	}
-	for _, use := range [][2]string{{"failed on", v.FailedOn}, {"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
+	for _, use := range [][2]string{{"promoted for group", v.PromotedGroups}, {"failed on", v.FailedOn}, {"packed by", v.PackedBy}, {"pinned by group", v.PinnedGroups}, {"pinned by node", v.PinnedNodes}, {"runs on", v.Running}, {"outdated on", v.Outdated}} {
 		if use[1] != "" {
 			notes = append(notes, use[0]+" "+shorten(use[1], maxHostlist))
 		}

@@ -30,6 +30,9 @@ func RedeployText(r rollout.Report) string {
 	for _, text := range texts {
 		b.WriteString(inventory.CompressHostlist(nodes[text]) + ": " + text + "\n")
 	}
+	for _, p := range r.Promoted {
+		b.WriteString("promoted: version " + p.Version + " for group " + p.Group + "\n")
+	}
 	if r.Stopped != "" {
 		b.WriteString("stopped: " + terminal.Printable(r.Stopped) + "\n")
 	}

@@ -87,7 +87,7 @@ func NewWanted(inv *inventory.Inventory) Wanted { return Wanted{inv, map[invento
 // Of returns the ID of the wanted version of a node, or "" if the node cannot boot a version.
 func (w Wanted) Of(n *inventory.Node) string {
 	versions, known := w.byGroup[n.Group]
-	isUsual := n.Version == nil && versions.wanted == versions.target
+	isUsual := n.Version == nil && versions.wanted == versions.target && !w.inv.Attempt(n.ID).IsUnsettled()
 	if known && isUsual {
 		return versions.wanted
 	}
@@ -117,7 +117,7 @@ const crashTime = 10 * time.Minute
 func RanWell(inv *inventory.Inventory, n *inventory.Node) string {
 	s, ok := inv.Status(n.ID)
 	a := inv.Attempt(n.ID)
-	if !ok || a.Open || a.Failure.Reason != "" {
+	if !ok || a.IsUnsettled() {
 		return ""
 	}
 	for i, b := range slices.Backward(s.Boots) {

@@ -99,6 +99,10 @@ func (l *Ledger) decide(r TurnRequest, w TurnWish, f Facts) decision {
 	own := slices.IndexFunc(obstacles, isOwn)
 	trial := l.trial(f.Wanted)
 	isProven := l.isProvenFor(trial, f, healthBefore(a, w, f), r)
+	if l.isDraft(f) { // only a canary gets a draft, and only a canary of this group promotes it
+		isProven = false
+		r.Canaries = max(1, r.Canaries)
+	}
 	d := decision{noKexec: noKexec(trial, f.State.Version)}
 	switch {
 	case own >= 0 && lacksTest(obstacles[own], state):
@@ -330,5 +334,8 @@ func (l *Ledger) assumeReturn(r TurnRequest, turn Turn) {
 	a.Problems = nil
 	f.Need = nodeconfig.Current
 	l.prove(a.System, a, f, r, TurnResult{SSH: true, Login: true, Kexec: turn.Kexec})
+	if l.isDraft(f) && !f.Local {
+		l.promote(inventory.Attempt{Rollout: r.Rollout}, f)
+	}
 	l.attempts[f.ID] = inventory.Attempt{Node: f.ID}
 }

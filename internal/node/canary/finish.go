@@ -83,11 +83,17 @@ func (l *Ledger) recordReturn(a inventory.Attempt, f Facts, r TurnRequest, resul
 		a.Keys = r.Keys
 	}
 	a.Problems = nodestate.SetupProblems(f.State)
+	wasCanary := canaryIn(l.trial(a.System), a.Node) != nil
 	l.release(a)
-	if loaded, ok := loadedSystem(a, f); ok && isOwnBoot(a, result) {
-		l.prove(loaded, a, f, r, result)
-		a.System = loaded
+	loaded, isKnown := loadedSystem(a, f)
+	if !isKnown || !isOwnBoot(a, result) {
+		return a
 	}
+	l.prove(loaded, a, f, r, result)
+	if wasCanary && l.isDraft(f) && loaded.Version == f.Wanted.Version {
+		l.promote(a, f)
+	}
+	a.System = loaded
 	return a
 }
 

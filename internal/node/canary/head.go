@@ -25,17 +25,13 @@ func (h *Head) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
 		if err != nil {
 			return Turns{}, err
 		}
-		l := NewView(inv, now).ledger
+		l := NewView(inv.Aiming(r.Aim), now).ledger
 		answer := l.Handle(r)
 		hasChanges := len(l.attempts) > 0 || r.Overrule != nil
 		if r.Plan || !hasChanges {
 			return answer, nil
 		}
-		l.forgetDeleted()
-		changes, err := l.changes()
-		if err == nil {
-			err = h.Commit(ctx, changes)
-		}
+		err = h.commit(ctx, l)
 		if err == nil {
 			return answer, nil
 		}
@@ -44,6 +40,16 @@ func (h *Head) Turns(ctx context.Context, r TurnRequest) (Turns, error) {
 		}
 	}
 	return Turns{}, ctx.Err()
+}
+
+// commit stores the changed records.
+func (h *Head) commit(ctx context.Context, l *Ledger) error {
+	l.forgetDeleted()
+	changes, err := l.changes()
+	if err != nil {
+		return err
+	}
+	return h.Commit(ctx, changes)
 }
 
 // forgetDeleted deletes the proofs of deleted versions.

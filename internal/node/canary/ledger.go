@@ -39,6 +39,9 @@ type Facts struct {
 	Wanted   inventory.System
 	Own      string // the wanted inventory.Digests.Own
 	Withheld string // the target version, if it has failed and a boot would give the node the last good version
+	Draft    bool   // the wanted version needs a canary that promotes it for the group
+	// IsTargetDraft is Draft for the target version, also if it is withheld.
+	IsTargetDraft bool
 
 	Sent     inventory.Sent // the settings of the present boot; zero if they are unknown
 	Need     nodeconfig.Need
@@ -65,6 +68,8 @@ type Ledger struct {
 	facts    func(node string) (Facts, bool)
 	proofs   map[string]*inventory.Proof
 	attempts map[inventory.ID]inventory.Attempt
+
+	promotions []inventory.GroupVersion
 
 	runners   func() map[groupVersion]int
 	listsOnly map[uint64]bool // results of onlyListChanged
@@ -106,6 +111,7 @@ func (l *Ledger) aimAtTargets(nodes []string) {
 		if _, isListed := slices.BinarySearch(sorted, node); isListed && f.Withheld != "" {
 			f.Wanted.Version = f.Withheld
 			f.Withheld = ""
+			f.Draft = f.IsTargetDraft
 		}
 		return f, exists
 	}
@@ -123,6 +129,7 @@ func (l *Ledger) changes() (inventory.RecordRollout, error) {
 	for _, node := range slices.Sorted(maps.Keys(l.attempts)) {
 		c.Attempts = append(c.Attempts, l.attempts[node])
 	}
+	c.Promotions = l.promotions
 	err := json.Unmarshal(l.inv.Marshal(c), &storable)
 	return storable, err
 }

@@ -32,6 +32,8 @@ type TurnRequest struct {
 	Tests []string `json:"tests,omitempty" maxItems:"8" enum:"login,scheduler" doc:"further tests that the rollout can make"`
 	Keys  string   `json:"keys,omitempty" maxLength:"64" doc:"digest of the public SSH keys of the rollout"`
 
+	Aim inventory.Aim `json:"aim,omitzero" doc:"selects the target versions; needs format 11"`
+
 	Overrule []string     `json:"overrule,omitempty" doc:"nodes for which the heads forget all failures, also those of their target systems"`
 	Results  []TurnResult `json:"results,omitempty" doc:"results of earlier turns"`
 	Wishes   []TurnWish   `json:"wishes,omitempty" doc:"nodes that need a turn, the best canary first"`

@@ -23,12 +23,15 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 		p := inv.Proof(id)
 		return canBoot && id != target.ID && !p.HasFailed(g.ID) && (v.HasRun || !IsDoubtful(p))
 	}
+	pin, isPinned := inventory.PinOf(g, n)
+	if inv.IsDraft(target, g.ID) && !isPinned {
+		return discardDraft(inv, image, target)
+	}
 	candidates := earlierVersions(inv, target, n)
 	found := slices.IndexFunc(candidates, isUsable)
 	if found < 0 {
 		return ""
 	}
-	pin, isPinned := inventory.PinOf(g, n)
 	p := inv.Proof(target.ID)
 	switch {
 	case isPinned:
@@ -37,6 +40,21 @@ func Rollback(inv *inventory.Inventory, g *inventory.Group, n *inventory.Node) s
 		return fmt.Sprintf("luna group set %s version=%s", g.Name, candidates[found])
 	}
 	return released.ImageRollback + image.Name + " --to " + candidates[found]
+}
+
+// discardDraft returns the rollback that takes a draft away without a change for any group, or "" if other groups boot the version.
+func discardDraft(inv *inventory.Inventory, image *inventory.OSImage, draft *inventory.ImageVersion) string {
+	promoted := inv.PromotedVersions(image, 0)
+	for _, v := range inv.SortedVersions(image.ID) {
+		if !v.Ready || image.IsWithdrawn(v.ID) || !slices.Contains(promoted, v) {
+			continue
+		}
+		if v.Compare(draft) < 0 {
+			return released.ImageRollback + image.Name + " --to " + v.ID
+		}
+		break
+	}
+	return ""
 }
 
 // earlierVersions returns the versions to which a node could return, the best first. The versions that it has run come first, because

@@ -33,6 +33,13 @@ type Standing struct {
 	Blocks   bool   `json:"blocks,omitempty" doc:"the target version counts as failed until this canary has restarted and is healthy"`
 	Others   int    `json:"others,omitempty" doc:"number of other nodes that have come up with the version of the failure"`
 
+	Group      string                `json:"group,omitempty" doc:"group of the node; this and the following fields need format 11, and are missing for a pinned node"`
+	Kept       inventory.KeptVersion `json:"kept,omitzero" doc:"target version of the group, for the aim of further requests"`
+	Draft      bool                  `json:"draft,omitempty" doc:"the version for the turn needs a canary that promotes it for the group"`
+	Unpromoted string                `json:"unpromoted,omitempty" doc:"newest version, if it is a draft that the aim leaves out"`
+	Recalled   string                `json:"recalled,omitempty" doc:"why the rollout cannot continue with the version that it keeps"`
+	Newer      string                `json:"newer,omitempty" doc:"version of the node, if it has got a later build than the rollout keeps"`
+
 	Warnings []string `json:"warnings,omitempty" doc:"failed versions and settings that concern the node"`
 }
 

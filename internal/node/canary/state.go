@@ -138,6 +138,7 @@ func (l *Ledger) move(f Facts, e event, a inventory.Attempt) bool {
 		return false
 	}
 	a.Open = next.IsOpen()
+	a.Holds = next == Restarting
 	if next == Restarting {
 		a.Seen = l.Now
 	} else {

@@ -23,8 +23,9 @@ type View struct {
 	warnings func() []Warning
 }
 
-// NewView returns a View.
+// NewView returns a View for the rollout at whose versions the inventory aims: see [inventory.Inventory.Aiming].
 func NewView(inv *inventory.Inventory, now time.Time) *View {
+	inv = inv.Aiming(inv.Aim()) // the turns of other rollouts do not change what is wanted
 	v := &View{
 		inv: inv, review: nodestate.NewReview(inv, now, nil), settings: nodeconfig.Compare(inv),
 		known: map[string]Facts{}, samples: map[inventory.ID]Sample{},
@@ -52,6 +53,8 @@ func (v *View) facts(name string) (Facts, bool) {
 	}
 	f.Wanted.Settings = v.settings.Shared(n)
 	f.Wanted.Version, f.Withheld = v.versions(n, f.State)
+	f.IsTargetDraft = v.aimsAtDraft(n)
+	f.Draft = f.IsTargetDraft && !f.goesBack()
 	f.Sent, _ = nodestate.SentTo(n, status)
 	f.Need = v.settings.Need(n)
 	f.Change = v.change(f)
@@ -87,6 +90,17 @@ func (v *View) versions(n *inventory.Node, s nodestate.NodeState) (forTurn, with
 	return target.ID, target.ID
 }
 
+// aimsAtDraft returns Facts.IsTargetDraft.
+func (v *View) aimsAtDraft(n *inventory.Node) bool {
+	g, ok := v.inv.GroupByID(n.Group)
+	if !ok {
+		return false
+	}
+	_, isPinned := inventory.PinOf(g, n)
+	target, err := v.inv.TargetVersion(g, n)
+	return err == nil && !isPinned && v.inv.IsDraft(target, g.ID)
+}
+
 // change returns Facts.Change.
 func (v *View) change(f Facts) string {
 	switch {
@@ -119,6 +133,7 @@ func isExact(a inventory.Attempt, f Facts) bool {
 func (v *View) Standing(n *inventory.Node) *Standing {
 	f, _ := v.facts(n.Name)
 	s := v.ledger.Standing(f, v.sample(n.Group))
+	v.describeAim(s, n, f)
 	for _, w := range v.WarningsOf(n) {
 		s.Warnings = append(s.Warnings, w.Text)
 	}

@@ -104,15 +104,18 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 	image, _ := v.inv.OSImageByID(g.OSImage)
 	text := fmt.Sprintf("version %s of osimage '%s' has failed on %s, ", p.Version, image.Name, names)
 	w := finding.New("failed-version", text, finding.Subjects{"version": p.Version, "image": image.Name, "nodes": names})
-	target, err := v.inv.TargetVersion(g, nil)
-	if err != nil || target.ID != p.Version {
+	inv := v.aimingAt(p.Version, g)
+	if inv == nil {
 		return v.pinnedNodes(w, p, g)
 	}
-	wanted, _ := v.inv.WantedVersion(g, nil)
+	wanted, _ := inv.WantedVersion(g, nil)
+	isDraft := inv.IsDraft(wanted, g.ID)
 	switch {
 	case g.Version != nil:
 		w.Text += fmt.Sprintf("but the nodes of group '%s' boot it because of its pin", g.Name)
-	case wanted == target:
+	case isDraft:
+		w.Text += "and no version is promoted"
+	case wanted.ID == p.Version:
 		w.Text += "but no other version is known to be good, so every node that boots gets it"
 	case p.HasFailed(0):
 		w.Text += "so other nodes boot version " + wanted.ID
@@ -120,11 +123,22 @@ func (v *View) failedVersion(p inventory.Proof, g *inventory.Group) finding.Warn
 		w.Text += fmt.Sprintf("so other nodes of group '%s' boot version %s", g.Name, wanted.ID)
 	}
 	w.Text += ". Build a corrected version"
-	if command := Rollback(v.inv, g, nil); command != "" {
+	if command := Rollback(inv, g, nil); command != "" {
 		w.Text += ", or roll back"
 		return finding.EndingWith(w, command)
 	}
 	return w
+}
+
+// aimingAt returns the inventory in which a version is the target of a group, or nil. A draft is the target of the next rollout.
+func (v *View) aimingAt(version string, g *inventory.Group) *inventory.Inventory {
+	for _, drafts := range []bool{false, true} {
+		inv := v.inv.Aiming(inventory.Aim{Drafts: drafts})
+		if target, err := inv.TargetVersion(g, nil); err == nil && target.ID == version {
+			return inv
+		}
+	}
+	return nil
 }
 
 // pinnedNodes completes the warning about a failed version for the nodes of a group with a pin, if there are any.
@@ -207,13 +221,16 @@ func checkOption(f inventory.Failure) string {
 	return ""
 }
 
-// hasPassedLater reports whether the settings of a failure have worked with a newer version.
+// hasPassedLater reports whether the settings of a failure have worked with a newer version, or with the one to which the canary has returned.
 func (v *View) hasPassedLater(version string, t inventory.Trial, c inventory.Canary) bool {
 	failed, _ := v.inv.Version(version)
-	for newer := range v.inv.VersionsOf(failed.Image) {
-		later := v.ledger.trial(inventory.System{Version: newer.ID, Settings: t.Settings})
+	last := v.inv.Attempt(c.Node)
+	for other := range v.inv.VersionsOf(failed.Image) {
+		system := inventory.System{Version: other.ID, Settings: t.Settings}
+		later := v.ledger.trial(system)
 		hasPassedTest := c.Failure.Check == "" || slices.Contains(later.Checks, c.Failure.Check)
-		if newer.Compare(failed) > 0 && hasPassed(later) && hasPassedTest {
+		hasReturned := other != failed && last.System == system && last.Healthy.After(c.Failure.At)
+		if (other.Compare(failed) > 0 || hasReturned) && hasPassed(later) && hasPassedTest {
 			return true
 		}
 	}
@@ -248,14 +265,18 @@ func (v *View) areKnownToWork(node inventory.ID) bool {
 	return false
 }
 
-// unfinishedTest returns the warning about canaries whose commands have ended before they had passed their tests, if there are any.
+// unfinishedTest returns the warning about canaries whose commands have ended without a result, if there are any.
 func (v *View) unfinishedTest(p inventory.Proof, g *inventory.Group) finding.Warning {
 	names := canaries(v.inv, p, func(t inventory.Trial, c inventory.Canary) bool {
-		if c.Failure.Reason != "" || c.Failure.Check == "" || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
+		isOnlyKexec := c.Minor && t.Returned && c.Failure.Check == ""
+		if c.Failure.Reason != "" || isOnlyKexec || IsBusy(v.inv.Attempt(c.Node), v.ledger.Now) {
 			return false
 		}
 		f, exists := v.facts(nameOf(v.inv, c))
-		return exists && f.Group == g.ID && f.Wanted == inventory.System{Version: p.Version, Settings: t.Settings}
+		if !exists || f.Group != g.ID || f.Wanted.Settings != t.Settings {
+			return false
+		}
+		return f.Wanted.Version == p.Version || v.aimingAt(p.Version, g) != nil
 	})
 	if names == "" {
 		return none

@@ -26,12 +26,23 @@ func ofWithdrawn(inv *inventory.Inventory, o *inventory.OSImage) (all []fault) {
 			all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn ", id), invalid, nil})
 		}
 	}
-	_, boots := inv.BootVersion(o.ID)
+	_, boots := inv.NewestVersion(o.ID)
 	if !boots && slices.ContainsFunc(inv.SortedVersions(o.ID), func(v *inventory.ImageVersion) bool { return v.Ready }) {
 		text := fmt.Sprintf("all versions of osimage '%[1]s' that nodes could boot are withdrawn: luna osimage rollback %[1]s --to VERSION", o.Name)
 		all = append(all, fault{"osimage", o.Name, text, fmt.Sprint(o.ID, " withdrawn"), invalid, as(finding.AllWithdrawn, finding.Subjects{"image": o.Name})})
 	}
 	return all
+}
+
+// ofPromotion returns a group whose nodes wait, because its staged osimage has only drafts.
+func ofPromotion(inv *inventory.Inventory, g *inventory.Group) []fault {
+	_, hasVersion := inv.NewestVersion(g.OSImage)
+	if _, err := inv.TargetVersion(g, nil); err == nil || !hasVersion || g.Version != nil {
+		return nil
+	}
+	image, _ := inv.OSImageByID(g.OSImage) // exists, because it has a version
+	text := fmt.Sprintf("the nodes of group %[1]s cannot boot, because osimage '%[2]s' has no promoted version for them: luna osimage promote %[2]s", names, image.Name)
+	return []fault{{"group", g.Name, text, fmt.Sprint(g.ID, " promotion"), warning, as(finding.NotPromoted, finding.Subjects{"image": image.Name})}}
 }
 
 // ofBoot returns the faults in the own settings of a node. Without a node, ofBoot returns those of the group.

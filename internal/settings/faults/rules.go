@@ -29,6 +29,7 @@ var rules = []rule{
 	{"name servers", eachGroup(ofNameServers)},
 	{"pins and kernel options", ofBoots},
 	{"withdrawn versions", eachOSImage(ofWithdrawn)},
+	{"not promoted", eachGroup(ofPromotion)},
 	{"fips", eachOSImage(ofFIPS)},
 	{"mac addresses", ofMACs},
 	{"templates", ofTemplates},

@@ -11,7 +11,7 @@ import (
 // This file has the rules about the next steps of a setup.
 
 func ofNotPacked(inv *inventory.Inventory, o *inventory.OSImage) []fault {
-	if _, ok := inv.BootVersion(o.ID); ok {
+	if _, ok := inv.NewestVersion(o.ID); ok {
 		return nil
 	}
 	text := fmt.Sprintf("osimage '%[1]s' has no version that nodes can boot: luna osimage build %[1]s", o.Name)

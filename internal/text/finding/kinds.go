@@ -268,6 +268,15 @@ var (
 			Try("luna osimage rollback {image} --to VERSION", "let the nodes boot a rolled-back version", OfImage),
 		},
 	})
+	NotPromoted = define(Kind{
+		Code:    "not-promoted",
+		Heading: "osimage {image} has no promoted version",
+		Cause:   "osimage {image} is staged, and no promoted version is left that the nodes can boot",
+		Remedies: []Advice{
+			Try("luna osimage versions {image}", "list the versions", OfImage, OfSettings),
+			Try("luna osimage promote {image}", "let the nodes boot the newest version", OfImage),
+		},
+	})
 	ImageNotBuilt = define(Kind{
 		Code:     "image-not-packed",
 		Heading:  "osimage {image} has not been built",
