@@ -34,6 +34,8 @@ type Isolated struct {
 	Env   []string // further environment variables
 	// Observer, if not nil, learns what the command reads. The tree must have no mounts.
 	Observer Observer `json:"-"`
+	// Stderr, if not nil, gets the messages of the command, which are otherwise a part of its output.
+	Stderr io.Writer `json:"-"`
 }
 
 // isolatedJob is the input of the second stage.
@@ -56,6 +58,9 @@ func (c Isolated) Run(ctx context.Context, out io.Writer, command ...string) err
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
 	cmd.Env = append([]string{"PATH=" + BuildPath, "HOME=/root", "LC_ALL=C", "TERM=dumb"}, slices.Concat(emulatorEnv(c.Tree), c.Env)...)
 	cmd.Stdout, cmd.Stderr = out, out
+	if c.Stderr != nil {
+		cmd.Stderr = c.Stderr
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS,
 		Setpgid:    true,
