@@ -46,7 +46,7 @@ supported() { [ "$system" = debian-12 ] || [ "$system" = debian-13 ]; }
 # bash-completion, zsh, fish    shells for the tests of completion
 # systemd-container             systemd-nspawn, for containers
 # openssh-client                SSH connections to containers
-# rpm                           inspects the RPM packages and installs them in a tree
+# rpm                           lists the packages of a tree; inspects the RPM packages and installs them in a tree
 # checkpolicy, semodule-utils   compile the SELinux module
 # groff-base                    checks the man pages
 # vagrant, vagrant-libvirt,
@@ -68,10 +68,10 @@ demo="$build qemu-system-x86 ipxe-qemu ipxe mmdebstrap iproute2 util-linux"
 lint="$build flake8 mypy shellcheck node-typescript"
 test="$demo ovmf zstd acl attr fdisk libcap2-bin cpio aria2 openipmi ipmitool bash-completion zsh fish groff-base bsdutils
 bind9 bind9-utils isc-dhcp-server snmpd rsync openssh-client openssh-server docker-registry skopeo umoci
-e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl"
+e2fsprogs xfsprogs xz-utils bzip2 squashfs-tools busybox curl ifupdown network-manager netplan.io sbsigntool openssl rpm"
 packages="$test $docs flake8 mypy shellcheck node-typescript gcc libc6-dev procps dnsmasq-base lz4 bind9-dnsutils
 memtest86+ debian-installer-${system#debian-}-netboot-amd64 python3-sushy redfishtool dropbear-bin buildah wget sqlite3 jq vagrant vagrant-libvirt
-systemd-container rpm checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light pigz nftables"
+systemd-container checkpolicy semodule-utils libxml2-utils ansible-core chromium prometheus nginx-light pigz nftables"
 
 # qemu-system-arm,
 # qemu-efi-aarch64              arm64 machines and their firmware
