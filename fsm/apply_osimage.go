@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clustervision/luna/inventory"
@@ -67,6 +68,8 @@ func publishVersion(tx *inventory.Tx, c inventory.PublishVersion) error {
 		}
 		v.Holders, v.Ready = union(old.Holders, head.ID), old.Ready
 		v.HasRun = old.HasRun
+		v.Comment = cmp.Or(v.Comment, old.Comment)
+		v.PackageList = cmp.Or(v.PackageList, old.PackageList)
 	}
 	if tx.Format() >= inventory.FormatVersionSerials {
 		if err := c.CheckFollows(&tx.Inventory); err != nil {

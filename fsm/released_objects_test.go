@@ -55,6 +55,7 @@ func objectStories() []string {
 		"rollout rollout stale-rollout stale-attempt end-rollout pack drop:1 end-rollout:1 rollout delete rollout undo",
 		"test test pack test test:1 pack drop:2 test spare pack-spare test-spare delete-spare test",
 		"1h follow:1 follow follow:2 1h full-pack full-pack follow:1 withdraw 1h follow:1",
+		"bare-pack full-pack bare-pack", // a version gains a comment and a package list, and keeps them
 		"hardware 1h hardware -2h hardware 3h full-status delete add full-status hardware",
 	}
 }
@@ -173,6 +174,7 @@ func (a *storyActor) objectCommands(version string) map[string]inventory.Command
 		"test-spare":    imageTest(inv, "spare", version),
 		"follow":        a.packAfter(version),
 		"full-pack":     a.fullPack(),
+		"bare-pack":     generator{}.publish("00000000000000ff", "compute", a.now),
 		"hardware":      inventory.RecordStatus{Hardware: []inventory.HardwareRecord{hardware}},
 		"old-up":        inventory.RecordStatus{Statuses: []inventory.NodeStatus{{Name: "n1", Status: oldAnswer}}},
 		"full-status":   inventory.RecordStatus{Statuses: []inventory.NodeStatus{status}},

@@ -71,7 +71,8 @@ const (
 	FormatBMCVLANs       = 10 // the interface BMC can have a VLAN ID
 	FormatMinimalMoves   = 10 // addresses inside the new prefix of a network stay
 
-	FormatStaging = 11 // staged osimages; a turn holds its version; the heads keep the versions that were proven last
+	FormatStaging         = 11 // staged osimages; a turn holds its version; the heads keep the versions that were proven last
+	FormatVersionContents = 11 // an image version has a comment and a list of its packages
 )
 
 // ObsoleteFormat is the format of release e94f7f4. No cluster of a later release has this format.

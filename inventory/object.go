@@ -177,6 +177,10 @@ type ImageVersion struct {
 	MissingHashes []string `json:"missing_hashes,omitempty" since:"9"`
 	// DiskTools lists what the tree has of the programs and boot loaders for declared disks. The list is empty if they are unknown.
 	DiskTools []string `json:"disk_tools,omitempty" since:"8"`
+	// Comment is the note of the administrator who has built the version.
+	Comment string `json:"comment,omitempty" since:"11"`
+	// PackageList is the SHA-256 of a file in the stores of the heads: see package pkglist. It is empty if the packages are unknown.
+	PackageList string `json:"package_list,omitempty" since:"11"`
 	ImageLineage
 	// UnpackedSize is the disk space for the unpacked tree, in bytes.
 	UnpackedSize int64 `json:"unpacked_size"`
